@@ -302,7 +302,7 @@ fn drilling_into_a_pivot_cell_selects_the_cases_it_counted() {
 }
 
 #[test]
-fn a_pivot_cell_counts_the_customers_that_it_selects() {
+fn the_customer_count_of_a_pivot_cell_matches_its_drill_down() {
     let config = json!({ "pivot": { "rows": "event.source" } });
     for source in sources() {
         let found = source.report("pivot", &config, &json!({}));

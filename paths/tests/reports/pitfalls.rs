@@ -86,7 +86,7 @@ fn drift_detects_a_step_that_no_longer_occurs_despite_a_stray_event() {
 }
 
 #[test]
-fn a_time_axis_holds_a_year_of_days_and_a_remainder() {
+fn a_daily_axis_lists_the_newest_400_days_and_groups_older_ones_together() {
     let log = log([(1, "a", 0), (2, "a", 10 * DAY), (3, "a", 200 * DAY), (4, "a", 499 * DAY)]);
     let found = compute_reports(
         "pivot",
@@ -111,7 +111,7 @@ fn a_time_axis_holds_a_year_of_days_and_a_remainder() {
 }
 
 #[test]
-fn the_remainder_of_an_axis_selects_its_own_paths() {
+fn drilling_into_the_others_group_selects_the_cases_it_counted() {
     let mut log = LogBuilder::default();
     log.declare_event_properties(["city".to_owned()]);
     for number in 0..70 {

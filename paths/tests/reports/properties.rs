@@ -142,7 +142,7 @@ fn the_time_to_convert_has_percentiles_and_half_open_bins() {
 }
 
 #[test]
-fn cohorts_follow_customers_unless_they_ask_for_paths() {
+fn cohorts_count_customers_unless_the_query_asks_for_paths() {
     let log = log("ann visit 01-10\nann visit 03-10\nbob visit 01-10");
     let active = |cohorts: Value| -> Value {
         let found = compute_for_definition(SHOP, "cohorts", &log, json!({ "cohorts": cohorts }));
@@ -189,7 +189,7 @@ fn average_retention_pools_only_the_periods_that_are_over() {
 }
 
 #[test]
-fn open_paths_are_in_progress_rather_than_dropped() {
+fn unfinished_paths_are_reported_as_in_progress_not_as_drop_offs() {
     let log = log("
         ann cart 01-01
         bob cart 01-01\nbob lost 01-02

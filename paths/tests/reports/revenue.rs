@@ -91,7 +91,7 @@ fn an_amount_summed_in_one_period_does_not_count_again_in_the_next() {
 }
 
 #[test]
-fn funnels_and_attribution_see_merged_repeats() {
+fn funnels_and_attribution_use_repeated_events_that_a_definition_would_merge() {
     let log = log("
         ann visit 01-01
         ann visit 01-20 source=ads
@@ -177,7 +177,7 @@ fn purchases_are_credited_to_the_last_event_before_them() {
 }
 
 #[test]
-fn a_period_selects_conversions_whose_touches_may_be_older() {
+fn attribution_credits_touches_before_the_period_for_conversions_within_it() {
     let log = log("
         ann visit 01-25 source=ads
         ann visit 02-01

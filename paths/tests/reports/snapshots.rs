@@ -95,7 +95,7 @@ fn the_reports_of_dashboards_and_commands_can_be_read_back() {
 }
 
 #[test]
-fn a_missing_key_is_an_error_and_an_unknown_one_is_ignored() {
+fn parsing_a_report_fails_on_a_missing_key_and_ignores_an_unknown_one() {
     let error = |reports: Value| key::CASES.read(&reports).unwrap_err().to_string();
     assert_eq!(error(json!({})), "the report cases is missing");
     assert_eq!(

@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn overrides_age_out_of_the_period() {
+    fn overrides_older_than_the_alert_period_are_no_longer_counted() {
         let mut history = OverrideHistory::default();
         let mut on = |day, total| {
             note_overrides(&mut history, total, 7 * MICROS_PER_DAY, day * MICROS_PER_DAY)

@@ -149,7 +149,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_merged_customer_stays_in_order_even_if_the_clocks_disagree() {
+    fn events_of_a_merged_customer_stay_in_order_even_if_shard_clocks_disagree() {
         let change = |index, at, merges| StreamChange {
             position: Some(StreamPosition { index, customer: 0 }),
             at,

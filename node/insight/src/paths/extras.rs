@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn top_level_properties_come_first_when_there_are_too_many() {
+    fn top_level_properties_are_preferred_when_extra_columns_exceed_the_limit() {
         let data = (0..200)
             .map(|n| field(&format!("a.b{n}"), "number", "1"))
             .chain([field("device", "text", "phone")])
