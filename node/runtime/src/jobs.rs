@@ -214,7 +214,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn restarts_back_off_until_the_job_has_run_for_a_while() {
+    async fn the_restart_delay_grows_with_each_panic_and_resets_after_a_long_run() {
         let mut jobs = Jobs::default();
         let begin = Instant::now();
         let starts = Arc::new(Mutex::new(Vec::new()));

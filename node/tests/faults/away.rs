@@ -349,7 +349,7 @@ async fn assert_unmatched_listed(client: &Client, sent: &[(String, String)]) {
 
 /// Customers who return together are read in batches.
 #[tokio::test(flavor = "multi_thread")]
-async fn customers_who_return_together_each_get_their_own_record() {
+async fn evicted_customers_reloaded_in_one_batch_each_get_their_own_record() {
     let folder = tempfile::tempdir().unwrap();
     let server = Server::expect_start(&folder.path().join("data"), SHORT_DEDUP_WINDOW).await;
     let client = &server.client;

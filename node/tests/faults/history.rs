@@ -87,7 +87,7 @@ async fn damage_files(every_file: bool) {
 
 /// A history from a backup that is older than the rest would have a gap.
 #[tokio::test(flavor = "multi_thread")]
-async fn an_older_history_is_refused() {
+async fn a_history_older_than_the_rest_of_the_data_directory_is_rejected() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
     let server = Server::expect_start(&dir, NO_CHECKPOINTS).await;

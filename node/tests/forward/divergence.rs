@@ -50,7 +50,7 @@ async fn mark_with_outlier(members: &[Member], on_owner: bool) -> Result<(), ton
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn differing_replicas_are_a_problem_until_a_comparison_succeeds() {
+async fn diverged_replicas_are_reported_until_verification_finds_them_equal() {
     let members = replicated_cluster(3).await;
     tamper(&members[2], 1);
     assert!(!verify(&members[0]).await);

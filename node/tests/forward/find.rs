@@ -82,7 +82,7 @@ async fn list_customer_numbers(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn executions_are_ordered_both_ways_over_all_shards() {
+async fn executions_are_sorted_ascending_or_descending_across_shards() {
     let (members, base) = populated_cluster().await;
     let mut all: Vec<i64> = (0..CUSTOMERS).collect();
     let ordered = |by: By, descending| v1::ListExecutionsRequest {

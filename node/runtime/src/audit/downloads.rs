@@ -210,7 +210,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn only_distinct_customers_within_an_hour_make_a_download() {
+    async fn the_bulk_download_threshold_counts_only_distinct_customers_listed_within_an_hour() {
         let listings = RecentListings::default();
         let add = |principal, customers: std::ops::Range<u64>, may_download| {
             listings.add((principal, "shop".into()), customers.collect(), may_download)

@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_reveals_a_proxy_only_if_it_has_a_proxy_header() {
+    fn a_proxy_is_detected_only_from_a_request_with_a_proxy_header() {
         for (header, expected) in [
             ("user-agent", None),
             ("forwarded", Some(Entrance::ObservedProxy)),

@@ -100,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_addresses_that_trusted_proxies_report_are_believed() {
+    fn x_forwarded_for_sets_the_client_address_only_from_trusted_proxies() {
         let entries = ["10.0.0.0/23", "192.0.2.1", "2001:db8::/64"].map(str::to_owned);
         let proxies = TrustedProxies::parse(&entries).unwrap();
         let cases: [(&str, &[&str], &str); 11] = [

@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 #[test]
-fn a_node_whose_replacement_was_cancelled_is_left_alone_until_it_is_reached_again() {
+fn a_cancelled_replacement_is_not_retried_until_the_node_has_been_reachable_again() {
     let change = |id: &str| stored::ClusterChange {
         id: id.to_owned(),
         state: v1::ChangeState::Cancelled as u32,
