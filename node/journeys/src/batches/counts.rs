@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_repeated_request_continues_a_count_until_it_is_complete() {
+    async fn repeating_a_request_resumes_an_unfinished_member_count() {
         let counts = UnfinishedCounts::default();
         assert_eq!(request(&counts, 1, false).await, Err(UnfinishedReason::Counting));
         let down = UnfinishedReason::Failed("down".to_owned());

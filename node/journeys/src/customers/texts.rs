@@ -242,7 +242,7 @@ mod tests {
     use sojourn_journey::data::signal::Identifier;
 
     #[test]
-    fn every_part_of_an_address_finds_it_in_its_own_workspace() {
+    fn a_search_for_part_of_an_email_address_matches_only_in_its_workspace() {
         let address = "ada.lovelace@example.org";
         let mut block = TextBlock::default();
         let customer = Customer::new(Identifier::new("email", address).unwrap());

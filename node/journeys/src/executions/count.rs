@@ -167,7 +167,7 @@ mod tests {
     use sojourn_journey::reports::tally::Distribution;
 
     #[test]
-    fn a_histogram_has_the_buckets_of_a_sketch() {
+    fn the_histogram_puts_durations_in_the_same_buckets_as_the_quantile_sketch() {
         let mut histogram = Histogram::default();
         let mut sketch = Sketch::default();
         let doublings = (0..63).flat_map(|bits| [(1 << bits) - 1, 1 << bits]);

@@ -298,7 +298,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_empty_pages_token_holds_the_count_and_the_awaited_token() {
+    fn an_empty_pages_token_splits_into_its_retry_count_and_the_original_token() {
         for (text, expected) in [
             ("", (0, "")),
             ("AgD_", (0, "AgD_")),
