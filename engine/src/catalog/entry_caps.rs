@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn a_day_records_its_first_refusal_and_is_forgotten_when_it_expires() {
+    fn a_daily_cap_counter_records_its_first_refusal_and_is_dropped_on_expiry() {
         let mut caps = EntryCaps::default();
         assert!(caps.reserve(new_reservation(7, 5)));
         assert!(caps.reserve(daily_reservation(7, 0)) && caps.reserve(daily_reservation(8, 0)));

@@ -215,7 +215,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn expiry_leaves_a_gap_and_an_erasure_leaves_no_address() {
+    fn expired_changes_show_as_a_gap_and_an_erasure_removes_the_address_from_the_feed() {
         let stream = CatalogEventStream {
             workspace: "shop".into(),
             name: "crm".into(),

@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_of_any_kind_makes_its_workspace_exist() {
+    fn a_workspace_is_listed_once_it_has_a_saved_text_of_any_kind() {
         for kind in TextKind::ALL {
             let text = DraftChange {
                 workspace: "shop".into(),

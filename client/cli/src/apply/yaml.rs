@@ -354,7 +354,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_text_reads_back_as_it_was_written() {
+    fn strings_round_trip_through_yaml_unchanged() {
         #[rustfmt::skip]
         let samples = [
             "", " ", "a", "no", "Null", "TRUE", "~", "007", "1.10", "1e3", "nan", "-", "- a", "a: b", "a:", "a #b", "#a", "*a",

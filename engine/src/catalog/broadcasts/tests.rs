@@ -71,7 +71,7 @@ fn a_broadcast_starts_one_batch_when_it_is_due() {
 }
 
 #[test]
-fn emails_are_late_a_day_after_their_time_or_the_last_resume() {
+fn emails_miss_their_deadline_a_day_after_the_due_time_or_last_resume() {
     let mut state = catalog_with_broadcast();
     assert_eq!(withdrawn_at(&news(&state), 25), None);
     assert_eq!(withdrawn_at(&news(&state), 26), Some(TOO_LATE));

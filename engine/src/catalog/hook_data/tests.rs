@@ -86,7 +86,7 @@ impl Store {
 }
 
 #[test]
-fn an_event_goes_to_whoever_had_the_record_in_any_order_of_arrival() {
+fn an_event_is_routed_to_the_records_holder_at_its_time_regardless_of_arrival_order() {
     let mut links =
         [("=ann", 10), ("=bob", 20), ("+cy", 30), ("-bob", 40), ("-cy", 50), ("+di", 60)];
     for turn in 0..12 {

@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_opens_only_if_it_is_whole_and_unaltered() {
+    fn a_truncated_or_altered_file_fails_to_decrypt() {
         let keys = [Identity::generate()];
         for length in [0, 1, CHUNK_BYTES, CHUNK_BYTES + 1, 2 * CHUNK_BYTES] {
             let plain = vec![7; length];

@@ -102,7 +102,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn delays_double_for_one_name_from_one_network() {
+    async fn the_delay_doubles_with_each_failed_login_for_a_name_and_network() {
         let throttle = Throttle::default();
         let attempt = |name, from: &str| throttle.attempt(name, from.parse().ok());
         for _ in 0..FREE_ATTEMPTS {

@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn accounts_and_rules_trust_the_same_addresses() {
+    fn neither_accounts_nor_rules_trust_an_unverified_address() {
         let trusted = [json!(true), json!("True"), json!(1), Value::Null];
         let untrusted = [json!(false), json!("false"), json!(0), json!(""), json!([])];
         for verdict in trusted.iter().chain(&untrusted) {
