@@ -60,7 +60,7 @@ fn new_customers_stay_awake_while_they_fill_at_most_half_of_the_limit() {
 }
 
 #[test]
-fn an_import_keeps_only_the_regulars_and_its_latest_customers_awake() {
+fn during_an_import_only_repeat_and_most_recent_customers_stay_awake() {
     let mut shard = Shard::default();
     shard.send(0..50, &signal("a"), true);
     shard.send(0..50, &signal("b"), true);
@@ -94,7 +94,7 @@ fn customers_that_the_shard_wakes_itself_keep_no_actors() {
 }
 
 #[test]
-fn a_flood_ends_with_the_first_quiet_tick() {
+fn a_flood_of_new_customers_ends_at_the_first_tick_with_few_wakes() {
     let mut shard = Shard::default();
     shard.send(0..1_000, &signal("a"), true);
     shard.tick();
