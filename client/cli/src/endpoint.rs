@@ -389,7 +389,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_breaker_text_gives_the_error_its_start_and_the_next_step() {
+    fn the_circuit_breaker_text_says_what_failed_since_when_and_what_happens_next() {
         let open = v1::EndpointState {
             breaker: v1::Breaker::Open.into(),
             failures: 3,

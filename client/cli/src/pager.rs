@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_a_failed_write_has_an_unknown_outcome() {
+    async fn a_failed_page_request_has_an_unknown_outcome_only_if_it_may_change_data() {
         for (mut pager, exit) in
             [(Pager::for_query(), Exit::Unreachable), (Pager::for_mutation(), Exit::Unknown)]
         {

@@ -51,7 +51,7 @@ mod tests {
     use sojourn_proto::v1::NodeInfo;
 
     #[test]
-    fn a_name_must_match_exactly_one_node() {
+    fn looking_up_a_node_by_name_fails_if_the_name_is_ambiguous_or_unknown() {
         let nodes =
             [(1, "machine-1"), (4, "machine-1"), (5, "machine-4")].map(|(id, name)| NodeStatus {
                 info: Some(NodeInfo { id, name: name.to_owned(), ..Default::default() }),
