@@ -153,7 +153,7 @@ async fn a_missing_server_is_reported_as_unreachable_within_the_deadline() {
 }
 
 #[tokio::test]
-async fn a_service_that_the_server_does_not_have_is_unsupported_at_once() {
+async fn calling_a_service_that_the_server_lacks_fails_immediately_as_unsupported() {
     let server = Server::start(&MockCluster::faultless());
     let client = client(&server, Duration::from_secs(30)).await;
     let began = Instant::now();

@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_is_read_however_it_was_saved() {
+    fn differently_formatted_address_lists_yield_the_same_entries() {
         let utf16 = |text: &str| {
             format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>()
         };

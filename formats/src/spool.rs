@@ -454,7 +454,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_grouped_by_customer_keep_the_clock_of_the_whole_file() {
+    fn grouping_by_customer_gives_each_row_the_clock_time_it_would_have_ungrouped() {
         let rows = [("a", 5), ("b", 9), ("a", 3), ("b", 1), ("a", 4)];
         let rows: Vec<Row> = (1..)
             .zip(rows)

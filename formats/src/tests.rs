@@ -98,7 +98,7 @@ fn csv_is_read_however_it_was_saved() {
 }
 
 #[test]
-fn several_gzip_members_are_one_file() {
+fn concatenated_gzip_members_are_read_as_one_file() {
     let (head, tail) = TWO_ROW_CSV.split_at(40);
     let bytes = [gz(head.as_bytes()), gz(tail.as_bytes())].concat();
     assert_eq!(read_all(bytes, Format::Csv, &mapping(CSV_MAPPING)), expected_two_rows());
@@ -344,7 +344,7 @@ fn cloudevents_are_read_line_by_line() {
 }
 
 #[test]
-fn a_cloudevent_names_its_customer_by_a_path() {
+fn a_cloudevents_customer_is_read_from_the_mapped_json_path() {
     let mapping = mapping(
         "customer = [\"app=data.application.id\", \"email=subject\"]\ntype_prefix = \"x.\"",
     );

@@ -102,7 +102,7 @@ async fn identical_rows_without_ids_are_separate_events_but_are_not_reimported()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_import_reports_incidents_of_the_executions_that_it_concerned() {
+async fn an_import_warns_only_about_incidents_in_executions_that_its_signals_affected() {
     let folder = Folder::new();
     let world = MockCluster::faultless();
     let execution = |id: &str| v1::Execution {
@@ -197,7 +197,7 @@ async fn a_repeated_id_with_different_content_is_reported() {
 }
 
 #[tokio::test]
-async fn a_simulation_gives_the_places_under_a_cap_to_the_earliest_customers() {
+async fn a_simulation_with_a_cap_admits_the_earliest_customers() {
     const CAPPED_JOURNEY: &str = "journey: first
 entry: [{ on: gift.given, at_most: 2 }]
 stages:

@@ -15,7 +15,7 @@ fn file(folder: &Folder, name: &str, content: &str) -> String {
 }
 
 #[tokio::test]
-async fn a_test_finds_its_audiences_beside_it_or_on_the_command_line() {
+async fn a_journey_test_loads_audiences_from_nearby_files_or_the_command_line() {
     let folder = Folder::new();
     let audience = file(&folder, "dormant.yaml", DORMANT_AUDIENCE);
     file(&folder, "win_back.yaml", WIN_BACK_JOURNEY);

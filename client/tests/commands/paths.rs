@@ -79,14 +79,14 @@ async fn check_public_log(name: &str, log: &str) {
 }
 
 #[tokio::test]
-async fn reports_on_public_tables_are_as_expected() {
+async fn path_reports_on_public_tabular_logs_match_the_reference_results() {
     check_public_log("running-example-csv", "running-example.csv.gz").await;
     check_public_log("receipt", "receipt.csv.gz").await;
     check_public_log("interval", "interval_event_log.csv.gz").await;
 }
 
 #[tokio::test]
-async fn reports_on_public_logs_in_xes_are_as_expected() {
+async fn path_reports_on_public_xes_logs_match_the_reference_results() {
     check_public_log("running-example", "running-example.xes.gz").await;
     check_public_log("roadtraffic100", "roadtraffic100traces.xes.gz").await;
     check_public_log("receipt", "receipt.xes.gz").await;

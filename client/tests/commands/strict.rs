@@ -22,7 +22,7 @@ async fn nothing_after_an_unreadable_row_is_sent() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_refusal_reports_the_rows_in_flight() {
+async fn a_strict_import_stopped_by_a_rejected_row_says_how_many_later_rows_may_be_imported() {
     let world = MockCluster::new(|_, signal| match signal.id.as_str() {
         "e1" => Fault::Invalid,
         _ => Fault::None,

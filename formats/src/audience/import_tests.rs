@@ -66,7 +66,7 @@ fn a_date_without_a_time_is_stored_as_a_date() {
 }
 
 #[test]
-fn the_order_of_day_and_month_is_never_guessed() {
+fn a_date_column_with_an_ambiguous_or_mixed_day_month_order_is_rejected() {
     let unclear = stored_values("Birthday", "01/01/1990|05/06/1990").unwrap_err();
     assert!(unclear.contains("\"05/06/1990\" on line 3 could start"), "{unclear}");
     let mixed = stored_values("Birthday", "31/12/1990|12/31/1990").unwrap_err();
@@ -124,7 +124,7 @@ fn shopify_hubspot_and_customer_io_exports_need_no_options() {
 }
 
 #[test]
-fn a_rejected_row_keeps_its_opt_out_and_a_blank_cell_is_not_one() {
+fn a_rejected_row_still_opts_out_but_a_blank_consent_cell_does_not() {
     let file = "email,consent\na@x.org,yes\nA@x.org,no\nb@x.org,\nc@x.org,pending\nc@x.org,pending";
     assert_eq!(
         read("", file).unwrap(),

@@ -50,7 +50,7 @@ fn the_same_people_are_read_however_the_file_was_saved() {
 }
 
 #[test]
-fn a_list_without_a_header_loses_nobody() {
+fn a_list_without_a_header_keeps_its_first_row_as_data() {
     let expected = ["1: email=ann@example.org", "2: email=bo@example.org"];
     assert_eq!(read("ann@example.org\nbo@example.org").unwrap(), expected);
     let wide = "ann@example.org\nbo@example.org,Bo,Oslo";
@@ -104,7 +104,7 @@ fn proposed_column_names_match_the_names_already_in_use() {
 }
 
 #[test]
-fn an_ambiguous_date_needs_its_order() {
+fn an_ambiguous_date_is_rejected_unless_day_first_or_month_first_is_chosen() {
     let file = "email,starts\nann@example.org,05/03/2027 10:00";
     let file = AudienceFile::from_bytes(file.into(), "").unwrap();
     let mut columns = file.propose(&ColumnHints::default());
@@ -147,7 +147,7 @@ fn numbers_follow_the_files_decimal_mark() {
 }
 
 #[test]
-fn numbers_and_dates_that_stay_text_are_pointed_out() {
+fn numbers_and_dates_imported_as_text_cause_a_warning() {
     let file = "email;points;spent;joined;zip\n\
                 ann@example.org;1,200;3;14/03/2026;01234\n\
                 bo@example.org;7;lots;;SW1\n\

@@ -263,7 +263,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_topic_names_only_a_regional_host_of_amazon_sns() {
+    fn an_sns_topic_arn_yields_its_regional_host_and_other_arns_are_rejected() {
         let service = |arn: &str| Topic::parse(arn).map(|topic| topic.service);
         for (arn, host) in [
             ("aws:sns:eu-west-1", "eu-west-1.amazonaws.com"),

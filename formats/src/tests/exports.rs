@@ -75,7 +75,7 @@ fn an_upload_reads_unambiguous_amounts_as_numbers() {
 }
 
 #[test]
-fn a_declined_number_column_stays_text() {
+fn a_numeric_column_listed_in_text_columns_is_read_as_text() {
     let text = "user,event,time,score,total\na,paid,2026-03-01T00:00:00Z,1.10,2.50\n";
     let mapping =
         EventLogMapping { text_columns: vec!["score".to_owned()], ..EventLogMapping::default() };
@@ -133,7 +133,7 @@ fn codes_and_ambiguous_amounts_stay_text() {
 }
 
 #[test]
-fn the_first_row_with_an_id_stays_first_in_any_order() {
+fn sorting_by_time_never_puts_a_duplicate_id_before_its_first_occurrence() {
     let toml = format!("{BASE_MAPPING}id = 'order'\ntime = 'day'\ntime_zone = 'UTC'");
     // Each row is an order's letter and a day of the month.
     for (file, expected) in [

@@ -124,7 +124,7 @@ about:
 }
 
 #[test]
-fn mistakes_in_levels_and_records_are_explained() {
+fn invalid_nesting_and_record_rules_are_rejected_with_an_explanation() {
     for (part, why) in [
         ("each: { entry: body.a }", "the last is called `item`"),
         ("each: { body: body.a, item: body.b }", "already in use"),

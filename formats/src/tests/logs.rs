@@ -52,7 +52,7 @@ fn a_log_in_xes_needs_no_mapping() {
 }
 
 #[test]
-fn a_mapping_means_the_same_for_a_log_as_for_a_table() {
+fn mapping_options_apply_to_event_log_attributes_as_they_do_to_table_columns() {
     let mapping = mapping(
         "id = \"org:resource\"\nsource = \"bank\"\ntype_prefix = \"bank.\"\ncustomer = [\"name=case:concept:name\", \"n=n\"]\n\
          data = [\"n:text\", \"case:amount\", \"org:resource:number\", \"oops\"]\nattributes = [\"due\"]",

@@ -51,7 +51,7 @@ fn read(bytes: Vec<u8>) -> (Vec<String>, String) {
 }
 
 #[test]
-fn merged_values_are_repeated_but_titles_are_not() {
+fn a_merged_cells_value_fills_its_range_unless_it_is_a_title() {
     let table = "Orders / user,x,y / a,1,2 / ,3,4 / b,5 / c,6,7 /  / March";
     let merged = [(0, 0, 0, 2), (2, 0, 3, 0), (4, 1, 4, 2), (5, 0, 6, 0), (7, 0, 7, 2)];
     let (found, notes) = read(workbook(table, &merged));
@@ -149,7 +149,7 @@ fn an_error_cell_does_not_prevent_detecting_a_consent_column_by_its_values() {
 }
 
 #[test]
-fn errors_are_not_addresses_on_a_suppression_list() {
+fn error_cells_in_a_suppression_list_are_not_read_as_addresses() {
     let table = "Email,Phone / a@example.org,+4915112345671 / b@example.org,=#DIV/0!";
     let list = AddressList::from_bytes(workbook(table, &[]), "", Default::default()).unwrap();
     assert_eq!(Vec::from_iter(list.rows.iter().map(|(line, _)| *line)), [2, 2, 3]);
@@ -187,7 +187,7 @@ fn an_offset_table_with_an_unnamed_index_is_read() {
 }
 
 #[test]
-fn the_two_timestamps_of_an_archived_file_may_differ() {
+fn a_workbook_is_read_even_if_its_zip_headers_and_index_have_different_timestamps() {
     let mut bytes = workbook("user,x / a,1", &[]);
     let headers =
         Vec::from_iter((0..bytes.len()).filter(|at| bytes[*at..].starts_with(b"PK\x03\x04")));
