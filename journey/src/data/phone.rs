@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn punctuation_prefixes_and_scripts_make_no_difference() {
+    fn a_phone_number_parses_the_same_regardless_of_punctuation_prefix_or_script() {
         for text in [
             "+44 (0)20 7946-0958",
             "(+44) 20.7946.0958",

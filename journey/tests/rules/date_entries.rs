@@ -81,7 +81,7 @@ impl Record {
 }
 
 #[test]
-fn schedules_follow_the_calendar() {
+fn date_entry_schedules_give_the_expected_due_times() {
     let local = "every: year, offset: -3d, at: '09:00', zone: customer.zone";
     let night = "every: year, at: '02:30', zone: Europe/Berlin";
     // The times are in UTC, without seconds.
@@ -250,7 +250,7 @@ fn an_overdue_date_stays_armed_only_while_it_matches_the_attribute() {
 }
 
 #[test]
-fn a_new_zone_moves_a_date_but_never_loses_it() {
+fn a_time_zone_change_reschedules_a_date_entry_without_skipping_it() {
     for (edit, today, next_year) in [
         (r#"{"timezone":"Asia/Tokyo"}"#, "09", "00"),
         (r#"{"time_zone":"Europe/Berlin"}"#, "08", "08"),
@@ -305,7 +305,7 @@ fn late_dates_are_dropped_and_counted() {
 }
 
 #[test]
-fn a_date_that_fired_for_one_record_has_fired_for_the_merged_one() {
+fn a_date_entry_that_already_fired_does_not_fire_again_after_a_merge() {
     let mut fired = Record::new(YEARLY, r#"{"d":"1990-03-01"}"#);
     fired.fire();
     let due = Record::new(YEARLY, r#"{"d":"1990-03-01"}"#);

@@ -376,7 +376,7 @@ fn conditions_are_evaluated_after_a_timed_move() {
 }
 
 #[test]
-fn a_repeat_does_not_restart_a_loop() {
+fn a_repeat_timer_does_not_restart_a_stopped_loop_of_automatic_moves() {
     let journey = stage(
         "    repeat: [{ every: 1d, do: [{ log: { text: hi } }] }]\n    transitions: [{ to: two, when: 'Crm.Deal.Won == true' }]",
     )

@@ -147,7 +147,7 @@ fn an_ended_execution_keeps_its_failed_actions() {
 }
 
 #[test]
-fn a_retried_action_takes_its_place_in_its_list() {
+fn a_retried_action_runs_before_later_actions_of_its_list() {
     let journey = r#"
 journey: j
 entry: [{ on: a.start }]

@@ -98,7 +98,7 @@ fn a_migration_changes_the_window_only_of_a_goal_that_is_still_ahead() {
 }
 
 #[test]
-fn each_execution_keeps_its_own_timing_in_a_merge() {
+fn a_merge_preserves_whether_each_execution_reached_its_goal_in_time() {
     let mut world = started(DAY, 9, "a.start");
     let settings = Settings::new(vec!["id".into()], vec![], vec![]).expect("settings");
     world.simulation.link_identifiers(settings);

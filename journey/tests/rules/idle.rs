@@ -172,7 +172,7 @@ fn level_9_stores_no_filtered_times_and_level_10_fills_them() {
 }
 
 #[test]
-fn a_signal_that_a_full_queue_refuses_still_counts() {
+fn a_signal_refused_by_a_full_queue_still_counts_as_activity() {
     let mut world = world(&journey(IDLE), &[("0s", "a.start"), ("0s", "hold")]);
     for _ in 0..WAITING_SIGNALS {
         world.step("1d", "a.login");

@@ -24,7 +24,7 @@ fn world_after(journey: &str, steps: &[&str]) -> World {
 }
 
 #[test]
-fn only_an_entry_from_before_the_ending_is_refused() {
+fn an_entry_signal_is_refused_only_if_it_predates_the_end_of_the_last_run() {
     let both = CART.replace("on: cart.updated", "on: [cart.updated, order.placed]");
     let concurrent = format!("{CART}reentry: {{ mode: concurrent }}");
     for (journey, ending, age, expected) in [

@@ -109,7 +109,7 @@ fn stronger_identifiers_that_differ_are_a_conflict() {
 }
 
 #[test]
-fn values_from_before_linking_keep_people_apart_but_never_join_them() {
+fn identifiers_seen_before_linking_can_block_a_merge_but_never_cause_one() {
     let mut family = customer("email=a");
     family.identifiers.extend(ids("crm_id=1 crm_id=2"));
     let conflicts = |key: &str, theirs: &Customer| {

@@ -161,7 +161,7 @@ fn only_a_type_that_an_audience_asks_about_creates_a_record_by_itself() {
 }
 
 #[test]
-fn a_signal_outside_the_index_leaves_the_memberships_as_they_are() {
+fn a_signal_that_no_audience_reads_leaves_memberships_unchanged() {
     let mut world = world(IS_DORMANT);
     world.step("0s", "app.login");
     let before = customer(&world).audiences.clone();
@@ -170,7 +170,7 @@ fn a_signal_outside_the_index_leaves_the_memberships_as_they_are() {
 }
 
 #[test]
-fn a_comparison_with_now_changes_at_its_time() {
+fn membership_changes_when_the_clock_passes_a_date_compared_with_now() {
     let mut world =
         world("timestamp(customer.ends) - duration('24h') < now && now < timestamp(customer.ends)");
     let ends = |when| format!(r#"crm.updated attributes={{"ends":"{}"}}"#, at(when));

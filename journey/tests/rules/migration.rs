@@ -191,7 +191,7 @@ fn a_migration_does_not_repeat_a_transition_that_has_already_acted() {
 }
 
 #[test]
-fn a_kept_timer_follows_its_date_only_when_that_moves() {
+fn a_timer_kept_by_a_migration_is_rescheduled_only_if_its_date_changes() {
     let version = |time| {
         with_transitions(&format!("{{ to: won, at: '{time}' }}, {{ to: lost, when: a.b.n > 9 }}"))
     };
@@ -250,7 +250,7 @@ fn migrated_repeats_keep_a_full_interval_between_rounds_unless_recomputed() {
 }
 
 #[test]
-fn reminders_remember_the_rounds_that_were_sent() {
+fn a_migration_does_not_resend_reminder_rounds() {
     let remind = |by| {
         with_stage_keys(&format!(
             "remind: [{{ before: a.b.date, by: [{by}], do: [{{ log: soon }}] }}]"
@@ -308,7 +308,7 @@ fn new_values_are_filled_from_the_signals_that_were_processed() {
 }
 
 #[test]
-fn conditions_are_tried_unless_the_execution_is_held() {
+fn a_migration_reevaluates_conditions_unless_the_execution_is_held() {
     let exit = journey("exit: [{ when: a.b.x > 0 }]", STAY);
     for (new, status) in [
         (exit, Status::Exited),

@@ -60,7 +60,7 @@ fn only_a_newer_value_replaces_the_entry_value() {
 }
 
 #[test]
-fn accumulators_take_every_signal() {
+fn an_accumulating_variable_includes_out_of_order_signals() {
     let mut world = World::new(&[DESK]);
     world.step("0s", r#"a.start {"order":"o-1"}"#);
     world.step("2h", r#"a.x {"order":"o-1","paid":12}"#);
@@ -69,7 +69,7 @@ fn accumulators_take_every_signal() {
 }
 
 #[test]
-fn a_variable_that_follows_a_fact_is_as_new_as_the_fact() {
+fn a_variable_computed_from_a_fact_takes_the_facts_event_time() {
     let mut world = World::new(&[DESK]);
     world.step("0s", r#"a.start {"order":"o-1"}"#);
     world.step("2h", r#"Crm.Lead.scored {"order":"o-1","score":5}"#);
@@ -78,7 +78,7 @@ fn a_variable_that_follows_a_fact_is_as_new_as_the_fact() {
 }
 
 #[test]
-fn an_older_value_is_not_a_change() {
+fn a_value_with_an_older_event_time_does_not_count_as_a_change() {
     check(
         DESK,
         &[

@@ -79,7 +79,7 @@ fn a_customer_who_paid_during_a_pause_gets_no_message_on_activation() {
 }
 
 #[test]
-fn entries_get_the_corrected_version_and_its_cap() {
+fn queued_entries_use_the_version_and_cap_published_during_the_pause() {
     let mut world = paused(World::new(&[CART]), &["cart.updated", "cart.updated of=bo"]);
     let corrected =
         CART.replace("shopping", "browsing").replace("cart.updated", "cart.updated, at_most: 1");
@@ -88,7 +88,7 @@ fn entries_get_the_corrected_version_and_its_cap() {
 }
 
 #[test]
-fn a_discarded_entry_does_not_use_up_the_only_run() {
+fn a_customer_whose_entry_was_discarded_can_still_enter_a_once_only_journey() {
     let once = format!("{CART}reentry: {{ mode: never }}");
     let mut world = paused(World::new(&[&once]), &["cart.updated"]);
     world.simulation.activate("cart", true);
@@ -227,7 +227,7 @@ fn an_entry_is_refused_if_a_signal_that_could_end_its_run_is_lost() {
 }
 
 #[test]
-fn a_running_execution_gets_the_order_that_the_queue_has_no_room_for() {
+fn a_signal_that_overflows_the_pause_queue_still_reaches_a_running_execution() {
     let mut world = world_with_linking(CART);
     world.step("0s", "cart.updated");
     let mut world = paused(world, &[]);

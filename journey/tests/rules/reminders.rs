@@ -50,7 +50,7 @@ fn rounds_that_are_past_are_skipped() {
 }
 
 #[test]
-fn reminders_follow_the_date() {
+fn reminders_are_rescheduled_when_their_date_changes() {
     let moved = |when, date: &str| {
         let signal = format!(r#"a.moved {{"starts":{date}}}"#);
         sent_reminders(DEFAULT_REMINDER, &[("0s", START), (when, &signal)])

@@ -57,7 +57,7 @@ fn start(text: &str, customer: &mut Customer, history: bool) -> (String, bool) {
 }
 
 #[test]
-fn the_draw_is_compared_with_the_cumulative_shares() {
+fn a_customers_hash_bucket_selects_the_group_by_cumulative_share() {
     assert_eq!(draw("default", "trial", "offer", &key("4711")), 4808);
     for (control, discount, stage) in [("48.08", "51.92", "offered"), ("48.09", "51.91", "waiting")]
     {
@@ -95,7 +95,7 @@ fn a_rollout_only_adds_customers_and_is_independent_of_splits() {
 }
 
 #[test]
-fn a_test_chooses_its_group() {
+fn a_test_file_can_force_a_split_group() {
     let compiled = compile(&journey_with_shares("20", "80"));
     let run = |group: &str, expect: &str| {
         let steps = format!("[{{ signal: a.start, expect: {{ {expect} }} }}]");

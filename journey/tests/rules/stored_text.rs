@@ -58,7 +58,7 @@ fn note_paths_are_distinguished_from_fact_paths() {
 }
 
 #[test]
-fn notes_are_written_as_released() {
+fn execution_notes_keep_the_stored_format_of_earlier_releases() {
     let mut world = World::new(&[&stage(
         "    remind: { before: \"timestamp('2026-01-05T11:00:00Z')\", by: [2h], do: [log: soon] }
     transitions:

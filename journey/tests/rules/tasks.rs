@@ -80,7 +80,7 @@ fn notes_reach_the_timeline_and_the_journey() {
 }
 
 #[test]
-fn a_task_that_is_left_behind_is_marked_or_cancelled() {
+fn leaving_a_stage_marks_its_open_task_stale_or_cancels_it() {
     for (what, stale) in [
         ("a.note", None),
         ("a.later", Some("customer left the stage")),

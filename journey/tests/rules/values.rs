@@ -48,7 +48,7 @@ fn round_exists_only_in_repeats_and_reminders() {
 }
 
 #[test]
-fn json_keeps_the_type_of_a_value_and_nothing_else_changes() {
+fn only_the_json_filter_preserves_a_values_type_in_an_action_body() {
     let data = r#"{"n":5,"x":2.5,"ok":true,"no":null,"zip":"007","items":[{"sku":"a\"b"}]}"#;
     for (written, sent) in [
         ("{{ signal.data.n }}", r#""5""#),

@@ -41,7 +41,7 @@ fn branches_without_a_fallback_for_a_missing_value_get_a_warning() {
 }
 
 #[test]
-fn fixed_dates_must_be_in_the_future() {
+fn a_fixed_date_in_the_past_gets_a_warning() {
     let wait = |year: u32, keys: &str| {
         format!("transitions: [{{ to: end, at: 'timestamp(\"{year}-01-01T00:00:00Z\")'{keys} }}]")
     };
@@ -53,7 +53,7 @@ fn fixed_dates_must_be_in_the_future() {
 }
 
 #[test]
-fn two_actions_of_a_stage_need_two_await_names() {
+fn duplicate_await_names_in_a_stage_get_a_warning() {
     let tasks = |second: &str| {
         format!(
             "enter: [{{ task: {{ to: q, title: A, await: a }} }}, {{ task: {{ to: q, title: B, await: {second} }} }}], \

@@ -118,7 +118,7 @@ fn only_rules_that_can_read_a_signal_are_checked_on_each_one() {
 }
 
 #[test]
-fn parts_are_joined_as_the_condition_joins_them() {
+fn why_joins_condition_parts_with_the_conditions_own_operator() {
     for (when, joined, any) in [
         ("customer.a || customer.b", "; or `customer.b`", true),
         ("customer.a && customer.b", "; and `customer.b`", false),

@@ -68,7 +68,7 @@ fn the_earlier_rules_read_only_seconds_and_iso_8601() {
 }
 
 #[test]
-fn numeric_text_has_no_separators_or_units() {
+fn text_with_separators_or_units_is_not_parsed_as_a_number() {
     let read = |text: &str| number(&Value::String(text.to_owned()));
     assert_eq!(read(" 150 "), Some(Value::Int(150)));
     assert_eq!(read("-1.50"), Some(Value::Double(-1.5)));

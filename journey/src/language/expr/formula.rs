@@ -106,7 +106,7 @@ mod tests {
     use super::Formula;
 
     #[test]
-    fn a_formula_is_arithmetic_with_fractions() {
+    fn a_formula_evaluates_named_values_with_floating_point_arithmetic() {
         let values = [Some(0.3), Some(0.1), Some(0.2), None];
         for (source, expected) in [
             ("1 / 2 + 3 * -(2 - 4)", Some(6.5)),

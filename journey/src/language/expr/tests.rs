@@ -200,7 +200,7 @@ fn missing_values_are_unknown_and_listed() {
 }
 
 #[test]
-fn logic_absorbs_unknown_and_errors_on_both_sides() {
+fn a_decisive_boolean_operand_overrides_an_unknown_or_error_on_either_side() {
     assert_results(&[
         ("Desk.A.x || true", "true"),
         ("true || Desk.A.x", "true"),

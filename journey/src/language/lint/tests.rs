@@ -378,7 +378,7 @@ fn lint_warns_if_a_signal_may_arrive_before_its_condition_holds() {
 }
 
 #[test]
-fn a_wait_for_a_click_should_name_its_email() {
+fn lint_warns_if_a_click_trigger_does_not_identify_its_email() {
     for (trigger, warns) in [
         ("on: email.clicked", true),
         ("on: [a.c, email.opened]", true),

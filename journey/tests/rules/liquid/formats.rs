@@ -5,7 +5,7 @@ use crate::helper::compile;
 use sojourn_journey::language::expr::EvalSettings;
 
 #[test]
-fn formats_follow_the_language() {
+fn dates_and_numbers_are_formatted_for_the_readers_language() {
     let text = parse(
         r#"{{ now | date: "full" }}; {{ now | date: "time" }}; {{ 1234.5 | money: "USD" }}; {{ -1234567.25 | number }}"#,
     );

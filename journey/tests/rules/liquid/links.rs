@@ -49,7 +49,7 @@ fn filters_edit_a_link_without_decoding_its_values() {
 }
 
 #[test]
-fn a_value_stays_in_its_place_however_the_link_is_built() {
+fn an_inserted_value_cannot_escape_its_url_component_however_the_link_is_built() {
     let table = r#"
         "https://a.org/?q=NAME&x=1" | replace: "NAME", customer.q => https://a.org/?q=%C3%89%20%26b%3D1&x=1
         customer.url | replace: "NAME", customer.q => https://a.org/?q=%C3%89%20%26b%3D1&x=1

@@ -12,7 +12,7 @@ fn two_customers_with_one_order() -> World {
 }
 
 #[test]
-fn a_merge_adds_measures_and_is_announced_only_if_a_live_signal_causes_it() {
+fn a_merge_sums_signal_counts_and_sends_a_join_notice_only_if_caused_by_a_live_signal() {
     let mut live = two_customers_with_one_order();
     check(&mut live, &[("3d", "app.login and=device:d1", true), ("4d", "wait", true)]);
     assert_eq!(notices(&live), ["joined 3d1m"]);
