@@ -310,7 +310,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_status_follows_from_the_events_of_all_records() {
+    fn a_messages_status_combines_the_events_of_all_its_customers_records() {
         use Kind::{Bounced, BouncedLater, Failed, Opened, Retried, Sent, Skipped, Waiting};
         for (kinds, expected) in [
             (&[Waiting][..], Some(MessageStatus::Waiting)),

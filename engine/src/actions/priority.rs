@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn every_priority_gets_its_share_in_order() {
+    fn under_a_backlog_each_priority_gets_its_share_of_turns_in_fifo_order() {
         let mut lanes = backlog(&[Bulk, Normal, Urgent]);
         let sent: Vec<_> = (0..1_000).filter_map(|_| lanes.pop_front()).collect();
         for (priority, share) in [(Urgent, 900), (Normal, 90), (Bulk, 10)] {

@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn most_of_a_quota_is_used_with_few_refusals() {
+    fn the_throttle_uses_most_of_a_relays_rate_quota_with_few_refusals() {
         for quota in [2, 14, 200] {
             let (attempts, accepted) = send(300, |_| quota);
             assert!(attempts * 10 <= accepted * 11, "{attempts} for {accepted}");

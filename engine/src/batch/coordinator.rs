@@ -332,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn a_batch_is_listed_while_another_compares_addresses() {
+    fn a_batch_stuck_deduplicating_addresses_does_not_block_listing_another() {
         let turns = Mutex::new(());
         let batch = |number: u64| CatalogBatch { number, ..CatalogBatch::default() };
         let mut large = Box::pin(make_list(&StalledCluster, batch(1), &turns));

@@ -147,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_one_record_can_enter_with_each_address() {
+    fn only_one_customer_per_email_address_enters_a_broadcast() {
         let [x, y, new] = [2u64, 4, 6].map(|n| n << 32);
         let [excluded, chosen, other, unlisted] = [1u64, 2, 3, 4].map(|n| n << 40);
         let review = |addresses: Vec<u64>, records: Vec<u64>| BatchAnswer {

@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn only_some_keys_clearly_name_a_person() {
+    fn identifier_names_for_people_are_distinguished_from_other_identifier_names() {
         for name in ["id", "member", "customer_no", "crm_id", "userid", "shop_user"] {
             assert!(names_person(name), "{name}");
         }

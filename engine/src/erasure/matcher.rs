@@ -260,7 +260,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_person_is_found_in_any_spelling_but_not_by_chance() {
+    fn identifiers_match_in_any_spelling_but_coincidental_values_do_not() {
         let mut person = PersonMatcher::new("default");
         for (name, value) in [
             ("member", "7"),

@@ -288,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn a_decision_without_its_effects_keeps_its_input() {
+    fn stripping_a_decisions_effect_fields_preserves_its_input() {
         let input = decision(signal("order"), 20);
         let whole = stored::Decision {
             change: Some(Default::default()),

@@ -232,7 +232,7 @@ mod tests {
     const OLD_KEY_HEX: &str = "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f";
 
     #[test]
-    fn a_stored_value_keeps_its_format() {
+    fn the_format_of_encrypted_values_is_stable() {
         // Sealed by another implementation of RFC 8439.
         let sealed = hex::decode(
             "20bc641500ff4f7d070707070707070707070707d567fedd5646975ef4e94006b5bb748ce40b79c3d351",
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_opens_only_unchanged_and_under_its_own_name() {
+    fn decryption_fails_for_an_altered_value_or_another_name() {
         let keys = Keyring::parse(OLD_KEY).unwrap();
         let sealed = keys.seal("shop", "crm", b"s3cret").unwrap();
         assert_eq!(keys.open("shop", "crm", &sealed).unwrap(), b"s3cret");

@@ -98,7 +98,7 @@ fn a_lagging_replica_receives_only_what_it_lacks() {
 }
 
 #[test]
-fn history_may_be_ahead_of_the_state() {
+fn a_replica_catches_up_when_received_history_is_ahead_of_its_snapshot() {
     let mut source = TestShard::new();
     source.populate();
     let snapshot = source.first.checkpoint();
@@ -245,7 +245,7 @@ fn a_partial_transfer_is_replaced_by_another_senders() {
 }
 
 #[test]
-fn a_local_checkpoint_may_precede_the_snapshot() {
+fn a_replica_that_checkpoints_after_receiving_history_catches_up_from_the_log() {
     let mut source = TestShard::new();
     source.populate();
     let back = TestReplica::new();

@@ -131,7 +131,7 @@ fn check_equal(
 }
 
 #[test]
-fn definition_timing_does_not_change_results() {
+fn results_are_the_same_whether_definitions_are_saved_before_or_after_signals() {
     check_definition_timing(&[], |random| {
         [definitions(random, "web.signup"), events(random, false)].concat()
     });

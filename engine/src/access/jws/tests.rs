@@ -113,7 +113,7 @@ fn the_header_must_name_the_algorithm_exactly() {
 
 /// RFC 8725, section 2.1.
 #[test]
-fn a_published_or_empty_key_is_never_a_secret() {
+fn a_public_or_empty_key_is_rejected_as_an_hmac_secret() {
     let (token, published) = vector("HS256");
     assert!(!Jwt::parse(&token).unwrap().is_signed_with_key(&published));
     let (_, key) = vector("RS256");
@@ -131,7 +131,7 @@ fn a_short_rsa_key_verifies_nothing() {
 
 /// RFC 7517, section 4.
 #[test]
-fn a_key_serves_only_its_declared_purpose() {
+fn a_key_declared_for_another_purpose_does_not_verify_a_token() {
     for (field, right, wrong) in [
         ("kty", json!("EC"), json!("OKP")),
         ("crv", json!("P-384"), json!("P-256")),

@@ -397,7 +397,7 @@ mod tests {
     }
 
     #[test]
-    fn the_token_of_level_8_is_still_read_and_written() {
+    fn link_tokens_in_the_feature_level_8_format_are_still_read_and_written() {
         let token = "WyJkZWZhdWx0IiwiaWQiLCJhbm4iLCIxLTItMS4zLjAiLHsiam91cm5leSI6ImxvYW4iLC\
                      J0byI6ImFubkBleGFtcGxlLm9yZyJ9LCIiXQ.AtoKgb9yrffAA5tNceWwzQ";
         let mut old = link("");
@@ -412,7 +412,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tracked_link_leads_where_a_browser_would_go() {
+    fn a_tracked_link_redirects_to_the_href_as_a_browser_parses_it() {
         for (tag, expected) in [
             (r#"<a href="https://a.test/?x=1&amp;y=2">"#, "https://a.test/?x=1&y=2"),
             (r#"<a href="https://a.test/men&#x27;s">"#, "https://a.test/men's"),

@@ -197,7 +197,7 @@ async fn a_gone_endpoint_gets_nothing_until_it_is_saved_again() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_rate_holds_whatever_the_concurrency() {
+async fn the_rate_limit_is_respected_at_any_concurrency() {
     let limiter: Arc<EndpointLimiter> = Arc::default();
     let endpoint = v1::Endpoint { rate: 4.0, ..endpoint(100) };
     let start = Instant::now();

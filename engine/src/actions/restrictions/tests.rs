@@ -32,7 +32,7 @@ fn destinations_are_normalised_or_refused() {
 }
 
 #[test]
-fn a_name_allows_only_public_addresses_and_a_network_allows_any_name() {
+fn an_allowed_host_must_resolve_to_a_public_address_unless_its_network_is_listed() {
     const PUBLIC: &str = "93.184.215.14";
     for (entries, url, address, expected) in [
         ("", "https://a.example/", PUBLIC, false),
@@ -69,7 +69,7 @@ fn a_name_allows_only_public_addresses_and_a_network_allows_any_name() {
 }
 
 #[test]
-fn a_sender_is_judged_by_its_address_alone() {
+fn a_sender_is_allowed_only_if_its_address_matches_an_entry() {
     let entries = ["Shop.example", "*.müller.example", "Hello@Shared.example"]
         .map(|text| sender_entry(text).unwrap());
     let senders = AllowedSenders::for_workspace(&Workspace {

@@ -341,7 +341,7 @@ mod tests {
     use super::{Time, notice_precedes_timer};
 
     #[test]
-    fn a_timer_waits_for_a_held_notice_that_could_have_preceded_it() {
+    fn after_a_restore_an_overdue_timer_waits_for_a_possibly_earlier_audience_notice() {
         let at = |minutes: i64| Time(minutes * 60_000_000);
         let gap = (at(0), at(120));
         let timer = at(60);

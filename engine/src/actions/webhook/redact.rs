@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn any_character_of_a_secret_may_be_escaped() {
+    fn a_secret_is_masked_whichever_of_its_characters_are_escaped() {
         let mut redactor = Redactor::default();
         redactor.add("<a&'é 😀%41&");
         for echo in [
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_full_of_near_misses_is_masked_rather_than_searched() {
+    fn text_is_masked_once_partial_matches_exhaust_the_search_budget() {
         let mut redactor = Redactor::default();
         redactor.add(&("a".repeat(2_000) + "b"));
         assert!(redactor.mask_text(&"a".repeat(20_000)).ends_with(MASK));

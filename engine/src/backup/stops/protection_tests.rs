@@ -37,7 +37,7 @@ fn check_lists(edit: fn(&mut v1::Workspace, Option<AllowList>), rows: &[[&str; 3
 }
 
 #[test]
-fn a_workspace_reaches_only_the_destinations_that_both_states_allow() {
+fn a_restore_keeps_only_destinations_allowed_both_in_the_backup_and_later() {
     check_lists(
         |workspace, list| workspace.allowed_destinations = list,
         &[
@@ -56,7 +56,7 @@ fn a_workspace_reaches_only_the_destinations_that_both_states_allow() {
 }
 
 #[test]
-fn a_workspace_keeps_only_the_senders_and_origins_that_both_states_allow() {
+fn a_restore_keeps_only_senders_and_origins_allowed_both_in_the_backup_and_later() {
     check_lists(
         |workspace, list| workspace.allowed_senders = list,
         &[
@@ -77,7 +77,7 @@ fn a_workspace_keeps_only_the_senders_and_origins_that_both_states_allow() {
 }
 
 #[test]
-fn reads_stay_audited_in_a_workspace_that_had_no_record() {
+fn a_restore_keeps_read_auditing_on_for_a_workspace_without_a_record_in_the_backup() {
     let audited = |name| v1::Workspace { audit_reads: true, ..with_defaults(name) };
     let later =
         Catalog { workspaces: vec![audited("default"), audited("new")], ..Default::default() };

@@ -15,7 +15,7 @@ fn person(grants: &str) -> Option<Access> {
 }
 
 #[test]
-fn a_person_keeps_the_lesser_of_their_two_profiles() {
+fn a_restore_gives_a_person_the_lesser_of_their_backed_up_and_later_profiles() {
     for (before, later, expected) in [
         ("a:admin b:admin", "a:admin", "a:admin"),
         ("a:admin", "a:standard", "a:standard"),

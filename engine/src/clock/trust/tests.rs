@@ -34,7 +34,7 @@ fn running_node() -> ClockTrust {
 }
 
 #[test]
-fn a_jump_is_followed_only_if_a_majority_keeps_it() {
+fn a_clock_jump_is_adopted_only_if_it_persists_on_a_majority_of_nodes() {
     let month = 30 * DAY;
     // `expected` is how far the node's time is ahead immediately, after ten seconds and after an
     // hour.

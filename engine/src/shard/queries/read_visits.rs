@@ -270,7 +270,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn missing_history_does_not_invent_a_move() {
+    fn a_gap_in_history_appears_as_an_unknown_stage() {
         let moved = |(visit, from, to): (u32, &str, &str)| {
             let moved =
                 v1::event::Moved { from: from.to_owned(), to: to.to_owned(), visit, cause: None };

@@ -223,7 +223,7 @@ fn missing_and_empty_values_are_reported_unless_they_have_a_default() {
 }
 
 #[test]
-fn a_template_starts_with_its_subject() {
+fn a_template_without_a_subject_line_is_rejected() {
     for text in
         ["", "Hello", "Subject:\n\nHello", "Subject: a {{ b\n\nc", "Subject: a\n\n{{ b + }}"]
     {
