@@ -1,6 +1,6 @@
 // The default Trusted Types policy. It admits the console's own workers and the email that is being parsed for preview, and nothing
 // else, so that a programming error cannot turn text into markup or script.
-import { emailHtml } from "./components/email/inert";
+import { trustEmailHtml } from "./components/email/inert";
 
 interface PolicyFactory {
   createPolicy(
@@ -9,7 +9,7 @@ interface PolicyFactory {
   ): unknown;
 }
 
-export function ownScript(url: string, origin: string): string {
+export function requireOwnScriptUrl(url: string, origin: string): string {
   const target = new URL(url, origin);
   if (target.origin === origin && /^\/(assets|src|node_modules)\//.test(target.pathname)) return target.href;
   throw new TypeError(`not a script of the console: ${url}`);
@@ -18,7 +18,7 @@ export function ownScript(url: string, origin: string): string {
 export function installTrustedTypes() {
   const factory = (globalThis as { trustedTypes?: PolicyFactory }).trustedTypes;
   factory?.createPolicy("default", {
-    createScriptURL: (url) => ownScript(url, location.origin),
-    createHTML: emailHtml,
+    createScriptURL: (url) => requireOwnScriptUrl(url, location.origin),
+    createHTML: trustEmailHtml,
   });
 }

@@ -404,7 +404,7 @@ test("people are congratulated on their birthday, in their own time zone", { tag
 });
 
 test(
-  "rows follow each attribute's type, and a broadcast to everyone else is rescheduled",
+  "audience condition rows adapt to attribute types, and a broadcast with an exclusion is rescheduled",
   { tags: ["slow"] },
   async () => {
     const workspace = `typed-${runId}`;

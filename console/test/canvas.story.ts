@@ -25,7 +25,7 @@ async function readFirstEmail(user: User, workspace: string, subject: string, te
   await user.sees(new RegExp(`${text}[^]*Unsubscribe \\((?:http|mailto)`));
 }
 
-test("an abandoned cart: an email every three days until the purchase", async () => {
+test("an abandoned cart journey that emails every three days until purchase is built on the canvas", async () => {
   const workspace = `cart-${runId}`;
   await api.templates.put({
     workspace,
@@ -118,7 +118,7 @@ test("an abandoned cart: an email every three days until the purchase", async ()
 }, 240_000);
 
 test(
-  "a webinar: a confirmation, reminders that follow the date, and a sales task for attendees",
+  "a webinar journey with a confirmation, date reminders and a sales task is built on the canvas",
   { tags: ["slow"], timeout: 240_000 },
   async () => {
     const workspace = `webinar-${runId}`;
@@ -284,7 +284,7 @@ test(
 );
 
 test(
-  "a loan: entry options, filtered documents, earlier signals and typed values, with fields from the catalogue",
+  "a loan journey with entry options, filters and signal history is built from catalogue fields",
   { tags: ["slow"], timeout: 240_000 },
   async () => {
     const workspace = `loan-${runId}`;

@@ -16,7 +16,7 @@ function largeJourney(stages: number): string {
   return `journey: large\nentry: [{ on: a.b }]\nstages:\n${lines.join("\n")}\n`;
 }
 
-test("two clicks from Home show where customers are in a journey, and who", async () => {
+test("the journey diagram shows counts per stage and lists a stage's customers, two clicks from Home", async () => {
   const user = await User.with(browser, inject("console"));
   await user.open("/");
   const journey = user.page.getByRole("row").filter({ hasText: "From sign-up to first order" });

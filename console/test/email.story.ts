@@ -510,7 +510,7 @@ test("caps and quiet hours set in the form hold back email, and an exit withdraw
   expect(user.errors).toEqual([]);
 });
 
-test("a refused template shows the mistake at its field, and Duplicate spares its draft", async () => {
+test("a rejected template shows the error at its field, and Duplicate does not overwrite its draft", async () => {
   const workspace = `mistakes-${runId}`;
   await api.templates.put({ workspace, name: "offer", text: "Subject: Offer\n\nHello" });
   const user = await visit(workspace, "templates");

@@ -117,7 +117,7 @@ test("the journey's page names the winner, and a new version is rolled out from 
   expect(user.errors).toEqual([]);
 });
 
-test("a winner that earns less is not recommended", async () => {
+test("an experiment's winning group is not recommended if it earns less revenue", async () => {
   const workspace = `revenue-${runId}`;
   const metrics = "      metrics: [{ title: Revenue, on: [order.paid, coupon.used], sum: signal.data.amount }]\n";
   await publish(api, trialJourney.replace("      groups:\n", `${metrics}      groups:\n`), "Ada", workspace);

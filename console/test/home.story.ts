@@ -140,7 +140,7 @@ test("the numbers of the last 30 days agree with the records that they open", as
   expect(user.errors).toEqual([]);
 });
 
-test("an empty workspace leads to a first customer, and a template in use cannot be deleted", async () => {
+test("Home guides an empty workspace to its first customer, and a template in use cannot be deleted", async () => {
   const workspace = "fresh";
   const user = await User.with(browser, server.page);
   await user.open(`/w/${workspace}/`);

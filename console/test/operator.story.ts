@@ -54,7 +54,7 @@ describe("a cluster operator", () => {
     expect(user.errors).toEqual([]);
   });
 
-  test("sees at once that a node is gone, and which one", async () => {
+  test("is shown which node is unreachable when a node stops", async () => {
     const user = await openHome();
     const [, , third] = cluster.nodes;
     if (third === undefined) throw new Error("there is no third node");
@@ -67,7 +67,7 @@ describe("a cluster operator", () => {
     expect(user.errors).toEqual([]);
   });
 
-  test("settles the failed actions of an endpoint with three clicks", async () => {
+  test("resolves the failed actions of an endpoint with three clicks", async () => {
     const own = `settle-${runId}`;
     const receiver = await startReceiver();
     await seedFailedActions(apiOf(inject("server")), receiver, ["finn", "gro"], own);

@@ -37,7 +37,7 @@ test("the owner is set by mouse and gets the task, and Records filters by applic
   expect(user.errors).toEqual([]);
 });
 
-test("one block adds any action on a CRM record", async () => {
+test("a single palette block can add every kind of CRM record action", async () => {
   const { user, panel, block } = await blankCanvas(`crm-${runId}`);
   await block("Update CRM record").click();
   await enter(panel, "Record type", "lead");

@@ -77,7 +77,7 @@ test("one click shows the paths that customers take, and the map shows where tim
   expect(user.errors).toEqual([]);
 });
 
-test("the keyboard walks through the map, and the sliders say what they leave out", async () => {
+test("the map is navigable by keyboard, and the sliders report what they hide", async () => {
   const user = await User.with(browser, inject("console"));
   await user.open(basePath);
   await user.page.locator('[data-activity="shop.seen"]').waitFor();

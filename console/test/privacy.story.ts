@@ -55,7 +55,7 @@ test("an administrator exports a customer, erases them and gets a receipt", asyn
   await user.sees("Customer crm_id=7 not found");
 }, 120_000);
 
-test("an address leads to the records that carry it, and a mention is kept", async () => {
+test("a privacy search finds the records with an address, and erasure keeps those that only mention it", async () => {
   for (const field of ["work_email", "landlord_email", "owner_email"]) {
     const identifiers = [{ name: "order", value: field.replace("_email", "") }];
     const attributes = new TextEncoder().encode(JSON.stringify({ [field]: "bo@example.com" }));

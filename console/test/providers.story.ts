@@ -227,7 +227,7 @@ test("invalid responses are refused, and a test login says why", async () => {
   expect(await accounts()).not.toContain("eve@example.com");
 });
 
-test("no rule matches an unverified address", async () => {
+test("a provider's access rules do not match an unverified email address", async () => {
   await configure();
   const email = "kim@example.com";
   const rules = [
@@ -248,7 +248,7 @@ test("no rule matches an unverified address", async () => {
   });
 });
 
-test("failing user info takes no access away, and a group overage is explained", async () => {
+test("a failed user info request does not revoke access, and a group overage is explained", async () => {
   await configure();
   await logIn("una");
   await expect(logIn("una", { claims: { email: undefined }, info: 500 })).resolves.toBeDefined();

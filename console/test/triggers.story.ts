@@ -50,7 +50,7 @@ test("a duplicated stage waits for its own task, and a date is picked in the wor
   expect(user.errors).toEqual([]);
 });
 
-test("Test starts now and says why an entry is refused; Otherwise takes a customer without the value", async () => {
+test("a test run starts at the current time, explains a refused entry, and takes Otherwise if a value is missing", async () => {
   const workspace = `otherwise-${runId}`;
   const { user, page, panel, card, tests, block } = await blankCanvas(workspace);
   await enter(panel, "Signal", "joined");

@@ -1,33 +1,36 @@
 // Applies an operation to one or more records. Each call has its own request ID, so unanswered calls can be retried
 // safely.
 import { type ReactNode, useRef, useState } from "react";
-import { newId } from "../format/ids";
+import { newIdempotencyId } from "../format/ids";
 import { pluralise } from "../format/numbers";
 import { OperationError, type ApiError } from "../format/api-error";
 import style from "./batch.module.css";
 
 /** The most records that can be processed at once. Each takes one call. */
-export const batchLimit = 100;
+export const MAX_BATCH_RECORDS = 100;
 
 interface ItemFailure {
   label: string;
   error: ApiError;
 }
 
-export interface Batch {
+export interface BatchRunner {
   /** Processes the records that have not succeeded yet. Rejects with `OperationError` if any of them fails. */
   act: () => Promise<void>;
   /** The failed records with their errors. */
   results: ReactNode;
 }
 
-interface Item<T> {
+interface BatchItem<T> {
   item: T;
   key: string;
   label: string;
 }
 
-export function useBatch<T>(items: readonly Item<T>[], run: (item: T, id: string) => Promise<unknown>): Batch {
+export function useBatch<T>(
+  items: readonly BatchItem<T>[],
+  run: (item: T, id: string) => Promise<unknown>,
+): BatchRunner {
   const ids = useRef(new Map<string, string>());
   const done = useRef(new Set<string>());
   const [failed, setFailed] = useState<ItemFailure[]>([]);
@@ -35,7 +38,7 @@ export function useBatch<T>(items: readonly Item<T>[], run: (item: T, id: string
     const results: ItemFailure[] = [];
     for (const { item, key, label } of items) {
       if (done.current.has(key)) continue;
-      const id = ids.current.get(key) ?? newId();
+      const id = ids.current.get(key) ?? newIdempotencyId();
       ids.current.set(key, id);
       try {
         await run(item, id);

@@ -26,7 +26,7 @@ const valueMeanings = [
   ["complained", "Reported spam"],
 ] as const;
 
-const subjectOf = (answer: string) => answer.slice(0, answer.lastIndexOf("="));
+const answerSubject = (answer: string) => answer.slice(0, answer.lastIndexOf("="));
 
 export const hasQuestions = (columns: readonly ConsentColumn[]) => columns.some(({ question }) => question !== "");
 
@@ -41,9 +41,9 @@ export function ConsentColumns({ columns, answers, set }: Props) {
     <SelectField
       key={subject}
       label={label}
-      value={answers.find((answer) => subjectOf(answer) === subject)?.slice(subject.length + 1) ?? ""}
+      value={answers.find((answer) => answerSubject(answer) === subject)?.slice(subject.length + 1) ?? ""}
       onChange={({ target }) => {
-        const others = answers.filter((answer) => subjectOf(answer) !== subject);
+        const others = answers.filter((answer) => answerSubject(answer) !== subject);
         set(target.value === "" ? others : [...others, `${subject}=${target.value}`]);
       }}
     >
@@ -57,7 +57,7 @@ export function ConsentColumns({ columns, answers, set }: Props) {
   );
   const explained = answers
     .filter((answer) => valueMeanings.some(([meaning]) => answer.endsWith(`=${meaning}`)))
-    .map(subjectOf);
+    .map(answerSubject);
   return (
     <div className={style.columns}>
       {columns.map(({ name, question, unknownValues }, index) => {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { csvOf } from "./csv";
+import { formatCsv } from "./csv";
 
 test("CSV cells keep their values, and text never becomes a formula", () => {
   const rows = [
@@ -8,5 +8,5 @@ test("CSV cells keep their values, and text never becomes a formula", () => {
     ["=1+1", -2.5],
     ["two\nlines", undefined],
   ];
-  expect(csvOf(rows)).toBe('Path,Customers\r\n"a ""b"", c",3\r\n\'=1+1,-2.5\r\n"two\nlines",\r\n');
+  expect(formatCsv(rows)).toBe('Path,Customers\r\n"a ""b"", c",3\r\n\'=1+1,-2.5\r\n"two\nlines",\r\n');
 });

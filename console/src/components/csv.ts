@@ -18,14 +18,14 @@ function formatCell(cell: Cell, escape: FormulaEscape): string {
   return /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }
 
-export const csvOf = (rows: readonly (readonly Cell[])[], escape = withApostrophe): string =>
+export const formatCsv = (rows: readonly (readonly Cell[])[], escape = withApostrophe): string =>
   rows.map((row) => `${row.map((cell) => formatCell(cell, escape)).join(",")}\r\n`).join("");
 
 /** Saves a CSV file, with a byte order mark so that Excel reads it as UTF-8. */
 export const saveCsv = (name: string, text: string) =>
-  download(`${name}.csv`, new Blob(["\ufeff", text], { type: "text/csv;charset=utf-8" }));
+  downloadBlob(`${name}.csv`, new Blob(["\ufeff", text], { type: "text/csv;charset=utf-8" }));
 
-export function download(name: string, content: Blob) {
+export function downloadBlob(name: string, content: Blob) {
   const address = URL.createObjectURL(content);
   const link = document.createElement("a");
   link.href = address;

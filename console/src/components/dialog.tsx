@@ -59,7 +59,7 @@ export const DialogForm = ({ buttons, children, ...form }: ComponentProps<"form"
   </form>
 );
 
-interface DecisionProps {
+interface ConfirmDialogProps {
   title: ReactNode;
   /** The verb with its object: "Move to Live". */
   verb: string;
@@ -89,7 +89,7 @@ export function ConfirmDialog({
   act,
   done,
   children,
-}: DecisionProps) {
+}: ConfirmDialogProps) {
   const { submit, busy, error } = useWrite(async () => {
     await act();
     announce(done);

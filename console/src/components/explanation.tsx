@@ -4,7 +4,7 @@ import { IconButton } from "./button";
 import style from "./explanation.module.css";
 
 /** As in docs/measure/analytics.md. */
-const terms = [
+const glossaryTerms = [
   ["Entered", "Started a journey or path, or took a funnel’s first step."],
   ["Converted", "Ended a journey as converted, reached a path’s goal, or took a funnel’s last step."],
   ["Dropped off", "Ended, or ran out of time, without converting."],
@@ -12,14 +12,14 @@ const terms = [
   ["Conversion rate", "The share of entries that converted. Entries that were merged into another are not counted."],
 ] as const;
 
-export const termLines: readonly ReactNode[] = terms.map(([term, meaning]) => (
+export const glossaryLines: readonly ReactNode[] = glossaryTerms.map(([term, meaning]) => (
   <span key={term}>
     <b>{term}:</b> {meaning}
   </span>
 ));
 
 /** Each child is a paragraph. */
-export function Explanation({ children = termLines }: { children?: ReactNode }) {
+export function Explanation({ children = glossaryLines }: { children?: ReactNode }) {
   const id = useId();
   const [isOpen, setOpen] = useState(false);
   return (

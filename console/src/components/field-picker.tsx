@@ -17,7 +17,7 @@ export function typeInto(control: TextControl, from: number, to: number, text: s
 }
 
 /** Attributes get a default, because a message fails for every customer who lacks one of its values. */
-export function placeholderOf(expression: string): string {
+export function fieldPlaceholder(expression: string): string {
   if (!/^customer\b/.test(expression) || /^customer\.(?:id|email)$/.test(expression)) return `{{ ${expression} }}`;
   return `{{ ${expression} | default: "${/^customer\.(?:first_?)?name$/i.test(expression) ? "there" : ""}" }}`;
 }
@@ -37,7 +37,7 @@ export function FieldPicker({ groups, target, className, url }: FieldPickerProps
     const { value } = control;
     const from = control.selectionStart ?? value.length;
     const gap = !url && from === value.length && /[\p{L}\d,]$/u.test(value) ? " " : "";
-    typeInto(control, from, control.selectionEnd ?? from, gap + placeholderOf(expression));
+    typeInto(control, from, control.selectionEnd ?? from, gap + fieldPlaceholder(expression));
   };
   return <FieldSelect groups={groups} className={className} insert={insert} />;
 }

@@ -2,27 +2,27 @@
 import { Link, type Route } from "../routing";
 import { SegmentBar, Sparkline } from "./chart/small";
 import { pluralise, formatNumber, formatPercent } from "../format/numbers";
-import { titleOf } from "../format/states";
+import { humaniseId } from "../format/states";
 import style from "./journey-cells.module.css";
 import { MutedText, ScreenReaderText } from "./text";
 
 /** The number of stages that are named under the bar. One more is named if it is the only other one. */
 const MAX_NAMED_STAGES = 2;
 
-interface StagesProps {
+interface StageBarProps {
   journey: string;
   /** In the journey's order. */
   stages: readonly { stage: string; title: string; here: bigint; end: boolean }[];
 }
 
 /** The customers in progress, by stage. Later stages are darker. */
-export function StageBar({ journey, stages }: StagesProps) {
+export function StageBar({ journey, stages }: StageBarProps) {
   const occupied = stages
     .filter(({ end, here }) => !end && here > 0n)
     .map(({ stage, title, here }, at, all) => ({
       key: stage,
       value: Number(here),
-      name: title === "" || title === stage ? titleOf(stage) : title,
+      name: title === "" || title === stage ? humaniseId(stage) : title,
       colour: `color-mix(in srgb, var(--in-progress) ${35 + (65 * (at + 1)) / all.length}%, var(--surface))`,
     }));
   const fullest = occupied.toSorted((a, b) => b.value - a.value);

@@ -31,24 +31,24 @@ export interface PickerOption<T extends string = string> {
 
 // The library is large, so pages don't wait for it. Until it arrives, each control is a disabled button that looks the same.
 // React.lazy would hold that placeholder for 300 ms.
-let popups: typeof Popups | undefined;
+let popupsModule: typeof Popups | undefined;
 const listeners = new Set<() => void>();
 
-function subscribe(listener: () => void) {
+function subscribeToPopups(listener: () => void) {
   listeners.add(listener);
   return () => void listeners.delete(listener);
 }
 
 async function loadPopups() {
-  popups ??= await import("./popups");
+  popupsModule ??= await import("./popups");
   for (const listener of listeners) listener();
 }
 
 function usePopups() {
-  useEffect(() => void (popups ?? loadPopups()), []);
+  useEffect(() => void (popupsModule ?? loadPopups()), []);
   return useSyncExternalStore(
-    subscribe,
-    () => popups,
+    subscribeToPopups,
+    () => popupsModule,
     () => undefined,
   );
 }

@@ -1,13 +1,13 @@
 // A page of message records, with what happened to each.
 import type { Identifier } from "../routing";
-import { titleOf } from "../format/states";
+import { humaniseId } from "../format/states";
 import { type Column, EmptyState, Pager, MutedText, Table, Tag, Time, type usePager } from ".";
 import type { Tone } from "./text";
 
-const tones: Record<string, Tone> = { Waiting: "held", Sent: "good", Failed: "bad", Bounced: "bad" };
-const reactions = ["opened", "clicked", "complained", "unsubscribed"] as const;
+const tonesByStatus: Record<string, Tone> = { Waiting: "held", Sent: "good", Failed: "bad", Bounced: "bad" };
+const recipientReactions = ["opened", "clicked", "complained", "unsubscribed"] as const;
 
-interface Message extends Partial<Record<`${"sent" | (typeof reactions)[number]}At`, bigint>> {
+interface Message extends Partial<Record<`${"sent" | (typeof recipientReactions)[number]}At`, bigint>> {
   id: string;
   execution: string;
   customer?: Identifier;
@@ -16,16 +16,16 @@ interface Message extends Partial<Record<`${"sent" | (typeof reactions)[number]}
   createdAt: bigint;
 }
 
-const Result = ({ message }: { message: Message }) => (
+const MessageResult = ({ message }: { message: Message }) => (
   <span>
-    <Tag tone={tones[message.result] ?? "quiet"}>{message.result}</Tag>{" "}
-    {titleOf(reactions.filter((name) => message[`${name}At`] !== undefined).join(", "))}{" "}
+    <Tag tone={tonesByStatus[message.result] ?? "quiet"}>{message.result}</Tag>{" "}
+    {humaniseId(recipientReactions.filter((name) => message[`${name}At`] !== undefined).join(", "))}{" "}
     <MutedText>{message.reason}</MutedText>
   </span>
 );
 
 const commonColumns: Column<Message>[] = [
-  { key: "result", title: "Result", render: (message) => <Result message={message} /> },
+  { key: "result", title: "Result", render: (message) => <MessageResult message={message} /> },
   { key: "time", title: "Time", render: (message) => <Time at={message.sentAt ?? message.createdAt} /> },
 ];
 

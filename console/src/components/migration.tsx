@@ -20,7 +20,7 @@ const timerOutcomes = [
 ] as const;
 
 /** The part of `Journeys.PlanMigration`'s response that is shown. */
-interface Plan extends Record<CountKey, bigint> {
+interface MigrationPlanSummary extends Record<CountKey, bigint> {
   stages: readonly { stage: string; to: string; executions: bigint; problem: string }[];
   targets: readonly { stage: string; canWait: boolean }[];
   timers: readonly (Record<(typeof timerOutcomes)[number][0], bigint> & { place: string; description: string })[];
@@ -30,7 +30,7 @@ interface Plan extends Record<CountKey, bigint> {
   missingShards: readonly number[];
 }
 
-interface Choices {
+interface MigrationChoices {
   isOn: boolean;
   from?: number;
   stages: Record<string, string>;
@@ -38,12 +38,12 @@ interface Choices {
 }
 
 interface Props {
-  choices: Choices;
-  choose: (choices: Choices) => void;
+  choices: MigrationChoices;
+  choose: (choices: MigrationChoices) => void;
   sources: readonly number[];
   from: number | undefined;
   to: number;
-  plan: Plan | undefined;
+  plan: MigrationPlanSummary | undefined;
   /** Whether the plan is for the current choices. */
   isCurrent: boolean;
   error: ApiError | undefined;
@@ -52,7 +52,7 @@ interface Props {
   title: (stage: string, version: number) => string;
 }
 
-function StageMap({ plan, choices, choose, from = 0, to, title }: Props & { plan: Plan }) {
+function StageMappingFields({ plan, choices, choose, from = 0, to, title }: Props & { plan: MigrationPlanSummary }) {
   const exists = (name: string) => plan.targets.some(({ stage }) => stage === name);
   // An empty stage that was renamed matters too, because timers are paired by the stage that they lead to.
   const shown = plan.stages.filter(({ stage, executions }) => executions > 0n || !exists(stage));
@@ -92,7 +92,7 @@ function StageMap({ plan, choices, choose, from = 0, to, title }: Props & { plan
   );
 }
 
-function Effects({ plan, from = 0, to, title }: Props & { plan: Plan }) {
+function MigrationEffects({ plan, from = 0, to, title }: Props & { plan: MigrationPlanSummary }) {
   const isQuiet = plan.moveAtOnce + plan.actAtOnce === 0n;
   const isPartial = plan.examined < plan.executions || plan.atLeast || plan.missingShards.length > 0;
   return (
@@ -154,7 +154,7 @@ export function MigrationForm(props: Props) {
           ))}
         </SelectField>
       )}
-      {plan && <StageMap {...props} plan={plan} />}
+      {plan && <StageMappingFields {...props} plan={plan} />}
       <Checkbox
         label="Recompute timers"
         hint="Count them from their usual start with the new durations. Otherwise, running timers keep their due times."
@@ -166,7 +166,7 @@ export function MigrationForm(props: Props) {
       ) : !plan || !isCurrent ? (
         <LoadingSkeleton lines={2} what="Planning the migration" />
       ) : (
-        plan.stages.every(({ problem }) => problem === "") && <Effects {...props} plan={plan} />
+        plan.stages.every(({ problem }) => problem === "") && <MigrationEffects {...props} plan={plan} />
       )}
       <MutedText>Entry actions do not run again, and actions that have run are not undone.</MutedText>
     </div>

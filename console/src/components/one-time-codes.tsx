@@ -4,13 +4,13 @@ import { announce, Button, buttonClass, CopyableCommand, TextField } from ".";
 import style from "./one-time-codes.module.css";
 
 /** The light modules that a QR code needs around it. */
-const margin = 4;
+const QR_QUIET_ZONE = 4;
 
 function QrCode({ rows }: { rows: string[] }) {
-  const size = rows.length + 2 * margin;
+  const size = rows.length + 2 * QR_QUIET_ZONE;
   const bars = rows.flatMap((row, y) =>
     [...row.matchAll(/1+/g)].map(
-      ({ index, 0: { length } }) => `M${index + margin} ${y + margin}h${length}v1h-${length}z`,
+      ({ index, 0: { length } }) => `M${index + QR_QUIET_ZONE} ${y + QR_QUIET_ZONE}h${length}v1h-${length}z`,
     ),
   );
   // Scanners need dark on light, whatever the theme.
@@ -23,7 +23,7 @@ function QrCode({ rows }: { rows: string[] }) {
   );
 }
 
-export function NewKey({ generated }: { generated: { key: string; qrRows: string[] } }) {
+export function NewAuthenticatorKey({ generated }: { generated: { key: string; qrRows: string[] } }) {
   return (
     <>
       <p>Scan this with an authenticator app, or enter the key below it. Then enter the code that the app shows.</p>

@@ -4,7 +4,7 @@ import { formatNumber } from "../format/numbers";
 import { Button } from "./button";
 import style from "./table.module.css";
 
-export interface Paging {
+export interface PagerState {
   /** The page token to request. */
   token: string;
   /** Starts at 1. */
@@ -15,7 +15,7 @@ export interface Paging {
 }
 
 /** Remembers the tokens of the pages visited, and returns to the first page when `query` changes. */
-export function usePager(query = ""): Paging {
+export function usePager(query = ""): PagerState {
   const [state, setState] = useState({ query, tokens: [] as string[] });
   if (state.query !== query) setState({ query, tokens: [] });
   const tokens = state.query === query ? state.tokens : [];
@@ -29,7 +29,7 @@ export function usePager(query = ""): Paging {
 }
 
 interface PagerProps {
-  pager: Paging;
+  pager: PagerState;
   /** The token of the next page; empty on the last one. */
   next: string;
   /** The rows shown are still those of an earlier request. */

@@ -8,7 +8,7 @@ import { Icon } from "./icon";
 import type { MenuItem, PickerOption } from "./menu";
 import style from "./menu.module.css";
 
-interface Trigger {
+interface PopupTrigger {
   "aria-label": string;
   className: string;
   title?: string;
@@ -35,9 +35,14 @@ function useContainer() {
   return [container, ref] as const;
 }
 
-const position = { className: style.positioner, positionMethod: "fixed", sideOffset: 4, collisionPadding: 8 } as const;
+const positionerProps = {
+  className: style.positioner,
+  positionMethod: "fixed",
+  sideOffset: 4,
+  collisionPadding: 8,
+} as const;
 
-function Item({ label, icon, run, to, checked, danger, disabled }: MenuItem) {
+function PopupMenuItem({ label, icon, run, to, checked, danger, disabled }: MenuItem) {
   const className = danger ? `${style.item} ${style.danger}` : style.item;
   const content = (
     <>
@@ -63,19 +68,27 @@ function Item({ label, icon, run, to, checked, danger, disabled }: MenuItem) {
   );
 }
 
-export function MenuPopup({ trigger, items, align }: { trigger: Trigger; items: MenuItem[]; align: "start" | "end" }) {
+export function MenuPopup({
+  trigger,
+  items,
+  align,
+}: {
+  trigger: PopupTrigger;
+  items: MenuItem[];
+  align: "start" | "end";
+}) {
   const [container, ref] = useContainer();
   return (
     <Menu.Root modal={false}>
       <Menu.Trigger ref={ref} {...trigger} />
       <Menu.Portal container={container}>
-        <Menu.Positioner {...position} align={align}>
+        <Menu.Positioner {...positionerProps} align={align}>
           <Menu.Popup className={style.popup}>
             {groupByHeading(items).map((group, at) => (
               <Menu.Group key={at} className={style.group}>
                 {group.heading && <Menu.GroupLabel className={style.heading}>{group.heading}</Menu.GroupLabel>}
                 {group.items.map((item, index) => (
-                  <Item key={index} {...item} />
+                  <PopupMenuItem key={index} {...item} />
                 ))}
               </Menu.Group>
             ))}
@@ -87,7 +100,7 @@ export function MenuPopup({ trigger, items, align }: { trigger: Trigger; items: 
 }
 
 interface PickerPopupProps<T extends string> {
-  trigger: Trigger;
+  trigger: PopupTrigger;
   value: T | null;
   options: readonly PickerOption<T>[];
   choose: (value: T) => void;
@@ -109,7 +122,7 @@ export function PickerPopup<T extends string>({ trigger, value, options, choose,
       >
         <Select.Trigger ref={ref} {...trigger} />
         <Select.Portal container={container}>
-          <Select.Positioner {...position} align="start" alignItemWithTrigger={false}>
+          <Select.Positioner {...positionerProps} align="start" alignItemWithTrigger={false}>
             <Select.Popup className={style.popup} aria-label={trigger["aria-label"]}>
               {groupByHeading(options).map((group, at) => (
                 <Select.Group key={at} className={style.group}>

@@ -1,20 +1,20 @@
 // Whom a broadcast or an enrolment would reach, and the ceiling that it is confirmed with.
 import { useState } from "react";
-import { proposeCeiling } from "../document/ceilings";
+import { suggestRecipientLimit } from "../document/ceilings";
 import { pluralise, formatNumber } from "../format/numbers";
 import { TextField } from "./field";
 import style from "./reach.module.css";
 
-type Reasons = readonly { code: string; reason: string; count: bigint }[];
+type ReasonCounts = readonly { code: string; reason: string; count: bigint }[];
 
-export interface Reach {
+export interface ReachCounts {
   members: bigint;
   reached: bigint;
-  excluded: Reasons;
-  notes: Reasons;
+  excluded: ReasonCounts;
+  notes: ReasonCounts;
 }
 
-const ReasonList = ({ title, reasons }: { title: string; reasons: Reasons }) =>
+const ReasonList = ({ title, reasons }: { title: string; reasons: ReasonCounts }) =>
   reasons.length > 0 && (
     <>
       <p>{title}:</p>
@@ -34,7 +34,7 @@ export function ReachSummary({
   verb,
   noun = "member",
 }: {
-  reach: Reach;
+  reach: ReachCounts;
   verb: string;
   noun?: string;
 }) {
@@ -52,7 +52,7 @@ export function ReachSummary({
 /** The field for `at_most`, filled in with room to grow. `value` is undefined while it is invalid or too low. */
 export function useRecipientLimit(members: bigint | undefined, hint: string) {
   const [typed, setTyped] = useState<string>();
-  const text = typed ?? (members === undefined ? "" : String(proposeCeiling(Number(members))));
+  const text = typed ?? (members === undefined ? "" : String(suggestRecipientLimit(Number(members))));
   const entered = /^[1-9]\d{0,9}$/.test(text.trim()) ? BigInt(text.trim()) : undefined;
   const isTooLow = entered !== undefined && members !== undefined && entered < members;
   const error = isTooLow

@@ -3,12 +3,12 @@ import { navigate, Link, type Route, usePermissions } from "../routing";
 import { buttonClass } from "./button";
 import { ChoiceGroup } from "./field";
 
-const routes = {
+const routesByTab = {
   executions: { page: "executions", filter: {}, order: "started", newest: true },
   records: { page: "records" },
 } satisfies Record<string, Route>;
 
-export function RecordTabs({ current }: { current: keyof typeof routes }) {
+export function RecordTabs({ current }: { current: keyof typeof routesByTab }) {
   const can = usePermissions();
   if (!can("executions.read") || !can("paths.read")) return null;
   return (
@@ -20,7 +20,7 @@ export function RecordTabs({ current }: { current: keyof typeof routes }) {
           ["executions", "In journeys"],
           ["records", "In paths"],
         ]}
-        choose={(page) => navigate(routes[page])}
+        choose={(page) => navigate(routesByTab[page])}
       />
     </div>
   );

@@ -7,7 +7,7 @@ interface Props {
   set: (checked: boolean) => void;
 }
 
-export function RecordingCheck({ checked, disabled, set }: Props) {
+export function RecordingCheckbox({ checked, disabled, set }: Props) {
   return (
     <Checkbox
       label="Record every signal"

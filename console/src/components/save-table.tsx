@@ -1,24 +1,24 @@
 // The buttons that save a table as a file.
 import { Button } from "./button";
-import { type Cell, csvOf, download, saveCsv } from "./csv";
+import { type Cell, formatCsv, downloadBlob, saveCsv } from "./csv";
 import { ErrorBox } from "./panel";
 import style from "./table.module.css";
 import { useWrite } from "./write";
 
-type Cells = readonly (readonly Cell[])[];
+type CellRows = readonly (readonly Cell[])[];
 
 interface SaveTableProps {
   /** The file's name, without an extension. */
   file: string;
   /** The headings and every row, including those that are not on the page. Rejects with `OperationError`. */
-  cells: () => Cells | Promise<Cells>;
+  cells: () => CellRows | Promise<CellRows>;
 }
 
 export function SaveTable({ file, cells }: SaveTableProps) {
   const { run, busy, error } = useWrite(async (format: "csv" | "xlsx") => {
     const all = await cells();
-    if (format === "csv") saveCsv(file, csvOf(all));
-    else download(`${file}.xlsx`, await (await import("./workbook")).workbookOf(all));
+    if (format === "csv") saveCsv(file, formatCsv(all));
+    else downloadBlob(`${file}.xlsx`, await (await import("./workbook")).createWorkbook(all));
   });
   return (
     <div className={style.save}>

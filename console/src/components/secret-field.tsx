@@ -7,7 +7,7 @@ import style from "./secret-field.module.css";
 export { secretDraftOf, hasSecret, type SecretDraft } from "../format/secret-draft";
 
 /** The part of `useSecretFields` that a field needs. */
-interface Secrets {
+interface SecretFieldStore {
   all: readonly { name: string; savedAt?: bigint }[];
   read: { data?: unknown };
   canStore: boolean;
@@ -28,7 +28,7 @@ interface Props {
   hint?: string;
   /** Whether the form can be saved without this secret. */
   optional?: boolean;
-  secrets: Secrets;
+  secrets: SecretFieldStore;
   draft: SecretDraft;
   set: (draft: SecretDraft) => void;
 }

@@ -75,7 +75,7 @@ export function Row<T>({
 const VirtualisedBody = lazy(() => import("./long-table")) as typeof LongTable;
 
 /** The headings and rows of a table's file. */
-export function savedCells<T>(columns: readonly Column<T>[], rows: readonly T[]): Cell[][] {
+export function toExportRows<T>(columns: readonly Column<T>[], rows: readonly T[]): Cell[][] {
   const saved = columns.flatMap((column) => column.saved ?? []);
   return [saved.map(([title]) => title), ...rows.map((row) => saved.map(([, value]) => value(row)))];
 }
@@ -87,7 +87,7 @@ export function Table<T>({ file, all, ...props }: TableProps<T>) {
     <>
       {table}
       <div className={style.below}>
-        <SaveTable file={file} cells={async () => savedCells(props.columns, (await all?.()) ?? props.rows)} />
+        <SaveTable file={file} cells={async () => toExportRows(props.columns, (await all?.()) ?? props.rows)} />
       </div>
     </>
   );

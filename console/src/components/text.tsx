@@ -1,6 +1,6 @@
 // Small text components for statuses, times and commands.
 import { type ReactNode, useEffect, useState } from "react";
-import { clockTime, formatExactTime, toDate, formatRelativeTime } from "../format/times";
+import { formatClockTime, formatExactTime, toDate, formatRelativeTime } from "../format/times";
 import { Button } from "./button";
 import { Icon, type IconName } from "./icon";
 import style from "./text.module.css";
@@ -28,7 +28,7 @@ export const ScreenReaderText = ({ children }: { children: ReactNode }) => (
 export function Time({ at, as = "when" }: { at: bigint; as?: "when" | "clock" }) {
   return (
     <time dateTime={toDate(at).toISOString()} title={formatExactTime(at)}>
-      {as === "clock" ? clockTime(at) : formatRelativeTime(at)}
+      {as === "clock" ? formatClockTime(at) : formatRelativeTime(at)}
     </time>
   );
 }

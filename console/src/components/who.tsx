@@ -1,6 +1,6 @@
 // The name and reason fields of a manual operation. The name is asked for once and then remembered.
 import { type ReactNode, useState } from "react";
-import { myName, setMyName } from "../format/me";
+import { currentUserName, setCurrentUserName } from "../format/me";
 import { TextArea, TextField } from "./field";
 
 export interface ActorFields {
@@ -18,7 +18,7 @@ export function useActorFields({
   why = "Reason",
   optional = false,
 }: { why?: string | false; optional?: boolean } = {}): ActorFields {
-  const [known] = useState(myName);
+  const [known] = useState(currentUserName);
   const [name, setName] = useState(known);
   const [reason, setReason] = useState("");
   const needsReason = why !== false && !optional;
@@ -27,7 +27,7 @@ export function useActorFields({
     reason: reason.trim(),
     name: name.trim(),
     actor: () => {
-      setMyName(name);
+      setCurrentUserName(name);
       return name.trim();
     },
     fields: (

@@ -2,16 +2,16 @@
 import type { Cell } from "./csv";
 
 /** Excel's limits. Further rows go on another sheet. */
-const sheetRows = 1_048_576;
-const cellLength = 32_767;
+const MAX_SHEET_ROWS = 1_048_576;
+const MAX_CELL_LENGTH = 32_767;
 
-const schemas = "http://schemas.openxmlformats.org";
-const mainNamespace = `xmlns="${schemas}/spreadsheetml/2006/main"`;
-const relations = `${schemas}/officeDocument/2006/relationships`;
-const mediaType = "application/vnd.openxmlformats-officedocument.spreadsheetml";
+const SCHEMAS_URL = "http://schemas.openxmlformats.org";
+const mainNamespace = `xmlns="${SCHEMAS_URL}/spreadsheetml/2006/main"`;
+const RELATIONSHIPS_NAMESPACE = `${SCHEMAS_URL}/officeDocument/2006/relationships`;
+const MEDIA_TYPE_PREFIX = "application/vnd.openxmlformats-officedocument.spreadsheetml";
 
 /** The styles 1 to 3 are for text, times and headings. */
-const styles = `<styleSheet ${mainNamespace}>
+const stylesXml = `<styleSheet ${mainNamespace}>
 <numFmts><numFmt numFmtId="164" formatCode="yyyy-mm-dd hh:mm:ss"/></numFmts>
 <fonts><font><sz val="11"/><name val="Calibri"/></font><font><b/><sz val="11"/><name val="Calibri"/></font></fonts>
 <fills><fill><patternFill patternType="none"/></fill><fill><patternFill patternType="gray125"/></fill></fills>
@@ -22,7 +22,7 @@ const styles = `<styleSheet ${mainNamespace}>
 /** Excel writes the characters that XML cannot hold as `_x0001_`, so text of that form needs escaping too. */
 const escapeXml = (text: string) =>
   text
-    .slice(0, cellLength)
+    .slice(0, MAX_CELL_LENGTH)
     .replace(/[&<>]/g, (sign) => `&#${sign.charCodeAt(0)};`)
     .replace(/_(?=x[\da-f]{4}_)|[^\t\n -\ufffd]/gi, (unit) => `_x${unit.charCodeAt(0).toString(16).padStart(4, "0")}_`);
 
@@ -49,17 +49,19 @@ const sheetXml = (rows: readonly (readonly Cell[])[]) => [
   "</sheetData></worksheet>",
 ];
 
-const relationships = (all: readonly (readonly [type: string, target: string])[]) => [
-  `<Relationships xmlns="${schemas}/package/2006/relationships">`,
-  ...all.map(([type, target], at) => `<Relationship Id="r${at}" Type="${relations}/${type}" Target="${target}"/>`),
+const relationshipsXml = (all: readonly (readonly [type: string, target: string])[]) => [
+  `<Relationships xmlns="${SCHEMAS_URL}/package/2006/relationships">`,
+  ...all.map(
+    ([type, target], at) => `<Relationship Id="r${at}" Type="${RELATIONSHIPS_NAMESPACE}/${type}" Target="${target}"/>`,
+  ),
   "</Relationships>",
 ];
 
-const u16 = (value: number) => [value & 0xff, (value >>> 8) & 0xff];
-const u32 = (value: number) => [...u16(value), ...u16(value >>> 16)];
+const encodeU16 = (value: number) => [value & 0xff, (value >>> 8) & 0xff];
+const encodeU32 = (value: number) => [...encodeU16(value), ...encodeU16(value >>> 16)];
 
 /** A ZIP archive. The browser's gzip provides each file's compressed data and checksum. */
-async function zip(files: readonly (readonly [name: string, parts: string[]])[]): Promise<BlobPart[]> {
+async function createZipArchive(files: readonly (readonly [name: string, parts: string[]])[]): Promise<BlobPart[]> {
   const entries: BlobPart[] = [];
   const directory: number[] = [];
   let offset = 0;
@@ -70,32 +72,52 @@ async function zip(files: readonly (readonly [name: string, parts: string[]])[])
     const [data, checksum] = [gzip.subarray(10, -8), gzip.subarray(-8, -4)];
     const name = new TextEncoder().encode(path);
     // Version 2.0, no flags, deflate, and the date 1980-01-01.
-    const format = [20, 0, 8, 0, 33].flatMap(u16);
-    const fields = [...format, ...checksum, ...u32(data.length), ...u32(text.size), ...u16(name.length), ...u16(0)];
-    const header = Uint8Array.from([...u32(0x04034b50), ...fields, ...name]);
-    directory.push(...u32(0x02014b50), ...u16(20), ...fields, ...[0, 0, 0, 0, 0].flatMap(u16), ...u32(offset), ...name);
+    const format = [20, 0, 8, 0, 33].flatMap(encodeU16);
+    const fields = [
+      ...format,
+      ...checksum,
+      ...encodeU32(data.length),
+      ...encodeU32(text.size),
+      ...encodeU16(name.length),
+      ...encodeU16(0),
+    ];
+    const header = Uint8Array.from([...encodeU32(0x04034b50), ...fields, ...name]);
+    directory.push(
+      ...encodeU32(0x02014b50),
+      ...encodeU16(20),
+      ...fields,
+      ...[0, 0, 0, 0, 0].flatMap(encodeU16),
+      ...encodeU32(offset),
+      ...name,
+    );
     entries.push(header, data);
     offset += header.length + data.length;
   }
-  const counts = [0, 0, files.length, files.length].flatMap(u16);
-  const end = [...u32(0x06054b50), ...counts, ...u32(directory.length), ...u32(offset), ...u16(0)];
+  const counts = [0, 0, files.length, files.length].flatMap(encodeU16);
+  const end = [
+    ...encodeU32(0x06054b50),
+    ...counts,
+    ...encodeU32(directory.length),
+    ...encodeU32(offset),
+    ...encodeU16(0),
+  ];
   return [...entries, Uint8Array.from([...directory, ...end])];
 }
 
 /** A workbook of a table whose first row has the headings. */
-export async function workbookOf([headings = [], ...rows]: readonly (readonly Cell[])[]): Promise<Blob> {
-  const size = sheetRows - 1;
+export async function createWorkbook([headings = [], ...rows]: readonly (readonly Cell[])[]): Promise<Blob> {
+  const size = MAX_SHEET_ROWS - 1;
   const sheets = Array.from({ length: Math.max(1, Math.ceil(rows.length / size)) }, (_, at) => ({
     path: `worksheets/sheet${at + 1}.xml`,
     xml: sheetXml([headings, ...rows.slice(at * size, (at + 1) * size)]),
   }));
   const override = (path: string, type: string) =>
-    `<Override PartName="/xl/${path}" ContentType="${mediaType}.${type}+xml"/>`;
-  const parts = await zip([
+    `<Override PartName="/xl/${path}" ContentType="${MEDIA_TYPE_PREFIX}.${type}+xml"/>`;
+  const parts = await createZipArchive([
     [
       "[Content_Types].xml",
       [
-        `<Types xmlns="${schemas}/package/2006/content-types">`,
+        `<Types xmlns="${SCHEMAS_URL}/package/2006/content-types">`,
         `<Default Extension="rels" ContentType="application/vnd.openxmlformats-package.relationships+xml"/>`,
         override("workbook.xml", "sheet.main"),
         override("styles.xml", "styles"),
@@ -103,21 +125,21 @@ export async function workbookOf([headings = [], ...rows]: readonly (readonly Ce
         "</Types>",
       ],
     ],
-    ["_rels/.rels", relationships([["officeDocument", "xl/workbook.xml"]])],
+    ["_rels/.rels", relationshipsXml([["officeDocument", "xl/workbook.xml"]])],
     [
       "xl/workbook.xml",
       [
-        `<workbook ${mainNamespace} xmlns:r="${relations}"><bookViews><workbookView/></bookViews><sheets>`,
+        `<workbook ${mainNamespace} xmlns:r="${RELATIONSHIPS_NAMESPACE}"><bookViews><workbookView/></bookViews><sheets>`,
         ...sheets.map((_, at) => `<sheet name="Sheet${at + 1}" sheetId="${at + 1}" r:id="r${at}"/>`),
         "</sheets></workbook>",
       ],
     ],
     [
       "xl/_rels/workbook.xml.rels",
-      relationships([...sheets.map(({ path }) => ["worksheet", path] as const), ["styles", "styles.xml"]]),
+      relationshipsXml([...sheets.map(({ path }) => ["worksheet", path] as const), ["styles", "styles.xml"]]),
     ],
-    ["xl/styles.xml", [styles]],
+    ["xl/styles.xml", [stylesXml]],
     ...sheets.map(({ path, xml }): [string, string[]] => [`xl/${path}`, xml]),
   ]);
-  return new Blob(parts, { type: `${mediaType}.sheet` });
+  return new Blob(parts, { type: `${MEDIA_TYPE_PREFIX}.sheet` });
 }

@@ -27,7 +27,7 @@ export const offeredActions = (Object.keys(actionKinds) as ActionKind[])
 export const isActionKind = (word: string): word is ActionKind => Object.hasOwn(actionKinds, word);
 
 /** An action is a map with one key, its kind. */
-export const kindOf = (action: Value | undefined): ActionKind | undefined =>
+export const actionKindOf = (action: Value | undefined): ActionKind | undefined =>
   isMap(action) ? Object.keys(action).find(isActionKind) : undefined;
 
 /** The paths of all actions of a stage, or of the journey itself for the empty path. */

@@ -5,7 +5,7 @@ const MAX_PER_DAY = 100_000;
 const MIN_PER_DAY = 100;
 
 /** Rounds up to two significant digits. */
-function roundUp(count: number): number {
+function roundUpToTwoDigits(count: number): number {
   const whole = Math.ceil(count);
   const step = 10 ** Math.max(0, String(whole).length - 2);
   return Math.ceil(whole / step) * step;
@@ -17,8 +17,8 @@ function roundUp(count: number): number {
 const customersPerDailyEntry = { audience: 10, year: 365 / 3, month: 30 / 3 };
 
 /** A `per_day` for an audience with `size` members, or for a repeating date of `size` customers. */
-export const proposePerDay = (trigger: keyof typeof customersPerDailyEntry, size: number) =>
-  Math.min(MAX_PER_DAY, Math.max(MIN_PER_DAY, roundUp(size / customersPerDailyEntry[trigger])));
+export const suggestDailyLimit = (trigger: keyof typeof customersPerDailyEntry, size: number) =>
+  Math.min(MAX_PER_DAY, Math.max(MIN_PER_DAY, roundUpToTwoDigits(size / customersPerDailyEntry[trigger])));
 
 /** A ceiling for a list of `members`, with room to grow by a fifth, and by at least ten. */
-export const proposeCeiling = (members: number) => roundUp(members + Math.max(10, members / 5));
+export const suggestRecipientLimit = (members: number) => roundUpToTwoDigits(members + Math.max(10, members / 5));

@@ -1,13 +1,13 @@
 /**
  * A text change in CodeMirror's format. Offsets refer to the original text, and changes are sorted and don't overlap.
  */
-export interface Change {
+export interface TextChange {
   from: number;
   to: number;
   insert: string;
 }
 
-export function applyChanges(text: string, changes: readonly Change[]): string {
+export function applyChanges(text: string, changes: readonly TextChange[]): string {
   let result = "";
   let at = 0;
   for (const change of changes) {
@@ -17,11 +17,11 @@ export function applyChanges(text: string, changes: readonly Change[]): string {
   return result + text.slice(at);
 }
 
-type Piece = { from: number; to: number } | string;
+type TextPiece = { from: number; to: number } | string;
 
 /** Composes successive edits into one set of changes to the original text. */
 export class ChangeComposer {
-  private pieces: Piece[];
+  private pieces: TextPiece[];
   /** The text after the steps so far. */
   text: string;
 
@@ -30,7 +30,7 @@ export class ChangeComposer {
     this.pieces = [{ from: 0, to: first.length }];
   }
 
-  do(step: (text: string) => readonly Change[]): this {
+  do(step: (text: string) => readonly TextChange[]): this {
     // Apply the changes in reverse, so that earlier offsets stay valid.
     const changes = step(this.text);
     for (const change of changes.toReversed()) {
@@ -47,11 +47,11 @@ export class ChangeComposer {
     let start = 0;
     for (let index = 0; index < this.pieces.length; index += 1) {
       if (start === at) return index;
-      const piece = this.pieces[index] as Piece;
+      const piece = this.pieces[index] as TextPiece;
       const length = typeof piece === "string" ? piece.length : piece.to - piece.from;
       if (at < start + length) {
         const cut = at - start;
-        const parts: Piece[] =
+        const parts: TextPiece[] =
           typeof piece === "string"
             ? [piece.slice(0, cut), piece.slice(cut)]
             : [
@@ -66,8 +66,8 @@ export class ChangeComposer {
     return this.pieces.length;
   }
 
-  changes(): Change[] {
-    const changes: Change[] = [];
+  changes(): TextChange[] {
+    const changes: TextChange[] = [];
     let at = 0;
     let insert = "";
     const close = (to: number) => {
@@ -87,7 +87,7 @@ export class ChangeComposer {
 }
 
 /** Shrinks a change by dropping the prefix and suffix that it leaves unchanged. */
-export function trimChange(text: string, { from, to, insert }: Change): Change[] {
+export function trimChange(text: string, { from, to, insert }: TextChange): TextChange[] {
   const old = text.slice(from, to);
   if (old === insert) return [];
   const most = Math.min(old.length, insert.length);

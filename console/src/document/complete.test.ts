@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { complete, contextOf } from "./complete";
+import { suggestCompletions, cursorContextAt } from "./complete";
 import schema from "./journey.schema.json";
 
 const knownNames = {
@@ -13,7 +13,7 @@ const knownNames = {
 /** The suggestions at `|`. */
 const suggestionsAt = (text: string) => {
   const offset = text.indexOf("|");
-  return complete(text.replace("|", ""), offset, knownNames)?.options.map((o) => o.text);
+  return suggestCompletions(text.replace("|", ""), offset, knownNames)?.options.map((o) => o.text);
 };
 
 test("the console's journey schema matches the server's", () => {
@@ -23,10 +23,19 @@ test("the console's journey schema matches the server's", () => {
 
 test("the cursor's context is derived from incomplete YAML, except in comments and block text", () => {
   const text = 'journey: a\nstages:\n- stage: b\n  enter:\n    - webhook: { to: x, body: { id: "{{ y }}", ';
-  expect(contextOf(text)).toMatchObject({ path: ["stages", "enter", "webhook", "body"], key: true, seen: ["id"] });
-  expect(contextOf("a:\n  - b: 1\n    c: 2\nd: tex")).toMatchObject({ path: ["d"], key: false, word: "tex", from: 24 });
-  expect(contextOf("description: |\n  some: text")).toBeUndefined();
-  expect(contextOf("a: 1 # a comm")).toBeUndefined();
+  expect(cursorContextAt(text)).toMatchObject({
+    path: ["stages", "enter", "webhook", "body"],
+    key: true,
+    seen: ["id"],
+  });
+  expect(cursorContextAt("a:\n  - b: 1\n    c: 2\nd: tex")).toMatchObject({
+    path: ["d"],
+    key: false,
+    word: "tex",
+    from: 24,
+  });
+  expect(cursorContextAt("description: |\n  some: text")).toBeUndefined();
+  expect(cursorContextAt("a: 1 # a comm")).toBeUndefined();
 });
 
 test("completion suggests only keys that are not present yet", () => {

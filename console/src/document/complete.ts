@@ -1,5 +1,5 @@
 // Autocompletion for journey YAML: schema keys, stage and endpoint names, signals and conditions.
-import { namesStage } from "./edit";
+import { isStageReference } from "./edit";
 import { descriptionOf, schemasAt } from "./schema";
 
 export interface KnownNames {
@@ -16,13 +16,13 @@ export interface Suggestion {
   kind: "key" | "stage" | "endpoint" | "signal" | "word";
 }
 
-export interface Completion {
+export interface CompletionResult {
   /** The start offset of the word that a suggestion replaces. */
   from: number;
   options: Suggestion[];
 }
 
-interface Frame {
+interface NestingFrame {
   column: number;
   flow: boolean;
   list: boolean;
@@ -30,7 +30,7 @@ interface Frame {
   seen: string[];
 }
 
-interface Context {
+interface CursorContext {
   /** The keys that lead to the cursor, without list indexes. */
   path: string[];
   /** Whether a key can be typed at the cursor. `seen` lists the keys that its map already has. */
@@ -41,8 +41,8 @@ interface Context {
 }
 
 /** Derives the cursor's context from the text before it. Half-typed YAML is rarely valid, so the parser is not used. */
-export function contextOf(before: string): Context | undefined {
-  const frames: Frame[] = [];
+export function cursorContextAt(before: string): CursorContext | undefined {
+  const frames: NestingFrame[] = [];
   const top = () => frames.at(-1);
   const lines = before.split("\n");
   let offset = 0;
@@ -121,7 +121,7 @@ export function contextOf(before: string): Context | undefined {
 /**
  * Pops the frames that a line's indentation closes, and pushes those that it opens. Returns the column of its content.
  */
-function updateFrames(frames: Frame[], line: string, indent: number): number {
+function updateFrames(frames: NestingFrame[], line: string, indent: number): number {
   let at = indent;
   const close = () => {
     while ((frames.at(-1)?.column ?? -1) > at) frames.pop();
@@ -162,8 +162,8 @@ const scopePrefixes: readonly (readonly [string, string])[] = [
   ["has(", "whether a field is set"],
 ];
 
-export function complete(text: string, offset: number, known: KnownNames): Completion | undefined {
-  const context = contextOf(text.slice(0, offset));
+export function suggestCompletions(text: string, offset: number, known: KnownNames): CompletionResult | undefined {
+  const context = cursorContextAt(text.slice(0, offset));
   if (!context) return undefined;
   const { path, word, from, seen } = context;
   const last = path.at(-1) ?? "";
@@ -179,7 +179,7 @@ export function complete(text: string, offset: number, known: KnownNames): Compl
   const ofText = here.some((s) => s.type === "string" || (Array.isArray(s.type) && s.type.includes("string")));
   const inList = !context.key || path.length > 0;
   if (ofText && inList) {
-    if (namesStage(path))
+    if (isStageReference(path))
       options.push(...known.stages.map(({ name, title }) => ({ text: name, about: title, kind: "stage" as const })));
     else if (last === "to" && path.at(-2) === "webhook")
       options.push(...known.endpoints.map((name) => ({ text: name, kind: "endpoint" as const })));

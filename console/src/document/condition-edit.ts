@@ -5,33 +5,35 @@
 import {
   type Condition,
   type HistoryCondition,
-  type Row,
+  type FieldCondition,
   isLiteral,
-  methods,
-  operandOf,
-  symbols,
+  operatorMethods,
+  operandKindOf,
+  operatorSymbols,
   maskNestedParts,
 } from "./condition";
 import { isDateOperator, printDateTest } from "./date-tests";
 
-export const blankRow: Row = { kind: "row", field: "", operator: "is", value: "", asText: false };
+export const blankRow: FieldCondition = { kind: "row", field: "", operator: "is", value: "", asText: false };
 
 export const blankHistory: HistoryCondition = { kind: "history", signal: "", happened: true, within: "" };
 
-const valuesOf = ({ operator, value }: Row): string[] =>
-  (operandOf(operator) === "list" ? value.split(",").map((item) => item.trim()) : [value]).filter(
+const rowValues = ({ operator, value }: FieldCondition): string[] =>
+  (operandKindOf(operator) === "list" ? value.split(",").map((item) => item.trim()) : [value]).filter(
     (item) => item !== "",
   );
 
 /** Whether the row's value could be meant either as text or as a number or boolean. */
-export const isAmbiguous = (row: Row) =>
-  ["value", "list"].includes(operandOf(row.operator)) && valuesOf(row).length > 0 && valuesOf(row).every(isLiteral);
+export const isAmbiguous = (row: FieldCondition) =>
+  ["value", "list"].includes(operandKindOf(row.operator)) &&
+  rowValues(row).length > 0 &&
+  rowValues(row).every(isLiteral);
 
-function printRow(row: Row): string {
+function printRow(row: FieldCondition): string {
   const { field, operator } = row;
   if (isDateOperator(operator)) return printDateTest(operator, field, row.value);
-  const bare = operandOf(operator) === "number" || (isAmbiguous(row) && !row.asText);
-  const operand = valuesOf(row)
+  const bare = operandKindOf(operator) === "number" || (isAmbiguous(row) && !row.asText);
+  const operand = rowValues(row)
     .map((value) => (bare ? value : JSON.stringify(value)))
     .join(", ");
   switch (operator) {
@@ -59,9 +61,9 @@ function printRow(row: Row): string {
     case "not_contains":
     case "starts":
     case "ends":
-      return `${operator === "not_contains" ? "!" : ""}${field}.${methods[operator]}(${operand})`;
+      return `${operator === "not_contains" ? "!" : ""}${field}.${operatorMethods[operator]}(${operand})`;
     default:
-      return `${field} ${symbols[operator]} ${operand}`.trim();
+      return `${field} ${operatorSymbols[operator]} ${operand}`.trim();
   }
 }
 
@@ -88,11 +90,15 @@ export function printCondition(condition: Condition, nested = false): string {
 }
 
 /** What an unfinished row still needs. */
-export function missingPart(row: Row | HistoryCondition): "field" | "value" | "signal" | undefined {
+export function missingPart(row: FieldCondition | HistoryCondition): "field" | "value" | "signal" | undefined {
   if (row.kind === "history") return row.signal === "" ? "signal" : undefined;
   if (row.field === "") return "field";
-  return operandOf(row.operator) !== "none" && valuesOf(row).length === 0 ? "value" : undefined;
+  return operandKindOf(row.operator) !== "none" && rowValues(row).length === 0 ? "value" : undefined;
 }
 
-export const rowsOf = (condition: Condition): (Row | HistoryCondition)[] =>
-  condition.kind === "group" ? condition.items.flatMap(rowsOf) : condition.kind === "expression" ? [] : [condition];
+export const flattenRows = (condition: Condition): (FieldCondition | HistoryCondition)[] =>
+  condition.kind === "group"
+    ? condition.items.flatMap(flattenRows)
+    : condition.kind === "expression"
+      ? []
+      : [condition];

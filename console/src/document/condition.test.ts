@@ -1,10 +1,17 @@
 import { expect, test } from "vitest";
-import { type Condition, type Operator, type Row, operandOf, operators, parseCondition } from "./condition";
+import {
+  type Condition,
+  type Operator,
+  type FieldCondition,
+  operandKindOf,
+  operatorLabels,
+  parseCondition,
+} from "./condition";
 import { blankRow, missingPart, printCondition } from "./condition-edit";
 import { editRow, typeOfSample } from "./field-types";
 import { conditionLabel } from "./labels";
 
-const row = (parts: Partial<Row>): Row => ({ ...blankRow, field: "customer.x", ...parts });
+const row = (parts: Partial<FieldCondition>): FieldCondition => ({ ...blankRow, field: "customer.x", ...parts });
 const group = (match: "all" | "any", ...items: Condition[]): Condition => ({ kind: "group", match, items });
 
 test.each([
@@ -32,25 +39,25 @@ test.each([
   ],
   [{ operator: "not_set" }, "!has(customer.x)"],
   [{ operator: "false" }, "customer.x == false"],
-] as [Partial<Row>, string][])("%j is written as %s and read back", (parts, source) => {
+] as [Partial<FieldCondition>, string][])("%j is written as %s and read back", (parts, source) => {
   expect(printCondition(row(parts))).toBe(source);
   expect(parseCondition(source).items).toEqual([{ ...row(parts), source }]);
 });
 
-test("an unfinished row survives in the text with any operator", () => {
-  for (const operator of Object.keys(operators) as Operator[]) {
+test("an unfinished condition row is printed and parsed back with any operator", () => {
+  for (const operator of Object.keys(operatorLabels) as Operator[]) {
     for (const field of ["", "vars.a"]) {
       const unfinished = row({ field, operator });
       const [first, second] = parseCondition(printCondition(group("all", unfinished, unfinished))).items;
       expect([first, second]).toMatchObject([unfinished, unfinished]);
       expect(missingPart(unfinished)).toBe(
-        field === "" ? "field" : operandOf(operator) === "none" ? undefined : "value",
+        field === "" ? "field" : operandKindOf(operator) === "none" ? undefined : "value",
       );
     }
   }
 });
 
-test("groups follow precedence and parentheses", () => {
+test("conditions are grouped by operator precedence and parentheses", () => {
   expect(conditionLabel('vars.a > 1 && vars.b == "x || y" || !customer.c')).toBe(
     "(a is greater than 1 and b is x || y) or c is false",
   );
@@ -97,7 +104,7 @@ test.each([
   ['happened("a.b")', { signal: "a.b", happened: true, within: "" }, 'happened("a.b")'],
   ["! happened(a.b, 30d)", { signal: "a.b", happened: false, within: "30d" }, '!happened("a.b", "30d")'],
   ['happened(, "1d")', { signal: "", happened: true, within: "1d" }, 'happened(, "1d")'],
-])("%s is a row about an earlier signal", (source, parts, edited) => {
+])("%s is parsed as a signal history condition", (source, parts, edited) => {
   expect(parseCondition(source).items).toEqual([{ kind: "history", ...parts, source }]);
   expect(printCondition({ kind: "history", ...parts })).toBe(edited);
 });
@@ -111,7 +118,7 @@ test.each([
   ["list", "[1]", "10115 in customer.x"],
   ["text", "2026-12-31T09:00:00Z", "(timestamp(customer.x) + duration() > now && timestamp(customer.x) <= now)"],
 ])("a condition row adapts to a field of the kind %s, such as %s", (kind, example, source) => {
-  const [type, all] = [typeOfSample({ kind, example }, false), Object.keys(operators) as Operator[]];
+  const [type, all] = [typeOfSample({ kind, example }, false), Object.keys(operatorLabels) as Operator[]];
   expect(printCondition(editRow({ ...blankRow, value: "10115" }, { field: "customer.x" }, type, all))).toBe(source);
 });
 

@@ -4,7 +4,7 @@
  */
 import { dateOperators, dateTests, isDateOperator, isDay, printDateTest } from "./date-tests";
 
-export const operators = {
+export const operatorLabels = {
   is: "is",
   is_not: "is not",
   in: "is one of",
@@ -36,9 +36,9 @@ export const operators = {
   not_set: "is not set",
 } as const;
 
-export type Operator = keyof typeof operators;
+export type Operator = keyof typeof operatorLabels;
 
-export interface Row {
+export interface FieldCondition {
   kind: "row";
   field: string;
   operator: Operator;
@@ -68,16 +68,23 @@ export interface Expression {
   source: string;
 }
 
-export interface Group {
+export interface ConditionGroup {
   kind: "group";
   match: "all" | "any";
   items: Condition[];
 }
 
-export type Condition = Row | HistoryCondition | Expression | Group;
+export type Condition = FieldCondition | HistoryCondition | Expression | ConditionGroup;
 
-export const symbols = { is: "==", is_not: "!=", at_least: ">=", at_most: "<=", greater: ">", less: "<" } as const;
-export const methods = {
+export const operatorSymbols = {
+  is: "==",
+  is_not: "!=",
+  at_least: ">=",
+  at_most: "<=",
+  greater: ">",
+  less: "<",
+} as const;
+export const operatorMethods = {
   contains: "contains",
   not_contains: "contains",
   starts: "startsWith",
@@ -85,27 +92,28 @@ export const methods = {
 } as const;
 
 /** What an operator compares the field with. */
-export function operandOf(operator: Operator): "none" | "number" | "text" | "value" | "list" | "day" | "duration" {
+export function operandKindOf(operator: Operator): "none" | "number" | "text" | "value" | "list" | "day" | "duration" {
   if (isDateOperator(operator)) return dateTests[operator][0];
   if (operator === "includes" || operator === "not_includes") return "value";
   if (operator === "is" || operator === "is_not") return "value";
   if (operator === "in" || operator === "not_in") return "list";
-  return operator in symbols ? "number" : operator in methods ? "text" : "none";
+  return operator in operatorSymbols ? "number" : operator in operatorMethods ? "text" : "none";
 }
 
-const FIELD = String.raw`(?:[A-Za-z_]\w*(?:\.[A-Za-z_]\w*|\["[^"\\\n]*"\])+|round)`;
-const STRING = String.raw`"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'`;
+const FIELD_PATTERN = String.raw`(?:[A-Za-z_]\w*(?:\.[A-Za-z_]\w*|\["[^"\\\n]*"\])+|round)`;
+const STRING_PATTERN = String.raw`"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'`;
 
-export const isField = (text: string) => new RegExp(`^${FIELD}$`).test(text);
+export const isField = (text: string) => new RegExp(`^${FIELD_PATTERN}$`).test(text);
 /** Leading zeros and very long digit strings are postcodes and account numbers, not numbers. */
 export const isNumber = (text: string) => /^-?(?:0|[1-9]\d{0,14})(?:\.\d+)?$/.test(text);
 export const isLiteral = (text: string) => isNumber(text) || text === "true" || text === "false";
 
 /** The source with strings and bracketed parts blanked out, or undefined if it is unbalanced or uses syntax we don't scan. */
 export function maskNestedParts(source: string): string | undefined {
-  if (/"""|'''|(?:^|[^\w"'])[rRbB]{1,2}["']/.test(source.replace(new RegExp(STRING, "g"), '" "'))) return undefined;
+  if (/"""|'''|(?:^|[^\w"'])[rRbB]{1,2}["']/.test(source.replace(new RegExp(STRING_PATTERN, "g"), '" "')))
+    return undefined;
   if (/"""|'''/.test(source)) return undefined;
-  const code = source.replace(new RegExp(STRING, "g"), (text) => "_".repeat(text.length));
+  const code = source.replace(new RegExp(STRING_PATTERN, "g"), (text) => "_".repeat(text.length));
   if (/["']|\/\//.test(code)) return undefined;
   let depth = 0;
   let result = "";
@@ -128,12 +136,12 @@ function splitTopLevel(source: string, outline: string, separator: string): stri
 }
 
 /** Only the exact expression that a row would write is read as one. */
-function parseDateRow(source: string): Row | undefined {
-  const start = new RegExp(String.raw`^\(?timestamp\((${FIELD})?\)(?:[^"&]*"([\w-]+)")?`);
+function parseDateRow(source: string): FieldCondition | undefined {
+  const start = new RegExp(String.raw`^\(?timestamp\((${FIELD_PATTERN})?\)(?:[^"&]*"([\w-]+)")?`);
   const [, field = "", value = ""] = start.exec(source) ?? [];
   const operator = dateOperators.find((one) => printDateTest(one, field, value) === source);
   if (!operator) return undefined;
-  const fits = value === "" || (operandOf(operator) === "day" ? isDay(value) : /^(?:\d+[smhdw])+$/.test(value));
+  const fits = value === "" || (operandKindOf(operator) === "day" ? isDay(value) : /^(?:\d+[smhdw])+$/.test(value));
   return fits ? { kind: "row", field, operator, value, asText: false, source } : undefined;
 }
 
@@ -160,7 +168,8 @@ function parsePart(source: string): Condition {
 /** A literal as a form would show it. Undefined if the form could not write it back with the same meaning. */
 function parseLiteral(source: string): { value: string; quoted: boolean } | undefined {
   if (source === "" || isLiteral(source)) return { value: source, quoted: false };
-  if (!new RegExp(`^(?:${STRING})$`).test(source) || /\\[^"'\\]/.test(source.replaceAll("\\\\", ""))) return undefined;
+  if (!new RegExp(`^(?:${STRING_PATTERN})$`).test(source) || /\\[^"'\\]/.test(source.replaceAll("\\\\", "")))
+    return undefined;
   const value = source.slice(1, -1).replace(/\\(.)/g, "$1");
   return value === "" || value !== value.trim() ? undefined : { value, quoted: true };
 }
@@ -185,9 +194,9 @@ function parseHistory(source: string): HistoryCondition | undefined {
   return { kind: "history", signal, happened: !match[1], within: match[5] ?? "", ...(email && { email }) };
 }
 
-function parseRow(source: string): Row | undefined {
+function parseRow(source: string): FieldCondition | undefined {
   const find = (pattern: string) => new RegExp(`^${pattern}$`, "s").exec(source)?.slice(1);
-  const row = (field: string | undefined, operator: Operator, value = "", asText = false): Row => ({
+  const row = (field: string | undefined, operator: Operator, value = "", asText = false): FieldCondition => ({
     kind: "row",
     field: field ?? "",
     operator,
@@ -195,13 +204,13 @@ function parseRow(source: string): Row | undefined {
     asText,
   });
 
-  let match = find(String.raw`(!?)\s*has\(\s*(${FIELD})?\s*\)`);
+  let match = find(String.raw`(!?)\s*has\(\s*(${FIELD_PATTERN})?\s*\)`);
   if (match) return row(match[1], match[0] ? "not_set" : "set");
 
-  match = find(String.raw`(!?)\s*(${FIELD})`);
+  match = find(String.raw`(!?)\s*(${FIELD_PATTERN})`);
   if (match) return row(match[1], match[0] ? "false" : "true");
 
-  match = find(String.raw`(!?)\s*(${FIELD})?\.(contains|startsWith|endsWith)\((.*)\)`);
+  match = find(String.raw`(!?)\s*(${FIELD_PATTERN})?\.(contains|startsWith|endsWith)\((.*)\)`);
   if (match) {
     const [not, field, method, argument = ""] = match;
     const literal = parseLiteral(argument.trim());
@@ -210,10 +219,10 @@ function parseRow(source: string): Row | undefined {
     return row(field, not ? "not_contains" : operator, literal.value);
   }
 
-  match = find(String.raw`(${FIELD})?\s*([=!])=\s*\[\]`);
+  match = find(String.raw`(${FIELD_PATTERN})?\s*([=!])=\s*\[\]`);
   if (match) return row(match[0], match[1] === "=" ? "empty" : "not_empty");
 
-  const inclusion = String.raw`(?:\(\)|(${STRING}|[\d.-]+|true|false))\s+in(?:\s+(${FIELD}))?`;
+  const inclusion = String.raw`(?:\(\)|(${STRING_PATTERN}|[\d.-]+|true|false))\s+in(?:\s+(${FIELD_PATTERN}))?`;
   const lacking = find(String.raw`!\(\s*${inclusion}\s*\)`);
   match = lacking ?? find(inclusion);
   if (match) {
@@ -223,7 +232,7 @@ function parseRow(source: string): Row | undefined {
     );
   }
 
-  const membership = String.raw`(?:(${FIELD})\s+)?in(?:\s*\[(.*)\])?`;
+  const membership = String.raw`(?:(${FIELD_PATTERN})\s+)?in(?:\s*\[(.*)\])?`;
   const negated = find(String.raw`!\(\s*${membership}\s*\)`);
   match = negated ?? find(membership);
   if (match) {
@@ -238,13 +247,15 @@ function parseRow(source: string): Row | undefined {
     return row(field, operator, values.join(", "), quoted > 0 && values.every(isLiteral));
   }
 
-  match = find(String.raw`(${FIELD})?\s*(==|!=|>=|<=|>|<)\s*(.*)`);
+  match = find(String.raw`(${FIELD_PATTERN})?\s*(==|!=|>=|<=|>|<)\s*(.*)`);
   if (match) {
     const [field, symbol, operand = ""] = match;
-    const operator = (Object.keys(symbols) as (keyof typeof symbols)[]).find((key) => symbols[key] === symbol);
+    const operator = (Object.keys(operatorSymbols) as (keyof typeof operatorSymbols)[]).find(
+      (key) => operatorSymbols[key] === symbol,
+    );
     const literal = parseLiteral(operand);
     if (!operator || !literal) return undefined;
-    if (operandOf(operator) === "number" && operand !== "" && !isNumber(operand)) return undefined;
+    if (operandKindOf(operator) === "number" && operand !== "" && !isNumber(operand)) return undefined;
     if (operator === "is" && (operand === "true" || operand === "false")) return row(field, operand);
     return row(field, operator, literal.value, literal.quoted && isLiteral(literal.value));
   }
@@ -258,7 +269,7 @@ export function parseMembership(source: string): { audience: string; member: boo
 }
 
 /** Parses an expression. The result is always a group, which is empty for an empty expression. */
-export function parseCondition(source: string): Group {
+export function parseCondition(source: string): ConditionGroup {
   const parsed = source.trim() === "" ? undefined : parsePart(source.trim());
   return parsed?.kind === "group" ? parsed : { kind: "group", match: "all", items: parsed ? [parsed] : [] };
 }

@@ -1,8 +1,8 @@
 /** The expressions behind condition rows about dates. `now` stands alone on one side, as audiences require. */
 
-const quote = (value: string) => value && `"${value}"`;
-const timestampLiteral = (value: string) => `timestamp(${quote(value)})`;
-const durationLiteral = (value: string) => `duration(${quote(value)})`;
+const quoteString = (value: string) => value && `"${value}"`;
+const timestampLiteral = (value: string) => `timestamp(${quoteString(value)})`;
+const durationLiteral = (value: string) => `duration(${quoteString(value)})`;
 
 export const isDay = (text: string) => /^[12]\d{3}-/.test(text) && new Date(text).toJSON()?.slice(0, 10) === text;
 /** The next date, rather than 24 hours later, because clocks change. */

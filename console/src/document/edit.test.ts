@@ -4,9 +4,9 @@ import { fileURLToPath } from "node:url";
 import { parse } from "yaml";
 import { describe, expect, test } from "vitest";
 import { applyChanges } from "./changes";
-import type { Change } from "./changes";
+import type { TextChange } from "./changes";
 import { addListItem, moveListItem, removeAtPath, renameStageInText, setAtPath, removeKey } from "./edit";
-import { valueOf } from "./nodes";
+import { nodeToValue } from "./nodes";
 import type { Branch, Node, Path, Value } from "./nodes";
 import { readTree } from "./tree";
 
@@ -23,7 +23,7 @@ function difference(before: string, after: string): { gone: string[]; come: stri
   return { gone: a.slice(head, a.length - tail), come: b.slice(head, b.length - tail) };
 }
 
-const changedLines = (text: string, changes: Change[]) => difference(text, applyChanges(text, changes));
+const changedLines = (text: string, changes: TextChange[]) => difference(text, applyChanges(text, changes));
 
 describe("the colour example", () => {
   test("a value changes within its line, and the comment beside it stays", () => {
@@ -350,7 +350,7 @@ describe.each(journeys())("%s", (_, text) => {
       let now = text;
       for (let step = 0; step < 6; step += 1) {
         const { root } = tree(now);
-        const before = valueOf(root);
+        const before = nodeToValue(root);
         expect(before).toEqual(parse(now));
         const all = paths(root);
         if (all.length === 0) break;
@@ -362,7 +362,7 @@ describe.each(journeys())("%s", (_, text) => {
           root,
         ) as Branch;
         const value = pick(VALUES);
-        let changes: Change[];
+        let changes: TextChange[];
         let wanted: Value;
         const kind = next(5);
         if (kind === 0) {
@@ -396,7 +396,7 @@ describe.each(journeys())("%s", (_, text) => {
         }
         const after = applyChanges(now, changes);
         const context = `${["set", "fresh", "add", "move", "remove"][kind]} ${path.join(".")} ${JSON.stringify(value)}\n${now}\n=>\n${after}`;
-        expect(valueOf(tree(after).root), context).toEqual(wanted);
+        expect(nodeToValue(tree(after).root), context).toEqual(wanted);
         // Text outside the edited map or list must not change.
         const [first, end] = [
           parent.items[0]?.head ?? parent.from,

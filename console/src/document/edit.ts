@@ -3,26 +3,26 @@
  * the text keeps its formatting. Unparsable text or an invalid path yields no changes.
  */
 import { ChangeComposer, trimChange } from "./changes";
-import type { Change } from "./changes";
+import type { TextChange } from "./changes";
 import { fitsOneLine, printFlow, printItems, printPair, printString, printValue } from "./print";
-import type { Style } from "./print";
-import { findItem, nodeAt, valueOf } from "./nodes";
-import type { Branch, Item, Leaf, Node, Path, Value } from "./nodes";
+import type { PrintStyle } from "./print";
+import { findItem, nodeAt, nodeToValue } from "./nodes";
+import type { Branch, BranchItem, Leaf, Node, Path, Value } from "./nodes";
 import { lineEnd, lineStart, readTree } from "./tree";
 import type { Tree } from "./tree";
 
-const NO_CHANGES: Change[] = [];
+const NO_CHANGES: TextChange[] = [];
 
-function edit(text: string, change: (tree: Tree, style: Style) => Change[]): Change[] {
+function editTree(text: string, change: (tree: Tree, style: PrintStyle) => TextChange[]): TextChange[] {
   const read = readTree(text);
   if ("unreadable" in read) return NO_CHANGES;
-  return change(read.tree, styleOf(read.tree))
+  return change(read.tree, detectStyle(read.tree))
     .toSorted((a, b) => a.from - b.from || a.to - b.to)
     .flatMap((c) => trimChange(text, c));
 }
 
 /** How far the text indents maps and lists below their keys. */
-function styleOf(tree: Tree): Style {
+function detectStyle(tree: Tree): PrintStyle {
   const steps: { map?: number; list?: number } = {};
   const look = (node: Node) => {
     if (node.kind === "leaf" || node.flow) return;
@@ -41,10 +41,10 @@ const isBranch = (value: Value): value is Value[] | { [key: string]: Value } =>
   value !== null && typeof value === "object";
 
 /** Sets the value of a key or list item, and creates any missing parent maps. */
-export function setAtPath(text: string, path: Path, value: Value): Change[] {
-  return edit(text, (tree, style) => {
+export function setAtPath(text: string, path: Path, value: Value): TextChange[] {
+  return editTree(text, (tree, style) => {
     const found = findItem(tree.root, path);
-    if (found) return replace(tree, found.item, found.parent, value, style, text);
+    if (found) return replaceItemValue(tree, found.item, found.parent, value, style, text);
     const key = path[path.length - 1];
     const above = path.slice(0, -1);
     const parent = nodeAt(tree.root, above);
@@ -56,18 +56,25 @@ export function setAtPath(text: string, path: Path, value: Value): Change[] {
   });
 }
 
-function replace(tree: Tree, item: Item, parent: Branch, value: Value, style: Style, text: string): Change[] {
+function replaceItemValue(
+  tree: Tree,
+  item: BranchItem,
+  parent: Branch,
+  value: Value,
+  style: PrintStyle,
+  text: string,
+): TextChange[] {
   const old = item.value;
-  if (isSameValue(valueOf(old), value)) return NO_CHANGES;
+  if (isSameValue(nodeToValue(old), value)) return NO_CHANGES;
   const lines = old.kind !== "leaf" && !old.flow;
   if (
     isBranch(value) &&
     old.kind !== "leaf" &&
     old.items.length > 0 &&
-    size(value) > 0 &&
+    collectionSize(value) > 0 &&
     (old.kind === "list") === Array.isArray(value)
   ) {
-    return merge(text, pathOf(tree.root, item), value);
+    return mergeCollection(text, findItemPath(tree.root, item), value);
   }
   if (parent.flow)
     return [
@@ -100,14 +107,15 @@ function replace(tree: Tree, item: Item, parent: Branch, value: Value, style: St
     : [{ from: end, to: item.tail, insert }];
 }
 
-const size = (value: Value) => (Array.isArray(value) ? value.length : isBranch(value) ? Object.keys(value).length : 0);
+const collectionSize = (value: Value) =>
+  Array.isArray(value) ? value.length : isBranch(value) ? Object.keys(value).length : 0;
 
 /** Updates a map key by key, or a list item by item, so that unchanged parts keep their formatting. */
-function merge(text: string, path: Path, value: Value): Change[] {
+function mergeCollection(text: string, path: Path, value: Value): TextChange[] {
   const steps = new ChangeComposer(text);
   const now = () => {
     const read = readTree(steps.text);
-    return "tree" in read ? valueOf(nodeAt(read.tree.root, path)) : null;
+    return "tree" in read ? nodeToValue(nodeAt(read.tree.root, path)) : null;
   };
   const old = now();
   if (Array.isArray(old) && Array.isArray(value)) {
@@ -132,7 +140,7 @@ function merge(text: string, path: Path, value: Value): Change[] {
   return steps.changes();
 }
 
-function pathOf(root: Node, wanted: Item): Path {
+function findItemPath(root: Node, wanted: BranchItem): Path {
   const seek = (node: Node, path: Path): Path | undefined => {
     if (node.kind === "leaf") return undefined;
     for (const [index, item] of node.items.entries()) {
@@ -231,7 +239,7 @@ function keyOrderAt(path: Path): readonly string[] {
   return [];
 }
 
-function insertKey(tree: Tree, parent: Branch, path: Path, key: string, value: Value, style: Style): Change[] {
+function insertKey(tree: Tree, parent: Branch, path: Path, key: string, value: Value, style: PrintStyle): TextChange[] {
   const order = keyOrderAt(path);
   const rank = order.indexOf(key);
   let at = parent.items.length;
@@ -239,7 +247,7 @@ function insertKey(tree: Tree, parent: Branch, path: Path, key: string, value: V
     const later = parent.items.findIndex((i) => order.indexOf(i.key ?? "") > rank);
     if (later >= 0) at = later;
   }
-  return insert(
+  return insertItem(
     tree,
     parent,
     at,
@@ -251,10 +259,16 @@ function insertKey(tree: Tree, parent: Branch, path: Path, key: string, value: V
   );
 }
 
-const insertionAt = (place: number, insert: string): Change[] => [{ from: place, to: place, insert }];
+const insertionAt = (place: number, insert: string): TextChange[] => [{ from: place, to: place, insert }];
 
 /** Inserts an item, formatted like its siblings. */
-function insert(tree: Tree, parent: Branch, index: number, write: (column: number) => string, style: Style): Change[] {
+function insertItem(
+  tree: Tree,
+  parent: Branch,
+  index: number,
+  write: (column: number) => string,
+  style: PrintStyle,
+): TextChange[] {
   const { text, eol } = tree;
   const before = parent.items[index - 1];
   const next = parent.items[index];
@@ -287,11 +301,11 @@ function insert(tree: Tree, parent: Branch, index: number, write: (column: numbe
 }
 
 /** Removes a key from its map. */
-export const removeKey = (text: string, path: Path): Change[] =>
+export const removeKey = (text: string, path: Path): TextChange[] =>
   typeof path[path.length - 1] === "string" ? removeAtPath(text, path) : NO_CHANGES;
 
 /** Puts an item into a list, before the one that is at `index` now. A single value, `on: a`, becomes a list. */
-export function addListItem(text: string, path: Path, index: number, value: Value): Change[] {
+export function addListItem(text: string, path: Path, index: number, value: Value): TextChange[] {
   const read = readTree(text);
   if ("unreadable" in read) return NO_CHANGES;
   const list = nodeAt(read.tree.root, path);
@@ -302,10 +316,10 @@ export function addListItem(text: string, path: Path, index: number, value: Valu
       .do((t) => addListItem(t, path, index, value))
       .changes();
   }
-  return edit(text, (tree, style) => {
+  return editTree(text, (tree, style) => {
     const at = Math.max(0, Math.min(index, list.items.length));
     if (list.items.length === 0) return setAtPath(text, path, [value]);
-    return insert(
+    return insertItem(
       tree,
       list,
       at,
@@ -313,7 +327,13 @@ export function addListItem(text: string, path: Path, index: number, value: Valu
         if (list.flow) return printFlow(value, style);
         const like = list.items[at - 1]?.value ?? list.items[at]?.value;
         const inLines = isBranch(value) && like !== undefined && like.kind !== "leaf" && !like.flow;
-        if (isBranch(value) && size(value) > 0 && !inLines && !style.json && !fitsOneLine(value, column, style)) {
+        if (
+          isBranch(value) &&
+          collectionSize(value) > 0 &&
+          !inLines &&
+          !style.json &&
+          !fitsOneLine(value, column, style)
+        ) {
           return printItems([value], column, style).join("");
         }
         return `-${printValue(value, column, style, "item", inLines)}`;
@@ -324,8 +344,8 @@ export function addListItem(text: string, path: Path, index: number, value: Valu
 }
 
 /** `deadline: { … }` becomes a list of one. */
-function wrapInList(text: string, path: Path): Change[] {
-  return edit(text, (tree) => {
+function wrapInList(text: string, path: Path): TextChange[] {
+  return editTree(text, (tree) => {
     const item = findItem(tree.root, path)?.item;
     if (!item) return NO_CHANGES;
     const { value } = item;
@@ -334,7 +354,7 @@ function wrapInList(text: string, path: Path): Change[] {
         { from: value.from, to: value.from, insert: "[" },
         { from: value.to, to: value.to, insert: "]" },
       ];
-    const changes: Change[] = [{ from: value.from, to: value.from, insert: "- " }];
+    const changes: TextChange[] = [{ from: value.from, to: value.from, insert: "- " }];
     for (let at = text.indexOf("\n", value.from) + 1; at > 0 && at < value.to; at = text.indexOf("\n", at) + 1) {
       if (text.slice(at, lineEnd(text, at)).trim() !== "") changes.push({ from: at, to: at, insert: "  " });
     }
@@ -343,8 +363,8 @@ function wrapInList(text: string, path: Path): Change[] {
 }
 
 /** Takes an item out of its list, or a key out of its map, with the comment right above it. */
-export function removeAtPath(text: string, path: Path): Change[] {
-  return edit(text, (tree, style) => {
+export function removeAtPath(text: string, path: Path): TextChange[] {
+  return editTree(text, (tree, style) => {
     const found = findItem(tree.root, path);
     if (!found) return NO_CHANGES;
     const { item, parent, index } = found;
@@ -355,7 +375,7 @@ export function removeAtPath(text: string, path: Path): Change[] {
       const above = path.slice(0, -1);
       const holder = findItem(tree.root, above);
       return holder
-        ? replace(tree, holder.item, holder.parent, parent.kind === "list" ? [] : {}, style, text)
+        ? replaceItemValue(tree, holder.item, holder.parent, parent.kind === "list" ? [] : {}, style, text)
         : [{ from: item.head, to: item.tail, insert: "{}" }];
     }
     if (parent.flow) {
@@ -379,8 +399,8 @@ export function removeAtPath(text: string, path: Path): Change[] {
 }
 
 /** Moves a list item so that it ends up at `index`. The text between items stays in place. */
-export function moveListItem(text: string, path: Path, index: number): Change[] {
-  return edit(text, (tree) => {
+export function moveListItem(text: string, path: Path, index: number): TextChange[] {
+  return editTree(text, (tree) => {
     const found = findItem(tree.root, path);
     if (!found || found.parent.kind !== "list") return NO_CHANGES;
     const { parent, index: from } = found;
@@ -401,9 +421,9 @@ export function moveListItem(text: string, path: Path, index: number): Change[] 
   });
 }
 
-type Slot = { from: number; to: number };
+type ItemSlot = { from: number; to: number };
 
-function moveSlot(text: string, slots: Slot[], from: number, to: number): Change[] {
+function moveSlot(text: string, slots: ItemSlot[], from: number, to: number): TextChange[] {
   const [low, high] = [Math.min(from, to), Math.max(from, to)];
   const gaps = slots.slice(low, high).map((slot, i) => text.slice(slot.to, slots[low + i + 1]?.from));
   const gap = gaps[0] ?? "";
@@ -422,7 +442,7 @@ function moveSlot(text: string, slots: Slot[], from: number, to: number): Change
       ];
 }
 
-function reorderSlotTexts(text: string, slots: Slot[], from: number, to: number): Change[] {
+function reorderSlotTexts(text: string, slots: ItemSlot[], from: number, to: number): TextChange[] {
   const order = slots.map((_, i) => i);
   order.splice(to, 0, ...order.splice(from, 1));
   return slots.flatMap((slot, i) => {
@@ -434,9 +454,9 @@ function reorderSlotTexts(text: string, slots: Slot[], from: number, to: number)
 }
 
 /** Renames a stage and its references in transitions, deadlines, the goal and conditions on `execution.stage`. */
-export function renameStageInText(text: string, from: string, to: string): Change[] {
-  return edit(text, (tree, style) => {
-    const changes: Change[] = [];
+export function renameStageInText(text: string, from: string, to: string): TextChange[] {
+  return editTree(text, (tree, style) => {
+    const changes: TextChange[] = [];
     const name = (node: Node | undefined, inFlow: boolean) => {
       if (node?.kind === "leaf" && node.raw !== "" && String(node.value ?? node.raw) === from)
         changes.push({ from: node.from, to: node.to, insert: printString(to, inFlow, style.json) });
@@ -448,7 +468,7 @@ export function renameStageInText(text: string, from: string, to: string): Chang
         return;
       }
       for (const [index, item] of node.items.entries()) {
-        if (item.key !== undefined && namesStage([...path, item.key])) name(item.value, node.flow);
+        if (item.key !== undefined && isStageReference([...path, item.key])) name(item.value, node.flow);
         else visit(item.value, [...path, item.key ?? index]);
       }
     };
@@ -458,7 +478,7 @@ export function renameStageInText(text: string, from: string, to: string): Chang
 }
 
 /** Whether the value at a path is the name of a stage. */
-export function namesStage(path: Path): boolean {
+export function isStageReference(path: Path): boolean {
   const place = path.filter((step) => typeof step === "string").join(".");
   return [
     "stages.stage",
@@ -471,9 +491,9 @@ export function namesStage(path: Path): boolean {
   ].includes(place);
 }
 
-function renameInExpression(leaf: Leaf, from: string, to: string): Change[] {
+function renameInExpression(leaf: Leaf, from: string, to: string): TextChange[] {
   if (!/^\w+$/.test(from)) return NO_CHANGES;
-  const changes: Change[] = [];
+  const changes: TextChange[] = [];
   const comparison = /execution\.(?:previous_)?stage\s*(?:[!=]=\s*(?:\\?["']|'')\w+|in\s*\[[^\]]*\])/g;
   for (const match of leaf.raw.matchAll(comparison)) {
     for (const word of match[0].matchAll(/(["'])(\w+)/g)) {

@@ -1,5 +1,5 @@
 /** The type of a condition's field, which decides the row's operators and how its value is written. */
-import { type Operator, type Row, isNumber, operandOf } from "./condition";
+import { type Operator, type FieldCondition, isNumber, operandKindOf } from "./condition";
 import { isAmbiguous } from "./condition-edit";
 import { dateOperators } from "./date-tests";
 
@@ -23,7 +23,7 @@ const operatorsByType: Record<FieldType, readonly Operator[]> = {
 export const operatorFitsType = (operator: Operator, type: FieldType | undefined) =>
   !type || operator === "set" || operator === "not_set" || operatorsByType[type].includes(operator);
 
-const DATE =
+const DATE_PATTERN =
   /^(?:\d{4}([-/])[01]\d\1[0-3]\d|\d\d?\.\d\d?\.\d{4}|(?:Jan|Feb|Ma|Apr|Ju|Aug|Sep|Oct|Nov|Dec)[a-z]* \d\d?, \d{4})(?:$|[T ]\d)/;
 
 /** The type of a field in the signal catalogue. Audiences are `lenient`: they read "150.00" as a number. */
@@ -37,15 +37,20 @@ export function typeOfSample(
   if (lenient && /^-?\d+\.\d\d$/.test(example)) return "number";
   if (lenient && isNumber(example)) return "digits";
   if (lenient && /^(?:true|false)$/i.test(example)) return "boolean";
-  return DATE.test(example) ? "date" : "text";
+  return DATE_PATTERN.test(example) ? "date" : "text";
 }
 
 /** Applies an edit to a row. `type` is the field's type after the edit, and `offered` lists the available operators. */
-export function editRow(row: Row, parts: Partial<Row>, type: FieldType | undefined, offered: readonly Operator[]): Row {
-  const next: Row = { ...row, ...parts, source: undefined };
+export function editRow(
+  row: FieldCondition,
+  parts: Partial<FieldCondition>,
+  type: FieldType | undefined,
+  offered: readonly Operator[],
+): FieldCondition {
+  const next: FieldCondition = { ...row, ...parts, source: undefined };
   if (next.field !== row.field && !operatorFitsType(next.operator, type))
     next.operator = offered.find((operator) => operatorFitsType(operator, type)) ?? next.operator;
-  const [before, after] = [operandOf(row.operator), operandOf(next.operator)];
+  const [before, after] = [operandKindOf(row.operator), operandKindOf(next.operator)];
   const isTime = [before, after].some((operand) => operand === "day" || operand === "duration");
   if ((isTime && before !== after) || (after === "number" && !isNumber(next.value))) next.value = "";
   // Digit strings are compared as text, or the postcode 1067 would equal 01067. A row that already has such a value

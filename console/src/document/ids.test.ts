@@ -1,18 +1,18 @@
 import { expect, test } from "vitest";
-import { freeId, isDerived, isId, slug } from "./ids";
+import { firstUnusedId, isDerivedId, isId, slugify } from "./ids";
 
 test("any name gives a valid ID", () => {
   const names = ["Documents wanted!", "Über 18", "Didn’t attend", "3 days", "購入", "x ".repeat(40)];
-  const ids = names.map((name) => slug(name, "stage"));
+  const ids = names.map((name) => slugify(name, "stage"));
   expect(ids.slice(0, 5)).toEqual(["documents_wanted", "uber_18", "didnt_attend", "stage_3_days", "stage"]);
   expect(ids.every(isId)).toBe(true);
 });
 
 test("a taken ID gets a number and still counts as derived from its name", () => {
-  expect(freeId("cart", ["cart", "cart_2"])).toBe("cart_3");
+  expect(firstUnusedId("cart", ["cart", "cart_2"])).toBe("cart_3");
   const long = "a".repeat(32);
-  expect(isId(freeId(long, [long]))).toBe(true);
-  expect(isDerived(freeId(long, [long]), long, "stage")).toBe(true);
-  expect(isDerived("cart_3", "Cart", "stage")).toBe(true);
-  expect(isDerived("basket", "Cart", "stage")).toBe(false);
+  expect(isId(firstUnusedId(long, [long]))).toBe(true);
+  expect(isDerivedId(firstUnusedId(long, [long]), long, "stage")).toBe(true);
+  expect(isDerivedId("cart_3", "Cart", "stage")).toBe(true);
+  expect(isDerivedId("basket", "Cart", "stage")).toBe(false);
 });

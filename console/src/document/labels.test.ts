@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { conditionLabel, titleOf, triggerLabel } from "./labels";
-import { withSamples } from "./samples";
+import { conditionLabel, humaniseId, triggerLabel } from "./labels";
+import { fillWithSamples } from "./samples";
 import { inPlainWords } from "./sentences";
 
 test.each([
@@ -41,20 +41,20 @@ test("trigger labels name their task or date", () => {
 });
 
 test("placeholders are replaced with sample values", () => {
-  expect(withSamples('Hi {{ customer.name | default: "there" }}, order {{vars.order_id}}')).toBe(
+  expect(fillWithSamples('Hi {{ customer.name | default: "there" }}, order {{vars.order_id}}')).toBe(
     "Hi Alex, order [order id]",
   );
-  expect(withSamples('{{ vars.item | default: "your item" }}: {{ vars.a + 1 }}')).toBe("your item: …");
-  expect(withSamples("{% if a %}Hi {{ customer.name -}}{% else %}{% if b %}Hey{% endif %}{% endif %}!")).toBe(
+  expect(fillWithSamples('{{ vars.item | default: "your item" }}: {{ vars.a + 1 }}')).toBe("your item: …");
+  expect(fillWithSamples("{% if a %}Hi {{ customer.name -}}{% else %}{% if b %}Hey{% endif %}{% endif %}!")).toBe(
     "Hi Alex!",
   );
-  expect(withSamples("{% case a %} {% when 1 %}{% raw %}{{ b }}{% endraw %}{% when 2 %}c{% endcase %}")).toBe(
+  expect(fillWithSamples("{% case a %} {% when 1 %}{% raw %}{{ b }}{% endraw %}{% when 2 %}c{% endcase %}")).toBe(
     "{{ b }}",
   );
 });
 
 test("IDs in the server's messages are replaced with titles", () => {
-  const title = (stage: string) => (stage === "lost" ? "Gone" : titleOf(stage));
+  const title = (stage: string) => (stage === "lost" ? "Gone" : humaniseId(stage));
   expect(inPlainWords("group `lost`: to `lost`, after 3d, when vars.n == 1", title, ["vars.n == 1"])).toBe(
     "group Lost: to Gone, after 3 days, when n is 1",
   );

@@ -1,18 +1,26 @@
 /** Short plain-English labels for the parts of a journey, as shown on cards and in the side panel. */
-import { actionKinds, kindOf } from "./actions";
-import { type Condition, isField, operandOf, operators, parseCondition, parseMembership, symbols } from "./condition";
-import { durationWords } from "./duration";
+import { actionKinds, actionKindOf } from "./actions";
+import {
+  type Condition,
+  isField,
+  operandKindOf,
+  operatorLabels,
+  parseCondition,
+  parseMembership,
+  operatorSymbols,
+} from "./condition";
+import { spellOutDuration } from "./duration";
 import type { Value } from "./nodes";
-import { type Completion, completionIn, completionOf } from "./results";
-import { withSamples } from "./samples";
-import { SEND_SMS } from "./sms";
-import { isMap, listOf, stepSignal, textOf, textsOf, valueAt } from "./values";
+import { type CompletionTest, toCompletionTest, parseCompletionTest } from "./results";
+import { fillWithSamples } from "./samples";
+import { SEND_SMS_OPERATION } from "./sms";
+import { isMap, listOf, stepSignal, textOf, toStringList, valueAt } from "./values";
 
 /** Stands in for a value that has not been entered yet. */
-const BLANK = "…";
+const BLANK_PLACEHOLDER = "…";
 
 /** `documents_submitted` as "Documents submitted". */
-export function titleOf(name: string): string {
+export function humaniseId(name: string): string {
   const words = name.replaceAll("_", " ");
   return words.charAt(0).toUpperCase() + words.slice(1);
 }
@@ -20,8 +28,8 @@ export function titleOf(name: string): string {
 /** `customer.plan` as "plan", `action.review.result` as "Review outcome". */
 export function fieldLabel(field: string): string {
   const [, action, part] = /^action\.(\w+)\.([\w.]+)$/.exec(field) ?? [];
-  if (action && part) return `${titleOf(action)} ${part === "result" ? "outcome" : part.replace(/^result\./, "")}`;
-  return field.replace(/^(?:customer|vars|signal\.data)\.(?=[\w.]+$)/, "") || BLANK;
+  if (action && part) return `${humaniseId(action)} ${part === "result" ? "outcome" : part.replace(/^result\./, "")}`;
+  return field.replace(/^(?:customer|vars|signal\.data)\.(?=[\w.]+$)/, "") || BLANK_PLACEHOLDER;
 }
 
 /** A field that holds a date. Its name is often a verb, such as "starts", so it is quoted. */
@@ -37,7 +45,7 @@ function dateLabel(text: string): string | undefined {
   return dateFormat.format(at) + (time ? ` at ${time}` : "");
 }
 
-function completionLabel(subject: string, completion: Completion, clause = false): string {
+function completionLabel(subject: string, completion: CompletionTest, clause = false): string {
   if ("status" in completion && completion.status === "failed") return `${subject} ${clause ? "fails" : "failed"}`;
   return `${subject} ${clause ? "is " : ""}completed${"outcome" in completion ? ` as ${completion.outcome}` : ""}`;
 }
@@ -45,54 +53,58 @@ function completionLabel(subject: string, completion: Completion, clause = false
 /** Two fields that are compared with each other: "product is the same as item". */
 function comparisonLabel(source: string): string | undefined {
   const [, left = "", symbol, right = ""] = /^(\S+?)\s*([=!]=|[<>]=?)\s*(\S+)$/.exec(source) ?? [];
-  const operator = (Object.keys(symbols) as (keyof typeof symbols)[]).find((key) => symbols[key] === symbol);
+  const operator = (Object.keys(operatorSymbols) as (keyof typeof operatorSymbols)[]).find(
+    (key) => operatorSymbols[key] === symbol,
+  );
   if (!operator || !isField(left) || !isField(right)) return undefined;
   const [one, other] = fieldLabel(left) === fieldLabel(right) ? [left, right] : [fieldLabel(left), fieldLabel(right)];
-  return `${one} ${operators[operator]}${operandOf(operator) === "value" ? " the same as" : ""} ${other}`;
+  return `${one} ${operatorLabels[operator]}${operandKindOf(operator) === "value" ? " the same as" : ""} ${other}`;
 }
 
-function describe(condition: Condition, nested: boolean, clause: boolean): string {
-  const completion = completionIn(condition);
+function describeCondition(condition: Condition, nested: boolean, clause: boolean): string {
+  const completion = toCompletionTest(condition);
   if (completion) {
-    const subject = completion.name !== "task" ? titleOf(completion.name) : clause ? "the task" : "task";
+    const subject = completion.name !== "task" ? humaniseId(completion.name) : clause ? "the task" : "task";
     return completionLabel(subject, completion, clause);
   }
   if (condition.kind === "expression") {
     const { audience, member } = parseMembership(condition.source) ?? {};
-    if (audience !== undefined) return `customer is ${member ? "" : "not "}in ${titleOf(audience) || BLANK}`;
+    if (audience !== undefined)
+      return `customer is ${member ? "" : "not "}in ${humaniseId(audience) || BLANK_PLACEHOLDER}`;
     return comparisonLabel(condition.source) ?? condition.source;
   }
   if (condition.kind === "history") {
     const { signal, happened, within, email } = condition;
     const name = email?.split('"')[1];
-    const period = within && ` in the last ${durationWords(within).replace(/^1 (?=[a-z]+$)/, "")}`;
-    return `${signal || BLANK}${name ? ` (${name})` : ""} ${happened ? "happened" : "did not happen"}${period}`;
+    const period = within && ` in the last ${spellOutDuration(within).replace(/^1 (?=[a-z]+$)/, "")}`;
+    return `${signal || BLANK_PLACEHOLDER}${name ? ` (${name})` : ""} ${happened ? "happened" : "did not happen"}${period}`;
   }
   if (condition.kind === "row") {
     const { field, operator, value } = condition;
-    const operand = operandOf(operator);
-    const shown = operand === "day" ? dateLabel(value) : operand === "duration" ? durationWords(value) : value;
-    const [verb, ending = ""] = operators[operator].split(" …");
-    return `${fieldLabel(field)} ${verb}${operand === "none" ? "" : ` ${shown || BLANK}`}${ending}`;
+    const operand = operandKindOf(operator);
+    const shown = operand === "day" ? dateLabel(value) : operand === "duration" ? spellOutDuration(value) : value;
+    const [verb, ending = ""] = operatorLabels[operator].split(" …");
+    return `${fieldLabel(field)} ${verb}${operand === "none" ? "" : ` ${shown || BLANK_PLACEHOLDER}`}${ending}`;
   }
   const text = condition.items
-    .map((item) => describe(item, true, clause))
+    .map((item) => describeCondition(item, true, clause))
     .join(condition.match === "all" ? " and " : " or ");
-  return nested ? `(${text})` : text || BLANK;
+  return nested ? `(${text})` : text || BLANK_PLACEHOLDER;
 }
 
 /** A condition in plain words. With `clause`, it is worded to follow "until". */
 export const conditionLabel = (source: Value | undefined, clause = false) =>
-  describe(parseCondition(textOf(source)), false, clause);
+  describeCondition(parseCondition(textOf(source)), false, clause);
 
 /** The weekdays of a wait or date: "Tue or Thu", "a weekday". */
-function daysLabel(owner: Value | undefined): string {
-  const days = textsOf(valueAt(owner, ["weekdays"]));
-  return days.join() === "mon,tue,wed,thu,fri" ? "a weekday" : days.map(titleOf).join(" or ");
+function weekdaysLabel(owner: Value | undefined): string {
+  const days = toStringList(valueAt(owner, ["weekdays"]));
+  return days.join() === "mon,tue,wed,thu,fri" ? "a weekday" : days.map(humaniseId).join(" or ");
 }
 
 /** Marks a time whose zone is read from a field. */
-const localLabel = (owner: Value | undefined) => (textOf(valueAt(owner, ["zone"])).includes(".") ? " local time" : "");
+const localZoneLabel = (owner: Value | undefined) =>
+  textOf(valueAt(owner, ["zone"])).includes(".") ? " local time" : "";
 
 /** Whether a wait is for the next of some weekdays, without a period or date. */
 export const isWeekdayWait = (wait: Value | undefined) =>
@@ -100,20 +112,23 @@ export const isWeekdayWait = (wait: Value | undefined) =>
 
 /** The length of a wait: "3 days", "1 month at 09:00", "1 day before starts". */
 export function waitLabel(wait: Value | undefined): string {
-  if (!isMap(wait)) return durationWords(textOf(wait)) || BLANK;
+  if (!isMap(wait)) return spellOutDuration(textOf(wait)) || BLANK_PLACEHOLDER;
   const text = (key: string) => textOf(wait[key]);
   const parts = ["years", "months", "weeks", "days"]
     .filter((unit) => text(unit) !== "")
     .map((unit) => `${text(unit)} ${text(unit) === "1" ? unit.slice(0, -1) : unit}`);
-  if (text("business") !== "") parts.push(`${durationWords(text("business"))} of business time`);
+  if (text("business") !== "") parts.push(`${spellOutDuration(text("business"))} of business time`);
   if (text("offset") !== "")
-    parts.push(durationWords(text("offset").replace(/^[+-]/, "")), text("offset").startsWith("-") ? "before" : "after");
+    parts.push(
+      spellOutDuration(text("offset").replace(/^[+-]/, "")),
+      text("offset").startsWith("-") ? "before" : "after",
+    );
   if ("field" in wait) parts.push(dateFieldLabel(text("field")));
   if (text("date") !== "") parts.push(dateLabel(text("date")) ?? text("date"));
-  const days = "business" in wait ? "" : daysLabel(wait);
+  const days = "business" in wait ? "" : weekdaysLabel(wait);
   if (days !== "") parts.push(parts.length > 0 ? `on ${days}` : days);
-  if (text("at") !== "") parts.push(`at ${text("at")}${localLabel(wait)}`);
-  return parts.join(" ") || BLANK;
+  if (text("at") !== "") parts.push(`at ${text("at")}${localZoneLabel(wait)}`);
+  return parts.join(" ") || BLANK_PLACEHOLDER;
 }
 
 /** When a wait ends: "after 3 days", "1 day before starts", "on 24 Dec 2026". */
@@ -123,7 +138,7 @@ export function dueLabel(wait: Value | undefined): string {
   return `${(isMap(wait) && "date" in wait) || isWeekdayWait(wait) ? "on" : "after"} ${label}`;
 }
 
-function ifLabel(owner: Value | undefined): string {
+function ifClauseLabel(owner: Value | undefined): string {
   const when = valueAt(owner, ["when"]);
   return when === undefined ? "" : `, if ${conditionLabel(when)}`;
 }
@@ -131,8 +146,8 @@ function ifLabel(owner: Value | undefined): string {
 /** "1 day and 1 hour before starts". */
 export function reminderLabel(reminder: Value | undefined): string {
   const leads = listOf(valueAt(reminder, ["by"])).map(waitLabel);
-  const all = [leads.slice(0, -1).join(", "), leads.at(-1) ?? BLANK].filter(Boolean).join(" and ");
-  return `${all} before ${dateFieldLabel(textOf(valueAt(reminder, ["before"])))}${ifLabel(reminder)}`;
+  const all = [leads.slice(0, -1).join(", "), leads.at(-1) ?? BLANK_PLACEHOLDER].filter(Boolean).join(" and ");
+  return `${all} before ${dateFieldLabel(textOf(valueAt(reminder, ["before"])))}${ifClauseLabel(reminder)}`;
 }
 
 /** When an entry trigger applies: "from 1 Mar 2027 until 31 Mar 2027". */
@@ -148,8 +163,8 @@ export const periodLabel = (entry: Value | undefined) =>
 export function audienceChangeLabel(rule: Value | undefined): string | undefined {
   const key = ["joins", "leaves"].find((one) => valueAt(rule, [one]) !== undefined);
   if (key === undefined) return undefined;
-  const names = textsOf(valueAt(rule, [key])).map(titleOf);
-  return `${titleOf(key)} ${names.join(" or ") || "an audience"}`;
+  const names = toStringList(valueAt(rule, [key])).map(humaniseId);
+  return `${humaniseId(key)} ${names.join(" or ") || "an audience"}`;
 }
 
 /** "Every year 3 days before “birthday” at 09:00". */
@@ -170,14 +185,14 @@ export function repeatLabel(repeat: Value | undefined): string {
   const most = textOf(valueAt(repeat, ["at_most"]));
   const every = `every ${waitLabel(valueAt(repeat, ["every"])).replace(/^1 (?=[a-z]+$)|^a /, "")}`;
   const limit = most && `, ${most === "1" ? "once" : `up to ${most} times`}`;
-  return every + limit + ifLabel(repeat);
+  return every + limit + ifClauseLabel(repeat);
 }
 
 /** The date of an `at` trigger, which is given or read from a field. */
-function pointLabel(point: string): string {
+function triggerDateLabel(point: string): string {
   const date = dateLabel(point);
   if (date !== undefined) return `On ${date}`;
-  return isField(point) ? `On the date in ${dateFieldLabel(point)}` : `At ${point || BLANK}`;
+  return isField(point) ? `On the date in ${dateFieldLabel(point)}` : `At ${point || BLANK_PLACEHOLDER}`;
 }
 
 /** What fires a transition, an entry trigger or an exit rule. `tasks` are the result names of its stage's tasks. */
@@ -193,7 +208,7 @@ export function triggerLabel(
   const tests = conditions.filter(has).map((key) => conditionLabel(at(key)));
   const within = has("within") ? ` within ${waitLabel(at("within"))}` : "";
   if (at("otherwise") === true) return "Otherwise";
-  const completion = completionOf(at("when"));
+  const completion = parseCompletionTest(at("when"));
   let trigger: string;
   const change = audienceChangeLabel(rule);
   if (change !== undefined) trigger = change;
@@ -202,34 +217,39 @@ export function triggerLabel(
   else if (has("all")) trigger = signals("all", " and ") + within;
   else if (has("sequence")) trigger = signals("sequence", ", then ") + within;
   else if (has("absent"))
-    trigger = `No ${textOf(at("absent")) || BLANK}${within}${has("after") ? ` of ${textOf(at("after"))}` : ""}`;
-  else if (has("idle")) trigger = `No ${textsOf(at("idle")).join(" or ") || "activity"} for ${waitLabel(at("for"))}`;
+    trigger = `No ${textOf(at("absent")) || BLANK_PLACEHOLDER}${within}${has("after") ? ` of ${textOf(at("after"))}` : ""}`;
+  else if (has("idle"))
+    trigger = `No ${toStringList(at("idle")).join(" or ") || "activity"} for ${waitLabel(at("for"))}`;
   else if (has("after")) trigger = dueLabel(at("after")).replace(/^./, (first) => first.toUpperCase());
   else if (has("at"))
-    trigger = pointLabel(textOf(at("at"))) + localLabel(rule) + (has("weekdays") ? `, on ${daysLabel(rule)}` : "");
+    trigger =
+      triggerDateLabel(textOf(at("at"))) +
+      localZoneLabel(rule) +
+      (has("weekdays") ? `, on ${weekdaysLabel(rule)}` : "");
   else if (completion && tasks.includes(completion.name))
-    return completionLabel(tasks.length === 1 ? "Task" : titleOf(completion.name), completion);
+    return completionLabel(tasks.length === 1 ? "Task" : humaniseId(completion.name), completion);
   else return tests.length > 0 ? `If ${tests.join(" and ")}` : "Manual";
   return tests.length > 0 ? `${trigger}, if ${tests.join(" and ")}` : trigger;
 }
 
 /** "Email: Cart reminder". */
 export function actionLabel(action: Value | undefined): string {
-  const kind = kindOf(action);
+  const kind = actionKindOf(action);
   if (kind === undefined) return "Unknown action";
   const body = valueAt(action, [kind]);
   const text = (key: string) => textOf(valueAt(body, [key]));
   let detail = text("to");
   if (!isMap(body)) detail = textOf(body);
-  else if (kind === "email") detail = text("subject") || titleOf(text("template"));
+  else if (kind === "email") detail = text("subject") || humaniseId(text("template"));
   else if (kind === "task") detail = text("title") || text("to");
   else if (kind === "signal") detail = text("type");
   else if (kind === "log") detail = text("text");
-  else if (kind === "webhook" && text("operation") === SEND_SMS) {
+  else if (kind === "webhook" && text("operation") === SEND_SMS_OPERATION) {
     const message = textOf(valueAt(body, ["body", "text"]));
-    return message === "" ? "Send SMS" : `SMS: ${withSamples(message)}`;
-  } else if (kind === "webhook" && text("operation") !== "") return `${titleOf(detail)}: ${titleOf(text("operation"))}`;
+    return message === "" ? "Send SMS" : `SMS: ${fillWithSamples(message)}`;
+  } else if (kind === "webhook" && text("operation") !== "")
+    return `${humaniseId(detail)}: ${humaniseId(text("operation"))}`;
   else if (kind !== "call" && text("record") !== "" && detail !== "") detail = `${text("record")} in ${detail}`;
   const { noun, verb } = actionKinds[kind];
-  return detail === "" ? verb : `${noun}: ${withSamples(detail)}`;
+  return detail === "" ? verb : `${noun}: ${fillWithSamples(detail)}`;
 }

@@ -1,13 +1,25 @@
 import { expect, test } from "vitest";
-import { proposeCeiling, proposePerDay } from "./ceilings";
+import { suggestRecipientLimit, suggestDailyLimit } from "./ceilings";
 import { parseCondition, parseMembership } from "./condition";
 import { blankRow, printCondition } from "./condition-edit";
 import { conditionLabel, triggerLabel } from "./labels";
-import { type Measure, audienceLabel, blankMeasure, isUnfinished, parseMeasure, printMeasure } from "./measure";
+import {
+  type MeasureCondition,
+  audienceLabel,
+  blankMeasure,
+  isUnfinished,
+  parseMeasure,
+  printMeasure,
+} from "./measure";
 
-const measure = (parts: Partial<Measure>): Measure => ({ ...blankMeasure, signal: "shop.order", value: "2", ...parts });
+const measure = (parts: Partial<MeasureCondition>): MeasureCondition => ({
+  ...blankMeasure,
+  signal: "shop.order",
+  value: "2",
+  ...parts,
+});
 
-test.each<[Partial<Measure>, string]>([
+test.each<[Partial<MeasureCondition>, string]>([
   [{}, 'count("shop.order", "30d") >= 2'],
   [{ operator: "is", value: "0", within: "1d12h" }, 'count("shop.order", "1d12h") == 0'],
   [{ sum: "signal.data.total", operator: "less", value: "-2.5" }, 'sum("shop.order", "30d", signal.data.total) < -2.5'],
@@ -34,7 +46,7 @@ test("types and periods can be written without quotes", () => {
   );
 });
 
-test.each<Partial<Measure>>([
+test.each<Partial<MeasureCondition>>([
   { signal: "" },
   { within: "" },
   { value: "" },
@@ -73,7 +85,7 @@ test("an audience's condition reads as a sentence", () => {
   );
 });
 
-test("membership is a row in a journey's condition", () => {
+test("audience membership in a journey's condition is parsed as a row", () => {
   expect(parseMembership('in_audience("vip")')).toEqual({ audience: "vip", member: true });
   expect(parseMembership("! in_audience()")).toEqual({ audience: "", member: false });
   expect(parseMembership("in_audience(a) == in_audience(b)")).toBeUndefined();
@@ -90,8 +102,8 @@ test("audience and date triggers have labels", () => {
   expect(triggerLabel({ date: "customer.renewal" })).toBe("On the date in “renewal”");
 });
 
-test("proposed limits leave room, and stay within what the server accepts", () => {
-  expect([0, 3, 50, 1_234, 50_000].map(proposeCeiling)).toEqual([10, 13, 60, 1_500, 60_000]);
-  expect([0, 12_345, 5_000_000].map((size) => proposePerDay("audience", size))).toEqual([100, 1_300, 100_000]);
-  expect(proposePerDay("year", 1_000_000)).toBe(8_300);
+test("suggested sending limits allow for growth and stay within the server's bounds", () => {
+  expect([0, 3, 50, 1_234, 50_000].map(suggestRecipientLimit)).toEqual([10, 13, 60, 1_500, 60_000]);
+  expect([0, 12_345, 5_000_000].map((size) => suggestDailyLimit("audience", size))).toEqual([100, 1_300, 100_000]);
+  expect(suggestDailyLimit("year", 1_000_000)).toBe(8_300);
 });

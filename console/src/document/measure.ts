@@ -1,25 +1,33 @@
 /** Rows for `count` and `sum`, which only an audience's condition can use. `parseCondition` leaves them as expressions. */
-import { type Condition, isField, isNumber, operators, parseCondition, symbols, maskNestedParts } from "./condition";
-import { missingPart, printCondition, rowsOf } from "./condition-edit";
-import { durationWords } from "./duration";
+import {
+  type Condition,
+  isField,
+  isNumber,
+  operatorLabels,
+  parseCondition,
+  operatorSymbols,
+  maskNestedParts,
+} from "./condition";
+import { missingPart, printCondition, flattenRows } from "./condition-edit";
+import { spellOutDuration } from "./duration";
 import { conditionLabel, fieldLabel } from "./labels";
 
-export type Comparison = keyof typeof symbols;
-export const comparisons = ["at_least", "greater", "at_most", "less", "is", "is_not"] as const;
+export type ComparisonOperator = keyof typeof operatorSymbols;
+export const comparisonOperators = ["at_least", "greater", "at_most", "less", "is", "is_not"] as const;
 
 /** `count("shop.order", "90d", WHERE) >= 2`, or the same with `sum`. Any part may still be blank. */
-export interface Measure {
+export interface MeasureCondition {
   /** The property to add up; undefined for a count. */
   sum: string | undefined;
   signal: string;
   within: string;
   /** A condition on the signal. */
   where: string;
-  operator: Comparison;
+  operator: ComparisonOperator;
   value: string;
 }
 
-export const blankMeasure: Measure = {
+export const blankMeasure: MeasureCondition = {
   sum: undefined,
   signal: "",
   within: "30d",
@@ -28,7 +36,7 @@ export const blankMeasure: Measure = {
   value: "",
 };
 
-function argumentsOf(source: string): string[] {
+function splitArguments(source: string): string[] {
   let from = 0;
   return (maskNestedParts(source)?.split(",") ?? []).map(({ length }) => {
     from += length + 1;
@@ -39,14 +47,16 @@ function argumentsOf(source: string): string[] {
 const unquote = (text: string) => text.replace(/^(["'])(.*)\1$/, "$2");
 
 /** Undefined for anything that a row could not write back with the same meaning. */
-export function parseMeasure(source: string): Measure | undefined {
+export function parseMeasure(source: string): MeasureCondition | undefined {
   const outline = /^(count|sum)\((_*)\)\s*([=!]=|[<>]=?)\s*(\S*)$/.exec(maskNestedParts(source) ?? "");
   if (!outline) return undefined;
   const [, name = "", inside = "", symbol, value = ""] = outline;
-  const [type = "", period = "", ...more] = argumentsOf(source.slice(name.length + 1, name.length + 1 + inside.length));
+  const [type = "", period = "", ...more] = splitArguments(
+    source.slice(name.length + 1, name.length + 1 + inside.length),
+  );
   const [signal, within] = [unquote(type), unquote(period)];
   const sum = name === "sum" ? (more.shift() ?? "") : undefined;
-  const operator = comparisons.find((key) => symbols[key] === symbol);
+  const operator = comparisonOperators.find((key) => operatorSymbols[key] === symbol);
   const fits =
     more.length <= 1 &&
     /^[\w.-]*$/.test(signal) &&
@@ -56,15 +66,15 @@ export function parseMeasure(source: string): Measure | undefined {
   return operator && fits ? { sum, signal, within, where: more[0] ?? "", operator, value } : undefined;
 }
 
-export function printMeasure({ sum, signal, within, where, operator, value }: Measure): string {
+export function printMeasure({ sum, signal, within, where, operator, value }: MeasureCondition): string {
   const quoted = [signal, within].map((text) => text && `"${text}"`);
   const parts = [...quoted, ...(sum === undefined ? [] : [sum]), ...(where === "" ? [] : [where])];
-  return `${sum === undefined ? "count" : "sum"}(${parts.join(", ")}) ${symbols[operator]} ${value}`.trim();
+  return `${sum === undefined ? "count" : "sum"}(${parts.join(", ")}) ${operatorSymbols[operator]} ${value}`.trim();
 }
 
-const measuresOf = (condition: Condition): Measure[] =>
+const collectMeasures = (condition: Condition): MeasureCondition[] =>
   condition.kind === "group"
-    ? condition.items.flatMap(measuresOf)
+    ? condition.items.flatMap(collectMeasures)
     : condition.kind === "expression"
       ? [parseMeasure(condition.source) ?? []].flat()
       : [];
@@ -73,16 +83,18 @@ const measuresOf = (condition: Condition): Measure[] =>
 export function isUnfinished(source: string): boolean {
   const condition = parseCondition(source);
   return (
-    rowsOf(condition).some((row) => missingPart(row) !== undefined) ||
-    measuresOf(condition).some(
+    flattenRows(condition).some((row) => missingPart(row) !== undefined) ||
+    collectMeasures(condition).some(
       ({ sum, signal, within, where, value }) => [sum, signal, within, value].includes("") || isUnfinished(where),
     )
   );
 }
 
-function describe(condition: Condition, nested: boolean): string {
+function describeCondition(condition: Condition, nested: boolean): string {
   if (condition.kind === "group") {
-    const text = condition.items.map((item) => describe(item, true)).join(condition.match === "all" ? " and " : " or ");
+    const text = condition.items
+      .map((item) => describeCondition(item, true))
+      .join(condition.match === "all" ? " and " : " or ");
     return nested ? `(${text})` : text;
   }
   const measure = condition.kind === "expression" ? parseMeasure(condition.source) : undefined;
@@ -90,9 +102,9 @@ function describe(condition: Condition, nested: boolean): string {
   const { sum, signal, within, where, operator, value } = measure;
   const subject = sum === undefined ? "count" : `sum of ${fieldLabel(sum)}`;
   const filter = where && ` (${conditionLabel(where)})`;
-  const period = durationWords(within).replace(/^1 (?=[a-z]+$)/, "");
-  return `${subject} ${sum === undefined ? "of" : "in"} ${signal}${filter} in the last ${period} ${operators[operator]} ${value}`;
+  const period = spellOutDuration(within).replace(/^1 (?=[a-z]+$)/, "");
+  return `${subject} ${sum === undefined ? "of" : "in"} ${signal}${filter} in the last ${period} ${operatorLabels[operator]} ${value}`;
 }
 
 /** An audience's condition in plain words. */
-export const audienceLabel = (source: string) => describe(parseCondition(source), false);
+export const audienceLabel = (source: string) => describeCondition(parseCondition(source), false);

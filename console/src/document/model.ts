@@ -1,5 +1,5 @@
 /** A journey as the console shows it: stages with their actions and transitions. */
-import { type ActionKind, actionPaths, kindOf } from "./actions";
+import { type ActionKind, actionPaths, actionKindOf } from "./actions";
 import {
   actionLabel,
   audienceChangeLabel,
@@ -7,16 +7,16 @@ import {
   periodLabel,
   reminderLabel,
   repeatLabel,
-  titleOf,
+  humaniseId,
   triggerLabel,
 } from "./labels";
-import { findItem, nodeOf, valueOf } from "./nodes";
-import type { Branch, Item, Node, Path, Span, Value } from "./nodes";
-import { awaitedName } from "./results";
-import { listOf, signalsOf, stepSignal, textOf, textsOf, valueAt } from "./values";
+import { findItem, valueToNode, nodeToValue } from "./nodes";
+import type { Branch, BranchItem, Node, Path, Span, Value } from "./nodes";
+import { actionResultName } from "./results";
+import { listOf, stepSignalTypes, stepSignal, textOf, toStringList, valueAt } from "./values";
 import { parsePlace } from "./place";
 
-export { titleOf };
+export { humaniseId };
 
 /** What fires a transition. `hand` means that it is manual, and `split` that it is a group of a split. */
 export type Trigger = "signal" | "time" | "condition" | "hand" | "split";
@@ -81,7 +81,7 @@ export interface Stage {
 }
 
 /** An entry trigger, or a rule that ends an execution from any stage. */
-export interface Rule {
+export interface JourneyRule {
   span: Span;
   path: Path;
   text: string;
@@ -90,7 +90,7 @@ export interface Rule {
   signals: string[];
 }
 
-export interface Entry extends Rule {
+export interface EntryRule extends JourneyRule {
   /** The stage to start in, if it is not the first. */
   stage?: string;
   /** *from 1 Mar 2027*. */
@@ -103,37 +103,39 @@ export interface Journey {
   name: string;
   title: string;
   goal?: { stage: string; within?: string };
-  entry: Entry[];
-  exit: Rule[];
+  entry: EntryRule[];
+  exit: JourneyRule[];
   /** Deadlines of the journey; those without `move` end it as *expired*. */
-  deadlines: (Rule & { to?: string })[];
+  deadlines: (JourneyRule & { to?: string })[];
   stages: Stage[];
 }
 
 /** Builds a journey from the JSON that the server has parsed. The result has no source positions. */
 export function journeyFromJson(json: string): Journey | undefined {
-  return json === "" ? undefined : journeyFromTree(nodeOf(JSON.parse(json) as Value));
+  return json === "" ? undefined : journeyFromTree(valueToNode(JSON.parse(json) as Value));
 }
 
 /** Builds a journey from a syntax tree. Missing or invalid parts are skipped; `Journeys.Validate` reports them. */
 export function journeyFromTree(root: Node): Journey {
-  const name = scalarText(child(root, "journey")) ?? "";
-  const goal = child(root, "goal");
-  const goalStage = scalarText(child(goal, "stage"));
-  const within = describeWait(child(goal, "within"));
-  const stages = listItems(child(root, "stages")).flatMap(({ item, index }) => stageOf(item, ["stages", index]) ?? []);
+  const name = scalarText(childNode(root, "journey")) ?? "";
+  const goal = childNode(root, "goal");
+  const goalStage = scalarText(childNode(goal, "stage"));
+  const within = describeWait(childNode(goal, "within"));
+  const stages = listItems(childNode(root, "stages")).flatMap(
+    ({ item, index }) => parseStage(item, ["stages", index]) ?? [],
+  );
   return {
     name,
-    title: scalarText(child(root, "title")) ?? titleOf(name),
+    title: scalarText(childNode(root, "title")) ?? humaniseId(name),
     ...(goalStage === undefined ? {} : { goal: { stage: goalStage, ...(within === undefined ? {} : { within }) } }),
-    entry: listItems(child(root, "entry")).map(({ item, index }) => entryOf(item, ["entry", index])),
-    exit: listItems(child(root, "exit")).map(({ item, index }) => ruleOf(item, ["exit", index])),
+    entry: listItems(childNode(root, "entry")).map(({ item, index }) => parseEntryRule(item, ["entry", index])),
+    exit: listItems(childNode(root, "exit")).map(({ item, index }) => parseRule(item, ["exit", index])),
     deadlines: listOrOne(findItem(root, ["deadline"])?.item, ["deadline"]).map(({ item, path }) => {
-      const to = scalarText(child(item.value, "move"));
+      const to = scalarText(childNode(item.value, "move"));
       return {
         span: itemSpan(item),
         path,
-        text: `after ${describeWait(child(item.value, "after")) ?? "…"}`,
+        text: `after ${describeWait(childNode(item.value, "after")) ?? "…"}`,
         label: deadlineLabel(item),
         signals: [],
         ...(to === undefined ? {} : { to }),
@@ -143,17 +145,18 @@ export function journeyFromTree(root: Node): Journey {
   };
 }
 
-const deadlineLabel = (deadline: Item) => triggerLabel({ after: valueOf(child(deadline.value, "after")) ?? "" });
+const deadlineLabel = (deadline: BranchItem) =>
+  triggerLabel({ after: nodeToValue(childNode(deadline.value, "after")) ?? "" });
 
-function stageOf(item: Item, path: Path): Stage | undefined {
-  const name = scalarText(child(item.value, "stage"));
+function parseStage(item: BranchItem, path: Path): Stage | undefined {
+  const name = scalarText(childNode(item.value, "stage"));
   if (name === undefined) return undefined;
-  const end = scalarText(child(item.value, "end"));
-  const actions = actionsOf(valueOf(item.value), path);
+  const end = scalarText(childNode(item.value, "end"));
+  const actions = parseActions(nodeToValue(item.value), path);
   const tasks = actions.flatMap(({ kind, awaited }) => (kind === "task" && awaited) || []);
   const ways: Transition[] = [];
-  for (const { item: way, index } of listItems(child(item.value, "transitions"))) {
-    const to = scalarText(child(way.value, "to"));
+  for (const { item: way, index } of listItems(childNode(item.value, "transitions"))) {
+    const to = scalarText(childNode(way.value, "to"));
     if (way.value.kind === "map")
       ways.push({
         span: itemSpan(way),
@@ -161,14 +164,14 @@ function stageOf(item: Item, path: Path): Stage | undefined {
         number: index + 1,
         ...(to === undefined ? { to: "", stays: true } : { to }),
         deadline: false,
-        label: triggerLabel(valueOf(way.value), tasks),
-        bare: { text: triggerOf(way.value, []).text, label: triggerLabel(valueOf(way.value), tasks, []) },
-        ...triggerOf(way.value),
+        label: triggerLabel(nodeToValue(way.value), tasks),
+        bare: { text: parseTrigger(way.value, []).text, label: triggerLabel(nodeToValue(way.value), tasks, []) },
+        ...parseTrigger(way.value),
       });
   }
-  const transitions = listItems(child(item.value, "transitions")).length;
+  const transitions = listItems(childNode(item.value, "transitions")).length;
   for (const deadline of listOrOne(findItem(item.value, ["deadline"])?.item, [...path, "deadline"])) {
-    const to = scalarText(child(deadline.item.value, "move"));
+    const to = scalarText(childNode(deadline.item.value, "move"));
     if (to === undefined) continue;
     const number = Math.max(transitions, ...ways.map((w) => w.number)) + 1;
     ways.push({
@@ -180,30 +183,30 @@ function stageOf(item: Item, path: Path): Stage | undefined {
       label: deadlineLabel(deadline.item),
       trigger: "time",
       signals: [],
-      text: `after ${describeWait(child(deadline.item.value, "after")) ?? "…"}`,
+      text: `after ${describeWait(childNode(deadline.item.value, "after")) ?? "…"}`,
     });
   }
-  const split = child(item.value, "split");
+  const split = childNode(item.value, "split");
   const before = Math.max(0, ...ways.map((w) => w.number));
-  for (const { item: group, index } of listItems(child(split, "groups")))
-    ways.push(groupOf(group, [...path, "split", "groups", index], before + index + 1));
+  for (const { item: group, index } of listItems(childNode(split, "groups")))
+    ways.push(parseSplitGroup(group, [...path, "split", "groups", index], before + index + 1));
   return {
     span: itemSpan(item),
     path,
     name,
-    title: scalarText(child(item.value, "title")) ?? titleOf(name),
-    application: scalarText(child(item.value, "application"))?.trim() || undefined,
+    title: scalarText(childNode(item.value, "title")) ?? humaniseId(name),
+    application: scalarText(childNode(item.value, "application"))?.trim() || undefined,
     actions,
     ways,
     ...(end === undefined ? {} : { end }),
-    ...(split?.kind === "map" && { split: scalarText(child(split, "name")) ?? "" }),
+    ...(split?.kind === "map" && { split: scalarText(childNode(split, "name")) ?? "" }),
   };
 }
 
-function groupOf(item: Item, path: Path, number: number): Transition {
-  const stated = (key: string) => scalarText(child(item.value, key)) ?? "";
+function parseSplitGroup(item: BranchItem, path: Path, number: number): Transition {
+  const stated = (key: string) => scalarText(childNode(item.value, key)) ?? "";
   const group = stated("group");
-  const label = `${titleOf(group) || "…"}: ${stated("share") || "…"}%${stated("holdout") === "true" ? ", holdout" : ""}`;
+  const label = `${humaniseId(group) || "…"}: ${stated("share") || "…"}%${stated("holdout") === "true" ? ", holdout" : ""}`;
   const to = stated("to");
   return {
     span: itemSpan(item),
@@ -219,10 +222,10 @@ function groupOf(item: Item, path: Path, number: number): Transition {
   };
 }
 
-function actionsOf(stage: Value, stagePath: Path): Action[] {
+function parseActions(stage: Value, stagePath: Path): Action[] {
   return actionPaths(stage, []).flatMap((path) => {
     const action = valueAt(stage, path);
-    const kind = kindOf(action);
+    const kind = actionKindOf(action);
     if (kind === undefined) return [];
     const owner = valueAt(stage, path.slice(0, -2));
     const timings: Record<string, () => string> = {
@@ -233,7 +236,7 @@ function actionsOf(stage: Value, stagePath: Path): Action[] {
       leave: () => "on exit",
     };
     const timing = timings[String(path[0])]?.();
-    const awaited = awaitedName(action);
+    const awaited = actionResultName(action);
     const text = (key: string) => textOf(valueAt(action, [kind, key]));
     return [
       {
@@ -243,21 +246,21 @@ function actionsOf(stage: Value, stagePath: Path): Action[] {
         ...(timing && { timing }),
         ...(awaited && { awaited }),
         reportedAs: (kind === "email" && (text("template") || text("subject"))) || text("to"),
-        outcomes: kind === "task" ? textsOf(valueAt(action, [kind, "outcomes"])) : [],
+        outcomes: kind === "task" ? toStringList(valueAt(action, [kind, "outcomes"])) : [],
       },
     ];
   });
 }
 
 /** "the customer to join Dormant pro", which follows "Waiting for". */
-const changeText = (rule: Value | undefined) =>
+const describeAudienceChange = (rule: Value | undefined) =>
   audienceChangeLabel(rule)?.replace(/^(\w+)s /, (_, verb: string) => `the customer to ${verb.toLowerCase()} `);
 
-function triggerOf(
+function parseTrigger(
   way: Node,
   conditions = ["where", "when"],
 ): Pick<Transition, "each" | "trigger" | "text" | "signals" | "otherwise"> {
-  const at = (key: string) => child(way, key);
+  const at = (key: string) => childNode(way, key);
   if (scalarText(at("otherwise")) === "true")
     return { trigger: "condition", signals: [], text: "otherwise", otherwise: true };
   const within = describeWait(at("within"));
@@ -269,12 +272,13 @@ function triggerOf(
     .map((t) => `, if ${t}`)
     .join("");
   const on = scalarTexts(at("on"));
-  const all = signalsOf(valueOf(at("all")));
-  const sequence = signalsOf(valueOf(at("sequence")));
+  const all = stepSignalTypes(nodeToValue(at("all")));
+  const sequence = stepSignalTypes(nodeToValue(at("sequence")));
   const absent = scalarText(at("absent"));
-  const change = changeText(valueOf(way));
+  const change = describeAudienceChange(nodeToValue(way));
   if (change !== undefined) return { trigger: "signal", signals: [], text: change + tests };
-  const steps = (key: string) => listOf(valueOf(at(key))).map((step) => changeText(step) ?? stepSignal(step));
+  const steps = (key: string) =>
+    listOf(nodeToValue(at(key))).map((step) => describeAudienceChange(step) ?? stepSignal(step));
   if (at("on")?.kind === "list" || on.length > 0)
     return { trigger: "signal", signals: on, text: on.join(" or ") + tests };
   if (at("all")?.kind === "list")
@@ -310,22 +314,22 @@ function triggerOf(
   return { trigger: "hand", signals: [], text: "by hand" };
 }
 
-function ruleOf(item: Item, path: Path): Rule {
-  const signals = scalarTexts(child(item.value, "on"));
-  const tests = ["where", "when"].flatMap((key) => scalarText(child(item.value, key)) ?? []);
-  const outcome = scalarText(child(item.value, "outcome"));
+function parseRule(item: BranchItem, path: Path): JourneyRule {
+  const signals = scalarTexts(childNode(item.value, "on"));
+  const tests = ["where", "when"].flatMap((key) => scalarText(childNode(item.value, key)) ?? []);
+  const outcome = scalarText(childNode(item.value, "outcome"));
   const text = signals.length > 0 ? [signals.join(" or "), ...tests].join(", if ") : `when ${tests.join(" and ")}`;
-  const label = triggerLabel(valueOf(item.value));
+  const label = triggerLabel(nodeToValue(item.value));
   return { span: itemSpan(item), path, text, label, signals, ...(outcome === undefined ? {} : { outcome }) };
 }
 
-function entryOf(item: Item, path: Path): Entry {
-  const stage = scalarText(child(item.value, "stage"));
-  const period = periodLabel(valueOf(item.value));
-  const atMost = Number(scalarText(child(item.value, "at_most")));
-  const perDay = Number(scalarText(child(item.value, "per_day")));
+function parseEntryRule(item: BranchItem, path: Path): EntryRule {
+  const stage = scalarText(childNode(item.value, "stage"));
+  const period = periodLabel(nodeToValue(item.value));
+  const atMost = Number(scalarText(childNode(item.value, "at_most")));
+  const perDay = Number(scalarText(childNode(item.value, "per_day")));
   const limits = { ...(atMost > 0 && { atMost }), ...(perDay > 0 && { perDay }) };
-  return { ...ruleOf(item, path), ...(stage && { stage }), ...(period && { period }), ...limits };
+  return { ...parseRule(item, path), ...(stage && { stage }), ...(period && { period }), ...limits };
 }
 
 /** The stages in which customers can start. */
@@ -362,18 +366,18 @@ export function parseProblemPath(place: string, journey?: Journey): Path {
 export const isWithinPath = (path: Path, outer: Path): boolean =>
   outer.length <= path.length && outer.every((step, i) => step === path[i]);
 
-const itemSpan = (item: Item): Span => ({ from: item.head, to: item.tail });
+const itemSpan = (item: BranchItem): Span => ({ from: item.head, to: item.tail });
 
-function child(node: Node | undefined, key: string): Node | undefined {
+function childNode(node: Node | undefined, key: string): Node | undefined {
   return node?.kind === "map" ? node.items.find((i) => i.key === key)?.value : undefined;
 }
 
-function listItems(node: Node | undefined): { item: Item; index: number }[] {
+function listItems(node: Node | undefined): { item: BranchItem; index: number }[] {
   return node?.kind === "list" ? node.items.map((item, index) => ({ item, index })) : [];
 }
 
 /** A deadline is one entry or a list of them. */
-function listOrOne(holder: Item | undefined, path: Path): { item: Item; path: Path }[] {
+function listOrOne(holder: BranchItem | undefined, path: Path): { item: BranchItem; path: Path }[] {
   if (!holder || holder.value.kind === "leaf") return [];
   if (holder.value.kind === "map") return [{ item: holder, path }];
   return (holder.value as Branch).items.map((item, index) => ({ item, path: [...path, index] }));
@@ -394,7 +398,7 @@ function scalarTexts(node: Node | undefined): string[] {
 function describeWait(node: Node | undefined): string | undefined {
   const exact = scalarText(node);
   if (exact !== undefined || node?.kind !== "map") return exact;
-  const stated = (key: string) => scalarText(child(node, key));
+  const stated = (key: string) => scalarText(childNode(node, key));
   const calendar = ["years", "months", "weeks", "days"].flatMap((unit) => {
     const count = stated(unit);
     return count === undefined ? [] : [`${count} ${count === "1" ? unit.slice(0, -1) : unit}`];

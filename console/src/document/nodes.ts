@@ -20,12 +20,12 @@ export interface Leaf extends Span {
 export interface Branch extends Span {
   kind: "map" | "list";
   flow: boolean;
-  items: Item[];
+  items: BranchItem[];
 }
 export type Node = Leaf | Branch;
 
 /** One item of a list, or one key of a map with its value. */
-export interface Item extends Span {
+export interface BranchItem extends Span {
   /** The key; for a list, undefined. */
   key?: string;
   keySpan?: Span;
@@ -43,9 +43,9 @@ export interface Item extends Span {
 }
 
 /** The item at a path, and the branch that it is in. */
-export function findItem(root: Node, path: Path): { item: Item; parent: Branch; index: number } | undefined {
+export function findItem(root: Node, path: Path): { item: BranchItem; parent: Branch; index: number } | undefined {
   let here: Node = root;
-  let found: { item: Item; parent: Branch; index: number } | undefined;
+  let found: { item: BranchItem; parent: Branch; index: number } | undefined;
   for (const step of path) {
     if (here.kind === "leaf") return undefined;
     const parent: Branch = here;
@@ -63,22 +63,22 @@ export const nodeAt = (root: Node, path: Path): Node | undefined =>
   path.length === 0 ? root : findItem(root, path)?.item.value;
 
 /** Converts a node to a plain value. */
-export function valueOf(here: Node | undefined): Value {
+export function nodeToValue(here: Node | undefined): Value {
   if (!here) return null;
   if (here.kind === "leaf") return here.value;
-  if (here.kind === "list") return here.items.map((i) => valueOf(i.value));
-  return Object.fromEntries(here.items.map((i) => [i.key ?? "", valueOf(i.value)]));
+  if (here.kind === "list") return here.items.map((i) => nodeToValue(i.value));
+  return Object.fromEntries(here.items.map((i) => [i.key ?? "", nodeToValue(i.value)]));
 }
 
 const EMPTY_SPAN = { from: 0, to: 0 };
 
 /** Converts a plain value to a node without source positions. */
-export function nodeOf(value: Value): Node {
+export function valueToNode(value: Value): Node {
   if (value === null || typeof value !== "object")
     return { kind: "leaf", value, raw: value === null ? "" : String(value), ...EMPTY_SPAN };
-  const item = (value: Value, key?: string): Item => ({
+  const item = (value: Value, key?: string): BranchItem => ({
     ...(key === undefined ? {} : { key }),
-    value: nodeOf(value),
+    value: valueToNode(value),
     after: 0,
     head: 0,
     tail: 0,

@@ -1,8 +1,8 @@
 // Describes a place in a journey.
-import { titleOf } from "./labels";
+import { humaniseId } from "./labels";
 import { parsePlace } from "./place";
 
-const partWords: Record<string, string> = {
+const partLabels: Record<string, string> = {
   transition: "transition",
   deadline: "deadline",
   repeat: "repeat",
@@ -16,10 +16,10 @@ const partWords: Record<string, string> = {
 };
 
 /** "Applied, transition 2". */
-export function describePlace(text: string, title: (stage: string) => string = titleOf): string {
+export function describePlace(text: string, title: (stage: string) => string = humaniseId): string {
   const { stage, part, index, action } = parsePlace(text);
   if (stage !== undefined && part === "") return title(stage);
   const position = part === "on_move" ? action : index;
-  const words = `${partWords[part] ?? part.replaceAll("_", " ")}${position === undefined ? "" : ` ${position + 1}`}`;
+  const words = `${partLabels[part] ?? part.replaceAll("_", " ")}${position === undefined ? "" : ` ${position + 1}`}`;
   return stage === undefined ? words : `${title(stage)}, ${words}`;
 }

@@ -3,13 +3,16 @@ import { actionKey } from "./actions";
 import { parsePlace, printPlace } from "./place";
 import { describePlace } from "./place-words";
 
-test.each(["cart", "stage", "deadline", "escalate", "do", "enter", "on_move"])("a stage may be named %s", (stage) => {
-  expect(parsePlace(`stage/${stage}`)).toEqual({ stage, part: "" });
-  expect(parsePlace(printPlace(stage, "transition", 1))).toEqual({ stage, part: "transition", index: 1 });
-  expect(parsePlace(`stage/${stage}/enter/2`)).toEqual({ stage, part: "enter", action: 2 });
-  expect(actionKey(`stage/${stage}/deadline/0/escalate/1`)).toBe(actionKey(["deadline", "escalate", 1]));
-  expect(actionKey(`stage/${stage}/transition/2/do/0`)).toBe(actionKey(["transitions", 2, "do", 0]));
-});
+test.each(["cart", "stage", "deadline", "escalate", "do", "enter", "on_move"])(
+  "a location is parsed correctly when its stage is named %s",
+  (stage) => {
+    expect(parsePlace(`stage/${stage}`)).toEqual({ stage, part: "" });
+    expect(parsePlace(printPlace(stage, "transition", 1))).toEqual({ stage, part: "transition", index: 1 });
+    expect(parsePlace(`stage/${stage}/enter/2`)).toEqual({ stage, part: "enter", action: 2 });
+    expect(actionKey(`stage/${stage}/deadline/0/escalate/1`)).toBe(actionKey(["deadline", "escalate", 1]));
+    expect(actionKey(`stage/${stage}/transition/2/do/0`)).toBe(actionKey(["transitions", 2, "do", 0]));
+  },
+);
 
 test("journey locations get readable descriptions", () => {
   expect(describePlace("stage/documents_submitted/transition/0/do/1")).toBe("Documents submitted, transition 1");

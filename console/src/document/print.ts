@@ -2,7 +2,7 @@
 import { parseDocument } from "yaml";
 import type { Value } from "./nodes";
 
-export interface Style {
+export interface PrintStyle {
   json: boolean;
   eol: string;
   /** The indentation of a nested map, and of a nested list, relative to its key. */
@@ -38,12 +38,12 @@ function needsNoQuotes(value: string, flow: boolean): boolean {
   return Object.keys(parsed).length === 1 && parsed["k"] === value;
 }
 
-function printScalar(value: null | boolean | number | string, flow: boolean, style: Style): string {
+function printScalar(value: null | boolean | number | string, flow: boolean, style: PrintStyle): string {
   return typeof value === "string" ? printString(value, flow, style.json) : value === null ? "null" : String(value);
 }
 
 /** Prints a value in flow style: in brackets, on one line. */
-export function printFlow(value: Value, style: Style): string {
+export function printFlow(value: Value, style: PrintStyle): string {
   if (Array.isArray(value)) return `[${value.map((v) => printFlow(v, style)).join(", ")}]`;
   if (value === null || typeof value !== "object") return printScalar(value, true, style);
   const pairs = Object.entries(value).map(
@@ -59,7 +59,7 @@ const childValues = (value: Value): Value[] =>
   Array.isArray(value) ? value : isCollection(value) ? Object.values(value) : [];
 
 /** Whether a value is short and shallow enough to print on one line. */
-export function fitsOneLine(value: Value, column: number, style: Style): boolean {
+export function fitsOneLine(value: Value, column: number, style: PrintStyle): boolean {
   const deep = childValues(value).some((v) => childValues(v).some((w) => isCollection(w) && childValues(w).length > 0));
   const listOfMaps = Array.isArray(value) && value.some((v) => isCollection(v) && !Array.isArray(v));
   return (
@@ -69,7 +69,7 @@ export function fitsOneLine(value: Value, column: number, style: Style): boolean
 }
 
 /** The value of a key or an item, with the space before it. `column` is that of the key or of the item. */
-export function printValue(what: Value, column: number, style: Style, of: "key" | "item", block = false): string {
+export function printValue(what: Value, column: number, style: PrintStyle, of: "key" | "item", block = false): string {
   if (!isCollection(what)) {
     if (typeof what === "string" && what.includes("\n"))
       return printBlockLiteral(what, column, style) ?? ` ${printScalar(what, false, style)}`;
@@ -84,17 +84,17 @@ export function printValue(what: Value, column: number, style: Style, of: "key" 
 }
 
 /** Prints each list item or map entry, indented for `column`. */
-export function printItems(what: Value[] | { [key: string]: Value }, column: number, style: Style): string[] {
+export function printItems(what: Value[] | { [key: string]: Value }, column: number, style: PrintStyle): string[] {
   if (Array.isArray(what)) return what.map((v) => `-${printValue(v, column, style, "item")}`);
   return Object.entries(what).map(([key, v]) => printPair(key, v, column, style));
 }
 
-export function printPair(key: string, what: Value, column: number, style: Style): string {
+export function printPair(key: string, what: Value, column: number, style: PrintStyle): string {
   return `${printString(key, false, style.json)}:${printValue(what, column, style, "key")}`;
 }
 
 /** Prints a multiline string as a `|` block. Undefined if it would need escapes or further block indicators. */
-function printBlockLiteral(value: string, column: number, style: Style): string | undefined {
+function printBlockLiteral(value: string, column: number, style: PrintStyle): string | undefined {
   if (
     style.json ||
     /[^\P{Cc}\n]|[\p{Cs}\u2028\u2029\ufeff]/u.test(value) ||

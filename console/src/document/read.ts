@@ -1,6 +1,6 @@
 /** Parses a journey's text into a model with source positions. */
 import { type Journey, journeyFromTree } from "./model";
-import { findItem, valueOf } from "./nodes";
+import { findItem, nodeToValue } from "./nodes";
 import type { Path, Span, Value } from "./nodes";
 import { readTree } from "./tree";
 import type { ParseError } from "./tree";
@@ -18,7 +18,7 @@ export function parseJourney(text: string): ParseResult {
   if (known) return known;
   const reading: ParseResult =
     root.kind === "map"
-      ? { value: valueOf(root), journey: journeyFromTree(root) }
+      ? { value: nodeToValue(root), journey: journeyFromTree(root) }
       : {
           unreadable: {
             from: 0,
@@ -32,7 +32,7 @@ export function parseJourney(text: string): ParseResult {
 }
 
 /** Where the value at a path is written. */
-export function spanOf(text: string, path: Path): Span | undefined {
+export function spanAtPath(text: string, path: Path): Span | undefined {
   const result = readTree(text);
   const found = "tree" in result ? findItem(result.tree.root, path)?.item : undefined;
   return found && { from: found.value.from, to: found.value.to };

@@ -1,11 +1,11 @@
 /** Edits that change how the text is written, or what a key is called, and leave the values alone. */
-import { type Change, ChangeComposer } from "./changes";
+import { type TextChange, ChangeComposer } from "./changes";
 import { findItem } from "./nodes";
 import type { Path } from "./nodes";
 import { MAX_LINE_WIDTH, printString } from "./print";
 import { lineEnd, lineStart, readTree } from "./tree";
 
-export function renameKey(text: string, path: Path, key: string): Change[] {
+export function renameKey(text: string, path: Path, key: string): TextChange[] {
   const read = readTree(text);
   const found = "tree" in read ? findItem(read.tree.root, path) : undefined;
   if (!("tree" in read) || !found?.item.keySpan || found.parent.items.some((item) => item.key === key)) return [];
@@ -13,7 +13,7 @@ export function renameKey(text: string, path: Path, key: string): Change[] {
 }
 
 /** Rewrites a one-line `{ … }` or `[ … ]` with an item on each line. The items keep their spelling. */
-export function unfoldCollection(text: string, path: Path): Change[] {
+export function unfoldCollection(text: string, path: Path): TextChange[] {
   const read = readTree(text);
   if (!("tree" in read) || read.tree.json) return [];
   const found = findItem(read.tree.root, path);
@@ -43,7 +43,7 @@ function findOverlongCollection(text: string, path: Path): Path | undefined {
 }
 
 /** Applies an edit at a path, then breaks up the line if the edit made it too long. Lines that were long before stay. */
-export function editAndWrap(text: string, path: Path, edit: (text: string) => readonly Change[]): Change[] {
+export function editAndWrap(text: string, path: Path, edit: (text: string) => readonly TextChange[]): TextChange[] {
   const steps = new ChangeComposer(text).do(edit);
   if (findOverlongCollection(text, path)) return steps.changes();
   for (let long = findOverlongCollection(steps.text, path); long; long = findOverlongCollection(steps.text, path)) {

@@ -1,22 +1,24 @@
 /** Awaited actions, and the conditions that test their results. */
-import { actionPaths, allActionPaths, kindOf } from "./actions";
+import { actionPaths, allActionPaths, actionKindOf } from "./actions";
 import { type Condition, parseCondition } from "./condition";
-import { freeId } from "./ids";
+import { firstUnusedId } from "./ids";
 import type { Path, Value } from "./nodes";
 import { isMap, textOf, valueAt } from "./values";
 
 /** The name under which conditions see an action's result. `await: true` uses the action's kind. */
-export function awaitedName(action: Value | undefined): string | undefined {
-  const kind = kindOf(action);
+export function actionResultName(action: Value | undefined): string | undefined {
+  const kind = actionKindOf(action);
   const awaited = kind && valueAt(action, [kind, "await"]);
   return awaited === true ? kind : awaited ? textOf(awaited) : undefined;
 }
 
 /** The result names of the journey, or of one stage. A name that is used twice is listed twice. */
-export const awaitedNames = (root: Value, stage?: Path): string[] =>
-  (stage ? actionPaths(root, stage) : allActionPaths(root)).flatMap((path) => awaitedName(valueAt(root, path)) ?? []);
+export const actionResultNames = (root: Value, stage?: Path): string[] =>
+  (stage ? actionPaths(root, stage) : allActionPaths(root)).flatMap(
+    (path) => actionResultName(valueAt(root, path)) ?? [],
+  );
 
-export const freeResultName = (root: Value, wanted: string) => freeId(wanted, awaitedNames(root));
+export const freeResultName = (root: Value, wanted: string) => firstUnusedId(wanted, actionResultNames(root));
 
 /** A copy of a value whose expressions refer to results by their new names. */
 export function withResultsRenamed(value: Value, names: ReadonlyMap<string, string>): Value {
@@ -28,9 +30,9 @@ export function withResultsRenamed(value: Value, names: ReadonlyMap<string, stri
 }
 
 /** A test of how an awaited action ended: with one outcome, with any, or by failing. */
-export type Completion = { name: string } & ({ outcome: string } | { status: "done" | "failed" });
+export type CompletionTest = { name: string } & ({ outcome: string } | { status: "done" | "failed" });
 
-export function completionIn(condition: Condition | undefined): Completion | undefined {
+export function toCompletionTest(condition: Condition | undefined): CompletionTest | undefined {
   if (condition?.kind !== "row" || condition.operator !== "is") return undefined;
   const [, name, part] = /^action\.(\w+)\.(result|status)$/.exec(condition.field) ?? [];
   const { value } = condition;
@@ -40,12 +42,12 @@ export function completionIn(condition: Condition | undefined): Completion | und
 }
 
 /** The completion that an expression tests, if it tests nothing else. */
-export function completionOf(source: Value | undefined): Completion | undefined {
+export function parseCompletionTest(source: Value | undefined): CompletionTest | undefined {
   const { items } = parseCondition(textOf(source));
-  return items.length === 1 ? completionIn(items[0]) : undefined;
+  return items.length === 1 ? toCompletionTest(items[0]) : undefined;
 }
 
-export const printCompletion = (completion: Completion) =>
+export const printCompletion = (completion: CompletionTest) =>
   "outcome" in completion
     ? `action.${completion.name}.result == ${JSON.stringify(completion.outcome)}`
     : `action.${completion.name}.status == "${completion.status}"`;

@@ -1,7 +1,7 @@
 /** Replaces the `{{ … }}` in a message with sample values, for lists and cards. */
 
 /** By the last part of a field's name. */
-const samples = new Map([
+const samplesByFieldName = new Map([
   ["email", "alex@example.com"],
   ["amount", "120"],
   ["total", "120"],
@@ -10,26 +10,27 @@ const samples = new Map([
   ["round", "1"],
 ]);
 
-function sampleOf(expression: string): string {
+function sampleForExpression(expression: string): string {
   const field = /^[A-Za-z_][\w.]*(?=\s*(?:\|(?!\|)|$))/.exec(expression)?.[0];
   if (field === undefined) return "…";
   if (/^customer\.(?:first_)?name$/.test(field)) return "Alex";
   const name = field.slice(field.lastIndexOf(".") + 1);
   const fallback = /\|\s*default:\s*(["'])(.+?)\1/.exec(expression)?.[2];
-  return samples.get(name) ?? fallback ?? `[${name.replaceAll("_", " ")}]`;
+  return samplesByFieldName.get(name) ?? fallback ?? `[${name.replaceAll("_", " ")}]`;
 }
 
 const BLOCK_TAG = /^(?:if|unless|case|for|tablerow|ifchanged|capture|comment|doc)$/;
-const TOKEN = /\{%-?\s*raw\s*-?%\}(.*?)\{%-?\s*endraw\s*-?%\}|\{%-?\s*(\w*).*?%\}|\{\{-?(.*?)-?\}\}|.[^{]*/gs;
+const LIQUID_TOKEN_PATTERN =
+  /\{%-?\s*raw\s*-?%\}(.*?)\{%-?\s*endraw\s*-?%\}|\{%-?\s*(\w*).*?%\}|\{\{-?(.*?)-?\}\}|.[^{]*/gs;
 
 /** `Hi {{ customer.name }}, order {{ vars.order_id }}` as "Hi Alex, order [order id]". Liquid blocks show their first branch, once. */
-export function withSamples(text: string): string {
+export function fillWithSamples(text: string): string {
   // The branch that each open block is in. Only branch 1 is shown.
   const branches: number[] = [];
-  return text.replace(TOKEN, (token, raw?: string, tag?: string, expression?: string) => {
+  return text.replace(LIQUID_TOKEN_PATTERN, (token, raw?: string, tag?: string, expression?: string) => {
     if (tag === undefined) {
       if (branches.some((branch) => branch !== 1)) return "";
-      return raw ?? (expression === undefined ? token : sampleOf(expression.trim()));
+      return raw ?? (expression === undefined ? token : sampleForExpression(expression.trim()));
     }
     if (BLOCK_TAG.test(tag)) branches.push(["case", "capture", "comment", "doc"].includes(tag) ? 0 : 1);
     else if (["else", "elsif", "when"].includes(tag)) branches.push((branches.pop() ?? 0) + 1);
@@ -43,8 +44,8 @@ export const emailWithSamples = <T extends { subject: string; preheader: string;
   email: T,
 ): T => ({
   ...email,
-  subject: withSamples(email.subject),
-  preheader: withSamples(email.preheader),
-  html: email.html && withSamples(email.html),
-  text: email.text && withSamples(email.text),
+  subject: fillWithSamples(email.subject),
+  preheader: fillWithSamples(email.preheader),
+  html: email.html && fillWithSamples(email.html),
+  text: email.text && fillWithSamples(email.text),
 });

@@ -13,12 +13,12 @@ export interface Schema {
   additionalProperties?: Schema | boolean;
 }
 
-const root = schema as unknown as Schema & { $defs: Record<string, Schema> };
+const rootSchema = schema as unknown as Schema & { $defs: Record<string, Schema> };
 
 /** Flattens a schema into its alternatives, resolving references and replacing arrays with their item schemas. */
 function alternativesOf(of: Schema): Schema[] {
   if (of.$ref) {
-    const target = root.$defs[of.$ref.replace("#/$defs/", "")];
+    const target = rootSchema.$defs[of.$ref.replace("#/$defs/", "")];
     return target ? alternativesOf(target) : [];
   }
   if (of.anyOf) return of.anyOf.flatMap(alternativesOf);
@@ -33,8 +33,8 @@ const childSchemas = (schemas: Schema[], key: string): Schema[] =>
   });
 
 export const descriptionOf = (of: Schema): string | undefined =>
-  of.description ?? (of.$ref ? root.$defs[of.$ref.replace("#/$defs/", "")]?.description : undefined);
+  of.description ?? (of.$ref ? rootSchema.$defs[of.$ref.replace("#/$defs/", "")]?.description : undefined);
 
 /** The schemas that a value at this path may match; none if the language has no such key. List indexes are ignored. */
 export const schemasAt = (path: Path): Schema[] =>
-  path.filter((step) => typeof step === "string").reduce(childSchemas, alternativesOf(root));
+  path.filter((step) => typeof step === "string").reduce(childSchemas, alternativesOf(rootSchema));

@@ -1,15 +1,15 @@
 /** Rewrites the server's descriptions of a journey, which are meant for a terminal, in the console's words. */
-import { durationWords } from "./duration";
-import { conditionLabel, titleOf } from "./labels";
+import { spellOutDuration } from "./duration";
+import { conditionLabel, humaniseId } from "./labels";
 import type { Value } from "./nodes";
 import { isMap } from "./values";
 
 /** The sources of all conditions in a journey. */
-export function conditionsIn(value: Value | undefined): string[] {
-  if (Array.isArray(value)) return value.flatMap(conditionsIn);
+export function collectConditionSources(value: Value | undefined): string[] {
+  if (Array.isArray(value)) return value.flatMap(collectConditionSources);
   if (!isMap(value)) return [];
   return Object.entries(value).flatMap(([key, item]) =>
-    (key === "when" || key === "where") && typeof item === "string" ? item : conditionsIn(item),
+    (key === "when" || key === "where") && typeof item === "string" ? item : collectConditionSources(item),
   );
 }
 
@@ -26,11 +26,11 @@ export function inPlainWords(
   return text
     .replace(
       /\b(after|within|every) ((?:\d+[smhdw])+)\b/g,
-      (_, word: string, wait: string) => `${word} ${durationWords(wait)}`,
+      (_, word: string, wait: string) => `${word} ${spellOutDuration(wait)}`,
     )
     .replace(
       /((?:group|variable|outcome|split|as|doing):? )?`([a-z][a-z0-9_]*)`/g,
-      (_, lead: string | undefined, id: string) => (lead ? lead + titleOf(id) : stageTitle(id)),
+      (_, lead: string | undefined, id: string) => (lead ? lead + humaniseId(id) : stageTitle(id)),
     )
     .replaceAll("to {{ customer.email }}", "to the customer")
     .replaceAll("`", "");

@@ -1,16 +1,16 @@
 import { expect, test } from "vitest";
 import { journeyFromJson } from "./model";
-import { titledJourney, withTitles } from "./signal-titles";
+import { titledJourney, withSignalTitles } from "./signal-titles";
 
 const titles = new Map([
   ["shop.order.placed", "Order placed"],
   ["paid", "Invoice paid"],
 ]);
 
-test("only whole types are replaced, and a type without a dot only where it is a trigger", () => {
-  expect(withTitles("Waiting for shop.order.placed.", titles)).toBe("Waiting for “Order placed”.");
-  expect(withTitles("shop.order.placed.total is paid", titles)).toBe("shop.order.placed.total is paid");
-  expect(withTitles("paid or shop.other", titles, ["paid", "shop.other"])).toBe("Invoice paid or shop.other");
+test("titles replace only whole signal types, and undotted types only in triggers", () => {
+  expect(withSignalTitles("Waiting for shop.order.placed.", titles)).toBe("Waiting for “Order placed”.");
+  expect(withSignalTitles("shop.order.placed.total is paid", titles)).toBe("shop.order.placed.total is paid");
+  expect(withSignalTitles("paid or shop.other", titles, ["paid", "shop.other"])).toBe("Invoice paid or shop.other");
 });
 
 test("a journey's labels get titles, and its signal types stay", () => {

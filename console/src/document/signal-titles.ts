@@ -7,7 +7,7 @@ export type SignalTitles = ReadonlyMap<string, string>;
  * Replaces dotted types with their titles, in quotation marks. The types in `triggers` are the subject of the text, so they
  * need neither a dot nor the marks.
  */
-export const withTitles = (text: string, titles: SignalTitles, triggers: readonly string[] = []) =>
+export const withSignalTitles = (text: string, titles: SignalTitles, triggers: readonly string[] = []) =>
   text.replace(/[\w-]+(?:\.[\w-]+)*/g, (type) => {
     const title = titles.get(type);
     if (title === undefined) return type;
@@ -19,7 +19,7 @@ export function titledJourney(journey: Journey, titles: SignalTitles): Journey {
   if (titles.size === 0) return journey;
   const titled = <T extends { label: string; signals?: string[] }>(part: T): T => ({
     ...part,
-    label: withTitles(part.label, titles, part.signals),
+    label: withSignalTitles(part.label, titles, part.signals),
   });
   return {
     ...journey,

@@ -1,10 +1,10 @@
 /** Validates signal types without loading the schema, which has the same pattern. */
 
-export const SIGNAL_TYPE = /^[A-Za-z0-9_.-]{1,128}$/;
+export const SIGNAL_TYPE_PATTERN = /^[A-Za-z0-9_.-]{1,128}$/;
 
-const isSignalType = (text: string) => SIGNAL_TYPE.test(text);
+const isSignalType = (text: string) => SIGNAL_TYPE_PATTERN.test(text);
 
-export function checkSignal(type: string): string | undefined {
+export function validateSignalType(type: string): string | undefined {
   if (type === "" || isSignalType(type)) return undefined;
   const dotted = type.replace(/\s+/g, ".");
   if (isSignalType(dotted))

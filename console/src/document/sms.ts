@@ -1,5 +1,5 @@
 /** Text messages are webhooks that call an endpoint's `send_sms` operation. */
-export const SEND_SMS = "send_sms";
+export const SEND_SMS_OPERATION = "send_sms";
 
 // The default alphabet of 3GPP TS 23.038, and its extension, whose characters count twice.
 const GSM_BASIC_CHAR = /^[\n\r -Z_a-z£¥èéùìòÇØøÅåΔΦΓΛΩΠΨΣΘΞÆæßÉ¤¡ÄÖÑÜ§¿äöñüà]$/;

@@ -1,8 +1,8 @@
 /** Parses YAML into a tree with source positions. `model` interprets the tree as a journey. */
 import { isMap, isPair, isScalar, isSeq, parseDocument } from "yaml";
 import type { Node as YamlNode, Pair, YAMLMap, YAMLSeq } from "yaml";
-import { valueOf } from "./nodes";
-import type { Branch, Item, Leaf, Node, Span, Value } from "./nodes";
+import { nodeToValue } from "./nodes";
+import type { Branch, BranchItem, Leaf, Node, Span, Value } from "./nodes";
 
 export interface Tree {
   text: string;
@@ -28,14 +28,14 @@ const MAX_CACHED_TREES = 8;
 
 /** Parses YAML, or returns the position of the syntax error. */
 export function readTree(text: string): TreeResult {
-  const found = treeCache.get(text) ?? parse(text);
+  const found = treeCache.get(text) ?? parseYamlTree(text);
   treeCache.delete(text);
   treeCache.set(text, found);
   for (const old of treeCache.keys()) if (treeCache.size > MAX_CACHED_TREES) treeCache.delete(old);
   return found;
 }
 
-function parse(text: string): TreeResult {
+function parseYamlTree(text: string): TreeResult {
   const fail = (message: string, from: number, to = from) => {
     const at = Math.min(from, text.length);
     return {
@@ -106,7 +106,7 @@ function convertBranch(text: string, source: YAMLMap | YAMLSeq, depth: number): 
   const flow = source.flow === true;
   const [from, end] = source.range ?? [0, 0];
   const dashes = isSeq(source) && !flow ? dashOffsets(source) : [];
-  const items: Item[] = [];
+  const items: BranchItem[] = [];
   source.items.forEach((entry, index) => {
     const before = items[items.length - 1];
     items.push(
@@ -139,9 +139,9 @@ function convertPair(
   text: string,
   entry: Pair<YamlNode, YamlNode | null>,
   flow: boolean,
-  before: Item | undefined,
+  before: BranchItem | undefined,
   depth: number,
-): Item {
+): BranchItem {
   const { key } = entry;
   if (!isScalar(key) || !key.range) throw new UnsupportedYamlError("A key must be plain text.", key?.range?.[0] ?? 0);
   const token = (entry as { srcToken?: { sep?: { type: string; offset: number }[] } }).srcToken;
@@ -164,9 +164,9 @@ function convertListItem(
   source: YamlNode,
   dash: number | undefined,
   flow: boolean,
-  before: Item | undefined,
+  before: BranchItem | undefined,
   depth: number,
-): Item {
+): BranchItem {
   const start = dash ?? source.range?.[0] ?? 0;
   const after = dash === undefined ? start : dash + 1;
   const value = convertNode(text, source, after, depth + 1);
@@ -181,10 +181,10 @@ function convertListItem(
 /** Extends an item's range over its comments: directly above it, at the end of its line, and indented below it. */
 function extendOverComments(
   text: string,
-  item: Omit<Item, "head" | "tail" | "column" | "ownLine">,
+  item: Omit<BranchItem, "head" | "tail" | "column" | "ownLine">,
   flow: boolean,
-  before: Item | undefined,
-): Item {
+  before: BranchItem | undefined,
+): BranchItem {
   const line = lineStart(text, item.from);
   const ownLine = text.slice(line, item.from).trim() === "";
   const column = item.from - line;
@@ -204,7 +204,7 @@ function extendOverComments(
   if (!flow) {
     const beside = /^[ \t]*(?:#[^\r\n]*)?/.exec(text.slice(tail, lineEnd(text, tail)))?.[0] ?? "";
     if (beside.trim() !== "") tail += beside.length;
-    for (let at = nextLine(text, tail); at < text.length; at = nextLine(text, at)) {
+    for (let at = nextLineStart(text, tail); at < text.length; at = nextLineStart(text, at)) {
       const words = text.slice(at, lineEnd(text, at));
       if (words.trim() === "") continue;
       const indent = words.length - words.trimStart().length;
@@ -222,7 +222,7 @@ export function lineEnd(text: string, at: number): number {
   if (end < 0) return text.length;
   return end > at && text[end - 1] === "\r" ? end - 1 : end;
 }
-function nextLine(text: string, at: number): number {
+function nextLineStart(text: string, at: number): number {
   const end = text.indexOf("\n", at);
   return end < 0 ? text.length : end + 1;
 }
@@ -230,5 +230,5 @@ function nextLine(text: string, at: number): number {
 /** Parses text into a plain value. Undefined if it has a syntax error. */
 export function parsePlainValue(text: string): Value | undefined {
   const found = readTree(text);
-  return "tree" in found ? valueOf(found.tree.root) : undefined;
+  return "tree" in found ? nodeToValue(found.tree.root) : undefined;
 }

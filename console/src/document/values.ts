@@ -20,7 +20,7 @@ export const textOf = (value: Value | undefined): string =>
   value === undefined || value === null ? "" : typeof value === "object" ? JSON.stringify(value) : String(value);
 
 /** The strings of a key that takes one string or a list of them. */
-export const textsOf = (value: Value | undefined): string[] =>
+export const toStringList = (value: Value | undefined): string[] =>
   (Array.isArray(value) ? value.map(textOf) : [textOf(value)]).filter((text) => text !== "");
 
 /** The items of a key that takes one value or a list of them. */
@@ -30,7 +30,7 @@ export const listOf = (value: Value | undefined): Value[] =>
 /** The signal type of an item of `all` or `sequence`, which is a type or a map with `on` and `where`. */
 export const stepSignal = (step: Value | undefined): string => textOf(isMap(step) ? step["on"] : step);
 
-export const signalsOf = (value: Value | undefined): string[] => listOf(value).map(stepSignal).filter(Boolean);
+export const stepSignalTypes = (value: Value | undefined): string[] => listOf(value).map(stepSignal).filter(Boolean);
 
 /** The paths of a list's items. `repeat`, `remind` and `deadline` also accept a single map in place of a list. */
 export function itemPaths(root: Value | undefined, path: Path): Path[] {

@@ -1,19 +1,19 @@
 import { afterAll, expect, test } from "vitest";
-import { applyFormats, type Formats } from "./formats";
+import { applyFormats, type FormatPreferences } from "./formats";
 import { formatDecimal, formatNumber } from "./numbers";
-import { readSpan } from "./spans";
+import { parseTimeSpan } from "./spans";
 import {
   formatExactTime,
   hourLabel,
   toMicros,
   formatDateTime,
   parseDay,
-  periodName,
+  formatReportPeriod,
   toDate,
   localiseDates,
 } from "./times";
 
-const defaultFormats: Formats = { timeZone: "", numberFormat: "", dateFormat: "", timeFormat: "" };
+const defaultFormats: FormatPreferences = { timeZone: "", numberFormat: "", dateFormat: "", timeFormat: "" };
 afterAll(() => applyFormats(defaultFormats));
 
 const sampleTime = toMicros(Date.UTC(2026, 11, 3, 20, 30));
@@ -52,18 +52,18 @@ test("date filters start at midnight in the user's time zone, also when the cloc
   // Chile skips midnight on this day.
   expect(start("America/Santiago", "2024-09-08")).toBe("2024-09-08T04:00:00.000Z");
   expect(start("Asia/Tokyo", "2026-13-01")).toBeUndefined();
-  expect(readSpan("today", toDate(sampleTime))?.from).toBe(toMicros(Date.UTC(2026, 11, 3, 15)));
+  expect(parseTimeSpan("today", toDate(sampleTime))?.from).toBe(toMicros(Date.UTC(2026, 11, 3, 15)));
 });
 
 test("the days and hours of reports follow the chosen formats", () => {
   applyFormats({ ...defaultFormats, timeZone: "America/Los_Angeles", dateFormat: "DD.MM.YYYY", timeFormat: "12h" });
-  expect(["2026-12-04", "2026-12", "2026-Q4", "2026"].map((key) => periodName(key))).toEqual([
+  expect(["2026-12-04", "2026-12", "2026-Q4", "2026"].map((key) => formatReportPeriod(key))).toEqual([
     "04.12.2026",
     "Dec 2026",
     "Q4 2026",
     "2026",
   ]);
-  expect(["2026-W40", "2026-W01", "2026-W53", "2027-W01"].map((key) => periodName(key))).toEqual([
+  expect(["2026-W40", "2026-W01", "2026-W53", "2027-W01"].map((key) => formatReportPeriod(key))).toEqual([
     "Week of 28.09.2026",
     "Week of 29.12.2025",
     "Week of 28.12.2026",

@@ -7,7 +7,7 @@ export function setLoginName(name: string | undefined) {
   loginName = name;
 }
 
-export function myName(): string {
+export function currentUserName(): string {
   if (loginName !== undefined) return loginName;
   try {
     return localStorage.getItem(STORAGE_KEY) ?? "";
@@ -16,7 +16,7 @@ export function myName(): string {
   }
 }
 
-export function setMyName(name: string) {
+export function setCurrentUserName(name: string) {
   if (loginName !== undefined) return;
   try {
     localStorage.setItem(STORAGE_KEY, name.trim());

@@ -1,11 +1,14 @@
 // The signals that Sojourn raises about a customer, in plain words.
-import { titleOf } from "./states";
+import { humaniseId } from "./states";
 
 /** The signal with which a broadcast or an enrolment starts each member's journey. */
 export const ENROLLED_SIGNAL = "audience.enrolled";
 
 /** Undefined for any other type of signal. */
-export function noticeWords(type: string, audienceTitle: (name: string) => string = titleOf): string | undefined {
+export function describeNoticeSignal(
+  type: string,
+  audienceTitle: (name: string) => string = humaniseId,
+): string | undefined {
   if (type === ENROLLED_SIGNAL) return "Enrolled from an audience";
   if (type === "customer.email_feedback") return "The email provider reported a bounce or complaint";
   if (type === "customer.imported") return "Imported from a contact list";

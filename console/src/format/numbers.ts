@@ -1,17 +1,17 @@
 // Formats numbers in the user's chosen format, or else in the browser's language.
 
 /** The group and decimal separators of each format in Settings. */
-const separators: Record<string, { group: string; decimal: string; locale?: string }> = {
+const separatorsByFormat: Record<string, { group: string; decimal: string; locale?: string }> = {
   "1,234.5": { group: ",", decimal: "." },
   "1.234,5": { group: ".", decimal: "," },
   "1 234,5": { group: "\u00a0", decimal: "," },
   "1'234.5": { group: "'", decimal: "." },
   "1,23,456.7": { group: ",", decimal: ".", locale: "en-IN" },
 };
-export const numberFormats = Object.keys(separators);
+export const numberFormats = Object.keys(separatorsByFormat);
 
 function createFormats(locale: string | undefined, format = "") {
-  const chosen = separators[format];
+  const chosen = separatorsByFormat[format];
   const formatter = (options: Intl.NumberFormatOptions) => {
     const intl = new Intl.NumberFormat(chosen ? (chosen.locale ?? "en") : locale, options);
     if (!chosen) return (value: number | bigint) => intl.format(value);
@@ -39,26 +39,27 @@ function createFormats(locale: string | undefined, format = "") {
   };
 }
 
-let formats = createFormats(undefined);
+let activeFormatters = createFormats(undefined);
 
 /** `format` is one of `numberFormats`, and overrides the locale. */
 export function setNumberLocale(locale: string | undefined, format?: string) {
-  formats = createFormats(locale, format);
+  activeFormatters = createFormats(locale, format);
 }
 
 /** Two or three digits and a suffix: 120K. */
-export const formatCompact = (value: number | bigint) => formats.tiny(value);
+export const formatCompact = (value: number | bigint) => activeFormatters.tiny(value);
 
 /** Formats a number in full up to 9,999,999, and abbreviates larger ones. */
 export function formatNumber(value: number | bigint): string {
-  return value <= 9_999_999 ? formats.whole(value) : formats.short(value);
+  return value <= 9_999_999 ? activeFormatters.whole(value) : activeFormatters.short(value);
 }
 
 /** Formats a number with at most one decimal place. */
-export const formatDecimal = (value: number) => formats.fine(value);
+export const formatDecimal = (value: number) => activeFormatters.fine(value);
 
 /** In full, with exactly these decimals, and with the symbol of a currency if one is given. */
-export const formatFixed = (value: number, decimals: number, currency = "") => formats.fixed(decimals, currency)(value);
+export const formatFixed = (value: number, decimals: number, currency = "") =>
+  activeFormatters.fixed(decimals, currency)(value);
 
 /** Formats `part` of `all` as a percentage. It never rounds to 0% or 100%. */
 export function formatPercent(part: number | bigint, all: number | bigint): string {
@@ -67,7 +68,7 @@ export function formatPercent(part: number | bigint, all: number | bigint): stri
   if (share > 0 && share < 0.001) return `<${formatDecimal(0.1)}%`;
   if (share > 0.999 && share < 1) return `>${formatDecimal(99.9)}%`;
   if ((share > 0 && share < 0.01) || (share > 0.99 && share < 1)) return `${formatDecimal(share * 100)}%`;
-  return formats.share(share);
+  return activeFormatters.share(share);
 }
 
 /** "1 execution", "2 executions". */
@@ -89,7 +90,7 @@ export function formatBytes(value: number | bigint): string {
     size /= 1000;
     unit += 1;
   }
-  return `${formats.fine(size)} ${units[unit]}`;
+  return `${activeFormatters.fine(size)} ${units[unit]}`;
 }
 
 /** A rate with its base: "33% (1 of 3)". */

@@ -4,7 +4,7 @@ import { dayKey, toMicros, parseDay, startOfDay } from "./times";
 
 const unitMilliseconds: Record<string, number> = { h: 3_600_000, d: 86_400_000, w: 7 * 86_400_000 };
 
-export interface Range {
+export interface TimeRange {
   from: bigint;
   to: bigint;
 }
@@ -28,7 +28,7 @@ const parseBoundary = (text: string, later: number) =>
  * Parses a range. A length such as "7d" ends now; with `ahead`, for due dates, it covers all time up to 7 days from
  * now.
  */
-export function readSpan(text: string, now = new Date(), ahead = false): Range | undefined {
+export function parseTimeSpan(text: string, now = new Date(), ahead = false): TimeRange | undefined {
   const length = /^(\d{1,5})([hdw])$/.exec(text);
   if (length) {
     const millis = Number(length[1]) * (unitMilliseconds[length[2] ?? ""] ?? 0);

@@ -1,7 +1,7 @@
 // Display names for stages, journeys and broadcasts.
 
 /** Turns `documents_submitted` into "Documents submitted". */
-export function titleOf(name: string): string {
+export function humaniseId(name: string): string {
   const words = name.replaceAll("_", " ");
   return words.charAt(0).toUpperCase() + words.slice(1);
 }
@@ -14,16 +14,16 @@ export const toSentence = (text: string) =>
  * A journey's display title. The server returns an untitled journey's name as its title, so that counts as no title.
  */
 export function journeyTitle({ name, title = "" }: { name: string; title?: string }): string {
-  const broadcast = broadcastOf(name);
+  const broadcast = broadcastOfJourney(name);
   if (broadcast !== undefined) return `Broadcast “${broadcastTitle(broadcast)}”`;
-  return title === "" || title === name ? titleOf(name) : title;
+  return title === "" || title === name ? humaniseId(name) : title;
 }
 
 /** The broadcast that a journey was generated for, if any. */
-export const broadcastOf = (journey: string) => /^broadcast\.(.+)/.exec(journey)?.[1];
+export const broadcastOfJourney = (journey: string) => /^broadcast\.(.+)/.exec(journey)?.[1];
 
 /** `spring_sale-2027-03-01`, as the console names broadcasts, becomes "Spring sale, 2027-03-01". */
 export function broadcastTitle(name: string): string {
   const [, words = name, day] = /^(.+)-(\d{4}-\d\d-\d\d)$/.exec(name) ?? [];
-  return titleOf(words.replaceAll(/(?<!\d)-|-(?!\d)/g, " ")) + (day ? `, ${day}` : "");
+  return humaniseId(words.replaceAll(/(?<!\d)-|-(?!\d)/g, " ")) + (day ? `, ${day}` : "");
 }

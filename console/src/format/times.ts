@@ -9,9 +9,9 @@ export interface ClockSettings {
 
 export const dateFormats = ["D MMM YYYY", "MMM D, YYYY", "DD/MM/YYYY", "MM/DD/YYYY", "DD.MM.YYYY", "YYYY-MM-DD"];
 
-type Format = Pick<Intl.DateTimeFormat, "format">;
+type DateFormatter = Pick<Intl.DateTimeFormat, "format">;
 
-let formats = createFormats({});
+let activeFormatters = createFormats({});
 
 function createFormats({ locale, zone, dateFormat = "", twelveHours = false }: ClockSettings) {
   const language = dateFormat === "" ? locale : dateFormat.startsWith("M") ? "en-US" : "en-GB";
@@ -41,32 +41,34 @@ function createFormats({ locale, zone, dateFormat = "", twelveHours = false }: C
     };
   }
   // An all-numeric date always shows its year.
-  const date: Format = {
+  const date: DateFormatter = {
     format(at) {
       const [year = "", month = "", day = ""] = key.format(at).split("-");
       return dateFormat.replace("YYYY", year).replace("MM", month).replace("DD", day);
     },
   };
-  const joined = (...parts: Format[]): Format => ({ format: (at) => parts.map((part) => part.format(at)).join(", ") });
+  const joined = (...parts: DateFormatter[]): DateFormatter => ({
+    format: (at) => parts.map((part) => part.format(at)).join(", "),
+  });
   const long = joined(format({ weekday: "long" }), date);
   return { ...common, date, year: date, long, longYear: long, exact: joined(common.weekday, date, format(instant)) };
 }
 
 /** Sets the time zone and formats of all dates. A zone that this browser doesn't know falls back to its own. */
-export function setClock(clock: ClockSettings) {
+export function setClockSettings(clock: ClockSettings) {
   try {
-    formats = createFormats(clock);
+    activeFormatters = createFormats(clock);
   } catch {
-    formats = createFormats({ ...clock, zone: undefined });
+    activeFormatters = createFormats({ ...clock, zone: undefined });
   }
 }
 
-export const zoneName = () => formats.time.resolvedOptions().timeZone;
+export const zoneName = () => activeFormatters.time.resolvedOptions().timeZone;
 
 /** The first instant of a day in the user's time zone. The month counts from 1; overflowing days and months carry. */
 export function startOfDay(year: number, month: number, day: number): Date {
   const midnight = Date.UTC(year, month - 1, day);
-  const wall = (at: number) => Date.parse(`${formats.wall.format(at).replace(" ", "T")}Z`);
+  const wall = (at: number) => Date.parse(`${activeFormatters.wall.format(at).replace(" ", "T")}Z`);
   // Try the offsets of the days before and after, which differ when the clocks change.
   const candidates = [midnight - 86_400_000, midnight + 86_400_000].map((near) => midnight - (wall(near) - near));
   return new Date(Math.min(...candidates.filter((at) => wall(at) >= midnight)));
@@ -93,49 +95,51 @@ function parseWeek(key: string): Date | undefined {
  * A report's day, week, month or quarter (2026-12-24, 2026-W40, 2026-12, 2026-Q4) in the user's date format.
  * `short` is for the axis of a chart, where days and weeks are given by their first day, without the year.
  */
-export function periodName(key: string, short = false): string {
+export function formatReportPeriod(key: string, short = false): string {
   const [day, week, month] = [parseDay(key), parseWeek(key), parseDay(`${key}-01`)];
-  if (day) return (short ? formats.date : formats.year).format(day);
-  if (week) return short ? formats.date.format(week) : `Week of ${formats.year.format(week)}`;
-  return month ? formats.month.format(month) : key.replace(/^(\d{4})-(Q\d)$/, "$2 $1");
+  if (day) return (short ? activeFormatters.date : activeFormatters.year).format(day);
+  if (week) return short ? activeFormatters.date.format(week) : `Week of ${activeFormatters.year.format(week)}`;
+  return month ? activeFormatters.month.format(month) : key.replace(/^(\d{4})-(Q\d)$/, "$2 $1");
 }
 
 /** Rewrites the ISO dates in a sentence from the server in the user's date format. */
-export const localiseDates = (text: string) => text.replace(/\b\d{4}-\d\d-\d\d\b/g, (day) => periodName(day));
+export const localiseDates = (text: string) => text.replace(/\b\d{4}-\d\d-\d\d\b/g, (day) => formatReportPeriod(day));
 
 /** An hour of a report, from 00 to 23. */
 export function hourLabel(key: string): string {
   const hour = Number(key);
-  return formats.chosen.twelveHours ? `${hour % 12 || 12} ${hour < 12 ? "am" : "pm"}` : `${key}:00`;
+  return activeFormatters.chosen.twelveHours ? `${hour % 12 || 12} ${hour < 12 ? "am" : "pm"}` : `${key}:00`;
 }
 
 export const toMicros = (at: Date | number): bigint => BigInt(+at) * 1000n;
 export const toDate = (at: bigint): Date => new Date(Number(at / 1000n));
-export const now = (): bigint => toMicros(Date.now());
+export const nowMicros = (): bigint => toMicros(Date.now());
 
 /** The calendar day, for grouping: 2026-12-24. */
-export const dayKey = (at: bigint) => formats.key.format(toDate(at));
+export const dayKey = (at: bigint) => activeFormatters.key.format(toDate(at));
 
 const daysBetween = (from: bigint, to: bigint) =>
   Math.round((Date.parse(dayKey(to)) - Date.parse(dayKey(from))) / 86_400_000);
 
 /** The whole instant with its zone, for hover, focus and copying. */
-export const formatExactTime = (at: bigint) => formats.exact.format(toDate(at));
+export const formatExactTime = (at: bigint) => activeFormatters.exact.format(toDate(at));
 
-export const clockTime = (at: bigint) => formats.time.format(toDate(at));
-export const clockSeconds = (at: bigint) => formats.seconds.format(toDate(at));
+export const formatClockTime = (at: bigint) => activeFormatters.time.format(toDate(at));
+export const formatTimeWithSeconds = (at: bigint) => activeFormatters.seconds.format(toDate(at));
 
 /** "Today", "Yesterday", "Tomorrow", else the day in full. */
-export function formatDay(at: bigint, today: bigint = now()): string {
+export function formatDay(at: bigint, today: bigint = nowMicros()): string {
   const away = daysBetween(today, at);
   if (away === 0) return "Today";
   if (away === -1) return "Yesterday";
   if (away === 1) return "Tomorrow";
-  return (dayKey(at).slice(0, 4) === dayKey(today).slice(0, 4) ? formats.long : formats.longYear).format(toDate(at));
+  return (
+    dayKey(at).slice(0, 4) === dayKey(today).slice(0, 4) ? activeFormatters.long : activeFormatters.longYear
+  ).format(toDate(at));
 }
 
 /** A relative time within 24 hours, and a date beyond that: "3 min ago", "in 2 h", "24 Dec, 09:00". */
-export function formatRelativeTime(at: bigint, from: bigint = now()): string {
+export function formatRelativeTime(at: bigint, from: bigint = nowMicros()): string {
   const away = Number(at - from) / 1e6;
   const distance = Math.abs(away);
   if (distance < 5) return "now";
@@ -144,23 +148,26 @@ export function formatRelativeTime(at: bigint, from: bigint = now()): string {
 }
 
 /** A point in time in a sentence: "today at 09:00", "on Thu 24 Dec at 09:00". */
-export function formatTimePhrase(time: bigint, from: bigint = now()): string {
+export function formatTimePhrase(time: bigint, from: bigint = nowMicros()): string {
   const away = daysBetween(from, time);
-  const clock = clockTime(time);
+  const clock = formatClockTime(time);
   if (away === 0) return `today at ${clock}`;
   if (away === 1) return `tomorrow at ${clock}`;
   if (away === -1) return `yesterday at ${clock}`;
-  const weekday = Math.abs(away) < 180 ? `${formats.weekday.format(toDate(time))} ` : "";
+  const weekday = Math.abs(away) < 180 ? `${activeFormatters.weekday.format(toDate(time))} ` : "";
   return `on ${weekday}${formatDate(time, from)} at ${clock}`;
 }
 
-export function formatDate(at: bigint, from: bigint = now()): string {
-  return (dayKey(at).slice(0, 4) === dayKey(from).slice(0, 4) ? formats.date : formats.year).format(toDate(at));
+export function formatDate(at: bigint, from: bigint = nowMicros()): string {
+  return (dayKey(at).slice(0, 4) === dayKey(from).slice(0, 4) ? activeFormatters.date : activeFormatters.year).format(
+    toDate(at),
+  );
 }
 
-export const formatDateTime = (at: bigint, from: bigint = now()) => `${formatDate(at, from)}, ${clockTime(at)}`;
+export const formatDateTime = (at: bigint, from: bigint = nowMicros()) =>
+  `${formatDate(at, from)}, ${formatClockTime(at)}`;
 
-const units = [
+const durationUnits = [
   ["d", 86_400],
   ["h", 3_600],
   ["min", 60],
@@ -170,8 +177,8 @@ const units = [
 /** Formats a duration in at most `parts` units: "2 d 4 h". */
 export function formatDuration(seconds: number, parts = 2): string {
   if (seconds < 1) return seconds <= 0 ? "0 s" : `${Math.max(1, Math.round(seconds * 1000))} ms`;
-  const first = units.findIndex(([, size]) => seconds >= size);
-  const shown = units.slice(first, first + parts);
+  const first = durationUnits.findIndex(([, size]) => seconds >= size);
+  const shown = durationUnits.slice(first, first + parts);
   const least = shown.at(-1)?.[1] ?? 1;
   let left = Math.floor(seconds / least) * least;
   const words: string[] = [];
@@ -184,16 +191,17 @@ export function formatDuration(seconds: number, parts = 2): string {
 }
 
 /** Formats the time elapsed since `at`. */
-export const formatElapsed = (at: bigint, from: bigint = now()) => formatDuration(Math.max(0, Number(from - at) / 1e6));
+export const formatElapsed = (at: bigint, from: bigint = nowMicros()) =>
+  formatDuration(Math.max(0, Number(from - at) / 1e6));
 
 /** A time as a `datetime-local` input has it, in the user's time zone: 2026-12-24T09:00. */
-export const localTime = (at: Date | number) => formats.wall.format(at).replace(" ", "T").slice(0, 16);
+export const formatLocalTime = (at: Date | number) => activeFormatters.wall.format(at).replace(" ", "T").slice(0, 16);
 
-/** The reverse of `localTime`. A time that is skipped when the clocks change counts as the hour after. */
+/** The reverse of `formatLocalTime`. A time that is skipped when the clocks change counts as the hour after. */
 export function parseLocalTime(text: string): Date | undefined {
   const wanted = Date.parse(`${text}Z`);
   if (!/^[1-9]\d{3}-/.test(text) || Number.isNaN(wanted)) return undefined;
-  const withOffsetOf = (near: number) => wanted - (Date.parse(`${localTime(near)}Z`) - near);
+  const withOffsetOf = (near: number) => wanted - (Date.parse(`${formatLocalTime(near)}Z`) - near);
   const [before, after] = [withOffsetOf(wanted - 86_400_000), withOffsetOf(wanted + 86_400_000)];
-  return new Date(localTime(before) !== text && localTime(after) === text ? after : before);
+  return new Date(formatLocalTime(before) !== text && formatLocalTime(after) === text ? after : before);
 }

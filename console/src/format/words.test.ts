@@ -1,20 +1,20 @@
 import { beforeAll, expect, test } from "vitest";
 import { formatBytes, formatList, pluralise, formatNumber, formatPercent, setNumberLocale } from "./numbers";
-import { type Range, readSpan } from "./spans";
+import { type TimeRange, parseTimeSpan } from "./spans";
 import {
   formatTimePhrase,
   formatDay,
   formatExactTime,
   toMicros,
   formatDateTime,
-  setClock,
+  setClockSettings,
   formatDuration,
   toDate,
   formatRelativeTime,
 } from "./times";
 
 beforeAll(() => {
-  setClock({ locale: "en-GB", zone: "Europe/Amsterdam" });
+  setClockSettings({ locale: "en-GB", zone: "Europe/Amsterdam" });
   setNumberLocale("en-GB");
 });
 
@@ -68,11 +68,11 @@ test("day labels and time phrases follow the time zone", () => {
 
 test("a period in a URL stays relative, and a date range includes its last day", () => {
   const now = toDate(noon);
-  const days = (range: Range | undefined) => Number((range?.to ?? 0n) - (range?.from ?? 0n)) / 86_400e6;
-  expect(days(readSpan("7d", now))).toBe(7);
-  expect(days(readSpan("2026-12-01..2026-12-24", now))).toBe(24);
-  expect(days(readSpan("today", now))).toBe(0.5);
-  expect(days(readSpan("week", now))).toBe(4.5);
-  expect(readSpan("soon", now)).toBeUndefined();
-  expect(readSpan("2d", now, true)?.to).toBe(toMicros(+now + 2 * 86_400_000));
+  const days = (range: TimeRange | undefined) => Number((range?.to ?? 0n) - (range?.from ?? 0n)) / 86_400e6;
+  expect(days(parseTimeSpan("7d", now))).toBe(7);
+  expect(days(parseTimeSpan("2026-12-01..2026-12-24", now))).toBe(24);
+  expect(days(parseTimeSpan("today", now))).toBe(0.5);
+  expect(days(parseTimeSpan("week", now))).toBe(4.5);
+  expect(parseTimeSpan("soon", now)).toBeUndefined();
+  expect(parseTimeSpan("2d", now, true)?.to).toBe(toMicros(+now + 2 * 86_400_000));
 });

@@ -3,7 +3,7 @@ import { Link } from "../routing";
 import { toApiError } from "../api";
 import { logOut, useSession } from "../api/access/session";
 import { Button, ErrorBox, Icon, MutedText, useWrite } from "../components";
-import { myName } from "../format/me";
+import { currentUserName } from "../format/me";
 import style from "./account-menu.module.css";
 
 export function AccountMenu() {
@@ -14,7 +14,7 @@ export function AccountMenu() {
   if (!person)
     return (
       <Link to={{ page: "settings", part: "me" }} className="plain-link">
-        {myName() || "Your name"}
+        {currentUserName() || "Your name"}
       </Link>
     );
   const name = person.settings?.name || person.email;

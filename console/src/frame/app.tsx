@@ -3,9 +3,9 @@
 import { lazy, Suspense, useEffect, useState } from "react";
 import { queryClient, sessionEvents, useApiQuery } from "../api";
 import { loadSession, refreshSession, SessionContext, sessionKey, unrestrictedSession } from "../api/access/session";
-import { Frame } from "./frame";
-import { Landing } from "./landing";
-import { Permissions } from "./permissions";
+import { AppFrame } from "./frame";
+import { LandingGate } from "./landing";
+import { PermissionsProvider } from "./permissions";
 
 const LoginPages = lazy(() => import("../pages/login/pages"));
 
@@ -37,11 +37,11 @@ export function App() {
           <LoginPages expired={hadSession} />
         </Suspense>
       ) : (
-        <Landing key={String(session.principal?.id)}>
-          <Permissions>
-            <Frame />
-          </Permissions>
-        </Landing>
+        <LandingGate key={String(session.principal?.id)}>
+          <PermissionsProvider>
+            <AppFrame />
+          </PermissionsProvider>
+        </LandingGate>
       )}
     </SessionContext>
   );

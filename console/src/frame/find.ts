@@ -24,7 +24,7 @@ export interface SearchIndex {
   incomplete?: boolean;
 }
 
-const pages: readonly (readonly [words: string, to: Route, icon: IconName])[] = [
+const searchablePages: readonly (readonly [words: string, to: Route, icon: IconName])[] = [
   ["Home", { page: "home" }, "home"],
   ["Alerts", { page: "alerts" }, "bell"],
   ["Path Finder", { page: "paths" }, "paths"],
@@ -66,7 +66,7 @@ const pages: readonly (readonly [words: string, to: Route, icon: IconName])[] = 
 ];
 
 /** The identifiers that a search may mean: an explicit "name=value", or a bare value under each plausible name. */
-export function identifiersOf(text: string, names: readonly string[]): Identifier[] {
+export function candidateIdentifiers(text: string, names: readonly string[]): Identifier[] {
   const named = /^([a-z][a-z0-9_.-]{0,63})\s*=\s*(\S.*)$/i.exec(text);
   if (named) return [{ name: named[1] ?? "", value: named[2] ?? "" }];
   const email = /^\S+@\S+$/.test(text);
@@ -86,7 +86,7 @@ export function searchConsole(typed: string, known: SearchIndex): SearchResult[]
   const found: SearchResult[] = [];
   if (isExecution(text))
     found.push({ to: { page: "execution", id: small }, words: text, kind: "record", icon: "executions" });
-  const named = identifiersOf(text, known.identifiers).map((customer): SearchResult => ({
+  const named = candidateIdentifiers(text, known.identifiers).map((customer): SearchResult => ({
     to: { page: "customer", customer },
     words: customer.value,
     kind: `customer by ${customer.name}`,
@@ -125,7 +125,7 @@ export function searchConsole(typed: string, known: SearchIndex): SearchResult[]
         icon: "flag",
       });
   }
-  for (const [words, to, icon] of pages) if (has(words)) found.push({ to, words, kind: "page", icon });
+  for (const [words, to, icon] of searchablePages) if (has(words)) found.push({ to, words, kind: "page", icon });
   if (!surely) found.push(...customers);
   const everyone: SearchResult = {
     to: { page: "customers", search: text },

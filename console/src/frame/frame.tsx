@@ -1,7 +1,7 @@
 import { Component, type ReactNode, Suspense, useEffect, useRef, useState } from "react";
 import { requiredPermission, useCan, useRoute, formatRoute } from "../routing";
 import { Announcer, Button, ErrorBox, IconButton, LoadingSkeleton } from "../components";
-import { clockSeconds, clockTime, toMicros } from "../format/times";
+import { formatTimeWithSeconds, formatClockTime, toMicros } from "../format/times";
 import { localRefusal } from "../format/api-error";
 import { useConnection } from "../api";
 import { useIsSample } from "../api/journeys/sample";
@@ -9,9 +9,9 @@ import { AccountMenu } from "./account-menu";
 import { ExposureBanner } from "./exposure";
 import style from "./frame.module.css";
 import { Navigation } from "./navigation";
-import { prefetchPages, pages } from "./pages";
-import { NoAccess } from "./permissions";
-import { Search } from "./search";
+import { prefetchPages, pageComponents } from "./pages";
+import { NoAccessPage } from "./permissions";
+import { SearchBox } from "./search";
 import { PauseBanners, PauseButton } from "./sending";
 import { SaveView } from "./views";
 import { WorkspaceStatus } from "./workspace-status";
@@ -49,7 +49,7 @@ function ConnectionStatus() {
   const at = toMicros(heardAt);
   return (
     <span className={lost ? style.lost : undefined}>
-      {lost ? `Last updated ${clockTime(at)}` : `Updated ${clockSeconds(at)}`}
+      {lost ? `Last updated ${formatClockTime(at)}` : `Updated ${formatTimeWithSeconds(at)}`}
     </span>
   );
 }
@@ -60,7 +60,7 @@ function ConnectionLostBar() {
     <div role="status">
       {lost && (
         <div className={style.bar}>
-          The server is not responding{heardAt > 0 && ` (last updated ${clockTime(toMicros(heardAt))})`}. Retrying
+          The server is not responding{heardAt > 0 && ` (last updated ${formatClockTime(toMicros(heardAt))})`}. Retrying
           automatically.
         </div>
       )}
@@ -68,7 +68,7 @@ function ConnectionLostBar() {
   );
 }
 
-export function Frame() {
+export function AppFrame() {
   const place = useRoute();
   const [open, setOpen] = useState(false);
   const isSample = useIsSample(place.workspace);
@@ -90,7 +90,9 @@ export function Frame() {
     window.addEventListener("keydown", close);
     return () => window.removeEventListener("keydown", close);
   }, [open]);
-  const Shown = useCan(requiredPermission(place)) ? (pages[place.page] ?? pages.nowhere) : NoAccess;
+  const Shown = useCan(requiredPermission(place))
+    ? (pageComponents[place.page] ?? pageComponents.nowhere)
+    : NoAccessPage;
   return (
     <div className={style.frame}>
       <a
@@ -115,7 +117,7 @@ export function Frame() {
             onClick={() => setOpen(!open)}
           />
         </div>
-        <Search />
+        <SearchBox />
         {isSample && <span className={style.sample}>Sample data</span>}
         <div className={style.as}>
           <ConnectionStatus />

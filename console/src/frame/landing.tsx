@@ -1,6 +1,6 @@
 // Chooses the workspace for an address that names none.
 import { type ReactNode, useEffect, useState } from "react";
-import { assumeWorkspace, defaultWorkspace, navigate, useRoute } from "../routing";
+import { setFallbackWorkspace, defaultWorkspace, navigate, useRoute } from "../routing";
 import { useSession } from "../api/access/session";
 import { useWorkspaces, WorkspaceState } from "../api/workspaces/workspaces";
 
@@ -33,12 +33,12 @@ function usePreferredWorkspace(): string | undefined {
   return [last, defaultWorkspace].find((name) => names.includes(name)) ?? names[0] ?? defaultWorkspace;
 }
 
-function Redirect({ setLanded }: { setLanded: (landed: boolean) => void }) {
+function WorkspaceRedirect({ setLanded }: { setLanded: (landed: boolean) => void }) {
   const { page } = useRoute();
   const preferred = usePreferredWorkspace();
   useEffect(() => {
     if (preferred === undefined) return;
-    assumeWorkspace(preferred);
+    setFallbackWorkspace(preferred);
     if (page === "home" && preferred !== defaultWorkspace) navigate({ page, workspace: preferred }, true);
     setLanded(true);
   }, [preferred, page, setLanded]);
@@ -46,7 +46,7 @@ function Redirect({ setLanded }: { setLanded: (landed: boolean) => void }) {
 }
 
 /** Renders nothing until the workspace is known, so that no page makes requests in the wrong one. */
-export function Landing({ children }: { children: ReactNode }) {
+export function LandingGate({ children }: { children: ReactNode }) {
   const [landed, setLanded] = useState(() => location.pathname.startsWith("/w/"));
-  return landed ? children : <Redirect setLanded={setLanded} />;
+  return landed ? children : <WorkspaceRedirect setLanded={setLanded} />;
 }

@@ -8,7 +8,7 @@ import { useProblems } from "./problems";
 import { SavedViews } from "./views";
 import { WorkspaceSwitcher } from "./workspace-switcher";
 
-interface Entry {
+interface NavigationEntry {
   to: Route;
   label: string;
   icon: IconName;
@@ -16,9 +16,9 @@ interface Entry {
   also?: Route["page"][];
 }
 
-const home: Entry[] = [{ to: { page: "home" }, label: "Home", icon: "home" }];
+const homeEntries: NavigationEntry[] = [{ to: { page: "home" }, label: "Home", icon: "home" }];
 
-const groups: Record<string, Entry[]> = {
+const navigationGroups: Record<string, NavigationEntry[]> = {
   Engage: [
     { to: { page: "journeys" }, label: "Journeys", icon: "journeys", also: ["journey", "builder"] },
     { to: { page: "broadcasts" }, label: "Broadcasts", icon: "send", also: ["new-broadcast"] },
@@ -53,19 +53,19 @@ const groups: Record<string, Entry[]> = {
   ],
 };
 
-const administration: Entry[] = [
+const administrationEntries: NavigationEntry[] = [
   { to: { page: "cluster" }, label: "Cluster", icon: "cluster" },
   { to: { page: "settings", part: "me" }, label: "Settings", icon: "settings" },
 ];
 
-interface GroupProps {
+interface NavigationGroupProps {
   title?: string;
-  entries: Entry[];
+  entries: NavigationEntry[];
   problems: ReturnType<typeof useProblems>;
   close: () => void;
 }
 
-function Group({ title, entries, problems, close }: GroupProps) {
+function NavigationGroup({ title, entries, problems, close }: NavigationGroupProps) {
   const route = useRoute();
   const id = useId();
   // Path Finder's reports are part of Analytics.
@@ -102,8 +102,8 @@ export function Navigation({ open, close }: { open: boolean; close: () => void }
   const problems = useProblems(workspace);
   const can = usePermissions();
   const inbox = useRead(Templates.method.listInbox, { workspace, limit: 1 }, { every: false }).data;
-  const group = (entries: Entry[], title?: string) => (
-    <Group
+  const group = (entries: NavigationEntry[], title?: string) => (
+    <NavigationGroup
       key={title}
       title={title}
       entries={entries.filter(({ to }) => can(requiredPermission(to)) && (to.page !== "inbox" || inbox?.enabled))}
@@ -119,11 +119,11 @@ export function Navigation({ open, close }: { open: boolean; close: () => void }
       </Link>
       <WorkspaceSwitcher close={close} />
       <div className={style.groups}>
-        {group(home)}
-        {Object.entries(groups).map(([title, entries]) => group(entries, title))}
+        {group(homeEntries)}
+        {Object.entries(navigationGroups).map(([title, entries]) => group(entries, title))}
         <SavedViews close={close} />
       </div>
-      <div className={style.administration}>{group(administration)}</div>
+      <div className={style.administration}>{group(administrationEntries)}</div>
     </nav>
   );
 }

@@ -1,14 +1,14 @@
 import { useState } from "react";
-import { callWrite, ifSupported, refreshAll } from "../api";
+import { callWrite, withLegacyFallback, refreshAll } from "../api";
 import { Workspaces } from "../api/workspaces/workspaces";
 import { Checkbox, ConfirmDialog, TextField } from "../components";
-import { RecordingCheck } from "../components/recording-check";
+import { RecordingCheckbox } from "../components/recording-check";
 import { bindInput } from "../components/submit";
 import { TimeZoneField } from "../components/time-zone-field";
-import { myName } from "../format/me";
+import { currentUserName } from "../format/me";
 import { zoneName } from "../format/times";
 
-const validName = /^[a-z][a-z0-9_-]{0,63}$/;
+const WORKSPACE_NAME_PATTERN = /^[a-z][a-z0-9_-]{0,63}$/;
 
 const suggestName = (title: string) =>
   title
@@ -20,20 +20,20 @@ const suggestName = (title: string) =>
     .slice(0, 64)
     .replace(/-$/, "");
 
-export default function NewWorkspace({ close, created }: { close: () => void; created: (name: string) => void }) {
+export default function NewWorkspaceDialog({ close, created }: { close: () => void; created: (name: string) => void }) {
   const [title, setTitle] = useState("");
   const [typed, setTyped] = useState<string>();
   const [timeZone, setTimeZone] = useState(zoneName);
   const [sandbox, setSandbox] = useState(false);
   const [recordEverything, setRecordEverything] = useState(true);
   const name = typed ?? suggestName(title);
-  const isValid = validName.test(name);
+  const isValid = WORKSPACE_NAME_PATTERN.test(name);
   const create = async () => {
-    await ifSupported(recordEverything, (records) =>
+    await withLegacyFallback(recordEverything, (records) =>
       callWrite(Workspaces.method.create, {
         workspace: name,
         settings: { title, timeZone, sandbox, recordEverything: records },
-        actor: myName(),
+        actor: currentUserName(),
       }),
     );
     await refreshAll();
@@ -57,7 +57,7 @@ export default function NewWorkspace({ close, created }: { close: () => void; cr
         {...bindInput(name, setTyped)}
       />
       <TimeZoneField {...bindInput(timeZone, setTimeZone)} />
-      <RecordingCheck checked={recordEverything} set={setRecordEverything} />
+      <RecordingCheckbox checked={recordEverything} set={setRecordEverything} />
       <Checkbox
         label="Sandbox"
         hint="Emails, webhooks and worker calls are captured instead of sent. This can’t be changed later."

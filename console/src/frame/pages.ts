@@ -2,7 +2,7 @@
 import { type ComponentType, createElement, lazy, useState } from "react";
 import type { Route, WorkspaceRoute } from "../routing";
 
-type PageOf<P extends Route["page"]> = ComponentType<{ place: Extract<WorkspaceRoute, { page: P }> }>;
+type PageComponent<P extends Route["page"]> = ComponentType<{ place: Extract<WorkspaceRoute, { page: P }> }>;
 export type AnyPage = ComponentType<{ place: WorkspaceRoute }>;
 
 const pageLoaders = {
@@ -52,7 +52,7 @@ const prefetchers: (() => Promise<void>)[] = [];
  * Wraps a lazily loaded page. A prefetched page bypasses `React.lazy`, which would still suspend and could delay it by
  * 300 ms.
  */
-function lazyPage<P extends Route["page"]>(loads: () => Promise<{ default: PageOf<P> }>): AnyPage {
+function lazyPage<P extends Route["page"]>(loads: () => Promise<{ default: PageComponent<P> }>): AnyPage {
   // The cast is safe, because a page only ever receives its own kind of route.
   const late = lazy(loads) as unknown as AnyPage;
   let ready: AnyPage | undefined;
@@ -66,7 +66,7 @@ function lazyPage<P extends Route["page"]>(loads: () => Promise<{ default: PageO
   };
 }
 
-export const pages: Partial<Record<Route["page"], AnyPage>> & { nowhere: AnyPage } = {
+export const pageComponents: Partial<Record<Route["page"], AnyPage>> & { nowhere: AnyPage } = {
   home: lazyPage<"home">(pageLoaders.home),
   alerts: lazyPage<"alerts">(pageLoaders.alerts),
   paths: lazyPage<"paths">(pageLoaders.paths),

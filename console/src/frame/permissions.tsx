@@ -1,20 +1,20 @@
 // Gives the pages the user's permissions in the current workspace.
 import { type ReactNode, useCallback } from "react";
-import { type PermissionCheck, CanContext, requiredPermission, useRoute, type WorkspaceRoute } from "../routing";
+import { type PermissionCheck, PermissionContext, requiredPermission, useRoute, type WorkspaceRoute } from "../routing";
 import { useSession } from "../api/access/session";
 import { EmptyState, Page, Panel } from "../components";
 
-export function Permissions({ children }: { children: ReactNode }) {
+export function PermissionsProvider({ children }: { children: ReactNode }) {
   const { can } = useSession();
   const { workspace } = useRoute();
   const canHere = useCallback<PermissionCheck>(
     (permission) => permission === undefined || can(permission, permission.startsWith("cluster.") ? "*" : workspace),
     [can, workspace],
   );
-  return <CanContext value={canHere}>{children}</CanContext>;
+  return <PermissionContext value={canHere}>{children}</PermissionContext>;
 }
 
-export function NoAccess({ place }: { place: WorkspaceRoute }) {
+export function NoAccessPage({ place }: { place: WorkspaceRoute }) {
   return (
     <Page title="No access" named="No access">
       <Panel>

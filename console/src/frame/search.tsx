@@ -7,11 +7,11 @@ import { viewRoute, useViews } from "../api/workspaces/views";
 import type { SearchResult } from "./find";
 import style from "./search.module.css";
 
-const loadFind = () => import("./find");
-const customerLimit = 8;
+const loadSearchModule = () => import("./find");
+const MAX_CUSTOMER_RESULTS = 8;
 
 function useSearchIndex(workspace: string, text: string, wanted: boolean) {
-  const result = useCustomerSearch(workspace, wanted ? text : "", customerLimit).data;
+  const result = useCustomerSearch(workspace, wanted ? text : "", MAX_CUSTOMER_RESULTS).data;
   const begun = result?.customers ?? [];
   const views = useViews(workspace);
   const once = { every: false, when: wanted } as const;
@@ -27,7 +27,7 @@ function useSearchIndex(workspace: string, text: string, wanted: boolean) {
       const identifier = matchingIdentifier(customer, text);
       return identifier ? [{ name: identifier.name, value: identifier.value, inside: customer.inside }] : [];
     }),
-    incomplete: !!result && (result.missingShards.length > 0 || (result.more && begun.length < customerLimit)),
+    incomplete: !!result && (result.missingShards.length > 0 || (result.more && begun.length < MAX_CUSTOMER_RESULTS)),
     journeys: journeys ?? [],
     views: views.map((view) => ({ name: view.name, to: viewRoute(workspace, view) })),
     stages: versions.flatMap((version) =>
@@ -39,7 +39,7 @@ function useSearchIndex(workspace: string, text: string, wanted: boolean) {
   };
 }
 
-export function Search() {
+export function SearchBox() {
   const { workspace } = useRoute();
   const [text, setText] = useState("");
   const [open, setOpen] = useState(false);
@@ -48,7 +48,7 @@ export function Search() {
   const id = useId();
   const can = usePermissions();
   // The search code is loaded separately, so that it does not delay the first page.
-  const find = useApiQuery(["search code"], loadFind, { every: false }).data?.searchConsole;
+  const find = useApiQuery(["search code"], loadSearchModule, { every: false }).data?.searchConsole;
   const known = useSearchIndex(workspace, text, open);
   const permitted = (all: SearchResult[]) => all.filter(({ to }) => can(requiredPermission(to)));
   const found = permitted(find?.(text, known) ?? []);
@@ -79,7 +79,7 @@ export function Search() {
   };
   // A fast typist can press Enter before the search code has loaded.
   const chooseOnceLoaded = async () => {
-    const [first] = permitted((await loadFind()).searchConsole(text, known));
+    const [first] = permitted((await loadSearchModule()).searchConsole(text, known));
     if (first && input.current?.value === text) choose(first);
   };
   const key = (event: KeyboardEvent) => {

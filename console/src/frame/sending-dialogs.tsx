@@ -13,7 +13,7 @@ import {
 } from "../api/messaging/sending";
 import { ConfirmDialog, ErrorBox, SelectField, Table, TextField, useActorFields, LoadingSkeleton } from "../components";
 import { formatNumber } from "../format/numbers";
-import { titleOf } from "../format/states";
+import { humaniseId } from "../format/states";
 
 const describeScope = (scope: string) => (scope === CLUSTER_SCOPE ? "all workspaces" : "this workspace");
 
@@ -39,7 +39,7 @@ export function PauseDialog({ scopes, close }: { scopes: string[]; close: () => 
         <SelectField label="Apply to" value={scope} onChange={(event) => setScope(event.target.value)}>
           {scopes.map((one) => (
             <option key={one} value={one}>
-              {titleOf(describeScope(one))}
+              {humaniseId(describeScope(one))}
             </option>
           ))}
         </SelectField>
@@ -60,7 +60,15 @@ interface Props {
   close: () => void;
 }
 
-function Backlog({ read, scope, journey = "" }: { read: ReadState<SendingStatus>; scope: string; journey?: string }) {
+function MessageBacklog({
+  read,
+  scope,
+  journey = "",
+}: {
+  read: ReadState<SendingStatus>;
+  scope: string;
+  journey?: string;
+}) {
   if (!read.data) return read.error ? <ErrorBox error={read.error} /> : <LoadingSkeleton />;
   const rows = read.data.waiting.filter((row) => journey === "" || row.journey === journey);
   return (
@@ -77,7 +85,7 @@ function Backlog({ read, scope, journey = "" }: { read: ReadState<SendingStatus>
               main: true,
               render: (row) => (scope === CLUSTER_SCOPE ? `${row.workspace} / ${row.journey}` : row.journey),
             },
-            { key: "kind", title: "Kind", render: (row) => titleOf(row.kind) },
+            { key: "kind", title: "Kind", render: (row) => humaniseId(row.kind) },
             { key: "count", title: "Waiting", number: true, render: (row) => formatNumber(row.count) },
           ]}
         />
@@ -113,7 +121,7 @@ export function ResumeDialog({ pause, close }: Props) {
           customers may get reminders for things that they have already done.
         </p>
       )}
-      <Backlog read={read} scope={pause.workspace} />
+      <MessageBacklog read={read} scope={pause.workspace} />
       {who.fields}
     </ConfirmDialog>
   );
@@ -148,7 +156,7 @@ export function DiscardDialog({ pause, close }: Props) {
           ))}
         </SelectField>
       )}
-      <Backlog read={read} scope={pause.workspace} journey={journey} />
+      <MessageBacklog read={read} scope={pause.workspace} journey={journey} />
       {who.fields}
     </ConfirmDialog>
   );

@@ -52,9 +52,9 @@ export function PauseButton() {
   );
 }
 
-export const PauseBanners = () => usePauses().map((pause) => <Banner key={pause.workspace} known={pause} />);
+export const PauseBanners = () => usePauses().map((pause) => <PauseBanner key={pause.workspace} known={pause} />);
 
-function Banner({ known }: { known: SendingPause }) {
+function PauseBanner({ known }: { known: SendingPause }) {
   const { workspace } = useRoute();
   const isCluster = known.workspace === CLUSTER_SCOPE;
   const scope = useCan("cluster.read") ? known.workspace : workspace;

@@ -1,7 +1,7 @@
 // The dialogs that save the current view and delete a saved one.
 import { useState } from "react";
 import { ConfirmDialog, TextField } from "../components";
-import { myName } from "../format/me";
+import { currentUserName } from "../format/me";
 import { formatRelativeTime } from "../format/times";
 import { OperationError, localRefusal } from "../format/api-error";
 import { callWrite, refreshAll } from "../api";
@@ -21,7 +21,13 @@ export function SaveViewDialog({
   const given = name.trim();
   const known = views.find((view) => view.name === given);
   const act = async () => {
-    const request = { workspace, name: given, address, expectedRevision: known?.revision ?? 0n, actor: myName() };
+    const request = {
+      workspace,
+      name: given,
+      address,
+      expectedRevision: known?.revision ?? 0n,
+      actor: currentUserName(),
+    };
     const { saved } = await callWrite(Views.method.put, request);
     if (!saved) {
       throw new OperationError(
@@ -66,7 +72,7 @@ export function SavedViewDialog({ workspace, view, close }: { workspace: string;
       danger
       close={close}
       act={async () => {
-        await callWrite(Views.method.delete, { workspace, name: view.name, actor: myName() });
+        await callWrite(Views.method.delete, { workspace, name: view.name, actor: currentUserName() });
         void refreshAll();
       }}
       done="View deleted"

@@ -6,7 +6,7 @@ import { Icon, MutedText, SearchField, ErrorBox } from "../components";
 import { rememberWorkspace } from "./landing";
 import style from "./workspace-switcher.module.css";
 
-const NewWorkspace = lazy(() => import("./new-workspace"));
+const NewWorkspaceDialog = lazy(() => import("./new-workspace"));
 
 /** Longer lists get a search box. */
 const SEARCH_BOX_THRESHOLD = 8;
@@ -108,7 +108,7 @@ export function WorkspaceSwitcher({ close }: { close: () => void }) {
       </div>
       {creating && (
         <Suspense>
-          <NewWorkspace close={() => setCreating(false)} created={(name) => open(name, { page: "home" })} />
+          <NewWorkspaceDialog close={() => setCreating(false)} created={(name) => open(name, { page: "home" })} />
         </Suspense>
       )}
     </>

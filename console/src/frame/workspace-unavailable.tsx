@@ -2,18 +2,18 @@ import { callWrite, refreshAll } from "../api";
 import { useSession } from "../api/access/session";
 import { workspaceDisplayName, type Workspace, Workspaces, WorkspaceState } from "../api/workspaces/workspaces";
 import { Button, EmptyState, ErrorBox, Page, Panel, useWrite } from "../components";
-import { myName } from "../format/me";
-import { formatDateTime, now } from "../format/times";
+import { currentUserName } from "../format/me";
+import { formatDateTime, nowMicros } from "../format/times";
 
 function DeletedWorkspace({ workspace }: { workspace: Workspace }) {
   const { name, state, eraseAt = 0n } = workspace;
   const mayRestore = useSession().can("workspace.delete", name);
   const { submit, busy, error } = useWrite(async () => {
-    await callWrite(Workspaces.method.restore, { workspace: name, actor: myName() });
+    await callWrite(Workspaces.method.restore, { workspace: name, actor: currentUserName() });
     await refreshAll();
   });
   const title = `${workspaceDisplayName(workspace)} has been deleted`;
-  if (state !== WorkspaceState.DELETED || eraseAt <= now())
+  if (state !== WorkspaceState.DELETED || eraseAt <= nowMicros())
     return <EmptyState title={title}>It can’t be restored.</EmptyState>;
   const restore = (
     <Button look="primary" disabled={busy} onClick={() => submit()}>

@@ -5,8 +5,8 @@ import type { Route, SettingsPart } from "./route";
 /** Whether the user has a permission. Returns true for `undefined`, which means that none is needed. */
 export type PermissionCheck = (permission: string | undefined) => boolean;
 
-export const CanContext = createContext<PermissionCheck>(() => true);
-export const usePermissions = () => useContext(CanContext);
+export const PermissionContext = createContext<PermissionCheck>(() => true);
+export const usePermissions = () => useContext(PermissionContext);
 export const useCan = (permission: string | undefined) => usePermissions()(permission);
 
 const pagePermissions: Partial<Record<Route["page"], string>> = {

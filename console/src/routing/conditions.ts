@@ -2,7 +2,7 @@
 import { parseDay } from "../format/times";
 
 /** One activity name, or several. */
-type Names = string | readonly string[];
+type OneOrManyActivities = string | readonly string[];
 
 interface TimeRange {
   from?: string;
@@ -17,15 +17,20 @@ export type FunnelDepth = Partial<Record<"reached" | "stopped" | "in_progress" |
 
 /** The conditions that the console generates. A handwritten URL may contain others. */
 export interface Condition {
-  has?: Names;
-  lacks?: Names;
-  begins?: Names;
-  ends?: Names;
+  has?: OneOrManyActivities;
+  lacks?: OneOrManyActivities;
+  begins?: OneOrManyActivities;
+  ends?: OneOrManyActivities;
   directly?: readonly [from: string, to: string];
   path?: readonly string[];
   flow?: { report: string; anchor?: string; link: readonly [step: number, from: string, to: string] };
-  funnel?: { steps: readonly Names[]; window_s?: number; strict?: boolean; at?: readonly AxisPosition[] } & FunnelDepth;
-  cell?: { at?: readonly AxisPosition[]; metric?: string; activities?: Names };
+  funnel?: {
+    steps: readonly OneOrManyActivities[];
+    window_s?: number;
+    strict?: boolean;
+    at?: readonly AxisPosition[];
+  } & FunnelDepth;
+  cell?: { at?: readonly AxisPosition[]; metric?: string; activities?: OneOrManyActivities };
   credited?: { channel?: string | null; model?: string };
   converted?: boolean;
   converted_at?: TimeRange;
@@ -45,7 +50,7 @@ export interface Condition {
 }
 
 /** Every key that is set must hold. Both limits are included. */
-export interface Operators {
+export interface MatchOperators {
   min?: number;
   max?: number;
   contains?: string;
@@ -53,12 +58,12 @@ export interface Operators {
 }
 
 /** `null` matches events without the property. */
-export type MatchValue = string | number | boolean | null | Operators;
+export type MatchValue = string | number | boolean | null | MatchOperators;
 
 /** Conditions by property, such as `event.currency`. A list matches any of its entries. */
 export type PropertyConditions = Readonly<Record<string, MatchValue | readonly MatchValue[]>>;
 
-export const isOperators = (wanted: PropertyConditions[string] | undefined): wanted is Operators =>
+export const isOperators = (wanted: PropertyConditions[string] | undefined): wanted is MatchOperators =>
   typeof wanted === "object" && wanted !== null && !Array.isArray(wanted);
 
 /** Whether a condition still needs a value. */
@@ -83,16 +88,18 @@ interface FilterParams {
   until?: string;
 }
 
-const hour = 3_600_000;
+const HOUR_MS = 3_600_000;
 
-const dayOf = (text: string, later = 0) => parseDay(text, later)?.toISOString();
+const dayToIsoTime = (text: string, later = 0) => parseDay(text, later)?.toISOString();
 
 /** The start of the current hour, which lets a request stay the same for a while. */
-export const thisHour = (now = Date.now()) => Math.floor(now / hour) * hour;
+export const startOfCurrentHour = (now = Date.now()) => Math.floor(now / HOUR_MS) * HOUR_MS;
 
 function parseSince(text: string, now: number): string | undefined {
   const days = /^(\d{1,4})d$/.exec(text)?.[1];
-  return days === undefined ? dayOf(text) : new Date(thisHour(now) - Number(days) * 24 * hour).toISOString();
+  return days === undefined
+    ? dayToIsoTime(text)
+    : new Date(startOfCurrentHour(now) - Number(days) * 24 * HOUR_MS).toISOString();
 }
 
 /** Parses a condition from a URL. Invalid JSON is returned unchanged, so that the server can report the error. */
@@ -120,13 +127,13 @@ export function complementOf(group: readonly Condition[]): Condition {
 /** The time range of an address's `during`. */
 export function parseTimeRange(during: string, now = Date.now()): TimeRange {
   const [since = "", until = ""] = during.split("..");
-  return { from: parseSince(since, now), to: dayOf(until, 1) };
+  return { from: parseSince(since, now), to: dayToIsoTime(until, 1) };
 }
 
-export function conditionsOf(
+export function parseFilterConditions(
   { only = [], since = "", until = "" }: FilterParams,
   now = Date.now(),
 ): (Condition | string)[] {
-  const begun = { from: parseSince(since, now), to: dayOf(until, 1) };
+  const begun = { from: parseSince(since, now), to: dayToIsoTime(until, 1) };
   return [...only.map(parseCondition), ...(begun.from || begun.to ? [{ begun }] : [])];
 }

@@ -23,8 +23,8 @@ export const filterKeys = [
 ] as const;
 export type FilterKey = (typeof filterKeys)[number];
 
-export const orders = ["started", "entered", "ended", "due"] as const;
-export type Order = (typeof orders)[number];
+export const sortOrders = ["started", "entered", "ended", "due"] as const;
+export type SortOrder = (typeof sortOrders)[number];
 
 export type Filter = Partial<Record<FilterKey, string[]>>;
 

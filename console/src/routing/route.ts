@@ -1,5 +1,5 @@
 // Converts between routes and URLs, with `formatRoute` and `parseRoute`. Unknown keys are kept in `rest`.
-import { type Filter, type Order, orders, readFilter, writeFilter } from "./filter";
+import { type Filter, type SortOrder, sortOrders, readFilter, writeFilter } from "./filter";
 import { type Pair, readPairs, writePairs } from "./pairs";
 
 export interface Identifier {
@@ -158,7 +158,7 @@ export type Route =
   // `at`: the open message; `to`: part of the recipient
   | { page: "inbox"; at?: string; to?: string }
   | { page: "suppressions"; search?: string; reason?: string }
-  | { page: "executions"; filter: Filter; order?: Order; newest?: boolean }
+  | { page: "executions"; filter: Filter; order?: SortOrder; newest?: boolean }
   | { page: "execution"; id: string; kinds?: TimelineFilter }
   | { page: "batches"; number?: number }
   | { page: "audiences" }
@@ -204,11 +204,11 @@ export type WorkspaceRoute = Route & { workspace: string; rest?: Pair[] };
 export const defaultWorkspace = "default";
 
 /** Any other first key after `/customers` names an identifier, and those cannot start with an underscore. */
-const searchKey = "_search";
+const CUSTOMER_SEARCH_KEY = "_search";
 
-type Values = Record<string, string | number | boolean | string[] | undefined>;
+type RouteParams = Record<string, string | number | boolean | string[] | undefined>;
 
-const pairsOf = (values: Values): Pair[] =>
+const paramsToPairs = (values: RouteParams): Pair[] =>
   Object.entries(values).flatMap(([key, value]) =>
     value === undefined || value === false
       ? []
@@ -219,51 +219,51 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
   const name = encodeURIComponent;
   switch (place.page) {
     case "home":
-      return ["/", pairsOf({ period: place.period })];
+      return ["/", paramsToPairs({ period: place.period })];
     case "alerts":
       return [place.settings ? "/alerts/settings" : "/alerts", []];
     case "export":
-      return ["/records/export", pairsOf({ journey: place.journey })];
+      return ["/records/export", paramsToPairs({ journey: place.journey })];
     case "definitions":
       return ["/paths/definitions", []];
     case "definition":
-      return [`/paths/definitions/${name(place.name)}`, pairsOf({ title: place.title })];
+      return [`/paths/definitions/${name(place.name)}`, paramsToPairs({ title: place.title })];
     case "records":
     case "paths": {
       // Parsing an empty fragment yields every supported key, in a fixed order.
-      const [, ...keys] = Object.keys(readPaths(new ParamReader([]))) as (keyof PathsRoute)[];
-      return [`/${place.page}`, pairsOf(Object.fromEntries(keys.map((key) => [key, place[key]])))];
+      const [, ...keys] = Object.keys(readPathsRoute(new ParamReader([]))) as (keyof PathsRoute)[];
+      return [`/${place.page}`, paramsToPairs(Object.fromEntries(keys.map((key) => [key, place[key]])))];
     }
     case "analytics":
       return [
         place.name === undefined ? "/analytics" : `/analytics/${name(place.name)}`,
-        pairsOf({ period: place.period, zone: place.zone, filter: place.filter }),
+        paramsToPairs({ period: place.period, zone: place.zone, filter: place.filter }),
       ];
     case "dashboard":
-      return ["/dashboard", pairsOf({ since: place.since, until: place.until })];
+      return ["/dashboard", paramsToPairs({ since: place.since, until: place.until })];
     case "journeys":
       return ["/journeys", []];
     case "journey": {
       const { version, show, as, at } = place;
-      return [`/journeys/${name(place.name)}`, pairsOf({ version, show, as, at })];
+      return [`/journeys/${name(place.name)}`, paramsToPairs({ version, show, as, at })];
     }
     case "builder":
       return [
         place.name === undefined ? "/draw" : `/journeys/${name(place.name)}/edit`,
-        pairsOf({ draft: place.draft, at: place.at, try: place.try, template: place.template }),
+        paramsToPairs({ draft: place.draft, at: place.at, try: place.try, template: place.template }),
       ];
     case "executions": {
       const { order, newest } = place;
-      return ["/executions", [...writeFilter(place.filter), ...pairsOf({ order, newest })]];
+      return ["/executions", [...writeFilter(place.filter), ...paramsToPairs({ order, newest })]];
     }
     case "execution":
-      return [`/executions/${name(place.id)}`, pairsOf({ kinds: place.kinds })];
+      return [`/executions/${name(place.id)}`, paramsToPairs({ kinds: place.kinds })];
     case "batches":
       return [place.number === undefined ? "/batches" : `/batches/${place.number}`, []];
     case "audiences":
       return ["/audiences", []];
     case "audience":
-      return [`/audiences/${name(place.name)}`, pairsOf({ customer: place.customer })];
+      return [`/audiences/${name(place.name)}`, paramsToPairs({ customer: place.customer })];
     case "audience-editor":
       return [place.name === undefined ? "/new-audience" : `/audiences/${name(place.name)}/edit`, []];
     case "broadcasts":
@@ -272,47 +272,47 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
       const { step, audience, everyone, exclude, resendOf, template, topic, at, local } = place;
       return [
         "/new-broadcast",
-        pairsOf({ step, audience, everyone, exclude, resend: resendOf, template, topic, at, local }),
+        paramsToPairs({ step, audience, everyone, exclude, resend: resendOf, template, topic, at, local }),
       ];
     }
     case "customer": {
       const { customer, kinds, source, journey } = place;
-      return ["/customers", [[customer.name, customer.value], ...pairsOf({ kinds, source, journey })]];
+      return ["/customers", [[customer.name, customer.value], ...paramsToPairs({ kinds, source, journey })]];
     }
     case "customers":
-      return ["/customers", pairsOf({ [searchKey]: place.search })];
+      return ["/customers", paramsToPairs({ [CUSTOMER_SEARCH_KEY]: place.search })];
     case "log-import":
       return ["/paths/import", []];
     case "customer-import":
       return ["/customers/import", []];
     case "enrol":
-      return ["/customers/enrol", pairsOf({ journey: place.journey })];
+      return ["/customers/enrol", paramsToPairs({ journey: place.journey })];
     case "catalogue":
-      return ["/signals/types", pairsOf({ type: place.type })];
+      return ["/signals/types", paramsToPairs({ type: place.type })];
     case "feed":
-      return ["/signals/live", pairsOf({ type: place.type, customer: place.customer })];
+      return ["/signals/live", paramsToPairs({ type: place.type, customer: place.customer })];
     case "templates":
       return ["/templates", []];
     case "template":
       return [`/templates/${name(place.name)}`, []];
     case "inbox":
-      return ["/inbox", pairsOf({ at: place.at, to: place.to })];
+      return ["/inbox", paramsToPairs({ at: place.at, to: place.to })];
     case "suppressions":
-      return ["/suppressions", pairsOf({ search: place.search, reason: place.reason })];
+      return ["/suppressions", paramsToPairs({ search: place.search, reason: place.reason })];
     case "tasks":
-      return ["/tasks", pairsOf({ queue: place.queue, mine: place.mine })];
+      return ["/tasks", paramsToPairs({ queue: place.queue, mine: place.mine })];
     case "signals": {
       const { journey, stage, type } = place;
-      return ["/signals", pairsOf({ journey, stage, type })];
+      return ["/signals", paramsToPairs({ journey, stage, type })];
     }
     case "integrations":
-      return ["/integrations", pairsOf({ at: place.at })];
+      return ["/integrations", paramsToPairs({ at: place.at })];
     case "hooks":
-      return ["/hooks", pairsOf({ at: place.at })];
+      return ["/hooks", paramsToPairs({ at: place.at })];
     case "cluster":
-      return ["/cluster", pairsOf({ node: place.node, shard: place.shard })];
+      return ["/cluster", paramsToPairs({ node: place.node, shard: place.shard })];
     case "settings":
-      return [`/settings/${place.part}`, pairsOf({ at: place.at })];
+      return [`/settings/${place.part}`, paramsToPairs({ at: place.at })];
     case "nowhere":
       return [place.path, []];
   }
@@ -363,7 +363,7 @@ function decodeSegment(segment: string): string {
   }
 }
 
-const readPaths = (taker: ParamReader): PathsRoute => ({
+const readPathsRoute = (taker: ParamReader): PathsRoute => ({
   page: "paths",
   of: taker.text("of"),
   stages: taker.text("stages"),
@@ -455,8 +455,8 @@ function matchRoute(path: string[], taker: ParamReader): Route | undefined {
   if (first === undefined) return { page: "home", period: taker.one("period", homePeriods) };
   if (first === "alerts" && second === undefined) return { page: "alerts" };
   if (first === "alerts" && second === "settings") return { page: "alerts", settings: true };
-  if (first === "paths" && second === undefined) return readPaths(taker);
-  if (first === "records" && second === undefined) return { ...readPaths(taker), page: "records" };
+  if (first === "paths" && second === undefined) return readPathsRoute(taker);
+  if (first === "records" && second === undefined) return { ...readPathsRoute(taker), page: "records" };
   if (first === "records" && second === "export") return { page: "export", journey: taker.text("journey") };
   if (first === "analytics")
     return {
@@ -485,7 +485,7 @@ function matchRoute(path: string[], taker: ParamReader): Route | undefined {
     return {
       page: "executions",
       filter,
-      order: taker.one("order", orders),
+      order: taker.one("order", sortOrders),
       newest: taker.one("newest", ["yes"]) && true,
     };
   }
@@ -498,7 +498,7 @@ function matchRoute(path: string[], taker: ParamReader): Route | undefined {
   if (first === "customers" && second === undefined) {
     // The first pair names the customer, whatever the identifier is called.
     const who = taker.left[0];
-    if (!who || who[0] === searchKey) return { page: "customers", search: taker.text(searchKey) };
+    if (!who || who[0] === CUSTOMER_SEARCH_KEY) return { page: "customers", search: taker.text(CUSTOMER_SEARCH_KEY) };
     taker.left.shift();
     return {
       page: "customer",

@@ -5,7 +5,7 @@ import { defaultWorkspace, type Route, type WorkspaceRoute, parseRoute, formatRo
 
 const ADDRESS_CHANGED_EVENT = "sojourn:address";
 
-function subscribe(listener: () => void) {
+function subscribeToAddress(listener: () => void) {
   window.addEventListener("popstate", listener);
   window.addEventListener("hashchange", listener);
   window.addEventListener(ADDRESS_CHANGED_EVENT, listener);
@@ -20,7 +20,7 @@ function subscribe(listener: () => void) {
 let lastWorkspace = defaultWorkspace;
 
 /** Sets the workspace that the cluster's pages link back to, before any other page has been shown. */
-export function assumeWorkspace(name: string) {
+export function setFallbackWorkspace(name: string) {
   lastWorkspace = name;
 }
 
@@ -34,7 +34,7 @@ function resolveRoute(path: string, hash: string): WorkspaceRoute {
 const currentAddress = () => `${location.pathname}${location.hash}`;
 
 export function useRoute(): WorkspaceRoute {
-  const here = useSyncExternalStore(subscribe, currentAddress, () => "/");
+  const here = useSyncExternalStore(subscribeToAddress, currentAddress, () => "/");
   return useMemo(() => {
     const cut = here.indexOf("#");
     return cut < 0 ? resolveRoute(here, "") : resolveRoute(here.slice(0, cut), here.slice(cut));
@@ -72,7 +72,7 @@ export function Link({ to, onClick, children, ...others }: LinkProps) {
 }
 
 /** Renders an untrusted URL as a link if it is http(s), and otherwise as text. */
-export function OutsideLink({ url }: { url: string }) {
+export function ExternalLink({ url }: { url: string }) {
   const safe = /^https?:\/\//i.test(url) && URL.canParse(url);
   return safe ? (
     <a href={url} target="_blank" rel="noreferrer">

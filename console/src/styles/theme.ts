@@ -18,7 +18,7 @@ function storeSetting(key: string, value: string) {
   }
 }
 
-export function theme(): Theme {
+export function currentTheme(): Theme {
   const value = document.documentElement.dataset.theme ?? readSetting("theme");
   return value === "light" || value === "dark" ? value : "system";
 }
@@ -29,7 +29,7 @@ export function setTheme(theme: Theme) {
   else document.documentElement.dataset.theme = theme;
 }
 
-export function density(): Density {
+export function currentDensity(): Density {
   return (document.documentElement.dataset.density ?? readSetting("density")) === "dense" ? "dense" : "normal";
 }
 
@@ -41,6 +41,6 @@ export function setDensity(density: Density) {
 
 /** Called once, before anything is shown. */
 export function applyAppearance() {
-  setTheme(theme());
-  setDensity(density());
+  setTheme(currentTheme());
+  setDensity(currentDensity());
 }

@@ -26,10 +26,10 @@ const permissionByMethod = new Map(
   ),
 );
 
-let can: (permission: string, workspace?: string) => boolean = () => true;
+let hasPermission: (permission: string, workspace?: string) => boolean = () => true;
 
-export function setPermissions(next: typeof can) {
-  can = next;
+export function setPermissions(next: typeof hasPermission) {
+  hasPermission = next;
 }
 
 /** The permission that the user lacks for a request, if that is known without asking. */
@@ -39,5 +39,5 @@ export function missingPermission(method: DescMethod, request: object): string |
   const named = "workspace" in request && typeof request.workspace === "string" ? request.workspace : undefined;
   // The workspace is nested in some requests, and those are left to the server.
   const workspace = permission.startsWith("cluster.") ? "*" : named;
-  return workspace === undefined || can(permission, workspace) ? undefined : permission;
+  return workspace === undefined || hasPermission(permission, workspace) ? undefined : permission;
 }

@@ -4,7 +4,7 @@ import { LoginTests } from "../generated/sojourn/v1/login_tests_pb";
 
 export * from "../generated/sojourn/v1/login_tests_pb";
 
-interface PendingTest {
+interface PendingLoginTest {
   secret: string;
   returnTo: string;
 }
@@ -16,14 +16,14 @@ export async function startLoginTest(provider: string) {
   const { url, secret } = await callWrite(LoginTests.method.begin, { provider }, 20_000);
   sessionStorage.setItem(
     storageKeyFor(url),
-    JSON.stringify({ secret, returnTo: location.pathname } satisfies PendingTest),
+    JSON.stringify({ secret, returnTo: location.pathname } satisfies PendingLoginTest),
   );
   location.assign(url);
 }
 
 /** Returns and forgets the test that a redirect belongs to, if this tab started it. */
-export function takePendingTest(redirectedUrl: string): PendingTest | undefined {
+export function takePendingTest(redirectedUrl: string): PendingLoginTest | undefined {
   const stored = sessionStorage.getItem(storageKeyFor(redirectedUrl));
   sessionStorage.removeItem(storageKeyFor(redirectedUrl));
-  return stored === null ? undefined : (JSON.parse(stored) as PendingTest);
+  return stored === null ? undefined : (JSON.parse(stored) as PendingLoginTest);
 }

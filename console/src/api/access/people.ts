@@ -1,5 +1,5 @@
 // People, their profiles and their logins.
-import { titleOf } from "../../format/states";
+import { humaniseId } from "../../format/states";
 
 export * from "../generated/sojourn/v1/people_pb";
 
@@ -11,23 +11,33 @@ const profileTitles = new Map([
   ["external", "Mapped by login provider"],
 ]);
 
-const otherBuiltIn = ["sender", "application", "worker", "viewer", "operator"];
+const otherBuiltInProfiles = ["sender", "application", "worker", "viewer", "operator"];
 
 /** A custom profile keeps the name that it was given. */
 export const profileTitle = (profile: string) =>
-  profileTitles.get(profile) ?? (otherBuiltIn.includes(profile) ? titleOf(profile) : profile);
+  profileTitles.get(profile) ?? (otherBuiltInProfiles.includes(profile) ? humaniseId(profile) : profile);
 
 /** Whether a built-in profile is meant for people rather than programs. */
 export const isForPeople = (profile: string) => profileTitles.has(profile);
 
 export const workspaceTitle = (workspace: string) => (workspace === "*" ? "all workspaces" : workspace);
 
-const browsers = { "Edg/": "Edge", "Firefox/": "Firefox", "Chrome/": "Chrome", "Safari/": "Safari" };
-const systems = { Android: "Android", iPhone: "iOS", iPad: "iOS", Windows: "Windows", Mac: "macOS", Linux: "Linux" };
+const browsersByUserAgent = { "Edg/": "Edge", "Firefox/": "Firefox", "Chrome/": "Chrome", "Safari/": "Safari" };
+const systemsByUserAgent = {
+  Android: "Android",
+  iPhone: "iOS",
+  iPad: "iOS",
+  Windows: "Windows",
+  Mac: "macOS",
+  Linux: "Linux",
+};
 
 /** The fields of a login request that start a session for this browser. */
 export function browserSession() {
   const find = (names: Record<string, string>) =>
     Object.entries(names).find(([mark]) => navigator.userAgent.includes(mark))?.[1];
-  return { cookie: true, client: [find(browsers) ?? "Browser", find(systems)].filter(Boolean).join(" on ") };
+  return {
+    cookie: true,
+    client: [find(browsersByUserAgent) ?? "Browser", find(systemsByUserAgent)].filter(Boolean).join(" on "),
+  };
 }

@@ -33,7 +33,7 @@ export const useSession = () => useContext(SessionContext);
 
 let currentFeatureLevel = 0;
 /** The cluster's feature level when the session was loaded. */
-export const clusterLevel = () => currentFeatureLevel;
+export const clusterFeatureLevel = () => currentFeatureLevel;
 
 export const sessionKey = ["session"];
 export const refreshSession = () => queryClient.invalidateQueries({ queryKey: sessionKey });

@@ -14,11 +14,11 @@ export type Metric =
 export type ComparisonPeriod = "none" | "previous" | "year";
 export type Unit = "percent" | "duration" | { currency?: string; suffix?: string; decimals?: number };
 
-export type { Operators, MatchValue, PropertyConditions } from "../../routing/conditions";
+export type { MatchOperators, MatchValue, PropertyConditions } from "../../routing/conditions";
 
 type Activities = string | readonly string[];
 /** An event of a funnel or cohort. */
-export type Step = Activities | { is?: Activities; where?: PropertyConditions };
+export type EventStep = Activities | { is?: Activities; where?: PropertyConditions };
 
 /** A menu above a dashboard's cards. */
 export interface Filter {
@@ -27,20 +27,20 @@ export interface Filter {
 }
 
 /** The values chosen in a filter. The empty string means "not set". */
-export interface Selection {
+export interface FilterSelection {
   title: string;
   values: string[];
 }
 
 /** The measure of a card, or of one term in its formula. */
-export interface Term {
+export interface MeasureTerm {
   metric?: Metric;
   variable?: string;
   activities?: readonly string[];
   where?: PropertyConditions;
 }
 
-export interface Card extends Term {
+export interface Card extends MeasureTerm {
   title: string;
   type: CardType;
   wide?: boolean;
@@ -58,25 +58,25 @@ export interface Card extends Term {
   period_of?: "starts" | "events";
   compare?: ComparisonPeriod;
   formula?: string;
-  terms?: Readonly<Record<string, Term>>;
+  terms?: Readonly<Record<string, MeasureTerm>>;
   unit?: Unit;
   by?: string;
   split?: string;
   split_at?: "first" | "last" | number;
-  steps?: readonly Step[];
+  steps?: readonly EventStep[];
   window?: string;
   step_windows?: readonly (string | null)[];
   strict?: boolean;
   periods?: number;
   of?: "customers" | "paths";
-  start?: Step;
-  return?: Step;
+  start?: EventStep;
+  return?: EventStep;
   model?: string;
   channels?: readonly string[];
   channel?: string;
 }
 
-export interface Definition {
+export interface DashboardDefinition {
   position?: number;
   period?: string;
   time_zone?: string;
@@ -93,8 +93,8 @@ export const MAX_FORMULA_TERMS = 8;
 /** The most filters that a dashboard can have. */
 export const MAX_FILTERS = 8;
 
-export const definitionOf = ({ definition }: Dashboard): Definition =>
-  (JSON.parse(definition) as Definition | null) ?? { cards: [] };
+export const parseDashboardDefinition = ({ definition }: Dashboard): DashboardDefinition =>
+  (JSON.parse(definition) as DashboardDefinition | null) ?? { cards: [] };
 
 export const useDashboards = (workspace: string) => useRead(Dashboards.method.list, { workspace }, { every: 15_000 });
 
@@ -105,7 +105,7 @@ interface CardsRequest {
   timeZone?: string;
   compare?: ComparisonPeriod;
   filters?: readonly Filter[];
-  selections?: Selection[];
+  selections?: FilterSelection[];
   exclude?: readonly PropertyConditions[];
   audience?: string;
 }

@@ -8,13 +8,13 @@ import type { Case, Reports } from "../path-reports";
 import { reportRequest, type PathSource } from "./paths";
 
 /** Paths per request, which keeps a report well below the server's size limit. */
-const partSize = 10_000;
+const PATHS_PER_REQUEST = 10_000;
 const TIMEOUT_MS = 60_000;
 /** A limit that no list reaches. */
-export const unlimited = 1_000_000_000;
+export const NO_ROW_LIMIT = 1_000_000_000;
 
 /** One report, which unlike those on a page fails if a shard is unavailable. Rejects with `OperationError`. */
-export async function completeReport<K extends keyof Reports>(whose: PathSource, name: K, config: object) {
+export async function fetchCompleteReport<K extends keyof Reports>(whose: PathSource, name: K, config: object) {
   try {
     const answer = await call(Paths.method.report, reportRequest(whose, [name], config), undefined, TIMEOUT_MS);
     if (answer.missingShards.length > 0)
@@ -26,12 +26,12 @@ export async function completeReport<K extends keyof Reports>(whose: PathSource,
 }
 
 /** All paths, most recently active first. Each customer is in one part, so live changes cannot repeat or skip a path. */
-export async function allCases(whose: PathSource, expected: number): Promise<Case[]> {
-  const count = Math.max(1, Math.ceil(expected / partSize));
+export async function fetchAllCases(whose: PathSource, expected: number): Promise<Case[]> {
+  const count = Math.max(1, Math.ceil(expected / PATHS_PER_REQUEST));
   const parts: Case[][] = [];
   for (let part = 0; part < count; part++) {
-    const config = { cases_top: unlimited, ...(count > 1 && { cases_part: [part, count] }) };
-    parts.push((await completeReport(whose, "cases", config)).cases);
+    const config = { cases_top: NO_ROW_LIMIT, ...(count > 1 && { cases_part: [part, count] }) };
+    parts.push((await fetchCompleteReport(whose, "cases", config)).cases);
   }
   return parts
     .flat()

@@ -1,5 +1,5 @@
 // Requests Path Finder reports. Their types are generated into path-reports.ts, and docs/reference/path-reports.md explains them.
-import { parseCondition, conditionsOf, parseTimeRange, thisHour } from "../../routing/conditions";
+import { parseCondition, parseFilterConditions, parseTimeRange, startOfCurrentHour } from "../../routing/conditions";
 import { isUnfinished, parsePropertyConditions } from "../../routing/conditions";
 import { call } from "../core/client";
 import { Paths } from "../generated/sojourn/v1/paths_pb";
@@ -63,7 +63,7 @@ export interface PathSource {
   hide?: readonly string[];
   /** A report configuration, as JSON, that the other keys add to. */
   config?: string;
-  /** Conditions that a path must meet: see `conditionsOf`. */
+  /** Conditions that a path must meet: see `parseFilterConditions`. */
   only?: readonly string[];
   since?: string;
   until?: string;
@@ -81,14 +81,14 @@ function baseConfigOf({ config = "{}" }: PathSource): { filter?: unknown; hide?:
   return typeof base === "object" && base !== null ? base : { filter: config };
 }
 
-function configOf(whose: PathSource, config: object): string {
+function buildReportConfig(whose: PathSource, config: object): string {
   const base = baseConfigOf(whose);
-  const filter = [base.filter ?? [], conditionsOf(whose)].flat();
+  const filter = [base.filter ?? [], parseFilterConditions(whose)].flat();
   const { hide = [], details, during } = whose;
   const where = Object.entries(parsePropertyConditions(whose) ?? {}).filter(([, wanted]) => !isUnfinished(wanted));
   return JSON.stringify({
     // Rounded to the hour, so that a count and the list that it links to agree on which paths are still in progress.
-    as_of: new Date(thisHour()).toISOString(),
+    as_of: new Date(startOfCurrentHour()).toISOString(),
     ...(during && { during: parseTimeRange(during) }),
     ...base,
     ...config,
@@ -104,7 +104,7 @@ export function reportRequest(whose: PathSource, names: readonly string[], confi
   return {
     workspace,
     report: names.join(),
-    config: configOf(whose, config),
+    config: buildReportConfig(whose, config),
     definition: of,
     definitionText: whose.text ?? "",
     journey: stages,
@@ -137,7 +137,7 @@ export function usePathReports<K extends keyof Reports>(
 export function usePathDraft(whose: PathSource, paths: readonly (readonly string[])[], goals: readonly string[]) {
   const request = {
     workspace: whose.workspace,
-    config: configOf(whose, { goals }),
+    config: buildReportConfig(whose, { goals }),
     paths: paths.map((activities) => ({ activities: [...activities] })),
   };
   const read = (signal: AbortSignal) => call(Paths.method.draft, request, signal, 60_000);

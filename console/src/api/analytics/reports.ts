@@ -4,13 +4,13 @@ import { call } from "../core/client";
 import { Journeys, type ReportResponse, type StageReport } from "../generated/sojourn/v1/journeys_pb";
 import { Status } from "../generated/sojourn/v1/types_pb";
 import { formatRate } from "../../format/numbers";
-import { statusWord } from "../executions/list";
+import { toStatusKeyword } from "../executions/list";
 import { queryKeyOf } from "../core/read";
 
 /** The most journeys whose reports are requested at once. */
 export const MAX_REPORTS = 50;
 
-export interface Reports {
+export interface JourneyReports {
   get: (name: string) => ReportResponse | undefined;
   /** Whether all requested reports have arrived. */
   complete: boolean;
@@ -19,7 +19,7 @@ export interface Reports {
 }
 
 /** The reports of several journeys, by name. Each report reads every shard, so they are polled infrequently. */
-export function useReports(workspace: string, names: readonly string[]): Reports {
+export function useReports(workspace: string, names: readonly string[]): JourneyReports {
   const asked = names.slice(0, MAX_REPORTS);
   const answers = useQueries({
     queries: asked.map((journey) => ({
@@ -62,7 +62,7 @@ export const conversionSteps = ({ outcomes }: ReportResponse): string[] => [
   ...new Set(
     outcomes
       .filter(({ outcome }) => outcome === "converted")
-      .map(({ status, stage }) => (status === Status.COMPLETED ? stage : `${statusWord(status)}: converted`)),
+      .map(({ status, stage }) => (status === Status.COMPLETED ? stage : `${toStatusKeyword(status)}: converted`)),
   ),
 ];
 

@@ -1,10 +1,10 @@
 // A workspace's audiences. Pages that only offer them as choices don't wait for this service's code.
 import { useMemo } from "react";
-import { titleOf } from "../../format/states";
+import { humaniseId } from "../../format/states";
 import { call } from "../core/client";
 import { useApiQuery } from "../core/read";
 
-export const audienceTitle = ({ name, title }: { name: string; title: string }) => title || titleOf(name);
+export const audienceTitle = ({ name, title }: { name: string; title: string }) => title || humaniseId(name);
 
 export const useAudiences = (workspace: string, every = 30_000) =>
   useApiQuery(
@@ -22,5 +22,5 @@ export function useAudienceOptions(workspace: string): (readonly [name: string, 
 /** Looks up an audience's title by its name. */
 export function useAudienceTitles(workspace: string): (name: string) => string {
   const titles = new Map(useAudienceOptions(workspace));
-  return (name) => titles.get(name) ?? titleOf(name);
+  return (name) => titles.get(name) ?? humaniseId(name);
 }

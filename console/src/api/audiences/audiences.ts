@@ -9,7 +9,7 @@ export * from "../generated/sojourn/v1/audiences_pb";
 export * from "../generated/sojourn/v1/broadcasts_pb";
 
 /** The timeout of calls that examine every member, in milliseconds. */
-export const countTimeout = 60_000;
+export const COUNT_TIMEOUT_MS = 60_000;
 
 const SAMPLE_SIZE = 10;
 const counterKeys = ["customers", "members", "unknown", "unreadable", "errors", "added", "removed", "exits"] as const;

@@ -23,7 +23,7 @@ export interface ClusterProblem {
 export const nodeName = (status: ClusterStatus, id: bigint) =>
   status.nodes.find((node) => node.info?.id === id)?.info?.name || `node ${id}`;
 
-const plural = (count: number, one: string, more = `${one}s`) => `${count} ${count === 1 ? one : more}`;
+const formatCount = (count: number, one: string, more = `${one}s`) => `${count} ${count === 1 ? one : more}`;
 
 const listFirstShards = (shards: ShardStatus[]) => {
   const numbers = shards.slice(0, 5).map((shard) => shard.shard);
@@ -31,10 +31,10 @@ const listFirstShards = (shards: ShardStatus[]) => {
 };
 
 /** Clocks that differ by more than this are not being synchronised. */
-const clockLimit = 500_000n;
+const MAX_CLOCK_SKEW_MICROS = 500_000n;
 
 /** Problem codes from the server that are skipped, because the console describes these problems itself. */
-const reportedAbove = new Set(["no_owner", "no_catalog_owner", "node_away", "change_paused", "relay_failing"]);
+const locallyReportedCodes = new Set(["no_owner", "no_catalog_owner", "node_away", "change_paused", "relay_failing"]);
 
 const toSentence = (text: string) => (text.charAt(0).toUpperCase() + text.slice(1)).replaceAll(/`([^`]*)`/g, "“$1”");
 
@@ -55,7 +55,7 @@ export function clusterProblems(status: ClusterStatus): ClusterProblem[] {
   if (ownerless.length > 0) {
     problems.push({
       grave: true,
-      text: `${plural(ownerless.length, "shard has", "shards have")} no owner: ${listFirstShards(ownerless)}`,
+      text: `${formatCount(ownerless.length, "shard has", "shards have")} no owner: ${listFirstShards(ownerless)}`,
       advice:
         "Signals for these shards are delayed. They recover within seconds if a majority of replicas is running; otherwise start the missing nodes.",
       shard: ownerless[0]?.shard,
@@ -71,7 +71,7 @@ export function clusterProblems(status: ClusterStatus): ClusterProblem[] {
         advice: `${node.why ? `${node.why}. ` : ""}Restart it. If it is gone for good, remove it so that its replicas are rebuilt on other nodes.`,
         node: id,
       });
-    } else if (node.clockOffsetUs > clockLimit || node.clockOffsetUs < -clockLimit) {
+    } else if (node.clockOffsetUs > MAX_CLOCK_SKEW_MICROS || node.clockOffsetUs < -MAX_CLOCK_SKEW_MICROS) {
       problems.push({
         grave: false,
         text: `The clock of ${name} is ${Math.round(Number(node.clockOffsetUs) / 1e6)} s off`,
@@ -85,7 +85,7 @@ export function clusterProblems(status: ClusterStatus): ClusterProblem[] {
     const why = closed.flatMap((shard) => shard.replicas).find((replica) => replica.why)?.why;
     problems.push({
       grave: true,
-      text: `${plural(closed.length, "shard has", "shards have")} a closed replica: ${listFirstShards(closed)}`,
+      text: `${formatCount(closed.length, "shard has", "shards have")} a closed replica: ${listFirstShards(closed)}`,
       advice: `${why ? `${why}. ` : ""}The other replicas keep running. See the repair guide in the documentation.`,
       shard: closed[0]?.shard,
     });
@@ -94,7 +94,7 @@ export function clusterProblems(status: ClusterStatus): ClusterProblem[] {
   if (wanting.length > 0) {
     problems.push({
       grave: false,
-      text: `${plural(wanting.length, "shard has", "shards have")} fewer replicas than planned: ${listFirstShards(wanting)}`,
+      text: `${formatCount(wanting.length, "shard has", "shards have")} fewer replicas than planned: ${listFirstShards(wanting)}`,
       advice: "The missing replicas are being created. If this persists, check the change in progress.",
       shard: wanting[0]?.shard,
     });
@@ -116,7 +116,7 @@ export function clusterProblems(status: ClusterStatus): ClusterProblem[] {
   }
   const explained = closed.length > 0 || wanting.length > 0 || nodes.some((node) => !node.reachable);
   for (const { kind, level, text, advice } of status.problems) {
-    if (reportedAbove.has(kind) || (explained && kind === "under_replicated")) continue;
+    if (locallyReportedCodes.has(kind) || (explained && kind === "under_replicated")) continue;
     problems.push({
       grave: level === HealthLevel.UNAVAILABLE,
       text: toSentence(text),

@@ -20,7 +20,7 @@ function readMessage(bytes: Uint8Array, read: FieldReader) {
   }
 }
 
-function errorInfo(bytes: Uint8Array, details: ErrorDetails) {
+function readErrorInfo(bytes: Uint8Array, details: ErrorDetails) {
   readMessage(bytes, (reader, field) => {
     if (field !== 1) return false;
     details.reason = reader.string();
@@ -28,7 +28,7 @@ function errorInfo(bytes: Uint8Array, details: ErrorDetails) {
   });
 }
 
-function retryInfo(bytes: Uint8Array, details: ErrorDetails) {
+function readRetryInfo(bytes: Uint8Array, details: ErrorDetails) {
   readMessage(bytes, (reader, field) => {
     if (field !== 1) return false;
     let millis = 0;
@@ -43,7 +43,7 @@ function retryInfo(bytes: Uint8Array, details: ErrorDetails) {
   });
 }
 
-function badRequest(bytes: Uint8Array, details: ErrorDetails) {
+function readBadRequest(bytes: Uint8Array, details: ErrorDetails) {
   readMessage(bytes, (reader, field) => {
     if (field !== 1) return false;
     const violation = { field: "", description: "" };
@@ -58,13 +58,13 @@ function badRequest(bytes: Uint8Array, details: ErrorDetails) {
   });
 }
 
-function detailsOf(error: ConnectError): ErrorDetails {
+function decodeErrorDetails(error: ConnectError): ErrorDetails {
   const details: ErrorDetails = { fields: [] };
   for (const detail of error.details) {
     if (!("type" in detail)) continue;
-    if (detail.type === "google.rpc.ErrorInfo") errorInfo(detail.value, details);
-    else if (detail.type === "google.rpc.RetryInfo") retryInfo(detail.value, details);
-    else if (detail.type === "google.rpc.BadRequest") badRequest(detail.value, details);
+    if (detail.type === "google.rpc.ErrorInfo") readErrorInfo(detail.value, details);
+    else if (detail.type === "google.rpc.RetryInfo") readRetryInfo(detail.value, details);
+    else if (detail.type === "google.rpc.BadRequest") readBadRequest(detail.value, details);
   }
   return details;
 }
@@ -137,7 +137,7 @@ export function toApiError(error: unknown, changes = false): ApiError {
       "The request is too large for the proxy in front of Sojourn",
       "Nothing was changed. Ask an operator to raise its limit (client_max_body_size in nginx).",
     );
-  const details = detailsOf(wrong);
+  const details = decodeErrorDetails(wrong);
   const cause = details.reason ?? "";
   const silent = wrong.code === Code.DeadlineExceeded || wrong.code === Code.Canceled || wrong.code === Code.Unknown;
   // The server's errors carry a cause. Without one, the connection broke, either before or after the call took effect.
@@ -165,7 +165,7 @@ export function toApiError(error: unknown, changes = false): ApiError {
 }
 
 /** Sends a request with a newer option, and again without it if the cluster's upgrade has not been finished. */
-export async function ifSupported<T>(option: boolean, send: (option: boolean) => Promise<T>): Promise<T> {
+export async function withLegacyFallback<T>(option: boolean, send: (option: boolean) => Promise<T>): Promise<T> {
   try {
     return await send(option);
   } catch (error) {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { collectPages, type Pages } from "./pages";
+import { collectPages, type PagedItems } from "./pages";
 
-const pages: Record<string, Pages<number>> = {
+const pages: Record<string, PagedItems<number>> = {
   "": { items: [1, 2], next: "a" },
   a: { items: [], next: "b" },
   b: { items: [3], next: "c" },

@@ -1,4 +1,4 @@
-export interface Pages<T> {
+export interface PagedItems<T> {
   items: T[];
   /** The token of the next page; empty at the end of the list. */
   next: string;
@@ -10,9 +10,9 @@ export interface Pages<T> {
  */
 export async function collectPages<T>(
   most: number,
-  read: (pageToken: string, wanted: number) => Promise<Pages<T>>,
+  read: (pageToken: string, wanted: number) => Promise<PagedItems<T>>,
   from = "",
-): Promise<Pages<T>> {
+): Promise<PagedItems<T>> {
   const items: T[] = [];
   let next = from;
   do {

@@ -36,7 +36,7 @@ export const formatPlainValue = (value: unknown): string =>
         ? JSON.stringify(value)
         : String(value);
 
-export const valueText = (value: Value | undefined) => formatPlainValue(toPlainValue(value));
+export const formatProtoValue = (value: Value | undefined) => formatPlainValue(toPlainValue(value));
 
 /** JSON as an application sent it. */
 export function readJson(bytes: Uint8Array): unknown {
@@ -61,7 +61,7 @@ export function jsonObjectError(text: string): string | undefined {
   }
 }
 
-export const jsonText = (bytes: Uint8Array) => {
+export const formatJsonBytes = (bytes: Uint8Array) => {
   const value = readJson(bytes);
   return typeof value === "string" ? value : JSON.stringify(value, undefined, 2);
 };

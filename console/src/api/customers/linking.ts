@@ -7,7 +7,7 @@ import { useApiQuery, useRead } from "../core/read";
 export { type IdentitySettings, Linking, type MergeResponse } from "../generated/sojourn/v1/linking_pb";
 
 /** The most conflicts that the console loads. */
-export const conflictLimit = 1_000;
+export const MAX_LOADED_CONFLICTS = 1_000;
 
 export const identifierText = (identifier?: { name: string; value: string }) =>
   identifier ? `${identifier.name}=${identifier.value}` : "";
@@ -19,7 +19,7 @@ export const useConflicts = (workspace: string) =>
   useApiQuery(
     ["identity conflicts", workspace],
     async (signal) => {
-      const { items, next } = await collectPages(conflictLimit, async (pageToken) => {
+      const { items, next } = await collectPages(MAX_LOADED_CONFLICTS, async (pageToken) => {
         const page = await call(Linking.method.listConflicts, { workspace, pageToken }, signal);
         return { items: page.conflicts, next: page.nextPageToken };
       });

@@ -1,5 +1,5 @@
 // Actions, described for timelines and dialogs.
-import { titleOf } from "../../format/states";
+import { humaniseId } from "../../format/states";
 import type { Action } from "../generated/sojourn/v1/types_pb";
 import { readJson } from "../core/values";
 
@@ -20,7 +20,7 @@ export function subjectOf(body: Uint8Array): string {
   if (typeof fields !== "object" || fields === null) return "";
   const { subject, template } = fields as Record<string, unknown>;
   if (typeof subject === "string") return ` “${subject}”`;
-  return typeof template === "string" ? ` “${titleOf(template)}”` : "";
+  return typeof template === "string" ? ` “${humaniseId(template)}”` : "";
 }
 
 export function describeAction({ kind, to, body }: Pick<Action, "kind" | "to" | "body">): ActionLabels {

@@ -1,7 +1,7 @@
 // Batches, which apply one operation to every record that matches a filter.
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { OperationError, localRefusal } from "../../format/api-error";
-import { broadcastTitle, titleOf } from "../../format/states";
+import { broadcastTitle, humaniseId } from "../../format/states";
 import { call, callWrite } from "../core/client";
 import {
   type Batch,
@@ -18,7 +18,7 @@ export * from "../generated/sojourn/v1/batches_pb";
 export type Operation = NonNullable<MessageInitShape<typeof BatchOperationSchema>["operation"]>;
 
 /** The server's default rate, in records per second. */
-export const defaultRate = 1_000;
+export const DEFAULT_RECORDS_PER_SECOND = 1_000;
 
 /** The permissions that an operation needs, in addition to `executions.act`. */
 export function operationPermissions(operation: Operation["case"]): readonly string[] {
@@ -47,9 +47,9 @@ export function describeOperation({ operation: wrapped }: Batch): string {
     case "resume":
       return "Resume records";
     case "stop":
-      return operation.value.outcome === undefined ? "Stop records" : `Stop as ${titleOf(operation.value.outcome)}`;
+      return operation.value.outcome === undefined ? "Stop records" : `Stop as ${humaniseId(operation.value.outcome)}`;
     case "override":
-      return `Move to ${titleOf(operation.value.to)}`;
+      return `Move to ${humaniseId(operation.value.to)}`;
     case "retry":
       return "Retry failed actions";
     case "skip":
@@ -62,7 +62,7 @@ export function describeOperation({ operation: wrapped }: Batch): string {
       const { broadcast, journey, audience } = operation.value;
       return broadcast
         ? `Broadcast “${broadcastTitle(broadcast)}”`
-        : `Start ${titleOf(journey)} for ${titleOf(audience)}`;
+        : `Start ${humaniseId(journey)} for ${humaniseId(audience)}`;
     }
     default:
       return "Unknown operation";

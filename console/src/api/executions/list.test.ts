@@ -1,11 +1,11 @@
 import { create } from "@bufbuild/protobuf";
 import { beforeAll, expect, test } from "vitest";
-import { toMicros, setClock } from "../../format/times";
+import { toMicros, setClockSettings } from "../../format/times";
 import { ExecutionSchema } from "../generated/sojourn/v1/executions_pb";
 import { Status, TimerKind } from "../generated/sojourn/v1/types_pb";
 import { nextDeadline, toApiFilter } from "./list";
 
-beforeAll(() => setClock({ locale: "en-GB", zone: "UTC" }));
+beforeAll(() => setClockSettings({ locale: "en-GB", zone: "UTC" }));
 
 const day = 86_400_000_000n;
 const now = toMicros(Date.now());

@@ -1,7 +1,7 @@
 // Lists and counts executions. The server does the filtering and sorting.
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { Filter, Order } from "../../routing/filter";
-import { readSpan } from "../../format/spans";
+import type { Filter, SortOrder } from "../../routing/filter";
+import { parseTimeSpan } from "../../format/spans";
 import { call } from "../core/client";
 import { toApiError } from "../core/errors";
 import {
@@ -14,9 +14,9 @@ import {
 import { Status, TimerKind } from "../generated/sojourn/v1/types_pb";
 import { collectPages } from "../core/pages";
 import { type ReadState, useApiQuery } from "../core/read";
-import { clusterLevel } from "../access/session";
+import { clusterFeatureLevel } from "../access/session";
 
-export const statusWords = {
+export const statusesByKeyword = {
   active: Status.ACTIVE,
   held: Status.HELD,
   completed: Status.COMPLETED,
@@ -24,11 +24,11 @@ export const statusWords = {
   expired: Status.EXPIRED,
   stopped: Status.STOPPED,
 } as const;
-export type StatusWord = keyof typeof statusWords;
+export type StatusKeyword = keyof typeof statusesByKeyword;
 
-const isStatusWord = (word: string): word is StatusWord => word in statusWords;
-export const statusWord = (status: Status): StatusWord | "" =>
-  (Object.keys(statusWords) as StatusWord[]).find((word) => statusWords[word] === status) ?? "";
+const isStatusKeyword = (word: string): word is StatusKeyword => word in statusesByKeyword;
+export const toStatusKeyword = (status: Status): StatusKeyword | "" =>
+  (Object.keys(statusesByKeyword) as StatusKeyword[]).find((word) => statusesByKeyword[word] === status) ?? "";
 
 /** The label of a status. The API and URLs say "held" where the console says "paused". */
 export const statusLabel = (word: string) => (word === "held" ? "paused" : word);
@@ -50,7 +50,7 @@ export function nextDeadline(execution: Execution): bigint | undefined {
 const parseYesNo = (values: string[] | undefined) => (values?.length === 1 ? values[0] !== "no" : undefined);
 
 const parseTimeRanges = (spans: string[] | undefined, ahead = false) =>
-  (spans ?? []).map((span) => readSpan(span, new Date(), ahead)).filter((range) => range !== undefined);
+  (spans ?? []).map((span) => parseTimeSpan(span, new Date(), ahead)).filter((range) => range !== undefined);
 
 const joinConditions = (conditions: string[], operator: "&&" | "||") =>
   conditions.length > 1 ? conditions.map((condition) => `(${condition})`).join(` ${operator} `) : conditions[0];
@@ -66,7 +66,7 @@ export function toApiFilter(filter: Filter): MessageInitShape<typeof ExecutionFi
     journeys: filter.journey,
     stages: filter.stage,
     versions: filter.version?.filter((version) => /^\d{1,9}$/.test(version)).map(Number),
-    statuses: filter.status?.filter(isStatusWord).map((word) => statusWords[word]),
+    statuses: filter.status?.filter(isStatusKeyword).map((word) => statusesByKeyword[word]),
     outcomes: filter.outcome,
     audiences: filter.audience,
     customers: filter.customer?.flatMap((customer) => {
@@ -80,7 +80,7 @@ export function toApiFilter(filter: Filter): MessageInitShape<typeof ExecutionFi
     entered: parseTimeRanges(filter.entered),
     ended: parseTimeRanges(filter.ended),
     // The list must match the counts on Home, which use event time from level 10.
-    ...(filter.ended && clusterLevel() >= 10 && { endedByEventTime: true }),
+    ...(filter.ended && clusterFeatureLevel() >= 10 && { endedByEventTime: true }),
     due: parseTimeRanges(filter.due, true),
     visited: filter.visited,
     moved: filter.moved?.flatMap((move) => {
@@ -91,7 +91,7 @@ export function toApiFilter(filter: Filter): MessageInitShape<typeof ExecutionFi
   };
 }
 
-const orders: Record<Order, ExecutionOrder> = {
+const apiOrders: Record<SortOrder, ExecutionOrder> = {
   started: ExecutionOrder.STARTED,
   entered: ExecutionOrder.ENTERED,
   ended: ExecutionOrder.ENDED,
@@ -109,7 +109,7 @@ export interface ExecutionList {
 }
 
 export interface Sorting {
-  order: Order;
+  order: SortOrder;
   newest: boolean;
 }
 
@@ -126,7 +126,7 @@ export async function listExecutions(
   const request = {
     workspace,
     filter: toApiFilter(filter),
-    ...(sorting && { order: orders[sorting.order], descending: sorting.newest, partial: true }),
+    ...(sorting && { order: apiOrders[sorting.order], descending: sorting.newest, partial: true }),
   };
   const missing = new Set<number>();
   try {

@@ -48,7 +48,7 @@ export const claimTask = (task: Task, to: string, by: RequestContext) =>
   reportOutcome(task, by, callWrite(Tasks.method.claim, { ...by, id: task.id, to }), to !== "");
 
 /** A result as JSON, with optional notes, or the reason why the task cannot be done. */
-export type Completion = { result: Uint8Array; reason?: string } | { failed: string };
+export type TaskCompletion = { result: Uint8Array; reason?: string } | { failed: string };
 
-export const completeTask = (task: Task, what: Completion, by: RequestContext) =>
+export const completeTask = (task: Task, what: TaskCompletion, by: RequestContext) =>
   reportOutcome(task, by, callWrite(Tasks.method.complete, { ...by, id: task.id, ...what }));

@@ -1,6 +1,6 @@
 // The timeline as support staff read it: one line for each signal, move and message, without the bookkeeping.
 import { ENROLLED_SIGNAL } from "../../format/notices";
-import { broadcastOf } from "../../format/states";
+import { broadcastOfJourney } from "../../format/states";
 import { subjectOf } from "./actions";
 import type { ExecutionEvents, TimelineEntry } from "../generated/sojourn/v1/executions_pb";
 import type { MessageRecord } from "../generated/sojourn/v1/message_events_pb";
@@ -39,7 +39,7 @@ function indexActions(entries: readonly TimelineEntry[]) {
 function isSignificantEvent(event: Event, part: ExecutionEvents, tried: ReadonlySet<string>): boolean {
   const { what, number } = event;
   // A broadcast's stages say nothing about its email: it ends as "sent" before the first attempt.
-  const isJourney = broadcastOf(part.journey) === undefined;
+  const isJourney = broadcastOfJourney(part.journey) === undefined;
   switch (what.case) {
     case "fact":
     case "variable":
@@ -59,7 +59,12 @@ function isSignificantEvent(event: Event, part: ExecutionEvents, tried: Readonly
 }
 
 /** Names the line about an email after its result. Other results of the same decision, such as a move, stay below it. */
-function emailLine(item: TimelineItem, email: Action, number: bigint, sent: readonly MessageRecord[]): TimelineItem {
+function withEmailResult(
+  item: TimelineItem,
+  email: Action,
+  number: bigint,
+  sent: readonly MessageRecord[],
+): TimelineItem {
   const part = item.entries[0]?.parts[0];
   const event = part?.events.find(({ what }) => what.case === "settled" && what.value.action === number);
   const result = event?.what.case === "settled" ? event.what.value.outcome?.outcome.case : undefined;
@@ -77,7 +82,7 @@ function emailLine(item: TimelineItem, email: Action, number: bigint, sent: read
   return { ...item, sourceKind: "email", title, effects, routine: false };
 }
 
-export function plainItemsOf(
+export function plainTimelineItems(
   entries: readonly TimelineEntry[],
   find: JourneyLookup,
   sent: readonly MessageRecord[] = [],
@@ -92,14 +97,14 @@ export function plainItemsOf(
       const isSilent = item.effects.length === 0;
       if (cause?.case === "action" && part) {
         const email = emails.get(actionKeyOf(part, cause.value));
-        return email ? emailLine(item, email, cause.value, sent) : item;
+        return email ? withEmailResult(item, email, cause.value, sent) : item;
       }
       if (item.sourceKind === "server" && item.source === "identity")
         return isSilent ? [] : { ...item, title: "Identifiers changed", note: item.title };
       if (isSilent && (cause?.case === "timer" || cause?.value === "audiences")) return [];
       if (cause?.case !== "signal") return item;
       const { type, source, data } = cause.value;
-      if (type === ENROLLED_SIGNAL && part && broadcastOf(part.journey) !== undefined) {
+      if (type === ENROLLED_SIGNAL && part && broadcastOfJourney(part.journey) !== undefined) {
         const hasEmail = part.events.some(({ what }) => what.case === "action");
         return isSilent && hasEmail ? [] : { ...item, title: "Added to a broadcast" };
       }

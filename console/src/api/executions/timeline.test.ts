@@ -1,13 +1,13 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { beforeAll, expect, test } from "vitest";
-import { toMicros, setClock } from "../../format/times";
+import { toMicros, setClockSettings } from "../../format/times";
 import { type TimelineEntry, TimelineEntrySchema } from "../generated/sojourn/v1/executions_pb";
 import { MessageRecordSchema } from "../generated/sojourn/v1/message_events_pb";
 import { Status } from "../generated/sojourn/v1/types_pb";
 import { groupByDay, timelineItems, attributeSource } from "./timeline";
-import { plainItemsOf } from "./timeline-plain";
+import { plainTimelineItems } from "./timeline-plain";
 
-beforeAll(() => setClock({ locale: "en-GB", zone: "UTC" }));
+beforeAll(() => setClockSettings({ locale: "en-GB", zone: "UTC" }));
 
 const noon = toMicros(Date.UTC(2026, 11, 18, 12));
 const hour = 3_600_000_000n;
@@ -28,7 +28,7 @@ const signal = (type: string, more: object = {}) =>
   ({ case: "signal", value: { type, source: "crm", ...more } }) as const;
 const noJourney = () => undefined;
 
-test("a cause and its effects are one entry, the newest first", () => {
+test("the timeline groups a cause with its effects, and lists the newest entry first", () => {
   const [moved, started] = timelineItems(
     [
       entry(-2, signal("web.form.submitted"), [{ what: { case: "started", value: { stage: "applied" } } }]),
@@ -167,7 +167,7 @@ test("a signal that restarts an inactivity timer says so", () => {
 });
 
 const lines = (entries: TimelineEntry[]) =>
-  plainItemsOf(entries, noJourney).map(({ title, effects }) =>
+  plainTimelineItems(entries, noJourney).map(({ title, effects }) =>
     [title].concat(effects.map(({ text }) => text)).join(" | "),
   );
 
@@ -201,11 +201,11 @@ test("a broadcast is one plain line, which says sent only if the email was sent"
 test("an email's line has the subject, address and later bounce of its record", () => {
   const record = { execution: "e1", sentAt: 0n, bouncedAt: 1n, subject: "Half price", address: "new@example.org" };
   const sent = [{ ...record, sentAt: 5n, subject: "Later" }, record].map((one) => create(MessageRecordSchema, one));
-  const [item] = plainItemsOf(broadcast({ case: "done", value: "" }), noJourney, sent);
+  const [item] = plainTimelineItems(broadcast({ case: "done", value: "" }), noJourney, sent);
   expect([item?.title, item?.effects[0]?.text]).toEqual(["Email “Half price” bounced", "to new@example.org"]);
 });
 
-test("plain lines leave out bookkeeping and journeys in which nothing happened", () => {
+test("the plain timeline omits internal events and unaffected journeys", () => {
   const opened = signal("email.opened", { source: "sojourn", data: encode({ template: "spring_sale" }) });
   expect(
     lines([

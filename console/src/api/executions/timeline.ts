@@ -4,19 +4,19 @@ import type { Journey } from "../../document";
 import { formatList, pluralise } from "../../format/numbers";
 import { isProgressNote, parsePlace } from "../../document/place";
 import { describePlace } from "../../document/place-words";
-import { titleOf } from "../../format/states";
+import { humaniseId } from "../../format/states";
 import { formatTimePhrase, dayKey } from "../../format/times";
 import type { ExecutionEvents, TimelineEntry } from "../generated/sojourn/v1/executions_pb";
 import { type Event, Status } from "../generated/sojourn/v1/types_pb";
 import { type ActionLabels, actionName, describeAction } from "./actions";
-import { statusWord } from "./list";
-import { attributeEdit } from "../signals/signals";
-import { readJson, formatPlainValue, valueText } from "../core/values";
+import { toStatusKeyword } from "./list";
+import { ATTRIBUTE_EDIT_SIGNAL } from "../signals/signals";
+import { readJson, formatPlainValue, formatProtoValue } from "../core/values";
 import { changesIdentity, isImportSkip } from "../core/legacy";
 
 export type Tone = "bad" | "warn" | "good" | "plain" | "quiet";
 
-export interface Effect {
+export interface JourneyEffect {
   /** The name of the affected journey. */
   journey: string;
   execution: string;
@@ -36,7 +36,7 @@ export interface TimelineItem {
   sourceKind: "application" | "clock" | "person" | "action" | "email" | "server";
   /** What happened. */
   title: string;
-  effects: Effect[];
+  effects: JourneyEffect[];
   /** What changed in the customer record. */
   note?: string;
   /** The item had no notable effect, so it can be collapsed with similar ones. */
@@ -49,7 +49,7 @@ export type JourneyLookup = (journey: string) => Journey | undefined;
 
 /** Returns a lookup from stage ID to title. */
 const stageTitleLookup = (journey: Journey | undefined) => (name: string) =>
-  journey?.stages.find((stage) => stage.name === name)?.title ?? titleOf(name);
+  journey?.stages.find((stage) => stage.name === name)?.title ?? humaniseId(name);
 
 /** `Shop.Order.status`, from a signal of type `Shop.Order.updated`, is `status`. */
 function shortFieldName(path: string, type: string): string {
@@ -63,7 +63,7 @@ const describeActor = (who: { actor: string; reason: string } | undefined) =>
 /** The names of actions by their number, as far as the timeline has them. */
 type ActionNames = Map<string, ActionLabels>;
 
-interface Phrase {
+interface TonedPhrase {
   text: string;
   tone: Tone;
 }
@@ -74,10 +74,14 @@ interface WordingContext {
   actionOf: (number: bigint) => ActionLabels;
 }
 
-const toPhrase = (text: string, tone: Tone = "plain"): Phrase => ({ text, tone });
+const toPhrase = (text: string, tone: Tone = "plain"): TonedPhrase => ({ text, tone });
 
 /** `reached` is the title of the stage that the same decision moved to. */
-function describeEvent(event: Event, { title, type, actionOf }: WordingContext, reached?: string): Phrase | undefined {
+function describeEvent(
+  event: Event,
+  { title, type, actionOf }: WordingContext,
+  reached?: string,
+): TonedPhrase | undefined {
   const { what } = event;
   switch (what.case) {
     case "started":
@@ -86,12 +90,14 @@ function describeEvent(event: Event, { title, type, actionOf }: WordingContext, 
       // The server stores trigger progress as facts. Only an `idle` trigger's are marked as changed.
       if (what.value.changed && isProgressNote(what.value.path)) return toPhrase("inactivity timer restarted");
       return what.value.changed
-        ? toPhrase(`${shortFieldName(what.value.path, type)} set to ${valueText(what.value.value)}`)
+        ? toPhrase(`${shortFieldName(what.value.path, type)} set to ${formatProtoValue(what.value.value)}`)
         : undefined;
     case "variable":
-      return what.value.changed ? toPhrase(`${what.value.name} set to ${valueText(what.value.value)}`) : undefined;
+      return what.value.changed
+        ? toPhrase(`${what.value.name} set to ${formatProtoValue(what.value.value)}`)
+        : undefined;
     case "kept":
-      return toPhrase(`saved ${what.value.name}: ${valueText(what.value.value)}`);
+      return toPhrase(`saved ${what.value.name}: ${formatProtoValue(what.value.value)}`);
     case "seen":
       return toPhrase(`counted towards ${describePlace(what.value.place, title)}`);
     case "migrated": {
@@ -102,18 +108,20 @@ function describeEvent(event: Event, { title, type, actionOf }: WordingContext, 
     case "timerCancelled":
       return toPhrase("reminder cancelled");
     case "assigned":
-      return toPhrase(`in group ${titleOf(what.value.group)} of ${titleOf(what.value.split)}`);
+      return toPhrase(`in group ${humaniseId(what.value.group)} of ${humaniseId(what.value.split)}`);
     case "goalReached":
       return what.value.within ? toPhrase("goal reached", "good") : toPhrase("goal reached late", "warn");
     case "credited":
       return toPhrase(
-        `counted as a success for group ${titleOf(what.value.group)} of ${titleOf(what.value.split)}`,
+        `counted as a success for group ${humaniseId(what.value.group)} of ${humaniseId(what.value.split)}`,
         "good",
       );
     case "timeRepaired":
       return toPhrase("times from a wrong clock were corrected", "warn");
     case "inherited": {
-      const groups = what.value.experiments.map(({ group, split }) => `group ${titleOf(group)} of ${titleOf(split)}`);
+      const groups = what.value.experiments.map(
+        ({ group, split }) => `group ${humaniseId(group)} of ${humaniseId(split)}`,
+      );
       const from = what.value.customer?.value ?? "a merged customer";
       return toPhrase(`took over from the record of ${from}${groups.length > 0 ? `, in ${formatList(groups)}` : ""}`);
     }
@@ -139,9 +147,9 @@ function describeEvent(event: Event, { title, type, actionOf }: WordingContext, 
       return toPhrase("queued until resumed", "warn");
     case "ended": {
       const { status, outcome } = what.value;
-      const as = outcome && titleOf(outcome) !== reached ? ` as ${outcome.replaceAll("_", " ")}` : "";
+      const as = outcome && humaniseId(outcome) !== reached ? ` as ${outcome.replaceAll("_", " ")}` : "";
       return toPhrase(
-        `${status === Status.COMPLETED ? "journey ended" : statusWord(status)}${as}${describeActor(what.value.by)}`,
+        `${status === Status.COMPLETED ? "journey ended" : toStatusKeyword(status)}${as}${describeActor(what.value.by)}`,
         outcome === "converted" ? "good" : "plain",
       );
     }
@@ -187,7 +195,7 @@ function joinMoves(events: readonly Event[], title: (stage: string) => string): 
 const worstTone = (tones: Tone[]): Tone =>
   (["bad", "warn", "good", "plain"] as const).find((tone) => tones.includes(tone)) ?? "quiet";
 
-function effectOf(part: ExecutionEvents, telling: WordingContext): Effect {
+function toJourneyEffect(part: ExecutionEvents, telling: WordingContext): JourneyEffect {
   // An action that failed permanently or could not be rendered also produces an incident and a fact. Report it only
   // once.
   const settled = part.events.some(({ what }) => what.case === "settled" || what.case === "unrendered");
@@ -218,7 +226,7 @@ function effectOf(part: ExecutionEvents, telling: WordingContext): Effect {
   return { journey: part.journey, execution: part.execution, text, tone: worstTone(tones), empty: nothing };
 }
 
-const commandWords: Record<string, string> = {
+const commandLabels: Record<string, string> = {
   override: "Moved manually",
   migrate: "Migrated",
   hold: "Paused",
@@ -233,7 +241,7 @@ const commandWords: Record<string, string> = {
   complete_task: "Task closed",
 };
 
-const serverWords: Record<string, string> = {
+const serverEventLabels: Record<string, string> = {
   release: "Queued signals processed",
   audiences: "Audiences and entry dates updated",
 };
@@ -259,10 +267,10 @@ function timerTitle(place: string, journey: Journey | undefined, title: (stage: 
   if (part === "remind") return `Reminder in ${title(stage ?? "")}`;
   if (part === "repeat") return `Repeat in ${title(stage ?? "")}`;
   if (part === "deadline") return stage === undefined ? "Journey deadline" : `Deadline of ${title(stage)}`;
-  return titleOf(describePlace(place, title));
+  return humaniseId(describePlace(place, title));
 }
 
-function causeOf(
+function describeCause(
   entry: TimelineEntry,
   find: JourneyLookup,
   actions: ActionNames,
@@ -275,14 +283,14 @@ function causeOf(
       return {
         source: cause.value.source,
         sourceKind: "application",
-        title: cause.value.type === attributeEdit.type ? "Attribute edited" : cause.value.type,
+        title: cause.value.type === ATTRIBUTE_EDIT_SIGNAL.type ? "Attribute edited" : cause.value.type,
       };
     case "timer":
       return { source: "clock", sourceKind: "clock", title: timerTitle(cause.value.place, journey, title) };
     case "command": {
       const who = actorOf(entry);
       const word = cause.value.split(" ")[0] ?? "";
-      return { source: who?.actor || "manual", sourceKind: "person", title: commandWords[word] ?? titleOf(word) };
+      return { source: who?.actor || "manual", sourceKind: "person", title: commandLabels[word] ?? humaniseId(word) };
     }
     case "action": {
       const name = actions.get(`${entry.parts[0]?.execution} ${cause.value}`)?.name;
@@ -300,7 +308,7 @@ function causeOf(
       return {
         source: "server",
         sourceKind: "server",
-        title: serverWords[cause.value] ?? titleOf(cause.value),
+        title: serverEventLabels[cause.value] ?? humaniseId(cause.value),
       };
     default:
       return { source: "server", sourceKind: "server", title: "Unknown event" };
@@ -308,8 +316,8 @@ function causeOf(
 }
 
 /** The attributes that were edited in the console. */
-function attributesSet({ cause }: TimelineEntry): string | undefined {
-  if (cause?.cause.case !== "signal" || cause.cause.value.type !== attributeEdit.type) return undefined;
+function editedAttributes({ cause }: TimelineEntry): string | undefined {
+  if (cause?.cause.case !== "signal" || cause.cause.value.type !== ATTRIBUTE_EDIT_SIGNAL.type) return undefined;
   const attributes = readJson(cause.cause.value.attributes);
   const pairs = typeof attributes === "object" && attributes !== null ? Object.entries(attributes) : [];
   return pairs.length > 0
@@ -336,10 +344,10 @@ export function timelineItems(
   const items: TimelineItem[] = [];
   const attempts = new Map<string, TimelineItem>();
   for (const entry of entries) {
-    const cause = causeOf(entry, find, actions);
+    const cause = describeCause(entry, find, actions);
     const type = entry.cause?.cause.case === "signal" ? entry.cause.cause.value.type : "";
     const effects = entry.parts.map((part) =>
-      effectOf(
+      toJourneyEffect(
         { ...part, events: part.events.filter((event) => shows(event, part)) },
         {
           title: stageTitleLookup(find(part.journey)),
@@ -353,7 +361,7 @@ export function timelineItems(
         },
       ),
     );
-    const note = attributesSet(entry);
+    const note = editedAttributes(entry);
     const routine = note === undefined && effects.every((effect) => effect.tone === "quiet");
     const item: TimelineItem = {
       key: `${entry.position?.shard} ${entry.position?.index} ${entry.decision}`,
@@ -389,14 +397,14 @@ export interface ItemGroup {
 /** This many routine entries in a row with the same title become one line. */
 const MIN_ENTRIES_TO_FOLD = 3;
 
-export interface Day {
+export interface TimelineDay {
   key: string;
   at: bigint;
   runs: ItemGroup[];
 }
 
-export function groupByDay(items: readonly TimelineItem[], folding: boolean): Day[] {
-  const days: Day[] = [];
+export function groupByDay(items: readonly TimelineItem[], folding: boolean): TimelineDay[] {
+  const days: TimelineDay[] = [];
   for (const item of items) {
     const key = dayKey(item.at);
     let day = days.at(-1);

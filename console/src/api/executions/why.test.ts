@@ -3,10 +3,10 @@ import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { beforeAll, expect, test } from "vitest";
 import { type Journey, parseJourney } from "../../document";
 import { Condition_State, ExecutionSchema, Status, Way_State, type WhyResponse, WhyResponseSchema } from "..";
-import { toMicros, setClock } from "../../format/times";
+import { toMicros, setClockSettings } from "../../format/times";
 import { deadlineRow, summariseExecution, transitionRow } from "./why";
 
-beforeAll(() => setClock({ locale: "en-GB", zone: "Europe/Amsterdam" }));
+beforeAll(() => setClockSettings({ locale: "en-GB", zone: "Europe/Amsterdam" }));
 
 const today = toMicros(Date.UTC(2026, 11, 18, 9));
 const day = 86_400_000_000n;

@@ -1,11 +1,11 @@
 // Turns a `WhyResponse` into sentences that explain why an execution is in its stage.
 import { conditionLabel } from "../../document/labels";
 import { type Journey, parseProblemPath, isWithinPath } from "../../document/model";
-import { completionOf } from "../../document/results";
+import { parseCompletionTest } from "../../document/results";
 import { formatList } from "../../format/numbers";
 import { parsePlace } from "../../document/place";
-import { titleOf } from "../../format/states";
-import { formatTimePhrase, now } from "../../format/times";
+import { humaniseId } from "../../format/states";
+import { formatTimePhrase, nowMicros } from "../../format/times";
 import {
   type Condition,
   Condition_State,
@@ -16,7 +16,7 @@ import {
 } from "../generated/sojourn/v1/executions_pb";
 import { Status } from "../generated/sojourn/v1/types_pb";
 import { decodeTransition } from "../core/legacy";
-import { statusWord } from "./list";
+import { toStatusKeyword } from "./list";
 
 export type TriggerCategory = "signal" | "time" | "condition" | "hand";
 
@@ -106,7 +106,7 @@ function describeTransitionState(way: Way, sign: TriggerCategory, signals: numbe
 
 /** Returns a lookup from stage ID to title. */
 export const stageTitleLookup = (journey: Journey | undefined) => (name: string) =>
-  journey?.stages.find((stage) => stage.name === name)?.title ?? titleOf(name);
+  journey?.stages.find((stage) => stage.name === name)?.title ?? humaniseId(name);
 
 export function transitionRow(given: Way, journey: Journey | undefined): TransitionRow {
   const way = decodeTransition(given);
@@ -168,16 +168,16 @@ export function deadlineRow(way: Way, journey: Journey | undefined): DeadlineRow
 }
 
 /** When, where and how an execution ended. An outcome that repeats the stage's title is left out. */
-function endedWords(execution: Execution, stage: string, when: string): string {
-  const outcome = titleOf(execution.outcome ?? "");
-  const how = execution.status === Status.COMPLETED ? "Ended" : titleOf(statusWord(execution.status));
+function describeEnding(execution: Execution, stage: string, when: string): string {
+  const outcome = humaniseId(execution.outcome ?? "");
+  const how = execution.status === Status.COMPLETED ? "Ended" : humaniseId(toStatusKeyword(execution.status));
   const ended = `${how} in “${stage}” ${when}.`;
   return ["", stage, how].includes(outcome) ? ended : `${ended} Outcome: ${outcome.toLowerCase()}.`;
 }
 
 /** The task and outcome that the conditions test, if they test nothing else. */
 function testedTaskOutcome([only, ...others]: readonly ConditionRow[] = []) {
-  const completion = only && others.length === 0 ? completionOf(only.source) : undefined;
+  const completion = only && others.length === 0 ? parseCompletionTest(only.source) : undefined;
   return completion && "outcome" in completion ? completion : undefined;
 }
 
@@ -210,12 +210,12 @@ function describeWait(ways: readonly TransitionRow[]): string | undefined {
 }
 
 /** Explains the execution's current state in one or two sentences. */
-export function summariseExecution(why: WhyResponse, journey: Journey | undefined, today = now()): string {
+export function summariseExecution(why: WhyResponse, journey: Journey | undefined, today = nowMicros()): string {
   const { execution } = why;
   if (!execution) return "";
   const title = stageTitleLookup(journey);
   if (execution.endedAt !== undefined)
-    return endedWords(execution, title(execution.stage), formatTimePhrase(execution.endedAt, today));
+    return describeEnding(execution, title(execution.stage), formatTimePhrase(execution.endedAt, today));
   const waiting =
     execution.waiting > 0
       ? ` ${execution.waiting} ${execution.waiting === 1 ? "signal is" : "signals are"} queued.`

@@ -75,4 +75,4 @@ export function useSecretFields(scope: string) {
 }
 
 export type SecretFields = ReturnType<typeof useSecretFields>;
-export type SavingSecrets = ReturnType<SecretFields["begin"]>;
+export type SecretSaver = ReturnType<SecretFields["begin"]>;

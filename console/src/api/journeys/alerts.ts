@@ -2,14 +2,14 @@
 import type { Route } from "../../routing";
 import { type Alert, AlertKind, Alerts } from "../generated/sojourn/v1/alerts_pb";
 import { useRead } from "../core/read";
-import type { Titles } from "./titles";
+import type { TitleLookup } from "./titles";
 
 export * from "../generated/sojourn/v1/alerts_pb";
 
 export const useFiringAlerts = (workspace: string) => useRead(Alerts.method.list, { workspace });
 
 /** The server's title, with the titles of the journey and stage in place of their IDs. */
-export function alertTitle({ kind, subject, title }: Alert, titles: Titles): string {
+export function alertTitle({ kind, subject, title }: Alert, titles: TitleLookup): string {
   const [journey = "", stage = ""] = subject.split("/");
   if (kind === AlertKind.STALLED)
     return `${titles.journey(journey)}: customers are stalled in ${titles.stage(journey, stage)}`;

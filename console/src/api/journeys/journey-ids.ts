@@ -1,11 +1,11 @@
 // Finding an ID for a new journey that no other journey or draft uses.
-import { freeId } from "../../document/ids";
+import { firstUnusedId } from "../../document/ids";
 import { call } from "../core/client";
 import { toApiError } from "../core/errors";
 import { Journeys } from "../generated/sojourn/v1/journeys_pb";
 
 /** The IDs of all listed journeys and drafts. */
-export async function journeyIds(workspace: string): Promise<string[]> {
+export async function fetchJourneyIds(workspace: string): Promise<string[]> {
   const [{ journeys }, { drafts }] = await Promise.all([
     call(Journeys.method.list, { workspace }),
     call(Journeys.method.listDrafts, { workspace }),
@@ -31,7 +31,7 @@ export async function createUnderFreeId<T>(
   create: (id: string) => Promise<T | undefined>,
   tried: readonly string[] = [],
 ): Promise<T> {
-  const id = freeId(wanted, tried);
+  const id = firstUnusedId(wanted, tried);
   const created = (await wasPublished(workspace, id)) ? undefined : await create(id);
   return created ?? createUnderFreeId(workspace, wanted, create, [...tried, id]);
 }

@@ -2,19 +2,22 @@
 import { useQueries } from "@tanstack/react-query";
 import { useMemo } from "react";
 import { type Journey, type Stage, journeyFromJson } from "../../document/model";
-import { titleOf } from "../../format/states";
+import { humaniseId } from "../../format/states";
 import { call } from "../core/client";
 import { Journeys } from "../generated/sojourn/v1/journeys_pb";
 
-export interface Version {
+export interface JourneyVersionRef {
   name: string;
   version: number;
 }
 
-const versionKey = ({ name, version }: Version) => `${name} ${version}`;
+const versionKey = ({ name, version }: JourneyVersionRef) => `${name} ${version}`;
 
 /** Loads up to 50 versions and returns a lookup, which yields undefined until a version has loaded. */
-export function useJourneys(workspace: string, versions: readonly Version[]): (wanted: Version) => Journey | undefined {
+export function useJourneys(
+  workspace: string,
+  versions: readonly JourneyVersionRef[],
+): (wanted: JourneyVersionRef) => Journey | undefined {
   const wanted = useMemo(() => {
     const all = new Map(versions.filter(({ name }) => name !== "").map((version) => [versionKey(version), version]));
     return [...all.values()].slice(0, 50);
@@ -34,11 +37,11 @@ export function useJourneys(workspace: string, versions: readonly Version[]): (w
   return (version) => found.get(versionKey(version));
 }
 
-export const stageOf = (journey: Journey | undefined, name: string): Stage | undefined =>
+export const findStage = (journey: Journey | undefined, name: string): Stage | undefined =>
   journey?.stages.find((stage) => stage.name === name);
 
 export const stageTitle = (journey: Journey | undefined, name: string): string =>
-  stageOf(journey, name)?.title ?? titleOf(name);
+  findStage(journey, name)?.title ?? humaniseId(name);
 
 /** Looks up the titles of stages in several versions of one journey. */
 export function useStageTitles(workspace: string, name: string, versions: readonly (number | undefined)[]) {

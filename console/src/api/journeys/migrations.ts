@@ -1,7 +1,7 @@
 // A migration of the customers in progress: the user's choices, their plan, and the batch that carries it out.
 import { useRef, useState } from "react";
 import { OperationError } from "../../format/api-error";
-import { newId } from "../../format/ids";
+import { newIdempotencyId } from "../../format/ids";
 import { startBatch } from "../executions/batches";
 import { useCan } from "../access/can";
 import { call } from "../core/client";
@@ -9,7 +9,7 @@ import { Journeys } from "../generated/sojourn/v1/journeys_pb";
 import { queryKeyOf, useApiQuery } from "../core/read";
 
 /** The server examines as many executions as it can in this time. */
-const planDeadline = 30_000;
+const PLAN_TIMEOUT_MS = 30_000;
 
 export interface MigrationChoices {
   isOn: boolean;
@@ -19,7 +19,7 @@ export interface MigrationChoices {
   recompute: boolean;
 }
 
-interface Options {
+interface MigrationOptions {
   workspace: string;
   journey: string;
   /** The versions that have customers in progress, the preferred one first. */
@@ -37,7 +37,7 @@ export function useCanMigrate() {
   return useCan("journeys.publish") && read && act && override;
 }
 
-export function useMigration({ workspace, journey, sources, to, text, share, initiallyOn = false }: Options) {
+export function useMigration({ workspace, journey, sources, to, text, share, initiallyOn = false }: MigrationOptions) {
   const [choices, choose] = useState<MigrationChoices>({ isOn: initiallyOn, stages: {}, recompute: false });
   const canMigrate = useCanMigrate();
   const from = choices.from ?? sources[0];
@@ -55,7 +55,7 @@ export function useMigration({ workspace, journey, sources, to, text, share, ini
   // The previous plan stays visible while a changed one loads, so that the stage map keeps its place and focus.
   const read = useApiQuery(
     [service, method, from, content],
-    async (signal) => ({ content, plan: await call(Journeys.method.planMigration, request, signal, planDeadline) }),
+    async (signal) => ({ content, plan: await call(Journeys.method.planMigration, request, signal, PLAN_TIMEOUT_MS) }),
     { when: isOn, every: false, keep: 3 },
   );
   const plan = read.data?.plan;
@@ -65,7 +65,7 @@ export function useMigration({ workspace, journey, sources, to, text, share, ini
 
   /** Starts the batch and returns its number. `done` tells the user what has already happened, in case this fails. */
   const start = async (actor: string, reason: string, done?: string) => {
-    if (attempt.current.content !== content) attempt.current = { content, id: newId() };
+    if (attempt.current.content !== content) attempt.current = { content, id: newIdempotencyId() };
     try {
       return await startBatch({
         workspace,

@@ -5,14 +5,14 @@ import { Journeys } from "../generated/sojourn/v1/journeys_pb";
 import { stageTitle, useJourneys } from "./journey";
 import { useRead } from "../core/read";
 
-export interface Titles {
+export interface TitleLookup {
   journey: (journey: string) => string;
   /** As in the live version. */
   stage: (journey: string, stage: string) => string;
 }
 
 /** Stage titles are loaded only for the journeys in `withStages`. */
-export function useTitles(workspace: string, withStages: readonly string[] = []): Titles {
+export function useTitles(workspace: string, withStages: readonly string[] = []): TitleLookup {
   const journeys = useRead(Journeys.method.list, { workspace }, { every: 60_000 }).data?.journeys;
   const wanted = [...new Set(withStages)].join(" ");
   const versions = useMemo(

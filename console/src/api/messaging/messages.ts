@@ -1,6 +1,6 @@
 // The message records of a customer or a broadcast.
 import type { Identifier } from "../../routing";
-import { titleOf } from "../../format/states";
+import { humaniseId } from "../../format/states";
 import { call } from "../core/client";
 import { Customers } from "../generated/sojourn/v1/customers_pb";
 import { type MessageRecord, MessageStatus } from "../generated/sojourn/v1/message_events_pb";
@@ -28,7 +28,7 @@ export const listMessages = (query: MessageQuery, most: number, from = "", signa
   );
 
 export const statusTitle = (status: MessageStatus) =>
-  status === MessageStatus.UNSPECIFIED ? "Unknown" : titleOf(MessageStatus[status].toLowerCase());
+  status === MessageStatus.UNSPECIFIED ? "Unknown" : humaniseId(MessageStatus[status].toLowerCase());
 
 /** The page that starts at the token `from`. */
 export const useMessages = (query: MessageQuery, from: string, pageSize: number, every: number | false) =>

@@ -1,7 +1,7 @@
 // The display names that a workspace has given to its signal types.
 import { useMemo } from "react";
 import type { Journey } from "../../document/model";
-import { titledJourney, withTitles } from "../../document/signal-titles";
+import { titledJourney, withSignalTitles } from "../../document/signal-titles";
 import { call } from "../core/client";
 import { useApiQuery } from "../core/read";
 
@@ -29,7 +29,7 @@ export function useSignalTitles(workspace: string) {
       /** The type that has this title, in any letter case. */
       typeOf: (title: string) => [...byType].find(([, one]) => one.toLowerCase() === title.toLowerCase())?.[0],
       /** Replaces the dotted types in a sentence with their titles, in quotation marks. */
-      within: (text: string) => withTitles(text, byType),
+      within: (text: string) => withSignalTitles(text, byType),
     }),
     [byType],
   );

@@ -2,10 +2,10 @@
 import type { NoMatchSample, UnmatchedSignal } from "../generated/sojourn/v1/signals_pb";
 
 /** The signal with which the console edits attributes. No journey is expected to match it. */
-export const attributeEdit = { source: "console", type: "console.attribute.edited" } as const;
+export const ATTRIBUTE_EDIT_SIGNAL = { source: "console", type: "console.attribute.edited" } as const;
 
 export const isAttributeEdit = ({ signal }: NoMatchSample) =>
-  signal?.source === attributeEdit.source && signal.type === attributeEdit.type;
+  signal?.source === ATTRIBUTE_EDIT_SIGNAL.source && signal.type === ATTRIBUTE_EDIT_SIGNAL.type;
 
 export interface TypeRow {
   type: string;

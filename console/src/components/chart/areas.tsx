@@ -1,9 +1,9 @@
 // Shaded lines over time, with a readout of every series at the pointer.
 import { type PointerEvent, useState } from "react";
-import { type ChartProps, height, isPartial, Plot, scaleOf, margins, useWidth } from "./axes";
+import { type ChartProps, CHART_HEIGHT, isPartial, Plot, valueScale, margins, useWidth } from "./axes";
 import style from "./areas.module.css";
 import shared from "./chart.module.css";
-import { segments } from "./lines";
+import { lineSegmentPaths } from "./lines";
 
 /** `colours` has one CSS colour for each series. */
 export function AreaChart({ colours, ...chart }: Omit<ChartProps, "href"> & { colours: readonly string[] }) {
@@ -11,7 +11,7 @@ export function AreaChart({ colours, ...chart }: Omit<ChartProps, "href"> & { co
   const [frame, width] = useWidth();
   const [hovered, setHovered] = useState<number>();
   const end = width - 24;
-  const scale = scaleOf(series);
+  const scale = valueScale(series);
   const last = places.length - 1;
   const x = (at: number) => margins.left + (end - margins.left) * (last < 1 ? 0.5 : at / last);
   const point = ({ clientX, currentTarget }: PointerEvent) => {
@@ -35,12 +35,12 @@ export function AreaChart({ colours, ...chart }: Omit<ChartProps, "href"> & { co
             x1={x(hovered)}
             x2={x(hovered)}
             y1={margins.top}
-            y2={height - margins.bottom}
+            y2={CHART_HEIGHT - margins.bottom}
           />
         )}
         {series.map(({ name, values }, index) => {
           const points = values.map((value, at) => `${x(at)},${scale.y(value ?? 0)}`);
-          const [complete, incomplete] = segments(points, (at) => isPartial(chart, at));
+          const [complete, incomplete] = lineSegmentPaths(points, (at) => isPartial(chart, at));
           return (
             <g key={name} style={{ color: colours[index] }}>
               <path className={style.area} d={`M${x(0)},${scale.y(0)}L${points.join("L")}L${x(last)},${scale.y(0)}Z`} />

@@ -29,17 +29,17 @@ export interface ChartProps {
   partial?: number | readonly boolean[];
 }
 
-export const height = 280;
+export const CHART_HEIGHT = 280;
 export const margins = { top: 12, bottom: 28, left: 64 };
 
-export const colourOf = (series: number) => ({ color: `var(--chart-${(series % 5) + 1})` });
+export const seriesColourStyle = (series: number) => ({ color: `var(--chart-${(series % 5) + 1})` });
 
 /** Whether the period at index `at` is incomplete in the whole chart, or in the series `of`. */
 export const isPartial = ({ partial, series }: ChartProps, at: number, of = -1) =>
   series[of]?.partial?.[at] === true || (typeof partial === "number" ? at >= partial : partial?.[at] === true);
 
 /** Round values that cover zero and all of `values`. Whole numbers get whole ticks. */
-export function ticks(values: readonly number[]): number[] {
+export function axisTicks(values: readonly number[]): number[] {
   const [least, most] = [Math.min(0, ...values), Math.max(0, ...values)];
   if (least === most) return [0];
   const rough = Math.max((most - least) / 4, values.every(Number.isInteger) ? 1 : 0);
@@ -49,12 +49,12 @@ export function ticks(values: readonly number[]): number[] {
   return Array.from({ length: Math.ceil(most / size) - first + 1 }, (_, step) => (first + step) * size);
 }
 
-export function scaleOf(series: readonly Series[]) {
-  const steps = ticks(series.flatMap(({ values }) => values.map((value) => value ?? 0)));
+export function valueScale(series: readonly Series[]) {
+  const steps = axisTicks(series.flatMap(({ values }) => values.map((value) => value ?? 0)));
   const low = steps[0] ?? 0;
   const range = (steps.at(-1) ?? 0) - low || 1;
   const y = (value: number) =>
-    height - margins.bottom - ((height - margins.top - margins.bottom) * (value - low)) / range;
+    CHART_HEIGHT - margins.bottom - ((CHART_HEIGHT - margins.top - margins.bottom) * (value - low)) / range;
   return { steps, y };
 }
 
@@ -77,7 +77,7 @@ interface PlotProps {
   /** The right edge of the plot. */
   end: number;
   x: (at: number) => number;
-  scale: ReturnType<typeof scaleOf>;
+  scale: ReturnType<typeof valueScale>;
   children: ReactNode;
 }
 
@@ -87,7 +87,7 @@ export function Plot({ chart, width, end, x, scale, children }: PlotProps) {
   const every = Math.max(1, Math.ceil((places.length * labelWidth) / Math.max(1, end - margins.left)));
   const fits = (at: number) => at % every === 0 && x(at) + labelWidth / 2 - 8 <= width;
   return (
-    <svg width={width} height={height} role={href ? "group" : "img"} aria-label={label}>
+    <svg width={width} height={CHART_HEIGHT} role={href ? "group" : "img"} aria-label={label}>
       {scale.steps.map((step) => (
         <g key={step} className={style.step}>
           <line x1={margins.left} x2={end} y1={scale.y(step)} y2={scale.y(step)} />
@@ -99,7 +99,7 @@ export function Plot({ chart, width, end, x, scale, children }: PlotProps) {
       {places.map(
         (place, at) =>
           fits(at) && (
-            <text key={place} className={style.place} x={x(at)} y={height - 8} textAnchor="middle">
+            <text key={place} className={style.place} x={x(at)} y={CHART_HEIGHT - 8} textAnchor="middle">
               {place}
             </text>
           ),
@@ -110,7 +110,17 @@ export function Plot({ chart, width, end, x, scale, children }: PlotProps) {
 }
 
 /** A point or bar with its tooltip and link. Marks are not tab stops, because a chart can have hundreds. */
-export function Mark({ chart, of, at, children }: { chart: ChartProps; of: number; at: number; children: ReactNode }) {
+export function DataMark({
+  chart,
+  of,
+  at,
+  children,
+}: {
+  chart: ChartProps;
+  of: number;
+  at: number;
+  children: ReactNode;
+}) {
   const can = usePermissions();
   const { name = "", values = [], places = chart.places } = chart.series[of] ?? {};
   const partial = isPartial(chart, at, of);
@@ -135,7 +145,7 @@ export const Legend = ({ names }: { names: readonly string[] }) => (
   <ul className={style.names}>
     {[...names.entries()].map(([at, name]) => (
       <li key={at}>
-        <span style={colourOf(at)} />
+        <span style={seriesColourStyle(at)} />
         {name}
       </li>
     ))}

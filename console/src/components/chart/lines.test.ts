@@ -1,18 +1,18 @@
 import { expect, test } from "vitest";
-import { ticks } from "./axes";
-import { segments, spreadLabels } from "./lines";
+import { axisTicks } from "./axes";
+import { lineSegmentPaths, spreadLabels } from "./lines";
 
 test("an axis has round steps from 0 to above the highest value", () => {
-  expect(ticks([87])).toEqual([0, 50, 100]);
-  expect(ticks([4])).toEqual([0, 1, 2, 3, 4]);
-  expect(ticks([0.41])).toHaveLength(4);
-  expect(ticks([0])).toEqual([0]);
-  expect(ticks([1])).toEqual([0, 1]);
-  expect(ticks([-30, 45])).toEqual([-40, -20, 0, 20, 40, 60]);
+  expect(axisTicks([87])).toEqual([0, 50, 100]);
+  expect(axisTicks([4])).toEqual([0, 1, 2, 3, 4]);
+  expect(axisTicks([0.41])).toHaveLength(4);
+  expect(axisTicks([0])).toEqual([0]);
+  expect(axisTicks([1])).toEqual([0, 1]);
+  expect(axisTicks([-30, 45])).toEqual([-40, -20, 0, 20, 40, 60]);
 });
 
 test("a line has gaps at missing values, and is dashed up to an incomplete period", () => {
-  expect(segments(["a", "b", null, "c", "d"], (at) => at === 4)).toEqual(["MaLb", "McLd"]);
+  expect(lineSegmentPaths(["a", "b", null, "c", "d"], (at) => at === 4)).toEqual(["MaLb", "McLd"]);
 });
 
 test("labels at the same height are moved apart", () => {

@@ -1,5 +1,16 @@
 // Lines over time, with their names at their ends.
-import { type ChartProps, colourOf, height, isPartial, Legend, Mark, Plot, scaleOf, margins, useWidth } from "./axes";
+import {
+  type ChartProps,
+  seriesColourStyle,
+  CHART_HEIGHT,
+  isPartial,
+  Legend,
+  DataMark,
+  Plot,
+  valueScale,
+  margins,
+  useWidth,
+} from "./axes";
 import style from "./chart.module.css";
 
 export type { Series } from "./axes";
@@ -16,7 +27,10 @@ export function spreadLabels(heights: readonly number[], apart: number, most: nu
 }
 
 /** The SVG paths of a line's complete and incomplete segments. A missing value leaves a gap. */
-export function segments(points: readonly (string | null)[], partial: (at: number) => boolean): [string, string] {
+export function lineSegmentPaths(
+  points: readonly (string | null)[],
+  partial: (at: number) => boolean,
+): [string, string] {
   const paths: [string, string] = ["", ""];
   for (const [at, point] of points.entries()) {
     const before = points[at - 1];
@@ -31,27 +45,27 @@ export function LineChart(chart: ChartProps) {
   const longest = Math.max(0, ...series.map(({ name }) => name.length));
   const isNarrow = width < 640;
   const end = width - (isNarrow ? 12 : Math.min(190, 28 + 7 * longest));
-  const scale = scaleOf(series);
+  const scale = valueScale(series);
   const x = (at: number) => margins.left + (end - margins.left) * (places.length < 2 ? 0.5 : at / (places.length - 1));
   const radius = (end - margins.left) / places.length < 8 ? 1.5 : 3;
   const ends = series.map(({ values }) => scale.y(values.findLast((value) => value !== null) ?? 0));
-  const texts = spreadLabels(ends, 16, height - margins.bottom);
+  const texts = spreadLabels(ends, 16, CHART_HEIGHT - margins.bottom);
   return (
     <div ref={frame} className={style.frame}>
       <Plot chart={chart} width={width} end={end} x={x} scale={scale}>
         {[...series.entries()].map(([index, { name, values }]) => {
           const points = values.map((value, at) => (value === null ? null : `${x(at)},${scale.y(value)}`));
-          const [complete, incomplete] = segments(points, (at) => isPartial(chart, at, index));
+          const [complete, incomplete] = lineSegmentPaths(points, (at) => isPartial(chart, at, index));
           return (
-            <g key={index} className={style.series} style={colourOf(index)}>
+            <g key={index} className={style.series} style={seriesColourStyle(index)}>
               <path d={complete} />
               <path d={incomplete} strokeDasharray="2 5" />
               {[...values.entries()].map(
                 ([at, value]) =>
                   value !== null && (
-                    <Mark key={at} chart={chart} of={index} at={at}>
+                    <DataMark key={at} chart={chart} of={index} at={at}>
                       <circle cx={x(at)} cy={scale.y(value)} r={radius} />
-                    </Mark>
+                    </DataMark>
                   ),
               )}
               {!isNarrow && (

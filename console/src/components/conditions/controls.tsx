@@ -1,13 +1,13 @@
 // Inputs for forms that edit a document. A text input commits after a pause in typing, and all edits between focus and
 // blur form one undo step.
 import { type ComponentProps, type KeyboardEvent, useEffect, useId, useRef, useState } from "react";
-import { type Unit, parseDuration, units } from "../../document/duration";
+import { type DurationUnit, parseDuration, durationUnits } from "../../document/duration";
 import style from "./controls.module.css";
 
 export const controlClass = style.control;
 export const SIGNAL_PLACEHOLDER = "Signal name";
 
-export interface InputProps extends Omit<ComponentProps<"input">, "value" | "onChange" | "ref"> {
+export interface CommittingInputProps extends Omit<ComponentProps<"input">, "value" | "onChange" | "ref"> {
   value: string;
   /** `join` is true if the edit continues what was typed a moment ago. */
   commit: (value: string, join: boolean) => void;
@@ -23,7 +23,17 @@ export interface InputProps extends Omit<ComponentProps<"input">, "value" | "onC
 
 const COMMIT_DELAY_MS = 400;
 
-export function Input({ value, commit, validate, whole, code, rows, suggestions, className, ...others }: InputProps) {
+export function CommittingInput({
+  value,
+  commit,
+  validate,
+  whole,
+  code,
+  rows,
+  suggestions,
+  className,
+  ...others
+}: CommittingInputProps) {
   const id = useId();
   const [draft, setDraft] = useState<string>();
   const [error, setError] = useState<string>();
@@ -122,26 +132,26 @@ export const Select = ({ value, options, choose, className = style.control, ...o
   </select>
 );
 
-const unitOptions = Object.entries(units).map(([unit, { name }]) => [unit, `${name}s`] as const);
+const unitOptions = Object.entries(durationUnits).map(([unit, { name }]) => [unit, `${name}s`] as const);
 
-interface AmountProps {
-  control: Pick<InputProps, "id" | "placeholder" | "aria-label" | "aria-describedby" | "aria-invalid">;
+interface DurationInputProps {
+  control: Pick<CommittingInputProps, "id" | "placeholder" | "aria-label" | "aria-describedby" | "aria-invalid">;
   label: string;
   /** `3d`, or blank. */
   text: string;
   commit: (text: string, join?: boolean) => void;
-  initialUnit?: Unit;
+  initialUnit?: DurationUnit;
 }
 
-export function DurationInput({ control, label, text, commit, initialUnit = "d" }: AmountProps) {
+export function DurationInput({ control, label, text, commit, initialUnit = "d" }: DurationInputProps) {
   // A blank duration has no unit in the document.
   const [blankUnit, setBlankUnit] = useState<string>(initialUnit);
   const duration = parseDuration(text);
-  if (!duration && text !== "") return <Input {...control} code whole value={text} commit={commit} />;
+  if (!duration && text !== "") return <CommittingInput {...control} code whole value={text} commit={commit} />;
   const unit = duration?.unit ?? blankUnit;
   return (
     <>
-      <Input
+      <CommittingInput
         {...control}
         className={style.number}
         inputMode="numeric"

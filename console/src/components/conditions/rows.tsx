@@ -1,15 +1,15 @@
 // A condition as rows in all/any groups, for journeys and audiences. The expression is the only state.
 import {
   type Condition,
-  type Group,
+  type ConditionGroup,
   type HistoryCondition,
   type Operator,
-  type Row,
+  type FieldCondition,
   emailVerbs,
   isField,
   isNumber,
-  operandOf,
-  operators,
+  operandKindOf,
+  operatorLabels,
   parseCondition,
   parseMembership,
 } from "../../document/condition";
@@ -17,25 +17,25 @@ import { blankHistory, blankRow, isAmbiguous, printCondition } from "../../docum
 import { isDateOperator, isDay } from "../../document/date-tests";
 import { type FieldType, editRow, operatorFitsType } from "../../document/field-types";
 import {
-  type Comparison,
-  type Measure,
+  type ComparisonOperator,
+  type MeasureCondition,
   blankMeasure,
-  comparisons,
+  comparisonOperators,
   parseMeasure,
   printMeasure,
 } from "../../document/measure";
-import { checkSignal } from "../../document/signal-type";
+import { validateSignalType } from "../../document/signal-type";
 import { Button, IconButton } from "../button";
 import { Checkbox } from "../field";
 import { Icon } from "../icon";
-import { DurationInput, Input, SIGNAL_PLACEHOLDER, Select, controlClass } from "./controls";
+import { DurationInput, CommittingInput, SIGNAL_PLACEHOLDER, Select, controlClass } from "./controls";
 import style from "./rows.module.css";
 
 /** What a bare field name refers to: a property of the signal, or an attribute of the customer. */
-export type Subject = "signal.data" | "customer";
+export type FieldScope = "signal.data" | "customer";
 
 /** What the rows suggest, and which kinds they offer. */
-export interface Vocabulary {
+export interface ConditionVocabulary {
   fields: readonly string[];
   signals: readonly string[];
   /** The properties of each signal type. */
@@ -58,12 +58,12 @@ export interface Vocabulary {
 
 interface RowEditorProps<T> {
   item: T;
-  subject: Subject;
-  known: Vocabulary;
+  subject: FieldScope;
+  known: ConditionVocabulary;
   change: (item: Condition, join?: boolean) => void;
 }
 
-const expression = (source: string): Condition => ({ kind: "expression", source });
+const expressionCondition = (source: string): Condition => ({ kind: "expression", source });
 const checkNumber = (value: string) =>
   value === "" || isNumber(value) ? undefined : "Enter a number, such as 1250.5.";
 
@@ -78,7 +78,7 @@ function FieldInput({ item: field, subject, known: { fields, variables }, label,
     return `${subject === "customer" && variables?.includes(name) ? "vars" : subject}.${name}`;
   };
   return (
-    <Input
+    <CommittingInput
       code
       whole
       className={style.lead}
@@ -96,8 +96,8 @@ function FieldInput({ item: field, subject, known: { fields, variables }, label,
   );
 }
 
-interface ValueProps {
-  row: Row;
+interface ValueInputProps {
+  row: FieldCondition;
   examples: readonly string[] | undefined;
   commit: (value: string, join?: boolean) => void;
 }
@@ -106,8 +106,8 @@ interface ValueProps {
 const sampleListItems = (example: string) =>
   example.startsWith("[") ? [...new Set(example.match(/(?<=[[,]")[^"\\]+(?="[,\]])/g))] : [example];
 
-function ValueInput({ row: { operator, value }, examples, commit }: ValueProps) {
-  const operand = operandOf(operator);
+function ValueInput({ row: { operator, value }, examples, commit }: ValueInputProps) {
+  const operand = operandKindOf(operator);
   const input = { "aria-label": "Value", value, commit };
   switch (operand) {
     case "none":
@@ -116,17 +116,17 @@ function ValueInput({ row: { operator, value }, examples, commit }: ValueProps) 
       return <DurationInput control={{ "aria-label": "Period" }} label="Period" text={value} commit={commit} />;
     case "day":
       return (
-        <Input
+        <CommittingInput
           {...input}
           type="date"
           validate={(day) => (day === "" || isDay(day) ? undefined : "Enter a date with a four-digit year.")}
         />
       );
     case "number":
-      return <Input {...input} placeholder="Number" suggestions={examples} validate={checkNumber} />;
+      return <CommittingInput {...input} placeholder="Number" suggestions={examples} validate={checkNumber} />;
     default:
       return (
-        <Input
+        <CommittingInput
           {...input}
           placeholder={operand === "list" ? "A, B, C" : "Value"}
           suggestions={examples?.flatMap(sampleListItems)}
@@ -136,20 +136,20 @@ function ValueInput({ row: { operator, value }, examples, commit }: ValueProps) 
   }
 }
 
-const allOperators = Object.keys(operators) as Operator[];
-const timeIndependentOperators = allOperators.filter((one) => !isDateOperator(one) || operandOf(one) === "day");
+const allOperators = Object.keys(operatorLabels) as Operator[];
+const timeIndependentOperators = allOperators.filter((one) => !isDateOperator(one) || operandKindOf(one) === "day");
 
-function RowFields({ item: row, subject, known, change }: RowEditorProps<Row>) {
+function RowFields({ item: row, subject, known, change }: RowEditorProps<FieldCondition>) {
   const type = known.typeOf(row.field);
   const offered = known.timeless ? timeIndependentOperators : allOperators;
-  const update = (parts: Partial<Row>, join?: boolean) =>
+  const update = (parts: Partial<FieldCondition>, join?: boolean) =>
     change(editRow(row, parts, known.typeOf(parts.field ?? row.field), offered), join);
   const options = (fitting: boolean) =>
     allOperators
       .filter((one) => (offered.includes(one) || one === row.operator) && operatorFitsType(one, type) === fitting)
       .map((one) => (
         <option key={one} value={one}>
-          {operators[one]}
+          {operatorLabels[one]}
         </option>
       ));
   return (
@@ -197,12 +197,12 @@ function RowFields({ item: row, subject, known, change }: RowEditorProps<Row>) {
 interface SignalInputProps {
   label: string;
   value: string;
-  known: Vocabulary;
+  known: ConditionVocabulary;
   commit: (signal: string) => void;
 }
 
 const SignalInput = ({ label, known, ...input }: SignalInputProps) => (
-  <Input
+  <CommittingInput
     {...input}
     code
     whole
@@ -210,7 +210,7 @@ const SignalInput = ({ label, known, ...input }: SignalInputProps) => (
     aria-label={label}
     placeholder={SIGNAL_PLACEHOLDER}
     suggestions={known.signals}
-    validate={checkSignal}
+    validate={validateSignalType}
   />
 );
 
@@ -274,9 +274,9 @@ function EmailFields({ item, known, change }: RowEditorProps<HistoryCondition>) 
   );
 }
 
-function MeasureFields({ item, known, change }: RowEditorProps<Measure>) {
-  const update = (parts: Partial<Measure>, join?: boolean) =>
-    change(expression(printMeasure({ ...item, ...parts })), join);
+function MeasureFields({ item, known, change }: RowEditorProps<MeasureCondition>) {
+  const update = (parts: Partial<MeasureCondition>, join?: boolean) =>
+    change(expressionCondition(printMeasure({ ...item, ...parts })), join);
   const ofSignal = {
     subject: "signal.data",
     known: {
@@ -317,10 +317,10 @@ function MeasureFields({ item, known, change }: RowEditorProps<Measure>) {
         aria-label="Operator"
         className={`${controlClass} ${style.lead}`}
         value={item.operator}
-        options={comparisons.map((key) => [key, operators[key]])}
-        choose={(next) => update({ operator: next as Comparison })}
+        options={comparisonOperators.map((key) => [key, operatorLabels[key]])}
+        choose={(next) => update({ operator: next as ComparisonOperator })}
       />
-      <Input
+      <CommittingInput
         aria-label="Value"
         placeholder="Number"
         value={item.value}
@@ -346,11 +346,18 @@ function ExpressionFields({ item: source, ...editing }: RowEditorProps<string>) 
   const membership = parseMembership(source);
   if (!membership || !known.audiences) {
     return (
-      <Input code whole rows={2} aria-label="Expression" value={source} commit={(text) => change(expression(text))} />
+      <CommittingInput
+        code
+        whole
+        rows={2}
+        aria-label="Expression"
+        value={source}
+        commit={(text) => change(expressionCondition(text))}
+      />
     );
   }
   const write = (member: boolean, audience: string) =>
-    change(expression(`${member ? "" : "!"}in_audience(${audience})`));
+    change(expressionCondition(`${member ? "" : "!"}in_audience(${audience})`));
   return (
     <>
       <Select
@@ -372,13 +379,13 @@ function ExpressionFields({ item: source, ...editing }: RowEditorProps<string>) 
   );
 }
 
-interface GroupProps extends RowEditorProps<Group> {
+interface GroupFieldsProps extends RowEditorProps<ConditionGroup> {
   nested?: boolean;
   /** The word for a row in the label of the Add button. */
   noun?: string;
 }
 
-function GroupFields({ item: group, subject, known, change, nested, noun = "condition" }: GroupProps) {
+function GroupFields({ item: group, subject, known, change, nested, noun = "condition" }: GroupFieldsProps) {
   const { items, match } = group;
   const adder = (what: string, item: Condition) => (
     <Button small look="quiet" onClick={() => change({ ...group, items: [...items, item] })}>
@@ -437,8 +444,8 @@ function GroupFields({ item: group, subject, known, change, nested, noun = "cond
         {adder(noun, blankRow)}
         {ofCustomer && adder("earlier signal", blankHistory)}
         {ofCustomer && adder("email activity", { ...blankHistory, signal: "email.sent" })}
-        {ofCustomer && known.measures && adder("count or sum", expression(printMeasure(blankMeasure)))}
-        {ofCustomer && !!known.audiences?.length && adder("audience", expression("in_audience()"))}
+        {ofCustomer && known.measures && adder("count or sum", expressionCondition(printMeasure(blankMeasure)))}
+        {ofCustomer && !!known.audiences?.length && adder("audience", expressionCondition("in_audience()"))}
         {!nested &&
           items.length > 0 &&
           adder("group", { kind: "group", match: match === "all" ? "any" : "all", items: [blankRow, blankRow] })}
@@ -447,15 +454,15 @@ function GroupFields({ item: group, subject, known, change, nested, noun = "cond
   );
 }
 
-export interface RowsProps {
+export interface ConditionRowsProps {
   source: string;
-  subject: Subject;
-  known: Vocabulary;
+  subject: FieldScope;
+  known: ConditionVocabulary;
   /** `join` is true if the edit continues what was typed a moment ago. */
   change: (source: string, join?: boolean) => void;
 }
 
-export function ConditionRows({ source, subject, known, change }: RowsProps) {
+export function ConditionRows({ source, subject, known, change }: ConditionRowsProps) {
   return (
     <div className={style.rows}>
       <GroupFields

@@ -1,7 +1,7 @@
 // Draws all arrows in one SVG behind the cards.
 import { memo } from "react";
 import style from "./drawing.module.css";
-import { type Card, type Graph, type Row, CARD_WIDTH, arrowEntryPoint } from "./graph";
+import { type StageCard, type JourneyGraph, type CardRow, CARD_WIDTH, arrowEntryPoint } from "./graph";
 import type { Layout, Point } from "./layout";
 import type { DiagramSelection, TestRoute } from "./types";
 
@@ -51,7 +51,7 @@ interface ArrowShape {
 }
 
 interface ArrowsProps {
-  graph: Graph;
+  graph: JourneyGraph;
   layout: Layout;
   chosen?: DiagramSelection;
   /** Highlighted in place of the selection's arrows. */
@@ -59,7 +59,7 @@ interface ArrowsProps {
   /** Stroke widths by arrow ID. Without them, the main path is drawn slightly wider. */
   widths?: ReadonlyMap<string, number>;
   /** The temporary card and position of a selected end stage that normally has no card. */
-  guest?: { card: Card; at: Point };
+  guest?: { card: StageCard; at: Point };
 }
 
 function arrowShapes({ graph, layout, chosen, route, widths, guest }: ArrowsProps): ArrowShape[] {
@@ -68,8 +68,8 @@ function arrowShapes({ graph, layout, chosen, route, widths, guest }: ArrowsProp
   const inletOf = ({ x, y }: Point) => ({ x: x + arrowEntryPoint(layout).x, y: y + arrowEntryPoint(layout).y });
   const add = (
     id: string,
-    source: Card,
-    { y, way }: Row,
+    source: StageCard,
+    { y, way }: CardRow,
     target: Point,
     corners: readonly Point[] | undefined,
     main: boolean,

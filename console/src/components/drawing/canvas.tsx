@@ -8,16 +8,16 @@ import { LoadingSkeleton } from "../text";
 import { Arrows } from "./arrows";
 import { CardCallbacksContext, CardView } from "./card";
 import style from "./drawing.module.css";
-import { ROW_HEIGHT, CARD_WIDTH, graphOf } from "./graph";
-import { type Layout, MARGIN, type Pane } from "./layout";
+import { ROW_HEIGHT, CARD_WIDTH, buildJourneyGraph } from "./graph";
+import { type Layout, PANE_MARGIN, type PaneSize } from "./layout";
 import { Minimap } from "./map";
 import { panDistance, SingleTabStop, usePane, useScrollThrough, type ZoomCommand, ZoomButtons } from "./pane";
-import type { DiagramSelection, DrawingProps, DiagramMetrics } from "./types";
+import type { DiagramSelection, JourneyDiagramProps, DiagramMetrics } from "./types";
 import { transitionCounts, useCardHandlers, useCards } from "./use-cards";
 import { useLayout } from "./use-layout";
 import { initialViewport, fitAllViewport } from "./viewport";
 import { moveSelection } from "./walk";
-import { actionWords, triggers } from "./words";
+import { describeActionWithCounts, triggerDisplay } from "./words";
 
 /** Below this zoom, cards show only their titles, and below `MIN_TITLE_ZOOM` only their numbers. */
 const MIN_DETAIL_ZOOM = 0.6;
@@ -36,7 +36,7 @@ function ZoomLevel({ children }: { children: ReactNode }) {
   );
 }
 
-type CanvasProps = DrawingProps & { choose: (chosen: DiagramSelection | undefined) => void };
+type CanvasProps = JourneyDiagramProps & { choose: (chosen: DiagramSelection | undefined) => void };
 
 function CanvasContent(props: CanvasProps) {
   const { journey, show, figures, counted = false, selected, choose, onOpen, route, edits, old } = props;
@@ -47,7 +47,7 @@ function CanvasContent(props: CanvasProps) {
   const id = useId();
   const pane = usePane(frame);
   const editable = edits !== undefined;
-  const graph = useMemo(() => graphOf(journey, editable, counted), [journey, editable, counted]);
+  const graph = useMemo(() => buildJourneyGraph(journey, editable, counted), [journey, editable, counted]);
   const [drawing, setDrawing] = useState(false);
   const { layout, settled } = useLayout(graph, pane, drawing);
 
@@ -57,7 +57,7 @@ function CanvasContent(props: CanvasProps) {
 
   // Resizing the pane restores the initial view, until the user pans or zooms.
   const moved = useRef(false);
-  const initialView = useEffectEvent((laid: Layout, size: Pane) =>
+  const initialView = useEffectEvent((laid: Layout, size: PaneSize) =>
     initialViewport(graph, laid, size, selected?.stage ?? followed),
   );
   useEffect(() => {
@@ -83,8 +83,8 @@ function CanvasContent(props: CanvasProps) {
     const card = graph.cards.find((c) => c.stage.name === name);
     if (!at || !card || !pane) return;
     const { x, y, zoom } = flow.getViewport();
-    const dx = panDistance(at.x * zoom + x, CARD_WIDTH * zoom, pane.width, MARGIN);
-    const dy = panDistance(at.y * zoom + y, card.height * zoom, pane.height, MARGIN);
+    const dx = panDistance(at.x * zoom + x, CARD_WIDTH * zoom, pane.width, PANE_MARGIN);
+    const dy = panDistance(at.y * zoom + y, card.height * zoom, pane.height, PANE_MARGIN);
     if (dx !== 0 || dy !== 0) void flow.setViewport({ x: x + dx, y: y + dy, zoom });
   };
 
@@ -254,7 +254,9 @@ function StageAnnouncement({
       >
         {stage.title}
         {stage.end === undefined ? here : `, outcome ${stage.end}`}
-        {stage.actions.map((action) => `. ${actionWords(action, figures?.messages?.(stage.name, action))}`).join("")}
+        {stage.actions
+          .map((action) => `. ${describeActionWithCounts(action, figures?.messages?.(stage.name, action))}`)
+          .join("")}
       </div>
       {stage.ways.map((way) => (
         <div
@@ -264,7 +266,7 @@ function StageAnnouncement({
           aria-level={2}
           aria-selected={selected?.stage === stage.name && selected.way === way.number}
         >
-          {`${way.number}, ${triggers[way.trigger].word}: ${way.label}, ${way.stays ? "stay" : `to ${title(way.to)}`}${counts.has(way.number) ? `, ${formatNumber(counts.get(way.number) ?? 0)} moved` : ""}`}
+          {`${way.number}, ${triggerDisplay[way.trigger].word}: ${way.label}, ${way.stays ? "stay" : `to ${title(way.to)}`}${counts.has(way.number) ? `, ${formatNumber(counts.get(way.number) ?? 0)} moved` : ""}`}
         </div>
       ))}
     </>

@@ -7,12 +7,12 @@ import { formatCompact, formatNumber, formatPercent } from "../../format/numbers
 import { Icon, type IconName } from "../icon";
 import counting from "./counts.module.css";
 import style from "./drawing.module.css";
-import { type Card, type Row, ROW_HEIGHT, CARD_WIDTH, actionHeight, isMessage, labelWraps } from "./graph";
+import { type StageCard, type CardRow, ROW_HEIGHT, CARD_WIDTH, actionHeight, isMessage, labelWraps } from "./graph";
 import type { DiagramSelection, ProblemMarker, MessageCounts, DisplayedMetric, StageMetrics } from "./types";
-import { actionWords, countNames, formatShortDuration, triggers } from "./words";
+import { describeActionWithCounts, countNames, formatShortDuration, triggerDisplay } from "./words";
 
 export interface CardData extends Record<string, unknown> {
-  card: Card;
+  card: StageCard;
   figures?: StageMetrics;
   /** The stage is new: the journey has metrics, but none for this stage. */
   fresh: boolean;
@@ -93,7 +93,7 @@ function ProblemBadge({ marks }: { marks: readonly ProblemMarker[] }) {
   );
 }
 
-function TransitionRow({ row, data }: { row: Row; data: CardData }) {
+function TransitionRow({ row, data }: { row: CardRow; data: CardData }) {
   const { way, flag } = row;
   const { choose, open, edits } = useContext(CardCallbacksContext);
   const stage = data.card.stage.name;
@@ -118,7 +118,7 @@ function TransitionRow({ row, data }: { row: Row; data: CardData }) {
       }}
     >
       <span className={style.sign}>
-        <Icon name={triggers[way.trigger].icon} size={12} />
+        <Icon name={triggerDisplay[way.trigger].icon} size={12} />
       </span>
       <span className={style.order}>{way.number}</span>
       <span className={row.height > ROW_HEIGHT ? style.twoLines : style.words}>{way.label}</span>
@@ -138,7 +138,7 @@ function TransitionRow({ row, data }: { row: Row; data: CardData }) {
   );
 }
 
-function Counts({ kind, counts }: { kind: string; counts: MessageCounts | undefined }) {
+function ActionCounts({ kind, counts }: { kind: string; counts: MessageCounts | undefined }) {
   return (
     <span className={counting.counts}>
       {countNames(kind).map((name) => {
@@ -170,7 +170,7 @@ function ActionRow({
       data-action={action.kind}
       className={style.action}
       style={{ height: actionHeight(action, counted) }}
-      title={actionWords(action, counts)}
+      title={describeActionWithCounts(action, counts)}
       onClick={(event) => {
         if (!reveal) return;
         event.stopPropagation();
@@ -180,7 +180,7 @@ function ActionRow({
       <Icon name={actionIcons[action.kind]} size={13} />
       <span className={labelWraps(action) ? style.twoLines : style.words}>{action.label}</span>
       {action.timing !== undefined && <span className={`${style.words} ${style.timing}`}>{action.timing}</span>}
-      {counted && isMessage(action) && <Counts kind={action.kind} counts={counts} />}
+      {counted && isMessage(action) && <ActionCounts kind={action.kind} counts={counts} />}
     </div>
   );
 }

@@ -4,7 +4,7 @@ import type { DiagramMetrics, MessageCounts } from "./types";
 import { printPlace } from "../../document/place";
 
 /** The fields of the `Journeys.Report` response that the diagram uses. */
-interface Report {
+interface DiagramReport {
   readonly messages?: readonly (Record<keyof MessageCounts, bigint> &
     Record<"place" | "stage" | "kind" | "label", string>)[];
   readonly outcomes?: readonly { status: number; outcome: string; count: bigint }[];
@@ -31,7 +31,7 @@ interface Report {
 
 /** In an edited journey, actions may have moved, so they are recognised by what they send. */
 function messageCountLookup(
-  { messages = [] }: Report,
+  { messages = [] }: DiagramReport,
   edited: boolean,
   stage: string,
   action: Action,
@@ -57,18 +57,18 @@ function messageCountLookup(
 }
 
 /** `STATUS_EXITED` in the API. */
-const EXITED = 4;
+const STATUS_EXITED = 4;
 
-function countExits({ outcomes = [] }: Report) {
+function countExits({ outcomes = [] }: DiagramReport) {
   const counts = new Map<string, number>();
   for (const { status, outcome, count } of outcomes) {
-    if (status === EXITED) counts.set(outcome, (counts.get(outcome) ?? 0) + Number(count));
+    if (status === STATUS_EXITED) counts.set(outcome, (counts.get(outcome) ?? 0) + Number(count));
   }
   return counts;
 }
 
 /** Converts a report to diagram metrics. Set `edited` for a draft, whose transitions may differ from those counted. */
-export const diagramMetrics = (report: Report, edited = false): DiagramMetrics => ({
+export const diagramMetrics = (report: DiagramReport, edited = false): DiagramMetrics => ({
   messages: (stage, action) => messageCountLookup(report, edited, stage, action),
   entered: new Map(edited ? [] : report.entryCaps?.map(({ place, taken }) => [place, taken])),
   exited: countExits(report),

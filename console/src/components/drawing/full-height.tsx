@@ -4,7 +4,7 @@ import { type ReactNode, useLayoutEffect, useRef } from "react";
 const MIN_HEIGHT = 420;
 const BOTTOM_MARGIN = 24;
 
-export function FullHeight({ className, children }: { className?: string; children: ReactNode }) {
+export function FullHeightContainer({ className, children }: { className?: string; children: ReactNode }) {
   const box = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
     const element = box.current;

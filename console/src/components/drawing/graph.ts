@@ -13,14 +13,14 @@ const TRANSITION_LINE_CHARS = 32;
 const COUNTS_HEIGHT = 38;
 /** The most action rows on a card. Actions that don't fit are summarised as a count. */
 const MAX_ACTION_ROWS = 6;
-export const END_HEIGHT = 52;
+export const END_CARD_HEIGHT = 52;
 /**
  * An end stage with more incoming transitions gets no card, unless it has actions or is an entry stage. The
  * transitions' rows name it instead.
  */
 const MAX_INCOMING_TRANSITIONS = 3;
 
-export interface Row {
+export interface CardRow {
   way: Transition;
   /** The middle of the row, from the top of the card. */
   y: number;
@@ -29,13 +29,13 @@ export interface Row {
   flag?: { title: string; kind: "end" | "again" | "stay" | "missing" };
 }
 
-export interface Card {
+export interface StageCard {
   stage: Stage;
   /** The actions that are listed above the transitions. */
   actions: Action[];
   /** Messages have room for their counts. */
   counted: boolean;
-  rows: Row[];
+  rows: CardRow[];
   height: number;
 }
 
@@ -48,8 +48,8 @@ export interface Arrow {
   main: boolean;
 }
 
-export interface Graph {
-  cards: Card[];
+export interface JourneyGraph {
+  cards: StageCard[];
   arrows: Arrow[];
   /** The stages in which customers can start. */
   starts: string[];
@@ -71,17 +71,17 @@ export const actionHeight = (action: Action, counted: boolean) =>
   (counted && isMessage(action) ? COUNTS_HEIGHT : 0);
 
 /** A card without transitions. */
-export function bareCard(stage: Stage, counted = false): Card {
+export function bareCard(stage: Stage, counted = false): StageCard {
   const actions = stage.actions.slice(0, stage.actions.length > MAX_ACTION_ROWS ? MAX_ACTION_ROWS - 1 : undefined);
   const list = actions.reduce(
     (sum, action) => sum + actionHeight(action, counted),
     actions.length < stage.actions.length ? ROW_HEIGHT : 0,
   );
-  return { stage, actions, counted, rows: [], height: list === 0 ? END_HEIGHT : HEADER_HEIGHT + list + 3 };
+  return { stage, actions, counted, rows: [], height: list === 0 ? END_CARD_HEIGHT : HEADER_HEIGHT + list + 3 };
 }
 
 /** `editing`: an end stage that nothing leads to yet gets a card, so that a transition can be dragged to it. */
-export function graphOf(journey: Journey, editing = false, counted = false): Graph {
+export function buildJourneyGraph(journey: Journey, editing = false, counted = false): JourneyGraph {
   const stages = new Map<string, Stage>();
   for (const stage of journey.stages) if (!stages.has(stage.name)) stages.set(stage.name, stage);
   const waysIn = new Map<string, number>();
@@ -98,16 +98,16 @@ export function graphOf(journey: Journey, editing = false, counted = false): Gra
       ((editing || count > 0) && count <= MAX_INCOMING_TRANSITIONS)
     );
   };
-  const cards: Card[] = [];
+  const cards: StageCard[] = [];
   const arrows: Arrow[] = [];
   for (const stage of stages.values()) {
     if (!asCard(stage)) continue;
-    const rows: Row[] = [];
+    const rows: CardRow[] = [];
     const bare = bareCard(stage, counted);
     let y = bare.actions.length === 0 ? HEADER_HEIGHT : bare.height - 2;
     for (const way of stage.ways) {
       const target = stages.get(way.to);
-      const row: Row = { way, y, height: ROW_HEIGHT };
+      const row: CardRow = { way, y, height: ROW_HEIGHT };
       if (way.stays) row.flag = { title: "stay", kind: "stay" };
       else if (!target) row.flag = { title: way.to || "not set", kind: "missing" };
       else if (target === stage) row.flag = { title: "restart", kind: "again" };
@@ -133,14 +133,14 @@ export function graphOf(journey: Journey, editing = false, counted = false): Gra
   const key = JSON.stringify([
     editing,
     cards.map((c) => [c.stage.name, c.height]),
-    arrows.map((a) => [a.from, a.to, rowOf(cards, a)?.y]),
+    arrows.map((a) => [a.from, a.to, findArrowRow(cards, a)?.y]),
   ]);
   return { cards, arrows, starts, ends, vertical: editing, key };
 }
 
 /** Where arrows meet a card, from its top left corner. */
 export const arrowEntryPoint = ({ vertical }: { vertical: boolean }) =>
-  vertical ? { x: CARD_WIDTH / 2, y: 0 } : { x: 0, y: END_HEIGHT / 2 };
+  vertical ? { x: CARD_WIDTH / 2, y: 0 } : { x: 0, y: END_CARD_HEIGHT / 2 };
 
-export const rowOf = (cards: readonly Card[], arrow: Arrow): Row | undefined =>
+export const findArrowRow = (cards: readonly StageCard[], arrow: Arrow): CardRow | undefined =>
   cards.find((c) => c.stage.name === arrow.from)?.rows.find((r) => r.way === arrow.way);

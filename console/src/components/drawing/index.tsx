@@ -1,21 +1,21 @@
 // Shows a journey and its metrics as a diagram or a table.
 import { lazy, Suspense, useCallback, useState } from "react";
-import { titleOf } from "../../document/labels";
-import type { Entry, Rule } from "../../document/model";
+import { humaniseId } from "../../document/labels";
+import type { EntryRule, JourneyRule } from "../../document/model";
 import { formatNumber } from "../../format/numbers";
 import { Icon } from "../icon";
 import { LoadingSkeleton } from "../text";
 import { Canvas } from "./canvas";
 import style from "./drawing.module.css";
-import type { DiagramSelection, DrawingProps } from "./types";
+import type { DiagramSelection, JourneyDiagramProps } from "./types";
 
 export { actionIcons } from "./card";
 export { diagramMetrics } from "./figures";
-export { FullHeight } from "./full-height";
-export { triggers } from "./words";
+export { FullHeightContainer } from "./full-height";
+export { triggerDisplay } from "./words";
 export type {
   DiagramSelection,
-  DrawingProps,
+  JourneyDiagramProps,
   EditCallbacks,
   DiagramMetrics,
   ProblemMarker,
@@ -27,9 +27,9 @@ export type {
 const JourneyTable = lazy(async () => ({ default: (await import("./table")).JourneyTable }));
 
 /** The rules that apply to the whole journey and so have no arrow: entry triggers, exit rules and deadlines. */
-function JourneyRules({ journey, edits, figures }: DrawingProps) {
+function JourneyRules({ journey, edits, figures }: JourneyDiagramProps) {
   const title = (name: string) => journey.stages.find((s) => s.name === name)?.title ?? name;
-  const item = ({ path, label }: Rule, result?: string) => {
+  const item = ({ path, label }: JourneyRule, result?: string) => {
     const content = (
       <>
         {label}
@@ -53,7 +53,7 @@ function JourneyRules({ journey, edits, figures }: DrawingProps) {
       </dd>
     );
   };
-  const entry = (rule: Entry) => {
+  const entry = (rule: EntryRule) => {
     const taken = figures?.entered?.get(rule.path.join("/"));
     const limit =
       rule.atMost && `${taken === undefined ? "first" : `${formatNumber(taken)} of`} ${formatNumber(rule.atMost)}`;
@@ -66,7 +66,7 @@ function JourneyRules({ journey, edits, figures }: DrawingProps) {
     // Exits are counted by outcome, so rules with the same one share a count.
     const rules = journey.exit.filter(({ outcome }) => outcome === rule.outcome).length;
     const note = count ? ` (${formatNumber(count)}${rules > 1 ? ` across ${rules} rules` : ""})` : "";
-    return item(rule, titleOf(rule.outcome ?? "exited") + note);
+    return item(rule, humaniseId(rule.outcome ?? "exited") + note);
   };
   const groups = [
     ["Entry trigger", journey.entry.map(entry)],
@@ -88,7 +88,7 @@ function JourneyRules({ journey, edits, figures }: DrawingProps) {
   );
 }
 
-export function JourneyDiagram(props: DrawingProps) {
+export function JourneyDiagram(props: JourneyDiagramProps) {
   const { as = "drawing", onSelect } = props;
   const [own, setOwn] = useState<DiagramSelection>();
   const choose = useCallback(

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import ELK from "elkjs/lib/elk.bundled.js";
 import { expect, test } from "vitest";
 import { parseJourney } from "../../document";
-import { END_HEIGHT, HEADER_HEIGHT, ROW_HEIGHT, CARD_WIDTH, graphOf } from "./graph";
+import { END_CARD_HEIGHT, HEADER_HEIGHT, ROW_HEIGHT, CARD_WIDTH, buildJourneyGraph } from "./graph";
 import { type Layout, adaptLayout, computeLayout, gridLayout } from "./layout";
 
 const elk = new ELK();
@@ -19,7 +19,7 @@ function journey(text: string) {
 const example = (name: string) =>
   journey(readFileSync(new URL(`../../../../examples/${name}/journey.yaml`, import.meta.url), "utf8"));
 
-function overlaps(graph: ReturnType<typeof graphOf>, { cards }: Layout): string[] {
+function overlaps(graph: ReturnType<typeof buildJourneyGraph>, { cards }: Layout): string[] {
   const boxes = graph.cards.map(({ stage, height }) => ({
     name: stage.name,
     height,
@@ -42,7 +42,7 @@ function overlaps(graph: ReturnType<typeof graphOf>, { cards }: Layout): string[
 }
 
 test("an end stage with many incoming transitions is named in their rows instead of getting a card", () => {
-  const graph = graphOf(example("loan"));
+  const graph = buildJourneyGraph(example("loan"));
   expect(graph.ends.map((e) => [e.stage.name, e.card, e.waysIn])).toEqual([
     ["approved", true, 1],
     ["declined", false, 6],
@@ -53,7 +53,7 @@ test("an end stage with many incoming transitions is named in their rows instead
 });
 
 test("the main path of the colour example is straight, and nothing overlaps", longTimeout, async () => {
-  const graph = graphOf(example("colour"));
+  const graph = buildJourneyGraph(example("colour"));
   const wide = { width: 2000, height: 640 };
   const layout = await layOutGraph(graph, wide);
   expect(overlaps(graph, layout)).toEqual([]);
@@ -75,7 +75,7 @@ test("a journey that is too long for a row becomes a column", longTimeout, async
     { length: 20 },
     (_, i) => `  - { stage: s${i}, transitions: [{ to: s${i + 1}, on: a.b }, { to: lost, after: 3d }] }`,
   );
-  const graph = graphOf(
+  const graph = buildJourneyGraph(
     journey(
       `journey: long\nstages:\n${stages.join("\n")}\n  - { stage: s20, end: won }\n  - { stage: lost, end: lost }\n`,
     ),
@@ -93,35 +93,42 @@ test("in the builder a long journey is a column that fits the canvas's width", l
     { length: 12 },
     (_, i) => `  - { stage: s${i}, transitions: [{ to: s${i + 1}, on: a.b }] }`,
   );
-  const graph = graphOf(journey(`journey: long\nstages:\n${stages.join("\n")}\n  - { stage: s12, end: won }\n`), true);
+  const graph = buildJourneyGraph(
+    journey(`journey: long\nstages:\n${stages.join("\n")}\n  - { stage: s12, end: won }\n`),
+    true,
+  );
   const layout = await layOutGraph(graph, { width: 860, height: 760 });
   expect(layout.width).toBeLessThan(860);
   expect(overlaps(graph, layout)).toEqual([]);
 });
 
-test("until there is a new layout, a new card is beside its source and the others stay", longTimeout, async () => {
-  const before = journey(
-    "journey: a\nstages:\n  - { stage: b, transitions: [{ to: c, on: x }] }\n  - { stage: c, end: won }\n",
-  );
-  const after = journey(
-    "journey: a\nstages:\n  - { stage: b, transitions: [{ to: c, on: x }, { to: d, on: y }] }\n  - { stage: d }\n  - { stage: c, end: won }\n",
-  );
-  const layout = await layOutGraph(graphOf(before));
-  const graph = graphOf(after);
-  const meanwhile = adaptLayout(graph, layout);
-  expect(meanwhile.cards.get("b")).toEqual(layout.cards.get("b"));
-  expect(meanwhile.cards.get("d")?.x).toBe((layout.cards.get("b")?.x ?? 0) + CARD_WIDTH + 56);
-  expect(overlaps(graph, meanwhile)).toEqual([]);
-  expect([...meanwhile.arrows.keys()]).toEqual(["b 1"]);
-});
+test(
+  "until the layout is recomputed, a new card is placed beside its source and other cards do not move",
+  longTimeout,
+  async () => {
+    const before = journey(
+      "journey: a\nstages:\n  - { stage: b, transitions: [{ to: c, on: x }] }\n  - { stage: c, end: won }\n",
+    );
+    const after = journey(
+      "journey: a\nstages:\n  - { stage: b, transitions: [{ to: c, on: x }, { to: d, on: y }] }\n  - { stage: d }\n  - { stage: c, end: won }\n",
+    );
+    const layout = await layOutGraph(buildJourneyGraph(before));
+    const graph = buildJourneyGraph(after);
+    const meanwhile = adaptLayout(graph, layout);
+    expect(meanwhile.cards.get("b")).toEqual(layout.cards.get("b"));
+    expect(meanwhile.cards.get("d")?.x).toBe((layout.cards.get("b")?.x ?? 0) + CARD_WIDTH + 56);
+    expect(overlaps(graph, meanwhile)).toEqual([]);
+    expect([...meanwhile.arrows.keys()]).toEqual(["b 1"]);
+  },
+);
 
 test("a card's height follows from its header and transition rows", () => {
-  const graph = graphOf(
+  const graph = buildJourneyGraph(
     journey(
       "journey: a\nstages:\n  - { stage: b, transitions: [{ to: c, when: x.y }, { to: c, on: x }, { to: b, on: z }] }\n  - { stage: c, end: won }\n",
     ),
   );
-  expect(graph.cards.map((c) => c.height)).toEqual([HEADER_HEIGHT + 3 * ROW_HEIGHT + 3, END_HEIGHT]);
+  expect(graph.cards.map((c) => c.height)).toEqual([HEADER_HEIGHT + 3 * ROW_HEIGHT + 3, END_CARD_HEIGHT]);
   expect(graph.cards[0]?.rows.map((r) => [r.way.number, r.flag?.kind])).toEqual([
     [1, undefined],
     [2, undefined],

@@ -1,6 +1,6 @@
 // Positions cards and arrows with ELK, in a worker. Layouts are deterministic, so they are never stored.
 import type { ElkExtendedEdge, ElkNode } from "elkjs/lib/elk-api";
-import { type Graph, CARD_WIDTH, arrowEntryPoint, rowOf } from "./graph";
+import { type JourneyGraph, CARD_WIDTH, arrowEntryPoint, findArrowRow } from "./graph";
 
 export interface Point {
   x: number;
@@ -19,13 +19,13 @@ export interface Layout {
   vertical: boolean;
 }
 
-export interface Pane {
+export interface PaneSize {
   width: number;
   height: number;
 }
 
 /** The space between the drawing and the edges of its pane. */
-export const MARGIN = 28;
+export const PANE_MARGIN = 28;
 const GAP = 56;
 
 const elkOptions = {
@@ -54,7 +54,7 @@ const verticalOptions = {
 
 const straightEdgeOptions = { "elk.layered.priority.straightness": "10", "elk.layered.priority.direction": "10" };
 
-function toElk(graph: Graph, vertical: boolean, more: Record<string, string> = {}): ElkNode {
+function toElk(graph: JourneyGraph, vertical: boolean, more: Record<string, string> = {}): ElkNode {
   return {
     id: "journey",
     layoutOptions: { ...elkOptions, ...(vertical && verticalOptions), ...more },
@@ -109,12 +109,12 @@ function fromElk(key: string, vertical: boolean, result: ElkNode): Layout {
 /** Lays a graph out so that it needs no sideways scrolling at full size, if it can. */
 export async function computeLayout(
   elk: (graph: ElkNode) => Promise<ElkNode>,
-  graph: Graph,
-  pane: Pane,
+  graph: JourneyGraph,
+  pane: PaneSize,
 ): Promise<Layout> {
   const attempt = async (vertical: boolean, more?: Record<string, string>) =>
     fromElk(graph.key, vertical, await elk(toElk(graph, vertical, more)));
-  const fits = ({ width }: Layout) => width <= pane.width - 2 * MARGIN;
+  const fits = ({ width }: Layout) => width <= pane.width - 2 * PANE_MARGIN;
   if (!graph.vertical) {
     const row = await attempt(false);
     if (fits(row)) return row;
@@ -125,7 +125,7 @@ export async function computeLayout(
 }
 
 /** The fallback without ELK: stages in a grid in source order, joined by direct arrows. */
-export function gridLayout(graph: Graph, pane: Pane): Layout {
+export function gridLayout(graph: JourneyGraph, pane: PaneSize): Layout {
   const [stepX, space] = [CARD_WIDTH + GAP, 40];
   const average = graph.cards.reduce((sum, c) => sum + c.height + space, 0) / Math.max(1, graph.cards.length);
   const columns = Math.max(1, Math.round(Math.sqrt((graph.cards.length * pane.width * average) / pane.height / stepX)));
@@ -149,7 +149,7 @@ export function gridLayout(graph: Graph, pane: Pane): Layout {
 /**
  * Adapts the previous layout to an edited graph. New stages go at the bottom, one column right of their predecessor.
  */
-export function adaptLayout(graph: Graph, before: Layout): Layout {
+export function adaptLayout(graph: JourneyGraph, before: Layout): Layout {
   if (before.key === graph.key) return before;
   const cards = new Map<string, Point>();
   for (const { stage } of graph.cards) {
@@ -178,7 +178,7 @@ export function adaptLayout(graph: Graph, before: Layout): Layout {
     const to = cards.get(arrow.to);
     const outlet = before.vertical
       ? graph.cards.find(({ stage }) => stage.name === arrow.from)?.height
-      : rowOf(graph.cards, arrow)?.y;
+      : findArrowRow(graph.cards, arrow)?.y;
     const [start, end] = [corners?.[0], corners?.at(-1)];
     // Keep an arrow's route if neither of its ends has moved.
     if (

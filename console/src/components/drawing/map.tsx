@@ -2,21 +2,21 @@
 import { useReactFlow, useViewportStore } from "@xyflow/react";
 import { type PointerEvent, useMemo } from "react";
 import style from "./controls.module.css";
-import type { Pane, Point } from "./layout";
+import type { PaneSize, Point } from "./layout";
 
 const MAX_WIDTH = 140;
 const MAX_HEIGHT = 128;
 
-function Viewport() {
+function MinimapViewport() {
   const { transform, width, height } = useViewportStore();
   const [x, y, zoom] = transform;
   return <rect x={-x / zoom} y={-y / zoom} width={width / zoom} height={height / zoom} />;
 }
 
 interface MinimapProps {
-  cards: readonly (Point & Pane)[];
+  cards: readonly (Point & PaneSize)[];
   /** The size of the whole drawing. */
-  size: Pane;
+  size: PaneSize;
   onMove?: () => void;
 }
 
@@ -54,7 +54,7 @@ export function Minimap({ cards, size, onMove }: MinimapProps) {
         onPointerMove={go}
       >
         <path d={shape} />
-        <Viewport />
+        <MinimapViewport />
       </svg>
     </div>
   );

@@ -1,13 +1,13 @@
 // Finds how much of a network fits its pane at full size, where the text can be read.
 import { useEffect, useEffectEvent, useState } from "react";
-import type { Pane } from "./layout";
+import type { PaneSize } from "./layout";
 import { layOutNetwork, type NetworkShape } from "./network-layout";
 import { packNetwork } from "./network-packing";
 
 export const MARGIN = 16;
 
 /** Bisects `shapes`, which grow from first to last. The first is used even if it does not fit. */
-async function largestFitting(shapes: readonly NetworkShape[], pane: Pane, signal: AbortSignal) {
+async function largestFittingShape(shapes: readonly NetworkShape[], pane: PaneSize, signal: AbortSignal) {
   const room = { width: pane.width - 2 * MARGIN, height: pane.height - 2 * MARGIN };
   let [low, high] = [0, shapes.length - 1];
   // Small networks fit whole, so the largest is tried first.
@@ -23,10 +23,10 @@ async function largestFitting(shapes: readonly NetworkShape[], pane: Pane, signa
 }
 
 /** The number of cards in the largest shape that fits. During a search, `settled` is false and the last number stays. */
-export function useFittingSize(shapes: readonly NetworkShape[], pane: Pane | undefined) {
+export function useFittingSize(shapes: readonly NetworkShape[], pane: PaneSize | undefined) {
   const key = pane && shapes.length > 0 ? `${pane.width} ${pane.height} ${shapes.at(-1)?.key}` : undefined;
   const [found, setFound] = useState<{ key: string; size: number }>();
-  const search = useEffectEvent(async (signal: AbortSignal) => pane && largestFitting(shapes, pane, signal));
+  const search = useEffectEvent(async (signal: AbortSignal) => pane && largestFittingShape(shapes, pane, signal));
   useEffect(() => {
     if (key === undefined) return undefined;
     const control = new AbortController();

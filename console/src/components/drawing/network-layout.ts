@@ -15,7 +15,10 @@ export interface NetworkShape {
   arrows: readonly (readonly [from: string, to: string])[];
 }
 
-export const shapeOf = (nodes: readonly string[], arrows: readonly { from: string; to: string }[]): NetworkShape => ({
+export const toNetworkShape = (
+  nodes: readonly string[],
+  arrows: readonly { from: string; to: string }[],
+): NetworkShape => ({
   key: JSON.stringify([nodes.toSorted(), arrows.map(({ from, to }) => `${from}\n${to}`).toSorted()]),
   nodes,
   arrows: arrows.map(({ from, to }) => [from, to]),

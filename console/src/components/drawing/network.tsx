@@ -14,10 +14,16 @@ import {
 import { LoadingSkeleton } from "../text";
 import { roundedPath } from "./arrows";
 import drawing from "./drawing.module.css";
-import type { Pane, Point } from "./layout";
+import type { PaneSize, Point } from "./layout";
 import style from "./network.module.css";
 import { MARGIN } from "./network-fit";
-import { CARD_SIZE, type PositionedNetwork, type NetworkLayout, shapeOf, useNetworkLayout } from "./network-layout";
+import {
+  CARD_SIZE,
+  type PositionedNetwork,
+  type NetworkLayout,
+  toNetworkShape,
+  useNetworkLayout,
+} from "./network-layout";
 import { packNetwork } from "./network-packing";
 import { panDistance, SingleTabStop, usePane, useScrollThrough, type ZoomCommand, ZoomButtons } from "./pane";
 import { moveSelection } from "./walk";
@@ -47,7 +53,7 @@ export interface NetworkSelection {
   next?: string;
 }
 
-interface NetworkProps {
+interface NetworkDiagramProps {
   /** The diagram's accessible name. */
   label: string;
   nodes: readonly NetworkNode[];
@@ -62,7 +68,7 @@ interface NetworkProps {
   /** Set while the caller is still deciding what to show. The previous picture stays until then. */
   pending: boolean;
   /** Reports the size of the drawing area. */
-  onResize: (pane: Pane | undefined) => void;
+  onResize: (pane: PaneSize | undefined) => void;
 }
 
 /** Room for the page's sticky header when a card is scrolled into view. */
@@ -70,13 +76,13 @@ const STICKY_HEADER_MARGIN = 72;
 const EMPTY_LIST: never[] = [];
 const arrowId = (from: string, to: string) => `${from}\n${to}`;
 
-function fitAllViewport({ width, height }: NetworkLayout, pane: Pane) {
+function fitAllViewport({ width, height }: NetworkLayout, pane: PaneSize) {
   const zoom = Math.min(1, (pane.width - 2 * MARGIN) / width, (pane.height - 2 * MARGIN) / height);
   return { x: (pane.width - width * zoom) / 2, y: (pane.height - height * zoom) / 2, zoom };
 }
 
 /** The initial view is at full size, so that it can be read, and is centred. A larger network starts at its first card. */
-function initialViewport({ shape, layout }: PositionedNetwork, { width, height }: Pane) {
+function initialViewport({ shape, layout }: PositionedNetwork, { width, height }: PaneSize) {
   const spare = width - layout.width;
   const middle = width / 2 - (layout.cards.get(shape.nodes[0] ?? "")?.x ?? 0) - CARD_SIZE.width / 2;
   const x = spare >= 0 ? spare / 2 : Math.max(spare - MARGIN, Math.min(MARGIN, middle));
@@ -105,9 +111,11 @@ function Arrow({ corners, width }: { corners: readonly Point[]; width: number })
   );
 }
 
-type PictureProps = Omit<NetworkProps, "label" | "legend" | "pending" | "onResize"> & { laid: PositionedNetwork };
+type NetworkGraphProps = Omit<NetworkDiagramProps, "label" | "legend" | "pending" | "onResize"> & {
+  laid: PositionedNetwork;
+};
 
-function NetworkGraph({ laid: { shape, layout }, nodes, arrows, chosen, path, onSelect }: PictureProps) {
+function NetworkGraph({ laid: { shape, layout }, nodes, arrows, chosen, path, onSelect }: NetworkGraphProps) {
   const known = new Map(arrows.map((arrow) => [arrowId(arrow.from, arrow.to), arrow]));
   const onPath = new Set(path?.map((name, at) => arrowId(path[at - 1] ?? "", name)));
   const isLit = (from: string, to: string) => {
@@ -185,7 +193,7 @@ function NetworkGraph({ laid: { shape, layout }, nodes, arrows, chosen, path, on
   );
 }
 
-function NetworkContent({ label, legend, pending, onResize, ...props }: NetworkProps) {
+function NetworkContent({ label, legend, pending, onResize, ...props }: NetworkDiagramProps) {
   const { nodes, arrows, chosen, onSelect } = props;
   const flow = useReactFlow();
   const frame = useRef<HTMLDivElement>(null);
@@ -195,7 +203,7 @@ function NetworkContent({ label, legend, pending, onResize, ...props }: NetworkP
   const pane = usePane(frame);
   useEffect(() => onResize(pane), [onResize, pane]);
   // Reordering the same cards and arrows keeps their layout.
-  const latest = shapeOf(
+  const latest = toNetworkShape(
     nodes.map(({ name }) => name),
     arrows,
   );
@@ -350,7 +358,7 @@ function NetworkContent({ label, legend, pending, onResize, ...props }: NetworkP
   );
 }
 
-export const Network = (props: NetworkProps) => (
+export const NetworkDiagram = (props: NetworkDiagramProps) => (
   <ReactFlowProvider>
     <NetworkContent {...props} />
   </ReactFlowProvider>

@@ -2,11 +2,11 @@
 import { useReactFlow } from "@xyflow/react";
 import { type RefObject, useEffect, useLayoutEffect, useRef, useState } from "react";
 import style from "./controls.module.css";
-import type { Pane } from "./layout";
+import type { PaneSize } from "./layout";
 
 /** The size of an element, once it is known. */
-export function usePane(frame: RefObject<HTMLElement | null>): Pane | undefined {
-  const [pane, setPane] = useState<Pane>();
+export function usePane(frame: RefObject<HTMLElement | null>): PaneSize | undefined {
+  const [pane, setPane] = useState<PaneSize>();
   useLayoutEffect(() => {
     const element = frame.current;
     if (!element) return undefined;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { parseJourney } from "../../document";
 import { diagramMetrics } from "./figures";
-import { graphOf } from "./graph";
+import { buildJourneyGraph } from "./graph";
 
 function journeyOf(text: string) {
   const reading = parseJourney(text);
@@ -23,7 +23,7 @@ stages:
 `);
 
 test("a card distinguishes staying from a missing target, and every start stage is drawn", () => {
-  const { cards, arrows, starts } = graphOf(webinar);
+  const { cards, arrows, starts } = buildJourneyGraph(webinar);
   expect(cards[0]?.rows.map(({ way, flag }) => [way.label, way.signals, flag?.kind])).toEqual([
     ["moved", ["moved"], "stay"],
     ["signed and file (kind is id), if paid did not happen in the last day", ["signed", "file"], "missing"],

@@ -6,8 +6,8 @@ import { Icon } from "../icon";
 import { type Column, Table } from "../table";
 import { Tag } from "../text";
 import table from "./table.module.css";
-import type { DrawingProps } from "./types";
-import { actionWords, formatShortDuration, triggers } from "./words";
+import type { JourneyDiagramProps } from "./types";
+import { describeActionWithCounts, formatShortDuration, triggerDisplay } from "./words";
 
 interface TableRow {
   stage: Stage;
@@ -17,7 +17,7 @@ interface TableRow {
 const formatOptional = (value: number | undefined, write: (value: number) => string) =>
   value === undefined ? undefined : write(value);
 
-export function JourneyTable({ journey, figures, selected, onSelect, onOpen, href, marks }: DrawingProps) {
+export function JourneyTable({ journey, figures, selected, onSelect, onOpen, href, marks }: JourneyDiagramProps) {
   const lines: TableRow[] = journey.stages.flatMap((stage) => [
     { stage },
     ...stage.ways.map((way) => ({ stage, way })),
@@ -45,7 +45,7 @@ export function JourneyTable({ journey, figures, selected, onSelect, onOpen, hre
             {!line.way &&
               line.stage.actions.map((action) => (
                 <span key={action.path.join(".")} className={table.tableAction}>
-                  {actionWords(action, figures?.messages?.(line.stage.name, action))}
+                  {describeActionWithCounts(action, figures?.messages?.(line.stage.name, action))}
                 </span>
               ))}
             {found.map((m, index) => (
@@ -63,8 +63,8 @@ export function JourneyTable({ journey, figures, selected, onSelect, onOpen, hre
       title: "Trigger",
       render: ({ way }) =>
         way ? (
-          <Tag tone="quiet" icon={triggers[way.trigger].icon}>
-            {triggers[way.trigger].word}
+          <Tag tone="quiet" icon={triggerDisplay[way.trigger].icon}>
+            {triggerDisplay[way.trigger].word}
           </Tag>
         ) : (
           ""

@@ -67,7 +67,7 @@ export interface EditCallbacks {
   key?: (event: KeyboardEvent) => boolean;
 }
 
-export interface DrawingProps {
+export interface JourneyDiagramProps {
   journey: Journey;
   show?: DisplayedMetric;
   figures?: DiagramMetrics;

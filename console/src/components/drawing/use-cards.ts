@@ -4,9 +4,9 @@ import { useCallback, useEffect, useMemo, useRef } from "react";
 import type { Stage } from "../../document";
 import { transitionCount } from "./figures";
 import type { CardNode } from "./card";
-import { type Card, END_HEIGHT, type Graph, CARD_WIDTH, bareCard } from "./graph";
-import type { Layout, Pane } from "./layout";
-import type { DiagramSelection, DrawingProps, DiagramMetrics } from "./types";
+import { type StageCard, END_CARD_HEIGHT, type JourneyGraph, CARD_WIDTH, bareCard } from "./graph";
+import type { Layout, PaneSize } from "./layout";
+import type { DiagramSelection, JourneyDiagramProps, DiagramMetrics } from "./types";
 import { fitAllViewport } from "./viewport";
 
 const EMPTY_LIST: never[] = [];
@@ -22,10 +22,10 @@ export function transitionCounts(stage: Stage, figures: DiagramMetrics | undefin
 }
 
 export function useCards(
-  { journey, show = "customers", figures, selected, href, route, marks = EMPTY_LIST }: DrawingProps,
-  graph: Graph,
+  { journey, show = "customers", figures, selected, href, route, marks = EMPTY_LIST }: JourneyDiagramProps,
+  graph: JourneyGraph,
   layout: Layout | undefined,
-  pane: Pane | undefined,
+  pane: PaneSize | undefined,
 ) {
   const flow = useReactFlow();
   const heats = useMemo(() => {
@@ -40,7 +40,7 @@ export function useCards(
   }, [figures, show, journey]);
 
   const cardNode = useCallback(
-    (card: Card, at: { x: number; y: number }): CardNode => {
+    (card: StageCard, at: { x: number; y: number }): CardNode => {
       const { name } = card.stage;
       const own = figures?.stages.get(name);
       return {
@@ -80,7 +80,7 @@ export function useCards(
     if (!stage || !layout || !pane) return undefined;
     const card = bareCard(stage);
     const { x, y, zoom } = flow.viewportInitialized ? flow.getViewport() : fitAllViewport(layout, pane);
-    const corner = { x: (pane.width - 16 - x) / zoom - CARD_WIDTH, y: (pane.height - 32 - y) / zoom - END_HEIGHT };
+    const corner = { x: (pane.width - 16 - x) / zoom - CARD_WIDTH, y: (pane.height - 32 - y) / zoom - END_CARD_HEIGHT };
     return { card, at: corner };
   }, [graph, layout, selected?.stage, flow, pane]);
 
@@ -108,7 +108,7 @@ export function useCards(
 }
 
 /** Card handlers with stable identities, so that cards do not render again whenever the page does. */
-export function useCardHandlers(choose: (chosen: DiagramSelection) => void, { onOpen, edits }: DrawingProps) {
+export function useCardHandlers(choose: (chosen: DiagramSelection) => void, { onOpen, edits }: JourneyDiagramProps) {
   const editable = edits !== undefined;
   const newest = useRef({ choose, onOpen });
   useEffect(() => {

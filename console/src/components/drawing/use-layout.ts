@@ -1,6 +1,6 @@
 import { useEffect, useMemo, useState } from "react";
-import type { Graph } from "./graph";
-import { type Layout, type Pane, adaptLayout } from "./layout";
+import type { JourneyGraph } from "./graph";
+import { type Layout, type PaneSize, adaptLayout } from "./layout";
 import { cachedLayout, layOut } from "./worker";
 
 export interface LayoutState {
@@ -14,7 +14,7 @@ export interface LayoutState {
  * The layout of a graph. While a new one is computed, the old one is adapted to include new stages. The layout is
  * frozen while the user drags an arrow (`drawing`), so that the drop target does not move.
  */
-export function useLayout(graph: Graph, now: Pane | undefined, drawing: boolean): LayoutState {
+export function useLayout(graph: JourneyGraph, now: PaneSize | undefined, drawing: boolean): LayoutState {
   // Keep the pane's initial size, so that resizing does not rearrange the cards.
   const [pane, setPane] = useState(now);
   if (!pane && now) setPane(now);

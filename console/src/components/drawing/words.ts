@@ -3,7 +3,7 @@ import { formatDecimal, formatNumber } from "../../format/numbers";
 import type { IconName } from "../icon";
 import type { MessageCounts } from "./types";
 
-export const triggers: Record<Trigger, { icon: IconName; word: string }> = {
+export const triggerDisplay: Record<Trigger, { icon: IconName; word: string }> = {
   signal: { icon: "signal", word: "Signal" },
   time: { icon: "clock", word: "Time" },
   condition: { icon: "condition", word: "Condition" },
@@ -24,7 +24,7 @@ export const countNames = (kind: string): (keyof MessageCounts)[] =>
   kind === "email" ? ["sent", "opened", "clicked", "skipped", "failed"] : ["sent", "skipped", "failed"];
 
 /** "Email: Cart reminder, every 3 days", followed by its counts if there are any. */
-export function actionWords({ label, timing, kind }: Action, counts?: MessageCounts): string {
+export function describeActionWithCounts({ label, timing, kind }: Action, counts?: MessageCounts): string {
   const words = timing === undefined ? label : `${label}, ${timing}`;
   return counts
     ? `${words} (${countNames(kind)

@@ -2,8 +2,8 @@
 import type ELK from "elkjs/lib/elk-api.js";
 import type { ElkNode } from "elkjs/lib/elk-api";
 import workerUrl from "elkjs/lib/elk-worker.min.js?url";
-import type { Graph } from "./graph";
-import { type Layout, type Pane, computeLayout, gridLayout } from "./layout";
+import type { JourneyGraph } from "./graph";
+import { type Layout, type PaneSize, computeLayout, gridLayout } from "./layout";
 
 /** The timeout of a layout, in milliseconds. ELK never finishes on some graphs. */
 const LAYOUT_TIMEOUT_MS = 10_000;
@@ -15,10 +15,11 @@ const layoutCache = new Map<string, Layout>();
 let elk: InstanceType<typeof ELK> | undefined;
 let queueTail: Promise<unknown> = Promise.resolve();
 
-const cacheKeyOf = (graph: Graph, pane: Pane) =>
+const cacheKeyOf = (graph: JourneyGraph, pane: PaneSize) =>
   `${Math.round(pane.width / 100)} ${Math.round(pane.height / 100)} ${graph.key}`;
 
-export const cachedLayout = (graph: Graph, pane: Pane): Layout | undefined => layoutCache.get(cacheKeyOf(graph, pane));
+export const cachedLayout = (graph: JourneyGraph, pane: PaneSize): Layout | undefined =>
+  layoutCache.get(cacheKeyOf(graph, pane));
 
 type LayoutJob<T> = (elk: (graph: ElkNode) => Promise<ElkNode>) => Promise<T>;
 
@@ -30,7 +31,7 @@ export function enqueueLayout<T>(work: LayoutJob<T>, otherwise: () => T, signal:
 }
 
 /** The layout of a graph, or nothing if `signal` was aborted before its turn came. */
-export async function layOut(graph: Graph, pane: Pane, signal: AbortSignal): Promise<Layout | undefined> {
+export async function layOut(graph: JourneyGraph, pane: PaneSize, signal: AbortSignal): Promise<Layout | undefined> {
   const key = cacheKeyOf(graph, pane);
   const rows = () => gridLayout(graph, pane);
   const layout = await enqueueLayout(

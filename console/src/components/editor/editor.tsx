@@ -22,7 +22,7 @@ import {
   lineNumbers,
 } from "@codemirror/view";
 import { type Ref, useEffect, useImperativeHandle, useRef } from "react";
-import type { Change, Span } from "../../document";
+import type { TextChange, Span } from "../../document";
 import style from "./editor.module.css";
 import { editorTheme } from "./look";
 import type { Completer } from "./writing";
@@ -39,7 +39,7 @@ export interface EditorHandle {
   /**
    * Applies changes as one undo step, or with `join` as part of the previous one, and briefly highlights their lines.
    */
-  change: (changes: readonly Change[], join?: boolean) => void;
+  change: (changes: readonly TextChange[], join?: boolean) => void;
   /** Moves the cursor to a span and scrolls it into view. */
   reveal: (span: Span, focus?: boolean) => void;
   /** Highlights the lines of the item that is selected in another view. */
@@ -107,7 +107,7 @@ const markedLines = StateField.define<DecorationSet>({
   provide: (field) => EditorView.decorations.from(field),
 });
 
-function diagnosticOf({ from, to, message, help, warning }: EditorProblem, length: number): Diagnostic {
+function toDiagnostic({ from, to, message, help, warning }: EditorProblem, length: number): Diagnostic {
   return {
     from: Math.min(from, length),
     to: Math.min(Math.max(from, to), length),
@@ -191,7 +191,8 @@ export function Editor({ ref, initial, label, onText, onCursor, remarks, complet
       if (!entries.some(({ isIntersecting }) => isIntersecting)) return;
       shown.disconnect();
       import("./syntax").then(
-        ({ syntax }) => view.current === editor && editor.dispatch({ effects: StateEffect.appendConfig.of(syntax) }),
+        ({ yamlExtensions: syntax }) =>
+          view.current === editor && editor.dispatch({ effects: StateEffect.appendConfig.of(syntax) }),
         () => undefined,
       );
     });
@@ -210,7 +211,7 @@ export function Editor({ ref, initial, label, onText, onCursor, remarks, complet
       editor.dispatch(
         setDiagnostics(
           editor.state,
-          remarks.map((r) => diagnosticOf(r, editor.state.doc.length)),
+          remarks.map((r) => toDiagnostic(r, editor.state.doc.length)),
         ),
       );
   }, [remarks]);

@@ -2,4 +2,4 @@
 import { yaml } from "@codemirror/lang-yaml";
 import { bracketMatching, indentOnInput, indentUnit } from "@codemirror/language";
 
-export const syntax = [indentOnInput(), indentUnit.of("  "), bracketMatching(), yaml()];
+export const yamlExtensions = [indentOnInput(), indentUnit.of("  "), bracketMatching(), yaml()];

@@ -21,7 +21,7 @@ interface TemplateEditorProps {
   attributes: Record<string, string>;
 }
 
-const attributeSlot = new Compartment();
+const attributesCompartment = new Compartment();
 
 export function TemplateEditor({
   viewRef,
@@ -55,7 +55,7 @@ export function TemplateEditor({
           ".cm-line": { padding: "0 10px" },
         }),
         editorTheme,
-        attributeSlot.of([]),
+        attributesCompartment.of([]),
         EditorView.updateListener.of(({ transactions, state }) => {
           if (transactions.some((one) => one.docChanged && !one.annotation(Transaction.remote)))
             latest().change(state.doc.toString());
@@ -78,7 +78,7 @@ export function TemplateEditor({
 
   useLayoutEffect(() => {
     viewRef.current?.dispatch({
-      effects: attributeSlot.reconfigure(EditorView.contentAttributes.of({ tabindex: "0", ...attributes })),
+      effects: attributesCompartment.reconfigure(EditorView.contentAttributes.of({ tabindex: "0", ...attributes })),
     });
   }, [viewRef, attributes]);
 

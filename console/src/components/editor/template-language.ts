@@ -1,7 +1,7 @@
 // Highlighting and completion for email templates: Liquid in Markdown or HTML. Only the server parses them.
 import type { CompletionContext, CompletionResult } from "@codemirror/autocomplete";
 import { Decoration, EditorView, MatchDecorator, ViewPlugin, type ViewUpdate } from "@codemirror/view";
-import { type FieldGroup, placeholderOf } from "../field-picker";
+import { type FieldGroup, fieldPlaceholder } from "../field-picker";
 
 function highlightMatches(name: string, regexp: RegExp) {
   const matcher = new MatchDecorator({ regexp, decoration: Decoration.mark({ class: `cm-${name}` }) });
@@ -62,7 +62,7 @@ export function completeField(
     options: [...examples].map(([label, detail]) => ({
       label,
       detail: detail?.slice(0, 30),
-      apply: isAlone ? (view) => replaceBraces(view, placeholderOf(label)) : label,
+      apply: isAlone ? (view) => replaceBraces(view, fieldPlaceholder(label)) : label,
     })),
   };
 }

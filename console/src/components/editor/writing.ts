@@ -9,7 +9,7 @@ import {
 import { highlightSelectionMatches, search, searchKeymap } from "@codemirror/search";
 import { Prec } from "@codemirror/state";
 import { keymap } from "@codemirror/view";
-import type { Completion as Found } from "../../document/complete";
+import type { CompletionResult } from "../../document/complete";
 
 const completionTypes = {
   key: "property",
@@ -19,7 +19,7 @@ const completionTypes = {
   word: "keyword",
 } as const;
 
-export type Completer = (text: string, offset: number) => Promise<Found | undefined>;
+export type Completer = (text: string, offset: number) => Promise<CompletionResult | undefined>;
 
 export function editingExtensions(complete: Completer) {
   const source: CompletionSource = async (context) => {

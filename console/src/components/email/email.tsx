@@ -43,7 +43,7 @@ function HtmlPart({ html }: { html: string }) {
   );
 }
 
-const parts = [
+const emailPartTabs = [
   ["html", "HTML"],
   ["text", "Plain text"],
 ] as const;
@@ -71,7 +71,7 @@ export function EmailView({ email }: { email: RenderedEmail }) {
         </dl>
         {html !== undefined && text !== undefined && (
           <div>
-            <ChoiceGroup label="Part" value={chosen} options={parts} choose={choose} />
+            <ChoiceGroup label="Part" value={chosen} options={emailPartTabs} choose={choose} />
           </div>
         )}
       </div>

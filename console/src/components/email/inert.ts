@@ -6,16 +6,16 @@
 let htmlBeingParsed: string | undefined;
 
 /** For the Trusted Types policy: only the empty frame and the email being parsed may become markup. */
-export function emailHtml(html: string): string {
+export function trustEmailHtml(html: string): string {
   if (html === "" || html === htmlBeingParsed) return html;
   throw new TypeError("the console does not turn text into markup");
 }
 
 /** A private-use character that renames `style` and event attributes while they are parsed, so that the policy has nothing to report. */
 const ATTRIBUTE_MARKER = "\uF8F0";
-const unmark = (text: string) => text.replaceAll(ATTRIBUTE_MARKER, "");
+const stripAttributeMarker = (text: string) => text.replaceAll(ATTRIBUTE_MARKER, "");
 
-function parse(html: string): Document {
+function parseInertHtml(html: string): Document {
   // <noembed> holds raw text, as <style> does, but is not a style sheet.
   htmlBeingParsed = html
     .replaceAll(/(<\/?)style\b/gi, "$1noembed")
@@ -46,7 +46,7 @@ const UPLOADED_PICTURE_PATH = /\/mail\/i\/[\w-]+\/[\da-f]{32}\/[\w-]+\.\w+\?v=\d
 
 function copyAttributes(from: Element, to: HTMLElement) {
   for (const { name, value: marked } of from.attributes) {
-    const value = unmark(marked);
+    const value = stripAttributeMarker(marked);
     const uploaded = name === "src" || name === "background" ? UPLOADED_PICTURE_PATH.exec(value)?.[0] : undefined;
     if (uploaded) to.setAttribute(name, uploaded);
     else if (name === `style${ATTRIBUTE_MARKER}`) to.style.cssText = value;
@@ -65,7 +65,7 @@ const isTrackingPixel = (element: Element) =>
 
 function copyChildren(from: Node, to: HTMLElement) {
   for (const child of from.childNodes) {
-    if (child.nodeType === Node.TEXT_NODE) to.append(unmark(child.textContent ?? ""));
+    if (child.nodeType === Node.TEXT_NODE) to.append(stripAttributeMarker(child.textContent ?? ""));
     if (!(child instanceof Element) || droppedElements.has(child.localName) || isTrackingPixel(child)) continue;
     if (allowedElements.has(child.localName)) {
       const copy = to.appendChild(to.ownerDocument.createElement(child.localName));
@@ -80,7 +80,7 @@ const defaultStyles =
   "html { color-scheme: light; font-family: Arial, Helvetica, sans-serif; overflow-wrap: break-word }";
 
 /** Stands in for a remote image, which would otherwise look broken. */
-const placeholder = `data:image/svg+xml,${encodeURIComponent(
+const remoteImagePlaceholder = `data:image/svg+xml,${encodeURIComponent(
   '<svg xmlns="http://www.w3.org/2000/svg" width="160" height="64" viewBox="0 0 160 64">' +
     '<path d="M0 0h160v64H0z" fill="#eff1f5"/>' +
     '<path d="M67 22h26v20H67zM67 39l8-8 6 6 4-4 8 7" fill="none" stroke="#8a94a1" stroke-width="1.5"/></svg>',
@@ -88,9 +88,9 @@ const placeholder = `data:image/svg+xml,${encodeURIComponent(
 
 /** Replaces the content of `frame` with an email. Returns how many remote images were left unloaded. */
 export function showEmail(html: string, frame: Window): number {
-  const source = parse(html);
+  const source = parseInertHtml(html);
   const { document: target, CSSStyleSheet: Sheet } = frame as typeof window;
-  const css = [...source.querySelectorAll("noembed")].map((element) => unmark(element.textContent));
+  const css = [...source.querySelectorAll("noembed")].map((element) => stripAttributeMarker(element.textContent));
   target.adoptedStyleSheets = [defaultStyles, ...css].map((text) => {
     const sheet = new Sheet();
     sheet.replaceSync(text);
@@ -102,6 +102,6 @@ export function showEmail(html: string, frame: Window): number {
   copyChildren(source.body, body);
   target.body.replaceWith(body);
   const remote = body.querySelectorAll("img:not([src])");
-  for (const image of remote) image.setAttribute("src", placeholder);
+  for (const image of remote) image.setAttribute("src", remoteImagePlaceholder);
   return remote.length;
 }

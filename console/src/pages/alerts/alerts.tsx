@@ -30,7 +30,7 @@ import { NotificationStatus, Recipients } from "./recipients";
 import { RuleDialog, type RuleKey } from "./rule-dialog";
 import { Rules, WatchedSignals } from "./rules";
 
-function Status({ resolvedAt, recovering }: Alert) {
+function AlertStatusTag({ resolvedAt, recovering }: Alert) {
   if (resolvedAt !== undefined) return <Time at={resolvedAt} />;
   return (
     <Tag tone={recovering ? "warn" : "bad"} icon={recovering ? "clock" : "warning"}>
@@ -40,7 +40,7 @@ function Status({ resolvedAt, recovering }: Alert) {
 }
 
 /** The latest notification to each recipient. */
-function Notifications({ notifications }: Alert) {
+function LatestNotifications({ notifications }: Alert) {
   const hasResolved = notifications.some(({ resolved }) => resolved);
   const latest = [...notifications.entries()].filter(([, { resolved }]) => resolved === hasResolved);
   if (latest.length === 0) return <MutedText>Nobody</MutedText>;
@@ -76,8 +76,8 @@ function AlertTable({
       ),
     },
     { key: "fired", title: "Fired", render: ({ firedAt }) => <Time at={firedAt} /> },
-    { key: "status", title: resolved ? "Resolved" : "Status", render: (alert) => <Status {...alert} /> },
-    { key: "notified", title: "Notified", render: (alert) => <Notifications {...alert} /> },
+    { key: "status", title: resolved ? "Resolved" : "Status", render: (alert) => <AlertStatusTag {...alert} /> },
+    { key: "notified", title: "Notified", render: (alert) => <LatestNotifications {...alert} /> },
     {
       key: "actions",
       title: "Actions",
@@ -95,13 +95,13 @@ function AlertTable({
   return <Table caption={caption} columns={columns} rows={alerts} keyOf={({ id }) => String(id)} />;
 }
 
-interface ListProps {
+interface AlertListProps {
   workspace: string;
   settings: AlertSettingsResponse | undefined;
   adjust: (key: RuleKey) => void;
 }
 
-function AlertList({ workspace, settings, adjust }: ListProps) {
+function AlertList({ workspace, settings, adjust }: AlertListProps) {
   const read = useRead(Alerts.method.list, { workspace, includeResolved: true });
   const all = read.data?.alerts ?? [];
   const firing = all.filter(({ resolvedAt }) => resolvedAt === undefined);

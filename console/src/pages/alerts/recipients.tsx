@@ -29,12 +29,12 @@ import { SaveDialog, type SettingsProps } from "./save";
 /** Stands for the notification's text in an operation's inputs. */
 const TEXT_PLACEHOLDER = "{{ text }}";
 
-function nameOf({ email, endpoint, operation, inputs }: AlertRecipient): string {
+function recipientName({ email, endpoint, operation, inputs }: AlertRecipient): string {
   const details = [operation, ...Object.values(inputs)].filter((part) => part !== "" && part !== TEXT_PLACEHOLDER);
   return email || `Endpoint ${endpoint}${details.length > 0 ? ` (${details.join(", ")})` : ""}`;
 }
 
-const isSame = (a: AlertRecipient, b: AlertRecipient | undefined) =>
+const isSameRecipient = (a: AlertRecipient, b: AlertRecipient | undefined) =>
   b !== undefined && equals(AlertRecipientSchema, a, b);
 
 function NotificationResult({ state, attempts, error }: AlertNotification) {
@@ -60,12 +60,12 @@ function NotificationResult({ state, attempts, error }: AlertNotification) {
 export function NotificationStatus({ notification }: { notification: AlertNotification }) {
   return (
     <span>
-      {notification.recipient && nameOf(notification.recipient)} <NotificationResult {...notification} />
+      {notification.recipient && recipientName(notification.recipient)} <NotificationResult {...notification} />
     </span>
   );
 }
 
-function AddDialog(props: SettingsProps & { close: () => void }) {
+function AddRecipientDialog(props: SettingsProps & { close: () => void }) {
   const known = useRead(Journeys.method.listEndpoints, { workspace: props.workspace }, { every: false }).data;
   const [endpoint, setEndpoint] = useState("");
   const [email, setEmail] = useState("");
@@ -126,12 +126,12 @@ export function Recipients(props: SettingsProps) {
     setResults((await callWrite(Alerts.method.sendTest, { workspace: props.workspace }, 30_000)).notifications);
   });
   const columns: Column<AlertRecipient>[] = [
-    { key: "name", title: "Recipient", main: true, render: nameOf },
+    { key: "name", title: "Recipient", main: true, render: recipientName },
     {
       key: "test",
       title: "Test",
       render: (recipient) => {
-        const result = results.find((one) => isSame(recipient, one.recipient));
+        const result = results.find((one) => isSameRecipient(recipient, one.recipient));
         return result ? <NotificationResult {...result} /> : <MutedText>{test.busy ? "Sending…" : "–"}</MutedText>;
       },
     },
@@ -168,14 +168,14 @@ export function Recipients(props: SettingsProps) {
         }
       >
         {recipients.length > 0 ? (
-          <Table caption="Recipients" columns={columns} rows={recipients} keyOf={nameOf} />
+          <Table caption="Recipients" columns={columns} rows={recipients} keyOf={recipientName} />
         ) : (
           <EmptyState title="No recipients yet">
             Alerts appear on Home. Recipients also get a message when an alert fires and when it resolves.
           </EmptyState>
         )}
       </Panel>
-      {isAdding && <AddDialog {...props} close={() => setAdding(false)} />}
+      {isAdding && <AddRecipientDialog {...props} close={() => setAdding(false)} />}
       {removing && (
         <SaveDialog
           {...props}
@@ -184,10 +184,10 @@ export function Recipients(props: SettingsProps) {
           danger
           close={() => setRemoving(undefined)}
           edit={(settings) => {
-            settings.recipients = settings.recipients.filter((one) => !isSame(one, removing));
+            settings.recipients = settings.recipients.filter((one) => !isSameRecipient(one, removing));
           }}
         >
-          <p>{nameOf(removing)} will no longer be notified.</p>
+          <p>{recipientName(removing)} will no longer be notified.</p>
         </SaveDialog>
       )}
     </>

@@ -4,13 +4,13 @@ import { useId, useState } from "react";
 import { Checkbox, SelectField, TextField } from "../../components";
 import { Journeys, useRead } from "../../api";
 import { AlertKind, type AlertRule, AlertRuleSchema } from "../../api/journeys/alerts";
-import { DurationField, SaveDialog, secondsOf, type SettingsProps, toDurationDraft } from "./save";
+import { DurationField, SaveDialog, draftToSeconds, type SettingsProps, toDurationDraft } from "./save";
 
 export type RuleKey = Pick<AlertRule, "kind" | "subject">;
 
 export const isSameRule = (a: RuleKey, b: RuleKey) => a.kind === b.kind && a.subject === b.subject;
 
-interface KindWords {
+interface AlertKindLabels {
   name: string;
   /** What a rule without a subject applies to. */
   all: string;
@@ -21,7 +21,7 @@ interface KindWords {
   period?: string;
 }
 
-export const kinds = new Map<AlertKind, KindWords>([
+export const labelsByKind = new Map<AlertKind, AlertKindLabels>([
   [
     AlertKind.STALLED,
     {
@@ -75,7 +75,7 @@ export function RuleDialog({ given, close, ...props }: SettingsProps & { given?:
   const [period, setPeriod] = useState(toDurationDraft(Number(saved?.periodSeconds) || undefined));
   const subjects = useSubjects(props, kind);
   const list = useId();
-  const words = kinds.get(kind);
+  const words = labelsByKind.get(kind);
   const inherited = subject === "" ? "Leave empty for the default" : "Leave empty to follow the general rule";
   const rule = () =>
     create(AlertRuleSchema, {
@@ -83,7 +83,7 @@ export function RuleDialog({ given, close, ...props }: SettingsProps & { given?:
       subject: subject.trim(),
       disabled: !enabled,
       threshold: BigInt(words?.threshold ? Number(threshold) : 0),
-      periodSeconds: BigInt(words?.period ? (secondsOf(period) ?? 0) : 0),
+      periodSeconds: BigInt(words?.period ? (draftToSeconds(period) ?? 0) : 0),
     });
   return (
     <SaveDialog
@@ -99,7 +99,7 @@ export function RuleDialog({ given, close, ...props }: SettingsProps & { given?:
       {!given && (
         <>
           <SelectField label="Alert" data-first value={kind} onChange={({ target }) => setKind(Number(target.value))}>
-            {[...kinds]
+            {[...labelsByKind]
               .filter(([, one]) => one.subject !== "")
               .map(([value, { name }]) => (
                 <option key={value} value={value}>

@@ -6,8 +6,8 @@ import { formatDuration } from "../../format/times";
 import { AlertKind, type AlertRule, type WatchedSignal } from "../../api/journeys/alerts";
 import style from "./alerts.module.css";
 import { useSignalTitles } from "../../api/signals/signal-titles";
-import { isSameRule, kinds, type RuleKey } from "./rule-dialog";
-import { DurationField, SaveDialog, secondsOf, type SettingsProps, toDurationDraft } from "./save";
+import { isSameRule, labelsByKind, type RuleKey } from "./rule-dialog";
+import { DurationField, SaveDialog, draftToSeconds, type SettingsProps, toDurationDraft } from "./save";
 
 /** Describes a rule with what it inherits. `rules` has the defaults last. */
 function describeRule(rule: AlertRule, rules: readonly AlertRule[]): string {
@@ -25,7 +25,7 @@ function describeRule(rule: AlertRule, rules: readonly AlertRule[]): string {
     : "No signal for twice as long as the longest recent gap";
 }
 
-function delaysOf({ settings, defaults }: SettingsProps["current"]) {
+function effectiveDelays({ settings, defaults }: SettingsProps["current"]) {
   return {
     fire: settings?.fireAfterSeconds ?? defaults?.fireAfterSeconds ?? 0,
     resolve: settings?.resolveAfterSeconds ?? defaults?.resolveAfterSeconds ?? 0,
@@ -33,7 +33,7 @@ function delaysOf({ settings, defaults }: SettingsProps["current"]) {
 }
 
 function DelayDialog(props: SettingsProps & { close: () => void }) {
-  const saved = delaysOf(props.current);
+  const saved = effectiveDelays(props.current);
   const [fire, setFire] = useState(toDurationDraft(saved.fire));
   const [resolve, setResolve] = useState(toDurationDraft(saved.resolve));
   return (
@@ -42,8 +42,8 @@ function DelayDialog(props: SettingsProps & { close: () => void }) {
       title="Delays"
       verb="Save delays"
       edit={(settings) => {
-        settings.fireAfterSeconds = secondsOf(fire);
-        settings.resolveAfterSeconds = secondsOf(resolve);
+        settings.fireAfterSeconds = draftToSeconds(fire);
+        settings.resolveAfterSeconds = draftToSeconds(resolve);
       }}
     >
       <DurationField label="Fire after" hint="How long a problem must last" min={0} value={fire} set={setFire} />
@@ -57,10 +57,10 @@ export function Rules({ edit, ...props }: SettingsProps & { edit: (key: RuleKey 
   const [resetting, setResetting] = useState<AlertRule>();
   const [isDelayOpen, setDelayOpen] = useState(false);
   const rows = [...defaults.filter((rule) => !own.some((other) => isSameRule(rule, other))), ...own];
-  const delays = delaysOf(props.current);
+  const delays = effectiveDelays(props.current);
   const columns: Column<AlertRule>[] = [
-    { key: "kind", title: "Alert", main: true, render: ({ kind }) => kinds.get(kind)?.name },
-    { key: "subject", title: "Applies to", render: ({ kind, subject }) => subject || kinds.get(kind)?.all },
+    { key: "kind", title: "Alert", main: true, render: ({ kind }) => labelsByKind.get(kind)?.name },
+    { key: "subject", title: "Applies to", render: ({ kind, subject }) => subject || labelsByKind.get(kind)?.all },
     {
       key: "condition",
       title: "Condition",

@@ -2,7 +2,7 @@
 import { clone, create } from "@bufbuild/protobuf";
 import type { ComponentProps } from "react";
 import { ConfirmDialog, SelectField, TextField, useActorFields } from "../../components";
-import { type Unit, units } from "../../document/duration";
+import { type DurationUnit, durationUnits } from "../../document/duration";
 import { callWrite, refreshAll } from "../../api";
 import { Alerts, type AlertSettings, type AlertSettingsResponse, AlertSettingsSchema } from "../../api/journeys/alerts";
 import style from "./alerts.module.css";
@@ -34,21 +34,22 @@ export function SaveDialog({ workspace, current, edit, needs = [], children, ...
 /** A duration as it is typed. An empty count means that it is not set. */
 export interface DurationDraft {
   count: string;
-  unit: Unit;
+  unit: DurationUnit;
 }
 
 const offeredUnits = ["s", "m", "h", "d"] as const;
 
 export function toDurationDraft(seconds: number | undefined): DurationDraft {
   if (seconds === undefined) return { count: "", unit: "h" };
-  const unit = seconds === 0 ? "s" : (offeredUnits.findLast((one) => seconds % units[one].seconds === 0) ?? "s");
-  return { count: String(seconds / units[unit].seconds), unit };
+  const unit =
+    seconds === 0 ? "s" : (offeredUnits.findLast((one) => seconds % durationUnits[one].seconds === 0) ?? "s");
+  return { count: String(seconds / durationUnits[unit].seconds), unit };
 }
 
-export const secondsOf = ({ count, unit }: DurationDraft) =>
-  count === "" ? undefined : Number(count) * units[unit].seconds;
+export const draftToSeconds = ({ count, unit }: DurationDraft) =>
+  count === "" ? undefined : Number(count) * durationUnits[unit].seconds;
 
-interface DurationProps {
+interface DurationFieldProps {
   label: string;
   hint: string;
   min: number;
@@ -56,7 +57,7 @@ interface DurationProps {
   set: (value: DurationDraft) => void;
 }
 
-export function DurationField({ label, hint, min, value, set }: DurationProps) {
+export function DurationField({ label, hint, min, value, set }: DurationFieldProps) {
   return (
     <div className={style.duration} role="group" aria-label={label}>
       <TextField
@@ -71,11 +72,11 @@ export function DurationField({ label, hint, min, value, set }: DurationProps) {
       <SelectField
         label="Unit"
         value={value.unit}
-        onChange={({ target }) => set({ ...value, unit: target.value as Unit })}
+        onChange={({ target }) => set({ ...value, unit: target.value as DurationUnit })}
       >
         {offeredUnits.map((unit) => (
           <option key={unit} value={unit}>
-            {units[unit].name}s
+            {durationUnits[unit].name}s
           </option>
         ))}
       </SelectField>

@@ -20,12 +20,12 @@ import {
 } from "../../components";
 import { audienceLabel } from "../../document/measure";
 import { pluralise } from "../../format/numbers";
-import { titleOf } from "../../format/states";
+import { humaniseId } from "../../format/states";
 import { formatDuration } from "../../format/times";
 import style from "./audiences.module.css";
-import { Members } from "./members";
-import { StartJourney } from "./start-journey";
-import { ComputingTag, IncompleteNotice, isReady, UsedBy } from "./status";
+import { MembersPanel } from "./members";
+import { StartJourneyDialog } from "./start-journey";
+import { ComputingTag, IncompleteNotice, isReady, AudienceUsage } from "./status";
 import { MembershipExplainer } from "./why";
 
 interface Props {
@@ -33,7 +33,7 @@ interface Props {
   audience: Audience;
 }
 
-function Definition({ workspace, audience }: Props) {
+function AudienceDefinition({ workspace, audience }: Props) {
   const titles = useTitles(workspace);
   const signals = useSignalTitles(workspace);
   const settle = Number(audience.settleSeconds);
@@ -50,7 +50,7 @@ function Definition({ workspace, audience }: Props) {
         <dd title={audience.when}>{signals.within(audienceLabel(audience.when))}</dd>
         <dt>Used by</dt>
         <dd>
-          <UsedBy audience={audience} titles={titles} />
+          <AudienceUsage audience={audience} titles={titles} />
         </dd>
         <dt>Journeys react</dt>
         <dd>{settle === 0 ? "Immediately" : `Once a change has lasted ${formatDuration(settle)}`}</dd>
@@ -105,7 +105,7 @@ function AudienceView({ place }: { place: AudienceRoute }) {
   const close = () => setDialog(undefined);
   const seesCustomers = useCan("executions.read");
   const mayPublish = useCan("journeys.publish");
-  const title = audience ? audienceTitle(audience) : titleOf(name);
+  const title = audience ? audienceTitle(audience) : humaniseId(name);
   const explain = (customer: string) => navigate({ ...place, customer: customer || undefined }, true);
   return (
     <Page
@@ -149,14 +149,14 @@ function AudienceView({ place }: { place: AudienceRoute }) {
           audience && (
             <>
               <div className={style.columns}>
-                <Definition workspace={workspace} audience={audience} />
+                <AudienceDefinition workspace={workspace} audience={audience} />
                 {seesCustomers && (
                   <MembershipExplainer workspace={workspace} name={name} typed={place.customer ?? ""} type={explain} />
                 )}
               </div>
-              {seesCustomers && <Members workspace={workspace} audience={audience} explain={explain} />}
+              {seesCustomers && <MembersPanel workspace={workspace} audience={audience} explain={explain} />}
               <CliEquivalent>{`sojourn audience members ${audience.name}`}</CliEquivalent>
-              {dialog === "start" && <StartJourney workspace={workspace} audience={audience} close={close} />}
+              {dialog === "start" && <StartJourneyDialog workspace={workspace} audience={audience} close={close} />}
               {dialog === "delete" && <DeleteDialog workspace={workspace} audience={audience} close={close} />}
             </>
           )

@@ -19,9 +19,9 @@ import {
 import { audienceLabel } from "../../document/measure";
 import { pluralise, formatNumber } from "../../format/numbers";
 import style from "./audiences.module.css";
-import { ComputingTag, IncompleteNotice, isReady, UsedBy } from "./status";
+import { ComputingTag, IncompleteNotice, isReady, AudienceUsage } from "./status";
 
-const NewAudience = ({ primary, children }: { primary: boolean; children: string }) => (
+const NewAudienceLink = ({ primary, children }: { primary: boolean; children: string }) => (
   <Link to={{ page: "audience-editor" }} className={buttonClass({ look: primary ? "primary" : "plain" })}>
     {children}
   </Link>
@@ -54,7 +54,7 @@ export default function AudiencesPage({
       number: true,
       render: (row) => (isReady(row) ? formatNumber(row.members) : <ComputingTag />),
     },
-    { key: "used", title: "Used by", render: (row) => <UsedBy audience={row} titles={titles} /> },
+    { key: "used", title: "Used by", render: (row) => <AudienceUsage audience={row} titles={titles} /> },
     { key: "saved", title: "Saved", render: (row) => <Time at={row.savedAt} /> },
     { key: "actor", title: "By", render: (row) => row.actor },
   ];
@@ -63,7 +63,7 @@ export default function AudiencesPage({
       title="Audiences"
       named="Audiences"
       beside={count > 0 && pluralise(count, "audience")}
-      actions={<NewAudience primary={count > 0}>New audience</NewAudience>}
+      actions={<NewAudienceLink primary={count > 0}>New audience</NewAudienceLink>}
     >
       <IncompleteNotice shards={read.data?.missingShards} />
       <Panel flush>
@@ -75,7 +75,7 @@ export default function AudiencesPage({
               <EmptyState
                 icon="audience"
                 title="No audiences yet"
-                action={<NewAudience primary>Create an audience</NewAudience>}
+                action={<NewAudienceLink primary>Create an audience</NewAudienceLink>}
               >
                 An audience is a saved condition, such as “on the Pro plan and no login for 14 days”. Customers join and
                 leave it automatically. Send it a broadcast, or start a journey when someone joins.

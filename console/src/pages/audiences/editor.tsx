@@ -23,11 +23,11 @@ import { isUnfinished } from "../../document/measure";
 import { OperationError, localRefusal } from "../../format/api-error";
 import style from "./audiences.module.css";
 import { AudienceForm } from "./form";
-import { changeWords, errorsOf, Preview, usePreview } from "./preview";
+import { describeMembershipChange, previewErrors, AudiencePreview, usePreview } from "./preview";
 
 const Editor = lazy(async () => ({ default: (await import("../../components/editor")).Editor }));
 
-const views = [
+const editorViews = [
   ["form", "Form"],
   ["yaml", "YAML"],
 ] as const;
@@ -44,20 +44,20 @@ interface InitialState {
   text: string;
 }
 
-interface SaveProps extends InitialState {
+interface SaveDialogProps extends InitialState {
   title: string;
   /** What saving does to the members, if that is known. */
   effect: string | undefined;
   close: () => void;
 }
 
-function SaveDialog({ workspace, saved, text, title, effect, close }: SaveProps) {
+function SaveDialog({ workspace, saved, text, title, effect, close }: SaveDialogProps) {
   const who = useActorFields({ why: false });
   const act = async () => {
     const request = { workspace, text, actor: who.actor(), expectedRevision: saved?.revision ?? 0n };
     const response = await callWrite(Audiences.method.put, request);
     if (!response.audience)
-      throw new OperationError(localRefusal("The definition has errors", errorsOf(response).join(" ")));
+      throw new OperationError(localRefusal("The definition has errors", previewErrors(response).join(" ")));
     navigate({ page: "audience", name: response.audience.name }, true);
     void refreshAll();
   };
@@ -82,7 +82,7 @@ function SaveDialog({ workspace, saved, text, title, effect, close }: SaveProps)
   );
 }
 
-function Workbench({ workspace, saved, text: initial }: InitialState) {
+function AudienceWorkbench({ workspace, saved, text: initial }: InitialState) {
   const [text, setText] = useState(initial);
   const [view, setView] = useState<"form" | "yaml">("form");
   const [isSaving, setSaving] = useState(false);
@@ -97,7 +97,7 @@ function Workbench({ workspace, saved, text: initial }: InitialState) {
   const { current } = preview;
   const title = audienceTitle({ name: textOf(values?.["audience"]), title: textOf(values?.["title"]).trim() });
   const isUnnamed = !saved && values?.["audience"] === "audience" && textOf(values["title"]).trim() === "";
-  const isValid = !isBlank && !isRenamed && !isUnnamed && (!current || errorsOf(current).length === 0);
+  const isValid = !isBlank && !isRenamed && !isUnnamed && (!current || previewErrors(current).length === 0);
   const heading = saved ? `Edit ${audienceTitle(saved)}` : "New audience";
   return (
     <Page
@@ -106,7 +106,7 @@ function Workbench({ workspace, saved, text: initial }: InitialState) {
       beside={isUnnamed && !isBlank && "Enter a name to save it"}
       actions={
         <>
-          <ChoiceGroup label="Editor" value={view} options={views} choose={setView} />
+          <ChoiceGroup label="Editor" value={view} options={editorViews} choose={setView} />
           <Link to={saved ? { page: "audience", name: saved.name } : { page: "audiences" }} className={buttonClass()}>
             Cancel
           </Link>
@@ -154,7 +154,7 @@ function Workbench({ workspace, saved, text: initial }: InitialState) {
             <Notice tone="warn">The form cannot show this text, because it has errors. Edit it as YAML.</Notice>
           )}
         </div>
-        <Preview preview={preview} isSaved={saved !== undefined} />
+        <AudiencePreview preview={preview} isSaved={saved !== undefined} />
       </div>
       {isSaving && (
         <SaveDialog
@@ -162,7 +162,7 @@ function Workbench({ workspace, saved, text: initial }: InitialState) {
           saved={saved}
           text={text}
           title={title}
-          effect={saved && current && changeWords(current)}
+          effect={saved && current && describeMembershipChange(current)}
           close={() => setSaving(false)}
         />
       )}
@@ -180,7 +180,7 @@ async function loadAudience(workspace: string, name: string | undefined, signal:
 /** Keeps the revision that editing started from, even if the query is repeated. */
 function LoadedEditor({ start }: { start: InitialState }) {
   const [first] = useState(start);
-  return <Workbench {...first} />;
+  return <AudienceWorkbench {...first} />;
 }
 
 export default function AudienceEditorPage({ place }: { place: Extract<WorkspaceRoute, { page: "audience-editor" }> }) {

@@ -7,19 +7,19 @@ import { customerFields } from "../../api/customers/customer-fields";
 import { fieldTypes } from "../../api/signals/field-types";
 import { Templates } from "../../api/messaging/templates";
 import { Button, MoreOptions, Panel, SelectField, TextField } from "../../components";
-import { DurationInput, Input } from "../../components/conditions/controls";
-import { ConditionRows, type Vocabulary } from "../../components/conditions/rows";
+import { DurationInput, CommittingInput } from "../../components/conditions/controls";
+import { ConditionRows, type ConditionVocabulary } from "../../components/conditions/rows";
 import { TimeZoneField } from "../../components/time-zone-field";
 import { type ValueMap, applyChanges, setAtPath, textOf, removeKey } from "../../document";
 import { emailFilter } from "../../document/condition";
-import { freeId, isDerived, slug } from "../../document/ids";
-import { journeyTitle, titleOf } from "../../format/states";
+import { firstUnusedId, isDerivedId, slugify } from "../../document/ids";
+import { journeyTitle, humaniseId } from "../../format/states";
 import style from "./audiences.module.css";
 
 const emailSignals = ["email.sent", "email.opened", "email.clicked"];
 
 /** The broadcasts, templates and journeys whose emails a condition can ask about. */
-function useEmails(workspace: string): Vocabulary["emails"] {
+function useEmails(workspace: string): ConditionVocabulary["emails"] {
   const once = { every: false } as const;
   const broadcasts = useRead(Audiences.method.listBroadcasts, { workspace }, once).data?.broadcasts ?? [];
   const templates = useRead(Templates.method.list, { workspace }, once).data?.templates ?? [];
@@ -29,12 +29,12 @@ function useEmails(workspace: string): Vocabulary["emails"] {
     // Layouts have no subject, and an email names its template without the language.
     ...templates
       .filter(({ name, subject }) => subject !== "" && !name.includes("."))
-      .map(({ name }) => [emailFilter("template", name), `Template “${titleOf(name)}”`] as const),
+      .map(({ name }) => [emailFilter("template", name), `Template “${humaniseId(name)}”`] as const),
     ...journeys.map((one) => [emailFilter("journey", one.name), `Any email from “${journeyTitle(one)}”`] as const),
   ];
 }
 
-function useVocabulary(workspace: string): Vocabulary {
+function useVocabulary(workspace: string): ConditionVocabulary {
   const catalogue = useCatalogue(workspace).data;
   return useMemo(() => {
     const attributes = customerFields(catalogue);
@@ -57,7 +57,7 @@ function useVocabulary(workspace: string): Vocabulary {
 const withKey = (text: string, key: string, value: string | undefined) =>
   applyChanges(text, value === undefined ? removeKey(text, [key]) : setAtPath(text, [key], value));
 
-interface FormProps {
+interface AudienceFormProps {
   workspace: string;
   values: ValueMap;
   /** The IDs of other audiences; undefined once this one is saved and its ID is fixed. */
@@ -65,7 +65,7 @@ interface FormProps {
   edit: (change: (text: string) => string) => void;
 }
 
-export function AudienceForm({ workspace, values, takenIds, edit }: FormProps) {
+export function AudienceForm({ workspace, values, takenIds, edit }: AudienceFormProps) {
   const id = useId();
   const known = { ...useVocabulary(workspace), emails: useEmails(workspace) };
   const [asExpression, setAsExpression] = useState(false);
@@ -73,9 +73,9 @@ export function AudienceForm({ workspace, values, takenIds, edit }: FormProps) {
   const put = (key: string, next: string | undefined) => edit((text) => withKey(text, key, next));
   const includesNew = value("new_customers") === "include";
   const setTitle = (title: string) => {
-    const follows = takenIds && (value("title") === "" || isDerived(value("audience"), value("title"), "audience"));
+    const follows = takenIds && (value("title") === "" || isDerivedId(value("audience"), value("title"), "audience"));
     put("title", title);
-    if (follows) put("audience", freeId(slug(title, "audience"), takenIds));
+    if (follows) put("audience", firstUnusedId(slugify(title, "audience"), takenIds));
   };
   return (
     <>
@@ -108,7 +108,13 @@ export function AudienceForm({ workspace, values, takenIds, edit }: FormProps) {
         <div className={style.stack}>
           {asExpression ? (
             <div className={style.line}>
-              <Input code rows={4} aria-label="Expression" value={value("when")} commit={(when) => put("when", when)} />
+              <CommittingInput
+                code
+                rows={4}
+                aria-label="Expression"
+                value={value("when")}
+                commit={(when) => put("when", when)}
+              />
             </div>
           ) : (
             <ConditionRows

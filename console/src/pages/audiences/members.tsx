@@ -19,7 +19,7 @@ import { startDownload } from "../../api/customers/start-download";
 import type { Cell } from "../../components/csv";
 import { OperationError } from "../../format/api-error";
 import { toDate } from "../../format/times";
-import { WHY_FIELD } from "./why";
+import { WHY_INPUT_NAME } from "./why";
 
 const pageSize = 50;
 
@@ -41,7 +41,7 @@ function consentLabel({ consent }: AudienceCustomer, otherwise = "No opt-out"): 
 }
 
 /** The headings and rows of the file, with a column for each attribute. */
-async function allMembers(workspace: string, name: string): Promise<Cell[][]> {
+async function fetchMemberExportRows(workspace: string, name: string): Promise<Cell[][]> {
   await startDownload(workspace, "AUDIENCE_MEMBERS", name);
   const { items } = await listMembers(workspace, name, { most: Number.POSITIVE_INFINITY, attributes: true }).catch(
     (error: unknown) => Promise.reject(new OperationError(toApiError(error))),
@@ -63,13 +63,13 @@ async function allMembers(workspace: string, name: string): Promise<Cell[][]> {
   return [["Customer", "Identifier", "Other identifiers", "Joined (UTC)", "Consent", ...attributes], ...rows];
 }
 
-interface MembersProps {
+interface MembersPanelProps {
   workspace: string;
   audience: Audience;
   explain: (customer: string) => void;
 }
 
-export function Members({ workspace, audience: { name, revision, members }, explain }: MembersProps) {
+export function MembersPanel({ workspace, audience: { name, revision, members }, explain }: MembersPanelProps) {
   // A page token expires when the audience is edited.
   const pager = usePager(String(revision));
   const from = pager.token;
@@ -100,7 +100,7 @@ export function Members({ workspace, audience: { name, revision, members }, expl
           aria-label={`Why is ${row.identifiers[0]?.value} a member?`}
           onClick={() => {
             explain(customerKey(row).replace(/^email=/, ""));
-            document.querySelector<HTMLElement>(`[name="${WHY_FIELD}"]`)?.focus();
+            document.querySelector<HTMLElement>(`[name="${WHY_INPUT_NAME}"]`)?.focus();
           }}
         >
           Why
@@ -113,7 +113,7 @@ export function Members({ workspace, audience: { name, revision, members }, expl
     <Panel
       title="Members"
       flush
-      beside={!isEmpty && <SaveTable file={name} cells={() => allMembers(workspace, name)} />}
+      beside={!isEmpty && <SaveTable file={name} cells={() => fetchMemberExportRows(workspace, name)} />}
     >
       <ReadResult read={read}>
         {(page) =>

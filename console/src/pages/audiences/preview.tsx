@@ -9,7 +9,7 @@ import style from "./audiences.module.css";
 import { customerKey } from "./members";
 
 /** Each page takes the server about a second. After this many, the counts are estimated. */
-const quickPages = 2;
+const QUICK_PREVIEW_PAGES = 2;
 
 /** Counts once the text has stopped changing. Nothing is counted while it is undefined. */
 export function usePreview(workspace: string, text: string | undefined) {
@@ -21,7 +21,12 @@ export function usePreview(workspace: string, text: string | undefined) {
     async (signal) => ({
       text: settled,
       isExact,
-      counts: await previewAudience(workspace, settled, isExact ? Number.POSITIVE_INFINITY : quickPages, signal),
+      counts: await previewAudience(
+        workspace,
+        settled,
+        isExact ? Number.POSITIVE_INFINITY : QUICK_PREVIEW_PAGES,
+        signal,
+      ),
     }),
     { every: false, keep: 2, when: settled !== "" },
   );
@@ -44,20 +49,20 @@ function formatEstimate({ nextPageToken, progress }: PreviewAudienceResponse, co
     : `about ${formatNumber(Number((Number(count) / progress).toPrecision(2)))}`;
 }
 
-export const changeWords = (counts: PreviewAudienceResponse) =>
+export const describeMembershipChange = (counts: PreviewAudienceResponse) =>
   `Saving adds ${formatEstimate(counts, counts.added)} ${counts.added === 1n ? "member" : "members"} and removes ${formatEstimate(counts, counts.removed)}.` +
   (counts.exits > 0n
     ? ` This ends ${formatEstimate(counts, counts.exits)} ${counts.exits === 1n ? "journey" : "journeys"} in progress at the next step.`
     : "");
 
-export const errorsOf = ({ problems }: Pick<PreviewAudienceResponse, "problems">) =>
+export const previewErrors = ({ problems }: Pick<PreviewAudienceResponse, "problems">) =>
   problems
     .filter(({ warning }) => !warning)
     .map(({ path, message }) =>
       toSentence(path === "when" ? `the condition ${message}` : [path, message].filter(Boolean).join(": ")),
     );
 
-function Counts({ counts, isSaved }: { counts: PreviewAudienceResponse; isSaved: boolean }) {
+function PreviewCounts({ counts, isSaved }: { counts: PreviewAudienceResponse; isSaved: boolean }) {
   const { members, customers, unknown, unreadable, unreadableIn, errors, error, samples, problems } = counts;
   return (
     <>
@@ -65,7 +70,7 @@ function Counts({ counts, isSaved }: { counts: PreviewAudienceResponse; isSaved:
         <b>{formatEstimate(counts, members)}</b> of {formatEstimate(counts, customers)}{" "}
         {customers === 1n ? "customer" : "customers"}
       </p>
-      {isSaved && counts.added + counts.removed + counts.exits > 0n && <p>{changeWords(counts)}</p>}
+      {isSaved && counts.added + counts.removed + counts.exits > 0n && <p>{describeMembershipChange(counts)}</p>}
       {unknown > unreadable && (
         <MutedText>
           Of the rest, {formatEstimate(counts, unknown - unreadable)} {unknown - unreadable === 1n ? "has" : "have"} a
@@ -104,15 +109,15 @@ function Counts({ counts, isSaved }: { counts: PreviewAudienceResponse; isSaved:
   );
 }
 
-export function Preview({ preview, isSaved }: { preview: ReturnType<typeof usePreview>; isSaved: boolean }) {
+export function AudiencePreview({ preview, isSaved }: { preview: ReturnType<typeof usePreview>; isSaved: boolean }) {
   const { read, isBlank, current, isCounting, countExactly } = preview;
   const counts = read.data?.counts;
   const body = () => {
     if (isBlank) return <MutedText>Complete the conditions to see who matches.</MutedText>;
     if (read.error) return <ErrorBox error={read.error} again={read.again} />;
     if (!counts) return <LoadingSkeleton what="Counting" />;
-    const errors = errorsOf(counts);
-    if (errors.length === 0) return <Counts counts={counts} isSaved={isSaved} />;
+    const errors = previewErrors(counts);
+    if (errors.length === 0) return <PreviewCounts counts={counts} isSaved={isSaved} />;
     return errors.map((text) => (
       <Notice key={text} tone="bad">
         {text}

@@ -3,14 +3,14 @@ import { useState } from "react";
 import { navigate } from "../../routing";
 import { call, callWrite, Journeys, useApiQuery, useRead } from "../../api";
 import { audienceTitle } from "../../api/audiences/audience-list";
-import { type Audience, Audiences, countTimeout } from "../../api/audiences/audiences";
+import { type Audience, Audiences, COUNT_TIMEOUT_MS } from "../../api/audiences/audiences";
 import { Checkbox, ConfirmDialog, MoreOptions, SelectField, ReadResult, useActorFields } from "../../components";
 import { ReachSummary, useRecipientLimit } from "../../components/reach";
-import { newId } from "../../format/ids";
+import { newIdempotencyId } from "../../format/ids";
 import { pluralise } from "../../format/numbers";
 import { journeyTitle } from "../../format/states";
 
-export function StartJourney({
+export function StartJourneyDialog({
   workspace,
   audience,
   close,
@@ -20,14 +20,14 @@ export function StartJourney({
   close: () => void;
 }) {
   const who = useActorFields({ why: false });
-  const [id] = useState(newId);
+  const [id] = useState(newIdempotencyId);
   const [journey, setJourney] = useState("");
   const [again, setAgain] = useState(false);
   const journeys = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys ?? [];
   const request = { workspace, audience: audience.name, journey, again };
   const read = useApiQuery(
     ["enrolment", id, journey, again],
-    (signal) => call(Audiences.method.enrolAudience, request, signal, countTimeout),
+    (signal) => call(Audiences.method.enrolAudience, request, signal, COUNT_TIMEOUT_MS),
     { every: false, when: journey !== "" },
   );
   const reach = read.data?.reach;
@@ -35,7 +35,7 @@ export function StartJourney({
   const act = async () => {
     ceiling.freeze();
     const start = { ...request, id, atMost: ceiling.value, actor: who.actor() };
-    const { batch } = await callWrite(Audiences.method.enrolAudience, start, countTimeout);
+    const { batch } = await callWrite(Audiences.method.enrolAudience, start, COUNT_TIMEOUT_MS);
     navigate({ page: "batches", number: Number(batch?.number) });
   };
   return (

@@ -1,7 +1,7 @@
 // An audience's state, and what uses it.
 import { Link } from "../../routing";
 import { type Audience, AudienceState } from "../../api/audiences/audiences";
-import type { Titles } from "../../api/journeys/titles";
+import type { TitleLookup } from "../../api/journeys/titles";
 import { Notice, MutedText, Tag } from "../../components";
 import { pluralise } from "../../format/numbers";
 import style from "./audiences.module.css";
@@ -19,7 +19,13 @@ export const IncompleteNotice = ({ shards = [] }: { shards: readonly number[] | 
     <Notice tone="warn">Members cannot be counted: {pluralise(shards.length, "shard")} unavailable.</Notice>
   );
 
-export function UsedBy({ audience: { journeys, broadcast }, titles }: { audience: Audience; titles: Titles }) {
+export function AudienceUsage({
+  audience: { journeys, broadcast },
+  titles,
+}: {
+  audience: Audience;
+  titles: TitleLookup;
+}) {
   if (journeys.length === 0 && broadcast === "") return <MutedText>Not in use</MutedText>;
   return (
     <span className={style.cell}>

@@ -22,9 +22,9 @@ import { formatTimePhrase, toMicros, formatDateTime } from "../../format/times";
 import style from "./audiences.module.css";
 
 /** The name of the input, for buttons that fill it in. */
-export const WHY_FIELD = "explained-customer";
+export const WHY_INPUT_NAME = "explained-customer";
 
-const states: Partial<Record<Condition_State, readonly [string, Tone, IconName]>> = {
+const conditionStateStyles: Partial<Record<Condition_State, readonly [string, Tone, IconName]>> = {
   [Condition_State.HOLDS]: ["met", "good", "check"],
   [Condition_State.DOES_NOT_HOLD]: ["not met", "warn", "cross"],
   [Condition_State.ERROR]: ["error", "bad", "warning"],
@@ -68,7 +68,7 @@ const withLocalTimes = (text: string) =>
   );
 
 function ConditionPart({ part: { source, state, detail } }: { part: Condition }) {
-  const [label, tone, icon] = states[state] ?? ["unknown", "quiet", "question"];
+  const [label, tone, icon] = conditionStateStyles[state] ?? ["unknown", "quiet", "question"];
   return (
     <li>
       <span title={source}>{audienceLabel(source)}</span>
@@ -80,7 +80,7 @@ function ConditionPart({ part: { source, state, detail } }: { part: Condition })
   );
 }
 
-function Explanation({ why }: { why: WhyAudienceResponse }) {
+function MembershipExplanation({ why }: { why: WhyAudienceResponse }) {
   const parts = why.parts.length > 0 ? why.parts : why.condition ? [why.condition] : [];
   return (
     <>
@@ -101,14 +101,14 @@ function Explanation({ why }: { why: WhyAudienceResponse }) {
   );
 }
 
-interface WhyProps {
+interface MembershipExplainerProps {
   workspace: string;
   name: string;
   typed: string;
   type: (text: string) => void;
 }
 
-export function MembershipExplainer({ workspace, name, typed, type }: WhyProps) {
+export function MembershipExplainer({ workspace, name, typed, type }: MembershipExplainerProps) {
   const id = useId();
   const wanted = useDebounced(typed.trim(), 300);
   const found = (useCustomerSearch(workspace, typed).data?.customers ?? []).flatMap(
@@ -127,7 +127,7 @@ export function MembershipExplainer({ workspace, name, typed, type }: WhyProps) 
       <div className={style.stack}>
         <TextField
           label="Customer"
-          name={WHY_FIELD}
+          name={WHY_INPUT_NAME}
           placeholder="Email address, or name=value"
           hint={
             read.error?.missing
@@ -146,7 +146,7 @@ export function MembershipExplainer({ workspace, name, typed, type }: WhyProps) 
           )}
         </datalist>
         {read.error && !read.error.missing && <ErrorBox error={read.error} again={read.again} />}
-        {read.data && <Explanation why={read.data} />}
+        {read.data && <MembershipExplanation why={read.data} />}
       </div>
     </Panel>
   );

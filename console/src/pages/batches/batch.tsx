@@ -1,7 +1,7 @@
 // One batch: what it does, how far it is, and the result for each record.
 import { useState } from "react";
 import { Link } from "../../routing";
-import { statusLabel, statusWord, type TimeRange, toApiError, useApiQuery, useRead } from "../../api";
+import { statusLabel, toStatusKeyword, type TimeRange, toApiError, useApiQuery, useRead } from "../../api";
 import {
   type Batch,
   Batches,
@@ -11,13 +11,13 @@ import {
   listResults,
   processedCount,
 } from "../../api/executions/batches";
-import { type Titles, useTitles } from "../../api/journeys/titles";
+import { type TitleLookup, useTitles } from "../../api/journeys/titles";
 import { startDownload } from "../../api/customers/start-download";
 import {
   CliEquivalent,
   buttonClass,
   SaveTable,
-  savedCells,
+  toExportRows,
   ChoiceGroup,
   type Column,
   EmptyState,
@@ -31,15 +31,15 @@ import {
 } from "../../components";
 import { OperationError } from "../../format/api-error";
 import { pluralise, formatNumber } from "../../format/numbers";
-import { toSentence, titleOf } from "../../format/states";
+import { toSentence, humaniseId } from "../../format/states";
 import { formatDateTime } from "../../format/times";
 import style from "./batches.module.css";
-import { Controls, Progress, StateTag } from "./status";
+import { BatchControls, BatchProgress, StateTag } from "./status";
 
 /** How many results the page shows. The file has all of them. */
 const MAX_SHOWN_RESULTS = 100;
 
-const outcomes = {
+const outcomesByName = {
   all: BatchOutcome.UNSPECIFIED,
   done: BatchOutcome.DONE,
   skipped: BatchOutcome.SKIPPED,
@@ -47,11 +47,11 @@ const outcomes = {
   cancelled: BatchOutcome.CANCELLED,
   pending: BatchOutcome.PENDING,
 } as const;
-type Outcome = keyof typeof outcomes;
-const outcomeNames = Object.keys(outcomes) as Outcome[];
-const nameOf = (outcome: BatchOutcome) => outcomeNames.find((name) => outcomes[name] === outcome) ?? "";
+type OutcomeName = keyof typeof outcomesByName;
+const outcomeNames = Object.keys(outcomesByName) as OutcomeName[];
+const outcomeName = (outcome: BatchOutcome) => outcomeNames.find((name) => outcomesByName[name] === outcome) ?? "";
 
-function countsOf(batch: Batch): Record<Outcome, bigint> {
+function countsByOutcome(batch: Batch): Record<OutcomeName, bigint> {
   const { done = 0n, skipped = 0n, refused = 0n, cancelled = 0n } = batch.counts ?? {};
   const all = batch.total ?? 0n;
   return { all, done, skipped, refused, cancelled, pending: all - processedCount(batch) - cancelled };
@@ -62,22 +62,22 @@ const formatPeriod = ({ from, to }: TimeRange) =>
     .filter(Boolean)
     .join(" ");
 
-function describeSelection({ filter, operation, namedCustomers, namedExecutions }: Batch, titles: Titles): string {
+function describeSelection({ filter, operation, namedCustomers, namedExecutions }: Batch, titles: TitleLookup): string {
   if (operation?.operation.case === "enrol") {
     const { audience, broadcast } = operation.operation.value;
-    return audience === "" ? `Recipients of ${titleOf(broadcast)}` : `Members of ${titleOf(audience)}`;
+    return audience === "" ? `Recipients of ${humaniseId(broadcast)}` : `Members of ${humaniseId(audience)}`;
   }
   // A stage name has one title only within one journey.
   const journey = filter?.journeys.length === 1 ? filter.journeys[0] : undefined;
-  const stage = (name: string) => (journey === undefined ? titleOf(name) : titles.stage(journey, name));
+  const stage = (name: string) => (journey === undefined ? humaniseId(name) : titles.stage(journey, name));
   const flag = (value: boolean | undefined) => (value === undefined ? [] : [value ? "yes" : "no"]);
   const parts: [string, readonly (string | number)[] | undefined][] = [
     ["journey", filter?.journeys.map(titles.journey)],
     ["version", filter?.versions],
     ["stage", filter?.stages.map(stage)],
-    ["status", filter?.statuses.map((status) => statusLabel(statusWord(status)))],
+    ["status", filter?.statuses.map((status) => statusLabel(toStatusKeyword(status)))],
     ["outcome", filter?.outcomes],
-    ["audience", filter?.audiences.map(titleOf)],
+    ["audience", filter?.audiences.map(humaniseId)],
     ["incident", flag(filter?.incident)],
     ["overdue", flag(filter?.overdue)],
     ["stalled", flag(filter?.stalled)],
@@ -95,7 +95,7 @@ function describeSelection({ filter, operation, namedCustomers, namedExecutions 
   return given.length > 0 ? given.join(" · ") : "All records";
 }
 
-const columns: Column<BatchResult>[] = [
+const resultColumns: Column<BatchResult>[] = [
   {
     key: "customer",
     title: "Customer",
@@ -117,8 +117,8 @@ const columns: Column<BatchResult>[] = [
   {
     key: "result",
     title: "Result",
-    render: (row) => titleOf(nameOf(row.outcome)),
-    saved: [["Result", (row) => nameOf(row.outcome)]],
+    render: (row) => humaniseId(outcomeName(row.outcome)),
+    saved: [["Result", (row) => outcomeName(row.outcome)]],
   },
   {
     key: "reason",
@@ -128,24 +128,24 @@ const columns: Column<BatchResult>[] = [
   },
 ];
 
-function Results({ workspace, batch }: { workspace: string; batch: Batch }) {
-  const [outcome, setOutcome] = useState<Outcome>("all");
-  const counts = countsOf(batch);
+function BatchResults({ workspace, batch }: { workspace: string; batch: Batch }) {
+  const [outcome, setOutcome] = useState<OutcomeName>("all");
+  const counts = countsByOutcome(batch);
   const read = useApiQuery(
     ["batch results", workspace, String(batch.number), outcome, batch.state],
-    (signal) => listResults(workspace, batch.number, outcomes[outcome], MAX_SHOWN_RESULTS, signal),
+    (signal) => listResults(workspace, batch.number, outcomesByName[outcome], MAX_SHOWN_RESULTS, signal),
     { every: batch.endedAt === undefined && 3_000, keep: 4 },
   );
   const cells = async () => {
     await startDownload(workspace, "BATCH_RESULTS", String(batch.number));
-    return listResults(workspace, batch.number, outcomes[outcome]).then(
-      ({ results }) => savedCells(columns, results),
+    return listResults(workspace, batch.number, outcomesByName[outcome]).then(
+      ({ results }) => toExportRows(resultColumns, results),
       (error: unknown) => Promise.reject(new OperationError(toApiError(error))),
     );
   };
   const options = outcomeNames
     .filter((name) => name === outcome || name === "all" || counts[name] > 0n)
-    .map((name) => [name, `${titleOf(name)} (${formatNumber(counts[name])})`] as const);
+    .map((name) => [name, `${humaniseId(name)} (${formatNumber(counts[name])})`] as const);
   return (
     <Panel
       title="Results"
@@ -162,7 +162,12 @@ function Results({ workspace, batch }: { workspace: string; batch: Batch }) {
                 <MutedText>{more && `Showing the first ${MAX_SHOWN_RESULTS}. The export has all of them.`}</MutedText>
                 <SaveTable file={`batch-${batch.number}`} cells={cells} />
               </div>
-              <Table caption="Results" columns={columns} rows={results} keyOf={(row) => String(results.indexOf(row))} />
+              <Table
+                caption="Results"
+                columns={resultColumns}
+                rows={results}
+                keyOf={(row) => String(results.indexOf(row))}
+              />
             </>
           )
         }
@@ -171,8 +176,8 @@ function Results({ workspace, batch }: { workspace: string; batch: Batch }) {
   );
 }
 
-function Details({ workspace, batch }: { workspace: string; batch: Batch }) {
-  const counts = countsOf(batch);
+function BatchDetails({ workspace, batch }: { workspace: string; batch: Batch }) {
+  const counts = countsByOutcome(batch);
   const titles = useTitles(workspace, batch.filter?.journeys);
   const totals = (["done", "skipped", "refused", "cancelled"] as const).filter((name) => counts[name] > 0n);
   return (
@@ -187,12 +192,12 @@ function Details({ workspace, batch }: { workspace: string; batch: Batch }) {
         <dl className={style.details}>
           <dt>Progress</dt>
           <dd>
-            <Progress batch={batch} />
+            <BatchProgress batch={batch} />
             {totals.length > 0 && <p>{totals.map((name) => `${formatNumber(counts[name])} ${name}`).join(", ")}</p>}
             {batch.reasons.map(({ outcome, reason, count }) => (
               <p key={`${outcome} ${reason}`}>
                 <MutedText>
-                  {formatNumber(count)} {nameOf(outcome)}: {reason}
+                  {formatNumber(count)} {outcomeName(outcome)}: {reason}
                 </MutedText>
               </p>
             ))}
@@ -215,7 +220,7 @@ function Details({ workspace, batch }: { workspace: string; batch: Batch }) {
           </dd>
         </dl>
       </Panel>
-      {batch.hasResults && <Results workspace={workspace} batch={batch} />}
+      {batch.hasResults && <BatchResults workspace={workspace} batch={batch} />}
       {!batch.hasResults && batch.total !== undefined && (
         <p>
           <MutedText>The results for individual records are no longer kept.</MutedText>
@@ -239,14 +244,14 @@ export function BatchPage({ workspace, id }: { workspace: string; id: number }) 
       beside={batch && <StateTag batch={batch} />}
       actions={
         <>
-          {batch && <Controls workspace={workspace} batch={batch} />}
+          {batch && <BatchControls workspace={workspace} batch={batch} />}
           <Link to={{ page: "batches" }} className={buttonClass()}>
             All batches
           </Link>
         </>
       }
     >
-      <ReadResult read={read}>{(found) => <Details workspace={workspace} batch={found} />}</ReadResult>
+      <ReadResult read={read}>{(found) => <BatchDetails workspace={workspace} batch={found} />}</ReadResult>
     </Page>
   );
 }

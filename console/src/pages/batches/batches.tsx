@@ -16,7 +16,7 @@ import {
 } from "../../components";
 import { formatNumber } from "../../format/numbers";
 import { BatchPage } from "./batch";
-import { Controls, Progress, StateTag } from "./status";
+import { BatchControls, BatchProgress, StateTag } from "./status";
 
 function BatchList({ workspace }: { workspace: string }) {
   const read = useRead(Batches.method.list, { workspace }, { every: 2_000 });
@@ -32,7 +32,7 @@ function BatchList({ workspace }: { workspace: string }) {
       ),
     },
     { key: "state", title: "State", render: (row) => <StateTag batch={row} /> },
-    { key: "progress", title: "Progress", render: (row) => <Progress batch={row} /> },
+    { key: "progress", title: "Progress", render: (row) => <BatchProgress batch={row} /> },
     {
       key: "refused",
       title: "Refused",
@@ -50,7 +50,7 @@ function BatchList({ workspace }: { workspace: string }) {
       key: "controls",
       title: "Actions",
       silent: true,
-      render: (row) => <Controls workspace={workspace} batch={row} small />,
+      render: (row) => <BatchControls workspace={workspace} batch={row} small />,
     },
   ];
   return (

@@ -24,7 +24,7 @@ import { bindInput } from "../../components/submit";
 import { formatNumber } from "../../format/numbers";
 import style from "./batches.module.css";
 
-const states: Record<BatchState, readonly [label: string, tone: Tone, icon: IconName]> = {
+const stateStyles: Record<BatchState, readonly [label: string, tone: Tone, icon: IconName]> = {
   [BatchState.UNSPECIFIED]: ["Unknown", "quiet", "question"],
   [BatchState.LISTING]: ["Listing records", "accent", "search"],
   [BatchState.RUNNING]: ["Running", "accent", "play"],
@@ -36,7 +36,7 @@ const states: Record<BatchState, readonly [label: string, tone: Tone, icon: Icon
 };
 
 export function StateTag({ batch }: { batch: Batch }) {
-  const [label, tone, icon] = states[batch.state] ?? states[BatchState.UNSPECIFIED];
+  const [label, tone, icon] = stateStyles[batch.state] ?? stateStyles[BatchState.UNSPECIFIED];
   return (
     <Tag tone={tone} icon={icon}>
       {label}
@@ -44,7 +44,7 @@ export function StateTag({ batch }: { batch: Batch }) {
   );
 }
 
-export function Progress({ batch }: { batch: Batch }) {
+export function BatchProgress({ batch }: { batch: Batch }) {
   if (batch.total === undefined) return null;
   if (batch.total === 0n) return <MutedText>No records</MutedText>;
   const done = processedCount(batch);
@@ -56,7 +56,7 @@ export function Progress({ batch }: { batch: Batch }) {
   );
 }
 
-const controls = {
+const controlTexts = {
   pause: {
     verb: "Pause",
     done: "paused",
@@ -73,17 +73,17 @@ const controls = {
     text: "The remaining records are left as they are. Changes that were already made are not undone.",
   },
 } as const;
-type Control = keyof typeof controls;
+type ControlAction = keyof typeof controlTexts;
 
 interface Props {
   workspace: string;
   batch: Batch;
 }
 
-function ControlDialog({ workspace, batch, control, close }: Props & { control: Control; close: () => void }) {
+function ControlDialog({ workspace, batch, control, close }: Props & { control: ControlAction; close: () => void }) {
   const who = useActorFields({ why: false });
   const [rate, setRate] = useState(String(batch.rate));
-  const { verb, done, text } = controls[control];
+  const { verb, done, text } = controlTexts[control];
   const act = async () => {
     const request = { workspace, number: batch.number, actor: who.actor() };
     await (control === "resume"
@@ -110,10 +110,10 @@ function ControlDialog({ workspace, batch, control, close }: Props & { control: 
   );
 }
 
-export function Controls({ workspace, batch, small }: Props & { small?: boolean }) {
+export function BatchControls({ workspace, batch, small }: Props & { small?: boolean }) {
   const can = usePermissions();
-  const [open, setOpen] = useState<Control>();
-  const offered: Control[] = [];
+  const [open, setOpen] = useState<ControlAction>();
+  const offered: ControlAction[] = [];
   if (batch.state === BatchState.LISTING || batch.state === BatchState.RUNNING) offered.push("pause", "cancel");
   if (batch.state === BatchState.PAUSED) {
     if (operationPermissions(batch.operation?.operation.case).every(can)) offered.push("resume");
@@ -123,7 +123,7 @@ export function Controls({ workspace, batch, small }: Props & { small?: boolean 
     <span className={style.controls}>
       {offered.map((control) => (
         <Button key={control} needs="executions.act" small={small} onClick={() => setOpen(control)}>
-          {controls[control].verb}…
+          {controlTexts[control].verb}…
         </Button>
       ))}
       {open && <ControlDialog workspace={workspace} batch={batch} control={open} close={() => setOpen(undefined)} />}

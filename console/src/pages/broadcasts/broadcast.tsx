@@ -2,7 +2,7 @@
 import { useId, useState } from "react";
 import { navigate, useCan } from "../../routing";
 import { call, callWrite, refreshAll, useApiQuery, useRead } from "../../api";
-import { Audiences, type Broadcast, BroadcastState, countTimeout } from "../../api/audiences/audiences";
+import { Audiences, type Broadcast, BroadcastState, COUNT_TIMEOUT_MS } from "../../api/audiences/audiences";
 import { Templates } from "../../api/messaging/templates";
 import {
   CliEquivalent,
@@ -23,11 +23,11 @@ import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
 import { broadcastTitle, toSentence } from "../../format/states";
 import { formatTimePhrase, zoneName } from "../../format/times";
 import style from "./broadcasts.module.css";
-import { Recipients } from "./recipients";
-import { type Content, ContentRows, Progress, StateTag } from "./status";
+import { RecipientsPanel } from "./recipients";
+import { type BroadcastChoices, ContentRows, BroadcastProgress, StateTag } from "./status";
 import { isDateTime, TimeFields } from "./steps";
 
-const controls = {
+const controlTexts = {
   pause: {
     verb: "Pause",
     done: "paused",
@@ -44,9 +44,9 @@ const controls = {
     text: "Emails that have not been sent yet are withdrawn. This cannot be undone.",
   },
 } as const;
-type Control = keyof typeof controls;
+type ControlAction = keyof typeof controlTexts;
 
-const controlsByState: Partial<Record<BroadcastState, readonly Control[]>> = {
+const controlsByState: Partial<Record<BroadcastState, readonly ControlAction[]>> = {
   [BroadcastState.SCHEDULED]: ["pause", "cancel"],
   [BroadcastState.SENDING]: ["pause", "cancel"],
   [BroadcastState.PAUSED]: ["resume", "cancel"],
@@ -57,9 +57,14 @@ interface Props {
   broadcast: Broadcast;
 }
 
-function ControlDialog({ workspace, broadcast, control, close }: Props & { control: Control; close: () => void }) {
+function ControlDialog({
+  workspace,
+  broadcast,
+  control,
+  close,
+}: Props & { control: ControlAction; close: () => void }) {
   const { name, content, listed, atMost } = broadcast;
-  const { verb, done, text } = controls[control];
+  const { verb, done, text } = controlTexts[control];
   const who = useActorFields({ why: false });
   const mustCount = control === "resume" && listed === undefined;
   const review = useApiQuery(
@@ -69,7 +74,7 @@ function ControlDialog({ workspace, broadcast, control, close }: Props & { contr
         Audiences.method.previewBroadcast,
         { workspace, content: content && { ...content, at: "", local: false } },
         signal,
-        countTimeout,
+        COUNT_TIMEOUT_MS,
       ),
     { every: false, when: mustCount },
   );
@@ -106,7 +111,7 @@ function ControlDialog({ workspace, broadcast, control, close }: Props & { contr
   );
 }
 
-function RescheduleDialog({ workspace, broadcast, old, close }: Props & { old: Content; close: () => void }) {
+function RescheduleDialog({ workspace, broadcast, old, close }: Props & { old: BroadcastChoices; close: () => void }) {
   const { name, state } = broadcast;
   // A time with an offset, from the command line, has to be entered again.
   const [content, setContent] = useState(old.at === "" || isDateTime(old.at) ? old : { ...old, at: "T" });
@@ -146,7 +151,7 @@ function RescheduleDialog({ workspace, broadcast, old, close }: Props & { old: C
   );
 }
 
-const resend = (resendOf: string, { audience, everyone, exclude, template, topic }: Content) =>
+const resend = (resendOf: string, { audience, everyone, exclude, template, topic }: BroadcastChoices) =>
   navigate({
     page: "new-broadcast",
     step: "message",
@@ -158,7 +163,7 @@ const resend = (resendOf: string, { audience, everyone, exclude, template, topic
     topic: topic || undefined,
   });
 
-function Results({ broadcast }: { broadcast: Broadcast }) {
+function BroadcastResults({ broadcast }: { broadcast: Broadcast }) {
   const { counts, listed, startsAt, endedAt, state } = broadcast;
   if (!counts || listed === undefined) {
     const when =
@@ -179,7 +184,7 @@ function Results({ broadcast }: { broadcast: Broadcast }) {
     </div>
   );
   return (
-    <Panel title="Results" beside={<Progress broadcast={broadcast} />}>
+    <Panel title="Results" beside={<BroadcastProgress broadcast={broadcast} />}>
       <div className={style.stack}>
         <dl className={style.numbers}>
           {figure("Sent", counts.sent)}
@@ -206,7 +211,7 @@ function Results({ broadcast }: { broadcast: Broadcast }) {
 }
 
 /** Sent emails are not stored, so this shows the template as it is now. */
-function Message({ workspace, name }: { workspace: string; name: string }) {
+function BroadcastMessage({ workspace, name }: { workspace: string; name: string }) {
   const read = useRead(Templates.method.preview, { workspace, name }, { every: false });
   return (
     <Panel title="Email" beside={<MutedText>The current template, with sample values</MutedText>}>
@@ -223,7 +228,7 @@ function Message({ workspace, name }: { workspace: string; name: string }) {
   );
 }
 
-function Details({ workspace, broadcast }: Props) {
+function BroadcastDetails({ workspace, broadcast }: Props) {
   const { name, note, missingShards, content, timeZone, atMost, createdAt, actor, endedAt } = broadcast;
   const mayList = useCan("executions.read");
   return (
@@ -232,10 +237,10 @@ function Details({ workspace, broadcast }: Props) {
       {missingShards.length > 0 && (
         <Notice tone="warn">The counts are incomplete: {pluralise(missingShards.length, "shard")} unavailable.</Notice>
       )}
-      <Results broadcast={broadcast} />
-      {mayList && !!broadcast.listed && <Recipients workspace={workspace} name={name} />}
+      <BroadcastResults broadcast={broadcast} />
+      {mayList && !!broadcast.listed && <RecipientsPanel workspace={workspace} name={name} />}
       <div className={style.columns}>
-        {content && <Message workspace={workspace} name={content.template} />}
+        {content && <BroadcastMessage workspace={workspace} name={content.template} />}
         <Panel title="Details">
           <dl className={style.details}>
             {content && <ContentRows workspace={workspace} content={content} zone={timeZone} />}
@@ -266,7 +271,7 @@ export function BroadcastPage({ workspace, name }: { workspace: string; name: st
   const read = useRead(Audiences.method.getBroadcast, { workspace, name }, { every: isSending ? 1_000 : 5_000 });
   const broadcast = read.data;
   if (isSending !== (broadcast?.state === BroadcastState.SENDING)) setSending(!isSending);
-  const [open, setOpen] = useState<Control | "reschedule">();
+  const [open, setOpen] = useState<ControlAction | "reschedule">();
   const close = () => setOpen(undefined);
   const { content, counts, listed, endedAt } = broadcast ?? {};
   const mayPublish = useCan("journeys.publish");
@@ -292,14 +297,14 @@ export function BroadcastPage({ workspace, name }: { workspace: string; name: st
               ?.filter((control) => control !== "resume" || mayPublish)
               .map((control) => (
                 <Button key={control} needs="executions.act" onClick={() => setOpen(control)}>
-                  {controls[control].verb}…
+                  {controlTexts[control].verb}…
                 </Button>
               ))}
           </>
         )
       }
     >
-      <ReadResult read={read}>{(found) => <Details workspace={workspace} broadcast={found} />}</ReadResult>
+      <ReadResult read={read}>{(found) => <BroadcastDetails workspace={workspace} broadcast={found} />}</ReadResult>
       {broadcast && content && open === "reschedule" && (
         <RescheduleDialog workspace={workspace} broadcast={broadcast} old={content} close={close} />
       )}

@@ -17,7 +17,7 @@ import {
 } from "../../components";
 import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
 import { broadcastTitle } from "../../format/states";
-import { formatDateTime, periodName, zoneName } from "../../format/times";
+import { formatDateTime, formatReportPeriod, zoneName } from "../../format/times";
 import { BroadcastPage } from "./broadcast";
 import { StateTag } from "./status";
 
@@ -66,7 +66,7 @@ function BroadcastList({ workspace }: { workspace: string }) {
       title: "Time",
       render: ({ content, startsAt, state }) =>
         content?.local ? (
-          `${periodName(content.at.slice(0, 10))}, ${content.at.slice(11, 16)} local time`
+          `${formatReportPeriod(content.at.slice(0, 10))}, ${content.at.slice(11, 16)} local time`
         ) : state === BroadcastState.SCHEDULED || state === BroadcastState.PAUSED ? (
           `${formatDateTime(startsAt)} (${zoneName()})`
         ) : (

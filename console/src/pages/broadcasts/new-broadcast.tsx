@@ -1,27 +1,36 @@
 // Creates a broadcast in four steps. The choices are in the address, so leaving the page to write the email loses nothing.
 import { type BroadcastStep, broadcastSteps, navigate, type WorkspaceRoute } from "../../routing";
 import { Button, Page } from "../../components";
-import { broadcastTitle, titleOf } from "../../format/states";
+import { broadcastTitle, humaniseId } from "../../format/states";
 import style from "./broadcasts.module.css";
-import { Review } from "./review";
-import type { Content } from "./status";
+import { ReviewStep } from "./review";
+import type { BroadcastChoices } from "./status";
 import { AudienceStep, isDateTime, MessagePreview, MessageStep, TimeStep } from "./steps";
 
 type NewBroadcastRoute = Extract<WorkspaceRoute, { page: "new-broadcast" }>;
 
-const forms = { audience: AudienceStep, message: MessageStep, time: TimeStep };
+const formsByStep = { audience: AudienceStep, message: MessageStep, time: TimeStep };
 
 export default function NewBroadcastPage({ place }: { place: NewBroadcastRoute }) {
   const { workspace, audience = "", template = "", topic = "", at = "", local = false } = place;
   const { everyone = false, exclude = [], resendOf = "" } = place;
-  const content: Content = { audience, everyone, exclude, resendOf, template, topic, at, local: local && at !== "" };
+  const content: BroadcastChoices = {
+    audience,
+    everyone,
+    exclude,
+    resendOf,
+    template,
+    topic,
+    at,
+    local: local && at !== "",
+  };
   // The first step that is incomplete, or the review.
   const furthest = [everyone || audience !== "", template !== "", at === "" || isDateTime(at), false].indexOf(false);
   const index = Math.min(furthest, broadcastSteps.indexOf(place.step ?? "audience"));
   const step = broadcastSteps[index] ?? "audience";
   const show = (next: BroadcastStep | undefined) => navigate({ ...place, step: next });
   const back = index > 0 && <Button onClick={() => show(broadcastSteps[index - 1])}>Back</Button>;
-  const Form = step === "review" ? undefined : forms[step];
+  const Form = step === "review" ? undefined : formsByStep[step];
   const title = resendOf === "" ? "New broadcast" : `Resend “${broadcastTitle(resendOf)}”`;
   return (
     <Page title={title} named={title}>
@@ -36,7 +45,7 @@ export default function NewBroadcastPage({ place }: { place: NewBroadcastRoute }
                 disabled={position > furthest}
                 onClick={() => show(one)}
               >
-                {position + 1}. {titleOf(one)}
+                {position + 1}. {humaniseId(one)}
               </button>
             </li>
           ))}
@@ -57,7 +66,7 @@ export default function NewBroadcastPage({ place }: { place: NewBroadcastRoute }
             {step === "message" && template !== "" && <MessagePreview workspace={workspace} content={content} />}
           </>
         ) : (
-          <Review key={JSON.stringify([workspace, content])} workspace={workspace} choices={content} back={back} />
+          <ReviewStep key={JSON.stringify([workspace, content])} workspace={workspace} choices={content} back={back} />
         )}
       </div>
     </Page>

@@ -16,11 +16,11 @@ import { Select } from "../../components/conditions/controls";
 import type { Cell } from "../../components/csv";
 import { MessageTable } from "../../components/message-table";
 import { OperationError } from "../../format/api-error";
-import { titleOf } from "../../format/states";
+import { humaniseId } from "../../format/states";
 import { toDate } from "../../format/times";
 import style from "./broadcasts.module.css";
 
-const filters = Object.values(MessageStatus)
+const statusFilters = Object.values(MessageStatus)
   .filter((status) => typeof status === "number")
   .map(
     (status) => [String(status), status === MessageStatus.UNSPECIFIED ? "All results" : statusTitle(status)] as const,
@@ -39,22 +39,25 @@ const columns: Column<MessageRecord>[] = [
   { key: "subject", title: "Subject", render: ({ subject }) => subject },
 ];
 
-const times = ["sent", "opened", "clicked", "bounced", "complained", "unsubscribed"] as const;
-const dateOf = (time: bigint | undefined) => (time === undefined ? undefined : toDate(time));
+const timestampedEvents = ["sent", "opened", "clicked", "bounced", "complained", "unsubscribed"] as const;
+const optionalDate = (time: bigint | undefined) => (time === undefined ? undefined : toDate(time));
 
-async function allRecipients(query: MessageQuery): Promise<Cell[][]> {
+async function fetchRecipientExportRows(query: MessageQuery): Promise<Cell[][]> {
   await startDownload(query.workspace, "CUSTOMERS");
   const { items } = await listMessages(query, Number.POSITIVE_INFINITY).catch((error: unknown) =>
     Promise.reject(new OperationError(toApiError(error))),
   );
   const rows = items.map((row) => {
     const texts: Cell[] = [row.customer?.value, row.address, statusTitle(row.status), row.reason];
-    return texts.concat(times.map((name) => dateOf(row[`${name}At`])));
+    return texts.concat(timestampedEvents.map((name) => optionalDate(row[`${name}At`])));
   });
-  return [["Customer", "Address", "Result", "Reason", ...times.map((name) => `${titleOf(name)} (UTC)`)], ...rows];
+  return [
+    ["Customer", "Address", "Result", "Reason", ...timestampedEvents.map((name) => `${humaniseId(name)} (UTC)`)],
+    ...rows,
+  ];
 }
 
-export function Recipients({ workspace, name }: { workspace: string; name: string }) {
+export function RecipientsPanel({ workspace, name }: { workspace: string; name: string }) {
   const [only, setOnly] = useState(MessageStatus.UNSPECIFIED);
   const query = { workspace, broadcast: name, only };
   const pager = usePager(JSON.stringify(query));
@@ -74,8 +77,13 @@ export function Recipients({ workspace, name }: { workspace: string; name: strin
       flush
       beside={
         <div className={style.tools}>
-          <Select aria-label="Result" value={String(only)} options={filters} choose={(next) => setOnly(Number(next))} />
-          <SaveTable file={name} cells={() => allRecipients(query)} />
+          <Select
+            aria-label="Result"
+            value={String(only)}
+            options={statusFilters}
+            choose={(next) => setOnly(Number(next))}
+          />
+          <SaveTable file={name} cells={() => fetchRecipientExportRows(query)} />
         </div>
       }
     >

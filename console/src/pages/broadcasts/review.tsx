@@ -3,7 +3,7 @@ import { type ReactNode, useId, useRef, useState } from "react";
 import { navigate } from "../../routing";
 import { call, callWrite, refreshAll, useApiQuery } from "../../api";
 import { useAudiences } from "../../api/audiences/audience-list";
-import { Audiences, AudienceState, countTimeout } from "../../api/audiences/audiences";
+import { Audiences, AudienceState, COUNT_TIMEOUT_MS } from "../../api/audiences/audiences";
 import {
   announce,
   CliEquivalent,
@@ -24,21 +24,21 @@ import { OperationError, localRefusal } from "../../format/api-error";
 import { pluralise } from "../../format/numbers";
 import { shellQuote } from "../../format/shell";
 import { toSentence } from "../../format/states";
-import { dayKey, now } from "../../format/times";
+import { dayKey, nowMicros } from "../../format/times";
 import style from "./broadcasts.module.css";
-import { type Content, ContentRows } from "./status";
+import { type BroadcastChoices, ContentRows } from "./status";
 import { SampleError, useSample } from "./steps";
 
-const isName = (text: string) => /^[a-z][a-z0-9_-]{0,47}$/.test(text);
+const isBroadcastName = (text: string) => /^[a-z][a-z0-9_-]{0,47}$/.test(text);
 
 /** The same email on the same day gets the same name, so that it is not sent twice by accident. */
-const proposeName = ({ template, at, resendOf }: Content) =>
+const suggestBroadcastName = ({ template, at, resendOf }: BroadcastChoices) =>
   `${template
     .toLowerCase()
     .replace(/[^a-z0-9_-]/g, "-")
-    .slice(0, resendOf ? 30 : 37)}${resendOf && "-resend"}-${at.slice(0, 10) || dayKey(now())}`;
+    .slice(0, resendOf ? 30 : 37)}${resendOf && "-resend"}-${at.slice(0, 10) || dayKey(nowMicros())}`;
 
-const nameTaken = (name: string) =>
+const nameTakenError = (name: string) =>
   new OperationError(
     localRefusal(
       `The broadcast ${name} already exists`,
@@ -46,7 +46,7 @@ const nameTaken = (name: string) =>
     ),
   );
 
-function cliCommand(name: string, content: Content, atMost: bigint | undefined) {
+function cliCommand(name: string, content: BroadcastChoices, atMost: bigint | undefined) {
   const { audience, everyone, exclude, resendOf, template, topic, at, local, oncePerAddress } = content;
   const flags = Object.entries({
     audience,
@@ -64,11 +64,19 @@ function cliCommand(name: string, content: Content, atMost: bigint | undefined) 
   return ["sojourn broadcast send", shellQuote(name), ...given].join(" ");
 }
 
-export function Review({ workspace, choices, back }: { workspace: string; choices: Content; back: ReactNode }) {
+export function ReviewStep({
+  workspace,
+  choices,
+  back,
+}: {
+  workspace: string;
+  choices: BroadcastChoices;
+  back: ReactNode;
+}) {
   const [oncePerAddress, setOncePerAddress] = useState(true);
   const content = { ...choices, oncePerAddress };
   const who = useActorFields({ why: false });
-  const [name, setName] = useState(() => proposeName(content));
+  const [name, setName] = useState(() => suggestBroadcastName(content));
   const isComputing = useAudiences(workspace, 3_000).data?.audiences.some(
     (one) => one.state === AudienceState.COMPUTING && [content.audience, ...content.exclude].includes(one.name),
   );
@@ -76,7 +84,7 @@ export function Review({ workspace, choices, back }: { workspace: string; choice
   // `useId` in the key bypasses the cache, so recipients are recounted whenever this step opens.
   const read = useApiQuery(
     ["broadcast review", useId(), oncePerAddress],
-    (signal) => call(Audiences.method.previewBroadcast, { workspace, content }, signal, countTimeout),
+    (signal) => call(Audiences.method.previewBroadcast, { workspace, content }, signal, COUNT_TIMEOUT_MS),
     { every: false, when: !isComputing },
   );
   // The option is unavailable until the cluster's upgrade is finished.
@@ -96,19 +104,23 @@ export function Review({ workspace, choices, back }: { workspace: string; choice
   const send = useWrite(async () => {
     ceiling.freeze();
     const request = { workspace, name, content, atMost: ceiling.value, actor: who.actor() };
-    const { duplicate } = await callWrite(Audiences.method.sendBroadcast, request, countTimeout).catch(
+    const { duplicate } = await callWrite(Audiences.method.sendBroadcast, request, COUNT_TIMEOUT_MS).catch(
       (error: OperationError) => {
         if (error.apiError.unknown) unanswered.current.add(name);
-        throw error.apiError.cause === "exists" ? nameTaken(name) : error;
+        throw error.apiError.cause === "exists" ? nameTakenError(name) : error;
       },
     );
-    if (duplicate && !unanswered.current.has(name)) throw nameTaken(name);
+    if (duplicate && !unanswered.current.has(name)) throw nameTakenError(name);
     announce(isNow ? "Broadcast started" : "Broadcast scheduled");
     navigate({ page: "broadcasts", name }, true);
     void refreshAll();
   });
   const isReady =
-    reach && (reach.reached > 0n || !isNow) && ceiling.value !== undefined && isName(name) && who.needs.length === 0;
+    reach &&
+    (reach.reached > 0n || !isNow) &&
+    ceiling.value !== undefined &&
+    isBroadcastName(name) &&
+    who.needs.length === 0;
   const verb = `${isNow ? "Send to" : "Schedule for"} ${reach ? pluralise(reach.reached, "customer") : "members"}`;
   return (
     <>
@@ -154,14 +166,14 @@ export function Review({ workspace, choices, back }: { workspace: string; choice
             }
           </ReadResult>
           <SampleError sample={sample.data} />
-          <MoreOptions needed={!isName(name) || !!send.error || (!!reach && ceiling.value === undefined)}>
+          <MoreOptions needed={!isBroadcastName(name) || !!send.error || (!!reach && ceiling.value === undefined)}>
             <div className={style.pair}>
               <TextField
                 code
                 label="Broadcast name"
                 hint="A name can be used only once, which prevents duplicate sends."
                 error={
-                  isName(name)
+                  isBroadcastName(name)
                     ? undefined
                     : "Use up to 48 lowercase letters, digits, hyphens and underscores, starting with a letter."
                 }

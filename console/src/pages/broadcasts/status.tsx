@@ -5,11 +5,11 @@ import { type Broadcast, type BroadcastContent, BroadcastState } from "../../api
 import { useTopics } from "../../api/messaging/topics";
 import { type IconName, Tag, type Tone } from "../../components";
 import { formatList, formatNumber } from "../../format/numbers";
-import { broadcastTitle, titleOf } from "../../format/states";
+import { broadcastTitle, humaniseId } from "../../format/states";
 import { formatDay, toMicros, parseDay } from "../../format/times";
 import style from "./broadcasts.module.css";
 
-const states: Record<BroadcastState, readonly [label: string, tone: Tone, icon: IconName]> = {
+const stateStyles: Record<BroadcastState, readonly [label: string, tone: Tone, icon: IconName]> = {
   [BroadcastState.UNSPECIFIED]: ["Unknown", "quiet", "question"],
   [BroadcastState.SCHEDULED]: ["Scheduled", "accent", "calendar"],
   [BroadcastState.SENDING]: ["Sending", "accent", "play"],
@@ -20,7 +20,7 @@ const states: Record<BroadcastState, readonly [label: string, tone: Tone, icon: 
 };
 
 export function StateTag({ broadcast }: { broadcast: Broadcast }) {
-  const [label, tone, icon] = states[broadcast.state] ?? states[BroadcastState.UNSPECIFIED];
+  const [label, tone, icon] = stateStyles[broadcast.state] ?? stateStyles[BroadcastState.UNSPECIFIED];
   return (
     <Tag tone={tone} icon={icon}>
       {label}
@@ -28,7 +28,7 @@ export function StateTag({ broadcast }: { broadcast: Broadcast }) {
   );
 }
 
-export function Progress({ broadcast: { name, listed, counts } }: { broadcast: Broadcast }) {
+export function BroadcastProgress({ broadcast: { name, listed, counts } }: { broadcast: Broadcast }) {
   if (!listed || !counts) return null;
   const done = listed - counts.waiting;
   return (
@@ -39,7 +39,7 @@ export function Progress({ broadcast: { name, listed, counts } }: { broadcast: B
   );
 }
 
-export type Content = Pick<
+export type BroadcastChoices = Pick<
   BroadcastContent,
   "audience" | "everyone" | "exclude" | "resendOf" | "template" | "topic" | "at" | "local"
 > & {
@@ -47,7 +47,7 @@ export type Content = Pick<
 };
 
 /** "Tuesday 5 January 2027 at 09:00, in each customer’s time zone". `zone` is the workspace's. */
-export function timeWords({ at, local }: Pick<Content, "at" | "local">, zone: string): string {
+export function describeSendTime({ at, local }: Pick<BroadcastChoices, "at" | "local">, zone: string): string {
   if (at === "") return "Immediately";
   const [, date = "", time] = /^(.{10})T(\d\d:\d\d(?::\d\d)?)$/.exec(at) ?? [];
   const start = parseDay(date);
@@ -58,7 +58,15 @@ export function timeWords({ at, local }: Pick<Content, "at" | "local">, zone: st
 }
 
 /** The rows of a description list that say what is sent, to whom and when. */
-export function ContentRows({ workspace, content, zone }: { workspace: string; content: Content; zone: string }) {
+export function ContentRows({
+  workspace,
+  content,
+  zone,
+}: {
+  workspace: string;
+  content: BroadcastChoices;
+  zone: string;
+}) {
   const { audience, everyone, exclude, resendOf, template, topic } = content;
   const audienceTitle = useAudienceTitles(workspace);
   const topics = new Map(useTopics(workspace));
@@ -90,7 +98,7 @@ export function ContentRows({ workspace, content, zone }: { workspace: string; c
       )}
       <dt>Message</dt>
       <dd>
-        <Link to={{ page: "template", name: template }}>{titleOf(template)}</Link>
+        <Link to={{ page: "template", name: template }}>{humaniseId(template)}</Link>
       </dd>
       {topic !== "" && (
         <>
@@ -99,7 +107,7 @@ export function ContentRows({ workspace, content, zone }: { workspace: string; c
         </>
       )}
       <dt>Time</dt>
-      <dd>{timeWords(content, zone)}</dd>
+      <dd>{describeSendTime(content, zone)}</dd>
     </>
   );
 }

@@ -12,19 +12,19 @@ import { EmailView } from "../../components/email/email";
 import { emailWithSamples } from "../../document/samples";
 import { audienceLabel } from "../../document/measure";
 import { pluralise } from "../../format/numbers";
-import { toSentence, titleOf } from "../../format/states";
+import { toSentence, humaniseId } from "../../format/states";
 import { dayKey, toMicros, parseDay } from "../../format/times";
 import style from "./broadcasts.module.css";
-import { type Content, timeWords } from "./status";
+import { type BroadcastChoices, describeSendTime } from "./status";
 
 interface StepProps {
   workspace: string;
-  content: Content;
-  choose: (choices: Partial<Content>) => void;
+  content: BroadcastChoices;
+  choose: (choices: Partial<BroadcastChoices>) => void;
 }
 
 /** No audience can have this name. */
-const EVERYONE = "*";
+const EVERYONE_OPTION = "*";
 
 /** The broadcast that is being resent, if any. */
 const useOriginal = (workspace: string, name: string) =>
@@ -54,11 +54,11 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
                   ? "All customers who have an email address."
                   : chosen && `Condition: ${signals.within(audienceLabel(chosen.when))}`
               }
-              value={everyone ? EVERYONE : (chosen?.name ?? "")}
+              value={everyone ? EVERYONE_OPTION : (chosen?.name ?? "")}
               onChange={({ target: { value } }) =>
                 choose({
-                  everyone: value === EVERYONE,
-                  audience: value === EVERYONE ? undefined : value,
+                  everyone: value === EVERYONE_OPTION,
+                  audience: value === EVERYONE_OPTION ? undefined : value,
                   exclude: without(value),
                 })
               }
@@ -66,7 +66,7 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
               <option value="" disabled>
                 Choose an audience
               </option>
-              <option value={EVERYONE}>Everyone</option>
+              <option value={EVERYONE_OPTION}>Everyone</option>
               {audiences.map((one) => (
                 <option key={one.name} value={one.name}>
                   {audienceTitle(one)} (
@@ -122,7 +122,7 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
 }
 
 /** The email as one of the members would get it. */
-export function useSample(workspace: string, { audience, everyone, template }: Content) {
+export function useSample(workspace: string, { audience, everyone, template }: BroadcastChoices) {
   return useApiQuery(
     ["broadcast sample", workspace, audience, template],
     async (signal) => {
@@ -177,7 +177,7 @@ export function MessageStep({ workspace, content, choose }: StepProps) {
                 </option>
                 {templates.map(({ name }) => (
                   <option key={name} value={name}>
-                    {titleOf(name)}
+                    {humaniseId(name)}
                   </option>
                 ))}
               </SelectField>
@@ -288,7 +288,7 @@ export function TimeFields({ workspace, content, choose }: StepProps) {
           />
         </div>
       )}
-      {isDateTime(at) && <p>{timeWords(content, zone)}.</p>}
+      {isDateTime(at) && <p>{describeSendTime(content, zone)}.</p>}
       <MutedText>Quiet hours and frequency caps still apply.</MutedText>
     </div>
   );

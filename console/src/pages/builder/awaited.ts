@@ -1,14 +1,14 @@
 // Edits that concern awaited actions: their result names, and transitions that wait for a task.
 import { type Action, type Path, type Stage, type Value, isMap, parsePlainValue, valueAt } from "../../document";
 import {
-  awaitedNames,
-  completionOf,
+  actionResultNames,
+  parseCompletionTest,
   freeResultName,
   printCompletion,
   withResultsRenamed,
 } from "../../document/results";
-import { type Edit, append, setOrRemove, combineEdits } from "./edits";
-import { newTransition, stageOf } from "./gestures";
+import { type Edit, appendAndOpenItem, setOrRemove, combineEdits } from "./edits";
+import { newTransition, findStageInText } from "./gestures";
 
 /**
  * Renames the result of the action at `path`. Conditions are updated too, unless another action shares the old name.
@@ -17,7 +17,7 @@ export const renameResult =
   (path: Path, from: string, to: string): Edit =>
   (text) => {
     const root = parsePlainValue(text) ?? null;
-    const shared = awaitedNames(root).filter((name) => name === from).length > 1;
+    const shared = actionResultNames(root).filter((name) => name === from).length > 1;
     const edits = (value: Value, at: Path): Edit[] => {
       if (Array.isArray(value)) return value.flatMap((item, index) => edits(item, [...at, index]));
       if (isMap(value)) return Object.entries(value).flatMap(([key, item]) => edits(item, [...at, key]));
@@ -28,7 +28,7 @@ export const renameResult =
   };
 
 /** The tasks that are created while the customer is in a stage. */
-export const tasksOf = ({ actions, ways }: Stage): Action[] =>
+export const tasksInStage = ({ actions, ways }: Stage): Action[] =>
   actions.filter(
     ({ kind, path }) =>
       kind === "task" &&
@@ -43,7 +43,7 @@ export const waitForTask =
     const root = parsePlainValue(text) ?? null;
     const name = task.awaited ?? freeResultName(root, "task");
     const used = stage.ways.flatMap(({ path }) => {
-      const other = completionOf(valueAt(root, [...path, "when"]));
+      const other = parseCompletionTest(valueAt(root, [...path, "when"]));
       return other?.name === name && "outcome" in other ? other.outcome : [];
     });
     const outcome = task.outcomes.find((one) => !used.includes(one));
@@ -60,14 +60,14 @@ export const waitForTask =
 export const waitForFirstTask = (stageName: string, transition: Path): Edit =>
   combineEdits(
     (text) => {
-      const stage = stageOf(text, stageName);
-      if (!stage || tasksOf(stage).length > 0) return { changes: [] };
-      const { changes } = append([...stage.path, "enter"], { task: {} })(text);
+      const stage = findStageInText(text, stageName);
+      if (!stage || tasksInStage(stage).length > 0) return { changes: [] };
+      const { changes } = appendAndOpenItem([...stage.path, "enter"], { task: {} })(text);
       return { changes, notice: `Added a task to ${stage.title}. Give it a title, a queue and its outcomes.` };
     },
     (text) => {
-      const stage = stageOf(text, stageName);
-      const task = stage && tasksOf(stage)[0];
+      const stage = findStageInText(text, stageName);
+      const task = stage && tasksInStage(stage)[0];
       return stage && task ? waitForTask(stage, transition, task)(text) : { changes: [] };
     },
   );

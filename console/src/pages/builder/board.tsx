@@ -15,18 +15,18 @@ import style from "./builder.module.css";
 import type { Edit } from "./edits";
 import { connectStages } from "./gestures";
 import { BLOCK_DRAG_TYPE, addBlock } from "./palette";
-import { canvasEdit } from "./shortcuts";
-import type { Problem } from "./use-problems";
+import { editForCanvasKey } from "./shortcuts";
+import type { LocatedProblem } from "./use-problems";
 import type { useSelection } from "./use-selection";
 
-interface BoardProps {
+interface BuilderCanvasProps {
   workspace: string;
   operations: readonly EndpointOperation[];
   /** The published journey whose customers the cards count. */
   counted: string | undefined;
   journey: Journey | undefined;
   unreadable: ParseError | undefined;
-  problems: readonly Problem[];
+  problems: readonly LocatedProblem[];
   selection: ReturnType<typeof useSelection>;
   route: TestRoute | undefined;
   act: (edit: Edit) => void;
@@ -34,7 +34,7 @@ interface BoardProps {
   children?: ReactNode;
 }
 
-export function Board({
+export function BuilderCanvas({
   workspace,
   operations,
   counted,
@@ -45,7 +45,7 @@ export function Board({
   route,
   act,
   children,
-}: BoardProps) {
+}: BuilderCanvasProps) {
   const { chosen, stage, way, select, reveal } = selection;
   const [narrow] = useState(() => globalThis.matchMedia?.("(max-width: 640px)").matches);
   const marks = useMemo(() => problems.flatMap(({ mark }) => mark ?? []), [problems]);
@@ -66,7 +66,7 @@ export function Board({
       reveal,
       connect: (from, to) => act((text) => connectStages(text, from, to)),
       key: (event) => {
-        const edit = canvasEdit(event, stage, way);
+        const edit = editForCanvasKey(event, stage, way);
         if (edit) act(edit);
         return edit !== undefined;
       },

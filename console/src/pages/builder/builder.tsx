@@ -2,19 +2,19 @@
 import { useEffect, useState } from "react";
 import { navigate, parseRoute } from "../../routing";
 import { Page, ErrorBox, LoadingSkeleton } from "../../components";
-import { newId } from "../../format/ids";
+import { newIdempotencyId } from "../../format/ids";
 import { useApiQuery } from "../../api";
-import { loadLocal, openDraft } from "./drafts";
+import { loadLocalDraft, openDraft } from "./drafts";
 import type { BuilderRoute } from "./use-selection";
 import { Workbench } from "./workbench";
 
 const newSession = (workspace: string, name: string | undefined) => ({
-  id: newId(),
+  id: newIdempotencyId(),
   name,
-  local: loadLocal(workspace, name),
+  local: loadLocalDraft(workspace, name),
 });
 
-export default function Builder({ place }: { place: BuilderRoute }) {
+export default function BuilderPage({ place }: { place: BuilderRoute }) {
   const { workspace } = place;
   // `place.draft` changes whenever an unpublished journey's ID is edited, so it is read only when a session starts.
   const [session, setSession] = useState(() => newSession(workspace, place.name ?? place.draft));

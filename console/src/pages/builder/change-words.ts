@@ -1,7 +1,7 @@
 // Describes the changes between two versions with titles and plain words, in place of IDs and expressions.
-import { parseJourney, titleOf } from "../../document";
+import { parseJourney, humaniseId } from "../../document";
 import { actionKey } from "../../document/actions";
-import { conditionsIn, inPlainWords } from "../../document/sentences";
+import { collectConditionSources, inPlainWords } from "../../document/sentences";
 import { ChangeKind, type JourneyChange } from "../../api";
 import { parsePlace } from "../../document/place";
 
@@ -10,9 +10,9 @@ export function changeWording(before: string, after: string) {
     "journey" in reading ? reading : undefined,
   );
   const stages = [now, old].flatMap((version) => version?.journey.stages ?? []);
-  const conditions = [now, old].flatMap((version) => conditionsIn(version?.value));
+  const conditions = [now, old].flatMap((version) => collectConditionSources(version?.value));
   /** As in the new version, or else as in the old one. */
-  const title = (stage: string) => stages.find(({ name }) => name === stage)?.title ?? titleOf(stage);
+  const title = (stage: string) => stages.find(({ name }) => name === stage)?.title ?? humaniseId(stage);
 
   const change = ({ kind, place, text }: Pick<JourneyChange, "kind" | "place" | "text">): string => {
     const { stage: name, part } = parsePlace(place);
@@ -28,7 +28,7 @@ export function changeWording(before: string, after: string) {
   const warning = (message: string) =>
     message.replace(/`(\w+)`/g, (quoted, id: string) => {
       if (stages.some(({ name }) => name === id)) return `“${title(id)}”`;
-      return stages.some(({ split }) => split === id) ? `“${titleOf(id)}”` : quoted;
+      return stages.some(({ split }) => split === id) ? `“${humaniseId(id)}”` : quoted;
     });
   return { title, change, warning };
 }

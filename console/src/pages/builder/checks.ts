@@ -1,12 +1,12 @@
 // Checks that the builder makes itself: blank fields, which it can name better than the server, and manual-only stages.
-import { type Path, type Value, isMap, itemPaths, textOf, textsOf, valueAt } from "../../document";
-import { allActionPaths, kindOf } from "../../document/actions";
+import { type Path, type Value, isMap, itemPaths, textOf, toStringList, valueAt } from "../../document";
+import { allActionPaths, actionKindOf } from "../../document/actions";
 import { parseCondition } from "../../document/condition";
-import { missingPart, rowsOf } from "../../document/condition-edit";
+import { missingPart, flattenRows } from "../../document/condition-edit";
 import { Problem_Code } from "../../api";
 import { triggerKindOf } from "./gestures";
 
-export interface Finding {
+export interface ValidationFinding {
   path: Path;
   message: string;
   warning: boolean;
@@ -29,11 +29,11 @@ const requiredOfAction: Record<string, Record<string, string>> = {
   tag: CHOOSE_ENDPOINT,
 };
 
-export function checkJourney(root: Value): Finding[] {
-  const findings: Finding[] = [];
+export function checkJourney(root: Value): ValidationFinding[] {
+  const findings: ValidationFinding[] = [];
   const has = (path: Path) => valueAt(root, path) !== undefined;
   const require = (path: Path, message: string, warning = false) => {
-    if (textsOf(valueAt(root, path)).length === 0) findings.push({ path, message, warning, blank: true });
+    if (toStringList(valueAt(root, path)).length === 0) findings.push({ path, message, warning, blank: true });
   };
   const ifPresent = (path: Path, message: string) => has(path) && require(path, message);
 
@@ -44,7 +44,7 @@ export function checkJourney(root: Value): Finding[] {
     ifPresent([...path, "field"], "Choose the field that holds the date.");
   };
   const condition = (path: Path) => {
-    const rows = rowsOf(parseCondition(textOf(valueAt(root, path))));
+    const rows = flattenRows(parseCondition(textOf(valueAt(root, path))));
     const part = rows.map(missingPart).find((missing) => missing !== undefined);
     if (/\bin_audience\(\s*\)/.test(textOf(valueAt(root, path))))
       findings.push({ path, message: "Choose an audience.", warning: false, blank: true });
@@ -52,7 +52,7 @@ export function checkJourney(root: Value): Finding[] {
   };
   const rule = (path: Path) => {
     for (const key of ["on", "all", "sequence", "absent", "idle"]) {
-      if (!has([...path, key]) || textsOf(valueAt(root, [...path, key])).length > 0) continue;
+      if (!has([...path, key]) || toStringList(valueAt(root, [...path, key])).length > 0) continue;
       // Without the signal, the server also objects to the keys that depend on it.
       const replaces = { path, code: Problem_Code.NEEDS_SIGNAL };
       findings.push({ path: [...path, key], message: "Enter a signal.", warning: false, blank: true, replaces });
@@ -136,7 +136,7 @@ export function checkJourney(root: Value): Finding[] {
   }
 
   for (const action of allActionPaths(root)) {
-    const kind = kindOf(valueAt(root, action));
+    const kind = actionKindOf(valueAt(root, action));
     if (kind === undefined) continue;
     const key = (name: string) => [...action, kind, name];
     // The server only warns about these, except for a webhook.

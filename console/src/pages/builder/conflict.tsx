@@ -2,12 +2,12 @@
 import type { Draft } from "../../api";
 import { Button, Icon } from "../../components";
 import { diffLines } from "../../document";
-import { clockTime } from "../../format/times";
+import { formatClockTime } from "../../format/times";
 import style from "./dialogs.module.css";
 import type { DraftContent } from "./drafts";
 import { authorOf } from "./saved";
 
-interface ConflictProps {
+interface ConflictDialogProps {
   mine: DraftContent;
   theirs: Draft | undefined;
   take: () => void;
@@ -15,7 +15,7 @@ interface ConflictProps {
 }
 
 /** Shows both drafts side by side. Nothing is overwritten until the user chooses one. */
-export default function ConflictDialog({ mine, theirs, take, overwrite }: ConflictProps) {
+export default function ConflictDialog({ mine, theirs, take, overwrite }: ConflictDialogProps) {
   const who = theirs && authorOf(theirs);
   const all = theirs ? diffLines(theirs.text, mine.text, 3) : [];
   const column = (title: string, sign: "-" | "+") => (
@@ -38,7 +38,7 @@ export default function ConflictDialog({ mine, theirs, take, overwrite }: Confli
       <p>
         <Icon name="warning" />
         {theirs
-          ? `${who} changed this draft at ${clockTime(theirs.savedAt)}, after you opened it. Nothing was overwritten.`
+          ? `${who} changed this draft at ${formatClockTime(theirs.savedAt)}, after you opened it. Nothing was overwritten.`
           : "Somebody published, renamed or deleted this draft after you opened it. Your changes are still here."}
       </p>
       {theirs && theirs.text === mine.text && <p>The journeys are the same, but their tests differ.</p>}

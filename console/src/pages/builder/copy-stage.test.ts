@@ -3,7 +3,7 @@ import { applyChanges, parsePlainValue, valueAt } from "../../document";
 import { newTaskTransition, renameResult } from "./awaited";
 import { duplicateStage } from "./copy-stage";
 import type { Edit } from "./edits";
-import { newBranch, stageOf } from "./gestures";
+import { newBranch, findStageInText } from "./gestures";
 
 const text = `journey: loan
 stages:
@@ -18,14 +18,14 @@ stages:
 `;
 
 function stage(name: string) {
-  const found = stageOf(text, name);
+  const found = findStageInText(text, name);
   if (!found) throw new Error(`no stage ${name}`);
   return found;
 }
 const valueAfterEdit = (edit: Edit, ...path: (string | number)[]) =>
   valueAt(parsePlainValue(applyChanges(text, edit(text).changes)), ["stages", ...path]);
 
-test("a copy waits for its own task, and leaves the original alone", () => {
+test("a duplicated stage waits for its own task, and the original is unchanged", () => {
   const edit: Edit = (now) => duplicateStage(now, stage("review"));
   expect(valueAfterEdit(edit, 0)).toEqual(valueAt(parsePlainValue(text), ["stages", 0]));
   expect(valueAfterEdit(edit, 1)).toEqual({
@@ -47,14 +47,14 @@ test("a task trigger adds a task with an unused result name", () => {
   });
 });
 
-test("conditions follow a renamed result", () => {
+test("renaming an action's result updates the conditions that use it", () => {
   const edit = renameResult(["stages", 0, "enter", 0, "task"], "task", "check");
   expect(valueAfterEdit(edit, 0, "transitions", 0, "when")).toBe(
     'action.check.result == "good" && action.score.status == "done"',
   );
 });
 
-test("a condition comes with Otherwise, unless that would cut a wait short", () => {
+test("adding a conditional transition also adds Otherwise, unless the stage waits for something else", () => {
   const branches = (name: string, index: number) =>
     valueAfterEdit((now) => newBranch(now, stage(name)), index, "transitions");
   expect(branches("empty", 2)).toEqual([

@@ -11,37 +11,37 @@ import {
   unfoldCollection,
   valueAt,
 } from "../../document";
-import { actionPaths, kindOf } from "../../document/actions";
-import { freeId, slug } from "../../document/ids";
-import { awaitedName, awaitedNames, withResultsRenamed } from "../../document/results";
-import type { Gesture } from "./edits";
+import { actionPaths, actionKindOf } from "../../document/actions";
+import { firstUnusedId, slugify } from "../../document/ids";
+import { actionResultName, actionResultNames, withResultsRenamed } from "../../document/results";
+import type { EditResult } from "./edits";
 
 function replaceIn(owner: Value | undefined, key: string, next: Value) {
   if (isMap(owner)) owner[key] = next;
 }
 
 /** Adds a copy after a stage. The copy has its own result names and experiment, and nothing leads to it yet. */
-export function duplicateStage(text: string, stage: Stage): Gesture {
+export function duplicateStage(text: string, stage: Stage): EditResult {
   const reading = parseJourney(text);
   if (!("journey" in reading)) return { changes: [] };
   const { stages } = reading.journey;
 
-  const taken = awaitedNames(reading.value);
+  const taken = actionResultNames(reading.value);
   const results = new Map<string, string>();
-  for (const name of new Set(awaitedNames(reading.value, stage.path)))
-    results.set(name, freeId(name.replace(/_\d+$/, ""), [...taken, ...results.values()]));
+  for (const name of new Set(actionResultNames(reading.value, stage.path)))
+    results.set(name, firstUnusedId(name.replace(/_\d+$/, ""), [...taken, ...results.values()]));
   const copy = withResultsRenamed(valueAt(parsePlainValue(text), stage.path) ?? null, results);
   if (!isMap(copy)) return { changes: [] };
   for (const path of actionPaths(copy, [])) {
     const action = valueAt(copy, path);
-    const name = results.get(awaitedName(action) ?? "");
-    if (name !== undefined) replaceIn(valueAt(action, [kindOf(action) ?? ""]), "await", name);
+    const name = results.get(actionResultName(action) ?? "");
+    if (name !== undefined) replaceIn(valueAt(action, [actionKindOf(action) ?? ""]), "await", name);
   }
 
   let title = `${stage.title} copy`;
   for (let count = 2; stages.some((other) => other.title === title); count += 1) title = `${stage.title} copy ${count}`;
-  const id = freeId(
-    slug(title, "stage"),
+  const id = firstUnusedId(
+    slugify(title, "stage"),
     stages.map(({ name }) => name),
   );
   // A transition that restarts the stage restarts the copy.
@@ -56,7 +56,7 @@ export function duplicateStage(text: string, stage: Stage): Gesture {
     replaceIn(
       copy["split"],
       "name",
-      freeId(
+      firstUnusedId(
         stage.split,
         stages.flatMap(({ split }) => split ?? []),
       ),

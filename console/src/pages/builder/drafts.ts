@@ -2,9 +2,9 @@
 // server yet is also kept in this browser, so nothing is lost if the page closes or the server is down.
 import { parsePlainValue, textOf, valueAt } from "../../document";
 import { isId } from "../../document/ids";
-import { myName } from "../../format/me";
+import { currentUserName } from "../../format/me";
 import { type Draft, Journeys, call, callWrite } from "../../api";
-import { createUnderFreeId, journeyIds, wasPublished } from "../../api/journeys/journey-ids";
+import { createUnderFreeId, fetchJourneyIds, wasPublished } from "../../api/journeys/journey-ids";
 import { zoneForNewJourney } from "../../api/workspaces/workspaces";
 import { blankJourney } from "./gestures";
 
@@ -32,7 +32,7 @@ export interface OpenedDraft extends DraftContent {
 export const isSameContent = (a: DraftContent, b: DraftContent) => a.text === b.text && a.tests === b.tests;
 const storageKey = (workspace: string, name: string | undefined) => `draft ${workspace}/${name ?? ""}`;
 
-export function loadLocal(workspace: string, name: string | undefined): OpenedDraft | undefined {
+export function loadLocalDraft(workspace: string, name: string | undefined): OpenedDraft | undefined {
   try {
     const draft: unknown = JSON.parse(localStorage.getItem(storageKey(workspace, name)) ?? "null");
     if (typeof draft !== "object" || draft === null) return undefined;
@@ -48,7 +48,7 @@ export function loadLocal(workspace: string, name: string | undefined): OpenedDr
 }
 
 /** Returns false if the browser's storage is unavailable. */
-export function saveLocal(workspace: string, { name, ...draft }: Omit<OpenedDraft, "local">): boolean {
+export function saveLocalDraft(workspace: string, { name, ...draft }: Omit<OpenedDraft, "local">): boolean {
   try {
     localStorage.setItem(storageKey(workspace, name), JSON.stringify({ ...draft, revision: String(draft.revision) }));
     return true;
@@ -57,7 +57,7 @@ export function saveLocal(workspace: string, { name, ...draft }: Omit<OpenedDraf
   }
 }
 
-export function dropLocal(workspace: string, name: string | undefined) {
+export function deleteLocalDraft(workspace: string, name: string | undefined) {
   try {
     localStorage.removeItem(storageKey(workspace, name));
   } catch {
@@ -82,7 +82,7 @@ export async function openDraft(
   });
   // If the server is down, the ID is checked again when the draft is saved.
   if (name === undefined) {
-    const [taken, zone] = await Promise.all([journeyIds(workspace).catch(() => []), zoneForNewJourney(workspace)]);
+    const [taken, zone] = await Promise.all([fetchJourneyIds(workspace).catch(() => []), zoneForNewJourney(workspace)]);
     return unchanged({ text: blankJourney(taken, zone), tests: "" }, 0);
   }
 
@@ -114,7 +114,7 @@ export type StoreResult = { slot: DraftSlot } | { conflict: Draft | undefined };
 
 export async function deleteDraft(workspace: string, { name, revision }: DraftSlot): Promise<StoreResult> {
   if (name !== undefined && revision > 0n) {
-    const request = { workspace, journey: name, expectedRevision: revision, actor: myName() };
+    const request = { workspace, journey: name, expectedRevision: revision, actor: currentUserName() };
     const { deleted, draft } = await callWrite(Journeys.method.deleteDraft, request);
     if (draft && !deleted) return { conflict: draft };
   }
@@ -129,7 +129,7 @@ export async function storeDraft(
   baseVersion: number,
 ): Promise<StoreResult> {
   const put = async (name: string, expectedRevision: bigint): Promise<StoreResult> => {
-    const request = { workspace, journey: name, ...work, baseVersion, expectedRevision, actor: myName() };
+    const request = { workspace, journey: name, ...work, baseVersion, expectedRevision, actor: currentUserName() };
     const { saved, draft } = await callWrite(Journeys.method.putDraft, request);
     // If the server's draft already has this content, an earlier attempt succeeded and its response was lost.
     return draft && (saved || isSameContent(draft, work))

@@ -1,6 +1,6 @@
 // The generic edits behind the forms: set a value, and add, move or remove a list item.
 import {
-  type Change,
+  type TextChange,
   type Path,
   ChangeComposer,
   type Value,
@@ -19,8 +19,8 @@ import { isActionKind } from "../../document/actions";
 import type { DiagramSelection } from "../../components/drawing";
 
 /** One user action, as changes to the text. It is one step in the undo history. */
-export interface Gesture {
-  changes: Change[];
+export interface EditResult {
+  changes: TextChange[];
   /** What to select afterwards. */
   chosen?: DiagramSelection;
   /** What to open and focus in the side panel afterwards. */
@@ -33,10 +33,10 @@ export interface Gesture {
   copied?: { from: string; to: string };
 }
 
-export type Edit = (text: string) => Gesture;
+export type Edit = (text: string) => EditResult;
 
 /** Removes a key, and then any map that this leaves empty. */
-function removeAndPrune(text: string, path: Path): Change[] {
+function removeAndPrune(text: string, path: Path): TextChange[] {
   const steps = new ChangeComposer(text).do((now) => removeKey(now, path));
   const parent = path.slice(0, -1);
   const left = valueAt(parsePlainValue(steps.text), parent);
@@ -59,7 +59,7 @@ export const combineEdits =
   (...edits: Edit[]): Edit =>
   (text) => {
     const steps = new ChangeComposer(text);
-    let result: Gesture = { changes: [] };
+    let result: EditResult = { changes: [] };
     for (const edit of edits) {
       const gesture = edit(steps.text);
       steps.do(() => gesture.changes);
@@ -69,7 +69,7 @@ export const combineEdits =
   };
 
 /** Adds an item at the end of a list and opens its form. */
-export const append =
+export const appendAndOpenItem =
   (list: Path, item: Value): Edit =>
   (text) => {
     const index = itemPaths(parsePlainValue(text), list).length;

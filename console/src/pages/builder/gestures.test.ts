@@ -5,8 +5,8 @@ import { checkJourney } from "./checks";
 import {
   blankJourney,
   connectStages,
-  nameJourney,
-  nameStage,
+  setJourneyTitle,
+  setStageTitle,
   newStage,
   newTransition,
   removeStage,
@@ -110,7 +110,7 @@ test("a stage is renamed only if the new ID is valid and unused", () => {
 
 test("a stage's ID follows its name until the stage is published", () => {
   const named = (text: string, id: string, title: string, published: string[]) =>
-    applyChanges(text, nameStage(text, stage(text, id), title, published).changes);
+    applyChanges(text, setStageTitle(text, stage(text, id), title, published).changes);
   const fresh = named(colourExample, "live", "Loan active", []);
   expect(stage(fresh, "documents_submitted").ways[0]?.to).toBe("loan_active");
   expect(stage(named(fresh, "loan_active", "Nudged", []), "nudged_2").title).toBe("Nudged");
@@ -122,7 +122,7 @@ test("a stage's ID follows its name until the stage is published", () => {
 test("a new journey gets an ID that no other journey has", () => {
   const blank = blankJourney(["new_journey"]);
   const id = (taken: string[] | undefined) =>
-    journeyOf(parseJourney(applyChanges(blank, nameJourney(blank, "Webinar 2027", taken).changes))).name;
+    journeyOf(parseJourney(applyChanges(blank, setJourneyTitle(blank, "Webinar 2027", taken).changes))).name;
   expect([id([]), id(["webinar_2027"]), id(undefined)]).toEqual(["webinar_2027", "webinar_2027_2", "new_journey_2"]);
 });
 

@@ -15,7 +15,7 @@ import {
   parseJourney,
   removeAtPath,
   renameStageInText,
-  signalsOf,
+  stepSignalTypes,
   textOf,
   unfoldCollection,
   valueAt,
@@ -23,34 +23,43 @@ import {
 } from "../../document";
 import type { ActionKind } from "../../document/actions";
 import { blankRow, printCondition } from "../../document/condition-edit";
-import { freeId, isDerived, isId, slug } from "../../document/ids";
+import { firstUnusedId, isDerivedId, isId, slugify } from "../../document/ids";
 import type { DiagramSelection } from "../../components/drawing";
 import { pluralise } from "../../format/numbers";
-import { type Edit, type Gesture, append, moveItem, setOrRemove, removeItem, combineEdits } from "./edits";
+import {
+  type Edit,
+  type EditResult,
+  appendAndOpenItem,
+  moveItem,
+  setOrRemove,
+  removeItem,
+  combineEdits,
+} from "./edits";
 
-const emptyGesture: Gesture = { changes: [] };
+const emptyEditResult: EditResult = { changes: [] };
 const UNDO_HINT = "Press Ctrl Z to undo.";
 
-function journeyOf(text: string): Journey | undefined {
+function tryParseJourney(text: string): Journey | undefined {
   const reading = parseJourney(text);
   return "journey" in reading ? reading.journey : undefined;
 }
 
-const stagesOf = (text: string) => journeyOf(text)?.stages ?? [];
-export const stageOf = (text: string, name: string): Stage | undefined => stagesOf(text).find((s) => s.name === name);
-const idsOf = (text: string) => stagesOf(text).map(({ name }) => name);
+const parseStages = (text: string) => tryParseJourney(text)?.stages ?? [];
+export const findStageInText = (text: string, name: string): Stage | undefined =>
+  parseStages(text).find((s) => s.name === name);
+const parseStageIds = (text: string) => parseStages(text).map(({ name }) => name);
 
 export const BLANK_TITLE = "New journey";
 
 /** A blank journey. It contains no sample values, so nothing can be published by accident. */
 export const blankJourney = (taken: readonly string[], zone?: string) =>
-  `journey: ${freeId("new_journey", taken)}\ntitle: ${BLANK_TITLE}\n${zone ? `zone: ${zone}\n` : ""}entry:\n  - on: []\nstages: []\n`;
+  `journey: ${firstUnusedId("new_journey", taken)}\ntitle: ${BLANK_TITLE}\n${zone ? `zone: ${zone}\n` : ""}entry:\n  - on: []\nstages: []\n`;
 
 /** Adds a stage after the given one, or else before the first end stage. With an outcome, adds an end stage last. */
-export function newStage(text: string, after?: string, outcome?: string): Gesture {
-  if (!journeyOf(text)) return emptyGesture;
-  const stages = stagesOf(text);
-  const name = freeId(outcome ?? "new_stage", idsOf(text));
+export function newStage(text: string, after?: string, outcome?: string): EditResult {
+  if (!tryParseJourney(text)) return emptyEditResult;
+  const stages = parseStages(text);
+  const name = firstUnusedId(outcome ?? "new_stage", parseStageIds(text));
   const previous = stages.findIndex((s) => s.name === after && s.end === undefined);
   const next = previous >= 0 ? stages[previous + 1] : stages.find((s) => s.end !== undefined);
   const index = Number((outcome === undefined ? next?.path[1] : undefined) ?? Number(stages.at(-1)?.path[1] ?? -1) + 1);
@@ -69,9 +78,9 @@ export function newTransition(
   from: string,
   to: string | null = "",
   trigger: TriggerKind = "on",
-): Gesture {
-  const stage = stageOf(text, from);
-  if (!stage || stage.end !== undefined) return emptyGesture;
+): EditResult {
+  const stage = findStageInText(text, from);
+  if (!stage || stage.end !== undefined) return emptyEditResult;
   if (stage.split !== undefined) return newGroup(text, stage, to ?? "");
   const list = [...stage.path, "transitions"];
   // Insert before any `otherwise` transition, which must stay last.
@@ -90,36 +99,41 @@ export function newTransition(
  * Adds a conditional transition. A stage that waits for nothing else also gets `otherwise`, so that no customer gets
  * stuck.
  */
-export function newBranch(text: string, stage: Stage): Gesture {
+export function newBranch(text: string, stage: Stage): EditResult {
   const waits =
     stage.ways.length > 0 ||
     ["repeat", "remind", "deadline"].some((key) => valueAt(parsePlainValue(text), [...stage.path, key]));
   const awaits = stage.actions.some(({ awaited }) => awaited !== undefined);
   return combineEdits(
-    (now) => (waits || awaits ? emptyGesture : newTransition(now, stage.name, "", "otherwise")),
+    (now) => (waits || awaits ? emptyEditResult : newTransition(now, stage.name, "", "otherwise")),
     (now) => newTransition(now, stage.name, "", "when"),
   )(text);
 }
 
 /** Adds a group without a share, so that the others still add up to 100. */
-function newGroup(text: string, stage: Stage, to: string): Gesture {
-  const group = freeId(
+function newGroup(text: string, stage: Stage, to: string): EditResult {
+  const group = firstUnusedId(
     "variant",
     stage.ways.flatMap((way) => way.group ?? []),
   );
-  const { changes, reveal } = append([...stage.path, "split", "groups"], { group, share: 0, to })(text);
+  const { changes, reveal } = appendAndOpenItem([...stage.path, "split", "groups"], { group, share: 0, to })(text);
   return { changes, reveal, chosen: { stage: stage.name, way: stage.ways.length + 1 } };
 }
 
 /** Adds a transition, or points an existing one at another stage. Without a target it leads to a new stage. */
-export function connectStages(text: string, from: DiagramSelection, to: string | undefined, outcome?: string): Gesture {
-  const created = to === undefined ? newStage(text, from.stage, outcome) : emptyGesture;
+export function connectStages(
+  text: string,
+  from: DiagramSelection,
+  to: string | undefined,
+  outcome?: string,
+): EditResult {
+  const created = to === undefined ? newStage(text, from.stage, outcome) : emptyEditResult;
   const target = to ?? created.chosen?.stage;
-  if (target === undefined) return emptyGesture;
+  if (target === undefined) return emptyEditResult;
   return combineEdits(
     () => created,
     (now) => {
-      const way = stageOf(now, from.stage)?.ways.find((w) => w.number === from.way);
+      const way = findStageInText(now, from.stage)?.ways.find((w) => w.number === from.way);
       if (!way) return newTransition(now, from.stage, target);
       return { ...setOrRemove([...way.path, way.deadline ? "move" : "to"], target)(now), chosen: from };
     },
@@ -127,9 +141,9 @@ export function connectStages(text: string, from: DiagramSelection, to: string |
 }
 
 /** Swaps a transition with its neighbour. */
-export function reorderTransition(text: string, stage: Stage, way: Transition, by: -1 | 1): Gesture {
+export function reorderTransition(text: string, stage: Stage, way: Transition, by: -1 | 1): EditResult {
   const neighbour = stage.ways.find((w) => w.number === way.number + by && w.deadline === way.deadline);
-  if (typeof way.path.at(-1) !== "number" || !neighbour) return emptyGesture;
+  if (typeof way.path.at(-1) !== "number" || !neighbour) return emptyEditResult;
   return { ...moveItem(way.path, by)(text), chosen: { stage: stage.name, way: neighbour.number } };
 }
 
@@ -143,23 +157,23 @@ const withoutMove =
 
 const withoutTransition = (way: Transition): Edit => (way.deadline ? withoutMove(way.path) : removeItem(way.path));
 
-export const removeTransition = (text: string, stage: Stage, way: Transition): Gesture => ({
+export const removeTransition = (text: string, stage: Stage, way: Transition): EditResult => ({
   ...withoutTransition(way)(text),
   chosen: { stage: stage.name },
   notice: `Deleted ${way.trigger === "split" ? "group" : "transition"} ${way.number} of ${stage.title}. ${UNDO_HINT}`,
 });
 
 /** Removes a stage, the transitions that lead to it, and the goal if it names the stage. */
-export function removeStage(text: string, name: string): Gesture {
-  const stage = stageOf(text, name);
-  if (!stage) return emptyGesture;
-  const ways = stagesOf(text).flatMap((s) => (s.name === name ? [] : s.ways.filter((w) => w.to === name)));
+export function removeStage(text: string, name: string): EditResult {
+  const stage = findStageInText(text, name);
+  if (!stage) return emptyEditResult;
+  const ways = parseStages(text).flatMap((s) => (s.name === name ? [] : s.ways.filter((w) => w.to === name)));
   const { changes } = combineEdits(
     // Work backwards, so that the paths of the remaining transitions stay valid.
     ...ways
       .toReversed()
       .map((way) => (way.trigger === "split" ? setOrRemove([...way.path, "to"], "") : withoutTransition(way))),
-    (now) => (journeyOf(now)?.goal?.stage === name ? setOrRemove(["goal"], undefined)(now) : emptyGesture),
+    (now) => (tryParseJourney(now)?.goal?.stage === name ? setOrRemove(["goal"], undefined)(now) : emptyEditResult),
     (now) => ({ changes: removeAtPath(now, stage.path) }),
   )(text);
   const removed = ways.filter(({ trigger }) => trigger !== "split").length;
@@ -167,13 +181,15 @@ export function removeStage(text: string, name: string): Gesture {
   return { changes, notice: `Deleted ${stage.title}${also}. ${UNDO_HINT}` };
 }
 
-export const makeFirst = (text: string, stage: Stage): Gesture => ({ changes: moveListItem(text, stage.path, 0) });
+export const moveStageFirst = (text: string, stage: Stage): EditResult => ({
+  changes: moveListItem(text, stage.path, 0),
+});
 
 /** The keys that an end stage cannot have. */
-export const waitingKeys = ["transitions", "repeat", "remind", "deadline", "leave", "stalled_after"] as const;
+export const nonEndStageKeys = ["transitions", "repeat", "remind", "deadline", "leave", "stalled_after"] as const;
 
-export function makeEnd(text: string, stage: Stage): Gesture {
-  const dropped = [...waitingKeys, "split"].filter(
+export function convertToEndStage(text: string, stage: Stage): EditResult {
+  const dropped = [...nonEndStageKeys, "split"].filter(
     (key) => valueAt(parsePlainValue(text), [...stage.path, key]) !== undefined,
   );
   const end = [...stage.path, "end"];
@@ -186,12 +202,12 @@ export function makeEnd(text: string, stage: Stage): Gesture {
 }
 
 /** Turns a stage into a split with two equal groups. */
-export function makeSplit(text: string, stage: Stage): Gesture {
+export function convertToSplit(text: string, stage: Stage): EditResult {
   const has = (key: string) => valueAt(parsePlainValue(text), [...stage.path, key]) !== undefined;
-  const dropped = waitingKeys.filter((key) => key !== "leave" && has(key));
-  const name = freeId(
+  const dropped = nonEndStageKeys.filter((key) => key !== "leave" && has(key));
+  const name = firstUnusedId(
     "experiment",
-    stagesOf(text).flatMap(({ split }) => split ?? []),
+    parseStages(text).flatMap(({ split }) => split ?? []),
   );
   const groups = ["control", "variant"].map((group) => ({ group, share: 50, to: "" }));
   const removals = [...dropped, "end"].filter(has).map((key) => setOrRemove([...stage.path, key], undefined));
@@ -201,33 +217,33 @@ export function makeSplit(text: string, stage: Stage): Gesture {
   };
 }
 
-export function renameStage(text: string, from: string, to: string): Gesture {
-  if (!isId(to) || idsOf(text).includes(to)) return emptyGesture;
+export function renameStage(text: string, from: string, to: string): EditResult {
+  if (!isId(to) || parseStageIds(text).includes(to)) return emptyEditResult;
   return { changes: renameStageInText(text, from, to), chosen: { stage: to }, renamed: { from, to } };
 }
 
 /** The ID that goes with a new name, or undefined if the current ID was chosen by hand. */
-function followingId(owner: Value | undefined, key: "journey" | "stage", title: string, taken: readonly string[]) {
+function idForNewName(owner: Value | undefined, key: "journey" | "stage", title: string, taken: readonly string[]) {
   const id = textOf(valueAt(owner, [key]));
   const before = textOf(valueAt(owner, ["title"]));
-  if (title === "" || (before !== "" && !isDerived(id, before, key))) return undefined;
-  return freeId(slug(title, key), taken);
+  if (title === "" || (before !== "" && !isDerivedId(id, before, key))) return undefined;
+  return firstUnusedId(slugify(title, key), taken);
 }
 
 /** Names a stage. Its ID follows the name until the stage has been published. */
-export function nameStage(text: string, stage: Stage, title: string, published: readonly string[]): Gesture {
+export function setStageTitle(text: string, stage: Stage, title: string, published: readonly string[]): EditResult {
   const own = valueAt(parsePlainValue(text), stage.path);
   const from = textOf(valueAt(own, ["stage"]));
-  const others = [...idsOf(text), ...published].filter((id) => id !== from);
-  const to = published.includes(from) ? undefined : followingId(own, "stage", title, others);
+  const others = [...parseStageIds(text), ...published].filter((id) => id !== from);
+  const to = published.includes(from) ? undefined : idForNewName(own, "stage", title, others);
   return combineEdits(setOrRemove([...stage.path, "title"], title || undefined), (now) =>
-    to === undefined ? emptyGesture : renameStage(now, from, to),
+    to === undefined ? emptyEditResult : renameStage(now, from, to),
   )(text);
 }
 
 /** Names the journey. `taken` lists the IDs of other journeys; it is undefined once the ID is fixed by publication. */
-export function nameJourney(text: string, title: string, taken: readonly string[] | undefined): Gesture {
-  const id = taken && followingId(parsePlainValue(text), "journey", title, taken);
+export function setJourneyTitle(text: string, title: string, taken: readonly string[] | undefined): EditResult {
+  const id = taken && idForNewName(parsePlainValue(text), "journey", title, taken);
   return combineEdits(
     setOrRemove(["title"], title || undefined),
     ...(id === undefined ? [] : [setOrRemove(["journey"], id)]),
@@ -286,7 +302,7 @@ export function withTrigger(transition: Value | undefined, kind: TriggerKind): V
     where,
     ...rest
   } = isMap(transition) ? transition : {};
-  const signals = [on, all, sequence, absent, idle].flatMap(signalsOf);
+  const signals = [on, all, sequence, absent, idle].flatMap(stepSignalTypes);
   // In an `absent` trigger, `after` names a signal type and not a duration.
   const wait = within ?? period ?? (absent === undefined ? after : undefined) ?? "";
   const kept = (values: { [key: string]: Value | undefined }) =>

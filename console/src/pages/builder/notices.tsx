@@ -1,6 +1,6 @@
 // The list of problems, and the banners below the toolbar.
 import { Link } from "../../routing";
-import { type Journey, type Stage, titleOf } from "../../document";
+import { type Journey, type Stage, humaniseId } from "../../document";
 import { Button, IconButton, Tag } from "../../components";
 import { pluralise } from "../../format/numbers";
 import type { PublishResponse } from "../../api";
@@ -8,7 +8,7 @@ import style from "./builder.module.css";
 import type { Edit } from "./edits";
 import { InlineCode } from "../../components/inline-code";
 import { addEmail } from "./palette";
-import type { Problem, Problems } from "./use-problems";
+import type { LocatedProblem, ProblemsState } from "./use-problems";
 
 export function PublishedNotice({ response, close }: { response: PublishResponse; close: () => void }) {
   const { journey, version, live, lagging, unchanged, rollout } = response;
@@ -48,7 +48,7 @@ export function TemplateOffer({ template, target, act, close }: TemplateOfferPro
   return (
     <div className={style.published} role="status">
       <span>
-        Select the stage that should send <b>{titleOf(template)}</b>.
+        Select the stage that should send <b>{humaniseId(template)}</b>.
       </span>
       <Button small look="primary" onClick={add}>
         Send it in {target?.title ?? "a new stage"}
@@ -59,7 +59,10 @@ export function TemplateOffer({ template, target, act, close }: TemplateOfferPro
 }
 
 /** Where a problem is, in the builder's terms. */
-export function locationOf({ path, mark, inCode, line }: Problem, journey: Journey | undefined): string {
+export function describeProblemLocation(
+  { path, mark, inCode, line }: LocatedProblem,
+  journey: Journey | undefined,
+): string {
   if (inCode) return `Line ${line}`;
   if (!mark) return path[0] === "stages" ? "Canvas" : "Journey settings";
   const title = journey?.stages.find(({ name }) => name === mark.stage)?.title ?? mark.stage;
@@ -67,9 +70,9 @@ export function locationOf({ path, mark, inCode, line }: Problem, journey: Journ
 }
 
 interface ProblemListProps {
-  problems: Problems;
+  problems: ProblemsState;
   journey: Journey | undefined;
-  show: (problem: Problem) => void;
+  show: (problem: LocatedProblem) => void;
 }
 
 export function ProblemList({ problems: { list, failed }, journey, show }: ProblemListProps) {
@@ -84,7 +87,7 @@ export function ProblemList({ problems: { list, failed }, journey, show }: Probl
           <li key={problem.key}>
             <button type="button" onClick={() => show(problem)}>
               <Tag tone={problem.warning ? "warn" : "bad"} icon="warning">
-                {locationOf(problem, journey)}
+                {describeProblemLocation(problem, journey)}
               </Tag>
               <span>
                 <InlineCode>{problem.message}</InlineCode>

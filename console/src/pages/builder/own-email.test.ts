@@ -4,7 +4,7 @@ import { duplicateJourney } from "../../document/duplicate";
 import { journeyFromJson } from "../../document/model";
 import { duplicateStage } from "./copy-stage";
 import { type Edit, setOrRemove } from "./edits";
-import { renameStage, stageOf } from "./gestures";
+import { renameStage, findStageInText } from "./gestures";
 import { keepingOwnEmails, withOwnEmail } from "./own-email";
 
 const initialJourney = `journey: signup
@@ -48,7 +48,7 @@ test("the email filter never excludes other signals, and is not added back once 
   expect(transitionValue(enter(enter(waitingForClick, "where", undefined), "to", "ask"))).toBeUndefined();
 });
 
-test("the filter follows new IDs and copies", () => {
+test("the email filter is updated when IDs change or copies are made", () => {
   expect(transitionValue(applyEdit(waitingForClick, setOrRemove(["journey"], "join")))).toBe(
     ownEmailFilter.replace("signup", "join"),
   );
@@ -58,7 +58,7 @@ test("the filter follows new IDs and copies", () => {
   expect(transitionValue(duplicateJourney(waitingForClick, "join", "Join"))).toBe(
     ownEmailFilter.replace("signup", "join"),
   );
-  const stage = stageOf(waitingForClick, "ask");
+  const stage = findStageInText(waitingForClick, "ask");
   if (!stage) throw new Error("no such stage");
   const copied = applyEdit(waitingForClick, (text) => duplicateStage(text, stage));
   const id = String(valueAt(parsePlainValue(copied), ["stages", 1, "stage"]));
@@ -78,7 +78,7 @@ test("the filter still matches emails that were sent under a published ID", () =
   );
   expect(transitionValue(withRenamedStage(twice, "invite", "ask"))).toBe(ownEmailFilter);
   expect(transitionValue(enter(twice, "on", "shop.paid"))).toBeUndefined();
-  const stage = stageOf(twice, "invite");
+  const stage = findStageInText(twice, "invite");
   if (!stage) throw new Error("no such stage");
   const copied = applyEdit(twice, (text) => duplicateStage(text, stage));
   const id = String(valueAt(parsePlainValue(copied), ["stages", 1, "stage"]));

@@ -7,7 +7,7 @@ import {
   isMap,
   itemPaths,
   parsePlainValue,
-  signalsOf,
+  stepSignalTypes,
   stepSignal,
   textOf,
   valueAt,
@@ -39,7 +39,9 @@ const stepsOf = (root: Value | undefined, transition: Path) =>
 
 /** Whether a transition or step waits only for opens and clicks. The filter would shut out any other signal. */
 function waitsForEmail(value: Value | undefined): boolean {
-  const types = isMap(value) ? ["on", "absent", "after"].flatMap((key) => signalsOf(value[key])) : signalsOf(value);
+  const types = isMap(value)
+    ? ["on", "absent", "after"].flatMap((key) => stepSignalTypes(value[key]))
+    : stepSignalTypes(value);
   return types.length > 0 && types.every(isEngagement);
 }
 
@@ -95,7 +97,7 @@ const rewriteFilters =
     return combineEdits(...edits)(text);
   };
 
-const nameOf = (text: string) => textOf(valueAt(parsePlainValue(text), ["journey"]));
+const parseJourneyName = (text: string) => textOf(valueAt(parsePlainValue(text), ["journey"]));
 
 /** Makes filters follow an edit that renames the journey, or renames or copies a stage. A published ID stays in the filter, because sent emails carry it. */
 export const keepingOwnEmails =
@@ -104,7 +106,7 @@ export const keepingOwnEmails =
     const gesture = edit(text);
     if (!text.includes("signal.data.journey")) return gesture;
     const { renamed, copied } = gesture;
-    const [name, stage] = [nameOf(text), renamed ?? copied];
+    const [name, stage] = [parseJourneyName(text), renamed ?? copied];
     const kept = (others: string[]) => (renamed ? [...published.filter((id) => id === renamed.from), ...others] : []);
     return combineEdits(
       () => gesture,
@@ -118,6 +120,8 @@ export const keepingOwnEmails =
           ]
         : []),
       (now) =>
-        rewriteFilters(name, (filter) => filter.replaceAll(journeyFilter(name), journeyFilter(nameOf(now))))(now),
+        rewriteFilters(name, (filter) => filter.replaceAll(journeyFilter(name), journeyFilter(parseJourneyName(now))))(
+          now,
+        ),
     )(text);
   };

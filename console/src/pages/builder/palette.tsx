@@ -6,11 +6,11 @@ import { Button, Checkbox, Icon, type IconName } from "../../components";
 import { actionIcons } from "../../components/drawing";
 import { newTaskTransition } from "./awaited";
 import style from "./builder.module.css";
-import { type Edit, append, combineEdits } from "./edits";
+import { type Edit, appendAndOpenItem, combineEdits } from "./edits";
 import { newSms } from "./forms/sms";
 import {
   type TriggerKind,
-  makeSplit,
+  convertToSplit,
   newAction,
   newBranch,
   newReminder,
@@ -19,7 +19,7 @@ import {
   triggerKinds,
 } from "./gestures";
 
-interface Block {
+interface PaletteBlock {
   label: string;
   icon: IconName;
   /** It cannot be added to an end stage or a split. */
@@ -27,12 +27,12 @@ interface Block {
   add: (target: Stage | undefined, operations: readonly EndpointOperation[]) => Edit;
 }
 
-function stagesOf(text: string) {
+function parseStages(text: string) {
   const reading = parseJourney(text);
   return "journey" in reading ? reading.journey.stages : [];
 }
 
-const stageBlock = (label: string, icon: IconName, outcome?: string, shape?: typeof makeSplit): Block => ({
+const stageBlock = (label: string, icon: IconName, outcome?: string, shape?: typeof convertToSplit): PaletteBlock => ({
   label,
   icon,
   add: (target) => (text) => {
@@ -40,7 +40,7 @@ const stageBlock = (label: string, icon: IconName, outcome?: string, shape?: typ
     return combineEdits(
       () => added,
       (now) => {
-        const stage = stagesOf(now).find(({ name }) => name === added.chosen?.stage);
+        const stage = parseStages(now).find(({ name }) => name === added.chosen?.stage);
         return { changes: stage && shape ? shape(now, stage).changes : [], reveal: stage && [...stage.path, "title"] };
       },
     )(text);
@@ -57,32 +57,33 @@ const editInStage =
     return combineEdits(
       () => added,
       (now) => {
-        const stage = stagesOf(now).find(({ name }) => name === added.chosen?.stage);
+        const stage = parseStages(now).find(({ name }) => name === added.chosen?.stage);
         return stage ? edit(stage)(now) : { changes: [] };
       },
     )(text);
   };
 
 export const addEmail = (template: string, target: Stage | undefined): Edit =>
-  editInStage((stage) => append([...stage.path, "enter"], newAction("email", { template })))(target);
+  editInStage((stage) => appendAndOpenItem([...stage.path, "enter"], newAction("email", { template })))(target);
 
-const transitionBlock = (kind: TriggerKind, icon: IconName): Block => ({
+const transitionBlock = (kind: TriggerKind, icon: IconName): PaletteBlock => ({
   label: triggerKinds[kind],
   icon,
   waits: true,
   add: editInStage((stage) => (text) => newTransition(text, stage.name, "", kind)),
 });
 
-const smsBlock: Block = {
+const smsBlock: PaletteBlock = {
   label: "Send SMS",
   icon: "sms",
-  add: (target, operations) => editInStage((stage) => append([...stage.path, "enter"], newSms(operations)))(target),
+  add: (target, operations) =>
+    editInStage((stage) => appendAndOpenItem([...stage.path, "enter"], newSms(operations)))(target),
 };
 
-const groups: Record<string, Block[]> = {
+const blockGroups: Record<string, PaletteBlock[]> = {
   Stages: [
     stageBlock("Stage", "stage"),
-    stageBlock("Split", "paths", undefined, makeSplit),
+    stageBlock("Split", "paths", undefined, convertToSplit),
     stageBlock("End: converted", "check", "converted"),
     stageBlock("End: lost", "stop", "lost"),
   ],
@@ -105,28 +106,28 @@ const groups: Record<string, Block[]> = {
       label: "Repeat",
       icon: "repeat",
       waits: true,
-      add: editInStage((stage) => append([...stage.path, "repeat"], { every: "", do: [] })),
+      add: editInStage((stage) => appendAndOpenItem([...stage.path, "repeat"], { every: "", do: [] })),
     },
     {
       label: "Reminder",
       icon: "calendar",
       waits: true,
-      add: editInStage((stage) => append([...stage.path, "remind"], newReminder)),
+      add: editInStage((stage) => appendAndOpenItem([...stage.path, "remind"], newReminder)),
     },
     {
       label: "Deadline",
       icon: "flag",
       waits: true,
-      add: editInStage((stage) => append([...stage.path, "deadline"], { after: "" })),
+      add: editInStage((stage) => appendAndOpenItem([...stage.path, "deadline"], { after: "" })),
     },
   ],
   // The actions for developers are only in a stage's "Add action" menu.
   Actions: offeredActions
     .filter(([kind]) => kind !== "call" && kind !== "log")
-    .map(([kind, label]): Block => ({
+    .map(([kind, label]): PaletteBlock => ({
       label,
       icon: actionIcons[kind],
-      add: editInStage((stage) => append([...stage.path, "enter"], newAction(kind))),
+      add: editInStage((stage) => appendAndOpenItem([...stage.path, "enter"], newAction(kind))),
     }))
     .toSpliced(1, 0, smsBlock),
 };
@@ -134,7 +135,7 @@ const groups: Record<string, Block[]> = {
 /** The drag data type. Its value is a block's label. */
 export const BLOCK_DRAG_TYPE = "application/x-sojourn-block";
 
-const canAddBlock = (block: Block, target: Stage | undefined) =>
+const canAddBlock = (block: PaletteBlock, target: Stage | undefined) =>
   !block.waits || (target?.end === undefined && target?.split === undefined);
 
 /** The edit that adds a block to a stage, or undefined if it does not fit there. */
@@ -143,7 +144,7 @@ export function addBlock(
   target: Stage | undefined,
   operations: readonly EndpointOperation[] = [],
 ): Edit | undefined {
-  const block = Object.values(groups)
+  const block = Object.values(blockGroups)
     .flat()
     .find((one) => one.label === label);
   return block && canAddBlock(block, target) ? block.add(target, operations) : undefined;
@@ -162,7 +163,7 @@ interface PaletteProps {
 export function Palette({ operations, target, act, counting, setCounting, showShortcuts }: PaletteProps) {
   return (
     <section className={style.palette} aria-label="Palette">
-      {Object.entries(groups).map(([group, blocks]) => (
+      {Object.entries(blockGroups).map(([group, blocks]) => (
         <div key={group} className={style.blocks}>
           <h2>{group}</h2>
           {blocks.map((block) => (

@@ -33,12 +33,12 @@ import { type ChangeWording, changeWording } from "./change-words";
 import style from "./dialogs.module.css";
 import type { DraftContent } from "./drafts";
 import { InlineCode } from "../../components/inline-code";
-import { locationOf } from "./notices";
+import { describeProblemLocation } from "./notices";
 import { Replay } from "./replay";
 import { type TestRun, TestRunTag } from "./tried";
-import type { Problem } from "./use-problems";
+import type { LocatedProblem } from "./use-problems";
 
-interface PublishProps {
+interface PublishDialogProps {
   workspace: string;
   journey: Journey;
   work: DraftContent;
@@ -46,13 +46,13 @@ interface PublishProps {
   base: number;
   /** The ID of the published journey that is being edited. */
   editing: string | undefined;
-  warnings: readonly Problem[];
+  warnings: readonly LocatedProblem[];
   tried: TestRun | undefined;
   close: () => void;
   published: (response: PublishResponse) => Promise<void>;
 }
 
-const signs: Record<ChangeKind, readonly [sign: string, words: string]> = {
+const signsByChangeKind: Record<ChangeKind, readonly [sign: string, words: string]> = {
   [ChangeKind.UNSPECIFIED]: [" ", ""],
   [ChangeKind.ADDED]: ["+", "new"],
   [ChangeKind.REMOVED]: ["-", "removed"],
@@ -60,7 +60,7 @@ const signs: Record<ChangeKind, readonly [sign: string, words: string]> = {
 };
 
 function ChangeSign({ kind }: { kind: ChangeKind }) {
-  const [sign, words] = signs[kind];
+  const [sign, words] = signsByChangeKind[kind];
   return (
     <>
       <b aria-hidden="true">{sign}</b>
@@ -69,10 +69,10 @@ function ChangeSign({ kind }: { kind: ChangeKind }) {
   );
 }
 
-type Title = ChangeWording["title"];
+type TitleFormatter = ChangeWording["title"];
 
 /** What differs from the live version, in sentences, and line by line. */
-function Differences({
+function VersionDifferences({
   plan,
   words,
   before,
@@ -86,7 +86,7 @@ function Differences({
   const text = useMemo(() => diffLines(before, after), [before, after]);
   const changed = plan.stages.filter(({ change: kind }) => kind !== ChangeKind.UNSPECIFIED);
   const line = (one: JourneyChange) => (
-    <li key={`${one.kind} ${one.place} ${one.text}`} data-sign={signs[one.kind][0]}>
+    <li key={`${one.kind} ${one.place} ${one.text}`} data-sign={signsByChangeKind[one.kind][0]}>
       <ChangeSign kind={one.kind} /> <span>{words.change(one)}</span>
     </li>
   );
@@ -100,9 +100,9 @@ function Differences({
           {plan.changes.map(line)}
           {changed.map(({ stage, change: kind, changes }) => (
             <Fragment key={stage}>
-              <li data-sign={signs[kind][0]}>
+              <li data-sign={signsByChangeKind[kind][0]}>
                 <ChangeSign kind={kind} /> <span>{words.title(stage)}</span>
-                {kind !== ChangeKind.CHANGED && <MutedText>{signs[kind][1]}</MutedText>}
+                {kind !== ChangeKind.CHANGED && <MutedText>{signsByChangeKind[kind][1]}</MutedText>}
               </li>
               {changes.length > 0 && (
                 <li>
@@ -137,7 +137,7 @@ function CustomersInProgress({
   migrates,
 }: {
   plan: PlanPublishResponse;
-  title: Title;
+  title: TitleFormatter;
   migrates: boolean;
 }) {
   const stages = plan.stages.filter(({ inside }) => inside > 0n);
@@ -194,7 +194,7 @@ export default function PublishDialog({
   tried,
   close,
   published,
-}: PublishProps) {
+}: PublishDialogProps) {
   const who = useActorFields({ why: "Version note", optional: true });
   const { text, tests } = work;
   // Set once the version is published, so that only the migration is repeated if starting it fails.
@@ -318,7 +318,7 @@ export default function PublishDialog({
             {plan.publishedBefore && (
               <p>This draft is identical to version {plan.version}, which becomes live again.</p>
             )}
-            {live && <Differences plan={plan} words={words} before={live.text} after={text} />}
+            {live && <VersionDifferences plan={plan} words={words} before={live.text} after={text} />}
           </section>
           <section>
             <h3>Rollout</h3>
@@ -354,7 +354,7 @@ export default function PublishDialog({
           <ul className={style.warnings}>
             {warnings.map((w) => (
               <li key={w.key}>
-                <Icon name="warning" size={14} /> {locationOf(w, journey)}:{" "}
+                <Icon name="warning" size={14} /> {describeProblemLocation(w, journey)}:{" "}
                 <InlineCode>{words.warning(w.message)}</InlineCode>
               </li>
             ))}

@@ -4,8 +4,8 @@ import { Link } from "../../routing";
 import type { Journey } from "../../document";
 import { Button, Icon, MutedText, ErrorBox } from "../../components";
 import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
-import { titleOf } from "../../format/states";
-import { type ReplayEnd, type ReplayReport, Journeys, call, statusWord, useApiQuery } from "../../api";
+import { humaniseId } from "../../format/states";
+import { type ReplayEnd, type ReplayReport, Journeys, call, toStatusKeyword, useApiQuery } from "../../api";
 import { useCan } from "../../api/access/can";
 import style from "./dialogs.module.css";
 
@@ -15,7 +15,7 @@ const REPLAY_TIMEOUT_MS = 60_000;
 function countOutcomes({ outcomes }: ReplayReport): Map<string, bigint> {
   const ends = new Map<string, bigint>();
   for (const { outcome, status, count } of outcomes) {
-    const word = outcome || statusWord(status);
+    const word = outcome || toStatusKeyword(status);
     ends.set(word, (ends.get(word) ?? 0n) + count);
   }
   return ends;
@@ -53,7 +53,7 @@ export function Replay({ workspace, journey, text }: { workspace: string; journe
   const rows = [...new Set([...before.keys(), ...after.keys()])].toSorted(
     (a, b) => Number((before.get(b) ?? 0n) - (before.get(a) ?? 0n)) || (a < b ? -1 : 1),
   );
-  const title = (stage: string) => journey.stages.find(({ name }) => name === stage)?.title ?? titleOf(stage);
+  const title = (stage: string) => journey.stages.find(({ name }) => name === stage)?.title ?? humaniseId(stage);
   const endWords = (end: ReplayEnd | undefined) =>
     end === undefined || end.stage === "" ? "did not enter" : title(end.stage);
   return (
@@ -77,7 +77,7 @@ export function Replay({ workspace, journey, text }: { workspace: string; journe
         <tbody>
           {rows.map((row) => (
             <tr key={row}>
-              <th scope="row">{titleOf(row)}</th>
+              <th scope="row">{humaniseId(row)}</th>
               <td>{formatNumber(before.get(row) ?? 0n)}</td>
               <td>{formatNumber(after.get(row) ?? 0n)}</td>
             </tr>

@@ -1,20 +1,20 @@
 // The draft's save status.
 import { useState } from "react";
 import { Button, ConfirmDialog, Tag } from "../../components";
-import { clockTime, toMicros } from "../../format/times";
+import { formatClockTime, toMicros } from "../../format/times";
 import type { Draft } from "../../api";
 import style from "./dialogs.module.css";
 import type { Autosave } from "./use-autosave";
 
 export const authorOf = (draft: Draft) => draft.actor || "Somebody";
 
-function statusOf({ state, pending }: Autosave): string {
+function describeSaveStatus({ state, pending }: Autosave): string {
   if (pending && (state.is === "saved" || state.is === "unchanged")) return "Saving…";
   switch (state.is) {
     case "unchanged":
       return "No changes";
     case "saved":
-      return `Draft saved at ${clockTime(toMicros(state.at))}`;
+      return `Draft saved at ${formatClockTime(toMicros(state.at))}`;
     case "local":
       return `${state.why === undefined ? "" : `${state.why}. `}Draft saved in this browser only`;
     case "lost":
@@ -24,23 +24,25 @@ function statusOf({ state, pending }: Autosave): string {
   }
 }
 
-interface SavedProps {
+interface SaveStatusProps {
   autosave: Autosave;
   /** Loads the draft from the server again. */
   reload: () => void;
   discarded: () => void;
 }
 
-export function SaveStatus({ autosave, reload, discarded }: SavedProps) {
+export function SaveStatus({ autosave, reload, discarded }: SaveStatusProps) {
   const { state, newer, base } = autosave;
   const [discarding, setDiscarding] = useState(false);
   return (
     <div className={style.saved}>
-      <span role={state.is === "saved" || state.is === "unchanged" ? undefined : "status"}>{statusOf(autosave)}</span>
+      <span role={state.is === "saved" || state.is === "unchanged" ? undefined : "status"}>
+        {describeSaveStatus(autosave)}
+      </span>
       {newer && (
         <>
           <Tag tone="warn" icon="warning">
-            {authorOf(newer)} saved a newer draft at {clockTime(newer.savedAt)}
+            {authorOf(newer)} saved a newer draft at {formatClockTime(newer.savedAt)}
           </Tag>
           <Button small onClick={reload}>
             Load it

@@ -21,7 +21,7 @@ const shortcuts: readonly (readonly [string, string])[] = [
   ["?", "Show these shortcuts"],
 ];
 
-export const Shortcuts = ({ close }: { close: () => void }) => (
+export const ShortcutsDialog = ({ close }: { close: () => void }) => (
   <Dialog title="Shortcuts" close={close}>
     <dl className={style.keys}>
       {shortcuts.map(([key, action]) => (

@@ -32,7 +32,7 @@ export function usePageShortcuts(actions: Record<"nextProblem" | "save" | "undo"
 }
 
 /** The edit that a key makes on the canvas, if any. */
-export function canvasEdit(
+export function editForCanvasKey(
   event: KeyboardEvent,
   stage: Stage | undefined,
   way: Transition | undefined,

@@ -6,9 +6,9 @@ import { Button, ChoiceGroup, Icon, IconButton, Tag, buttonClass } from "../../c
 import { pluralise } from "../../format/numbers";
 import style from "./builder.module.css";
 import { type TestRun, TestRunTag } from "./tried";
-import type { Problems } from "./use-problems";
+import type { ProblemsState } from "./use-problems";
 
-export type View = "canvas" | "code";
+export type BuilderView = "canvas" | "code";
 
 interface ToolbarProps {
   title: string;
@@ -17,13 +17,13 @@ interface ToolbarProps {
   /** The version the draft is based on. */
   version: number;
   liveVersion: number | undefined;
-  view: View;
-  showView: (view: View) => void;
+  view: BuilderView;
+  showView: (view: BuilderView) => void;
   /** These three are undefined while they are unavailable. */
   undo: (() => void) | undefined;
   redo: (() => void) | undefined;
   publish: (() => void) | undefined;
-  problems: Problems;
+  problems: ProblemsState;
   listingProblems: boolean;
   toggleProblems: () => void;
   showSettings: () => void;
@@ -34,7 +34,7 @@ interface ToolbarProps {
   children: ReactNode;
 }
 
-function ProblemCount({ problems: { list, errors, pending, failed } }: { problems: Problems }) {
+function ProblemCount({ problems: { list, errors, pending, failed } }: { problems: ProblemsState }) {
   if (failed !== undefined) {
     return (
       <Tag tone="held" icon="warning">

@@ -5,7 +5,7 @@ import {
   acceptActualResults,
   parseTrials,
   withStageRenamed,
-  withStart,
+  withStartTime,
   withStep,
   withTrial,
   withoutStep,
@@ -17,11 +17,11 @@ const example = (name: string) => readFileSync(new URL(`../../../../examples/col
 const colourTests = example("colour.test.yaml");
 const journey = parsePlainValue(example("journey.yaml")) ?? null;
 
-test("a test file is written step by step", () => {
+test("adding test customers and steps produces the expected test file", () => {
   let text = withTrial("", journey, new Date("2026-12-27T10:15:42Z"));
   text = withStep(text, 0, { signal: "web.form.submitted", data: { form: "loan" } });
   text = withStep(text, 0, { after: "3d" });
-  text = withStart(withTrial(text, journey), 1, new Date("2027-01-02T08:00Z"));
+  text = withStartTime(withTrial(text, journey), 1, new Date("2027-01-02T08:00Z"));
   text = withStep(text, 1, { after: "1d" });
   expect(parseTrials(text)).toEqual([
     {
@@ -53,7 +53,7 @@ test("accepting actual results updates the expectations and no other lines", () 
   expect(acceptActualResults(colourTests, colourTests, 2)).toBe(colourTests);
 });
 
-test("tests follow a renamed stage", () => {
+test("renaming a stage updates the journey's tests", () => {
   const renamed = withStageRenamed(colourTests, "live", "active");
   expect(renamed).toBe(colourTests.replaceAll(/(stage|override): live/g, "$1: active"));
   expect(renamed).not.toBe(colourTests);

@@ -13,7 +13,7 @@ import {
   valueAt,
 } from "../../document";
 
-export type Step = { [key: string]: Value };
+export type TrialStep = { [key: string]: Value };
 
 export interface Trial {
   name: string;
@@ -21,7 +21,7 @@ export interface Trial {
   start?: string;
   /** The chosen group in each split. */
   groups?: { [split: string]: string };
-  steps: Step[];
+  steps: TrialStep[];
 }
 
 const toStringMap = (map: Value | undefined) =>
@@ -47,7 +47,7 @@ const customerNames = ["ada", "bo", "cleo", "dan", "eve", "finn", "gro", "hal", 
 /** A time as test files have it, to the minute. */
 const formatStartTime = (at: Date) => `${at.toISOString().slice(0, 16)}:00Z`;
 
-export const withStart = (text: string, trial: number, start: Date): string =>
+export const withStartTime = (text: string, trial: number, start: Date): string =>
   applyChanges(text, setAtPath(text, ["tests", trial, "start"], formatStartTime(start)));
 
 /** Adds a test customer with the identifier that the journey prefers. The start is saved, so the test gives the same result later. */
@@ -74,14 +74,14 @@ export const withoutTrial = (text: string, trial: number): string =>
   (parseTrials(text) ?? []).length < 2 ? "" : applyChanges(text, removeAtPath(text, ["tests", trial]));
 
 /** Sets a test customer's group in a split. Without one, the split assigns the group as usual. */
-export function withGroup(text: string, trial: number, split: string, group: string | undefined): string {
+export function withSplitGroup(text: string, trial: number, split: string, group: string | undefined): string {
   const { [split]: _old, ...others } = parseTrials(text)?.[trial]?.groups ?? {};
   const groups = group === undefined ? others : { ...others, [split]: group };
   const path = ["tests", trial, "groups"];
   return applyChanges(text, Object.keys(groups).length === 0 ? removeKey(text, path) : setAtPath(text, path, groups));
 }
 
-export function withStep(text: string, trial: number, step: Step): string {
+export function withStep(text: string, trial: number, step: TrialStep): string {
   const count = parseTrials(text)?.[trial]?.steps.length ?? 0;
   // Replace `[]` instead of adding to it, or all steps would be written on that one line.
   return count === 0
@@ -129,7 +129,7 @@ export function acceptActualResults(text: string, found: string, trial: number):
   return edits.text;
 }
 
-const units = [
+const durationUnits = [
   ["d", 86_400n],
   ["h", 3_600n],
   ["m", 60n],
@@ -140,7 +140,7 @@ const units = [
 export function formatJourneyDuration(micros: bigint): string {
   let left = (micros + 999_999n) / 1_000_000n;
   let text = "";
-  for (const [unit, size] of units) {
+  for (const [unit, size] of durationUnits) {
     if (left >= size) text += `${left / size}${unit}`;
     left %= size;
   }

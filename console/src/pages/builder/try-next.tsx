@@ -1,18 +1,18 @@
 // The steps that a test can take next, as buttons.
 import { type FormEvent, useId, useState } from "react";
-import { type Journey, type Value, isMap, titleOf } from "../../document";
-import { durationWords, units } from "../../document/duration";
+import { type Journey, type Value, isMap, humaniseId } from "../../document";
+import { spellOutDuration, durationUnits } from "../../document/duration";
 import { Button, Icon, type IconName } from "../../components";
 import type { NextSignal, TriedNext } from "../../api";
 import { stageTitle } from "../../api/journeys/journey";
 import { Suggestions } from "./forms/input";
-import { type Step, formatJourneyDuration } from "./trial";
+import { type TrialStep, formatJourneyDuration } from "./trial";
 import { actionAt } from "./try-step";
 import style from "./try.module.css";
 
 /** A step that sends the signal with the data its conditions ask for. */
-function signalStep(signal: NextSignal): Step {
-  const step: Step = { signal: signal.type };
+function signalStep(signal: NextSignal): TrialStep {
+  const step: TrialStep = { signal: signal.type };
   for (const key of ["data", "attributes"] as const) {
     const value = JSON.parse(signal[key] || "null") as Value;
     if (isMap(value) && Object.keys(value).length > 0) step[key] = value;
@@ -20,27 +20,27 @@ function signalStep(signal: NextSignal): Step {
   return step;
 }
 
-interface NextProps {
+interface NextStepsProps {
   next: TriedNext | undefined;
   /** The test's virtual time. */
   clock: bigint;
   journey: Journey;
   known: readonly string[];
   signalTitle: (type: string) => string;
-  add: (step: Step) => void;
+  add: (step: TrialStep) => void;
 }
 
-export function NextSteps({ next, clock, journey, known, signalTitle, add }: NextProps) {
+export function NextSteps({ next, clock, journey, known, signalTitle, add }: NextStepsProps) {
   const id = useId();
   const [custom, setCustom] = useState(false);
-  const option = (icon: IconName, words: string, step: Step) => (
+  const option = (icon: IconName, words: string, step: TrialStep) => (
     <li key={`${words} ${JSON.stringify(step)}`}>
       <Button small onClick={() => add(step)}>
         <Icon name={icon} size={14} /> {words}
       </Button>
     </li>
   );
-  const submit = (step: (field: (name: string) => string) => Step) => (event: FormEvent<HTMLFormElement>) => {
+  const submit = (step: (field: (name: string) => string) => TrialStep) => (event: FormEvent<HTMLFormElement>) => {
     event.preventDefault();
     const data = new FormData(event.currentTarget);
     add(step((name) => String(data.get(name)).trim()));
@@ -50,13 +50,14 @@ export function NextSteps({ next, clock, journey, known, signalTitle, add }: Nex
   return (
     <ul className={style.next} aria-label="Next step">
       {next?.signals.map((signal) => option("signal", `Send ${signalTitle(signal.type)}`, signalStep(signal)))}
-      {wait !== undefined && option("clock", `Skip ahead ${durationWords(wait)}`, { after: wait })}
+      {wait !== undefined && option("clock", `Skip ahead ${spellOutDuration(wait)}`, { after: wait })}
       {next?.results.flatMap(({ action }) => {
         const name = action?.awaited ?? action?.place ?? "";
         const outcomes = actionAt(journey, action?.place ?? "")?.outcomes ?? [];
-        const mark = (is: string) => option("action", `Mark ${titleOf(name)} ${is}`, { result: { action: name, is } });
+        const mark = (is: string) =>
+          option("action", `Mark ${humaniseId(name)} ${is}`, { result: { action: name, is } });
         const completions = outcomes.map((gives) =>
-          option("action", `Complete ${titleOf(name)} as ${gives}`, { result: { action: name, is: "done", gives } }),
+          option("action", `Complete ${humaniseId(name)} as ${gives}`, { result: { action: name, is: "done", gives } }),
         );
         return [...(outcomes.length > 0 ? completions : [mark("done")]), mark("failed")];
       })}
@@ -89,7 +90,7 @@ export function NextSteps({ next, clock, journey, known, signalTitle, add }: Nex
             <form onSubmit={submit((field) => ({ after: `${Number(field("count"))}${field("unit")}` }))}>
               <input required name="count" aria-label="Time to skip" type="number" min={1} max={9999} />
               <select name="unit" aria-label="Time to skip: unit" defaultValue="d">
-                {Object.entries(units).map(([unit, { name }]) => (
+                {Object.entries(durationUnits).map(([unit, { name }]) => (
                   <option key={unit} value={unit}>
                     {name}s
                   </option>

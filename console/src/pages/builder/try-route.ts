@@ -16,7 +16,7 @@ function transitionAt(journey: Journey, place: string): DiagramSelection[] {
 }
 
 /** The route of the customer's latest run, if they have entered. */
-export function routeOf(test: TriedTest | undefined, journey: Journey): TestRoute | undefined {
+export function latestTestRoute(test: TriedTest | undefined, journey: Journey): TestRoute | undefined {
   const parts = test?.steps.flatMap(({ entries }) => entries.flatMap((entry) => entry.parts)) ?? [];
   const latest = parts.findLast(({ events }) => events.some(({ what }) => what.case === "started"))?.execution;
   const stages: string[] = [];

@@ -1,8 +1,8 @@
 // What a test starts with: its time, and the customer's group in each split.
 import { useState } from "react";
-import { type Journey, titleOf } from "../../document";
+import { type Journey, humaniseId } from "../../document";
 import { SelectField, TextField } from "../../components";
-import { localTime, parseLocalTime, toDate, zoneName } from "../../format/times";
+import { formatLocalTime, parseLocalTime, toDate, zoneName } from "../../format/times";
 import type { Trial } from "./trial";
 import style from "./try.module.css";
 
@@ -15,11 +15,15 @@ interface Props {
   choose: (split: string, group: string | undefined) => void;
 }
 
-export function TrySetup({ journey, trial, start, setStart, choose }: Props) {
+export function TestSetupFields({ journey, trial, start, setStart, choose }: Props) {
   const [typed, setTyped] = useState<string>();
   const splits = journey.stages.flatMap(({ split, ways }) => (split ? [{ split, ways }] : []));
   const written = Date.parse(trial.start ?? "");
-  const shown = Number.isNaN(written) ? (start === undefined ? "" : localTime(toDate(start))) : localTime(written);
+  const shown = Number.isNaN(written)
+    ? start === undefined
+      ? ""
+      : formatLocalTime(toDate(start))
+    : formatLocalTime(written);
   return (
     <div className={style.setup}>
       <TextField
@@ -36,7 +40,7 @@ export function TrySetup({ journey, trial, start, setStart, choose }: Props) {
       {splits.map(({ split, ways }) => (
         <SelectField
           key={split}
-          label={`Group in ${titleOf(split)}`}
+          label={`Group in ${humaniseId(split)}`}
           value={trial.groups?.[split] ?? ""}
           onChange={({ target }) => choose(split, target.value || undefined)}
         >

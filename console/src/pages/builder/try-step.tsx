@@ -1,33 +1,33 @@
 // One step of a test: what the test customer does, and what the journey does in response.
 import { useState } from "react";
-import { type Journey, type Path, type Value, type ValueMap, isMap, textOf, titleOf, valueAt } from "../../document";
+import { type Journey, type Path, type Value, type ValueMap, isMap, textOf, humaniseId, valueAt } from "../../document";
 import { actionKey, actionKinds, isActionKind } from "../../document/actions";
-import { durationWords } from "../../document/duration";
+import { spellOutDuration } from "../../document/duration";
 import { Button, Icon, IconButton, type IconName, ScreenReaderText } from "../../components";
 import { actionIcons } from "../../components/drawing";
 import { formatDateTime, toDate } from "../../format/times";
 import { type TriedAction, type TriedStep, readJson } from "../../api";
-import { stageOf, stageTitle } from "../../api/journeys/journey";
+import { findStage, stageTitle } from "../../api/journeys/journey";
 import { timelineItems } from "../../api/executions/timeline";
-import { Input } from "./forms/input";
-import { PairRows, parseValue, showValue } from "./forms/pairs";
+import { CommittingInput } from "./forms/input";
+import { PairRows, parseValue, formatValue } from "./forms/pairs";
 import { InlineCode } from "../../components/inline-code";
-import type { Step } from "./trial";
+import type { TrialStep } from "./trial";
 import { parsePlace } from "../../document/place";
 import { decodeActionError } from "../../api/core/legacy";
 import style from "./try.module.css";
 
-function causesOf(
-  step: Step,
+function describeStepCauses(
+  step: TrialStep,
   journey: Journey,
   signalTitle: (type: string) => string,
 ): { icon: IconName; words: string }[] {
   const text = (...path: string[]) => textOf(valueAt(step, path));
   const all: [string, IconName, string][] = [
-    ["after", "clock", `Skip ahead ${durationWords(text("after"))}`],
+    ["after", "clock", `Skip ahead ${spellOutDuration(text("after"))}`],
     ["at", "clock", `Skip to ${text("at")}`],
     ["signal", "signal", signalTitle(text("signal"))],
-    ["result", "action", `${titleOf(text("result", "action"))} ${text("result", "is")}`.trim()],
+    ["result", "action", `${humaniseId(text("result", "action"))} ${text("result", "is")}`.trim()],
     ["override", "hand", `Move to ${stageTitle(journey, text("override"))}`],
     ["hold", "pause", `Pause: ${text("hold")}`],
     ["resume", "play", `Resume: ${text("resume")}`],
@@ -37,20 +37,20 @@ function causesOf(
   return causes.length > 0 ? causes : [{ icon: "question", words: "Check" }];
 }
 
-interface Result {
+interface ResultLine {
   at?: bigint;
   icon?: IconName;
   text: string;
   tone?: string;
 }
 
-function actionResults({ at, action, subject, error, warnings }: TriedAction): Result[] {
+function actionResults({ at, action, subject, error, warnings }: TriedAction): ResultLine[] {
   if (!action || !isActionKind(action.kind)) return [];
   const { kind, to } = action;
   const body = readJson(action.body) as Value | undefined;
   const field = (key: string) => textOf(valueAt(body, [key]));
   const about = {
-    email: subject || field("subject") || titleOf(field("template")),
+    email: subject || field("subject") || humaniseId(field("template")),
     task: field("title"),
     signal: field("type"),
     log: field("text"),
@@ -62,7 +62,7 @@ function actionResults({ at, action, subject, error, warnings }: TriedAction): R
       icon: actionIcons[kind],
       ...(error === "" ? { text } : { text: `${text} fails: ${explainFailure(error)}`, tone: "bad" }),
     },
-    ...warnings.map((warning): Result => ({ icon: "warning", text: warning, tone: "warn" })),
+    ...warnings.map((warning): ResultLine => ({ icon: "warning", text: warning, tone: "warn" })),
   ];
 }
 
@@ -75,16 +75,16 @@ function explainFailure(message: string): string {
 
 /** The action at a place such as `stage/registered/enter/0`. */
 export function actionAt(journey: Journey, place: string) {
-  const actions = stageOf(journey, parsePlace(place).stage ?? "")?.actions;
+  const actions = findStage(journey, parsePlace(place).stage ?? "")?.actions;
   return actions?.find(({ path }) => actionKey(path.slice(2)) === actionKey(place));
 }
 
 /** What happened during a step, oldest first, with a line for each action and each incident. */
-function resultsOf(tried: TriedStep, journey: Journey): Result[] {
+function stepResultLines(tried: TriedStep, journey: Journey): ResultLine[] {
   // A failure is reported by the action, its result, an incident and the test. It is shown once.
   const errors = tried.actions.map(({ error }) => error).filter((error) => error !== "");
   const isShown = (text: string) => errors.some((error) => text.includes(error));
-  const results = tried.entries.flatMap((entry): Result[] => {
+  const results = tried.entries.flatMap((entry): ResultLine[] => {
     const incidents = entry.parts
       .flatMap(({ events }) => events)
       .flatMap(({ what }) => (what.case === "incident" && !isShown(what.value.message) ? [what.value] : []));
@@ -107,7 +107,7 @@ function resultsOf(tried: TriedStep, journey: Journey): Result[] {
     return [
       ...effects.map(({ text, tone }) => ({ at: entry.at, text: text.charAt(0).toUpperCase() + text.slice(1), tone })),
       ...actions.flatMap(actionResults),
-      ...incidents.map(({ place, message }): Result => {
+      ...incidents.map(({ place, message }): ResultLine => {
         const action = actionAt(journey, place);
         const text = `${action ? `“${action.label}” fails` : "Incident"}: ${explainFailure(message)}`;
         return { at: entry.at, icon: "cross", text, tone: "bad" };
@@ -127,7 +127,9 @@ function resultsOf(tried: TriedStep, journey: Journey): Result[] {
   if (tried.refused !== "") results.push({ text: `Refused: ${tried.refused}`, tone: "bad" });
   return [
     ...results,
-    ...tried.failures.filter((text) => !isShown(text)).map((text): Result => ({ icon: "cross", text, tone: "bad" })),
+    ...tried.failures
+      .filter((text) => !isShown(text))
+      .map((text): ResultLine => ({ icon: "cross", text, tone: "bad" })),
   ];
 }
 
@@ -161,7 +163,7 @@ function StepData({
 }
 
 interface StepLineProps {
-  step: Step;
+  step: TrialStep;
   tried: TriedStep | undefined;
   journey: Journey;
   /** When the test started. Dates in other years show the year. */
@@ -179,7 +181,7 @@ export function StepLine({ step, tried, journey, start, signalTitle, change, rem
   return (
     <li className={style.step} data-failed={failed}>
       <div className={style.cause}>
-        {causesOf(step, journey, signalTitle).map(({ icon, words }) => (
+        {describeStepCauses(step, journey, signalTitle).map(({ icon, words }) => (
           <span key={words}>
             <Icon name={icon} size={14} /> {words}
           </span>
@@ -191,10 +193,10 @@ export function StepLine({ step, tried, journey, start, signalTitle, change, rem
         )}
         {valueAt(step, ["result", "is"]) === "done" && (
           <div className={style.gives}>
-            <Input
+            <CommittingInput
               aria-label="Result"
               placeholder="Result"
-              value={gives === undefined ? "" : showValue(gives)}
+              value={gives === undefined ? "" : formatValue(gives)}
               commit={(text) => change(["result", "gives"], text === "" ? undefined : parseValue(text))}
             />
           </div>
@@ -202,7 +204,7 @@ export function StepLine({ step, tried, journey, start, signalTitle, change, rem
       </div>
       <div>
         {tried &&
-          resultsOf(tried, journey).map(({ at, icon, text, tone }, index) => (
+          stepResultLines(tried, journey).map(({ at, icon, text, tone }, index) => (
             <p key={`${index} ${text}`} className={style.result}>
               {at === undefined ? (
                 <span />

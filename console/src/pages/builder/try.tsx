@@ -8,8 +8,8 @@ import { InlineCode } from "../../components/inline-code";
 import {
   acceptActualResults,
   parseTrials,
-  withGroup,
-  withStart,
+  withSplitGroup,
+  withStartTime,
   withStep,
   withStepValue,
   withTrial,
@@ -18,11 +18,11 @@ import {
 } from "./trial";
 import { type TestRun, countFailures } from "./tried";
 import { NextSteps } from "./try-next";
-import { TrySetup } from "./try-setup";
+import { TestSetupFields } from "./try-setup";
 import { StepLine } from "./try-step";
 import style from "./try.module.css";
 
-interface TryProps {
+interface TestPanelProps {
   workspace: string;
   journey: Journey;
   value: Value;
@@ -60,7 +60,7 @@ export default function TestPanel({
   at,
   show,
   close,
-}: TryProps) {
+}: TestPanelProps) {
   const [asCode, setAsCode] = useState(false);
   const titles = useSignalTitles(workspace);
   const trials = parseTrials(tests);
@@ -136,13 +136,13 @@ export default function TestPanel({
       <div ref={scroll} className={style.scroll}>
         {trial ? (
           <>
-            <TrySetup
+            <TestSetupFields
               key={index}
               start={found?.start}
-              setStart={(start) => change(withStart(tests, index, start))}
+              setStart={(start) => change(withStartTime(tests, index, start))}
               journey={journey}
               trial={trial}
-              choose={(split, group) => change(withGroup(tests, index, split, group))}
+              choose={(split, group) => change(withSplitGroup(tests, index, split, group))}
             />
             {steps.length === 0 && (
               <p className={style.note}>

@@ -6,9 +6,9 @@ import {
   type DraftSlot,
   type DraftContent,
   deleteDraft,
-  dropLocal,
+  deleteLocalDraft,
   isSameContent,
-  saveLocal,
+  saveLocalDraft,
   storeDraft,
 } from "./drafts";
 
@@ -74,7 +74,7 @@ export function useAutosave(workspace: string, session: string, opened: OpenedDr
 
   const backUp = useCallback(() => {
     const { work, slot, base } = live.current;
-    return saveLocal(workspace, { ...work, ...slot, base: base.version, before: base.work, at: Date.now() });
+    return saveLocalDraft(workspace, { ...work, ...slot, base: base.version, before: base.work, at: Date.now() });
   }, [workspace]);
 
   const save = useCallback((): Promise<void> => {
@@ -96,7 +96,7 @@ export function useAutosave(workspace: string, session: string, opened: OpenedDr
         }
         now.slot = unchanged && base.version === 0 ? { name: undefined, revision: 0n } : result.slot;
         now.stored = unchanged ? undefined : work;
-        dropLocal(workspace, slot.name);
+        deleteLocalDraft(workspace, slot.name);
         if (!isSameContent(now.work, work)) backUp();
         setName(now.slot.name);
         setConfirmed(work);
@@ -144,7 +144,7 @@ export function useAutosave(workspace: string, session: string, opened: OpenedDr
 
   const abandon = () => {
     live.current.abandoned = true;
-    dropLocal(workspace, live.current.slot.name);
+    deleteLocalDraft(workspace, live.current.slot.name);
   };
   return {
     state,

@@ -1,7 +1,7 @@
 // Names that the forms and the code editor suggest, and the IDs that a new journey must not use.
 import { useMemo } from "react";
-import { type Journey, type Value, isMap, textOf, textsOf, valueAt } from "../../document";
-import { allActionPaths, kindOf } from "../../document/actions";
+import { type Journey, type Value, isMap, textOf, toStringList, valueAt } from "../../document";
+import { allActionPaths, actionKindOf } from "../../document/actions";
 import type { KnownNames } from "../../document/complete";
 import { type EndpointOperation, Journeys, useRead } from "../../api";
 import { fieldExpression, useCatalogue } from "../../api/signals/catalogue";
@@ -33,18 +33,18 @@ const emailSignals = [
   "email.preferences.changed",
 ];
 const builtInFields = ["execution.visits", "signal.source"];
-const unique = (names: readonly string[]) => [...new Set(names)].toSorted();
+const sortedUnique = (names: readonly string[]) => [...new Set(names)].toSorted();
 
 /** The fields in which awaited actions leave their results, each with its possible values. */
 function resultFields(value: Value): [string, string[]][] {
   return allActionPaths(value).flatMap((path) => {
-    const kind = kindOf(valueAt(value, path));
+    const kind = actionKindOf(valueAt(value, path));
     const awaited = kind && valueAt(value, [...path, kind, "await"]);
     if (!awaited) return [];
     const name = `action.${awaited === true ? kind : textOf(awaited)}`;
     const fields: [string, string[]][] = [[`${name}.status`, ["done", "failed"]]];
     if (kind === "task" || kind === "call")
-      fields.push([`${name}.result`, textsOf(valueAt(value, [...path, kind, "outcomes"]))]);
+      fields.push([`${name}.result`, toStringList(valueAt(value, [...path, kind, "outcomes"]))]);
     if (kind === "task") fields.push([`${name}.notes`, []]);
     return fields;
   });
@@ -93,8 +93,13 @@ export function useWorkspaceVocabulary(
       operations: operations ?? [],
       topics,
       templates: templates?.filter(({ isLayout, language }) => !isLayout && !language) ?? [],
-      signals: unique([...named, ...received.properties.keys(), ...emailSignals]).filter((type) => type !== ""),
-      fields: unique([...builtInFields, ...mentioned, ...variables.map((name) => `vars.${name}`), ...values.keys()]),
+      signals: sortedUnique([...named, ...received.properties.keys(), ...emailSignals]).filter((type) => type !== ""),
+      fields: sortedUnique([
+        ...builtInFields,
+        ...mentioned,
+        ...variables.map((name) => `vars.${name}`),
+        ...values.keys(),
+      ]),
       properties: received.properties,
       values,
     };

@@ -6,7 +6,7 @@ import {
   type Value,
   parseProblemPath,
   parseJourney,
-  spanOf,
+  spanAtPath,
   valueAt,
   isWithinPath,
 } from "../../document";
@@ -14,9 +14,9 @@ import { isActionKind } from "../../document/actions";
 import type { ProblemMarker } from "../../components/drawing";
 import type { EditorProblem } from "../../components/editor";
 import { Journeys, type Problem as ServerProblem, call, toApiError } from "../../api";
-import { type Finding, checkJourney } from "./checks";
+import { type ValidationFinding, checkJourney } from "./checks";
 
-export interface Problem extends EditorProblem, Finding {
+export interface LocatedProblem extends EditorProblem, ValidationFinding {
   key: string;
   line: number;
   /** The stage and transition it concerns. */
@@ -86,7 +86,7 @@ function wordAt(text: string, line: number, column: number): Span {
 /** The span of a value, or of the first line of its nearest parent if the key is absent. */
 function nearestSpan(text: string, path: Path): Span {
   for (let length = path.length; length > 0; length -= 1) {
-    const span = spanOf(text, path.slice(0, length));
+    const span = spanAtPath(text, path.slice(0, length));
     if (span) return { from: span.from, to: Math.min(span.to, `${text}\n`.indexOf("\n", span.from)) };
   }
   return { from: 0, to: 0 };
@@ -107,7 +107,7 @@ function formPath(path: Path, root: Value, isKey: ValidationResult["isKey"]): { 
 
 /** Whether a finding already says what the server's message says. */
 function findingCovers(
-  { path: own, blank, replaces }: Finding,
+  { path: own, blank, replaces }: ValidationFinding,
   path: Path,
   { code, missingKeys }: ServerProblem,
 ): boolean {
@@ -115,7 +115,11 @@ function findingCovers(
   return blank && (isWithinPath(path, own) || (isWithinPath(own, path) && missingKeys.includes(String(own.at(-1)))));
 }
 
-function locateProblem(text: string, problem: Finding & Partial<Problem>, index: number): Problem {
+function locateProblem(
+  text: string,
+  problem: ValidationFinding & Partial<LocatedProblem>,
+  index: number,
+): LocatedProblem {
   const { path, message, warning } = problem;
   const { from, to } = problem.from === undefined ? nearestSpan(text, path) : (problem as Span);
   const reading = parseJourney(text);
@@ -133,7 +137,7 @@ function locateProblem(text: string, problem: Finding & Partial<Problem>, index:
   };
 }
 
-function serverProblems({ text, problems, isKey }: ValidationResult): Problem[] {
+function serverProblems({ text, problems, isKey }: ValidationResult): LocatedProblem[] {
   const reading = parseJourney(text);
   const { journey, value } = "journey" in reading ? reading : { journey: undefined, value: null };
   const own = journey ? checkJourney(value) : [];
@@ -146,9 +150,9 @@ function serverProblems({ text, problems, isKey }: ValidationResult): Problem[] 
   });
 }
 
-export interface Problems {
+export interface ProblemsState {
   /** Errors first, then in the order of the text. */
-  list: readonly Problem[];
+  list: readonly LocatedProblem[];
   errors: number;
   /** The server has not responded yet. */
   pending: boolean;
@@ -156,15 +160,15 @@ export interface Problems {
   failed: string | undefined;
 }
 
-export const ID_TAKEN = "Another journey or draft already uses this ID.";
+export const ID_TAKEN_MESSAGE = "Another journey or draft already uses this ID.";
 
-export function useProblems(workspace: string, text: string, idTaken: boolean): Problems {
+export function useProblems(workspace: string, text: string, idTaken: boolean): ProblemsState {
   const validated = useServerValidation(workspace, text);
   const fromServer = useMemo(() => (validated ? serverProblems(validated) : []), [validated]);
   return useMemo(() => {
     const reading = parseJourney(text);
     const own = "value" in reading ? checkJourney(reading.value) : [];
-    if (idTaken) own.push({ path: ["journey"], message: ID_TAKEN, warning: false, blank: false });
+    if (idTaken) own.push({ path: ["journey"], message: ID_TAKEN_MESSAGE, warning: false, blank: false });
     const list = [...own.map((finding, index) => locateProblem(text, finding, index)), ...fromServer].toSorted(
       (a, b) => Number(a.warning) - Number(b.warning) || a.from - b.from,
     );

@@ -4,7 +4,7 @@ import type { Journey, Value } from "../../document";
 import type { DraftContent } from "./drafts";
 import { withTrial } from "./trial";
 import { useTestRun } from "./tried";
-import { routeOf } from "./try-route";
+import { latestTestRoute } from "./try-route";
 import { type BuilderRoute, updateRoute } from "./use-selection";
 
 export function useTestPanel(
@@ -21,7 +21,7 @@ export function useTestPanel(
   const results = tried?.response?.tests;
   const shownTest =
     place.try === undefined ? undefined : results?.[Math.min(Math.max(place.try, 1), results.length) - 1];
-  const route = useMemo(() => journey && routeOf(shownTest, journey), [shownTest, journey]);
+  const route = useMemo(() => journey && latestTestRoute(shownTest, journey), [shownTest, journey]);
   const toggleTesting = () => {
     setTestStart(new Date());
     updateRoute({ try: testing ? undefined : 1 });

@@ -3,24 +3,24 @@ import { type RefObject, useRef, useState } from "react";
 import { flushSync } from "react-dom";
 import { announce } from "../../components";
 import type { EditorHandle } from "../../components/editor";
-import type { View } from "./toolbar";
-import type { Problem } from "./use-problems";
+import type { BuilderView } from "./toolbar";
+import type { LocatedProblem } from "./use-problems";
 import type { useSelection } from "./use-selection";
 
 export function useView(
   editor: RefObject<EditorHandle | null>,
   { stage, way, reveal }: ReturnType<typeof useSelection>,
-  problems: readonly Problem[],
+  problems: readonly LocatedProblem[],
   unreadable: boolean,
 ) {
-  const [view, setView] = useState<View>("canvas");
+  const [view, setView] = useState<BuilderView>("canvas");
   const lastProblem = useRef(-1);
-  const showView = (next: View) => {
+  const showView = (next: BuilderView) => {
     flushSync(() => setView(next));
     const span = way?.span ?? stage?.span;
     if (next === "code" && span) editor.current?.reveal(span);
   };
-  const showProblem = (problem: Problem) => {
+  const showProblem = (problem: LocatedProblem) => {
     if (view === "canvas" && !problem.inCode && !unreadable) return reveal(problem.path);
     flushSync(() => setView("code"));
     return editor.current?.reveal(problem, true);

@@ -5,10 +5,10 @@ import { locateOffset, parseJourney } from "../../document";
 import { Editor, type EditorHandle } from "../../components/editor";
 import { Journeys, useRead } from "../../api";
 import { useTitledJourney } from "../../api/signals/signal-titles";
-import { Board } from "./board";
+import { BuilderCanvas } from "./board";
 import style from "./builder.module.css";
 import type { OpenedDraft } from "./drafts";
-import { type Form, FormContext } from "./forms/context";
+import { type FormContextValue, FormContext } from "./forms/context";
 import { SidePanel } from "./forms/panel";
 import { Palette } from "./palette";
 import { SaveStatus } from "./saved";
@@ -29,8 +29,8 @@ const PublishedNotice = lazy(async () => ({ default: (await loadNotices()).Publi
 const TemplateOffer = lazy(async () => ({ default: (await loadNotices()).TemplateOffer }));
 const ConflictDialog = lazy(() => import("./conflict"));
 const PublishDialog = lazy(() => import("./publish"));
-const Shortcuts = lazy(async () => ({ default: (await import("./shortcuts-dialog")).Shortcuts }));
-const Starters = lazy(() => import("./starters/gallery"));
+const ShortcutsDialog = lazy(async () => ({ default: (await import("./shortcuts-dialog")).ShortcutsDialog }));
+const StarterGallery = lazy(() => import("./starters/gallery"));
 const TestPanel = lazy(() => import("./try"));
 
 interface WorkbenchProps {
@@ -89,7 +89,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
 
   const { testing, toggleTesting, trials, tried, route } = useTestPanel(place, work, value, journey);
 
-  const form: Omit<Form, "journey"> = {
+  const form: Omit<FormContextValue, "journey"> = {
     value,
     known,
     takenIds: isNew ? (takenIds ?? []) : undefined,
@@ -170,7 +170,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
             {listingProblems && <ProblemList problems={problems} journey={journey} show={showProblem} />}
           </Suspense>
           <div className={style.view} hidden={view !== "canvas"}>
-            <Board
+            <BuilderCanvas
               operations={known.operations}
               workspace={workspace}
               counted={counting ? name : undefined}
@@ -183,10 +183,10 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
             >
               {takenIds && (
                 <Suspense>
-                  <Starters workspace={workspace} takenIds={takenIds} act={act} setTests={setTests} />
+                  <StarterGallery workspace={workspace} takenIds={takenIds} act={act} setTests={setTests} />
                 </Suspense>
               )}
-            </Board>
+            </BuilderCanvas>
           </div>
           <div className={`${style.view} ${style.code}`} hidden={view !== "code"}>
             <Editor
@@ -196,7 +196,9 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
               remarks={problems.list}
               onText={source.onText}
               onCursor={(offset) => followCursor(editor.current?.text() ?? "", offset, selection)}
-              complete={async (now, offset) => (await import("../../document/complete")).complete(now, offset, known)}
+              complete={async (now, offset) =>
+                (await import("../../document/complete")).suggestCompletions(now, offset, known)
+              }
             />
           </div>
           {place.try !== undefined && journey && (
@@ -222,7 +224,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
           </FormContext>
         )}
       </div>
-      <Suspense>{dialog === "shortcuts" && <Shortcuts close={() => setDialog(undefined)} />}</Suspense>
+      <Suspense>{dialog === "shortcuts" && <ShortcutsDialog close={() => setDialog(undefined)} />}</Suspense>
       {dialog === "publish" && journey && (
         <Suspense>
           <PublishDialog

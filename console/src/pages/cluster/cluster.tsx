@@ -19,7 +19,7 @@ import {
   LoadingSkeleton,
 } from "../../components";
 import { formatList, pluralise, formatNumber } from "../../format/numbers";
-import { clockSeconds, formatElapsed, formatDuration } from "../../format/times";
+import { formatTimeWithSeconds, formatElapsed, formatDuration } from "../../format/times";
 import {
   type Change,
   callWrite,
@@ -37,12 +37,12 @@ import {
   describeHealthyCluster,
 } from "../../api";
 import style from "./cluster.module.css";
-import { type NodeOperation, availableOperations, operationLabel, PlanChange } from "./plan";
-import { ShardDetails, Shards } from "./shards";
+import { type NodeOperation, availableOperations, operationLabel, PlanChangeDialog } from "./plan";
+import { ShardDetails, ShardsPanel } from "./shards";
 import { RepairTime } from "./repair-time";
-import { Upgrade } from "./upgrade";
+import { UpgradePanel } from "./upgrade";
 
-function Problems({ status }: { status: ClusterStatus }) {
+function ClusterProblems({ status }: { status: ClusterStatus }) {
   const problems = clusterProblems(status);
   if (problems.length === 0) {
     return (
@@ -66,7 +66,7 @@ function Problems({ status }: { status: ClusterStatus }) {
   );
 }
 
-const controls = {
+const changeControls = {
   pause: {
     kind: ControlKind.PAUSE,
     verb: "Pause",
@@ -87,9 +87,9 @@ const controls = {
   },
 } as const;
 
-function ControlDialog({ id, deed, close }: { id: string; deed: keyof typeof controls; close: () => void }) {
+function ControlDialog({ id, deed, close }: { id: string; deed: keyof typeof changeControls; close: () => void }) {
   const who = useActorFields({ optional: true });
-  const { kind, verb, done, does } = controls[deed];
+  const { kind, verb, done, does } = changeControls[deed];
   const act = () =>
     callWrite(Cluster.method.control, { id, kind, actor: who.actor(), reason: who.reason }).finally(refreshAll);
   return (
@@ -118,7 +118,7 @@ function describeRequestedChange(status: ClusterStatus, { wishes }: Change): str
 }
 
 function ChangeInProgress({ status, now }: { status: ClusterStatus; now: Change }) {
-  const [deed, setDeed] = useState<keyof typeof controls>();
+  const [deed, setDeed] = useState<keyof typeof changeControls>();
   const paused = now.state === ChangeState.PAUSED;
   const what = describeRequestedChange(status, now);
   const by = [now.actor, now.reason].filter((text) => text !== "").join(": ");
@@ -160,7 +160,7 @@ function ChangeInProgress({ status, now }: { status: ClusterStatus; now: Change 
   );
 }
 
-const nodeStates: Partial<Record<NodeState, string>> = {
+const nodeStateLabels: Partial<Record<NodeState, string>> = {
   [NodeState.JOINING]: "joining",
   [NodeState.ACTIVE]: "active",
   [NodeState.DRAINING]: "draining",
@@ -184,7 +184,7 @@ function NodeTag({ node: { info, reachable, unreachableSince, cutOff, diskStalle
   const active = info?.state === NodeState.ACTIVE;
   return (
     <Tag tone={active ? "good" : "warn"} icon={active ? "check" : "action"}>
-      {nodeStates[info?.state ?? NodeState.UNSPECIFIED] ?? "unknown"}
+      {nodeStateLabels[info?.state ?? NodeState.UNSPECIFIED] ?? "unknown"}
     </Tag>
   );
 }
@@ -195,7 +195,7 @@ function clockOffset(status: ClusterStatus, { info, clockOffsetUs, reachable }: 
   return `${clockOffsetUs < 0n ? "−" : "+"}${formatDuration(Math.abs(Number(clockOffsetUs)) / 1e6, 1)}`;
 }
 
-function Nodes({ status, plan }: { status: ClusterStatus; plan: (deed: NodeOperation, node: bigint) => void }) {
+function NodesPanel({ status, plan }: { status: ClusterStatus; plan: (deed: NodeOperation, node: bigint) => void }) {
   const nodes = status.nodes.filter(isClusterMember);
   const zone: Column<NodeStatus> = { key: "zone", title: "Zone", render: ({ info }) => info?.zone };
   const columns: Column<NodeStatus>[] = [
@@ -294,7 +294,7 @@ export default function ClusterPage({ place }: { place: Extract<WorkspaceRoute, 
       named="Cluster"
       beside={
         status &&
-        `feature level ${status.featureLevel} · as seen by ${nodeName(status, status.node)} at ${clockSeconds(status.at)}`
+        `feature level ${status.featureLevel} · as seen by ${nodeName(status, status.node)} at ${formatTimeWithSeconds(status.at)}`
       }
       actions={
         status && (
@@ -315,14 +315,14 @@ export default function ClusterPage({ place }: { place: Extract<WorkspaceRoute, 
       <ReadResult read={read} lines={8}>
         {(seen) => (
           <>
-            <Problems status={seen} />
-            <Upgrade status={seen} />
+            <ClusterProblems status={seen} />
+            <UpgradePanel status={seen} />
             {seen.change && seen.change.id !== "" && <ChangeInProgress status={seen} now={seen.change} />}
-            <Nodes status={seen} plan={(deed, node) => setPlan({ deed, node })} />
-            <Shards status={seen} chosen={place.shard} choose={choose} />
+            <NodesPanel status={seen} plan={(deed, node) => setPlan({ deed, node })} />
+            <ShardsPanel status={seen} chosen={place.shard} choose={choose} />
             {shard && <ShardDetails status={seen} shard={shard} close={() => choose(undefined)} />}
             <CliEquivalent>sojourn cluster status</CliEquivalent>
-            {plan && <PlanChange {...plan} status={seen} close={() => setPlan(undefined)} />}
+            {plan && <PlanChangeDialog {...plan} status={seen} close={() => setPlan(undefined)} />}
             {comparing && <CompareReplicasDialog status={seen} close={() => setComparing(false)} />}
           </>
         )}

@@ -68,14 +68,14 @@ function NodeLoads({ status, plan }: { status: ClusterStatus; plan: PlanResponse
   );
 }
 
-interface PlanProps {
+interface PlanChangeDialogProps {
   status: ClusterStatus;
   deed: NodeOperation;
   node?: bigint;
   close: () => void;
 }
 
-export function PlanChange({ status, deed: first, node: wanted, close }: PlanProps) {
+export function PlanChangeDialog({ status, deed: first, node: wanted, close }: PlanChangeDialogProps) {
   const nodes = status.nodes.filter(isClusterMember);
   const [deed, setDeed] = useState(first);
   const [node, setNode] = useState(wanted ?? nodes[0]?.info?.id ?? 0n);

@@ -35,7 +35,7 @@ const stateStyles: Record<ReplicaDisplayState, { words: string; tone: Tone }> = 
   none: { words: "none", tone: "quiet" },
 };
 
-const Dot = ({ look }: { look: ReplicaDisplayState }) => (
+const ReplicaDot = ({ look }: { look: ReplicaDisplayState }) => (
   <span className={`${style.dot} ${look === "replica" ? "" : style[look]}`} />
 );
 
@@ -57,13 +57,13 @@ function moveFocus(event: KeyboardEvent<HTMLTableElement>) {
   next?.querySelector("button")?.focus();
 }
 
-interface ShardsProps {
+interface ShardsPanelProps {
   status: ClusterStatus;
   chosen: number | undefined;
   choose: (shard: number | undefined) => void;
 }
 
-export function Shards({ status, chosen, choose }: ShardsProps) {
+export function ShardsPanel({ status, chosen, choose }: ShardsPanelProps) {
   const nodes = status.nodes.filter(isClusterMember);
   const stop = chosen ?? status.shards[0]?.shard;
   const firstNode = (shard: ShardStatus) =>
@@ -106,7 +106,7 @@ export function Shards({ status, chosen, choose }: ShardsProps) {
                           tabIndex={shard.shard === stop && firstNode(shard) === node ? 0 : -1}
                           onClick={() => choose(chosen === shard.shard ? undefined : shard.shard)}
                         >
-                          <Dot look={look} />
+                          <ReplicaDot look={look} />
                         </button>
                       )}
                     </td>
@@ -119,7 +119,7 @@ export function Shards({ status, chosen, choose }: ShardsProps) {
         <div className={style.key} aria-hidden="true">
           {(["owner", "replica", "behind", "closed"] as const).map((look) => (
             <span key={look}>
-              <Dot look={look} /> {stateStyles[look].words}
+              <ReplicaDot look={look} /> {stateStyles[look].words}
             </span>
           ))}
         </div>
@@ -128,14 +128,14 @@ export function Shards({ status, chosen, choose }: ShardsProps) {
   );
 }
 
-interface TransferProps {
+interface TransferDialogProps {
   status: ClusterStatus;
   shard: number;
   to: bigint;
   close: () => void;
 }
 
-function TransferDialog({ status, shard, to, close }: TransferProps) {
+function TransferDialog({ status, shard, to, close }: TransferDialogProps) {
   const who = useActorFields({ why: false });
   const name = nodeName(status, to);
   const act = () => callWrite(Cluster.method.transfer, { shard, to, actor: who.actor() }).finally(refreshAll);

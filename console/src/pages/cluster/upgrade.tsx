@@ -26,7 +26,7 @@ function FinishUpgradeDialog({ level, close }: { level: number; close: () => voi
   );
 }
 
-export function Upgrade({ status }: { status: ClusterStatus }) {
+export function UpgradePanel({ status }: { status: ClusterStatus }) {
   const [finishing, setFinishing] = useState(false);
   const upgrade = pendingUpgrade(status);
   if (!upgrade) return null;

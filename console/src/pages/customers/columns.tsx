@@ -2,11 +2,11 @@
 import { useState } from "react";
 import { Link } from "../../routing";
 import { type Column, MutedText, Tag, Time } from "../../components";
-import { titleOf } from "../../format/states";
+import { humaniseId } from "../../format/states";
 import type { CustomerSummary } from "../../api";
 import style from "./customers.module.css";
 
-function Consent({ customer: { consent, unsubscribed } }: { customer: CustomerSummary }) {
+function ConsentCell({ customer: { consent, unsubscribed } }: { customer: CustomerSummary }) {
   if (consent?.phoneOnly) return <Tag tone="warn">No texts</Tag>;
   if (unsubscribed || consent?.unsubscribedAt !== undefined) return <Tag tone="warn">Unsubscribed</Tag>;
   if (!consent) return <MutedText>Unknown</MutedText>;
@@ -14,13 +14,13 @@ function Consent({ customer: { consent, unsubscribed } }: { customer: CustomerSu
   return consent.resubscribedAt === undefined ? <MutedText>No opt-out</MutedText> : <Tag tone="good">Resubscribed</Tag>;
 }
 
-interface Options {
+interface ColumnOptions {
   attributes: readonly string[];
   journeyTitle: (journey: string) => string;
   isSearch: boolean;
 }
 
-export function columnsOf({ attributes, journeyTitle, isSearch }: Options): Column<CustomerSummary>[] {
+export function customerColumns({ attributes, journeyTitle, isSearch }: ColumnOptions): Column<CustomerSummary>[] {
   const matches: Column<CustomerSummary> = {
     key: "matches",
     title: "Matching attributes",
@@ -28,7 +28,7 @@ export function columnsOf({ attributes, journeyTitle, isSearch }: Options): Colu
       <span className={style.cell}>
         {Object.entries(customer.matches).map(([name, value]) => (
           <span key={name}>
-            <MutedText>{titleOf(name)}</MutedText> {value}
+            <MutedText>{humaniseId(name)}</MutedText> {value}
           </span>
         ))}
       </span>
@@ -50,7 +50,7 @@ export function columnsOf({ attributes, journeyTitle, isSearch }: Options): Colu
     { key: "name", title: "Name", render: ({ name }) => <span className={style.cell}>{name}</span> },
     ...attributes.map((name): Column<CustomerSummary> => ({
       key: `attribute ${name}`,
-      title: titleOf(name),
+      title: humaniseId(name),
       render: (customer) => (
         <span className={style.cell}>
           {Object.hasOwn(customer.attributes, name) ? customer.attributes[name] : <MutedText>–</MutedText>}
@@ -62,7 +62,7 @@ export function columnsOf({ attributes, journeyTitle, isSearch }: Options): Colu
       title: "In journeys",
       render: ({ journeys }) => journeys.map(journeyTitle).join(", ") || <MutedText>–</MutedText>,
     },
-    { key: "consent", title: "Consent", render: (customer) => <Consent customer={customer} /> },
+    { key: "consent", title: "Consent", render: (customer) => <ConsentCell customer={customer} /> },
     {
       key: "activity",
       title: "Last activity",

@@ -16,10 +16,10 @@ import {
 } from "../../components";
 import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
 import { shellQuote } from "../../format/shell";
-import { titleOf } from "../../format/states";
+import { humaniseId } from "../../format/states";
 import { call, Customers, type CustomerSummary, useApiQuery, useDebounced } from "../../api";
 import { useTitles } from "../../api/journeys/titles";
-import { columnsOf, useChosenAttributes } from "./columns";
+import { customerColumns, useChosenAttributes } from "./columns";
 import style from "./customers.module.css";
 
 const pageSize = 50;
@@ -45,7 +45,7 @@ async function readPage(workspace: string, search: string, from: string, signal:
 }
 
 /** Counts for about a second. Customers are spread evenly over the range searched, so a part of it gives an estimate. */
-async function readCount(workspace: string, search: string, signal: AbortSignal): Promise<string | null> {
+async function estimateCustomerCount(workspace: string, search: string, signal: AbortSignal): Promise<string | null> {
   const { count, progress, nextPageToken } = await call(
     Customers.method.list,
     { workspace, search, countOnly: true },
@@ -70,10 +70,14 @@ function CustomerList({ place }: { place: CustomersRoute }) {
   );
   const current = read.data?.search === search ? read.data : undefined;
   const isOnlyPage = current?.from === "" && current.next === "";
-  const counted = useApiQuery(["customer count", workspace, search], (signal) => readCount(workspace, search, signal), {
-    every: false,
-    when: current !== undefined && !isOnlyPage,
-  });
+  const counted = useApiQuery(
+    ["customer count", workspace, search],
+    (signal) => estimateCustomerCount(workspace, search, signal),
+    {
+      every: false,
+      when: current !== undefined && !isOnlyPage,
+    },
+  );
   const total = isOnlyPage ? pluralise(current.customers.length, "customer") : counted.data;
   const titles = useTitles(workspace);
   const [attributes, toggle] = useChosenAttributes(workspace);
@@ -106,7 +110,7 @@ function CustomerList({ place }: { place: CustomersRoute }) {
           <Menu
             label="Columns"
             items={offered.map((name) => ({
-              label: titleOf(name),
+              label: humaniseId(name),
               group: "Attributes",
               checked: attributes.includes(name),
               run: () => toggle(name),
@@ -122,7 +126,7 @@ function CustomerList({ place }: { place: CustomersRoute }) {
             const isUnfinished = next !== "" && customers.length < pageSize;
             if (page.from === "" && next === "" && customers.length === 0)
               return <NoCustomers isSearch={page.search !== ""} />;
-            const columns = columnsOf({ attributes, journeyTitle: titles.journey, isSearch: page.search !== "" });
+            const columns = customerColumns({ attributes, journeyTitle: titles.journey, isSearch: page.search !== "" });
             return (
               <>
                 {customers.length > 0 && (

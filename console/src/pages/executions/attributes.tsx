@@ -12,11 +12,11 @@ import {
   useBatch,
 } from "../../components";
 import { OperationError, localRefusal } from "../../format/api-error";
-import { FIRST_NAME, FULL_NAME, LAST_NAME } from "../../format/person";
-import { titleOf } from "../../format/states";
+import { FIRST_NAME_PATTERN, FULL_NAME_PATTERN, LAST_NAME_PATTERN } from "../../format/person";
+import { humaniseId } from "../../format/states";
 import { formatRelativeTime } from "../../format/times";
 import {
-  attributeEdit,
+  ATTRIBUTE_EDIT_SIGNAL,
   callWrite,
   type FactInfo,
   type GetCustomerResponse,
@@ -24,18 +24,24 @@ import {
   Signals,
   type TimelineEntry,
   type Value,
-  valueText,
+  formatProtoValue,
 } from "../../api";
 import { attributeSource } from "../../api/executions/timeline";
 import style from "./attributes.module.css";
 
-const types = { text: "Text", number: "Number", boolean: "True or false", json: "JSON", none: "Not set" } as const;
-type ValueType = keyof typeof types;
+const valueTypeLabels = {
+  text: "Text",
+  number: "Number",
+  boolean: "True or false",
+  json: "JSON",
+  none: "Not set",
+} as const;
+type ValueType = keyof typeof valueTypeLabels;
 
 /** These attributes change through unsubscribing and resubscribing, not by editing. */
 const isConsentAttribute = (name: string) => name.toLowerCase() === "unsubscribed" || name === "resubscribed_at";
 
-function typeOf(value: Value | undefined): ValueType {
+function valueTypeOf(value: Value | undefined): ValueType {
   const kind = value?.kind.case;
   if (kind === "int64" || kind === "double") return "number";
   if (kind === "list" || kind === "map") return "json";
@@ -66,20 +72,27 @@ interface EditedAttribute {
   value?: Value;
 }
 
-function EditAttribute({
+function EditAttributeDialog({
   workspace,
   customer,
   close,
   ...initial
 }: CustomerRef & EditedAttribute & { close: () => void }) {
   const [name, setName] = useState(initial.name ?? "");
-  const [type, setType] = useState(typeOf(initial.value));
-  const [text, setText] = useState(initial.value && initial.value.kind.case !== "null" ? valueText(initial.value) : "");
+  const [type, setType] = useState(valueTypeOf(initial.value));
+  const [text, setText] = useState(
+    initial.value && initial.value.kind.case !== "null" ? formatProtoValue(initial.value) : "",
+  );
   const reserved = isConsentAttribute(name.trim());
   const json = toJson(type, text);
   const attributes = `{${JSON.stringify(name.trim())}:${json}}`;
   const { act } = useBatch([{ item: attributes, key: attributes, label: name }], async (item, id) => {
-    const signal = { ...attributeEdit, id, identifiers: [customer], attributes: new TextEncoder().encode(item) };
+    const signal = {
+      ...ATTRIBUTE_EDIT_SIGNAL,
+      id,
+      identifiers: [customer],
+      attributes: new TextEncoder().encode(item),
+    };
     const { receipt } = await callWrite(Signals.method.send, { workspace, signal });
     if (receipt && receipt.notes.length > 0)
       throw new OperationError(localRefusal("The attribute was not saved", receipt.notes.join(" ")));
@@ -104,7 +117,7 @@ function EditAttribute({
         />
       )}
       <SelectField label="Type" value={type} onChange={({ target }) => setType(target.value as ValueType)}>
-        {Object.entries(types).map(([key, label]) => (
+        {Object.entries(valueTypeLabels).map(([key, label]) => (
           <option key={key} value={key}>
             {label}
           </option>
@@ -141,28 +154,29 @@ export function customerName(attributes: Record<string, FactInfo>): string {
     Object.entries(attributes).flatMap(([name, { value }]) =>
       pattern.test(name) && value?.kind.case === "string" ? value.kind.value.trim() || [] : [],
     )[0] ?? "";
-  return text(FULL_NAME) || `${text(FIRST_NAME)} ${text(LAST_NAME)}`.trim();
+  return text(FULL_NAME_PATTERN) || `${text(FIRST_NAME_PATTERN)} ${text(LAST_NAME_PATTERN)}`.trim();
 }
 
 /** How many attributes are shown at first, so that the customer's journeys stay in view. */
-const firstAttributes = 10;
+const INITIAL_ATTRIBUTE_COUNT = 10;
 
-const labelOf = (name: string) => titleOf(name).replaceAll(/\b(id|crm|url)\b/gi, (word) => word.toUpperCase());
+const attributeLabel = (name: string) =>
+  humaniseId(name).replaceAll(/\b(id|crm|url)\b/gi, (word) => word.toUpperCase());
 
 interface Props extends CustomerRef {
   record: GetCustomerResponse;
   entries: readonly TimelineEntry[];
 }
 
-export function Attributes({ record: { identifiers, attributes }, entries, ...owner }: Props) {
+export function AttributesPanel({ record: { identifiers, attributes }, entries, ...owner }: Props) {
   const [editing, setEditing] = useState<EditedAttribute>();
   const [showsAll, setShowsAll] = useState(false);
   const rows = Object.entries(attributes)
     .filter(([name]) => !isConsentAttribute(name))
     .toSorted(([a], [b]) => (a < b ? -1 : 1));
-  const shown = showsAll ? rows : rows.slice(0, firstAttributes);
+  const shown = showsAll ? rows : rows.slice(0, INITIAL_ATTRIBUTE_COUNT);
   const isShown = (one: Identifier) =>
-    shown.some(([name, { value }]) => name === one.name && valueText(value) === one.value);
+    shown.some(([name, { value }]) => name === one.name && formatProtoValue(value) === one.value);
   return (
     <Panel
       title="Details"
@@ -177,7 +191,7 @@ export function Attributes({ record: { identifiers, attributes }, entries, ...ow
           .filter((one) => !isShown(one))
           .map(({ name, value }) => (
             <div key={`${name}=${value}`}>
-              <dt title={name}>{labelOf(name)}</dt>
+              <dt title={name}>{attributeLabel(name)}</dt>
               <dd>{value}</dd>
             </div>
           ))}
@@ -185,10 +199,10 @@ export function Attributes({ record: { identifiers, attributes }, entries, ...ow
           const source = attributeSource(entries, name, occurred);
           return (
             <div key={name}>
-              <dt title={name}>{labelOf(name)}</dt>
+              <dt title={name}>{attributeLabel(name)}</dt>
               <dd>
                 <span title={`Set ${formatRelativeTime(occurred)}${source === undefined ? "" : ` by ${source}`}`}>
-                  {value?.kind.case === "null" ? <MutedText>Not set</MutedText> : valueText(value)}
+                  {value?.kind.case === "null" ? <MutedText>Not set</MutedText> : formatProtoValue(value)}
                 </span>
                 <IconButton
                   needs="signals.send"
@@ -207,7 +221,7 @@ export function Attributes({ record: { identifiers, attributes }, entries, ...ow
           Show all {rows.length} attributes
         </Button>
       )}
-      {editing && <EditAttribute {...owner} {...editing} close={() => setEditing(undefined)} />}
+      {editing && <EditAttributeDialog {...owner} {...editing} close={() => setEditing(undefined)} />}
     </Panel>
   );
 }

@@ -5,14 +5,14 @@ import { Journeys, toApiFilter, useRead } from "../../api";
 import {
   Batches,
   type BatchStage,
-  defaultRate,
+  DEFAULT_RECORDS_PER_SECOND,
   type Operation,
   operationPermissions,
   type PreviewBatchResponse,
   startBatch,
 } from "../../api/executions/batches";
 import { useJourneys } from "../../api/journeys/journey";
-import { type Titles, useTitles } from "../../api/journeys/titles";
+import { type TitleLookup, useTitles } from "../../api/journeys/titles";
 import {
   Checkbox,
   type Column,
@@ -26,11 +26,11 @@ import {
   useActorFields,
 } from "../../components";
 import { bindInput } from "../../components/submit";
-import { newId } from "../../format/ids";
+import { newIdempotencyId } from "../../format/ids";
 import { pluralise, formatNumber } from "../../format/numbers";
 import { formatDuration } from "../../format/times";
 
-const operations = {
+const bulkOperations = {
   hold: { label: "Pause", verb: "Pause", hint: "Signals, deadlines and unsent messages wait until you resume." },
   resume: { label: "Resume", verb: "Resume", hint: "Queued signals and deadlines are processed, in order." },
   override: { label: "Move to a stage", verb: "Move", hint: "Exit and entry actions run, and may contact customers." },
@@ -39,15 +39,23 @@ const operations = {
   skip: { label: "Skip failed actions", verb: "Skip", hint: "Includes records that have exited." },
   signal: { label: "Send a signal", verb: "Signal", hint: "Each customer receives it once, in all their journeys." },
 } as const;
-type OperationKind = keyof typeof operations;
+type OperationKind = keyof typeof bulkOperations;
 
-const stageColumns = (titles: Titles): Column<BatchStage>[] => [
+const stageColumns = (titles: TitleLookup): Column<BatchStage>[] => [
   { key: "journey", title: "Journey", render: (row) => titles.journey(row.journey) },
   { key: "stage", title: "Stage", render: (row) => titles.stage(row.journey, row.stage) },
   { key: "count", title: "Records", number: true, render: (row) => formatNumber(row.count) },
 ];
 
-function DryRun({ workspace, preview, rate }: { workspace: string; preview: PreviewBatchResponse; rate: number }) {
+function DryRunSummary({
+  workspace,
+  preview,
+  rate,
+}: {
+  workspace: string;
+  preview: PreviewBatchResponse;
+  rate: number;
+}) {
   const { count, atLeast, missingShards, stages } = preview;
   const journeys = stages.map(({ journey }) => journey);
   const columns = stageColumns(useTitles(workspace, journeys));
@@ -86,13 +94,13 @@ export function BulkDialog({ workspace, filter, close }: { workspace: string; fi
   const can = usePermissions();
   const who = useActorFields();
   // Relative periods are fixed now, so that the batch has the same filter as its dry run.
-  const [{ id, selected }] = useState(() => ({ id: newId(), selected: toApiFilter(filter) }));
+  const [{ id, selected }] = useState(() => ({ id: newIdempotencyId(), selected: toApiFilter(filter) }));
   const [kind, setKind] = useState<OperationKind>("hold");
   const [to, setTo] = useState("");
   const [type, setType] = useState("");
   const [data, setData] = useState("");
   const [newKey, setNewKey] = useState(false);
-  const [rateText, setRateText] = useState(String(defaultRate));
+  const [rateText, setRateText] = useState(String(DEFAULT_RECORDS_PER_SECOND));
   const rate = /^[1-9]\d{0,5}$/.test(rateText) ? Number(rateText) : undefined;
   // All operations select the same records, except those on failed actions.
   const counted: Operation = { case: kind === "retry" || kind === "skip" ? "skip" : "hold", value: {} };
@@ -110,11 +118,11 @@ export function BulkDialog({ workspace, filter, close }: { workspace: string; fi
     navigate({ page: "batches", number: started });
   };
   const count = dryRun.data?.count;
-  const kinds = (Object.keys(operations) as OperationKind[]).filter((one) => operationPermissions(one).every(can));
+  const kinds = (Object.keys(bulkOperations) as OperationKind[]).filter((one) => operationPermissions(one).every(can));
   return (
     <ConfirmDialog
       title="Change all matching records"
-      verb={`${operations[kind].verb} ${count === undefined ? "records" : pluralise(count, "record")}`}
+      verb={`${bulkOperations[kind].verb} ${count === undefined ? "records" : pluralise(count, "record")}`}
       danger={kind === "stop" || kind === "skip"}
       ready={count !== undefined && count > 0n}
       needs={[
@@ -129,12 +137,12 @@ export function BulkDialog({ workspace, filter, close }: { workspace: string; fi
     >
       <SelectField
         label="Operation"
-        hint={operations[kind].hint}
+        hint={bulkOperations[kind].hint}
         {...bindInput(kind, (next) => setKind(next as OperationKind))}
       >
         {kinds.map((one) => (
           <option key={one} value={one}>
-            {operations[one].label}
+            {bulkOperations[one].label}
           </option>
         ))}
       </SelectField>
@@ -172,7 +180,9 @@ export function BulkDialog({ workspace, filter, close }: { workspace: string; fi
         />
       )}
       <ReadResult read={dryRun} lines={3}>
-        {(preview) => <DryRun workspace={workspace} preview={preview} rate={rate ?? defaultRate} />}
+        {(preview) => (
+          <DryRunSummary workspace={workspace} preview={preview} rate={rate ?? DEFAULT_RECORDS_PER_SECOND} />
+        )}
       </ReadResult>
       <TextField label="Records per second" inputMode="numeric" {...bindInput(rateText, setRateText)} />
       {who.fields}

@@ -20,10 +20,10 @@ interface Props {
 }
 
 export const customerText = ({ customer }: Execution) => customer?.value ?? "Unknown customer";
-const labelOf = (execution: Execution) => `${customerText(execution)} · ${execution.journey}`;
+const executionLabel = (execution: Execution) => `${customerText(execution)} · ${execution.journey}`;
 
 function useCommands(executions: readonly Execution[], run: (execution: Execution, id: string) => Promise<unknown>) {
-  const items = executions.map((item) => ({ item, key: item.id, label: labelOf(item) }));
+  const items = executions.map((item) => ({ item, key: item.id, label: executionLabel(item) }));
   const { act, results } = useBatch(items, run);
   return { results, act: () => act().finally(refreshAll) };
 }

@@ -1,12 +1,12 @@
 import { Link } from "../../routing";
 import { type Column, MutedText, Time } from "../../components";
-import { titleOf } from "../../format/states";
+import { humaniseId } from "../../format/states";
 import { formatTimePhrase, formatExactTime, formatElapsed } from "../../format/times";
 import { nextDeadline, type Execution, isInProgress } from "../../api";
 import type { useJourneys } from "../../api/journeys/journey";
 import { customerText } from "./byhand";
 import style from "./executions.module.css";
-import { Flags, StatusTag } from "./whyview";
+import { ExecutionFlags, StatusTag } from "./whyview";
 
 export function recordColumns(
   textOf: ReturnType<typeof useJourneys>,
@@ -42,7 +42,7 @@ export function recordColumns(
       title: "Journey",
       render: (row) => (
         <span>
-          {textOf({ name: row.journey, version: row.version })?.title ?? titleOf(row.journey)}{" "}
+          {textOf({ name: row.journey, version: row.version })?.title ?? humaniseId(row.journey)}{" "}
           <MutedText>v{row.version}</MutedText>
         </span>
       ),
@@ -52,7 +52,7 @@ export function recordColumns(
       title: "Stage",
       render: (row) =>
         textOf({ name: row.journey, version: row.version })?.stages.find((stage) => stage.name === row.stage)?.title ??
-        titleOf(row.stage),
+        humaniseId(row.stage),
     },
     { key: "started", title: "Started", render: (row) => <Time at={row.startedOccurred} /> },
     {
@@ -87,7 +87,7 @@ export function recordColumns(
       render: (row) => (
         <span className={style.tags}>
           <StatusTag execution={row} />
-          <Flags execution={row} />
+          <ExecutionFlags execution={row} />
         </span>
       ),
     },

@@ -11,7 +11,7 @@ interface CustomerRef {
   customer: Identifier;
 }
 
-function SetConsent({
+function SetConsentDialog({
   workspace,
   customer,
   subscribed,
@@ -52,7 +52,10 @@ function SetConsent({
   );
 }
 
-export function Consent({ record: { consent, emailCheck }, ...owner }: CustomerRef & { record: GetCustomerResponse }) {
+export function CustomerConsent({
+  record: { consent, emailCheck },
+  ...owner
+}: CustomerRef & { record: GetCustomerResponse }) {
   const [subscribing, setSubscribing] = useState<boolean>();
   const { label, tone, icon } = describeConsent(consent);
   const unsubscribed = consent?.unsubscribedAt !== undefined && !consent.phoneOnly;
@@ -106,7 +109,7 @@ export function Consent({ record: { consent, emailCheck }, ...owner }: CustomerR
         ))}
       </ul>
       {subscribing !== undefined && (
-        <SetConsent {...owner} subscribed={subscribing} close={() => setSubscribing(undefined)} />
+        <SetConsentDialog {...owner} subscribed={subscribing} close={() => setSubscribing(undefined)} />
       )}
     </Panel>
   );

@@ -4,17 +4,17 @@ import { navigate, type Identifier, Link, type WorkspaceRoute } from "../../rout
 import { EmptyState, Page, Panel, MutedText, Time, ErrorBox, LoadingSkeleton } from "../../components";
 import { pluralise } from "../../format/numbers";
 import { shellQuote } from "../../format/shell";
-import { broadcastOf, journeyTitle, titleOf } from "../../format/states";
-import { type CustomerRun, getCustomer, refreshAll, statusWord, useApiQuery, useWatch } from "../../api";
+import { broadcastOfJourney, journeyTitle, humaniseId } from "../../format/states";
+import { type CustomerRun, getCustomer, refreshAll, toStatusKeyword, useApiQuery, useWatch } from "../../api";
 import { useJourneys } from "../../api/journeys/journey";
 import { identifierText } from "../../api/customers/linking";
-import { Attributes, customerName } from "./attributes";
-import { Consent } from "./consent";
-import { Topics } from "./topics";
+import { AttributesPanel, customerName } from "./attributes";
+import { CustomerConsent } from "./consent";
+import { TopicsPanel } from "./topics";
 import style from "./executions.module.css";
-import { Identifiers } from "./identifiers";
-import { Memberships } from "./memberships";
-import { Messages } from "./messages";
+import { IdentifiersPanel } from "./identifiers";
+import { MembershipsPanel } from "./memberships";
+import { MessagesPanel } from "./messages";
 import { PersonalData } from "./privacy";
 import { TimelineView, useTimeline } from "./timelineview";
 import { ExecutionCard } from "./whyview";
@@ -33,7 +33,9 @@ const sortExecutions = (runs: readonly CustomerRun[]) =>
 function describeRunState({ journey, endedAt, outcome, status }: CustomerRun): string {
   if (endedAt === undefined) return "In progress";
   // A broadcast's record ends as "sent" even if its email is then skipped.
-  return broadcastOf(journey) === undefined ? titleOf(outcome || statusWord(status)) : "On the recipient list";
+  return broadcastOfJourney(journey) === undefined
+    ? humaniseId(outcome || toStatusKeyword(status))
+    : "On the recipient list";
 }
 
 function CustomerDetails({
@@ -59,7 +61,7 @@ function CustomerDetails({
     known && { workspace, customer: { name: key.name, value: key.value } },
     useCallback(() => void refreshAll(), []),
   );
-  const journeys = executions.filter(({ journey }) => broadcastOf(journey) === undefined);
+  const journeys = executions.filter(({ journey }) => broadcastOfJourney(journey) === undefined);
   const inside = journeys.filter((execution) => execution.endedAt === undefined);
   // If all journeys have ended, the latest is shown.
   const full = inside.length > 0 ? inside.slice(0, MAX_EXPANDED_EXECUTIONS) : journeys.slice(0, 1);
@@ -93,14 +95,14 @@ function CustomerDetails({
 
   return (
     <Page title={name} named={name}>
-      <Attributes workspace={workspace} customer={key} record={known} entries={read.data?.entries ?? []} />
+      <AttributesPanel workspace={workspace} customer={key} record={known} entries={read.data?.entries ?? []} />
       <div className={style.two}>
         <div className={style.cards}>
           {full.map(({ execution }) => (
             <ExecutionCard key={execution} workspace={workspace} id={execution} brief />
           ))}
           {known.waitingEntries.map(({ journey, since }) => (
-            <Panel key={journey} title={titleOf(journey)}>
+            <Panel key={journey} title={humaniseId(journey)}>
               Waiting to enter, because the journey was paused. Entry received: <Time at={since} />
             </Panel>
           ))}
@@ -109,7 +111,7 @@ function CustomerDetails({
               <MutedText>Not in a journey.</MutedText>
             </Panel>
           )}
-          <Messages workspace={workspace} customer={key} />
+          <MessagesPanel workspace={workspace} customer={key} />
           <TimelineView
             customer={{ name: key.name, value: key.value }}
             workspace={workspace}
@@ -127,10 +129,10 @@ function CustomerDetails({
           />
         </div>
         <div className={style.cards}>
-          <Consent workspace={workspace} customer={key} record={known} />
-          <Topics workspace={workspace} customer={key} record={known} />
-          <Memberships workspace={workspace} customer={key} memberships={known.audiences} />
-          <Identifiers workspace={workspace} customer={key} record={known} />
+          <CustomerConsent workspace={workspace} customer={key} record={known} />
+          <TopicsPanel workspace={workspace} customer={key} record={known} />
+          <MembershipsPanel workspace={workspace} customer={key} memberships={known.audiences} />
+          <IdentifiersPanel workspace={workspace} customer={key} record={known} />
           {rest.length > 0 && (
             <Panel title="Other records">
               <ul className={style.known}>

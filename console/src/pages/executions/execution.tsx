@@ -1,7 +1,7 @@
 import { useCallback, useMemo } from "react";
 import { navigate, Link, type WorkspaceRoute } from "../../routing";
 import { buttonClass, Page, Panel, Time, ErrorBox } from "../../components";
-import { refreshAll, type Execution, Executions, useRead, useWatch, valueText } from "../../api";
+import { refreshAll, type Execution, Executions, useRead, useWatch, formatProtoValue } from "../../api";
 import { useTitles } from "../../api/journeys/titles";
 import { customerText } from "./byhand";
 import style from "./executions.module.css";
@@ -9,25 +9,25 @@ import { TimelineView, useTimeline } from "./timelineview";
 import { ExecutionCard } from "./whyview";
 
 /** Longer values, such as a cart's items, open on request. */
-const foldedLength = 120;
+const MAX_INLINE_VALUE_LENGTH = 120;
 
-interface Row {
+interface ValueRow {
   name: string;
   value: string;
   note?: bigint;
 }
 
 function ExecutionValues({ execution }: { execution: Execution }) {
-  const rows = (values: Execution["variables"]): Row[] =>
-    Object.entries(values).map(([name, value]) => ({ name, value: valueText(value) }));
-  const groups: [string, Row[]][] = [
+  const rows = (values: Execution["variables"]): ValueRow[] =>
+    Object.entries(values).map(([name, value]) => ({ name, value: formatProtoValue(value) }));
+  const groups: [string, ValueRow[]][] = [
     ["Variables", rows(execution.variables)],
     ["Saved values", rows(execution.kept)],
     [
       "Facts",
       Object.entries(execution.facts).map(([name, { value, occurred }]) => ({
         name,
-        value: valueText(value),
+        value: formatProtoValue(value),
         note: occurred,
       })),
     ],
@@ -41,7 +41,7 @@ function ExecutionValues({ execution }: { execution: Execution }) {
           <ul className={style.known}>
             {values.map(({ name, value, note }) => (
               <li key={name}>
-                {value.length > foldedLength ? (
+                {value.length > MAX_INLINE_VALUE_LENGTH ? (
                   <details>
                     <summary>{name}</summary>
                     <code>{value}</code>

@@ -3,8 +3,8 @@ import { useMemo, useState } from "react";
 import { type Filter, type FilterKey, Link, type WorkspaceRoute, withoutValue, withValue } from "../../routing";
 import { Button, buttonClass, Chip, EmptyState, Menu } from "../../components";
 import { pluralise } from "../../format/numbers";
-import { journeyTitle, titleOf } from "../../format/states";
-import { Journeys, statusLabel, statusWords, useCount, useRead } from "../../api";
+import { journeyTitle, humaniseId } from "../../format/states";
+import { Journeys, statusLabel, statusesByKeyword, useCount, useRead } from "../../api";
 import { useAudienceOptions } from "../../api/audiences/audience-list";
 import { useJourneys } from "../../api/journeys/journey";
 import style from "./executions.module.css";
@@ -37,8 +37,8 @@ export function useFilterOptions(workspace: string, filter: Filter) {
     ["stage", stages.map((stage) => [stage.name, stage.title])],
     ["application", applications.map((application) => [application, application])],
     ["visited", stages.map((stage) => [stage.name, `has been in ${stage.title}`])],
-    ["status", Object.keys(statusWords).map((word) => [word, titleOf(statusLabel(word))])],
-    ["outcome", outcomes.map((outcome) => [outcome, titleOf(outcome)])],
+    ["status", Object.keys(statusesByKeyword).map((word) => [word, humaniseId(statusLabel(word))])],
+    ["outcome", outcomes.map((outcome) => [outcome, humaniseId(outcome)])],
     ["audience", audiences],
     ["incident", [["yes", "with an incident"]]],
     ["overdue", [["yes", "overdue"]]],
@@ -89,7 +89,7 @@ export function useFilterOptions(workspace: string, filter: Filter) {
 }
 
 /** An input for a filter condition in the journey expression language. */
-function Condition({ add, close }: { add: (text: string) => void; close: () => void }) {
+function ConditionInput({ add, close }: { add: (text: string) => void; close: () => void }) {
   const [text, setText] = useState("");
   return (
     <form
@@ -126,7 +126,7 @@ export interface FilterChip {
 
 export type ExecutionsRoute = Extract<WorkspaceRoute, { page: "executions" }>;
 
-export function Filters({
+export function ExecutionFilters({
   place,
   chips,
   show,
@@ -168,7 +168,7 @@ export function Filters({
           ...offers.flatMap(([key, values]) =>
             values.map(([value, label]) => ({
               label,
-              group: filterTitles[key] ?? titleOf(key),
+              group: filterTitles[key] ?? humaniseId(key),
               run: () => add(key, value),
             })),
           ),
@@ -176,7 +176,7 @@ export function Filters({
       >
         Filter
       </Menu>
-      {writing === "where" && <Condition close={close} add={(text) => add("where", text)} />}
+      {writing === "where" && <ConditionInput close={close} add={(text) => add("where", text)} />}
       {writing === "period" && <PeriodForm close={close} add={add} />}
     </div>
   );

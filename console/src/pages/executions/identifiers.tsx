@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { navigate, type Identifier, Link } from "../../routing";
 import { Button, ConfirmDialog, Panel, Tag, Time, useActorFields } from "../../components";
-import { newId } from "../../format/ids";
+import { newIdempotencyId } from "../../format/ids";
 import { formatList } from "../../format/numbers";
 import { callWrite, type GetCustomerResponse, type IdentifierLink, refreshAll } from "../../api";
 import { identifierText, Linking, useIdentity } from "../../api/customers/linking";
@@ -16,14 +16,14 @@ function describeLinkCause({ cause }: IdentifierLink): string {
 }
 
 /** The identifiers that were linked through this one, directly or not. */
-function dependents(links: readonly IdentifierLink[], of: string): string[] {
+function dependentIdentifiers(links: readonly IdentifierLink[], of: string): string[] {
   const direct = links.filter(({ through }) => identifierText(through) === of);
   return direct
     .map(({ identifier }) => identifierText(identifier))
-    .flatMap((one) => [one].concat(dependents(links, one)));
+    .flatMap((one) => [one].concat(dependentIdentifiers(links, one)));
 }
 
-interface UnlinkProps {
+interface UnlinkDialogProps {
   workspace: string;
   customer: Identifier;
   link: IdentifierLink;
@@ -31,11 +31,11 @@ interface UnlinkProps {
   close: () => void;
 }
 
-function UnlinkDialog({ workspace, customer, link: { identifier }, links, close }: UnlinkProps) {
+function UnlinkDialog({ workspace, customer, link: { identifier }, links, close }: UnlinkDialogProps) {
   const who = useActorFields();
-  const [id] = useState(newId);
+  const [id] = useState(newIdempotencyId);
   const text = identifierText(identifier);
-  const others = dependents(links, text);
+  const others = dependentIdentifiers(links, text);
   const unlink = async () => {
     await callWrite(Linking.method.unlink, { workspace, identifier, id, actor: who.actor(), reason: who.reason });
     // The URL may name the identifier that was just unlinked, so switch to one that the customer keeps.
@@ -62,13 +62,17 @@ function UnlinkDialog({ workspace, customer, link: { identifier }, links, close 
   );
 }
 
-interface IdentifiersProps {
+interface IdentifiersPanelProps {
   workspace: string;
   customer: Identifier;
   record: GetCustomerResponse;
 }
 
-export function Identifiers({ workspace, customer, record: { identifiers, links, conflicts } }: IdentifiersProps) {
+export function IdentifiersPanel({
+  workspace,
+  customer,
+  record: { identifiers, links, conflicts },
+}: IdentifiersPanelProps) {
   const settings = useIdentity(workspace).data?.settings;
   const [merging, setMerging] = useState<string>();
   const [unlinking, setUnlinking] = useState<IdentifierLink>();

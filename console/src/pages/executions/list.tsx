@@ -1,6 +1,6 @@
 // The list of executions, with filters, sorting and bulk operations.
 import { useCallback, useMemo, useState } from "react";
-import { type Filter, filterKeys, navigate, Link, type Order } from "../../routing";
+import { type Filter, filterKeys, navigate, Link, type SortOrder } from "../../routing";
 import {
   CliEquivalent,
   Button,
@@ -23,15 +23,22 @@ import { useJourneys } from "../../api/journeys/journey";
 import { BulkDialog } from "./bulk";
 import { ManualOperationDialog, type ManualOperation, operationPermission, operationLabels } from "./byhand";
 import style from "./executions.module.css";
-import { type ExecutionsRoute, Filters, flagKeys, NoMatches, type FilterChip, useFilterOptions } from "./filters";
-import { periodFlags } from "./periods";
-import { savedExecutions } from "./saved";
+import {
+  type ExecutionsRoute,
+  ExecutionFilters,
+  flagKeys,
+  NoMatches,
+  type FilterChip,
+  useFilterOptions,
+} from "./filters";
+import { periodCliFlags } from "./periods";
+import { fetchExecutionExportRows } from "./saved";
 import { recordColumns } from "./columns";
 
 /** Successive row limits. Scrolling to the end of the list advances to the next one. */
 const rowLimits = [200, 1_000, 3_000, 10_000] as const;
 
-const orderWords: Record<Order, [oldest: string, newest: string]> = {
+const orderLabels: Record<SortOrder, [oldest: string, newest: string]> = {
   entered: ["Longest in stage", "Shortest in stage"],
   started: ["Oldest first", "Newest first"],
   ended: ["Exited earliest", "Exited most recently"],
@@ -55,7 +62,7 @@ function cliCommand({ filter, order, newest }: ExecutionsRoute): string {
     "sojourn execution list",
     ...known.flatMap((key) => (filter[key] ?? []).map((value) => `--${key} ${shellQuote(value)}`)),
     ...flagKeys.filter((key) => filter[key]).map((key) => `--${key}`),
-    ...periodFlags(filter),
+    ...periodCliFlags(filter),
     `--order ${order ?? "entered"}`,
     ...(newest ? ["--descending"] : []),
   ].join(" ");
@@ -113,7 +120,7 @@ export default function ExecutionsPage({ place }: { place: ExecutionsRoute }) {
       }
     >
       <RecordTabs current="executions" />
-      <Filters place={place} chips={chips} show={show} />
+      <ExecutionFilters place={place} chips={chips} show={show} />
       <Panel flush>
         <div className={style.total}>
           <b role="status">
@@ -130,17 +137,17 @@ export default function ExecutionsPage({ place }: { place: ExecutionsRoute }) {
               Change all…
             </Button>
           )}
-          {rows.length > 0 && <SaveTable file="records" cells={() => savedExecutions(workspace, filter)} />}
+          {rows.length > 0 && <SaveTable file="records" cells={() => fetchExecutionExportRows(workspace, filter)} />}
           <Picker
             small
             label="Order"
             value={`${order} ${newest}`}
-            options={(Object.keys(orderWords) as Order[]).flatMap((key) =>
-              [false, true].map((last) => ({ value: `${key} ${last}`, label: orderWords[key][last ? 1 : 0] })),
+            options={(Object.keys(orderLabels) as SortOrder[]).flatMap((key) =>
+              [false, true].map((last) => ({ value: `${key} ${last}`, label: orderLabels[key][last ? 1 : 0] })),
             )}
             choose={(value) => {
               const [by, last] = value.split(" ");
-              navigate({ ...place, order: by as Order, newest: last === "true" || undefined }, true);
+              navigate({ ...place, order: by as SortOrder, newest: last === "true" || undefined }, true);
             }}
           />
         </div>

@@ -18,7 +18,7 @@ function describeMembershipTimes({ member, since, changesAt, settling }: Audienc
   return [last, next].filter(Boolean).join(" ");
 }
 
-export function Memberships({ workspace, customer, memberships }: Props) {
+export function MembershipsPanel({ workspace, customer, memberships }: Props) {
   const titleOf = useAudienceTitles(workspace);
   const shown = memberships
     .filter((one) => describeMembershipTimes(one) !== "")

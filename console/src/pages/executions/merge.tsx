@@ -2,15 +2,15 @@
 import { useState } from "react";
 import type { Identifier } from "../../routing";
 import { ConfirmDialog, Notice, MutedText, ReadResult, TextField, useActorFields } from "../../components";
-import { newId } from "../../format/ids";
+import { newIdempotencyId } from "../../format/ids";
 import { formatList, pluralise } from "../../format/numbers";
 import { toSentence } from "../../format/states";
-import { callWrite, parseIdentifier, refreshAll, useRead, useDebounced, valueText } from "../../api";
+import { callWrite, parseIdentifier, refreshAll, useRead, useDebounced, formatProtoValue } from "../../api";
 import { identifierText, Linking, type MergeResponse } from "../../api/customers/linking";
 import { useTitles } from "../../api/journeys/titles";
 import style from "./executions.module.css";
 
-function Preview({ workspace, result }: { workspace: string; result: MergeResponse }) {
+function MergePreview({ workspace, result }: { workspace: string; result: MergeResponse }) {
   const titles = useTitles(workspace);
   const { customer, attributes, superseded, leftOut, warnings } = result;
   if (result.unchanged || !customer) return <Notice tone="good">They are already one customer.</Notice>;
@@ -27,7 +27,7 @@ function Preview({ workspace, result }: { workspace: string; result: MergeRespon
         )}
         {attributes.map(({ name, kept, discarded }) => (
           <li key={name}>
-            {name}: <b>{valueText(kept)}</b> replaces {valueText(discarded)}
+            {name}: <b>{formatProtoValue(kept)}</b> replaces {formatProtoValue(discarded)}
           </li>
         ))}
         <li>They will be in {pluralise(active, "journey")}.</li>
@@ -50,7 +50,7 @@ function Preview({ workspace, result }: { workspace: string; result: MergeRespon
   );
 }
 
-interface MergeProps {
+interface MergeDialogProps {
   workspace: string;
   into: Identifier;
   /** The initial text of the field that names the other customer. */
@@ -58,10 +58,10 @@ interface MergeProps {
   close: () => void;
 }
 
-export function MergeDialog({ workspace, into, suggested, close }: MergeProps) {
+export function MergeDialog({ workspace, into, suggested, close }: MergeDialogProps) {
   const who = useActorFields();
   // One ID for each choice, so that only a retry of the same merge is a duplicate.
-  const [{ text, id }, setChoice] = useState(() => ({ text: suggested, id: newId() }));
+  const [{ text, id }, setChoice] = useState(() => ({ text: suggested, id: newIdempotencyId() }));
   const settled = useDebounced(text.trim(), 400);
   const from = parseIdentifier(settled);
   const isCurrent = settled !== "" && settled === text.trim();
@@ -87,14 +87,14 @@ export function MergeDialog({ workspace, into, suggested, close }: MergeProps) {
         hint="An email address, or an identifier such as crm_id=4711."
         data-first
         value={text}
-        onChange={({ target }) => setChoice({ text: target.value, id: newId() })}
+        onChange={({ target }) => setChoice({ text: target.value, id: newIdempotencyId() })}
       />
       {isCurrent &&
         (read.error?.missing ? (
           <Notice tone="warn">There is no customer {identifierText(from)}.</Notice>
         ) : (
           <ReadResult read={read} lines={3}>
-            {(result) => <Preview workspace={workspace} result={result} />}
+            {(result) => <MergePreview workspace={workspace} result={result} />}
           </ReadResult>
         ))}
       <MutedText>

@@ -3,11 +3,11 @@ import { type Identifier, Link } from "../../routing";
 import { type MessageRecord, useMessages } from "../../api/messaging/messages";
 import { type Column, Panel, MutedText, ReadResult, usePager } from "../../components";
 import { MessageTable } from "../../components/message-table";
-import { broadcastOf, journeyTitle, titleOf } from "../../format/states";
+import { broadcastOfJourney, journeyTitle, humaniseId } from "../../format/states";
 
-function Message({ message }: { message: MessageRecord }) {
+function MessageCell({ message }: { message: MessageRecord }) {
   const { subject, template, templateRevision, channel, address, language, journey, execution } = message;
-  const broadcast = broadcastOf(journey);
+  const broadcast = broadcastOfJourney(journey);
   const details = [
     address && `to ${address}`,
     ["staff", "required"].includes(message.class) && message.class,
@@ -15,7 +15,7 @@ function Message({ message }: { message: MessageRecord }) {
   ];
   return (
     <div title={templateRevision > 0n ? `Template ${template}, revision ${templateRevision}` : undefined}>
-      <div>{subject || titleOf(template || channel)}</div>
+      <div>{subject || humaniseId(template || channel)}</div>
       <small>
         <Link to={broadcast ? { page: "broadcasts", name: broadcast } : { page: "execution", id: execution }}>
           {journeyTitle({ name: journey })}
@@ -27,10 +27,10 @@ function Message({ message }: { message: MessageRecord }) {
 }
 
 const columns: Column<MessageRecord>[] = [
-  { key: "message", title: "Message", render: (message) => <Message message={message} /> },
+  { key: "message", title: "Message", render: (message) => <MessageCell message={message} /> },
 ];
 
-export function Messages({ workspace, customer: { name, value } }: { workspace: string; customer: Identifier }) {
+export function MessagesPanel({ workspace, customer: { name, value } }: { workspace: string; customer: Identifier }) {
   const pager = usePager(`${name}=${value}`);
   const read = useMessages({ workspace, customer: { name, value } }, pager.token, 5, 10_000);
   const { data, error } = read;

@@ -3,20 +3,20 @@ import { useState } from "react";
 import type { Filter, FilterKey } from "../../routing";
 import { Button } from "../../components";
 import { bindInput } from "../../components/submit";
-import { readSpan } from "../../format/spans";
+import { parseTimeSpan } from "../../format/spans";
 import { formatDate, toMicros, formatDateTime, parseDay, toDate } from "../../format/times";
 import style from "./periods.module.css";
 
-const periods = { started: "Started", entered: "Entered stage", ended: "Exited", due: "Deadline" } as const;
-type PeriodKey = keyof typeof periods;
-const periodKeys = Object.keys(periods) as PeriodKey[];
+const periodTitles = { started: "Started", entered: "Entered stage", ended: "Exited", due: "Deadline" } as const;
+type PeriodKey = keyof typeof periodTitles;
+const periodKeys = Object.keys(periodTitles) as PeriodKey[];
 
-const isPeriod = (key: FilterKey): key is PeriodKey => key in periods;
+const isPeriod = (key: FilterKey): key is PeriodKey => key in periodTitles;
 
 /** Describes a range of days or times; `undefined` for any other filter. */
 export function periodLabel(key: FilterKey, value: string): string | undefined {
   if (!isPeriod(key)) return undefined;
-  if (!readSpan(value)) return `${value} (invalid period, ignored)`;
+  if (!parseTimeSpan(value)) return `${value} (invalid period, ignored)`;
   if (!value.includes("..")) return undefined;
   const [from, to] = value.split("..").map((text) => {
     const day = parseDay(text);
@@ -27,13 +27,13 @@ export function periodLabel(key: FilterKey, value: string): string | undefined {
 }
 
 /** The periods of a filter as flags of `sojourn execution list`, whose days would be in UTC. */
-export const periodFlags = (filter: Filter): string[] =>
+export const periodCliFlags = (filter: Filter): string[] =>
   periodKeys.flatMap((key) =>
     (filter[key] ?? []).flatMap((value) => {
-      const range = readSpan(value);
+      const range = parseTimeSpan(value);
       if (!range) return [];
       if (/^\d+[hd]$/.test(value)) return [`--${key} ${value}`];
-      const { from, to } = readSpan(value, new Date(), key === "due") ?? range;
+      const { from, to } = parseTimeSpan(value, new Date(), key === "due") ?? range;
       const start = from === 0n ? "" : toDate(from).toISOString();
       const isOpen = value.endsWith("..") || /^[a-z]/.test(value);
       return [`--${key} ${start}..${isOpen ? "" : toDate(to).toISOString()}`];
@@ -55,7 +55,7 @@ export function PeriodForm({ add, close }: { add: (key: FilterKey, value: string
       <select aria-label="Date to filter by" {...bindInput(key, setKey)}>
         {periodKeys.map((one) => (
           <option key={one} value={one}>
-            {periods[one]}
+            {periodTitles[one]}
           </option>
         ))}
       </select>

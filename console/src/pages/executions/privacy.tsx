@@ -24,10 +24,10 @@ import {
   useActorFields,
   useWrite,
 } from "../../components";
-import { download } from "../../components/csv";
-import { newId } from "../../format/ids";
+import { downloadBlob } from "../../components/csv";
+import { newIdempotencyId } from "../../format/ids";
 import { formatList } from "../../format/numbers";
-import { dayKey, now } from "../../format/times";
+import { dayKey, nowMicros } from "../../format/times";
 import style from "./privacy.module.css";
 
 interface Props {
@@ -42,7 +42,7 @@ interface SearchResult {
   notes: readonly string[];
 }
 
-const remarks: Partial<Record<RecordMatch, string>> = {
+const remarksByMatch: Partial<Record<RecordMatch, string>> = {
   [RecordMatch.POSSIBLE]: "may be someone else’s: ",
   [RecordMatch.MENTION]: "only a mention: ",
 };
@@ -50,14 +50,14 @@ const remarks: Partial<Record<RecordMatch, string>> = {
 const isPossibleMatch = ({ relation }: FoundRecord) => relation === RecordMatch.POSSIBLE;
 
 /** The results of a search. */
-function Records({ found, label }: { found: SearchResult; label: (record: FoundRecord) => string }) {
+function MatchingRecords({ found, label }: { found: SearchResult; label: (record: FoundRecord) => string }) {
   return (
     <>
       {found.records.length > 0 && (
         <ul className={style.records} aria-label="Records with this identifier">
           {found.records.map((record) => (
             <li key={identifierText(record.key)}>
-              <strong>{label(record)}</strong> {identifierText(record.key)} ({remarks[record.relation]}
+              <strong>{label(record)}</strong> {identifierText(record.key)} ({remarksByMatch[record.relation]}
               {record.why})
             </li>
           ))}
@@ -74,7 +74,7 @@ function Records({ found, label }: { found: SearchResult; label: (record: FoundR
 
 function EraseDialog({ workspace, customer, linked, close }: Props & { close: () => void }) {
   const who = useActorFields({ why: "Reason, such as a ticket number" });
-  const [id] = useState(newId);
+  const [id] = useState(newIdempotencyId);
   const [typed, setTyped] = useState("");
   const [atOnce, setAtOnce] = useState(false);
   const [all, setAll] = useState(false);
@@ -119,7 +119,7 @@ function EraseDialog({ workspace, customer, linked, close }: Props & { close: ()
       {search.data?.records.length === 0 && <MutedText>No customer record has this identifier.</MutedText>}
       {!search.error && !search.data && <MutedText>Searching for records with this identifier…</MutedText>}
       {search.data && (
-        <Records
+        <MatchingRecords
           found={search.data}
           label={(record) => (record.covered || (all && isPossibleMatch(record)) ? "Erase" : "Keep")}
         />
@@ -157,7 +157,7 @@ export function PersonalData(props: Props) {
   const [exported, setExported] = useState<SearchResult>();
   const exporting = useWrite(async () => {
     const { file, ...found } = await exportCustomer(props.workspace, props.customer);
-    download(`customer-${dayKey(now())}.jsonl`, file);
+    downloadBlob(`customer-${dayKey(nowMicros())}.jsonl`, file);
     setExported(found);
   }, toApiError);
   if (!mayExport && !mayErase) return null;
@@ -176,7 +176,7 @@ export function PersonalData(props: Props) {
           </Button>
         )}
       </div>
-      {exported && <Records found={exported} label={({ covered }) => (covered ? "Exported" : "Left out")} />}
+      {exported && <MatchingRecords found={exported} label={({ covered }) => (covered ? "Exported" : "Left out")} />}
       {erasing && <EraseDialog {...props} close={() => setErasing(false)} />}
     </Panel>
   );

@@ -14,33 +14,33 @@ import {
   Time,
 } from "../../components";
 import { pluralise, formatNumber } from "../../format/numbers";
-import { noticeWords } from "../../format/notices";
-import { journeyTitle as titleOfJourney, titleOf } from "../../format/states";
+import { describeNoticeSignal } from "../../format/notices";
+import { journeyTitle as titleOfJourney, humaniseId } from "../../format/states";
 import { formatDay, formatExactTime } from "../../format/times";
 import {
   call,
   collectPages,
   type ExecutionRef,
   Executions,
-  jsonText,
+  formatJsonBytes,
   type ReadState,
   type TimelineEntry,
   TimelineKind,
   useApiQuery,
-  valueText,
+  formatProtoValue,
 } from "../../api";
 import { useAudienceTitles } from "../../api/audiences/audience-list";
-import { useJourneys, type Version } from "../../api/journeys/journey";
+import { useJourneys, type JourneyVersionRef } from "../../api/journeys/journey";
 import { useSentMessages } from "../../api/messaging/messages";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import {
   groupByDay,
-  type Effect,
+  type JourneyEffect,
   type TimelineItem,
   timelineItems,
   type ItemGroup,
 } from "../../api/executions/timeline";
-import { plainItemsOf } from "../../api/executions/timeline-plain";
+import { plainTimelineItems } from "../../api/executions/timeline-plain";
 import style from "./executions.module.css";
 
 /** Successive entry limits. Asking for older entries advances to the next one. */
@@ -97,7 +97,7 @@ export function useTimeline(
   return { ...read, older };
 }
 
-const kindWords: Record<TimelineFilter, string> = {
+const filterLabels: Record<TimelineFilter, string> = {
   all: "All",
   moves: "Moves",
   signals: "Signals",
@@ -115,7 +115,7 @@ const sourceIcons: Record<TimelineItem["sourceKind"], IconName> = {
 };
 
 /** An opened entry: its times and data and, as technical detail, the events that the server wrote. */
-function FullRecord({ entry, technical }: { entry: TimelineEntry; technical: boolean }) {
+function ExpandedEntry({ entry, technical }: { entry: TimelineEntry; technical: boolean }) {
   const signal = entry.cause?.cause.case === "signal" ? entry.cause.cause.value : undefined;
   return (
     <div className={style.record}>
@@ -155,16 +155,16 @@ function FullRecord({ entry, technical }: { entry: TimelineEntry; technical: boo
           </>
         )}
       </dl>
-      {signal && signal.data.length > 2 && <pre>{jsonText(signal.data)}</pre>}
-      {signal && signal.attributes.length > 2 && <pre>{jsonText(signal.attributes)}</pre>}
+      {signal && signal.data.length > 2 && <pre>{formatJsonBytes(signal.data)}</pre>}
+      {signal && signal.attributes.length > 2 && <pre>{formatJsonBytes(signal.attributes)}</pre>}
       {technical &&
         entry.parts.map((part) => (
           <ul key={`${part.journey} ${part.execution}`} aria-label={part.journey}>
             {part.events.map((event) => (
               <li key={String(event.number)}>
                 <span>{String(event.number)}</span>{" "}
-                {titleOf((event.what.case ?? "unknown").replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`))}
-                <Details what={event.what.value} />
+                {humaniseId((event.what.case ?? "unknown").replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`))}
+                <EntryDetails what={event.what.value} />
               </li>
             ))}
           </ul>
@@ -173,12 +173,12 @@ function FullRecord({ entry, technical }: { entry: TimelineEntry; technical: boo
   );
 }
 
-function Details({ what }: { what: unknown }) {
+function EntryDetails({ what }: { what: unknown }) {
   if (typeof what !== "object" || what === null) return null;
   const words = Object.entries(what).flatMap(([key, value]): string[] => {
     if (key.startsWith("$") || value === undefined || value === "") return [];
-    if (key === "value" && typeof value === "object") return [`= ${valueText(value as never)}`];
-    if (value instanceof Uint8Array) return value.length > 2 ? [jsonText(value)] : [];
+    if (key === "value" && typeof value === "object") return [`= ${formatProtoValue(value as never)}`];
+    if (value instanceof Uint8Array) return value.length > 2 ? [formatJsonBytes(value)] : [];
     if (typeof value === "object") return [];
     return [`${key} ${String(value)}`];
   });
@@ -194,7 +194,7 @@ interface DisplayOptions {
 const EffectLine = ({
   effect: { journey, text, tone },
   journeyTitle,
-}: { effect: Effect } & Pick<DisplayOptions, "journeyTitle">) => (
+}: { effect: JourneyEffect } & Pick<DisplayOptions, "journeyTitle">) => (
   <span data-tone={tone}>
     {journeyTitle && journey !== "" && <b>{journeyTitle(journey)}: </b>}
     {tone === "bad" && <Icon name="warning" size={14} />}
@@ -202,7 +202,7 @@ const EffectLine = ({
   </span>
 );
 
-function Entry({ item, technical, journeyTitle }: { item: TimelineItem } & DisplayOptions) {
+function TimelineRow({ item, technical, journeyTitle }: { item: TimelineItem } & DisplayOptions) {
   const { sourceKind, note, effects, entries } = item;
   return (
     <li>
@@ -235,7 +235,7 @@ function Entry({ item, technical, journeyTitle }: { item: TimelineItem } & Displ
           </span>
         </summary>
         {entries.map((entry) => (
-          <FullRecord key={`${entry.position?.index} ${entry.decision}`} entry={entry} technical={technical} />
+          <ExpandedEntry key={`${entry.position?.index} ${entry.decision}`} entry={entry} technical={technical} />
         ))}
       </details>
     </li>
@@ -244,7 +244,7 @@ function Entry({ item, technical, journeyTitle }: { item: TimelineItem } & Displ
 
 function FoldedEntries({ run, ...display }: { run: ItemGroup } & DisplayOptions) {
   const [open, setOpen] = useState(false);
-  if (open) return run.items.map((item) => <Entry key={item.key} item={item} {...display} />);
+  if (open) return run.items.map((item) => <TimelineRow key={item.key} item={item} {...display} />);
   return (
     <li className={style.folded}>
       <button type="button" onClick={() => setOpen(true)}>
@@ -261,7 +261,7 @@ interface Props {
   customer?: Identifier;
   read: TimelineRead;
   /** The known journey versions that the entries refer to. */
-  versions: readonly Version[];
+  versions: readonly JourneyVersionRef[];
   kind: TimelineFilter;
   choose: (kind: TimelineFilter) => void;
   /** The timeline covers several journeys, so each effect names its journey. */
@@ -280,12 +280,12 @@ export function TimelineView({ workspace, customer, read, versions, kind, choose
   };
   const [technical, setTechnical] = useState(false);
   const sent = useSentMessages(workspace, customer);
-  const items = technical ? timelineItems(entries ?? [], find) : plainItemsOf(entries ?? [], find, sent);
+  const items = technical ? timelineItems(entries ?? [], find) : plainTimelineItems(entries ?? [], find, sent);
   const signalTitles = useSignalTitles(workspace);
   const audienceTitle = useAudienceTitles(workspace);
   const shown = (only ? items.filter(only) : items).map((item) => ({
     ...item,
-    title: noticeWords(item.title, audienceTitle) ?? signalTitles.of(item.title),
+    title: describeNoticeSignal(item.title, audienceTitle) ?? signalTitles.of(item.title),
   }));
   const journeyTitle = several ? (name: string) => titleOfJourney({ name, title: find(name)?.title }) : undefined;
   return (
@@ -302,7 +302,7 @@ export function TimelineView({ workspace, customer, read, versions, kind, choose
           <ChoiceGroup
             label="Show"
             value={kind}
-            options={timelineFilters.map((one) => [one, kindWords[one]] as const)}
+            options={timelineFilters.map((one) => [one, filterLabels[one]] as const)}
             choose={choose}
           />
         </div>
@@ -325,7 +325,9 @@ export function TimelineView({ workspace, customer, read, versions, kind, choose
                     return run.folded ? (
                       <FoldedEntries key={run.key} run={run} technical={technical} journeyTitle={journeyTitle} />
                     ) : (
-                      item && <Entry key={run.key} item={item} technical={technical} journeyTitle={journeyTitle} />
+                      item && (
+                        <TimelineRow key={run.key} item={item} technical={technical} journeyTitle={journeyTitle} />
+                      )
                     );
                   })}
                 </ol>

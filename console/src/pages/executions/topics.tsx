@@ -11,7 +11,7 @@ interface CustomerRef {
   customer: Identifier;
 }
 
-function ChangeTopics({
+function ChangeTopicsDialog({
   topics: current,
   close,
   ...owner
@@ -62,7 +62,7 @@ function ChangeTopics({
   );
 }
 
-export function Topics({ record: { consent }, ...owner }: CustomerRef & { record: GetCustomerResponse }) {
+export function TopicsPanel({ record: { consent }, ...owner }: CustomerRef & { record: GetCustomerResponse }) {
   const read = useRead(Suppressions.method.getTopics, owner, { every: 15_000 });
   const [changing, setChanging] = useState(false);
   const topics = read.data?.topics.filter(({ title }) => title !== "") ?? [];
@@ -101,7 +101,7 @@ export function Topics({ record: { consent }, ...owner }: CustomerRef & { record
           </li>
         ))}
       </ul>
-      {changing && <ChangeTopics {...owner} topics={topics} close={() => setChanging(false)} />}
+      {changing && <ChangeTopicsDialog {...owner} topics={topics} close={() => setChanging(false)} />}
     </Panel>
   );
 }

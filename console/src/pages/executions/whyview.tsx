@@ -2,7 +2,7 @@
 import { useMemo, useState } from "react";
 import { Link } from "../../routing";
 import type { Journey } from "../../document";
-import { durationWords } from "../../document/duration";
+import { spellOutDuration } from "../../document/duration";
 import { conditionLabel, fieldLabel } from "../../document/labels";
 import {
   Button,
@@ -18,7 +18,7 @@ import {
 import { InlineCode } from "../../components/inline-code";
 import { pluralise } from "../../format/numbers";
 import { describePlace } from "../../document/place-words";
-import { journeyTitle, titleOf } from "../../format/states";
+import { journeyTitle, humaniseId } from "../../format/states";
 import { formatTimePhrase, formatExactTime, formatElapsed } from "../../format/times";
 import {
   type Execution,
@@ -58,7 +58,7 @@ const triggerIcons: Record<TriggerCategory, { icon: IconName; words: string }> =
   hand: { icon: "hand", words: "Manual" },
 };
 
-const conditionLook: Record<ConditionRow["state"], { tone: Tone; icon: IconName }> = {
+const conditionStateStyles: Record<ConditionRow["state"], { tone: Tone; icon: IconName }> = {
   met: { tone: "good", icon: "check" },
   "not met": { tone: "warn", icon: "cross" },
   "not set": { tone: "quiet", icon: "question" },
@@ -68,7 +68,7 @@ const conditionLook: Record<ConditionRow["state"], { tone: Tone; icon: IconName 
 
 export function StatusTag({ execution }: { execution: Execution }) {
   const { status, outcome } = execution;
-  const as = outcome ? titleOf(outcome) : "";
+  const as = outcome ? humaniseId(outcome) : "";
   switch (status) {
     case Status.ACTIVE:
       return (
@@ -109,7 +109,7 @@ export function StatusTag({ execution }: { execution: Execution }) {
   }
 }
 
-export function Flags({ execution }: { execution: Execution }) {
+export function ExecutionFlags({ execution }: { execution: Execution }) {
   return (
     <>
       {execution.incident && (
@@ -133,13 +133,13 @@ export function Flags({ execution }: { execution: Execution }) {
 
 /** "after 30d" as "after 30 days". */
 const spellOutDurations = (text: string) =>
-  text.replace(/(?<=\b(?:after|within) )(?:\d+[smhdw])+\b/g, (wait) => durationWords(wait));
+  text.replace(/(?<=\b(?:after|within) )(?:\d+[smhdw])+\b/g, (wait) => spellOutDuration(wait));
 
-function Conditions({ rows, alone }: { rows: ConditionRow[]; alone: boolean }) {
+function ConditionList({ rows, alone }: { rows: ConditionRow[]; alone: boolean }) {
   return (
     <ul className={style.conditions}>
       {rows.map(({ source, state, detail, values, isAlternative }, at) => {
-        const { tone, icon } = conditionLook[state];
+        const { tone, icon } = conditionStateStyles[state];
         return (
           <li key={source}>
             {isAlternative && <MutedText>{rows[at - 1]?.isAlternative ? "or" : "either"}</MutedText>}
@@ -176,7 +176,7 @@ function TransitionLine({ way }: { way: TransitionRow }) {
       <span className={style.number}>{way.number}</span>
       <span className={style.opens}>
         {spellOutDurations(way.text)}
-        {way.conditions.length > 0 && <Conditions rows={way.conditions} alone={alone} />}
+        {way.conditions.length > 0 && <ConditionList rows={way.conditions} alone={alone} />}
       </span>
       <span className={style.to}>{way.to !== "" && <>→ {way.to}</>}</span>
       <span className={style.state}>
@@ -196,14 +196,14 @@ interface WhyProps {
   journey: Journey | undefined;
 }
 
-function Summary({ workspace, why, journey }: WhyProps) {
+function WhySummary({ workspace, why, journey }: WhyProps) {
   const { within } = useSignalTitles(workspace);
   const text = summariseExecution(why, journey);
   // The summary of a pause quotes its reason, which must stay as it was written.
   return why.execution?.status === Status.HELD ? text : within(text);
 }
 
-function Transitions({ workspace, why, journey, folded }: WhyProps & { folded?: boolean }) {
+function TransitionList({ workspace, why, journey, folded }: WhyProps & { folded?: boolean }) {
   const { within } = useSignalTitles(workspace);
   const titled = (row: TransitionRow) => ({ ...row, text: within(row.text), state: within(row.state) });
   const ways = why.ways.map((way) => titled(transitionRow(way, journey)));
@@ -262,7 +262,7 @@ function Transitions({ workspace, why, journey, folded }: WhyProps & { folded?: 
   );
 }
 
-function Incident({
+function IncidentNotice({
   workspace,
   execution,
   journey,
@@ -393,14 +393,14 @@ export function ExecutionCard({ workspace, id, brief }: { workspace: string; id:
                     <small>{[!brief && `version ${execution.version}`, instance].filter(Boolean).join(" · ")} </small>
                   </h2>
                   <p className={style.where}>
-                    {(isInProgress(execution) || stage !== titleOf(execution.outcome ?? "")) && <b>{stage}</b>}
+                    {(isInProgress(execution) || stage !== humaniseId(execution.outcome ?? "")) && <b>{stage}</b>}
                     {isInProgress(execution) && (
                       <span title={formatExactTime(execution.enteredOccurred)}>
                         for {formatElapsed(execution.enteredOccurred)}
                       </span>
                     )}
                     <StatusTag execution={execution} />
-                    <Flags execution={execution} />
+                    <ExecutionFlags execution={execution} />
                   </p>
                 </div>
                 <div className={style.deeds}>
@@ -411,13 +411,18 @@ export function ExecutionCard({ workspace, id, brief }: { workspace: string; id:
                   ))}
                 </div>
               </div>
-              <Incident workspace={workspace} execution={execution} journey={journey} clear={() => setDeed("clear")} />
+              <IncidentNotice
+                workspace={workspace}
+                execution={execution}
+                journey={journey}
+                clear={() => setDeed("clear")}
+              />
               <p className={style.summary}>
-                <Summary workspace={workspace} why={why} journey={journey} />
+                <WhySummary workspace={workspace} why={why} journey={journey} />
                 {why.refusedEntry !== "" && <InlineCode>{` Since then, ${why.refusedEntry}.`}</InlineCode>}
               </p>
               <PendingActions execution={execution} />
-              <Transitions folded={brief} workspace={workspace} why={why} journey={journey} />
+              <TransitionList folded={brief} workspace={workspace} why={why} journey={journey} />
               {deed && (
                 <ManualOperationDialog
                   deed={deed}

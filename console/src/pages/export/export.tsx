@@ -16,7 +16,7 @@ import {
   TextField,
   useWrite,
 } from "../../components";
-import { download } from "../../components/csv";
+import { downloadBlob } from "../../components/csv";
 import { bindInput } from "../../components/submit";
 import { pluralise } from "../../format/numbers";
 import { shellQuote } from "../../format/shell";
@@ -24,7 +24,7 @@ import { journeyTitle } from "../../format/states";
 import { toMicros, parseDay, zoneName } from "../../format/times";
 import style from "./export.module.css";
 
-const tables = {
+const exportTables = {
   signals: [ExportTable.SIGNALS, "Signals", "One row per recorded signal, with its data."],
   visits: [ExportTable.VISITS, "Stage visits", "One row per stay in a stage, with its duration and the next stage."],
   executions: [
@@ -40,14 +40,14 @@ const tables = {
   ],
 } as const;
 
-const formats = {
+const exportFormats = {
   xlsx: [ExportFormat.XLSX, "Excel", "For spreadsheets. Identifiers such as 007 and +15550100 stay text."],
   csv: [ExportFormat.CSV, "CSV", "For any tool. A spreadsheet may turn identifiers into numbers."],
   jsonl: [ExportFormat.JSONL, "JSON Lines", "One JSON object per line."],
   parquet: [ExportFormat.PARQUET, "Parquet", "For data warehouses, DuckDB and pandas."],
 } as const;
 
-const optionsOf = (all: Record<string, readonly [number, string, string]>) =>
+const toOptions = (all: Record<string, readonly [number, string, string]>) =>
   Object.entries(all).map(([key, [, title]]) => (
     <option key={key} value={key}>
       {title}
@@ -57,8 +57,8 @@ const optionsOf = (all: Record<string, readonly [number, string, string]>) =>
 export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, { page: "export" }> }) {
   const { workspace } = place;
   const known = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys ?? [];
-  const [table, setTable] = useState<keyof typeof tables>("visits");
-  const [format, setFormat] = useState<keyof typeof formats>("xlsx");
+  const [table, setTable] = useState<keyof typeof exportTables>("visits");
+  const [format, setFormat] = useState<keyof typeof exportFormats>("xlsx");
   const [journey, setJourney] = useState(place.journey ?? "");
   const [typeText, setTypeText] = useState("");
   const [first, setFirst] = useState("");
@@ -84,13 +84,13 @@ export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, {
     const period = { since: since && toMicros(since), until: until && toMicros(until) };
     const request = {
       workspace,
-      selection: { table: tables[table][0], journeys, types, ...period },
+      selection: { table: exportTables[table][0], journeys, types, ...period },
       after: after.trim(),
     };
     const report = ({ rows, progress }: ExportProgress) => setReported({ rows, progress });
     try {
-      const { content, ...result } = await exportTable(request, formats[format][0], report, signal);
-      download(file, content);
+      const { content, ...result } = await exportTable(request, exportFormats[format][0], report, signal);
+      downloadBlob(file, content);
       return result;
     } catch (thrown) {
       if (signal.aborted) return undefined;
@@ -117,17 +117,17 @@ export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, {
           <div className={style.pair}>
             <SelectField
               label="Table"
-              hint={tables[table][2]}
+              hint={exportTables[table][2]}
               {...bindInput(table, (key) => setTable(key as typeof table))}
             >
-              {optionsOf(tables)}
+              {toOptions(exportTables)}
             </SelectField>
             <SelectField
               label="Format"
-              hint={formats[format][2]}
+              hint={exportFormats[format][2]}
               {...bindInput(format, (key) => setFormat(key as typeof format))}
             >
-              {optionsOf(formats)}
+              {toOptions(exportFormats)}
             </SelectField>
           </div>
           {table !== "merges" && (

@@ -4,7 +4,7 @@ import { Link, type Route } from "../../routing";
 import { Icon, Panel, Time, LoadingSkeleton } from "../../components";
 import { formatList, pluralise, formatNumber } from "../../format/numbers";
 import { journeyTitle } from "../../format/states";
-import { now } from "../../format/times";
+import { nowMicros } from "../../format/times";
 import {
   Breaker,
   Cluster,
@@ -26,16 +26,16 @@ import { useCan } from "../../api/access/can";
 import { Tasks } from "../../api/executions/tasks";
 import { useTitles } from "../../api/journeys/titles";
 import { inProgressFilter } from "./counts";
-import type { Delivery } from "./email";
+import type { EmailDeliveryMode } from "./email";
 import style from "./home.module.css";
 
 /** The most incidents that are read to find the endpoints of their failed actions. */
 const MAX_INCIDENTS = 1_000;
 
-const countText = (count: CountExecutionsResponse | undefined) =>
+const formatExecutionCount = (count: CountExecutionsResponse | undefined) =>
   count === undefined ? "…" : `${formatNumber(count.count)}${count.atLeast ? "+" : ""}`;
 
-interface Issue {
+interface AttentionIssue {
   key: string;
   tone: "bad" | "warn" | "good";
   to: Route;
@@ -59,7 +59,7 @@ function countFailuresByEndpoint(executions: readonly Execution[]): Map<string, 
   return counts;
 }
 
-function useIssues(workspace: string, delivery: Delivery | undefined): Issue[] | undefined {
+function useIssues(workspace: string, delivery: EmailDeliveryMode | undefined): AttentionIssue[] | undefined {
   const incidents = useCount(workspace, { incident: ["yes"] }).data;
   const stalled = useCount(workspace, { ...inProgressFilter, stalled: ["yes"] }).data;
   const failed = useApiQuery(
@@ -74,13 +74,15 @@ function useIssues(workspace: string, delivery: Delivery | undefined): Issue[] |
   const alerts = useFiringAlerts(workspace);
   const titles = useTitles(workspace, stalledJourneys(alerts.data?.alerts ?? []));
   if (useCan("cluster.read") && !cluster) return undefined;
-  const issues: Issue[] = (cluster ? clusterProblems(cluster) : []).map(({ text, advice, grave, node, shard }) => ({
-    key: text,
-    tone: grave ? "bad" : "warn",
-    to: { page: "cluster", node: node === undefined ? undefined : String(node), shard },
-    title: text,
-    detail: advice,
-  }));
+  const issues: AttentionIssue[] = (cluster ? clusterProblems(cluster) : []).map(
+    ({ text, advice, grave, node, shard }) => ({
+      key: text,
+      tone: grave ? "bad" : "warn",
+      to: { page: "cluster", node: node === undefined ? undefined : String(node), shard },
+      title: text,
+      detail: advice,
+    }),
+  );
   for (const alert of alerts.data?.alerts ?? []) {
     issues.push({
       key: `alert ${alert.id}`,
@@ -127,7 +129,7 @@ function useIssues(workspace: string, delivery: Delivery | undefined): Issue[] |
       key: "incidents",
       tone: "bad",
       to: { page: "executions", filter: { incident: ["yes"] } },
-      title: `${countText(incidents)} ${incidents.count === 1n ? "incident" : "incidents"}`,
+      title: `${formatExecutionCount(incidents)} ${incidents.count === 1n ? "incident" : "incidents"}`,
       detail: "Something failed and needs a decision",
     });
   }
@@ -145,11 +147,11 @@ function useIssues(workspace: string, delivery: Delivery | undefined): Issue[] |
       key: "stalled",
       tone: "warn",
       to: { page: "executions", filter: { stalled: ["yes"], ...inProgressFilter } },
-      title: `${countText(stalled)} stalled ${stalled.count === 1n ? "record" : "records"}`,
+      title: `${formatExecutionCount(stalled)} stalled ${stalled.count === 1n ? "record" : "records"}`,
       detail: "In a stage for longer than expected",
     });
   }
-  const late = (tasks?.tasks ?? []).filter(({ due }) => due !== undefined && due < now()).length;
+  const late = (tasks?.tasks ?? []).filter(({ due }) => due !== undefined && due < nowMicros()).length;
   if (late > 0) {
     issues.push({
       key: "tasks",
@@ -186,7 +188,13 @@ function useIssues(workspace: string, delivery: Delivery | undefined): Issue[] |
       ];
 }
 
-export default function AttentionPanel({ workspace, delivery }: { workspace: string; delivery: Delivery | undefined }) {
+export default function AttentionPanel({
+  workspace,
+  delivery,
+}: {
+  workspace: string;
+  delivery: EmailDeliveryMode | undefined;
+}) {
   const issues = useIssues(workspace, delivery);
   const mayCount = useCan("executions.read");
   if (!issues && !mayCount) return null;

@@ -7,7 +7,7 @@ import { useSession } from "../../api/access/session";
 import style from "./home.module.css";
 import { RecordingOffer } from "./recording";
 
-interface Step {
+interface ChecklistStep {
   title: string;
   text: string;
   done: boolean;
@@ -18,7 +18,13 @@ interface Step {
 }
 
 /** `journeys` have been published, but no customer has entered one. */
-export default function Checklist({ workspace, journeys }: { workspace: string; journeys: readonly JourneyInfo[] }) {
+export default function ChecklistPanel({
+  workspace,
+  journeys,
+}: {
+  workspace: string;
+  journeys: readonly JourneyInfo[];
+}) {
   const draft = useRead(Journeys.method.listDrafts, { workspace }).data?.drafts[0];
   const live = journeys[0];
   const { can } = useSession();
@@ -28,7 +34,7 @@ export default function Checklist({ workspace, journeys }: { workspace: string; 
     { workspace, countOnly: true },
     { when: can("executions.read", workspace), every: false },
   ).data;
-  const sending: Step = {
+  const sending: ChecklistStep = {
     title: "Set up sending",
     text: "Connect your email provider, choose the sender and send yourself a test.",
     done: setup?.source !== Source.UNSPECIFIED,
@@ -36,7 +42,7 @@ export default function Checklist({ workspace, journeys }: { workspace: string; 
     to: { page: "settings", part: "sending" },
     ready: true,
   };
-  const importing: Step = {
+  const importing: ChecklistStep = {
     title: "Import your contacts",
     text: "Upload a list from a spreadsheet or another tool. You review it before anything changes.",
     done: Boolean(listed?.count),
@@ -44,7 +50,7 @@ export default function Checklist({ workspace, journeys }: { workspace: string; 
     to: { page: "customer-import" },
     ready: true,
   };
-  const steps: Step[] = [
+  const steps: ChecklistStep[] = [
     ...(setup && setup.source !== Source.INBOX ? [sending] : []),
     ...(listed ? [importing] : []),
     {

@@ -3,7 +3,7 @@ import type { ReactNode } from "react";
 import { type Filter, Link, type Route } from "../../routing";
 import { ScreenReaderText } from "../../components";
 import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
-import { broadcastOf } from "../../format/states";
+import { broadcastOfJourney } from "../../format/states";
 import type { JourneyInfo } from "../../api";
 import style from "./home.module.css";
 
@@ -12,7 +12,7 @@ export const inProgressFilter: Filter = { status: ["active", "held"] };
 export type Measure = "entered" | "exited" | "converted" | "due";
 
 /** A number and the list of its records. */
-export interface Count {
+export interface LinkedCount {
   value: bigint;
   to: Route;
   /** The count is incomplete, so there may be more. */
@@ -20,10 +20,13 @@ export interface Count {
 }
 
 /** The journey filter for a count's link. For a total it is empty, unless broadcasts have to be excluded. */
-export function countedJourneys(periods: readonly ({ journeys: object } | undefined)[], journey?: string): string[] {
+export function journeyFilterForCount(
+  periods: readonly ({ journeys: object } | undefined)[],
+  journey?: string,
+): string[] {
   if (journey !== undefined) return [journey];
   const all = new Set(periods.flatMap((period) => Object.keys(period?.journeys ?? {})));
-  const journeys = [...all].filter((name) => !broadcastOf(name));
+  const journeys = [...all].filter((name) => !broadcastOfJourney(name));
   return journeys.length < all.size ? journeys : [];
 }
 
@@ -39,7 +42,7 @@ export function recordsForMeasure(span: string, measure: Measure, journeys: stri
 }
 
 /** A count that links to its records. `what` describes it for screen readers. */
-export function CountLink({ count, what }: { count: Count | undefined; what: string }) {
+export function CountLink({ count, what }: { count: LinkedCount | undefined; what: string }) {
   if (!count) return "…";
   const text = `${formatNumber(count.value)}${count.atLeast ? "+" : ""}`;
   return (
@@ -64,15 +67,15 @@ export function RelativeChange({ now, before, neutral }: { now: bigint; before: 
   );
 }
 
-interface FigureProps {
+interface HeadlineMetricProps {
   title: string;
-  count: Count | undefined;
+  count: LinkedCount | undefined;
   chart?: ReactNode;
   children: ReactNode;
 }
 
 /** A headline number. */
-export function HeadlineMetric({ title, count, chart, children }: FigureProps) {
+export function HeadlineMetric({ title, count, chart, children }: HeadlineMetricProps) {
   return (
     <div className={style.figure}>
       <span>{title}</span>
@@ -87,7 +90,7 @@ export function HeadlineMetric({ title, count, chart, children }: FigureProps) {
   );
 }
 
-export function InProgress({ journeys }: { journeys: readonly JourneyInfo[] }) {
+export function InProgressMetric({ journeys }: { journeys: readonly JourneyInfo[] }) {
   const value = journeys.reduce((sum, { active }) => sum + active, 0n);
   return (
     <HeadlineMetric title="In progress" count={{ value, to: { page: "executions", filter: inProgressFilter } }}>

@@ -4,7 +4,7 @@ import { AreaChart, LegendKey } from "../../components/chart/areas";
 import { SegmentBar, Sparkline } from "../../components/chart/small";
 import { EntryTrend } from "../../components/journey-cells";
 import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
-import { clockTime, formatDate, dayKey, formatDateTime, parseDay, toDate } from "../../format/times";
+import { formatClockTime, formatDate, dayKey, formatDateTime, parseDay, toDate } from "../../format/times";
 import type { JourneyInfo } from "../../api";
 import {
   countedDays,
@@ -17,11 +17,11 @@ import {
 } from "../../api/analytics/daily";
 import {
   RelativeChange,
-  type Count,
-  countedJourneys,
+  type LinkedCount,
+  journeyFilterForCount,
   CountLink,
   HeadlineMetric,
-  InProgress,
+  InProgressMetric,
   recordsForMeasure,
 } from "./counts";
 import style from "./home.module.css";
@@ -40,12 +40,12 @@ type Measure = (typeof measures)[number]["measure"];
 /** Whether a boundary is at local midnight. The server counts by UTC hour, so it never is in zones such as India's. */
 const isMidnight = (at: bigint) => parseDay(dayKey(at))?.getTime() === toDate(at).getTime();
 
-function countOf(
+function linkedPeriodCount(
   all: DailyCountsResponse,
   period: DailyPeriod | undefined,
   measure: Measure,
   journey?: string,
-): Count | undefined {
+): LinkedCount | undefined {
   if (!period) return undefined;
   const { from, to } = period;
   const span =
@@ -54,18 +54,18 @@ function countOf(
       : `${toDate(from).toISOString()}..${toDate(to).toISOString()}`;
   return {
     value: periodCount(period, measure, journey),
-    to: recordsForMeasure(span, measure, countedJourneys([all.current, all.previous], journey)),
+    to: recordsForMeasure(span, measure, journeyFilterForCount([all.current, all.previous], journey)),
     atLeast: !isComplete(all, period),
   };
 }
 
-const seriesOf = (all: DailyCountsResponse, measure: DailyMeasure, journey?: string) =>
+const dailySeries = (all: DailyCountsResponse, measure: DailyMeasure, journey?: string) =>
   countedDays(all).map((day) => Number(periodCount(day, measure, journey)));
 
 export function daysLabel(all: DailyCountsResponse | undefined): string | undefined {
   if (!all?.current) return undefined;
   const { from, to } = all.current;
-  const start = isMidnight(from) ? "" : `, with days starting at ${clockTime(from)}`;
+  const start = isMidnight(from) ? "" : `, with days starting at ${formatClockTime(from)}`;
   return `${formatDate(from)} to ${formatDate(to - 1n)} (${all.timeZone}${start})`;
 }
 
@@ -79,13 +79,13 @@ export function DayMetrics({
   return (
     <>
       <div className={style.figures}>
-        <InProgress journeys={journeys} />
+        <InProgressMetric journeys={journeys} />
         {measures.map(({ measure, name, colour }) => (
           <HeadlineMetric
             key={measure}
             title={name}
-            count={all && countOf(all, all.current, measure)}
-            chart={all && <Sparkline values={seriesOf(all, measure)} colour={colour} />}
+            count={all && linkedPeriodCount(all, all.current, measure)}
+            chart={all && <Sparkline values={dailySeries(all, measure)} colour={colour} />}
           >
             {all && isComplete(all, all.previous) && (
               <>
@@ -94,8 +94,12 @@ export function DayMetrics({
                   before={periodCount(all.previous, measure)}
                   neutral={measure === "exited"}
                 />
-                vs <CountLink count={countOf(all, all.previous, measure)} what={`${measure} in the period before`} /> in
-                the previous {all.days.length} days
+                vs{" "}
+                <CountLink
+                  count={linkedPeriodCount(all, all.previous, measure)}
+                  what={`${measure} in the period before`}
+                />{" "}
+                in the previous {all.days.length} days
               </>
             )}
           </HeadlineMetric>
@@ -133,7 +137,7 @@ export function DayTrend({ all }: { all: DailyCountsResponse | undefined }) {
         <AreaChart
           label={`Entries and conversions on each of the last ${pluralise(days.length, "day")}`}
           places={days.map(({ from }) => formatDate(from))}
-          series={chartedMeasures.map(({ measure, name }) => ({ name, values: seriesOf(all, measure) }))}
+          series={chartedMeasures.map(({ measure, name }) => ({ name, values: dailySeries(all, measure) }))}
           colours={chartedMeasures.map(({ colour }) => colour)}
           words={formatNumber}
           partial={days.map((day, at) => at === days.length - 1 || !isComplete(all, day))}
@@ -149,7 +153,7 @@ const emailMeasures = [
   ["clicked", "Clicked"],
 ] as const;
 
-export function Emails({ all }: { all: DailyCountsResponse }) {
+export function EmailMetrics({ all }: { all: DailyCountsResponse }) {
   const sent = periodCount(all.current, "sent");
   const { skipped, since } = importedMessageSummary(all);
   // Entries reach further back than emails do if they were imported.
@@ -197,8 +201,8 @@ export const dayColumns = (all: DailyCountsResponse | undefined): Column<Journey
     render: ({ name }) =>
       all && (
         <span className={style.trend}>
-          <EntryTrend entries={seriesOf(all, "entered", name)} />
-          <CountLink count={countOf(all, all.current, "entered", name)} what={`entered ${name}`} />
+          <EntryTrend entries={dailySeries(all, "entered", name)} />
+          <CountLink count={linkedPeriodCount(all, all.current, "entered", name)} what={`entered ${name}`} />
         </span>
       ),
   },
@@ -207,7 +211,7 @@ export const dayColumns = (all: DailyCountsResponse | undefined): Column<Journey
     title: "Converted",
     number: true,
     render: ({ name }) => (
-      <CountLink count={all && countOf(all, all.current, "converted", name)} what={`converted in ${name}`} />
+      <CountLink count={all && linkedPeriodCount(all, all.current, "converted", name)} what={`converted in ${name}`} />
     ),
   },
 ];

@@ -8,13 +8,13 @@ import { useSession } from "../../api/access/session";
 import { Templates } from "../../api/messaging/templates";
 import style from "./home.module.css";
 
-export type Delivery =
+export type EmailDeliveryMode =
   | { via: "relay"; relay: RelaySummary }
   | { via: "inbox" }
   // `senders`: the live journeys whose email is skipped.
   | { via: "none"; senders: JourneyInfo[] };
 
-export function useDelivery(workspace: string, journeys: readonly JourneyInfo[]): Delivery | undefined {
+export function useDelivery(workspace: string, journeys: readonly JourneyInfo[]): EmailDeliveryMode | undefined {
   const status = useRead(Cluster.method.getStatus, {}).data;
   const inbox = useRead(Templates.method.listInbox, { workspace, limit: 1 }, { every: false }).data;
   const relay = status && summariseRelay(status);
@@ -37,7 +37,7 @@ export function useDelivery(workspace: string, journeys: readonly JourneyInfo[])
   return senders && { via: "none", senders };
 }
 
-function Relay({ relay: { urls, sent, bounced, waiting, failure } }: { relay: RelaySummary }) {
+function RelayStatus({ relay: { urls, sent, bounced, waiting, failure } }: { relay: RelaySummary }) {
   return (
     <>
       {failure ? (
@@ -63,13 +63,13 @@ function Relay({ relay: { urls, sent, bounced, waiting, failure } }: { relay: Re
   );
 }
 
-export function EmailPanel({ delivery }: { delivery: Delivery }) {
+export function EmailPanel({ delivery }: { delivery: EmailDeliveryMode }) {
   const maySetUp = useSession().can("cluster.access", "*");
   return (
     <Panel title="Email provider (SMTP)">
       <p className={style.provider}>
         {delivery.via === "relay" ? (
-          <Relay relay={delivery.relay} />
+          <RelayStatus relay={delivery.relay} />
         ) : delivery.via === "inbox" ? (
           <>
             <Tag tone="accent" icon="inbox">

@@ -23,7 +23,7 @@ import {
   type JourneyInfo,
   Journeys,
   JourneyState,
-  type Reports,
+  type JourneyReports,
   useRead,
   useReports,
 } from "../../api";
@@ -31,31 +31,31 @@ import { useCan } from "../../api/access/can";
 import { useDailyCounts } from "../../api/analytics/daily";
 import { useIsSample } from "../../api/journeys/sample";
 import { inProgressFilter } from "./counts";
-import { dayColumns, DayMetrics, daysLabel, DayTrend, Emails } from "./days";
+import { dayColumns, DayMetrics, daysLabel, DayTrend, EmailMetrics } from "./days";
 import { EmailPanel, useDelivery } from "./email";
 import style from "./home.module.css";
 import { COMPARISON_LABEL, useWeeks, weekColumns, WeekMetrics, weekLabel } from "./week";
 
 // Loaded lazily, so that these panels don't delay the first render.
 const AttentionPanel = lazy(() => import("./attention"));
-const Checklist = lazy(() => import("./checklist"));
+const ChecklistPanel = lazy(() => import("./checklist"));
 const PathsThisWeek = lazy(() => import("./week-paths"));
-const Trend = lazy(() => import("./trend"));
+const WeeklyTrend = lazy(() => import("./trend"));
 
-const periods = [
+const periodOptions = [
   ["week", "This week"],
   ["7d", "7 days"],
   ["30d", "30 days"],
   ["90d", "90 days"],
 ] as const satisfies readonly (readonly [HomePeriod, string])[];
 
-const stateWords: Partial<Record<JourneyState, string>> = {
+const stateLabels: Partial<Record<JourneyState, string>> = {
   [JourneyState.HELD]: "paused",
   [JourneyState.DROPPED]: "deactivated",
   [JourneyState.DRAINING]: "draining",
 };
 
-const columnsAround = (ofPeriod: Column<JourneyInfo>[], reports: Reports): Column<JourneyInfo>[] => [
+const journeyColumns = (ofPeriod: Column<JourneyInfo>[], reports: JourneyReports): Column<JourneyInfo>[] => [
   {
     key: "journey",
     title: "Journey",
@@ -63,9 +63,9 @@ const columnsAround = (ofPeriod: Column<JourneyInfo>[], reports: Reports): Colum
     render: ({ name, title, state }) => (
       <span>
         <Link to={{ page: "journey", name }}>{journeyTitle({ name, title })}</Link>{" "}
-        {stateWords[state] && (
+        {stateLabels[state] && (
           <Tag tone="held" icon="pause">
-            {stateWords[state]}
+            {stateLabels[state]}
           </Tag>
         )}
       </span>
@@ -112,7 +112,7 @@ const columnsAround = (ofPeriod: Column<JourneyInfo>[], reports: Reports): Colum
   },
 ];
 
-export default function Home({ place }: { place: Extract<WorkspaceRoute, { page: "home" }> }) {
+export default function HomePage({ place }: { place: Extract<WorkspaceRoute, { page: "home" }> }) {
   const { workspace } = place;
   const read = useRead(Journeys.method.list, { workspace });
   const journeys = read.data?.journeys ?? [];
@@ -141,7 +141,7 @@ export default function Home({ place }: { place: Extract<WorkspaceRoute, { page:
       <AttentionPanel workspace={workspace} delivery={delivery} />
     </Suspense>
   );
-  const columns = columnsAround(byWeek ? weekColumns(weeks.data) : byDay ? dayColumns(daily.data) : [], reports);
+  const columns = journeyColumns(byWeek ? weekColumns(weeks.data) : byDay ? dayColumns(daily.data) : [], reports);
 
   return (
     <Page
@@ -161,7 +161,7 @@ export default function Home({ place }: { place: Extract<WorkspaceRoute, { page:
           <ChoiceGroup
             label="Period"
             value={byWeek ? "week" : chosen}
-            options={periods.filter(([period]) => seesRecords || period !== "week")}
+            options={periodOptions.filter(([period]) => seesRecords || period !== "week")}
             choose={(period) => navigate({ ...place, period }, true)}
           />
         )
@@ -174,7 +174,7 @@ export default function Home({ place }: { place: Extract<WorkspaceRoute, { page:
       )}
       {isNew && (
         <Suspense>
-          <Checklist workspace={workspace} journeys={journeys} />
+          <ChecklistPanel workspace={workspace} journeys={journeys} />
         </Suspense>
       )}
       {hasNumbers && byWeek && <WeekMetrics workspace={workspace} all={weeks.data} journeys={journeys} />}
@@ -186,7 +186,7 @@ export default function Home({ place }: { place: Extract<WorkspaceRoute, { page:
         <div className={style.overview}>
           <DayTrend all={daily.data} />
           <div>
-            {daily.data && <Emails all={daily.data} />}
+            {daily.data && <EmailMetrics all={daily.data} />}
             {attention}
           </div>
         </div>
@@ -210,7 +210,7 @@ export default function Home({ place }: { place: Extract<WorkspaceRoute, { page:
       {byWeek && weeks.data && (
         <Suspense>
           <PathsThisWeek workspace={workspace} all={weeks.data} />
-          <Trend all={weeks.data} />
+          <WeeklyTrend all={weeks.data} />
         </Suspense>
       )}
       {delivery && <EmailPanel delivery={delivery} />}

@@ -4,8 +4,8 @@ import { callWrite, refreshAll } from "../../api";
 import { useSession } from "../../api/access/session";
 import { useWorkspace, Workspaces } from "../../api/workspaces/workspaces";
 import { Button, ErrorBox, MutedText, useWrite } from "../../components";
-import { RecordingCheck } from "../../components/recording-check";
-import { myName } from "../../format/me";
+import { RecordingCheckbox } from "../../components/recording-check";
+import { currentUserName } from "../../format/me";
 import style from "./home.module.css";
 
 export function RecordingOffer({ workspace }: { workspace: string }) {
@@ -13,7 +13,7 @@ export function RecordingOffer({ workspace }: { workspace: string }) {
   const isOff = useWorkspace(workspace).data?.workspace?.recordEverything === false;
   const [recordEverything, setRecordEverything] = useState(true);
   const { submit, busy, done, error } = useWrite(async () => {
-    await callWrite(Workspaces.method.update, { workspace, settings: { recordEverything }, actor: myName() });
+    await callWrite(Workspaces.method.update, { workspace, settings: { recordEverything }, actor: currentUserName() });
     await refreshAll();
   });
   if (done) {
@@ -26,7 +26,7 @@ export function RecordingOffer({ workspace }: { workspace: string }) {
   if (!mayWrite || !isOff) return null;
   return (
     <form className={style.recording} onSubmit={submit}>
-      <RecordingCheck checked={recordEverything} set={setRecordEverything} />
+      <RecordingCheckbox checked={recordEverything} set={setRecordEverything} />
       {error && <ErrorBox error={error} />}
       <div>
         <Button type="submit" disabled={busy}>

@@ -7,43 +7,43 @@ import { type PathDefinition, Paths } from "../../api/generated/sojourn/v1/paths
 import type { CountByWeekResponse } from "../../api/generated/sojourn/v1/weeks_pb";
 import type { Volume } from "../../api/path-reports";
 import { usePathDefinitions } from "../../api/analytics/paths";
-import { type Count, CountLink } from "./counts";
+import { type LinkedCount, CountLink } from "./counts";
 import { COMPARISON_LABEL, type WeekComparison, WeekCell } from "./week";
 
 /** The most reports in one request. */
 const MAX_REPORTS_PER_REQUEST = 50;
 
-interface Row {
+interface DefinitionRow {
   name: string;
   title: string;
   error?: string;
-  open?: Count;
+  open?: LinkedCount;
   entered?: WeekComparison;
   exited?: WeekComparison;
 }
 
-type Range = Record<"from" | "to", string>;
+type TimeRange = Record<"from" | "to", string>;
 
-const describeRange = (range: Range | undefined) =>
+const describeRange = (range: TimeRange | undefined) =>
   range &&
   `from ${formatDateTime(toMicros(Date.parse(range.from)))} to ${formatDateTime(toMicros(Date.parse(range.to)))}`;
 
 async function loadRows(
   workspace: string,
   definitions: PathDefinition[],
-  ranges: Range[],
+  ranges: TimeRange[],
   signal: AbortSignal,
-): Promise<Row[]> {
+): Promise<DefinitionRow[]> {
   // A path can end through inactivity, so its list must use the same "now". Rounding lets the server reuse results.
   const now = { as_of: new Date(Date.now() - (Date.now() % 60_000)).toISOString() };
   const config = JSON.stringify({ ...now, volume: { ranges } });
   const reports = definitions.map(({ name }) => ({ report: "volume", definition: name, config }));
   const { results } = await call(Paths.method.reports, { workspace, reports }, signal, 30_000);
-  return definitions.map(({ name, title }, at): Row => {
+  return definitions.map(({ name, title }, at): DefinitionRow => {
     const { response, error } = results[at] ?? {};
     if (!response) return { name, title, error };
     const { open, periods } = JSON.parse(response.report) as Volume;
-    const count = (value: number | undefined, filter: object, label: string): Count => ({
+    const count = (value: number | undefined, filter: object, label: string): LinkedCount => ({
       value: BigInt(value ?? 0),
       to: recordsRoute({ of: name, config: JSON.stringify({ ...now, filter: [filter] }), label }),
       atLeast: response.missingShards.length > 0,
@@ -63,7 +63,7 @@ async function loadRows(
   });
 }
 
-const columns: Column<Row>[] = [
+const columns: Column<DefinitionRow>[] = [
   {
     key: "definition",
     title: "Path definition",

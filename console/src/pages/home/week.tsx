@@ -7,11 +7,11 @@ import { journeyTotal } from "../../api/analytics/daily";
 import type { CountByWeekResponse, PeriodCounts } from "../../api/generated/sojourn/v1/weeks_pb";
 import {
   RelativeChange,
-  type Count,
-  countedJourneys,
+  type LinkedCount,
+  journeyFilterForCount,
   CountLink,
   HeadlineMetric,
-  InProgress,
+  InProgressMetric,
   inProgressFilter,
   type Measure,
   recordsForMeasure,
@@ -28,14 +28,19 @@ export function useWeeks(workspace: string, when: boolean) {
 }
 
 /** The count of one period, in one journey or in all. */
-export function countOf(all: CountByWeekResponse, period: PeriodCounts, measure: Measure, journey?: string): Count {
+export function linkedPeriodCount(
+  all: CountByWeekResponse,
+  period: PeriodCounts,
+  measure: Measure,
+  journey?: string,
+): LinkedCount {
   const span =
     period === all.previousToDate
       ? `${toDate(period.from).toISOString()}..${toDate(period.to).toISOString()}`
       : `${dayKey(period.from)}..${dayKey(period.to - 1n)}`;
   return {
     value: journey === undefined ? journeyTotal(period.journeys, measure) : (period.journeys[journey]?.[measure] ?? 0n),
-    to: recordsForMeasure(span, measure, countedJourneys([period, ...all.weeks], journey)),
+    to: recordsForMeasure(span, measure, journeyFilterForCount([period, ...all.weeks], journey)),
     atLeast: all.atLeast,
   };
 }
@@ -44,12 +49,15 @@ export function countOf(all: CountByWeekResponse, period: PeriodCounts, measure:
 export function weekComparisonOf(all: CountByWeekResponse | undefined, measure: Measure, journey?: string) {
   const [week, before] = [all?.weeks.at(-1), all?.previousToDate];
   if (!all || !week || !before) return undefined;
-  return { now: countOf(all, week, measure, journey), before: countOf(all, before, measure, journey) };
+  return {
+    now: linkedPeriodCount(all, week, measure, journey),
+    before: linkedPeriodCount(all, before, measure, journey),
+  };
 }
 
 export interface WeekComparison {
-  now: Count;
-  before: Count;
+  now: LinkedCount;
+  before: LinkedCount;
 }
 
 function VersusLastWeek({
@@ -98,16 +106,16 @@ export function weekLabel(all: CountByWeekResponse | undefined): string | undefi
   return week && `This week is ${formatDate(week.from)} to ${formatDate(week.to - 1n)} (${all?.timeZone})`;
 }
 
-interface FiguresProps {
+interface WeekMetricsProps {
   workspace: string;
   all: CountByWeekResponse | undefined;
   journeys: readonly JourneyInfo[];
 }
 
-export function WeekMetrics({ workspace, all, journeys }: FiguresProps) {
+export function WeekMetrics({ workspace, all, journeys }: WeekMetricsProps) {
   const filter = { ...inProgressFilter, overdue: ["yes"] };
   const late = useCount(workspace, filter).data;
-  const overdue: Count | undefined = late && {
+  const overdue: LinkedCount | undefined = late && {
     value: late.count,
     atLeast: late.atLeast,
     to: { page: "executions", filter },
@@ -127,13 +135,14 @@ export function WeekMetrics({ workspace, all, journeys }: FiguresProps) {
   return (
     <>
       <div className={style.figures}>
-        <InProgress journeys={journeys} />
+        <InProgressMetric journeys={journeys} />
         {compared("entered", "Entered")}
         {compared("exited", "Exited")}
         {compared("converted", "Converted")}
         <HeadlineMetric title="Deadlines this week" count={weekComparisonOf(all, "due")?.now}>
           <CountLink count={overdue} what="overdue" /> overdue,{" "}
-          <CountLink count={all?.nextWeek && countOf(all, all.nextWeek, "due")} what="deadlines next week" /> next week
+          <CountLink count={all?.nextWeek && linkedPeriodCount(all, all.nextWeek, "due")} what="deadlines next week" />{" "}
+          next week
         </HeadlineMetric>
       </div>
       {all && all.missingShards.length > 0 && (

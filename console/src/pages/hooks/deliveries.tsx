@@ -2,10 +2,10 @@
 import { useState } from "react";
 import { type Identifier, Link } from "../../routing";
 import { ChoiceGroup, type Column, EmptyState, Panel, MutedText, Table, Tag, Time } from "../../components";
-import { jsonText } from "../../api";
+import { formatJsonBytes } from "../../api";
 import type { Delivery, DeliveryEvent, GetHookResponse, HookCount } from "../../api/integrations/hooks";
 import style from "./hooks.module.css";
-import { outcomeOf } from "./outcomes";
+import { describeOutcome } from "./outcomes";
 
 /** Parses `email=ann@example.org`. */
 function parseCustomer(text: string): Identifier | undefined {
@@ -25,10 +25,10 @@ const signalResults: Record<string, string> = {
   no_match: "matched no journey",
 };
 
-export const Counts = ({ counts }: { counts: readonly HookCount[] }) => (
+export const OutcomeCounts = ({ counts }: { counts: readonly HookCount[] }) => (
   <span className={style.buttons}>
     {counts.map(({ outcome, count }) => {
-      const { words, tone } = outcomeOf(outcome);
+      const { words, tone } = describeOutcome(outcome);
       return (
         <Tag key={outcome} tone={tone}>
           {`${count} ${words}`}
@@ -55,16 +55,16 @@ function EventList({ events }: { events: readonly DeliveryEvent[] }) {
   );
 }
 
-function Outcome({ delivery: { said, counts, events } }: { delivery: Delivery }) {
+function DeliveryOutcome({ delivery: { said, counts, events } }: { delivery: Delivery }) {
   const isBatch = counts.reduce((sum, { count }) => sum + count, 0n) > 1n;
   if (isBatch)
     return (
       <div className={style.outcome}>
-        <Counts counts={counts} />
+        <OutcomeCounts counts={counts} />
         {events.length > 0 && <EventList events={events} />}
       </div>
     );
-  const { words, tone } = outcomeOf(counts[0]?.outcome ?? "accepted");
+  const { words, tone } = describeOutcome(counts[0]?.outcome ?? "accepted");
   const note = events[0]?.message;
   const isExplained = ["ignored", "waiting"].includes(counts[0]?.outcome ?? "");
   const detail = tone === "quiet" && !isExplained ? "" : (signalResults[said] ?? said);
@@ -97,7 +97,7 @@ const columns: Column<Delivery>[] = [
       </Tag>
     ),
   },
-  { key: "said", title: "Outcome", render: (delivery) => <Outcome delivery={delivery} /> },
+  { key: "said", title: "Outcome", render: (delivery) => <DeliveryOutcome delivery={delivery} /> },
   {
     key: "customer",
     title: "Customer",
@@ -114,25 +114,29 @@ const columns: Column<Delivery>[] = [
       body.length > 0 && (
         <details className={style.body}>
           <summary className={style.line}>Payload</summary>
-          <pre>{jsonText(body)}</pre>
+          <pre>{formatJsonBytes(body)}</pre>
         </details>
       ),
   },
 ];
 
-const lists = [
+const deliveryFilters = [
   ["deliveries", "All"],
   ["failures", "Failures"],
 ] as const;
 
-export function Deliveries({ hook }: { hook: GetHookResponse }) {
-  const [list, setList] = useState<(typeof lists)[number][0]>("deliveries");
+export function DeliveriesPanel({ hook }: { hook: GetHookResponse }) {
+  const [list, setList] = useState<(typeof deliveryFilters)[number][0]>("deliveries");
   const rows = hook[list];
   return (
     <Panel
       title="Recent deliveries"
       flush
-      beside={hook.deliveries.length > 0 && <ChoiceGroup label="Show" value={list} options={lists} choose={setList} />}
+      beside={
+        hook.deliveries.length > 0 && (
+          <ChoiceGroup label="Show" value={list} options={deliveryFilters} choose={setList} />
+        )
+      }
     >
       {rows.length > 0 ? (
         <Table

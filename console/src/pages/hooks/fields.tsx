@@ -9,16 +9,16 @@ export const splitCommaList = (text: string) =>
     .map((one) => one.trim())
     .filter((one) => one !== "");
 
-export const nameNeeds = (name: string, taken: readonly string[]) =>
+export const unmetNameRequirements = (name: string, taken: readonly string[]) =>
   name.trim() === "" ? ["a name"] : taken.includes(name.trim()) ? ["an unused name"] : [];
 
-interface NameProps {
+interface NameFieldProps {
   name: string;
   set: (name: string) => void;
   taken: readonly string[];
 }
 
-export const NameField = ({ name, set, taken }: NameProps) => (
+export const NameField = ({ name, set, taken }: NameFieldProps) => (
   <TextField
     label="Name"
     hint="Lowercase letters, digits, underscores"

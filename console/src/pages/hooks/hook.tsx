@@ -13,26 +13,26 @@ import {
   Time,
   useActorFields,
 } from "../../components";
-import { callWrite, jsonText, refreshAll, useRead } from "../../api";
+import { callWrite, formatJsonBytes, refreshAll, useRead } from "../../api";
 import { type GetHookResponse, type Hook, Hooks } from "../../api/integrations/hooks";
-import { Counts, Deliveries } from "./deliveries";
+import { OutcomeCounts, DeliveriesPanel } from "./deliveries";
 import style from "./hooks.module.css";
 import { KeptEvents } from "./kept";
 import { verifiesSignature } from "./outcomes";
-import { PutHook } from "./put";
-import { PutDocument } from "./put-document";
-import { formHtml, PutForm } from "./put-form";
-import { PutKey } from "./put-key";
-import { TestPayload } from "./test-payload";
+import { PutHookDialog } from "./put";
+import { PutDocumentDialog } from "./put-document";
+import { formHtml, PutFormDialog } from "./put-form";
+import { PutKeyDialog } from "./put-key";
+import { TestPayloadDialog } from "./test-payload";
 
-interface NamedProps {
+interface HookDialogProps {
   workspace: string;
   name: string;
   isKey: boolean;
   close: () => void;
 }
 
-function RenewDialog({ workspace, name, isKey, close }: NamedProps) {
+function RenewDialog({ workspace, name, isKey, close }: HookDialogProps) {
   const noun = isKey ? "key" : "URL";
   const who = useActorFields({ why: false });
   const [now, setNow] = useState(false);
@@ -62,7 +62,7 @@ function RenewDialog({ workspace, name, isKey, close }: NamedProps) {
   );
 }
 
-function DeleteDialog({ workspace, name, isKey, close }: NamedProps) {
+function DeleteDialog({ workspace, name, isKey, close }: HookDialogProps) {
   const noun = isKey ? "write key" : "webhook";
   const who = useActorFields({ why: false });
   return (
@@ -85,7 +85,7 @@ function DeleteDialog({ workspace, name, isKey, close }: NamedProps) {
   );
 }
 
-function Address({ hook }: { hook: GetHookResponse }) {
+function HookAddress({ hook }: { hook: GetHookResponse }) {
   const isKey = hook.writeKey !== "";
   const form = hook.hook?.form;
   return (
@@ -127,15 +127,15 @@ function Address({ hook }: { hook: GetHookResponse }) {
         </details>
       )}
       {hook.counts.length > 0 && <h3 className={style.legend}>Since the servers started</h3>}
-      {hook.counts.length > 0 && <Counts counts={hook.counts} />}
+      {hook.counts.length > 0 && <OutcomeCounts counts={hook.counts} />}
     </div>
   );
 }
 
 function EditDialog(props: { workspace: string; hook: Hook; last: string; close: () => void }) {
-  if (props.hook.form) return <PutForm {...props} />;
-  if (props.hook.writeKey) return <PutKey {...props} />;
-  return props.hook.document === "" ? <PutHook {...props} /> : <PutDocument {...props} />;
+  if (props.hook.form) return <PutFormDialog {...props} />;
+  if (props.hook.writeKey) return <PutKeyDialog {...props} />;
+  return props.hook.document === "" ? <PutHookDialog {...props} /> : <PutDocumentDialog {...props} />;
 }
 
 export function HookDetails({ workspace, name }: { workspace: string; name: string }) {
@@ -144,7 +144,7 @@ export function HookDetails({ workspace, name }: { workspace: string; name: stri
   const close = () => setOpen(undefined);
   const hook = read.data?.hook;
   const latest = read.data?.deliveries.find(({ body }) => body.length > 0);
-  const last = latest ? jsonText(latest.body) : "";
+  const last = latest ? formatJsonBytes(latest.body) : "";
   const named = { workspace, name, isKey: hook?.writeKey !== undefined, close };
   return (
     <>
@@ -171,13 +171,13 @@ export function HookDetails({ workspace, name }: { workspace: string; name: stri
           )
         }
       >
-        <ReadResult read={read}>{(one) => <Address hook={one} />}</ReadResult>
+        <ReadResult read={read}>{(one) => <HookAddress hook={one} />}</ReadResult>
       </Panel>
       {hook && !named.isKey && <KeptEvents workspace={workspace} name={name} />}
-      {read.data && <Deliveries hook={read.data} />}
+      {read.data && <DeliveriesPanel hook={read.data} />}
       {open === "renew" && <RenewDialog {...named} />}
       {open === "test" && hook && read.data && (
-        <TestPayload hook={hook} url={read.data.address} last={last} close={close} />
+        <TestPayloadDialog hook={hook} url={read.data.address} last={last} close={close} />
       )}
       {open === "delete" && <DeleteDialog {...named} />}
       {typeof open === "object" && <EditDialog workspace={workspace} {...open} close={close} />}

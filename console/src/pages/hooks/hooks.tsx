@@ -20,14 +20,14 @@ import { useCan } from "../../api/access/can";
 import { type Hook, Hooks } from "../../api/integrations/hooks";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { HookDetails } from "./hook";
-import { authenticationOf } from "./outcomes";
-import { PutHook } from "./put";
-import { PutDocument } from "./put-document";
-import { PutForm } from "./put-form";
-import { PutKey } from "./put-key";
+import { describeAuthentication } from "./outcomes";
+import { PutHookDialog } from "./put";
+import { PutDocumentDialog } from "./put-document";
+import { PutFormDialog } from "./put-form";
+import { PutKeyDialog } from "./put-key";
 
 /** Links to the hook only for users with `signals.define`, because its page shows its secret URL. */
-const Name = ({ name }: { name: string }) =>
+const HookName = ({ name }: { name: string }) =>
   useCan("signals.define") ? <Link to={{ page: "hooks", at: name }}>{name}</Link> : name;
 
 function HookSignalType({ workspace, hook }: { workspace: string; hook: Hook }) {
@@ -49,23 +49,23 @@ function HookSignalType({ workspace, hook }: { workspace: string; hook: Hook }) 
   );
 }
 
-function identifiersOf({ customer, document, writeKey, form }: Hook) {
+function hookIdentifiers({ customer, document, writeKey, form }: Hook) {
   if (form) return "email";
   if (document !== "") return <MutedText>from its document</MutedText>;
   if (writeKey) return `${writeKey.userId || "user_id"}, ${writeKey.anonymousId || "anonymous_id"}`;
   return customer.map(({ name, value }) => `${name} from ${value}`).join(", ");
 }
 
-const columnsOf = (workspace: string): Column<Hook>[] => [
+const hookColumns = (workspace: string): Column<Hook>[] => [
   {
     key: "name",
     title: "Name",
     main: true,
-    render: ({ name }) => <Name name={name} />,
+    render: ({ name }) => <HookName name={name} />,
   },
   { key: "type", title: "Signal type", render: (hook) => <HookSignalType workspace={workspace} hook={hook} /> },
-  { key: "customer", title: "Identifier", render: identifiersOf },
-  { key: "check", title: "Authentication", render: authenticationOf },
+  { key: "customer", title: "Identifier", render: hookIdentifiers },
+  { key: "check", title: "Authentication", render: describeAuthentication },
 ];
 
 export default function HooksPage({ place }: { place: Extract<WorkspaceRoute, { page: "hooks" }> }) {
@@ -125,7 +125,7 @@ export default function HooksPage({ place }: { place: Extract<WorkspaceRoute, { 
             ) : (
               <Table
                 caption="Incoming webhooks"
-                columns={[...columnsOf(workspace), lastDelivery]}
+                columns={[...hookColumns(workspace), lastDelivery]}
                 rows={hooks}
                 keyOf={({ name }) => name}
                 chosen={({ name }) => name === at}
@@ -136,10 +136,10 @@ export default function HooksPage({ place }: { place: Extract<WorkspaceRoute, { 
       </Panel>
       {at !== undefined && <HookDetails key={at} workspace={workspace} name={at} />}
       <CliEquivalent>{at === undefined ? "sojourn hook list" : `sojourn hook show ${at}`}</CliEquivalent>
-      {open === "fields" && <PutHook {...dialog} last="" />}
-      {open === "document" && <PutDocument {...dialog} last="" />}
-      {open === "form" && <PutForm {...dialog} />}
-      {open === "key" && <PutKey {...dialog} />}
+      {open === "fields" && <PutHookDialog {...dialog} last="" />}
+      {open === "document" && <PutDocumentDialog {...dialog} last="" />}
+      {open === "form" && <PutFormDialog {...dialog} />}
+      {open === "key" && <PutKeyDialog {...dialog} />}
     </Page>
   );
 }

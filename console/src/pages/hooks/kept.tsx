@@ -55,7 +55,7 @@ const columns: Column<KeptHookEvent>[] = [
   },
 ];
 
-function Events({ caption, rows }: { caption: string; rows: KeptHookEvent[] }) {
+function KeptEventTable({ caption, rows }: { caption: string; rows: KeptHookEvent[] }) {
   // The events of one request share their time, so only the position tells them apart.
   return <Table caption={caption} columns={columns} rows={rows} keyOf={(row) => String(rows.indexOf(row))} />;
 }
@@ -147,12 +147,12 @@ export function KeptEvents(hook: HookRef) {
             </span>
           }
         >
-          <Events caption="Latest dropped events" rows={data.latestDropped} />
+          <KeptEventTable caption="Latest dropped events" rows={data.latestDropped} />
         </Panel>
       )}
       {data && data.waiting > 0n && (
         <Panel title={`Waiting for a customer (${formatNumber(data.waiting)})`} flush>
-          <Events caption="Latest waiting events" rows={data.latestWaiting} />
+          <KeptEventTable caption="Latest waiting events" rows={data.latestWaiting} />
         </Panel>
       )}
       {open === "replay" && <ReplayDialog {...hook} close={close} />}

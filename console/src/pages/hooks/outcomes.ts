@@ -2,7 +2,7 @@
 import type { Tone } from "../../components";
 import type { Hook } from "../../api/integrations/hooks";
 
-const outcomes: Record<string, readonly [words: string, tone: Tone]> = {
+const outcomeStyles: Record<string, readonly [words: string, tone: Tone]> = {
   accepted: ["accepted", "good"],
   unused: ["not used by any journey", "quiet"],
   waiting: ["waiting", "quiet"],
@@ -19,15 +19,15 @@ const outcomes: Record<string, readonly [words: string, tone: Tone]> = {
   unavailable: ["not verifiable", "bad"],
 };
 
-export function outcomeOf(outcome: string): { words: string; tone: Tone } {
-  const [words, tone] = outcomes[outcome] ?? [outcome, "quiet"];
+export function describeOutcome(outcome: string): { words: string; tone: Tone } {
+  const [words, tone] = outcomeStyles[outcome] ?? [outcome, "quiet"];
   return { words, tone };
 }
 
 /** Whether the hook's document has a signature check. */
 export const verifiesSignature = (document: string) => /(?:^|[{,]\s*)["']?verify["']?\s*:/m.test(document);
 
-export function authenticationOf({ check, document, writeKey, form }: Hook): string {
+export function describeAuthentication({ check, document, writeKey, form }: Hook): string {
   if (form) return "Public form";
   if (writeKey) return writeKey.browser ? "Browser key" : "Server key";
   if (document !== "") return verifiesSignature(document) ? "Verified by its document" : "None (secret URL)";

@@ -19,7 +19,7 @@ export function jsonPointersOf(example: unknown): string[] {
 }
 
 /** The value at a pointer, or undefined if there is none. */
-export function valueAt(example: unknown, place: string): unknown {
+export function valueAtPointer(example: unknown, place: string): unknown {
   if (place === "") return example;
   if (!place.startsWith("/")) return undefined;
   let value = example;
@@ -32,7 +32,7 @@ export function valueAt(example: unknown, place: string): unknown {
 }
 
 /** Builds a payload that has each value at its pointer. Empty pointers are skipped. */
-export function payloadWith(values: readonly (readonly [pointer: string, value: unknown])[]): object {
+export function buildPayload(values: readonly (readonly [pointer: string, value: unknown])[]): object {
   type Tree = Record<string, unknown>;
   const root: Tree = Object.create(null) as Tree;
   for (const [pointer, value] of values) {

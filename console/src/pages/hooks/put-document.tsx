@@ -5,13 +5,13 @@ import { ConfirmDialog, Notice, MutedText, Tag, TextArea, TextField, useActorFie
 import { useSecretFields } from "../../api/integrations/secrets";
 import { secretDraftOf, SecretField } from "../../components/secret-field";
 import { bindInput } from "../../components/submit";
-import { callWrite, jsonText, refreshAll, useRead, useDebounced } from "../../api";
+import { callWrite, formatJsonBytes, refreshAll, useRead, useDebounced } from "../../api";
 import { type Hook, Hooks, type PreviewedEvent } from "../../api/integrations/hooks";
 import style from "./hooks.module.css";
-import { outcomeOf, verifiesSignature } from "./outcomes";
-import { NameField, nameNeeds } from "./fields";
+import { describeOutcome, verifiesSignature } from "./outcomes";
+import { NameField, unmetNameRequirements } from "./fields";
 
-const starter = `each: body
+const starterDocument = `each: body
 type: '"shop." + item.type'
 id: item.id
 customer:
@@ -19,7 +19,7 @@ customer:
 `;
 
 /** The most events to preview from a sample. */
-const shownEvents = 10;
+const MAX_PREVIEW_EVENTS = 10;
 
 /** Reads lines such as `X-Topic: orders/paid`. */
 const parseHeaders = (text: string) =>
@@ -31,7 +31,7 @@ const parseHeaders = (text: string) =>
   );
 
 function EventPreview({ event: { signal, outcome, message, optOuts } }: { event: PreviewedEvent }) {
-  const { words, tone } = outcomeOf(outcome);
+  const { words, tone } = describeOutcome(outcome);
   const suppresses = optOuts.length > 0 && <MutedText>; suppresses {optOuts.join(", ")}</MutedText>;
   if (!signal)
     return (
@@ -50,13 +50,13 @@ function EventPreview({ event: { signal, outcome, message, optOuts } }: { event:
           {suppresses}
           {message !== "" && <MutedText>; {message}</MutedText>}
         </summary>
-        <pre>{`ID: ${signal.id}\n${jsonText(signal.data)}`}</pre>
+        <pre>{`ID: ${signal.id}\n${formatJsonBytes(signal.data)}`}</pre>
       </details>
     </li>
   );
 }
 
-function Preview(props: { workspace: string; document: string; body: string; headers: string }) {
+function DocumentPreview(props: { workspace: string; document: string; body: string; headers: string }) {
   const [document, body, headers] = [
     useDebounced(props.document, 400),
     useDebounced(props.body, 400),
@@ -69,12 +69,12 @@ function Preview(props: { workspace: string; document: string; body: string; hea
   );
   if (error) return <Notice tone="bad">{error.fields[0]?.description ?? error.detail ?? error.title}</Notice>;
   if (!data || body.trim() === "") return null;
-  const more = data.events.length - shownEvents;
+  const more = data.events.length - MAX_PREVIEW_EVENTS;
   return (
     <section aria-label="Preview">
       <h3 className={style.legend}>Signals from this sample</h3>
       <ul className={style.events}>
-        {data.events.slice(0, shownEvents).map((event, at) => (
+        {data.events.slice(0, MAX_PREVIEW_EVENTS).map((event, at) => (
           // Events have only their position.
           // oxlint-disable-next-line react/no-array-index-key
           <EventPreview key={at} event={event} />
@@ -96,10 +96,10 @@ interface Props {
   close: () => void;
 }
 
-export function PutDocument({ workspace, hook, taken = [], last, close }: Props) {
+export function PutDocumentDialog({ workspace, hook, taken = [], last, close }: Props) {
   const who = useActorFields({ why: false });
   const [name, setName] = useState(hook?.name ?? "");
-  const [document, setDocument] = useState(hook?.document ?? starter);
+  const [document, setDocument] = useState(hook?.document ?? starterDocument);
   const secrets = useSecretFields(workspace);
   const [secret, setSecret] = useState(secretDraftOf(hook?.check?.secretEnv, hook?.check?.secretFile));
   const [rate, setRate] = useState(hook?.rate ? String(hook.rate) : "");
@@ -120,7 +120,7 @@ export function PutDocument({ workspace, hook, taken = [], last, close }: Props)
       title={hook ? `Edit ${hook.name}` : "New webhook from a document"}
       verb={hook ? "Save" : "Create"}
       wide
-      needs={[...who.needs, ...nameNeeds(name, taken), ...(document.trim() === "" ? ["a document"] : [])]}
+      needs={[...who.needs, ...unmetNameRequirements(name, taken), ...(document.trim() === "" ? ["a document"] : [])]}
       close={close}
       act={act}
       done={`Webhook ${name.trim()} saved`}
@@ -175,7 +175,7 @@ export function PutDocument({ workspace, hook, taken = [], last, close }: Props)
           onChange={({ target }) => setHeaders(target.value)}
         />
       </div>
-      <Preview workspace={workspace} document={document} body={body} headers={headers} />
+      <DocumentPreview workspace={workspace} document={document} body={body} headers={headers} />
     </ConfirmDialog>
   );
 }

@@ -5,7 +5,7 @@ import { ConfirmDialog, TextField, useActorFields } from "../../components";
 import { bindInput } from "../../components/submit";
 import { callWrite, refreshAll } from "../../api";
 import { type Hook, Hooks } from "../../api/integrations/hooks";
-import { splitCommaList, NameField, nameNeeds } from "./fields";
+import { splitCommaList, NameField, unmetNameRequirements } from "./fields";
 import style from "./hooks.module.css";
 
 /** The HTML for a website. The server allows no markup in the names of fields. */
@@ -31,7 +31,7 @@ interface Props {
   close: () => void;
 }
 
-export function PutForm({ workspace, hook, taken = [], close }: Props) {
+export function PutFormDialog({ workspace, hook, taken = [], close }: Props) {
   const who = useActorFields({ why: false });
   const [name, setName] = useState(hook?.name ?? "");
   const [type, setType] = useState(hook?.type ?? "newsletter.requested");
@@ -56,7 +56,11 @@ export function PutForm({ workspace, hook, taken = [], close }: Props) {
       title={hook ? `Edit ${hook.name}` : "New sign-up form"}
       verb={hook ? "Save" : "Create"}
       wide
-      needs={[...who.needs, ...nameNeeds(name, taken), ...(redirect.trim() === "" ? ["a thank-you page"] : [])]}
+      needs={[
+        ...who.needs,
+        ...unmetNameRequirements(name, taken),
+        ...(redirect.trim() === "" ? ["a thank-you page"] : []),
+      ]}
       close={close}
       act={act}
       done={`Form ${name.trim()} saved`}

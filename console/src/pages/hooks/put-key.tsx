@@ -5,10 +5,10 @@ import { ChoiceGroup, ConfirmDialog, MutedText, TextField, useActorFields } from
 import { bindInput } from "../../components/submit";
 import { callWrite, refreshAll } from "../../api";
 import { type Hook, Hooks } from "../../api/integrations/hooks";
-import { splitCommaList, NameField, nameNeeds } from "./fields";
+import { splitCommaList, NameField, unmetNameRequirements } from "./fields";
 import style from "./hooks.module.css";
 
-const kinds = [
+const writeKeyKinds = [
   ["server", "Server"],
   ["browser", "Website or app"],
 ] as const;
@@ -21,7 +21,7 @@ interface Props {
   close: () => void;
 }
 
-export function PutKey({ workspace, hook, taken = [], close }: Props) {
+export function PutKeyDialog({ workspace, hook, taken = [], close }: Props) {
   const who = useActorFields({ why: false });
   const [name, setName] = useState(hook?.name ?? "");
   const [kind, setKind] = useState<"server" | "browser">(hook?.writeKey?.browser ? "browser" : "server");
@@ -49,7 +49,7 @@ export function PutKey({ workspace, hook, taken = [], close }: Props) {
       title={hook ? `Edit ${hook.name}` : "New Segment write key"}
       verb={hook ? "Save" : "Create"}
       wide
-      needs={[...who.needs, ...nameNeeds(name, taken)]}
+      needs={[...who.needs, ...unmetNameRequirements(name, taken)]}
       close={close}
       act={act}
       done={`Write key ${name.trim()} saved`}
@@ -57,7 +57,7 @@ export function PutKey({ workspace, hook, taken = [], close }: Props) {
       {who.fields}
       {!hook && <NameField name={name} set={setName} taken={taken} />}
       <div className={style.address}>
-        {!hook && <ChoiceGroup label="Where the key is used" value={kind} options={kinds} choose={setKind} />}
+        {!hook && <ChoiceGroup label="Where the key is used" value={kind} options={writeKeyKinds} choose={setKind} />}
         <MutedText>
           {browser
             ? "This key is public. It works on the workspace’s allowed origins, and cannot change addresses or consent."

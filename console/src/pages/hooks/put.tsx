@@ -17,32 +17,32 @@ import { secretDraftOf, hasSecret, SecretField } from "../../components/secret-f
 import { bindInput } from "../../components/submit";
 import { callWrite, refreshAll, formatPlainValue } from "../../api";
 import { type Hook, Hooks } from "../../api/integrations/hooks";
-import { splitCommaList, NameField, nameNeeds } from "./fields";
+import { splitCommaList, NameField, unmetNameRequirements } from "./fields";
 import style from "./hooks.module.css";
-import { jsonPointersOf, valueAt } from "./places";
+import { jsonPointersOf, valueAtPointer } from "./places";
 
 /** A sample payload, and the ID of the `<datalist>` that suggests its JSON pointers. */
-interface Example {
+interface SamplePayload {
   body: unknown;
   list: string;
 }
 
-const sampleValueHint = ({ body }: Example, place: string): string | undefined => {
+const sampleValueHint = ({ body }: SamplePayload, place: string): string | undefined => {
   if (body === undefined || place === "") return undefined;
-  const value = valueAt(body, place);
+  const value = valueAtPointer(body, place);
   const text = formatPlainValue(value);
   return value === undefined ? "Not in the sample payload" : text.length > 80 ? `${text.slice(0, 80)}…` : text;
 };
 
-interface PlaceProps {
+interface PointerFieldProps {
   label: string;
-  example: Example;
+  example: SamplePayload;
   value: string;
   set: (value: string) => void;
   usual?: string;
 }
 
-const PointerField = ({ label, example, value, set, usual }: PlaceProps) => (
+const PointerField = ({ label, example, value, set, usual }: PointerFieldProps) => (
   <TextField
     label={label}
     code
@@ -53,17 +53,17 @@ const PointerField = ({ label, example, value, set, usual }: PlaceProps) => (
   />
 );
 
-interface PairsProps {
+interface PointerRowsProps {
   title: string;
   name: string;
   place: string;
-  example: Example;
+  example: SamplePayload;
   pairs: readonly Identifier[];
   set: (pairs: Identifier[]) => void;
 }
 
 /** Editable rows that each map a name to a JSON pointer into the payload. */
-function PointerRows({ title, name, place, example, pairs, set }: PairsProps) {
+function PointerRows({ title, name, place, example, pairs, set }: PointerRowsProps) {
   const put = (at: number, next: Partial<Identifier>) =>
     set(pairs.map((pair, number) => (number === at ? { ...pair, ...next } : pair)));
   return (
@@ -101,9 +101,10 @@ const signatureChecks = [
   ["signed", "Standard Webhooks"],
   ["hmac", "HMAC in a header"],
 ] as const;
-type CheckKind = (typeof signatureChecks)[number][0];
+type SignatureCheckKind = (typeof signatureChecks)[number][0];
 
-const kindOf = ({ check }: Hook): CheckKind => (check === undefined ? "none" : check.header === "" ? "signed" : "hmac");
+const signatureCheckKindOf = ({ check }: Hook): SignatureCheckKind =>
+  check === undefined ? "none" : check.header === "" ? "signed" : "hmac";
 
 function tryParseJson(text: string): unknown {
   try {
@@ -118,7 +119,7 @@ const cleanPairs = (pairs: readonly Identifier[]) =>
     .map(({ name, value }) => ({ name: name.trim(), value: value.trim() }))
     .filter(({ name, value }) => name !== "" || value !== "");
 
-interface PutProps {
+interface PutHookDialogProps {
   workspace: string;
   hook?: Hook;
   /** Names that other hooks have. */
@@ -128,7 +129,7 @@ interface PutProps {
   close: () => void;
 }
 
-export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) {
+export function PutHookDialog({ workspace, hook, taken = [], last, close }: PutHookDialogProps) {
   const who = useActorFields({ why: false });
   const list = useId();
   const [text, setText] = useState(last);
@@ -146,7 +147,7 @@ export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) 
   const [noId, setNoId] = useState(hook?.noId ?? false);
   const [customer, setCustomer] = useState<Identifier[]>(hook?.customer ?? [{ name: "email", value: "" }]);
   const [attributes, setAttributes] = useState<Identifier[]>(hook?.attributes ?? []);
-  const [kind, setKind] = useState<CheckKind>(hook ? kindOf(hook) : "none");
+  const [kind, setKind] = useState<SignatureCheckKind>(hook ? signatureCheckKindOf(hook) : "none");
   const [header, setHeader] = useState(hook?.check?.header ?? "");
   const secrets = useSecretFields(workspace);
   const [secret, setSecret] = useState(secretDraftOf(hook?.check?.secretEnv, hook?.check?.secretFile));
@@ -154,7 +155,7 @@ export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) 
   // Computed once, so that the extra options don't collapse when the user clears a field.
   const [hasMore] = useState(attributes.length > 0 || places.dataAt + places.idAt + places.timeAt + idParts !== "");
   const payload = tryParseJson(text);
-  const events = each === undefined ? payload : valueAt(payload, each.trim());
+  const events = each === undefined ? payload : valueAtPointer(payload, each.trim());
   const example = { body: each !== undefined && Array.isArray(events) ? (events[0] as unknown) : events, list };
   const set = (key: keyof typeof places) => (value: string) => setPlaces({ ...places, [key]: value });
   const place = (key: keyof typeof places, label: string, usual: string) => (
@@ -188,7 +189,7 @@ export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) 
   };
   const needs = [
     ...who.needs,
-    ...nameNeeds(name, taken),
+    ...unmetNameRequirements(name, taken),
     ...(places.type.trim() === "" && places.typeAt.trim() === "" ? ["a signal type"] : []),
     ...(cleanPairs(customer).some((one) => one.name !== "" && one.value !== "") ? [] : ["an identifier"]),
     ...(kind === "hmac" && header.trim() === "" ? ["a header"] : []),

@@ -4,10 +4,10 @@ import { ConfirmDialog, TextArea } from "../../components";
 import { OperationError, localRefusal } from "../../format/api-error";
 import { refreshAll } from "../../api";
 import type { Hook } from "../../api/integrations/hooks";
-import { payloadWith } from "./places";
+import { buildPayload } from "./places";
 
-function sampleOf({ customer, attributes, typeAt, idAt, idParts, timeAt, each }: Hook): unknown {
-  const event = payloadWith([
+function buildSamplePayload({ customer, attributes, typeAt, idAt, idParts, timeAt, each }: Hook): unknown {
+  const event = buildPayload([
     ...customer.map(({ name, value }) => [value, name === "email" ? "test@example.com" : "test-1"] as const),
     ...attributes.map(({ value }) => [value, "Test"] as const),
     [typeAt, "test"],
@@ -15,11 +15,11 @@ function sampleOf({ customer, attributes, typeAt, idAt, idParts, timeAt, each }:
     ...[idAt, ...idParts].map((part) => [part, `test-${Date.now()}`] as const),
   ]);
   if (each === undefined) return event;
-  return each === "" ? [event] : payloadWith([[each, [event]]]);
+  return each === "" ? [event] : buildPayload([[each, [event]]]);
 }
 
 /** The first failure in a response. A hook returns 200 for an event that it can never accept. */
-function failureIn(text: string): string | undefined {
+function findFirstFailure(text: string): string | undefined {
   try {
     const { error, failures } = JSON.parse(text) as { error?: string; failures?: { error: string }[] };
     return error ?? failures?.[0]?.error;
@@ -36,8 +36,10 @@ interface Props {
   close: () => void;
 }
 
-export function TestPayload({ hook, url, last, close }: Props) {
-  const [body, setBody] = useState(() => (hook.document === "" ? JSON.stringify(sampleOf(hook), undefined, 2) : last));
+export function TestPayloadDialog({ hook, url, last, close }: Props) {
+  const [body, setBody] = useState(() =>
+    hook.document === "" ? JSON.stringify(buildSamplePayload(hook), undefined, 2) : last,
+  );
   const send = async () => {
     // The public URL may be another origin, which the page is not allowed to call; this node serves the same path.
     const path = url.slice(url.lastIndexOf("/hooks/"));
@@ -49,7 +51,7 @@ export function TestPayload({ hook, url, last, close }: Props) {
     });
     void refreshAll();
     const text = await response.text();
-    const failure = failureIn(text);
+    const failure = findFirstFailure(text);
     if (response.ok && failure === undefined) return;
     const rejected = localRefusal(
       response.ok ? "An event did not become a signal" : `The payload was rejected (${response.status})`,

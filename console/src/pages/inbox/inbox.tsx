@@ -14,7 +14,7 @@ type InboxRoute = Extract<WorkspaceRoute, { page: "inbox" }>;
 
 const MAX_MESSAGES = 200;
 
-function Message({ workspace, id }: { workspace: string; id: string }) {
+function InboxMessageView({ workspace, id }: { workspace: string; id: string }) {
   const read = useRead(Templates.method.getInboxMessage, { workspace, id }, { every: false });
   const titles = useTitles(workspace);
   const { customer, execution, journey = "" } = read.data?.message ?? {};
@@ -45,7 +45,15 @@ function Message({ workspace, id }: { workspace: string; id: string }) {
   );
 }
 
-function Messages({ place, messages, more }: { place: InboxRoute; messages: readonly InboxMessage[]; more: boolean }) {
+function InboxMessageList({
+  place,
+  messages,
+  more,
+}: {
+  place: InboxRoute;
+  messages: readonly InboxMessage[];
+  more: boolean;
+}) {
   const open = place.at ?? messages[0]?.id;
   return (
     <div className={style.split}>
@@ -70,7 +78,7 @@ function Messages({ place, messages, more }: { place: InboxRoute; messages: read
           </p>
         )}
       </Panel>
-      {open !== undefined && <Message workspace={place.workspace} id={open} />}
+      {open !== undefined && <InboxMessageView workspace={place.workspace} id={open} />}
     </div>
   );
 }
@@ -108,7 +116,7 @@ export default function InboxPage({ place }: { place: InboxRoute }) {
       <ReadResult read={read} lines={8}>
         {({ messages, more }) =>
           messages.length > 0 ? (
-            <Messages place={place} messages={messages} more={more} />
+            <InboxMessageList place={place} messages={messages} more={more} />
           ) : (
             <Panel>
               {!enabled ? (

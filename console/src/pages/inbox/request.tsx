@@ -1,15 +1,15 @@
 // A request to an endpoint or a worker that a sandbox captured.
-import { titleOf } from "../../format/states";
+import { humaniseId } from "../../format/states";
 import type { InboxMessage } from "../../api/messaging/templates";
 import style from "./inbox.module.css";
 
-type Request = NonNullable<InboxMessage["request"]>;
+type CapturedRequest = NonNullable<InboxMessage["request"]>;
 
 /** "Webhook: POST /contacts". */
-export const requestTitle = ({ kind, method, path }: Request) =>
-  path === "" ? titleOf(kind) : `${titleOf(kind)}: ${method} ${path}`;
+export const requestTitle = ({ kind, method, path }: CapturedRequest) =>
+  path === "" ? humaniseId(kind) : `${humaniseId(kind)}: ${method} ${path}`;
 
-export const RequestView = ({ request }: { request: Request }) => (
+export const RequestView = ({ request }: { request: CapturedRequest }) => (
   <div className={style.request}>
     <h3>{requestTitle(request)}</h3>
     <p>

@@ -1,10 +1,10 @@
 // Reusing a version: restoring it, or duplicating it as a new journey.
 import { useRef, useState } from "react";
 import { navigate } from "../../routing";
-import { slug } from "../../document/ids";
+import { slugify } from "../../document/ids";
 import { ConfirmDialog, TextField, useActorFields } from "../../components";
 import { MigrationOffer } from "../../components/migration";
-import { myName } from "../../format/me";
+import { currentUserName } from "../../format/me";
 import { OperationError } from "../../format/api-error";
 import { type GetJourneyResponse, Journeys, JourneyState, callWrite, refreshAll, toApiError } from "../../api";
 import { useStageTitles } from "../../api/journeys/journey";
@@ -20,7 +20,7 @@ interface Props {
 }
 
 /** A rollback is a restore that also migrates the customers in progress, unless the user declines. */
-export function RestoreVersion({ workspace, title, source, close, rollback }: Props & { rollback?: boolean }) {
+export function RestoreVersionDialog({ workspace, title, source, close, rollback }: Props & { rollback?: boolean }) {
   const who = useActorFields({ why: false });
   const { text, version, journey } = source;
   const name = journey?.name ?? "";
@@ -69,15 +69,15 @@ export function RestoreVersion({ workspace, title, source, close, rollback }: Pr
   );
 }
 
-export function DuplicateJourney({ workspace, title, source, close }: Props) {
+export function DuplicateJourneyDialog({ workspace, title, source, close }: Props) {
   const [typed, setTyped] = useState(`${title} copy`);
   const name = typed.trim();
   const create = async () => {
     // The YAML parser is only loaded when it is needed.
     const { duplicateJourney } = await import("../../document/duplicate");
-    return createUnderFreeId(workspace, slug(name, "journey"), async (id) => {
+    return createUnderFreeId(workspace, slugify(name, "journey"), async (id) => {
       const text = duplicateJourney(source.text, id, name);
-      const request = { workspace, journey: id, text, tests: source.tests, actor: myName() };
+      const request = { workspace, journey: id, text, tests: source.tests, actor: currentUserName() };
       return (await callWrite(Journeys.method.putDraft, request)).saved ? id : undefined;
     });
   };

@@ -4,7 +4,7 @@ import { navigate, type WorkspaceRoute } from "../../routing";
 import { Button, Checkbox, ConfirmDialog, Dialog, Notice, SelectField } from "../../components";
 import dialog from "../../components/dialog.module.css";
 import { bindInput } from "../../components/submit";
-import { myName } from "../../format/me";
+import { currentUserName } from "../../format/me";
 import { formatList, pluralise } from "../../format/numbers";
 import { type CopyJourneyResponse, Journeys, callWrite, refreshAll, useRead } from "../../api";
 import { useSession } from "../../api/access/session";
@@ -51,7 +51,7 @@ function CopyResult({ journey, to, result }: { journey: string; to: string; resu
   );
 }
 
-export default function CopyToWorkspace({ workspace, journey, version, title, close }: Props) {
+export default function CopyToWorkspaceDialog({ workspace, journey, version, title, close }: Props) {
   const { can } = useSession();
   const targets = (useWorkspaces().data?.workspaces ?? []).filter(
     ({ name, state }) => name !== workspace && state === WorkspaceState.ACTIVE && can("journeys.draft", name),
@@ -75,7 +75,7 @@ export default function CopyToWorkspace({ workspace, journey, version, title, cl
       version,
       replace,
       replaceTemplates,
-      actor: myName(),
+      actor: currentUserName(),
     };
     setResult(await callWrite(Journeys.method.copyJourney, request));
     copied.current = true;

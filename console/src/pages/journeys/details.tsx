@@ -3,16 +3,16 @@ import { Link } from "../../routing";
 import type { Journey } from "../../document/model";
 import { buttonClass, EmptyState, Panel } from "../../components";
 import { pluralise, formatNumber } from "../../format/numbers";
-import { titleOf } from "../../format/states";
-import { statusWord } from "../../api";
+import { humaniseId } from "../../format/states";
+import { toStatusKeyword } from "../../api";
 import { useCan } from "../../api/access/can";
 import type { GetJourneyResponse, ReportResponse } from "../../api/generated/sojourn/v1/journeys_pb";
 import { stageTitle } from "../../api/journeys/journey";
 import ExperimentPanels from "./experiments";
 import style from "./journeys.module.css";
-import Versions from "./versions";
+import VersionsPanel from "./versions";
 
-interface DetailsProps {
+interface JourneyDetailsProps {
   workspace: string;
   title: string;
   source: GetJourneyResponse;
@@ -21,7 +21,13 @@ interface DetailsProps {
   report: ReportResponse | undefined;
 }
 
-export default function Details({ workspace, title, source: { journey: info, text }, journey, report }: DetailsProps) {
+export default function JourneyDetails({
+  workspace,
+  title,
+  source: { journey: info, text },
+  journey,
+  report,
+}: JourneyDetailsProps) {
   const seesReports = useCan("reports.read");
   const ends = new Set(journey?.stages.filter((one) => one.end !== undefined).map((one) => one.name));
   const elsewhere = (report?.outcomes ?? []).filter(({ stage }) => !ends.has(stage));
@@ -33,7 +39,7 @@ export default function Details({ workspace, title, source: { journey: info, tex
           <ul className={style.ends}>
             {elsewhere.map(({ outcome, stage, status, count }) => (
               <li key={`${outcome} ${stage} ${status}`}>
-                <b>{formatNumber(count)}</b> {titleOf(outcome || statusWord(status))}{" "}
+                <b>{formatNumber(count)}</b> {humaniseId(outcome || toStatusKeyword(status))}{" "}
                 <small>in {stageTitle(journey, stage)}</small>
               </li>
             ))}
@@ -52,7 +58,7 @@ export default function Details({ workspace, title, source: { journey: info, tex
           />
         </Panel>
       )}
-      {info && info.versions.length > 1 && <Versions workspace={workspace} title={title} journey={info} />}
+      {info && info.versions.length > 1 && <VersionsPanel workspace={workspace} title={title} journey={info} />}
       {journey && (
         <details>
           <summary>Code, {pluralise(text.trimEnd().split("\n").length, "line")}</summary>

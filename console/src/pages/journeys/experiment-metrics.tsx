@@ -1,7 +1,7 @@
 // An experiment's metrics, such as revenue per customer: one table each.
 import { type Column, Notice, MutedText, Table, Tag } from "../../components";
 import { formatFixed, formatList, pluralise, formatNumber } from "../../format/numbers";
-import { titleOf } from "../../format/states";
+import { humaniseId } from "../../format/states";
 import type {
   ExperimentDifference,
   ExperimentMetric,
@@ -9,14 +9,14 @@ import type {
   ExperimentPeriod,
 } from "../../api/analytics/experiments";
 
-interface ResultProps {
+interface BaselineComparisonProps {
   baseline: boolean;
   difference: ExperimentDifference | undefined;
   lowerIsBetter?: boolean;
 }
 
 /** How a group compares with the baseline. */
-export function Result({ baseline, difference, lowerIsBetter = false }: ResultProps) {
+export function BaselineComparison({ baseline, difference, lowerIsBetter = false }: BaselineComparisonProps) {
   if (!difference?.significant) return <MutedText>{baseline ? "Baseline" : "Inconclusive"}</MutedText>;
   const isHigher = difference.estimate > 0;
   const isBetter = isHigher !== lowerIsBetter;
@@ -27,13 +27,16 @@ export function Result({ baseline, difference, lowerIsBetter = false }: ResultPr
   );
 }
 
-function columnsOf({ groups, lowerIsBetter }: ExperimentMetric, baseline?: string): Column<ExperimentMetricGroup>[] {
+function metricColumns(
+  { groups, lowerIsBetter }: ExperimentMetric,
+  baseline?: string,
+): Column<ExperimentMetricGroup>[] {
   // Small means, such as refunds per customer, need more decimals to differ.
   const decimals = groups.every(({ mean = 0 }) => Math.abs(mean) < 1) ? 3 : 2;
   const totalDecimals = groups.every(({ total }) => Number.isInteger(total)) ? 0 : 2;
   const signed = (value: number) => `${value < 0 ? "−" : "+"}${formatFixed(Math.abs(value), decimals)}`;
   return [
-    { key: "group", title: "Group", main: true, render: ({ group }) => titleOf(group) },
+    { key: "group", title: "Group", main: true, render: ({ group }) => humaniseId(group) },
     { key: "customers", title: "Customers", number: true, render: ({ customers }) => formatNumber(customers) },
     { key: "signals", title: "Signals", number: true, render: ({ signals }) => formatNumber(signals) },
     { key: "total", title: "Total", number: true, render: ({ total }) => formatFixed(total, totalDecimals) },
@@ -59,24 +62,24 @@ function columnsOf({ groups, lowerIsBetter }: ExperimentMetric, baseline?: strin
       key: "result",
       title: "Result",
       render: ({ group, difference }) => (
-        <Result baseline={group === baseline} difference={difference} lowerIsBetter={lowerIsBetter} />
+        <BaselineComparison baseline={group === baseline} difference={difference} lowerIsBetter={lowerIsBetter} />
       ),
     },
   ];
 }
 
-function Metric({ metric, baseline }: { metric: ExperimentMetric; baseline: string | undefined }) {
+function MetricResults({ metric, baseline }: { metric: ExperimentMetric; baseline: string | undefined }) {
   const { title, within, lowerIsBetter, groups } = metric;
   const details = [within && `within ${within} of the split`, lowerIsBetter && "lower is better"].filter(Boolean);
   const lacking = groups
     .filter(({ withoutAmount }) => withoutAmount > 0n)
-    .map(({ group, withoutAmount }) => `${pluralise(withoutAmount, "signal")} in ${titleOf(group)}`);
+    .map(({ group, withoutAmount }) => `${pluralise(withoutAmount, "signal")} in ${humaniseId(group)}`);
   return (
     <>
       <h3>
         {title} <MutedText>{details.join(" · ")}</MutedText>
       </h3>
-      <Table caption={title} columns={columnsOf(metric, baseline)} rows={groups} keyOf={({ group }) => group} />
+      <Table caption={title} columns={metricColumns(metric, baseline)} rows={groups} keyOf={({ group }) => group} />
       {lacking.length > 0 && (
         <Notice tone="warn">{formatList(lacking)} had no numeric amount and added nothing.</Notice>
       )}
@@ -88,7 +91,7 @@ function Metric({ metric, baseline }: { metric: ExperimentMetric; baseline: stri
 export const isMeasured = ({ metrics }: ExperimentPeriod) => metrics.every(({ groups }) => groups.length > 0);
 
 /** `failure` explains a request for the metrics that got no answer. */
-export function Metrics({ period, failure }: { period: ExperimentPeriod; failure: string | undefined }) {
+export function ExperimentMetrics({ period, failure }: { period: ExperimentPeriod; failure: string | undefined }) {
   const { metrics, metricsError, metricsWarning, groups } = period;
   if (metrics.length === 0) return null;
   if (!isMeasured(period)) {
@@ -105,7 +108,7 @@ export function Metrics({ period, failure }: { period: ExperimentPeriod; failure
   return (
     <>
       {metrics.map((metric) => (
-        <Metric key={metric.title} metric={metric} baseline={baseline} />
+        <MetricResults key={metric.title} metric={metric} baseline={baseline} />
       ))}
       {metricsWarning !== "" && (
         <Notice tone="warn">Read the metrics with care: {metricsWarning.replaceAll("`", "")}.</Notice>

@@ -1,15 +1,15 @@
 // The results of a journey's splits: one panel each, with earlier periods folded away.
 import { type Column, Notice, Panel, MutedText, Table, ErrorBox } from "../../components";
 import { formatDecimal, formatList, pluralise, formatNumber } from "../../format/numbers";
-import { titleOf } from "../../format/states";
+import { humaniseId } from "../../format/states";
 import { formatDate } from "../../format/times";
 import { useRead } from "../../api";
 import { type ExperimentGroup, type ExperimentPeriod, Experiments } from "../../api/analytics/experiments";
-import { Metrics, Result, isMeasured } from "./experiment-metrics";
+import { ExperimentMetrics, BaselineComparison, isMeasured } from "./experiment-metrics";
 import style from "./experiments.module.css";
 
 /** The customers that each group needs before the server names a winner. */
-const MIN_CUSTOMERS = 100;
+const MIN_CUSTOMERS_PER_GROUP = 100;
 
 /** A difference in rates, in percentage points. */
 const formatPercentagePoints = (fraction: number) =>
@@ -17,16 +17,16 @@ const formatPercentagePoints = (fraction: number) =>
 
 /** Without a goal, an outcome counts as a success. */
 const successTitle = ({ goal, outcome }: ExperimentPeriod) =>
-  goal === "" && outcome !== "" ? titleOf(outcome) : "Reached the goal";
+  goal === "" && outcome !== "" ? humaniseId(outcome) : "Reached the goal";
 
-const columnsOf = (period: ExperimentPeriod): Column<ExperimentGroup>[] => [
+const groupColumns = (period: ExperimentPeriod): Column<ExperimentGroup>[] => [
   {
     key: "group",
     title: "Group",
     main: true,
     render: ({ group, holdout }) => (
       <span>
-        {titleOf(group)} {holdout && <MutedText>holdout</MutedText>}
+        {humaniseId(group)} {holdout && <MutedText>holdout</MutedText>}
       </span>
     ),
   },
@@ -55,7 +55,7 @@ const columnsOf = (period: ExperimentPeriod): Column<ExperimentGroup>[] => [
   {
     key: "result",
     title: "Result",
-    render: ({ baseline, difference }) => <Result baseline={baseline} difference={difference} />,
+    render: ({ baseline, difference }) => <BaselineComparison baseline={baseline} difference={difference} />,
   },
 ];
 
@@ -63,8 +63,8 @@ function whyNoWinner({ goal, outcome, groups, current }: ExperimentPeriod): stri
   if (goal === "" && outcome === "") return "Give the journey a goal or a converted end to compare the groups.";
   if (groups.length < 2) return "Only one group has a share, so there is nothing to compare.";
   if (!current) return "No group was clearly ahead.";
-  if (groups.some(({ customers }) => customers < MIN_CUSTOMERS))
-    return `No winner yet: each group needs at least ${MIN_CUSTOMERS} customers.`;
+  if (groups.some(({ customers }) => customers < MIN_CUSTOMERS_PER_GROUP))
+    return `No winner yet: each group needs at least ${MIN_CUSTOMERS_PER_GROUP} customers.`;
   return "No winner yet. You can check as often as you like: the chance of a false winner stays within 5%.";
 }
 
@@ -72,10 +72,10 @@ const periodName = ({ versions, publishedAt }: ExperimentPeriod) =>
   `${versions.length === 1 ? "Version" : "Versions"} ${formatList(versions.map(String))}, from ${formatDate(publishedAt)}`;
 
 /** Recommends a winner only once its metrics are known and reliable, and it is behind on none of them. */
-function Verdict({ period }: { period: ExperimentPeriod }) {
+function ExperimentVerdict({ period }: { period: ExperimentPeriod }) {
   const { winner, winnerBehindOn, current } = period;
   if (winner === "") return <MutedText>{whyNoWinner(period)}</MutedText>;
-  const name = <b>{titleOf(winner)}</b>;
+  const name = <b>{humaniseId(winner)}</b>;
   if (winnerBehindOn.length > 0)
     return (
       <Notice tone="warn">
@@ -91,18 +91,26 @@ function Verdict({ period }: { period: ExperimentPeriod }) {
   );
 }
 
-function Period({ split, period, failure }: { split: string; period: ExperimentPeriod; failure: string | undefined }) {
+function PeriodResults({
+  split,
+  period,
+  failure,
+}: {
+  split: string;
+  period: ExperimentPeriod;
+  failure: string | undefined;
+}) {
   const { groups, sampleMismatch, mergesAcross } = period;
   return (
     <div className={style.period}>
       <Table
-        caption={`${titleOf(split)}: ${periodName(period)}`}
-        columns={columnsOf(period)}
+        caption={`${humaniseId(split)}: ${periodName(period)}`}
+        columns={groupColumns(period)}
         rows={groups}
         keyOf={({ group }) => group}
       />
-      <Metrics period={period} failure={failure} />
-      <Verdict period={period} />
+      <ExperimentMetrics period={period} failure={failure} />
+      <ExperimentVerdict period={period} />
       {sampleMismatch && (
         <Notice tone="warn">The group sizes don’t fit the shares, so the result may be biased.</Notice>
       )}
@@ -122,13 +130,13 @@ export default function ExperimentPanels({ workspace, journey }: { workspace: st
   if (!read.data) return read.error && <ErrorBox error={read.error} again={read.again} />;
   const { experiments } = hasMetrics && full.data && !full.error ? full.data : read.data;
   return experiments.map(({ split, periods }) => (
-    <Panel key={split} title={`Experiment: ${titleOf(split)}`}>
+    <Panel key={split} title={`Experiment: ${humaniseId(split)}`}>
       {periods.toReversed().map((period, index) => (
         <details key={period.versions[0]} className={style.details} open={period.current || index === 0}>
           <summary>
             {periodName(period)} {period.current && <MutedText>· running</MutedText>}
           </summary>
-          <Period split={split} period={period} failure={full.error?.title} />
+          <PeriodResults split={split} period={period} failure={full.error?.title} />
         </details>
       ))}
     </Panel>

@@ -3,9 +3,9 @@ import { lazy, Suspense, useCallback, useMemo, useState } from "react";
 import { navigate, Link, formatRoute } from "../../routing";
 import { journeyFromJson } from "../../document/model";
 import { Button, buttonClass, EmptyState, ErrorBox, Menu, Page, Panel, ReadResult } from "../../components";
-import { type DiagramSelection, JourneyDiagram, diagramMetrics, FullHeight } from "../../components/drawing";
+import { type DiagramSelection, JourneyDiagram, diagramMetrics, FullHeightContainer } from "../../components/drawing";
 import { Notice } from "../../components/notice";
-import { titleOf } from "../../format/states";
+import { humaniseId } from "../../format/states";
 import { Journeys, JourneyState, useRead } from "../../api";
 import { useCan } from "../../api/access/can";
 import { useMessagePeriod } from "../../api/analytics/daily";
@@ -17,19 +17,19 @@ import { StateTag } from "./state-tag";
 import { type JourneyRoute, Toolbar } from "./toolbar";
 
 const StagePanel = lazy(() => import("./stage-panel"));
-const CopyToWorkspace = lazy(() => import("./copy-to-workspace"));
-const Details = lazy(() => import("./details"));
+const CopyToWorkspaceDialog = lazy(() => import("./copy-to-workspace"));
+const JourneyDetails = lazy(() => import("./details"));
 const RolloutNotice = lazy(() => import("./rollout"));
-const ChangeState = lazy(async () => ({ default: (await import("./state")).ChangeState }));
+const ChangeStateDialog = lazy(async () => ({ default: (await import("./state")).ChangeStateDialog }));
 const PauseNotice = lazy(async () => ({ default: (await import("./state")).PauseNotice }));
-const DeleteJourney = lazy(async () => ({ default: (await import("./state")).DeleteJourney }));
-const DuplicateJourney = lazy(async () => ({ default: (await import("./copies")).DuplicateJourney }));
-const RestoreVersion = lazy(async () => ({ default: (await import("./copies")).RestoreVersion }));
+const DeleteJourneyDialog = lazy(async () => ({ default: (await import("./state")).DeleteJourneyDialog }));
+const DuplicateJourneyDialog = lazy(async () => ({ default: (await import("./copies")).DuplicateJourneyDialog }));
+const RestoreVersionDialog = lazy(async () => ({ default: (await import("./copies")).RestoreVersionDialog }));
 
 export default function JourneyPage({ place }: { place: JourneyRoute }) {
   const { workspace, name, version, show = "customers", at } = place;
   const as = place.as ?? (globalThis.matchMedia?.("(max-width: 640px)").matches ? "table" : "drawing");
-  const Frame = as === "drawing" ? FullHeight : "div";
+  const Frame = as === "drawing" ? FullHeightContainer : "div";
   const read = useRead(Journeys.method.get, { workspace, journey: name, version, values: true });
   const report = useRead(
     Journeys.method.report,
@@ -70,7 +70,7 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
     };
     return formatRoute({ workspace, page: "executions", filter });
   };
-  const title = journey?.title ?? info?.title ?? titleOf(name);
+  const title = journey?.title ?? info?.title ?? humaniseId(name);
   const shownVersion = read.data?.version ?? 0;
   const isOld = info !== undefined && shownVersion !== info.liveVersion;
   if (read.error && !read.data) {
@@ -197,20 +197,32 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
       </ReadResult>
       <Suspense>
         {read.data && (
-          <Details workspace={workspace} title={title} source={read.data} journey={journey} report={report.data} />
+          <JourneyDetails
+            workspace={workspace}
+            title={title}
+            source={read.data}
+            journey={journey}
+            report={report.data}
+          />
         )}
       </Suspense>
       <Suspense>
-        {dialog === "delete" && info && <DeleteJourney workspace={workspace} journey={info} close={close} />}
-        {dialog === "state" && info && <ChangeState workspace={workspace} journey={info} close={close} />}
+        {dialog === "delete" && info && <DeleteJourneyDialog workspace={workspace} journey={info} close={close} />}
+        {dialog === "state" && info && <ChangeStateDialog workspace={workspace} journey={info} close={close} />}
         {dialog === "duplicate" && read.data && (
-          <DuplicateJourney workspace={workspace} title={title} source={read.data} close={close} />
+          <DuplicateJourneyDialog workspace={workspace} title={title} source={read.data} close={close} />
         )}
         {dialog === "copy" && (
-          <CopyToWorkspace workspace={workspace} journey={name} version={shownVersion} title={title} close={close} />
+          <CopyToWorkspaceDialog
+            workspace={workspace}
+            journey={name}
+            version={shownVersion}
+            title={title}
+            close={close}
+          />
         )}
         {dialog === "restore" && read.data && (
-          <RestoreVersion workspace={workspace} title={title} source={read.data} close={close} />
+          <RestoreVersionDialog workspace={workspace} title={title} source={read.data} close={close} />
         )}
       </Suspense>
     </Page>

@@ -16,7 +16,7 @@ import {
 } from "../../components";
 import { ConversionRate, EntryTrend, StageBar } from "../../components/journey-cells";
 import { pluralise, formatNumber } from "../../format/numbers";
-import { journeyTitle, titleOf } from "../../format/states";
+import { journeyTitle, humaniseId } from "../../format/states";
 import {
   call,
   type Draft,
@@ -30,7 +30,7 @@ import {
 } from "../../api";
 import { useCan } from "../../api/access/can";
 import { countedDays, periodCount, useDailyCounts } from "../../api/analytics/daily";
-import { ChangeState } from "./state";
+import { ChangeStateDialog } from "./state";
 import style from "./list.module.css";
 import { StateTag } from "./state-tag";
 
@@ -47,7 +47,7 @@ function DraftLink({ workspace, draft: { journey, revision } }: { workspace: str
     },
     { every: false, keep: 3 },
   );
-  return <Link to={{ page: "builder", draft: journey }}>{title.data || titleOf(journey)}</Link>;
+  return <Link to={{ page: "builder", draft: journey }}>{title.data || humaniseId(journey)}</Link>;
 }
 
 const draftColumns = (workspace: string): Column<Draft>[] => [
@@ -207,7 +207,7 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
         </Panel>
       )}
       {journeys.length > 0 && <CliEquivalent>sojourn journey list</CliEquivalent>}
-      {changing && <ChangeState workspace={workspace} journey={changing} close={() => setChanging(undefined)} />}
+      {changing && <ChangeStateDialog workspace={workspace} journey={changing} close={() => setChanging(undefined)} />}
     </Page>
   );
 }

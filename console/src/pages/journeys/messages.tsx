@@ -2,16 +2,16 @@
 import { Fragment } from "react";
 import { actionKey } from "../../document/actions";
 import type { Stage } from "../../document/model";
-import { withSamples } from "../../document/samples";
+import { fillWithSamples } from "../../document/samples";
 import { MutedText } from "../../components";
 import { formatNumber, formatPercent } from "../../format/numbers";
 import type { ReportResponse } from "../../api";
 import { parsePlace } from "../../document/place";
 import style from "./stage-panel.module.css";
 
-type Counts = ReportResponse["messages"][number];
+type MessageCounts = ReportResponse["messages"][number];
 
-function countLines({ kind, sent, opened, clicked, skipped, skippedNoRelay, failed }: Counts) {
+function countLines({ kind, sent, opened, clicked, skipped, skippedNoRelay, failed }: MessageCounts) {
   const share = (count: bigint) => count > 0n && formatPercent(Number(count), Number(sent));
   return [
     { name: "Sent", count: sent },
@@ -30,13 +30,13 @@ function countLines({ kind, sent, opened, clicked, skipped, skippedNoRelay, fail
   ];
 }
 
-const isOnMove = ({ place }: Counts) => parsePlace(place).part === "on_move";
+const isOnMove = ({ place }: MessageCounts) => parsePlace(place).part === "on_move";
 
-export function Messages({ stage, report }: { stage: Stage; report: ReportResponse | undefined }) {
+export function StageMessages({ stage, report }: { stage: Stage; report: ReportResponse | undefined }) {
   const messages = report?.messages.filter((counts) => counts.stage === stage.name || isOnMove(counts)) ?? [];
   return messages.map((counts, index) => {
     const action = stage.actions.find(({ path }) => actionKey(path.slice(2)) === actionKey(counts.place));
-    const label = action?.label ?? withSamples(counts.label);
+    const label = action?.label ?? fillWithSamples(counts.label);
     const otherwise = isOnMove(counts) ? "on every move, total for all stages" : "in an earlier version";
     return (
       <div key={`${index} ${label}`} role="group" aria-label={label} className={style.message}>

@@ -10,7 +10,7 @@ interface Props {
   rollout: Rollout;
 }
 
-function ChangeShare({ workspace, journey, rollout, close }: Props & { close: () => void }) {
+function ChangeShareDialog({ workspace, journey, rollout, close }: Props & { close: () => void }) {
   const who = useActorFields({ why: false });
   // A version that goes live while the dialog is open must not be replaced unseen.
   const [version] = useState(journey.liveVersion);
@@ -50,7 +50,7 @@ export default function RolloutNotice(props: Props) {
           Change share…
         </Button>
       </Notice>
-      {changing && <ChangeShare {...props} close={() => setChanging(false)} />}
+      {changing && <ChangeShareDialog {...props} close={() => setChanging(false)} />}
     </>
   );
 }

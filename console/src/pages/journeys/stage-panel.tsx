@@ -4,11 +4,11 @@ import { type Filter, Link, type WorkspaceRoute } from "../../routing";
 import type { Journey } from "../../document/model";
 import { buttonClass, IconButton, Panel } from "../../components";
 import { formatNumber } from "../../format/numbers";
-import { titleOf } from "../../format/states";
+import { humaniseId } from "../../format/states";
 import { formatDuration } from "../../format/times";
 import { countEntries, type ReportResponse } from "../../api";
 import style from "./stage-panel.module.css";
-import { Messages } from "./messages";
+import { StageMessages } from "./messages";
 
 type JourneyRoute = Extract<WorkspaceRoute, { page: "journey" }>;
 
@@ -36,7 +36,7 @@ export default function StagePanel({
   const stage = journey.stages.find((one) => one.name === at);
   if (!stage) return null;
   const figures = report?.stages.find((one) => one.stage === at);
-  const title = (name: string) => journey.stages.find((one) => one.name === name)?.title ?? titleOf(name);
+  const title = (name: string) => journey.stages.find((one) => one.name === name)?.title ?? humaniseId(name);
   const flows = (key: "from" | "to", other: "from" | "to") =>
     (report?.flows ?? [])
       .filter((flow) => flow[key] === at)
@@ -139,7 +139,7 @@ export default function StagePanel({
               </div>
             ),
         )}
-        <Messages stage={stage} report={report} />
+        <StageMessages stage={stage} report={report} />
       </div>
     </Panel>
   );

@@ -1,7 +1,7 @@
 // The statuses of a journey, and the tag that shows one.
 import { type IconName, Tag, type Tone } from "../../components";
 import { JourneyState } from "../../api";
-import { titleOf } from "../../format/states";
+import { humaniseId } from "../../format/states";
 
 interface StateStyle {
   state: JourneyState;
@@ -43,7 +43,7 @@ export function StateTag({ state }: { state: JourneyState }) {
   const look = stateStyleOf(state);
   return look ? (
     <Tag tone={look.tone} icon={look.icon}>
-      {titleOf(look.word)}
+      {humaniseId(look.word)}
     </Tag>
   ) : null;
 }

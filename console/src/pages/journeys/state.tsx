@@ -2,8 +2,8 @@
 import { useState } from "react";
 import { Checkbox, ConfirmDialog, Notice, Tag, useActorFields } from "../../components";
 import { pluralise, formatNumber } from "../../format/numbers";
-import { journeyTitle, titleOf } from "../../format/states";
-import { callWrite, ifSupported, type JourneyInfo, Journeys, JourneyState, refreshAll } from "../../api";
+import { journeyTitle, humaniseId } from "../../format/states";
+import { callWrite, withLegacyFallback, type JourneyInfo, Journeys, JourneyState, refreshAll } from "../../api";
 import style from "./state.module.css";
 import { stateStyleOf, stateStyles } from "./state-tag";
 
@@ -28,7 +28,7 @@ interface DialogProps {
 }
 
 /** For a journey that nobody is in. */
-export function DeleteJourney({ workspace, journey, close }: DialogProps) {
+export function DeleteJourneyDialog({ workspace, journey, close }: DialogProps) {
   const who = useActorFields({ why: false });
   const title = journeyTitle(journey);
   const act = () =>
@@ -64,7 +64,7 @@ export function PauseNotice({ journey }: { journey: JourneyInfo }) {
   );
 }
 
-export function ChangeState({ workspace, journey, close }: DialogProps) {
+export function ChangeStateDialog({ workspace, journey, close }: DialogProps) {
   const [state, setState] = useState(journey.state);
   const [discardEntries, setDiscardEntries] = useState(false);
   const [entriesWait, setEntriesWait] = useState(journey.state !== JourneyState.HELD || journey.entriesWait);
@@ -78,7 +78,8 @@ export function ChangeState({ workspace, journey, close }: DialogProps) {
     const send = (wait: boolean) =>
       callWrite(Journeys.method.deactivate, { ...request, mode: state, entriesWait: wait });
     // Stopping a journey must work during an upgrade too. Its page then says that entries are refused.
-    const deactivate = () => (state === journey.state ? send(entriesWait) : ifSupported(isHeld && entriesWait, send));
+    const deactivate = () =>
+      state === journey.state ? send(entriesWait) : withLegacyFallback(isHeld && entriesWait, send);
     const done =
       state === JourneyState.ACTIVE
         ? callWrite(Journeys.method.activate, { ...request, discardEntries })
@@ -104,7 +105,7 @@ export function ChangeState({ workspace, journey, close }: DialogProps) {
             <input type="radio" name="state" checked={state === look.state} onChange={() => setState(look.state)} />
             <span>
               <Tag tone={look.tone} icon={look.icon}>
-                {titleOf(look.word)}
+                {humaniseId(look.word)}
                 {look.state === journey.state && " (current)"}
               </Tag>
               <small>{stateChanges[look.state]?.effect}</small>

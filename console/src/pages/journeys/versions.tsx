@@ -8,7 +8,7 @@ import { formatDate } from "../../format/times";
 import { type JourneyInfo, Journeys, type VersionInfo, refreshAll, useRead } from "../../api";
 import { useStageTitles } from "../../api/journeys/journey";
 import { useCanMigrate, useMigration } from "../../api/journeys/migrations";
-import { RestoreVersion } from "./copies";
+import { RestoreVersionDialog } from "./copies";
 
 interface Props {
   workspace: string;
@@ -18,7 +18,7 @@ interface Props {
 
 type DialogProps = Props & { version: number; close: () => void };
 
-function MigrateVersion({ workspace, title, journey, version, close }: DialogProps) {
+function MigrateVersionDialog({ workspace, title, journey, version, close }: DialogProps) {
   const who = useActorFields();
   const [to] = useState(journey.liveVersion);
   const share = journey.rollout?.share;
@@ -64,11 +64,12 @@ function RollBack({ workspace, title, journey, version, close }: DialogProps) {
   const [hasOpened, setHasOpened] = useState(false);
   if (isCurrent && !hasOpened) setHasOpened(true);
   return (
-    source && hasOpened && <RestoreVersion rollback workspace={workspace} title={title} source={source} close={close} />
+    source &&
+    hasOpened && <RestoreVersionDialog rollback workspace={workspace} title={title} source={source} close={close} />
   );
 }
 
-export default function Versions(props: Props) {
+export default function VersionsPanel(props: Props) {
   const { name, liveVersion, versions, deleted, rollout } = props.journey;
   const [dialog, setDialog] = useState<{ kind: "migrate" | "rollback"; version: number }>();
   const close = () => setDialog(undefined);
@@ -119,7 +120,7 @@ export default function Versions(props: Props) {
   return (
     <Panel title="Versions" flush>
       <Table caption="Versions" columns={columns} rows={versions.toReversed()} keyOf={({ version }) => `${version}`} />
-      {dialog?.kind === "migrate" && <MigrateVersion {...props} version={dialog.version} close={close} />}
+      {dialog?.kind === "migrate" && <MigrateVersionDialog {...props} version={dialog.version} close={close} />}
       {dialog?.kind === "rollback" && <RollBack {...props} version={dialog.version} close={close} />}
     </Panel>
   );

@@ -11,20 +11,20 @@ import {
 } from "../../api/audiences/audiences";
 
 export type FileRequest = MessageInitShape<typeof ReadAudienceRequestSchema>;
-export type Campaign = Pick<
+export type EnrolmentTarget = Pick<
   MessageInitShape<typeof EnrolRequestSchema>,
   "workspace" | "journey" | "type" | "data" | "again"
 >;
 
 /** A row and its latest result from the server. Rows that were rejected during parsing have no result. */
-export interface Person {
+export interface EnrolmentRow {
   row: AudienceRow;
   result?: Enrolment;
 }
 
 export const TIMEOUT_MS = 60_000;
-const batchSize = 200;
-const batchBytes = 1 << 20;
+const MAX_BATCH_ROWS = 200;
+const MAX_BATCH_BYTES = 1 << 20;
 const MAX_ATTEMPTS = 4;
 
 const backOff = (attempt: number) =>
@@ -32,7 +32,7 @@ const backOff = (attempt: number) =>
     setTimeout(resume, 500 * attempt);
   });
 
-export async function readAll(request: FileRequest, signal: AbortSignal): Promise<AudienceRow[]> {
+export async function readAllRows(request: FileRequest, signal: AbortSignal): Promise<AudienceRow[]> {
   let rows: AudienceRow[] = [];
   for (;;) {
     const page = await call(Audiences.method.read, { ...request, offset: rows.length }, signal, TIMEOUT_MS);
@@ -41,13 +41,13 @@ export async function readAll(request: FileRequest, signal: AbortSignal): Promis
   }
 }
 
-export function* batchesOf<T extends { row: AudienceRow }>(people: readonly T[]): Generator<T[]> {
+export function* splitIntoBatches<T extends { row: AudienceRow }>(people: readonly T[]): Generator<T[]> {
   let [batch, bytes]: [T[], number] = [[], 0];
   for (const person of people) {
     batch.push(person);
     const { member, customer } = person.row;
     bytes += ((member ?? customer)?.attributes.length ?? 0) + (member?.data.length ?? 0);
-    if (batch.length === batchSize || bytes >= batchBytes) {
+    if (batch.length === MAX_BATCH_ROWS || bytes >= MAX_BATCH_BYTES) {
       yield batch;
       [batch, bytes] = [[], 0];
     }
@@ -56,14 +56,18 @@ export function* batchesOf<T extends { row: AudienceRow }>(people: readonly T[])
 }
 
 /** Sends one batch, and retries while the server is busy. People with the status `RETRY` are still undecided. */
-export async function submitBatch(campaign: Campaign, batch: readonly Person[], dryRun: boolean): Promise<Person[]> {
-  const decided: Person[] = [];
+export async function submitBatch(
+  campaign: EnrolmentTarget,
+  batch: readonly EnrolmentRow[],
+  dryRun: boolean,
+): Promise<EnrolmentRow[]> {
+  const decided: EnrolmentRow[] = [];
   let waiting = batch;
   for (let attempt = 1; ; attempt += 1) {
     try {
       const members = waiting.flatMap(({ row }) => row.member ?? []);
       const { results } = await call(Audiences.method.enrol, { ...campaign, members, dryRun }, undefined, TIMEOUT_MS);
-      const undecided: Person[] = [];
+      const undecided: EnrolmentRow[] = [];
       for (const [index, person] of waiting.entries()) {
         const result = results[index];
         // On a retry, assume that "already enrolled" means an earlier attempt succeeded and its response was lost.
@@ -81,18 +85,22 @@ export async function submitBatch(campaign: Campaign, batch: readonly Person[], 
 }
 
 /** A row of an import, with its result if it has been sent. */
-export interface Contact {
+export interface ContactRow {
   row: AudienceRow;
   result?: ImportResult;
 }
 
-export const isPending = ({ row, result }: Contact) =>
+export const isPending = ({ row, result }: ContactRow) =>
   row.customer !== undefined && (result?.status ?? ImportStatus.RETRY) === ImportStatus.RETRY;
-export const optsOut = ({ result }: Contact) =>
+export const optsOut = ({ result }: ContactRow) =>
   result !== undefined && (result.unsubscribed || result.suppressed.length > 0);
 
 /** Imports the pending rows of a batch, and retries while the server is busy. Some may still be pending afterwards. */
-export async function importBatch(workspace: string, batch: readonly Contact[], dryRun: boolean): Promise<Contact[]> {
+export async function importBatch(
+  workspace: string,
+  batch: readonly ContactRow[],
+  dryRun: boolean,
+): Promise<ContactRow[]> {
   const all = batch.map(({ row, result }) => ({ row, result }));
   for (let attempt = 1; attempt <= MAX_ATTEMPTS && all.some(isPending); attempt += 1) {
     if (attempt > 1) await backOff(attempt);
@@ -110,13 +118,13 @@ export async function importBatch(workspace: string, batch: readonly Contact[], 
 
 /** Records the opt-outs in an enrolment's rows. */
 export async function recordOptOuts(workspace: string, rows: readonly { row: AudienceRow }[], dryRun: boolean) {
-  const all: Contact[] = [];
-  for (const batch of batchesOf(rows.filter(({ row }) => row.customer).map(({ row }) => ({ row }))))
+  const all: ContactRow[] = [];
+  for (const batch of splitIntoBatches(rows.filter(({ row }) => row.customer).map(({ row }) => ({ row }))))
     all.push(...(await importBatch(workspace, batch, dryRun)));
   return all;
 }
 
-export const hasStatus = (status: EnrolmentStatus) => (person: Person) =>
+export const hasStatus = (status: EnrolmentStatus) => (person: EnrolmentRow) =>
   (person.result?.status ?? EnrolmentStatus.REJECTED) === status;
 
 /** How often each text occurs, most frequent first. */
@@ -127,7 +135,7 @@ export function countOccurrences(texts: readonly string[]): [string, number][] {
 }
 
 /** Typed values as JSON. Numbers, `true` and `false` keep their type unless they are in quotes; empty ones are left out. */
-export function sharedData(values: Record<string, string>, names: readonly string[]): Uint8Array {
+export function encodeSharedData(values: Record<string, string>, names: readonly string[]): Uint8Array {
   const entries = names.flatMap((name) => {
     const text = Object.hasOwn(values, name) ? (values[name] ?? "").trim() : "";
     const isLiteral = /^(true|false|-?(0|[1-9]\d{0,14})(\.\d+)?)$/.test(text);

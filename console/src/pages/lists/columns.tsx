@@ -7,7 +7,7 @@ import { type AudienceColumn, type AudienceRow, ColumnFormat, ColumnRole } from 
 import { SuppressionReason } from "../../api/messaging/suppressions";
 import style from "./lists.module.css";
 
-const roles = [
+const columnRoles = [
   [ColumnRole.KEY, "Primary identifier"],
   [ColumnRole.IDENTIFIER, "Other identifier"],
   [ColumnRole.ATTRIBUTE, "Attribute"],
@@ -15,7 +15,7 @@ const roles = [
   [ColumnRole.UNSPECIFIED, "Don’t import"],
 ] as const;
 
-const formats = [
+const columnFormats = [
   [ColumnFormat.UNSPECIFIED, "Text"],
   [ColumnFormat.NUMBER, "Number"],
   [ColumnFormat.BOOLEAN, "True or false"],
@@ -48,7 +48,7 @@ function Select<T extends number>({ label, options, value, set }: SelectProps<T>
   );
 }
 
-interface MappingProps {
+interface ColumnMappingProps {
   columns: AudienceColumn[];
   set: (columns: AudienceColumn[]) => void;
   /** Whether a column can become signal data. */
@@ -57,9 +57,9 @@ interface MappingProps {
   consent: readonly string[];
 }
 
-export function Mapping({ columns, set, hasData, consent }: MappingProps) {
+export function ColumnMapping({ columns, set, hasData, consent }: ColumnMappingProps) {
   const offered = (heading: string) =>
-    roles
+    columnRoles
       .filter(([role]) => hasData || role !== ColumnRole.DATA)
       .map(
         ([role, label]) =>
@@ -115,7 +115,7 @@ export function Mapping({ columns, set, hasData, consent }: MappingProps) {
         (role === ColumnRole.ATTRIBUTE || role === ColumnRole.DATA) && (
           <Select
             label={`Format of ${heading}`}
-            options={formats}
+            options={columnFormats}
             value={format}
             set={(to) => change(index, { format: to })}
           />
@@ -125,7 +125,7 @@ export function Mapping({ columns, set, hasData, consent }: MappingProps) {
   return <Table caption="Columns" columns={table} rows={rows} keyOf={({ index }) => String(index)} />;
 }
 
-const entriesOf = (json?: Uint8Array) => (json ? Object.entries(readJson(json) as Record<string, unknown>) : []);
+const parseJsonEntries = (json?: Uint8Array) => (json ? Object.entries(readJson(json) as Record<string, unknown>) : []);
 const rowLocation = ({ file, line }: AudienceRow) => (file === "" ? String(line) : `${file}:${line}`);
 
 function optOutLabel({ address, reason, onlyIfNew }: ImportedOptOut) {
@@ -133,7 +133,7 @@ function optOutLabel({ address, reason, onlyIfNew }: ImportedOptOut) {
   return `${address === "" || address.includes("@") ? "Unsubscribed" : "No SMS"}${onlyIfNew ? " if new" : ""}`;
 }
 
-function Values({ row: { member, customer, error } }: { row: AudienceRow }) {
+function RowValues({ row: { member, customer, error } }: { row: AudienceRow }) {
   const person = member ?? customer;
   const identifiers = person?.identifiers.slice(1).map(({ name, value }) => [name, value] as const) ?? [];
   return (
@@ -143,12 +143,14 @@ function Values({ row: { member, customer, error } }: { row: AudienceRow }) {
           {toSentence(error)}
         </Tag>
       )}
-      {[...identifiers, ...entriesOf(person?.attributes), ...entriesOf(member?.data)].map(([name, value], index) => (
-        // oxlint-disable-next-line react/no-array-index-key
-        <span key={index}>
-          <MutedText>{name}</MutedText> {formatPlainValue(value)}
-        </span>
-      ))}
+      {[...identifiers, ...parseJsonEntries(person?.attributes), ...parseJsonEntries(member?.data)].map(
+        ([name, value], index) => (
+          // oxlint-disable-next-line react/no-array-index-key
+          <span key={index}>
+            <MutedText>{name}</MutedText> {formatPlainValue(value)}
+          </span>
+        ),
+      )}
       {[...new Set(customer?.optOuts.map(optOutLabel))].map((label) => (
         <Tag key={label} tone="warn">
           {label}
@@ -166,10 +168,10 @@ const previewColumns: Column<AudienceRow>[] = [
     main: true,
     render: ({ key, member, customer }) => (member ?? customer)?.identifiers[0]?.value ?? key,
   },
-  { key: "values", title: "Imported values", render: (row) => <Values row={row} /> },
+  { key: "values", title: "Imported values", render: (row) => <RowValues row={row} /> },
 ];
 
-export const Preview = ({ rows }: { rows: readonly AudienceRow[] }) => (
+export const PreviewTable = ({ rows }: { rows: readonly AudienceRow[] }) => (
   <Table caption="Preview" columns={previewColumns} rows={rows} keyOf={rowLocation} />
 );
 
@@ -178,7 +180,7 @@ interface RowProblem {
   result?: { reason: string };
 }
 
-const reasonOf = ({ row, result }: RowProblem) => toSentence(row.error || (result?.reason ?? ""));
+const describeRowProblem = ({ row, result }: RowProblem) => toSentence(row.error || (result?.reason ?? ""));
 
 const problemColumns: Column<RowProblem>[] = [
   {
@@ -195,7 +197,7 @@ const problemColumns: Column<RowProblem>[] = [
     render: ({ row }) => row.key,
     saved: [["person", ({ row }) => row.key]],
   },
-  { key: "reason", title: "Reason", render: reasonOf, saved: [["reason", reasonOf]] },
+  { key: "reason", title: "Reason", render: describeRowProblem, saved: [["reason", describeRowProblem]] },
 ];
 
 /** Rows that were rejected or have a warning, which can be saved as `file`. */

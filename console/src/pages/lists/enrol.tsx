@@ -22,14 +22,14 @@ import { Access } from "../../api/access/access";
 import { ColumnRole, ListPurpose } from "../../api/audiences/audiences";
 import { useJourneys } from "../../api/journeys/journey";
 import style from "./lists.module.css";
-import { sharedData } from "./batches";
+import { encodeSharedData } from "./batches";
 import { FileField, ParsedFileView, useParsedFile } from "./reading";
 import { EnrolmentRun } from "./run";
 
 /** The feature level from which a cluster can record a file's opt-outs. */
-const importLevel = 10;
+const OPT_OUT_FEATURE_LEVEL = 10;
 
-function Form({
+function EnrolForm({
   place,
   journeys,
 }: {
@@ -45,8 +45,8 @@ function Form({
   const [chosenType, setType] = useState("");
   const type = types.includes(chosenType) ? chosenType : (types[0] ?? "");
   const [wantsOptOuts, setWantsOptOuts] = useState(true);
-  const level = useRead(Access.method.whoAmI, {}, { every: false }).data?.featureLevel ?? importLevel;
-  const recordsOptOuts = wantsOptOuts && level >= importLevel;
+  const level = useRead(Access.method.whoAmI, {}, { every: false }).data?.featureLevel ?? OPT_OUT_FEATURE_LEVEL;
+  const recordsOptOuts = wantsOptOuts && level >= OPT_OUT_FEATURE_LEVEL;
   const [values, setValues] = useState<Record<string, string>>({});
   const [again, setAgain] = useState(false);
   const [reviewing, setReviewing] = useState(false);
@@ -61,7 +61,7 @@ function Form({
   const unmapped = file?.journeyFields.filter((field) => !isMapped(field)) ?? [];
   const valueOf = (name: string) => (Object.hasOwn(values, name) ? (values[name] ?? "") : "");
   const missing = unmapped.filter((name) => valueOf(name).trim() === "");
-  const campaign = { workspace, journey, type, again, data: sharedData(values, unmapped) };
+  const campaign = { workspace, journey, type, again, data: encodeSharedData(values, unmapped) };
 
   return (
     <>
@@ -122,7 +122,7 @@ function Form({
         </ParsedFileView>
         {file && (
           <>
-            {file.consentColumns.length > 0 && level >= importLevel && (
+            {file.consentColumns.length > 0 && level >= OPT_OUT_FEATURE_LEVEL && (
               <Checkbox
                 label="Record the file’s opt-outs"
                 hint="Later broadcasts and journeys then leave these people out too. A blank or pending cell doesn’t unsubscribe anyone."
@@ -173,7 +173,7 @@ export default function EnrolPage({ place }: { place: Extract<WorkspaceRoute, { 
           <LoadingSkeleton />
         )
       ) : data.journeys.length > 0 ? (
-        <Form place={place} journeys={data.journeys} />
+        <EnrolForm place={place} journeys={data.journeys} />
       ) : (
         <Panel>
           <EmptyState

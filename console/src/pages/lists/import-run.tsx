@@ -9,30 +9,30 @@ import { ImportStatus, refreshAll, toApiError } from "../../api";
 import { useTitles } from "../../api/journeys/titles";
 import style from "./lists.module.css";
 import {
-  batchesOf,
-  type Contact,
+  splitIntoBatches,
+  type ContactRow,
   type FileRequest,
   importBatch,
   isPending,
   optsOut,
-  readAll,
+  readAllRows,
   countOccurrences,
 } from "./batches";
 import { RowProblems } from "./columns";
 import { useRun } from "./use-run";
 
-type Request = FileRequest & { workspace: string };
+type ImportFileRequest = FileRequest & { workspace: string };
 
 interface ImportState {
   phase: "checking" | "review" | "importing" | "stopped" | "finished";
-  contacts: Contact[];
+  contacts: ContactRow[];
   /** The number of rows processed in this phase. */
   done: number;
   error?: ApiError;
 }
 
 const initialState: ImportState = { phase: "checking", contacts: [], done: 0 };
-const headings = {
+const headingsByPhase = {
   checking: "Checking the file",
   review: "Review",
   importing: "Importing",
@@ -41,17 +41,17 @@ const headings = {
 };
 
 const formatCustomerCount = (count: number) => pluralise(count, "customer");
-const statusOf = ({ row, result }: Contact) => (row.error === "" ? result?.status : ImportStatus.REJECTED);
-const causesChange = (one: Contact) =>
-  optsOut(one) || statusOf(one) === ImportStatus.NEW || statusOf(one) === ImportStatus.CHANGED;
+const contactStatus = ({ row, result }: ContactRow) => (row.error === "" ? result?.status : ImportStatus.REJECTED);
+const causesChange = (one: ContactRow) =>
+  optsOut(one) || contactStatus(one) === ImportStatus.NEW || contactStatus(one) === ImportStatus.CHANGED;
 
-function useImport(file: Request) {
+function useImport(file: ImportFileRequest) {
   const [state, setState] = useState(initialState);
 
   /** Sends the pending rows, and puts their results into `contacts`. */
-  const send = async (phase: "checking" | "importing", contacts: Contact[], signal: AbortSignal) => {
+  const send = async (phase: "checking" | "importing", contacts: ContactRow[], signal: AbortSignal) => {
     let done = 0;
-    for (const batch of batchesOf(contacts)) {
+    for (const batch of splitIntoBatches(contacts)) {
       if (signal.aborted) return;
       setState({ phase, contacts, done });
       const results = await importBatch(file.workspace, batch, phase === "checking");
@@ -63,7 +63,7 @@ function useImport(file: Request) {
 
   const check = async (signal: AbortSignal) => {
     try {
-      const contacts = (await readAll(file, signal)).map((row) => ({ row }));
+      const contacts = (await readAllRows(file, signal)).map((row) => ({ row }));
       await send("checking", contacts, signal);
       if (!signal.aborted) setState({ phase: "review", contacts, done: 0 });
     } catch (thrown) {
@@ -93,7 +93,15 @@ function useImport(file: Request) {
 }
 
 /** The import's effect on consent and journeys. */
-function Effects({ workspace, contacts, isReview }: { workspace: string; contacts: Contact[]; isReview: boolean }) {
+function ImportEffects({
+  workspace,
+  contacts,
+  isReview,
+}: {
+  workspace: string;
+  contacts: ContactRow[];
+  isReview: boolean;
+}) {
   const titles = useTitles(workspace);
   const results = contacts.flatMap(({ result }) => result ?? []);
   const unsubscribed = results.filter((result) => result.unsubscribed).length;
@@ -135,19 +143,19 @@ function Effects({ workspace, contacts, isReview }: { workspace: string; contact
   );
 }
 
-export function ImportRun({ file, back }: { file: Request; back: () => void }) {
+export function ImportRun({ file, back }: { file: ImportFileRequest; back: () => void }) {
   const { phase, contacts, done, error, checkAgain, run, stop } = useImport(file);
 
   if (phase === "checking" || phase === "importing") {
     const total = contacts.length;
     return (
-      <Panel title={headings[phase]}>
+      <Panel title={headingsByPhase[phase]}>
         <div className={style.stack}>
           {error ? (
             <ErrorBox error={error} again={checkAgain} />
           ) : (
             <>
-              <progress aria-label={headings[phase]} max={total || 1} value={total === 0 ? undefined : done} />
+              <progress aria-label={headingsByPhase[phase]} max={total || 1} value={total === 0 ? undefined : done} />
               <p>
                 {total > 0 && `${formatNumber(done)} of ${pluralise(total, "row")}. `}
                 {phase === "checking" ? "Nothing has changed yet." : "Keep this page open until it finishes."}
@@ -163,18 +171,18 @@ export function ImportRun({ file, back }: { file: Request; back: () => void }) {
   }
 
   const isReview = phase === "review";
-  const having = (status: ImportStatus) => contacts.filter((one) => statusOf(one) === status);
+  const having = (status: ImportStatus) => contacts.filter((one) => contactStatus(one) === status);
   const count = (status: ImportStatus) => formatNumber(having(status).length);
-  const warnings = contacts.filter((one) => statusOf(one) !== ImportStatus.REJECTED && one.result?.reason);
+  const warnings = contacts.filter((one) => contactStatus(one) !== ImportStatus.REJECTED && one.result?.reason);
   return (
     <>
-      <Panel title={headings[phase]}>
+      <Panel title={headingsByPhase[phase]}>
         <div className={style.stack}>
           <p className={style.headline} role="status">
             {count(ImportStatus.NEW)} new, {count(ImportStatus.CHANGED)} changed, {count(ImportStatus.UNCHANGED)}{" "}
             unchanged, {count(ImportStatus.REJECTED)} rejected
           </p>
-          <Effects workspace={file.workspace} contacts={contacts} isReview={isReview} />
+          <ImportEffects workspace={file.workspace} contacts={contacts} isReview={isReview} />
           {error && <ErrorBox error={error} />}
           {phase === "stopped" && (
             <Notice tone="warn">

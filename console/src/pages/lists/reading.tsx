@@ -3,7 +3,7 @@ import { type ReactNode, useState } from "react";
 import { ErrorBox, Notice, Panel, MutedText, TextField, LoadingSkeleton } from "../../components";
 import { ConsentColumns, hasQuestions } from "../../components/consent-columns";
 import { fieldErrors } from "../../format/api-error";
-import { newId } from "../../format/ids";
+import { newIdempotencyId } from "../../format/ids";
 import { formatBytes, pluralise, formatNumber } from "../../format/numbers";
 import { shellQuote } from "../../format/shell";
 import { toSentence } from "../../format/states";
@@ -11,10 +11,10 @@ import { zoneName } from "../../format/times";
 import { call, useApiQuery, useDebounced } from "../../api";
 import { type AudienceColumn, Audiences, ColumnFormat, ListPurpose } from "../../api/audiences/audiences";
 import { TIMEOUT_MS } from "./batches";
-import { Mapping, Preview } from "./columns";
+import { ColumnMapping, PreviewTable } from "./columns";
 
 const MAX_FILE_BYTES = 8 * 1024 * 1024;
-const previewRows = 5;
+const PREVIEW_ROW_COUNT = 5;
 
 interface Upload {
   id: string;
@@ -24,7 +24,7 @@ interface Upload {
 }
 
 async function readUpload(file: File): Promise<Upload> {
-  const id = newId();
+  const id = newIdempotencyId();
   if (file.size > MAX_FILE_BYTES)
     return { id, error: `This file is ${formatBytes(file.size)}. Split it into files of up to 8 MiB.` };
   try {
@@ -59,7 +59,7 @@ export function useParsedFile(workspace: string, purpose: ListPurpose, journey =
     ["list", source, wanted],
     async (signal) => ({
       wanted,
-      file: await call(Audiences.method.read, { ...request, pageSize: previewRows }, signal, TIMEOUT_MS),
+      file: await call(Audiences.method.read, { ...request, pageSize: PREVIEW_ROW_COUNT }, signal, TIMEOUT_MS),
     }),
     { every: false, keep: 2, when: canRead && isSettled },
   );
@@ -131,7 +131,7 @@ export function ParsedFileView({
             }
             flush
           >
-            <Mapping
+            <ColumnMapping
               columns={columns}
               set={setColumns}
               consent={file.consentColumns.filter(({ applied }) => applied).map(({ name }) => name)}
@@ -155,7 +155,7 @@ export function ParsedFileView({
               }
               flush
             >
-              <Preview rows={file.rows} />
+              <PreviewTable rows={file.rows} />
             </Panel>
           ) : (
             !hasQuestions(file.consentColumns) && <Notice tone="bad">{toSentence(file.problem)}</Notice>

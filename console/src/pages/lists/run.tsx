@@ -9,15 +9,15 @@ import { EnrolmentStatus } from "../../api/audiences/audiences";
 import { useTitles } from "../../api/journeys/titles";
 import style from "./lists.module.css";
 import {
-  batchesOf,
-  type Campaign,
-  type Contact,
+  splitIntoBatches,
+  type EnrolmentTarget,
+  type ContactRow,
   type FileRequest,
   hasStatus,
   isPending,
   optsOut,
-  type Person,
-  readAll,
+  type EnrolmentRow,
+  readAllRows,
   recordOptOuts,
   submitBatch,
   countOccurrences,
@@ -28,8 +28,8 @@ import { useRun } from "./use-run";
 interface EnrolmentState {
   phase: "checking" | "review" | "enrolling" | "stopped" | "finished";
   /** People who are still to be checked or enrolled. After the check, only those whom the review counted. */
-  waiting: Person[];
-  settled: Person[];
+  waiting: EnrolmentRow[];
+  settled: EnrolmentRow[];
   /** How many people this phase began with. */
   total: number;
   error?: ApiError;
@@ -41,18 +41,18 @@ const formatPeopleCount = (count: number) => pluralise(count, "person", "people"
 const isEnrolled = hasStatus(EnrolmentStatus.ENROLLED);
 const isUndecided = hasStatus(EnrolmentStatus.RETRY);
 
-function useEnrolment(file: FileRequest, campaign: Campaign & { workspace: string }) {
+function useEnrolment(file: FileRequest, campaign: EnrolmentTarget & { workspace: string }) {
   const [state, setState] = useState(initialState);
   // The rows whose opt-outs the review found to be new.
-  const [optOuts, setOptOuts] = useState<Contact[]>([]);
+  const [optOuts, setOptOuts] = useState<ContactRow[]>([]);
 
   const check = async (signal: AbortSignal) => {
     try {
-      const all = (await readAll(file, signal)).map((row): Person => ({ row }));
+      const all = (await readAllRows(file, signal)).map((row): EnrolmentRow => ({ row }));
       const members = all.filter(({ row }) => row.member);
       const checked = all.filter(({ row }) => !row.member);
       let done = 0;
-      for (const batch of batchesOf(members)) {
+      for (const batch of splitIntoBatches(members)) {
         checked.push(...(await submitBatch(campaign, batch, true)));
         if (signal.aborted) return;
         done += batch.length;
@@ -78,7 +78,7 @@ function useEnrolment(file: FileRequest, campaign: Campaign & { workspace: strin
     let isRecorded = false;
     try {
       isRecorded = !(await recordOptOuts(campaign.workspace, optOuts, false)).some(isPending);
-      for (const batch of batchesOf(isRecorded ? state.waiting : [])) {
+      for (const batch of splitIntoBatches(isRecorded ? state.waiting : [])) {
         const results = await submitBatch(campaign, batch, false);
         const undecided = results.filter(isUndecided).map(({ row }) => row);
         settled = settled.concat(results.filter((one) => !isUndecided(one)));
@@ -102,7 +102,7 @@ function useEnrolment(file: FileRequest, campaign: Campaign & { workspace: strin
 
 interface Props {
   file: FileRequest;
-  campaign: Campaign & { workspace: string; journey: string };
+  campaign: EnrolmentTarget & { workspace: string; journey: string };
   /** Fields that the journey reads, but that the signals will not have. */
   missing: readonly string[];
   back: () => void;

@@ -14,7 +14,7 @@ import {
   LoadingSkeleton,
 } from "../../components";
 import { ConsentColumns, hasQuestions } from "../../components/consent-columns";
-import { newId } from "../../format/ids";
+import { newIdempotencyId } from "../../format/ids";
 import { formatBytes, pluralise } from "../../format/numbers";
 import { shellQuote } from "../../format/shell";
 import { zoneName } from "../../format/times";
@@ -23,12 +23,13 @@ import { type EventLogMapping, EventLogMappingSchema, EventLogs } from "../../ap
 import style from "./log-import.module.css";
 import { MappingForm, type TableShape } from "./mapping";
 import { definitionName, rewordForConsole } from "./messages";
-import { FirstEvents, Rejections } from "./preview";
+import { FirstEvents, RejectedRows } from "./preview";
 import { ImportRun } from "./run";
 import { TIMEOUT_MS } from "./send";
 
 const MAX_FILE_BYTES = 15 * 1024 * 1024;
-const extensions = ".csv,.tsv,.txt,.xlsx,.xlsm,.parquet,.json,.jsonl,.ndjson,.xes,.xml,.jsonocel,.xmlocel,.gz,.xz,.zip";
+const ACCEPTED_EXTENSIONS =
+  ".csv,.tsv,.txt,.xlsx,.xlsm,.parquet,.json,.jsonl,.ndjson,.xes,.xml,.jsonocel,.xmlocel,.gz,.xz,.zip";
 
 interface Upload {
   id: string;
@@ -38,7 +39,7 @@ interface Upload {
 }
 
 async function readUpload(file: File): Promise<Upload> {
-  const upload = { id: newId(), name: file.name };
+  const upload = { id: newIdempotencyId(), name: file.name };
   if (file.size > MAX_FILE_BYTES)
     return {
       ...upload,
@@ -77,7 +78,7 @@ function cliCommand(file: string, mapping: EventLogMapping, definition: string, 
   return `sojourn signal import ${shellQuote(file)} --history ${given.join(" ")}`;
 }
 
-interface Choices {
+interface MappingChoices {
   mapping: EventLogMapping;
   /** Whether the server is to choose the columns. */
   propose: boolean;
@@ -85,9 +86,17 @@ interface Choices {
   shape?: TableShape;
 }
 
-function Import({ workspace, upload, setBusy }: { workspace: string; upload: Upload; setBusy: (is: boolean) => void }) {
+function LogImportForm({
+  workspace,
+  upload,
+  setBusy,
+}: {
+  workspace: string;
+  upload: Upload;
+  setBusy: (is: boolean) => void;
+}) {
   const can = usePermissions();
-  const [choices, setChoices] = useState<Choices>(() => ({
+  const [choices, setChoices] = useState<MappingChoices>(() => ({
     mapping: create(EventLogMappingSchema, { timeZone: zoneName() }),
     propose: true,
   }));
@@ -172,7 +181,7 @@ function Import({ workspace, upload, setBusy }: { workspace: string; upload: Upl
             ))}
           {preview.events > 0n && <FirstEvents preview={preview} />}
           {preview.events + preview.rejected === 0n && <Notice tone="bad">The file has no events.</Notice>}
-          <Rejections preview={preview} most={5} />
+          <RejectedRows preview={preview} most={5} />
           <Panel title="Import">
             <div className={style.stack}>
               <div className={style.fields}>
@@ -223,7 +232,7 @@ export default function LogImportPage({ place }: { place: Extract<WorkspaceRoute
           <TextField
             label="Event log"
             type="file"
-            accept={extensions}
+            accept={ACCEPTED_EXTENSIONS}
             hint="CSV, Excel, Parquet, JSON, XES or OCEL, optionally compressed. Up to 15 MiB and 500,000 events."
             error={upload?.error}
             onChange={({ target }) => {
@@ -234,7 +243,9 @@ export default function LogImportPage({ place }: { place: Extract<WorkspaceRoute
           />
         </Panel>
       </div>
-      {upload?.content && <Import key={upload.id} workspace={place.workspace} upload={upload} setBusy={setBusy} />}
+      {upload?.content && (
+        <LogImportForm key={upload.id} workspace={place.workspace} upload={upload} setBusy={setBusy} />
+      )}
     </Page>
   );
 }

@@ -6,7 +6,7 @@ import style from "./log-import.module.css";
 
 export type TableShape = "events" | "stages";
 
-const shapes = [
+const tableShapes = [
   ["events", "One row per event"],
   ["stages", "A date column per stage"],
 ] as const;
@@ -55,7 +55,7 @@ export function MappingForm({ preview, mapping, shape, setShape, change }: Props
     <div className={style.stack}>
       {stages.length > 1 && (
         <div>
-          <ChoiceGroup label="Layout of the file" value={shape} options={shapes} choose={setShape} />
+          <ChoiceGroup label="Layout of the file" value={shape} options={tableShapes} choose={setShape} />
         </div>
       )}
       <div className={style.fields}>

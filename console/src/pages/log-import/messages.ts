@@ -1,7 +1,7 @@
 // The file reader's messages name command-line flags. On this page, they should name its fields.
 import { toSentence } from "../../format/states";
 
-const advice: [RegExp, string][] = [
+const adviceRewrites: [RegExp, string][] = [
   [/use --date-order day or --date-order month/, "choose the date order"],
   [/use --date-order (day|month)/, "set the date order to $1 first"],
   [/check --date-order.*/, "check the date order"],
@@ -18,7 +18,7 @@ const advice: [RegExp, string][] = [
 ];
 
 export const rewordForConsole = (message: string) =>
-  toSentence(advice.reduce((text, [flag, field]) => text.replace(flag, field), message));
+  toSentence(adviceRewrites.reduce((text, [flag, field]) => text.replace(flag, field), message));
 
 /** A name for the path definition, from the name of the file. */
 export function definitionName(file: string): string {

@@ -4,14 +4,14 @@ import { pluralise, formatNumber } from "../../format/numbers";
 import type { EventLogPreview, EventLogRejection } from "../../api/signals/event-logs";
 import { rewordForConsole } from "./messages";
 
-interface Event {
+interface PreviewEvent {
   index: number;
   customer: string;
   activity: string;
   time: string;
 }
 
-const eventColumns: Column<Event>[] = [
+const eventColumns: Column<PreviewEvent>[] = [
   { key: "customer", title: "Customer", main: true, render: ({ customer }) => customer },
   { key: "activity", title: "Activity", render: ({ activity }) => activity },
   { key: "time", title: "Time", render: ({ time }) => time },
@@ -45,7 +45,7 @@ const rejectionColumns: Column<EventLogRejection & { index: number }>[] = [
   { key: "reason", title: "Reason", main: true, render: ({ reason }) => rewordForConsole(reason) },
 ];
 
-export function Rejections({ preview, most = Infinity }: { preview: EventLogPreview; most?: number }) {
+export function RejectedRows({ preview, most = Infinity }: { preview: EventLogPreview; most?: number }) {
   const rows = preview.rejections.slice(0, most).map((row, index) => ({ ...row, index }));
   if (rows.length === 0) return null;
   const total = Number(preview.rejected);

@@ -7,12 +7,12 @@ import { pluralise, formatNumber } from "../../format/numbers";
 import { refreshAll, toApiError } from "../../api";
 import type { EventLogPreview } from "../../api/signals/event-logs";
 import style from "./log-import.module.css";
-import { Rejections } from "./preview";
-import { convertToBatches, type LogRequest, prepareDefinition, sendBatch, type Totals } from "./send";
+import { RejectedRows } from "./preview";
+import { convertToBatches, type LogRequest, prepareDefinition, sendBatch, type ImportTotals } from "./send";
 
 interface ImportState {
   phase: "running" | "stopped" | "finished";
-  totals: Totals;
+  totals: ImportTotals;
   preview?: EventLogPreview;
   /** The batches that are still to be sent, once the file has been converted. */
   batches?: Uint8Array[];
@@ -125,7 +125,7 @@ export function ImportRun({ request, back }: { request: LogRequest; back: () => 
           </div>
         </div>
       </Panel>
-      {preview && <Rejections preview={preview} />}
+      {preview && <RejectedRows preview={preview} />}
     </>
   );
 }

@@ -1,7 +1,7 @@
 // Imports a file: the server converts it, and the browser saves the titles, publishes the definition and sends the signals.
 import { fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { myName } from "../../format/me";
+import { currentUserName } from "../../format/me";
 import { call, type Signal, Signals, stream, toApiError } from "../../api";
 import {
   ConvertEventLogResponseSchema,
@@ -14,7 +14,7 @@ import { type Suppression, Suppressions } from "../../api/messaging/suppressions
 
 export type LogRequest = MessageInitShape<typeof EventLogRequestSchema> & { workspace: string; definition: string };
 
-export interface Totals {
+export interface ImportTotals {
   imported: number;
   duplicates: number;
   refused: number;
@@ -49,16 +49,16 @@ export async function convertToBatches(request: LogRequest, signal: AbortSignal)
 
 /** Signals are recorded only for the types of an active definition, so this must come first. */
 export async function prepareDefinition(workspace: string, { titles, definitionText }: EventLogPreview) {
-  const actor = myName();
+  const actor = currentUserName();
   if (titles.length > 0)
     await call(Signals.method.putTitles, { workspace, titles, onlyNew: true, actor }, undefined, TIMEOUT_MS);
   await call(Paths.method.publishDefinition, { workspace, text: definitionText, actor }, undefined, TIMEOUT_MS);
 }
 
 /** Sends one batch and adds its results to `totals`. Signals have IDs, so repeating them is safe. */
-export async function sendBatch(workspace: string, batch: Uint8Array, totals: Totals): Promise<Totals> {
+export async function sendBatch(workspace: string, batch: Uint8Array, totals: ImportTotals): Promise<ImportTotals> {
   const { signals, optOuts, suppressions } = fromBinary(ConvertEventLogResponseSchema, batch);
-  const listed = suppressions.length > 0 ? await suppress(workspace, suppressions) : undefined;
+  const listed = suppressions.length > 0 ? await sendSuppressions(workspace, suppressions) : undefined;
   const { reason } = await sendSignals(workspace, optOuts, { imported: 0, duplicates: 0, refused: 0 });
   return sendSignals(workspace, signals, {
     ...totals,
@@ -68,8 +68,8 @@ export async function sendBatch(workspace: string, batch: Uint8Array, totals: To
 }
 
 /** Entries count towards the quota of signals, so a batch may have to wait. */
-async function suppress(workspace: string, suppressions: Suppression[]) {
-  const request = { workspace, suppressions, actor: myName() || "import" };
+async function sendSuppressions(workspace: string, suppressions: Suppression[]) {
+  const request = { workspace, suppressions, actor: currentUserName() || "import" };
   for (let attempt = 1; ; attempt += 1) {
     try {
       return await call(Suppressions.method.addOptOuts, request, undefined, TIMEOUT_MS);
@@ -79,7 +79,7 @@ async function suppress(workspace: string, suppressions: Suppression[]) {
   }
 }
 
-async function sendSignals(workspace: string, signals: Signal[], totals: Totals): Promise<Totals> {
+async function sendSignals(workspace: string, signals: Signal[], totals: ImportTotals): Promise<ImportTotals> {
   const sum = { ...totals };
   let waiting = signals;
   for (let attempt = 1; waiting.length > 0; attempt += 1) {

@@ -5,7 +5,7 @@ import { formatDuration } from "../../format/times";
 import style from "./login.module.css";
 
 /** The frame of the pages that are shown without the console's navigation. */
-export function Card({ title, wide, children }: { title: string; wide?: boolean; children: ReactNode }) {
+export function LoginCard({ title, wide, children }: { title: string; wide?: boolean; children: ReactNode }) {
   useEffect(() => {
     document.title = `${title} · Sojourn`;
   }, [title]);

@@ -4,13 +4,13 @@ import { callWrite } from "../../api";
 import { Logins } from "../../api/generated/sojourn/v1/logins_pb";
 import { Button, buttonClass, Notice, TextField, useWrite } from "../../components";
 import { bindInput } from "../../components/submit";
-import { Card, LoginError } from "./card";
+import { LoginCard, LoginError } from "./card";
 
 export function ForgotPassword() {
   const [email, setEmail] = useState("");
   const { submit, busy, done, error } = useWrite(() => callWrite(Logins.method.requestReset, { email }));
   return (
-    <Card title="Reset your password">
+    <LoginCard title="Reset your password">
       {done ? (
         <Notice tone="good">
           If {email} has an account with a password, it will get a link that works for an hour.
@@ -27,6 +27,6 @@ export function ForgotPassword() {
       <a className={buttonClass({ look: "quiet" })} href="/login">
         Back to login
       </a>
-    </Card>
+    </LoginCard>
   );
 }

@@ -12,11 +12,11 @@ import { Button, buttonClass, TextField, useWrite, LoadingSkeleton } from "../..
 import { bindInput } from "../../components/submit";
 import { fieldErrors } from "../../format/api-error";
 import { formatList } from "../../format/numbers";
-import { Card, LoginError } from "./card";
+import { LoginCard, LoginError } from "./card";
 import { ProviderButtons } from "./provider";
 import { usePasswordLogin } from "./second-factor";
 
-function Form({ code, invitation }: { code: string; invitation: GetInvitationResponse }) {
+function InvitationForm({ code, invitation }: { code: string; invitation: GetInvitationResponse }) {
   const [first, reset] = [invitation.kind === "first_administrator", invitation.kind === "reset"];
   const [email, setEmail] = useState(invitation.email);
   const [name, setName] = useState(invitation.name);
@@ -40,14 +40,16 @@ function Form({ code, invitation }: { code: string; invitation: GetInvitationRes
   if (step) return step;
   if (providerOnly && !first) {
     return (
-      <Card title={reset ? "Connect your account" : "Accept your invitation"}>
+      <LoginCard title={reset ? "Connect your account" : "Accept your invitation"}>
         <p>{reset ? `Choose how ${email} will log in.` : `You are invited to ${formatList(roles)}.`}</p>
         <ProviderButtons returnTo={home} invitation={code} />
-      </Card>
+      </LoginCard>
     );
   }
   return (
-    <Card title={first ? "Create the first administrator" : reset ? "Choose a new password" : "Accept your invitation"}>
+    <LoginCard
+      title={first ? "Create the first administrator" : reset ? "Choose a new password" : "Accept your invitation"}
+    >
       {!reset && (
         <p>{first ? "This account will manage the whole cluster." : `You are invited to ${formatList(roles)}.`}</p>
       )}
@@ -85,7 +87,7 @@ function Form({ code, invitation }: { code: string; invitation: GetInvitationRes
         </Button>
       </form>
       {!first && <ProviderButtons returnTo={home} invitation={code} />}
-    </Card>
+    </LoginCard>
   );
 }
 
@@ -93,33 +95,33 @@ function AskForCode({ enter }: { enter: (code: string) => void }) {
   const [typed, setTyped] = useState("");
   const { submit } = useWrite(async () => enter(typed.trim().split("#").at(-1) ?? ""));
   return (
-    <Card title="Accept your invitation">
+    <LoginCard title="Accept your invitation">
       <form onSubmit={submit}>
         <TextField label="Invitation code" placeholder="sji_…" code required {...bindInput(typed, setTyped)} />
         <Button type="submit" look="primary">
           Continue
         </Button>
       </form>
-    </Card>
+    </LoginCard>
   );
 }
 
-export function Invitation() {
+export function InvitationPage() {
   const [code, setCode] = useState(location.hash.slice(1));
-  return code === "" ? <AskForCode enter={setCode} /> : <Lookup code={code} />;
+  return code === "" ? <AskForCode enter={setCode} /> : <InvitationLookup code={code} />;
 }
 
-function Lookup({ code }: { code: string }) {
+function InvitationLookup({ code }: { code: string }) {
   const { data, error } = useRead(People.method.getInvitation, { code }, { every: false });
-  if (data) return <Form code={code} invitation={data} />;
+  if (data) return <InvitationForm code={code} invitation={data} />;
   return (
-    <Card title={error ? "This link doesn’t work" : "Accept your invitation"}>
+    <LoginCard title={error ? "This link doesn’t work" : "Accept your invitation"}>
       {error ? <LoginError error={error} /> : <LoadingSkeleton />}
       {error && (
         <a className={buttonClass()} href="/login">
           Go to login
         </a>
       )}
-    </Card>
+    </LoginCard>
   );
 }

@@ -3,7 +3,7 @@ import { callWrite, refreshAll, useRead } from "../../api";
 import { Members, type WorkspaceInvitation } from "../../api/generated/sojourn/v1/members_pb";
 import { profileTitle } from "../../api/access/people";
 import { Button, buttonClass, useWrite, LoadingSkeleton } from "../../components";
-import { Card, LoginError } from "./card";
+import { LoginCard, LoginError } from "./card";
 
 function InvitationResponse({ invitation: { name, profile, invitedBy } }: { invitation: WorkspaceInvitation }) {
   const { run, busy, error } = useWrite(async (accept: boolean) => {
@@ -28,10 +28,10 @@ function InvitationResponse({ invitation: { name, profile, invitedBy } }: { invi
   );
 }
 
-export function Join({ email }: { email: string }) {
+export function JoinPage({ email }: { email: string }) {
   const { data, error } = useRead(Members.method.listInvitations, {}, { every: false });
   return (
-    <Card title="Your invitations">
+    <LoginCard title="Your invitations">
       <LoginError error={error} />
       {!data && !error && <LoadingSkeleton />}
       {data?.invitations.length === 0 && <p>{email} has no open invitations.</p>}
@@ -41,6 +41,6 @@ export function Join({ email }: { email: string }) {
       <a className={buttonClass({ look: "quiet" })} href="/">
         Go to the console
       </a>
-    </Card>
+    </LoginCard>
   );
 }

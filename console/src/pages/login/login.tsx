@@ -4,11 +4,11 @@ import { browserSession, People } from "../../api/access/people";
 import { refreshSession } from "../../api/access/session";
 import { Button, Notice, MutedText, TextField } from "../../components";
 import { bindInput } from "../../components/submit";
-import { Card, LoginError } from "./card";
+import { LoginCard, LoginError } from "./card";
 import { ProviderButtons } from "./provider";
 import { usePasswordLogin } from "./second-factor";
 
-export function Login({ expired }: { expired: boolean }) {
+export function LoginPage({ expired }: { expired: boolean }) {
   const [email, setEmail] = useState("");
   const [password, setPassword] = useState("");
   const options = useRead(People.method.getLoginOptions, {}, { every: false }).data;
@@ -22,7 +22,7 @@ export function Login({ expired }: { expired: boolean }) {
   });
   if (step) return step;
   return (
-    <Card title="Log in">
+    <LoginCard title="Log in">
       {expired && !error && <Notice tone="warn">Your session has ended. Log in to return to your page.</Notice>}
       {!options?.providerOnly && (
         <form onSubmit={submit}>
@@ -45,6 +45,6 @@ export function Login({ expired }: { expired: boolean }) {
       {options && !options.emailReset && !options.providerOnly && (
         <MutedText>Forgot your password? Ask an administrator to reset it.</MutedText>
       )}
-    </Card>
+    </LoginCard>
   );
 }

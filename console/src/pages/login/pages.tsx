@@ -2,10 +2,10 @@
 import { lazy } from "react";
 import { useSession } from "../../api/access/session";
 import { ForgotPassword } from "./forgot";
-import { Invitation } from "./invitation";
-import { Join } from "./join";
-import { Login } from "./login";
-import { Callback } from "./provider";
+import { InvitationPage } from "./invitation";
+import { JoinPage } from "./join";
+import { LoginPage } from "./login";
+import { ProviderCallback } from "./provider";
 import { TerminalLogin } from "./terminal";
 
 const LoginTest = lazy(() => import("./test"));
@@ -15,10 +15,10 @@ const isTest = new URLSearchParams(location.search).get("state")?.startsWith("te
 export default function LoginPages({ expired }: { expired: boolean }) {
   const { person } = useSession();
   const [, page, provider = ""] = /^\/login\/(\w+)\/?([\w-]*)$/.exec(location.pathname) ?? [];
-  if (page === "invitation") return <Invitation />;
-  if (page === "callback") return isTest ? <LoginTest provider={provider} /> : <Callback provider={provider} />;
+  if (page === "invitation") return <InvitationPage />;
+  if (page === "callback") return isTest ? <LoginTest provider={provider} /> : <ProviderCallback provider={provider} />;
   if (page === "forgot") return <ForgotPassword />;
-  if (page === "join" && person) return <Join email={person.email} />;
+  if (page === "join" && person) return <JoinPage email={person.email} />;
   if (page === "cli" && person) return <TerminalLogin email={person.email} />;
-  return <Login expired={expired && !person} />;
+  return <LoginPage expired={expired && !person} />;
 }

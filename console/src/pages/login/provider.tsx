@@ -3,7 +3,7 @@ import { callWrite, useApiQuery, useRead } from "../../api";
 import { browserSession, type LoginOption, People } from "../../api/access/people";
 import { Button, buttonClass, useWrite, LoadingSkeleton } from "../../components";
 import { type ApiError, OperationError, localRefusal } from "../../format/api-error";
-import { Card, LoginError } from "./card";
+import { LoginCard, LoginError } from "./card";
 import style from "./login.module.css";
 
 /** The state kept in session storage while the tab visits the login provider. */
@@ -15,9 +15,9 @@ interface PendingLogin {
 
 const STORAGE_KEY = "pending-login";
 
-type Destination = Omit<PendingLogin, "secret">;
+type LoginDestination = Omit<PendingLogin, "secret">;
 
-function ProviderButton({ provider, ...destination }: Destination & { provider: LoginOption }) {
+function ProviderButton({ provider, ...destination }: LoginDestination & { provider: LoginOption }) {
   const { submit, busy, error } = useWrite(async () => {
     const { url, secret } = await callWrite(People.method.beginLogin, { provider: provider.name }, 20_000);
     sessionStorage.setItem(STORAGE_KEY, JSON.stringify({ secret, ...destination } satisfies PendingLogin));
@@ -33,7 +33,7 @@ function ProviderButton({ provider, ...destination }: Destination & { provider: 
   );
 }
 
-export function ProviderButtons(destination: Destination) {
+export function ProviderButtons(destination: LoginDestination) {
   const options = useRead(People.method.getLoginOptions, {}, { every: false }).data;
   const providers = options?.providers ?? [];
   if (providers.length === 0) return null;
@@ -47,7 +47,7 @@ export function ProviderButtons(destination: Destination) {
   );
 }
 
-const failure = (detail: string): ApiError => ({ ...localRefusal(detail, ""), detail });
+const loginFailure = (detail: string): ApiError => ({ ...localRefusal(detail, ""), detail });
 
 /** Returns the failure, or null once the browser is on its way back to the console. */
 async function finishLogin(provider: string): Promise<ApiError | null> {
@@ -55,9 +55,10 @@ async function finishLogin(provider: string): Promise<ApiError | null> {
   history.replaceState(null, "", location.pathname);
   const stored = sessionStorage.getItem(STORAGE_KEY);
   sessionStorage.removeItem(STORAGE_KEY);
-  if (stored === null) return failure("This login was started in another tab or at another address. Start again here");
+  if (stored === null)
+    return loginFailure("This login was started in another tab or at another address. Start again here");
   const refused = query.get("error_description") ?? query.get("error");
-  if (refused !== null) return failure(`The provider did not log you in: ${refused}`);
+  if (refused !== null) return loginFailure(`The provider did not log you in: ${refused}`);
   const { secret, returnTo, invitation } = JSON.parse(stored) as PendingLogin;
   const [code, state] = [query.get("code") ?? "", query.get("state") ?? ""];
   try {
@@ -77,21 +78,21 @@ async function finishLogin(provider: string): Promise<ApiError | null> {
 /** A code can be redeemed only once, however often the page renders. */
 let loginInProgress: Promise<ApiError | null> | undefined;
 
-export function Callback({ provider }: { provider: string }) {
+export function ProviderCallback({ provider }: { provider: string }) {
   const error = useApiQuery(["finish-login"], () => (loginInProgress ??= finishLogin(provider)), { every: false }).data;
   if (!error) {
     return (
-      <Card title="Logging in">
+      <LoginCard title="Logging in">
         <LoadingSkeleton lines={2} />
-      </Card>
+      </LoginCard>
     );
   }
   return (
-    <Card title="Login failed">
+    <LoginCard title="Login failed">
       <LoginError error={error} />
       <a className={buttonClass()} href="/login">
         Back to login
       </a>
-    </Card>
+    </LoginCard>
   );
 }

@@ -4,12 +4,12 @@ import { callWrite } from "../../api";
 import { type AuthenticatorKey, Logins } from "../../api/generated/sojourn/v1/logins_pb";
 import type { LoginResponse } from "../../api/access/people";
 import { Button, useWrite } from "../../components";
-import { CodeField, NewKey, RecoveryCodes } from "../../components/one-time-codes";
+import { CodeField, NewAuthenticatorKey, RecoveryCodes } from "../../components/one-time-codes";
 import { bindInput } from "../../components/submit";
 import { OperationError } from "../../format/api-error";
-import { Card, LoginError } from "./card";
+import { LoginCard, LoginError } from "./card";
 
-interface Options {
+interface PasswordLoginOptions {
   email: string;
   send: (factor: { oneTimeCode: string; authenticatorKey: string }) => Promise<LoginResponse>;
   /** The address to continue at. */
@@ -19,7 +19,7 @@ interface Options {
 }
 
 /** Logs in with a password. While there is a further `step`, it replaces the form. */
-export function usePasswordLogin({ email, send, returnTo, resume }: Options) {
+export function usePasswordLogin({ email, send, returnTo, resume }: PasswordLoginOptions) {
   const [asked, setAsked] = useState<{ generated?: AuthenticatorKey; returnTo: string }>();
   const [code, setCode] = useState("");
   const [recoveryCodes, setRecoveryCodes] = useState<string[]>();
@@ -56,25 +56,25 @@ export function usePasswordLogin({ email, send, returnTo, resume }: Options) {
   let step: ReactNode;
   if (asked && recoveryCodes) {
     step = (
-      <Card title="Save your recovery codes">
+      <LoginCard title="Save your recovery codes">
         <RecoveryCodes codes={recoveryCodes} />
         <Button look="primary" onClick={() => location.replace(location.origin + asked.returnTo)}>
           Continue
         </Button>
-      </Card>
+      </LoginCard>
     );
   } else if (asked) {
     step = (
-      <Card title={asked.generated ? "Set up one-time codes" : "Enter your one-time code"}>
+      <LoginCard title={asked.generated ? "Set up one-time codes" : "Enter your one-time code"}>
         <form onSubmit={submit}>
           {asked.generated && (
             <>
               <p>Your administrator requires a one-time code at every login.</p>
-              <NewKey generated={asked.generated} />
+              <NewAuthenticatorKey generated={asked.generated} />
             </>
           )}
           <CodeField
-            ref={focus}
+            ref={focusWithoutScroll}
             hint={asked.generated ? undefined : "Use the code from your authenticator app, or a recovery code."}
             {...bindInput(code, setCode)}
           />
@@ -86,10 +86,10 @@ export function usePasswordLogin({ email, send, returnTo, resume }: Options) {
             Back
           </Button>
         </form>
-      </Card>
+      </LoginCard>
     );
   }
   return { submit, busy: busy || leaving, error, step };
 }
 
-const focus = (input: HTMLInputElement | null) => input?.focus({ preventScroll: true });
+const focusWithoutScroll = (input: HTMLInputElement | null) => input?.focus({ preventScroll: true });

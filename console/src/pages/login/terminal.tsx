@@ -3,7 +3,7 @@ import { useState } from "react";
 import { callWrite } from "../../api";
 import { People } from "../../api/access/people";
 import { Button, CopyableCommand, Notice, useWrite } from "../../components";
-import { Card, LoginError } from "./card";
+import { LoginCard, LoginError } from "./card";
 
 export function TerminalLogin({ email }: { email: string }) {
   const [code, setCode] = useState<string>();
@@ -11,7 +11,7 @@ export function TerminalLogin({ email }: { email: string }) {
     setCode((await callWrite(People.method.createLoginCode, {})).code),
   );
   return (
-    <Card title="Log in on the command line">
+    <LoginCard title="Log in on the command line">
       <p>
         Continue only if you just ran <code>sojourn login</code> yourself. The command line will act as <b>{email}</b>.
       </p>
@@ -26,6 +26,6 @@ export function TerminalLogin({ email }: { email: string }) {
           <Notice tone="warn">Paste it into your terminal within 5 minutes. Never give it to anyone else.</Notice>
         </>
       )}
-    </Card>
+    </LoginCard>
   );
 }

@@ -10,7 +10,7 @@ import {
 import { profileTitle, workspaceTitle } from "../../api/access/people";
 import { buttonClass, type Column, CopyableCommand, Notice, MutedText, Table, LoadingSkeleton } from "../../components";
 import { type ApiError, OperationError } from "../../format/api-error";
-import { Card, LoginError } from "./card";
+import { LoginCard, LoginError } from "./card";
 
 const redirectedUrl = location.href;
 const pendingTest = takePendingTest(redirectedUrl);
@@ -34,7 +34,7 @@ const claimColumns: Column<TestedClaim>[] = [
   { key: "source", title: "Source", render: ({ fromUserInfo }) => (fromUserInfo ? "User info" : "ID token") },
 ];
 
-function Report({ test }: { test: LoginTest }) {
+function LoginTestReport({ test }: { test: LoginTest }) {
   const outcome = test.hasAccount ? "succeed" : `create an account for ${test.email}`;
   const rules = test.rules.map((rule, at) => ({ ...rule, key: String(at) }));
   return (
@@ -58,12 +58,12 @@ function Report({ test }: { test: LoginTest }) {
   );
 }
 
-interface Outcome {
+interface LoginTestOutcome {
   test?: LoginTest;
   error?: ApiError;
 }
 
-async function finishTest(provider: string, secret: string): Promise<Outcome> {
+async function finishTest(provider: string, secret: string): Promise<LoginTestOutcome> {
   history.replaceState(null, "", location.pathname);
   try {
     return { test: await callWrite(LoginTests.method.finish, { provider, secret, redirectedUrl }, 30_000) };
@@ -74,33 +74,33 @@ async function finishTest(provider: string, secret: string): Promise<Outcome> {
 }
 
 /** A code can be redeemed only once, however often the page renders. */
-let testInProgress: Promise<Outcome> | undefined;
+let testInProgress: Promise<LoginTestOutcome> | undefined;
 
-function Result({ provider, secret, returnTo }: { provider: string; secret: string; returnTo: string }) {
+function LoginTestResult({ provider, secret, returnTo }: { provider: string; secret: string; returnTo: string }) {
   const outcome = useApiQuery(["login-test"], () => (testInProgress ??= finishTest(provider, secret)), {
     every: false,
   }).data;
   return (
-    <Card title={`Test login with ${provider}`} wide>
+    <LoginCard title={`Test login with ${provider}`} wide>
       {!outcome && <LoadingSkeleton lines={4} />}
       <LoginError error={outcome?.error} />
-      {outcome?.test && <Report test={outcome.test} />}
+      {outcome?.test && <LoginTestReport test={outcome.test} />}
       <a className={buttonClass()} href={returnTo}>
         Back to login providers
       </a>
-    </Card>
+    </LoginCard>
   );
 }
 
 export default function TestCallback({ provider }: { provider: string }) {
-  if (pendingTest) return <Result provider={provider} {...pendingTest} />;
+  if (pendingTest) return <LoginTestResult provider={provider} {...pendingTest} />;
   return (
-    <Card title="Finish the test login">
+    <LoginCard title="Finish the test login">
       <p>
         Paste this URL into the terminal where you ran <code>sojourn provider test</code>.
       </p>
       <CopyableCommand what="the URL">{redirectedUrl}</CopyableCommand>
       <Notice tone="warn">Never give it to anyone else. If you didn’t start this test, close the page.</Notice>
-    </Card>
+    </LoginCard>
   );
 }

@@ -15,13 +15,13 @@ export function customersRoute(
   return { ...place, view: "customers", only, at: undefined, next: undefined, path: undefined, all: undefined };
 }
 
-interface BehindProps {
+interface CustomersLinkProps {
   place: ViewProps["place"];
   of: Parameters<typeof customersRoute>[1];
   children: ReactNode;
 }
 
-export const CustomersLink = ({ place, of, children }: BehindProps) => (
+export const CustomersLink = ({ place, of, children }: CustomersLinkProps) => (
   <Link to={customersRoute(place, of)} className="plain-link" title="View customers">
     {children}
   </Link>

@@ -1,10 +1,10 @@
 // Describes the conditions that select the paths behind a number in a table, funnel, cohort or attribution report.
 import type { Condition, AxisPosition } from "../../routing";
 import { toMicros, formatDateTime } from "../../format/times";
-import { END, type ActivityNames } from "./names";
-import { Step } from "./steps";
+import { END_ACTIVITY, type ActivityNames } from "./names";
+import { PathStep } from "./steps";
 
-/** The keys that `CellWords` describes. */
+/** The keys that `CellDescription` describes. */
 export const cellKeys = [
   "cell",
   "credited",
@@ -18,7 +18,7 @@ export const cellKeys = [
 ];
 
 /** A time range in words. */
-export function Time({ span = {} }: { span?: { from?: string; to?: string } }) {
+export function TimeRangeDescription({ span = {} }: { span?: { from?: string; to?: string } }) {
   const words = (text: string) => formatDateTime(toMicros(Date.parse(text)));
   return (
     <>
@@ -37,15 +37,15 @@ const activityAxes = new Map([
   ["last", "last activity"],
 ]);
 
-function placeWords([axis, key]: AxisPosition, names: ActivityNames): string {
+function describeAxisPosition([axis, key]: AxisPosition, names: ActivityNames): string {
   const label = activityAxes.get(axis) ?? axis.replace(/^vars\./, "").replace(/^begun_/, "entry ");
   if (typeof key !== "string") return key.before === undefined ? `${label}: other` : `${label} before ${key.before}`;
   if (key === "") return `${label} is not set`;
-  if (activityAxes.has(axis)) return `${label}: ${key === END ? "none" : names.title(key)}`;
+  if (activityAxes.has(axis)) return `${label}: ${key === END_ACTIVITY ? "none" : names.title(key)}`;
   return `${label}: ${/^(begun_)?weekday$/.test(axis) ? (weekdays[Number(key) - 1] ?? key) : key}`;
 }
 
-const metrics = new Map([
+const metricPhrases = new Map([
   ["ended", "path ends there"],
   ["dropped", "dropped off there"],
   ["converted", "converted"],
@@ -54,40 +54,50 @@ const metrics = new Map([
   ["value", "has an amount"],
 ]);
 
-const depths = [
+const funnelDepthPhrases = [
   ["reached", "reached"],
   ["stopped", "got no further than"],
   ["lost", "dropped off after"],
   ["in_progress", "in progress after"],
 ] as const;
 
-export function FunnelWords({ funnel, names }: { funnel: NonNullable<Condition["funnel"]>; names: ActivityNames }) {
-  const [key, words] = depths.find(([key]) => funnel[key] !== undefined) ?? depths[0];
+export function FunnelDescription({
+  funnel,
+  names,
+}: {
+  funnel: NonNullable<Condition["funnel"]>;
+  names: ActivityNames;
+}) {
+  const [key, words] = funnelDepthPhrases.find(([key]) => funnel[key] !== undefined) ?? funnelDepthPhrases[0];
   const step = funnel.steps[(funnel[key] ?? 0) - 1] ?? [];
   return (
     <>
-      {words} <Step name={[step].flat().join(", ")} names={names} />
-      {funnel.at?.map((place) => `, ${placeWords(place, names)}`)}
+      {words} <PathStep name={[step].flat().join(", ")} names={names} />
+      {funnel.at?.map((place) => `, ${describeAxisPosition(place, names)}`)}
     </>
   );
 }
 
-function cellWords(
+function describeCell(
   { at = [], activities = [], metric = "" }: NonNullable<Condition["cell"]>,
   names: ActivityNames,
 ): string {
   const counted = [activities].flat().map(names.title).join(" or ");
-  const parts = [counted && `with ${counted}`, ...at.map((place) => placeWords(place, names)), metrics.get(metric)];
+  const parts = [
+    counted && `with ${counted}`,
+    ...at.map((place) => describeAxisPosition(place, names)),
+    metricPhrases.get(metric),
+  ];
   return parts.filter(Boolean).join(", ") || "all paths";
 }
 
-function creditWords({ channel, model }: NonNullable<Condition["credited"]>, names: ActivityNames): string {
+function describeAttribution({ channel, model }: NonNullable<Condition["credited"]>, names: ActivityNames): string {
   if (channel === undefined || channel === null) return "converted without a touch";
   const touch = model === "first_touch" ? "first touch" : model === "last_touch" ? "last touch" : "touch";
   return `converted with ${touch} ${names.title(channel)}`;
 }
 
-export function CellWords({ condition, names }: { condition: Condition; names: ActivityNames }) {
+export function CellDescription({ condition, names }: { condition: Condition; names: ActivityNames }) {
   const { cell, credited, converted, converted_at: convertedAt, exited, open, touching } = condition;
   const ranges = [
     ["active", touching],
@@ -96,8 +106,8 @@ export function CellWords({ condition, names }: { condition: Condition; names: A
   ] as const;
   return (
     <>
-      {cell && `${cellWords(cell, names)} `}
-      {credited && `${creditWords(credited, names)} `}
+      {cell && `${describeCell(cell, names)} `}
+      {credited && `${describeAttribution(credited, names)} `}
       {converted !== undefined && (converted ? "converted " : "not converted ")}
       {condition.converted_with_value && "with an amount "}
       {condition.merged !== undefined && (condition.merged ? "ended by a merge " : "not merged ")}
@@ -106,7 +116,7 @@ export function CellWords({ condition, names }: { condition: Condition; names: A
         ([words, span]) =>
           span && (
             <span key={words}>
-              {words} <Time span={span} />
+              {words} <TimeRangeDescription span={span} />
             </span>
           ),
       )}

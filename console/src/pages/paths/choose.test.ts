@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { chooseMapContents, type Log, rankActivities } from "./choose";
-import { flowsOf, narrowToFlow } from "./flows";
+import { chooseMapContents, type LogReports, rankActivities } from "./choose";
+import { detectFlows, narrowToFlow } from "./flows";
 
 /** Builds a server report from a map of paths to their counts. */
-function logOf(taken: Record<string, number>): Log {
-  const log: Log = {
+function logOf(taken: Record<string, number>): LogReports {
+  const log: LogReports = {
     summary: {
       cases: 0,
       events: 0,
@@ -114,7 +114,7 @@ test("if almost all paths are unique, the default map shows the most frequent st
 });
 
 const flowsIn = (taken: Record<string, number>) =>
-  flowsOf(rankActivities(logOf(taken))).map(({ start, activities, events }) => [
+  detectFlows(rankActivities(logOf(taken))).map(({ start, activities, events }) => [
     start,
     activities.toSorted().join(""),
     events,
@@ -133,7 +133,7 @@ test("a second entry point joins the flow that it leads to, and a lone activity 
 
 test("a flow covers only paths that stay in it, but a selected path is shown beyond it", () => {
   const ranked = rankActivities(logOf({ "x y": 50, "a b c": 40, "a b c x y": 5 }));
-  const [largest = ranked] = flowsOf(ranked).map((flow) => narrowToFlow(ranked, flow));
+  const [largest = ranked] = detectFlows(ranked).map((flow) => narrowToFlow(ranked, flow));
   expect(largest.log.summary.cases).toBe(45);
   expect(chooseMapContents(largest, { points: 14 })).toMatchObject({ activities: ["a", "b", "c"], covered: 40 });
   expect(ids(chooseMapContents(largest, { points: 14, also: ["a", "b", "c", "x", "y"] }))).toEqual([
@@ -145,7 +145,7 @@ test("a flow covers only paths that stay in it, but a selected path is shown bey
 });
 
 test("a broadcast and the responses to it are a flow of their own", () => {
-  const flows = flowsOf(rankActivities(logOf({ "a b": 50, "a b audience.enrolled opened": 40 })));
+  const flows = detectFlows(rankActivities(logOf({ "a b": 50, "a b audience.enrolled opened": 40 })));
   expect(flows).toMatchObject([
     { start: "a", activities: ["a", "b"] },
     { start: "audience.enrolled", activities: ["audience.enrolled", "opened"] },
@@ -159,15 +159,15 @@ test("opening a newsletter is not a step of another flow, but opening a confirma
     "a b email.opened": 10,
     "a b c email.opened": 10,
   };
-  expect(flowsOf(rankActivities(logOf(newsletter)))).toMatchObject([
+  expect(detectFlows(rankActivities(logOf(newsletter)))).toMatchObject([
     { activities: ["a", "b", "c"] },
     { activities: ["email.opened", "email.clicked"] },
   ]);
   const titled = rankActivities(logOf({ "a b": 100, "a Opened": 10, "a b Opened": 10 }));
-  expect(flowsOf(titled, (title) => (title === "Opened" ? "email.opened" : undefined))).toMatchObject([
+  expect(detectFlows(titled, (title) => (title === "Opened" ? "email.opened" : undefined))).toMatchObject([
     { activities: ["a", "b"] },
   ]);
-  expect(flowsOf(rankActivities(logOf({ a: 20, "a email.opened b": 50 })))).toMatchObject([
+  expect(detectFlows(rankActivities(logOf({ a: 20, "a email.opened b": 50 })))).toMatchObject([
     { activities: ["a", "email.opened", "b"] },
   ]);
 });

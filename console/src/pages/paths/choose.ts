@@ -1,7 +1,10 @@
 // Chooses the activities and arrows that the map shows: the most frequent ones, plus any needed to reach them.
 import type { Edge, Reports, Variant } from "../../api/path-reports";
 
-export type Log = Pick<Reports, "summary" | "activities" | "start_activities" | "end_activities" | "dfg" | "variants">;
+export type LogReports = Pick<
+  Reports,
+  "summary" | "activities" | "start_activities" | "end_activities" | "dfg" | "variants"
+>;
 
 export const arrowId = (from: string, to: string) => `${from}\n${to}`;
 
@@ -43,7 +46,7 @@ function widestPathPredecessors(
 }
 
 export interface RankedLog {
-  log: Log;
+  log: LogReports;
   /**
    * All activities, each listed after those through which it is reached, so that any prefix is reachable from a start.
    */
@@ -54,7 +57,7 @@ export interface RankedLog {
   before: ReadonlyMap<string, string>;
 }
 
-function positions(variants: readonly Variant[]): Map<string, number> {
+function activityPositions(variants: readonly Variant[]): Map<string, number> {
   const sums = new Map<string, [sum: number, count: number]>();
   for (const { path, count } of variants) {
     for (const name of new Set(path)) {
@@ -65,9 +68,9 @@ function positions(variants: readonly Variant[]): Map<string, number> {
   return new Map([...sums].map(([name, [sum, count]]) => [name, sum / count]));
 }
 
-export function rankActivities(log: Log): RankedLog {
+export function rankActivities(log: LogReports): RankedLog {
   const before = widestPathPredecessors(Object.entries(log.start_activities), log.dfg);
-  const early = positions(log.variants.top);
+  const early = activityPositions(log.variants.top);
   const at = (name: string) => early.get(name) ?? Number.MAX_SAFE_INTEGER;
   const frequent = Object.entries(log.activities)
     .toSorted(([a, one], [b, other]) => other.cases - one.cases || at(a) - at(b) || (a < b ? -1 : 1))

@@ -8,16 +8,16 @@ import { Journeys, useRead } from "../../api";
 import type { Comparison } from "../../api/path-reports";
 import { usePathReports } from "../../api/analytics/paths";
 import { CustomersLink } from "./behind";
-import { AddCondition, ConditionDescription } from "./conditions";
-import { END } from "./names";
+import { AddConditionMenu, ConditionDescription } from "./conditions";
+import { END_ACTIVITY } from "./names";
 import style from "./paths.module.css";
-import { StepPair, Step } from "./steps";
+import { StepPair, PathStep } from "./steps";
 import type { ViewProps } from "./view";
 
 /** One value for each group. */
 type GroupPair<T = number> = readonly [first: T, second: T];
 
-interface Difference {
+interface MetricDifference {
   key: string;
   what: ReactNode;
   /** The label as plain text, for exported files. */
@@ -32,8 +32,11 @@ interface Difference {
 }
 
 /** All compared metrics, with the largest differences first and the insignificant ones last. */
-function differences({ duration, goal, activities, follows }: Comparison, names: ViewProps["names"]): Difference[] {
-  const all: Difference[] = [
+function rankDifferences(
+  { duration, goal, activities, follows }: Comparison,
+  names: ViewProps["names"],
+): MetricDifference[] {
+  const all: MetricDifference[] = [
     {
       key: "duration",
       what: "Median duration",
@@ -46,7 +49,7 @@ function differences({ duration, goal, activities, follows }: Comparison, names:
       key: `has ${activity}`,
       what: (
         <>
-          Reached <Step name={activity} names={names} />
+          Reached <PathStep name={activity} names={names} />
         </>
       ),
       description: `Reached ${activity}`,
@@ -56,13 +59,13 @@ function differences({ duration, goal, activities, follows }: Comparison, names:
       of: { has: activity },
     })),
     ...follows.flatMap(({ from, to, cases, share, share_differs, median, wait_differs }) => {
-      const last = to === END;
+      const last = to === END_ACTIVITY;
       const of: Condition = last ? { ends: from } : { directly: [from, to] };
-      const next: Difference = {
+      const next: MetricDifference = {
         key: `next ${from}\n${to}`,
         what: last ? (
           <>
-            Ended at <Step name={from} names={names} />
+            Ended at <PathStep name={from} names={names} />
           </>
         ) : (
           <StepPair from={from} to={to} names={names} />
@@ -74,7 +77,7 @@ function differences({ duration, goal, activities, follows }: Comparison, names:
         of,
       };
       if (last) return [next];
-      const wait: Difference = {
+      const wait: MetricDifference = {
         key: `wait ${from}\n${to}`,
         what: (
           <>
@@ -101,7 +104,7 @@ function differences({ duration, goal, activities, follows }: Comparison, names:
       cases: goal.cases,
     });
   }
-  const apart = ({ figures: [a, b], times }: Difference) => {
+  const apart = ({ figures: [a, b], times }: MetricDifference) => {
     if (!times) return Math.abs((a ?? 0) - (b ?? 0));
     const [less, more] = [a ?? 0, b ?? 0].toSorted((one, other) => one - other);
     return more ? 1 - (less ?? 0) / more : 0;
@@ -109,7 +112,7 @@ function differences({ duration, goal, activities, follows }: Comparison, names:
   return all.toSorted((a, b) => Number(b.differs) - Number(a.differs) || apart(b) - apart(a));
 }
 
-function Group({
+function GroupEditor({
   label,
   empty,
   texts,
@@ -133,7 +136,7 @@ function Group({
         </Chip>
       ))}
       {texts.length === 0 && <Chip>{empty}</Chip>}
-      <AddCondition
+      <AddConditionMenu
         label={`${label}: add filter`}
         names={names}
         activities={ranked.activities}
@@ -148,15 +151,15 @@ function Group({
 const formatMetric = (figure: number | null | undefined, times: boolean | undefined) =>
   typeof figure !== "number" ? "–" : times ? formatDuration(figure) : formatPercent(figure, 1);
 
-function Differences({ compared, ...props }: ViewProps & { compared: Comparison }) {
+function GroupDifferences({ compared, ...props }: ViewProps & { compared: Comparison }) {
   const { place, names, change } = props;
   const group = parseGroup(place.group).filter((one) => typeof one === "object");
   const second = parseGroup(place.with);
   const sides = [group, second.length > 0 ? second : [complementOf(group)]] as const;
-  const all = differences(compared, names);
+  const all = rankDifferences(compared, names);
   const sure = all.filter(({ differs }) => differs);
   const rows = place.all ? all : sure;
-  const side = (index: 0 | 1, title: string): Column<Difference> => ({
+  const side = (index: 0 | 1, title: string): Column<MetricDifference> => ({
     key: String(index),
     title,
     number: true,
@@ -179,7 +182,7 @@ function Differences({ compared, ...props }: ViewProps & { compared: Comparison 
       [`${title}: ${names.unit.toLowerCase()}`, ({ cases }) => cases?.[index]],
     ],
   });
-  const columns: Column<Difference>[] = [
+  const columns: Column<MetricDifference>[] = [
     {
       key: "what",
       title: "Metric",
@@ -191,7 +194,7 @@ function Differences({ compared, ...props }: ViewProps & { compared: Comparison 
     side(1, second.length > 0 ? "Second group" : "All others"),
   ];
   if (place.all) {
-    const word = ({ differs }: Difference) => (differs ? "yes" : "no");
+    const word = ({ differs }: MetricDifference) => (differs ? "yes" : "no");
     columns.push({ key: "sure", title: "Significant", render: word, saved: [["Significant", word]] });
   }
   const few = compared.cases.some((cases) => cases < compared.least_cases);
@@ -244,7 +247,7 @@ function Comparison(props: ViewProps) {
   );
   return (
     <ReadResult read={read} lines={8}>
-      {({ reports }) => <Differences {...props} compared={reports.compare} />}
+      {({ reports }) => <GroupDifferences {...props} compared={reports.compare} />}
     </ReadResult>
   );
 }
@@ -261,7 +264,7 @@ export function CompareView(props: ViewProps) {
   return (
     <>
       <div className={style.bar}>
-        <Group
+        <GroupEditor
           label="First group"
           empty="All customers"
           texts={group}
@@ -270,7 +273,7 @@ export function CompareView(props: ViewProps) {
           versions={versions}
           set={set("group")}
         />
-        <Group
+        <GroupEditor
           label="Second group"
           empty="All others"
           texts={second}

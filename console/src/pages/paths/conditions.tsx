@@ -3,10 +3,10 @@ import { lazy, type ReactNode, Suspense } from "react";
 import { type Condition, parseCondition, type PathsRoute } from "../../routing";
 import { useAudienceOptions } from "../../api/audiences/audience-list";
 import { Chip, Menu, type MenuItem, Picker, ScreenReaderText } from "../../components";
-import { dayKey, now } from "../../format/times";
-import { CellWords, cellKeys, FunnelWords, Time } from "./cell-words";
-import { END, type ActivityNames, START } from "./names";
-import { StepPair, Step, Steps } from "./steps";
+import { dayKey, nowMicros } from "../../format/times";
+import { CellDescription, cellKeys, FunnelDescription, TimeRangeDescription } from "./cell-words";
+import { END_ACTIVITY, type ActivityNames, START_ACTIVITY } from "./names";
+import { StepPair, PathStep, PathSteps } from "./steps";
 import type { ViewProps } from "./view";
 
 const PropertyFilters = lazy(() => import("./property-filters"));
@@ -28,13 +28,13 @@ const activityConditionLabels = {
 type ActivityConditionKey = keyof typeof activityConditionLabels;
 const activityConditionKeys = Object.keys(activityConditionLabels) as ActivityConditionKey[];
 
-function Flow({ flow, names }: { flow: NonNullable<Condition["flow"]>; names: ActivityNames }) {
+function FlowDescription({ flow, names }: { flow: NonNullable<Condition["flow"]>; names: ActivityNames }) {
   const [step, from, to] = flow.link;
   const back = flow.report === "paths_to";
-  if (to === END || to === START) {
+  if (to === END_ACTIVITY || to === START_ACTIVITY) {
     return (
       <>
-        {to === END ? "ending" : "starting"} at step {step} with <Step name={from} names={names} />
+        {to === END_ACTIVITY ? "ending" : "starting"} at step {step} with <PathStep name={from} names={names} />
       </>
     );
   }
@@ -47,7 +47,7 @@ function Flow({ flow, names }: { flow: NonNullable<Condition["flow"]>; names: Ac
 
 /** Describes a condition in words, or shows its source if there is no wording for it. */
 export function ConditionDescription({ text, names }: { text: string; names: ActivityNames }): ReactNode {
-  const span = spans.find(([value]) => value !== "" && value === text);
+  const span = entryPeriodOptions.find(([value]) => value !== "" && value === text);
   if (span) return <>{lowerFirst(span[1])}</>;
   const condition = parseCondition(text);
   if (typeof condition !== "object") return <code>{text}</code>;
@@ -64,7 +64,7 @@ export function ConditionDescription({ text, names }: { text: string; names: Act
         const activities = listOf(rest[key]);
         return activities.map((name, at) => (
           <span key={`${key} ${name}`}>
-            {at === 0 ? activityConditionLabels[key] : "or"} <Step name={name} names={names} />{" "}
+            {at === 0 ? activityConditionLabels[key] : "or"} <PathStep name={name} names={names} />{" "}
           </span>
         ));
       })}
@@ -81,10 +81,10 @@ export function ConditionDescription({ text, names }: { text: string; names: Act
       ))}
       {event && (
         <>
-          with {event.is === undefined ? "an event" : <Step name={event.is} names={names} />}{" "}
-          {event.next === END ? "as the last " : event.next && "followed by "}
-          {event.next !== undefined && event.next !== END && <Step name={event.next} names={names} />}{" "}
-          <Time span={event.at} />
+          with {event.is === undefined ? "an event" : <PathStep name={event.is} names={names} />}{" "}
+          {event.next === END_ACTIVITY ? "as the last " : event.next && "followed by "}
+          {event.next !== undefined && event.next !== END_ACTIVITY && <PathStep name={event.next} names={names} />}{" "}
+          <TimeRangeDescription span={event.at} />
         </>
       )}
       {version !== undefined && <>entered in version {version} </>}
@@ -96,23 +96,23 @@ export function ConditionDescription({ text, names }: { text: string; names: Act
       ))}
       {begun && (
         <>
-          entered <Time span={begun} />
+          entered <TimeRangeDescription span={begun} />
         </>
       )}
       {directly && <StepPair from={directly[0]} to={directly[1]} names={names} />}
       {path && (
         <>
-          exactly <Steps path={path} names={names} />
+          exactly <PathSteps path={path} names={names} />
         </>
       )}
-      {flow && <Flow flow={flow} names={names} />}
-      {funnel && <FunnelWords funnel={funnel} names={names} />}
-      <CellWords condition={condition} names={names} />
+      {flow && <FlowDescription flow={flow} names={names} />}
+      {funnel && <FunnelDescription funnel={funnel} names={names} />}
+      <CellDescription condition={condition} names={names} />
     </>
   );
 }
 
-export const spans = [
+export const entryPeriodOptions = [
   ["", "All time"],
   ["1d", "Entered in the last 24 hours"],
   ["7d", "Entered in the last 7 days"],
@@ -123,31 +123,31 @@ export const spans = [
 
 const lowerFirst = (words: string) => words.charAt(0).toLowerCase() + words.slice(1);
 
-const today = () => dayKey(now());
+const today = () => dayKey(nowMicros());
 
-type Times = Pick<PathsRoute, "since" | "until">;
+type DateBounds = Pick<PathsRoute, "since" | "until">;
 
-const entryLabels = { name: "Entry date", spans, since: "First day", until: "Last day" };
+const entryLabels = { name: "Entry date", spans: entryPeriodOptions, since: "First day", until: "Last day" };
 
 const eventLabels = {
   name: "Event date",
-  spans: spans.map(
+  spans: entryPeriodOptions.map(
     ([value, text]) => [value, value === "" ? "All events" : text.replace("Entered", "Events")] as const,
   ),
   since: "Events from",
   until: "Events until",
 };
 
-interface BegunProps {
-  place: Times;
-  change: (next: Times) => void;
+interface DateFilterProps {
+  place: DateBounds;
+  change: (next: DateBounds) => void;
   labels?: typeof eventLabels | typeof entryLabels;
 }
 
 /** The filter on event dates. */
 function EventDateFilter({ place: { during = "" }, change }: Pick<ViewProps, "place" | "change">) {
   const [since, until] = during.split("..");
-  const set = (next: Times) => {
+  const set = (next: DateBounds) => {
     const days = { since, until, ...next };
     change({ during: days.until === undefined ? days.since : `${days.since ?? ""}..${days.until}` });
   };
@@ -155,9 +155,9 @@ function EventDateFilter({ place: { during = "" }, change }: Pick<ViewProps, "pl
 }
 
 /** The filter on when paths started: a period that ends now, or an inclusive range of days. */
-export function StartDateFilter({ place, change, labels = entryLabels }: BegunProps) {
+export function StartDateFilter({ place, change, labels = entryLabels }: DateFilterProps) {
   const { since = "", until } = place;
-  const known = spans.some(([value]) => value === since) && until === undefined;
+  const known = entryPeriodOptions.some(([value]) => value === since) && until === undefined;
   const days = known ? undefined : { since, until: until ?? "" };
   return (
     <>
@@ -189,7 +189,7 @@ export function StartDateFilter({ place, change, labels = entryLabels }: BegunPr
   );
 }
 
-interface ChoosesProps {
+interface AddConditionMenuProps {
   label: string;
   names: ActivityNames;
   /** The activities that a condition can name. */
@@ -205,13 +205,21 @@ interface ChoosesProps {
 }
 
 /** A menu that adds a condition. */
-export const AddCondition = ({ label, names, activities, times, versions = [], others = [], add }: ChoosesProps) => (
+export const AddConditionMenu = ({
+  label,
+  names,
+  activities,
+  times,
+  versions = [],
+  others = [],
+  add,
+}: AddConditionMenuProps) => (
   <Menu
     label={label}
     icon="plus"
     items={[
       ...others,
-      ...(times ? spans.slice(1) : []).map(([value, text]) => ({
+      ...(times ? entryPeriodOptions.slice(1) : []).map(([value, text]) => ({
         label: lowerFirst(text),
         group: "Entry date",
         run: () => add(value),
@@ -234,12 +242,12 @@ export const AddCondition = ({ label, names, activities, times, versions = [], o
   </Menu>
 );
 
-export function Conditions({
+export function PathConditions({
   place,
   names,
   change,
   activities,
-}: Pick<ViewProps, "place" | "names" | "change"> & Pick<ChoosesProps, "activities">) {
+}: Pick<ViewProps, "place" | "names" | "change"> & Pick<AddConditionMenuProps, "activities">) {
   const { only = [], hide = [], during, audience } = place;
   const audiences = useAudienceOptions(place.workspace).map(([value, label]) => ({ value, label }));
   const hasWhere = place.where !== undefined || place.view === "figures";
@@ -288,7 +296,7 @@ export function Conditions({
             )
           }
         >
-          hidden: <Step name={name} names={names} />
+          hidden: <PathStep name={name} names={names} />
         </Chip>
       ))}
       <StartDateFilter place={place} change={change} />
@@ -301,7 +309,7 @@ export function Conditions({
           choose={(next) => change({ audience: next || undefined }, false)}
         />
       )}
-      <AddCondition
+      <AddConditionMenu
         label="Add filter"
         names={names}
         activities={activities}

@@ -2,14 +2,14 @@
 import { Link } from "../../routing";
 import { type Column, EmptyState, Panel, ReadResult, Table } from "../../components";
 import { pluralise, formatNumber } from "../../format/numbers";
-import { completeReport, unlimited } from "../../api/analytics/path-records";
+import { fetchCompleteReport, NO_ROW_LIMIT } from "../../api/analytics/path-records";
 import type { Conformance } from "../../api/path-reports";
 import { usePathReports } from "../../api/analytics/paths";
 import { useTitles } from "../../api/journeys/titles";
 import { CustomersLink } from "./behind";
 import { formatShare } from "./names";
 import style from "./paths.module.css";
-import { StepPair, Share, Step } from "./steps";
+import { StepPair, ShareBar, PathStep } from "./steps";
 import type { ViewProps } from "./view";
 
 interface Deviation {
@@ -27,7 +27,7 @@ function listDeviations({ bad_edges, bad_starts, bad_ends }: Conformance["edge_c
   ].toSorted((a, b) => b.times - a.times);
 }
 
-const conditionOf = ({ from, to }: Deviation) =>
+const deviationCondition = ({ from, to }: Deviation) =>
   from === undefined ? { begins: to ?? "" } : to === undefined ? { ends: from } : { directly: [from, to] as const };
 
 export function ConformanceView({ place, ranked, names }: ViewProps) {
@@ -35,7 +35,7 @@ export function ConformanceView({ place, ranked, names }: ViewProps) {
   const read = usePathReports(place, ["conformance"], { align_limit: 0 }, { keep: 2 });
   const allRows = async () =>
     listDeviations(
-      (await completeReport(place, "conformance", { align_limit: 0, deviations_top: unlimited })).edge_check,
+      (await fetchCompleteReport(place, "conformance", { align_limit: 0, deviations_top: NO_ROW_LIMIT })).edge_check,
     );
   const titles = useTitles(place.workspace);
   const all = ranked.log.summary.cases;
@@ -53,11 +53,11 @@ export function ConformanceView({ place, ranked, names }: ViewProps) {
             render: ({ from, to }) =>
               from === undefined ? (
                 <span className={style.then}>
-                  starts with <Step name={to ?? ""} names={names} />
+                  starts with <PathStep name={to ?? ""} names={names} />
                 </span>
               ) : to === undefined ? (
                 <span className={style.then}>
-                  ends with <Step name={from} names={names} />
+                  ends with <PathStep name={from} names={names} />
                 </span>
               ) : (
                 <StepPair from={from} to={to} names={names} />
@@ -71,7 +71,7 @@ export function ConformanceView({ place, ranked, names }: ViewProps) {
             key: "times",
             title: "Event count",
             number: true,
-            render: ({ times }) => <Share of={times / most}>{formatNumber(times)}</Share>,
+            render: ({ times }) => <ShareBar of={times / most}>{formatNumber(times)}</ShareBar>,
             saved: [["Event count", ({ times }) => times]],
           },
           {
@@ -79,7 +79,7 @@ export function ConformanceView({ place, ranked, names }: ViewProps) {
             title: "Customers",
             silent: true,
             render: (step) => (
-              <CustomersLink place={place} of={conditionOf(step)}>
+              <CustomersLink place={place} of={deviationCondition(step)}>
                 View customers
               </CustomersLink>
             ),

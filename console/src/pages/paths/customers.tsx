@@ -1,5 +1,5 @@
 // Lists paths with their customers, most recently active first.
-import { conditionsOf, Link, parseTimeRange } from "../../routing";
+import { parseFilterConditions, Link, parseTimeRange } from "../../routing";
 import { startDownload } from "../../api/customers/start-download";
 import {
   CliEquivalent,
@@ -7,7 +7,7 @@ import {
   type Column,
   EmptyState,
   Panel,
-  savedCells,
+  toExportRows,
   SaveTable,
   ReadResult,
   Table,
@@ -15,12 +15,12 @@ import {
 import { pluralise, formatNumber } from "../../format/numbers";
 import { shellQuote } from "../../format/shell";
 import { toMicros, formatDateTime, formatDuration } from "../../format/times";
-import { allCases } from "../../api/analytics/path-records";
+import { fetchAllCases } from "../../api/analytics/path-records";
 import type { Case, Reports } from "../../api/path-reports";
 import { usePathReports } from "../../api/analytics/paths";
 import { describePathCount } from "./names";
 import style from "./paths.module.css";
-import { Step } from "./steps";
+import { PathStep } from "./steps";
 import type { ViewProps } from "./view";
 
 const INITIAL_ROW_LIMIT = 100;
@@ -43,7 +43,7 @@ function cliCommand(
   }: ViewProps["place"],
   top: number,
 ): string {
-  const conditions = conditionsOf({ only, since, until });
+  const conditions = parseFilterConditions({ only, since, until });
   const filters = conditions.map(
     (one) => ` --filter ${shellQuote(typeof one === "string" ? one : JSON.stringify(one))}`,
   );
@@ -65,7 +65,7 @@ function cliCommand(
 }
 
 const formatIsoTime = (text: string | null) => text && formatDateTime(toMicros(Date.parse(text)));
-const savedTime = (text: string | null) => (text === null ? undefined : new Date(text));
+const parseOptionalDate = (text: string | null) => (text === null ? undefined : new Date(text));
 
 /** Counts paths as customers only if each customer has one. */
 function formatPathCount({ total, customers }: Reports["cases"], isJourney: boolean): string {
@@ -74,9 +74,9 @@ function formatPathCount({ total, customers }: Reports["cases"], isJourney: bool
   return total === customers ? entries : `${entries} of ${pluralise(customers, "customer")}`;
 }
 
-const pathNumber: Column<Case> = { key: "path", title: "Path no.", render: ({ path }) => formatNumber(path) };
+const pathNumberColumn: Column<Case> = { key: "path", title: "Path no.", render: ({ path }) => formatNumber(path) };
 
-function columnsOf(rows: readonly Case[], names: ViewProps["names"]): Column<Case>[] {
+function caseColumns(rows: readonly Case[], names: ViewProps["names"]): Column<Case>[] {
   const columns: Column<Case>[] = [
     {
       key: "customer",
@@ -90,12 +90,12 @@ function columnsOf(rows: readonly Case[], names: ViewProps["names"]): Column<Cas
         ["Path", ({ path }) => path],
       ],
     },
-    ...(rows.some(({ path }) => path > 1) ? [pathNumber] : []),
+    ...(rows.some(({ path }) => path > 1) ? [pathNumberColumn] : []),
     {
       key: "started",
       title: "Started",
       render: ({ first_event: at }) => formatIsoTime(at),
-      saved: [["Started (UTC)", ({ first_event: at }) => savedTime(at)]],
+      saved: [["Started (UTC)", ({ first_event: at }) => parseOptionalDate(at)]],
     },
     {
       key: "events",
@@ -107,13 +107,13 @@ function columnsOf(rows: readonly Case[], names: ViewProps["names"]): Column<Cas
     {
       key: "first",
       title: "First activity",
-      render: ({ first }) => <Step name={first} names={names} />,
+      render: ({ first }) => <PathStep name={first} names={names} />,
       saved: [["First activity", ({ first }) => first]],
     },
     {
       key: "last",
       title: "Last activity",
-      render: ({ last }) => <Step name={last} names={names} />,
+      render: ({ last }) => <PathStep name={last} names={names} />,
       saved: [["Last activity", ({ last }) => last]],
     },
     {
@@ -121,7 +121,7 @@ function columnsOf(rows: readonly Case[], names: ViewProps["names"]): Column<Cas
       title: "Last event",
       number: true,
       render: ({ last_event: at }) => formatIsoTime(at),
-      saved: [["Last event (UTC)", ({ last_event: at }) => savedTime(at)]],
+      saved: [["Last event (UTC)", ({ last_event: at }) => parseOptionalDate(at)]],
     },
     {
       key: "took",
@@ -144,8 +144,8 @@ export function CustomersView({ place, names, change }: Pick<ViewProps, "place" 
   const read = usePathReports(place, ["cases"], { cases_top: top }, { keep: 2 });
   const saved = async (total: number) => {
     await startDownload(place.workspace, "PATHS");
-    const rows = await allCases(place, total);
-    return savedCells(columnsOf(rows, names), rows);
+    const rows = await fetchAllCases(place, total);
+    return toExportRows(caseColumns(rows, names), rows);
   };
   return (
     <ReadResult read={read} lines={8}>
@@ -176,7 +176,7 @@ export function CustomersView({ place, names, change }: Pick<ViewProps, "place" 
             ) : (
               <Table
                 caption="Customers, most recently active first"
-                columns={columnsOf(cases.cases, names)}
+                columns={caseColumns(cases.cases, names)}
                 rows={cases.cases}
                 keyOf={({ case: value, identifier = "", path }) => `${identifier}\n${value}\n${path}`}
               />

@@ -5,10 +5,10 @@ import { formatNumber } from "../../format/numbers";
 import { formatDuration } from "../../format/times";
 import type { Edge } from "../../api/path-reports";
 import { CustomersLink } from "./behind";
-import { formatMeasure, valueOf } from "./measures";
-import { findVariant, formatShare, formatShortDuration, shortName } from "./names";
+import { formatMeasure, arrowMeasureValue } from "./measures";
+import { findVariant, formatShare, formatShortDuration, pathHash } from "./names";
 import style from "./paths.module.css";
-import { StepPair, Step, Steps } from "./steps";
+import { StepPair, PathStep, PathSteps } from "./steps";
 import type { ViewProps } from "./view";
 
 /** Labelled values. A value with a condition (`of`) links to the matching customers. */
@@ -39,7 +39,7 @@ const durationRows = ({ median = 0, p95 = 0, sum = 0 }: Pick<Edge, "median" | "p
   ["Total wait", formatShortDuration(sum)],
 ];
 
-function Neighbours({
+function NeighbourActivities({
   title,
   rows,
   names,
@@ -60,7 +60,7 @@ function Neighbours({
         {rows.map(([name, arrow]) => (
           <li key={name}>
             <button type="button" className={style.plain} onClick={() => select(arrow)}>
-              <Step name={name} names={names} />
+              <PathStep name={name} names={names} />
               <span>{formatMeasure(arrow, measure)}</span>
             </button>
           </li>
@@ -70,7 +70,7 @@ function Neighbours({
   );
 }
 
-function Activity({ name, place, ranked: { log }, names, change }: ViewProps & { name: string }) {
+function ActivityDetails({ name, place, ranked: { log }, names, change }: ViewProps & { name: string }) {
   const { measure = "times" } = place;
   const own = Object.hasOwn(log.activities, name) ? log.activities[name] : undefined;
   if (!own) return <p className={style.note}>Activity not found.</p>;
@@ -90,7 +90,7 @@ function Activity({ name, place, ranked: { log }, names, change }: ViewProps & {
   const near = (key: "from" | "to", other: "from" | "to") =>
     log.dfg
       .filter((arrow) => arrow[key] === name)
-      .toSorted((a, b) => valueOf(b, measure) - valueOf(a, measure))
+      .toSorted((a, b) => arrowMeasureValue(b, measure) - arrowMeasureValue(a, measure))
       .map((arrow) => [arrow[other], arrow] as const);
   return (
     <>
@@ -115,14 +115,26 @@ function Activity({ name, place, ranked: { log }, names, change }: ViewProps & {
           Hide
         </Button>
       </div>
-      <Neighbours title="Preceded by" rows={near("to", "from")} names={names} measure={measure} select={select} />
-      <Neighbours title="Followed by" rows={near("from", "to")} names={names} measure={measure} select={select} />
+      <NeighbourActivities
+        title="Preceded by"
+        rows={near("to", "from")}
+        names={names}
+        measure={measure}
+        select={select}
+      />
+      <NeighbourActivities
+        title="Followed by"
+        rows={near("from", "to")}
+        names={names}
+        measure={measure}
+        select={select}
+      />
     </>
   );
 }
 
 /** The selected path, with controls to step through the other paths. */
-function Path({ place, ranked: { log }, names, change }: ViewProps) {
+function PathDetails({ place, ranked: { log }, names, change }: ViewProps) {
   const variants = log.variants.top;
   const variant = findVariant(variants, place.path);
   if (!variant)
@@ -130,7 +142,7 @@ function Path({ place, ranked: { log }, names, change }: ViewProps) {
   const at = variants.indexOf(variant);
   const to = (index: number) => {
     const other = variants[index];
-    return other && (() => change({ path: shortName(other.path) }));
+    return other && (() => change({ path: pathHash(other.path) }));
   };
   const [before, after] = [to(at - 1), to(at + 1)];
   return (
@@ -146,7 +158,7 @@ function Path({ place, ranked: { log }, names, change }: ViewProps) {
           ["Median duration", formatDuration(variant.median)],
         ]}
       />
-      <Steps path={variant.path} names={names} />
+      <PathSteps path={variant.path} names={names} />
       <div className={style.buttons}>
         <Button small disabled={!before} onClick={before}>
           More frequent
@@ -159,7 +171,7 @@ function Path({ place, ranked: { log }, names, change }: ViewProps) {
   );
 }
 
-export function Details(props: ViewProps) {
+export function SelectionDetails(props: ViewProps) {
   const { place, ranked, names, change } = props;
   const { at, next, path } = place;
   const close = (
@@ -168,14 +180,14 @@ export function Details(props: ViewProps) {
     </Button>
   );
   if (path !== undefined) {
-    const index = ranked.log.variants.top.findIndex((variant) => shortName(variant.path) === path);
+    const index = ranked.log.variants.top.findIndex((variant) => pathHash(variant.path) === path);
     return (
       <Panel
         title={index < 0 ? "Path" : `Path ${formatNumber(index + 1)} of ${formatNumber(ranked.log.variants.total)}`}
         beside={close}
       >
         <div className={style.details}>
-          <Path {...props} />
+          <PathDetails {...props} />
         </div>
       </Panel>
     );
@@ -185,7 +197,7 @@ export function Details(props: ViewProps) {
     return (
       <Panel title={names.title(at)} beside={close}>
         <div className={style.details}>
-          <Activity {...props} name={at} />
+          <ActivityDetails {...props} name={at} />
         </div>
       </Panel>
     );

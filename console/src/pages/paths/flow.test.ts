@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { Link } from "../../api/path-reports";
-import { flowOf, IN_PROGRESS, OTHER, ENDED, layOutFlow, splitOpenPaths } from "./flow";
-import { END } from "./names";
+import { buildFlow, IN_PROGRESS_NODE, OTHER_NODE, ENDED_NODE, layOutFlow, splitOpenPaths } from "./flow";
+import { END_ACTIVITY } from "./names";
 
 const wideLimits = { columns: 9, rows: 7, share: 0.02 };
 
@@ -9,7 +9,7 @@ const wideLimits = { columns: 9, rows: 7, share: 0.02 };
 function linksOf(taken: Record<string, number>): Link[] {
   const counts = new Map<string, number>();
   for (const [text, count] of Object.entries(taken)) {
-    const path = [...text.split(" "), END];
+    const path = [...text.split(" "), END_ACTIVITY];
     for (let at = 1; at < path.length; at += 1) {
       const key = `${at}\n${path[at - 1]}\n${path[at]}`;
       counts.set(key, (counts.get(key) ?? 0) + count);
@@ -26,7 +26,7 @@ const total = (nodes: { count: number }[]) => nodes.reduce((sum, { count }) => s
 test("every column totals all customers, and each node's inflow equals its outflow", () => {
   const rare = Object.fromEntries("mnopqrstuvw".split("").map((name) => [`a b ${name} c`, 1]));
   for (const rows of [1, 3, 7]) {
-    const { columns, bands } = flowOf(linksOf({ "a b c": 60, "a c": 20, a: 5, "d a": 4, ...rare }), {
+    const { columns, bands } = buildFlow(linksOf({ "a b c": 60, "a c": 20, a: 5, "d a": 4, ...rare }), {
       ...wideLimits,
       rows,
     });
@@ -43,23 +43,23 @@ test("every column totals all customers, and each node's inflow equals its outfl
 });
 
 test("rare activities are grouped unless there is only one, and the flow stops once all paths have ended", () => {
-  const { columns } = flowOf(linksOf({ "a b": 96, "a c": 1, "a d": 1, "a e": 2 }), { ...wideLimits, rows: 1 });
+  const { columns } = buildFlow(linksOf({ "a b": 96, "a c": 1, "a d": 1, "a e": 2 }), { ...wideLimits, rows: 1 });
   expect(columns.map((nodes) => nodes.map(({ name, count }) => [name, count]))).toEqual([
     [["a", 100]],
     [
       ["b", 96],
-      [OTHER, 4],
+      [OTHER_NODE, 4],
     ],
-    [[ENDED, 100]],
+    [[ENDED_NODE, 100]],
   ]);
   expect(columns[1]?.[1]?.of?.toSorted()).toEqual(["c", "d", "e"]);
-  const alone = flowOf(linksOf({ "a b": 99, "a c": 1 }), wideLimits);
+  const alone = buildFlow(linksOf({ "a b": 99, "a c": 1 }), wideLimits);
   expect(alone.columns[1]?.map(({ name }) => name)).toEqual(["b", "c"]);
-  expect(flowOf([], wideLimits)).toEqual({ columns: [], bands: [] });
+  expect(buildFlow([], wideLimits)).toEqual({ columns: [], bands: [] });
 });
 
 test("boxes of a column do not overlap, and ribbons fill their boxes", () => {
-  const flow = flowOf(linksOf({ "a b c": 50, "a c b": 40, "a d": 9, "a e c": 1 }), wideLimits);
+  const flow = buildFlow(linksOf({ "a b c": 50, "a c b": 40, "a d": 9, "a e c": 1 }), wideLimits);
   const { boxes, ribbons, height } = layOutFlow(flow, 400, 24, 8);
   for (const { column, node, y, height: own, room } of boxes) {
     expect(y + room).toBeLessThanOrEqual(height);
@@ -74,25 +74,25 @@ test("boxes of a column do not overlap, and ribbons fill their boxes", () => {
 });
 
 test("entries that wait in a stage are in progress, not ended", () => {
-  const links: Parameters<typeof flowOf>[0] = [
+  const links: Parameters<typeof buildFlow>[0] = [
     [1, "cart", "paid", 5],
     [1, "cart", "__END__", 3],
     [2, "paid", "__END__", 5],
   ];
   const limits = { columns: 9, rows: 9, share: 0 };
-  expect(flowOf(splitOpenPaths(links, [[1, "cart", END, 3]]), limits).columns.slice(1)).toEqual([
+  expect(buildFlow(splitOpenPaths(links, [[1, "cart", END_ACTIVITY, 3]]), limits).columns.slice(1)).toEqual([
     [
       { name: "paid", count: 5 },
-      { name: IN_PROGRESS, count: 3 },
+      { name: IN_PROGRESS_NODE, count: 3 },
     ],
     [
-      { name: ENDED, count: 5 },
-      { name: IN_PROGRESS, count: 3 },
+      { name: ENDED_NODE, count: 5 },
+      { name: IN_PROGRESS_NODE, count: 3 },
     ],
   ]);
-  expect(splitOpenPaths(links, [[1, "cart", END, 2]]).slice(1, 3)).toEqual([
-    [1, "cart", END, 1],
-    [1, "cart", IN_PROGRESS, 2],
+  expect(splitOpenPaths(links, [[1, "cart", END_ACTIVITY, 2]]).slice(1, 3)).toEqual([
+    [1, "cart", END_ACTIVITY, 1],
+    [1, "cart", IN_PROGRESS_NODE, 2],
   ]);
-  expect(flowOf(links, limits).columns.at(-1)).toEqual([{ name: ENDED, count: 8 }]);
+  expect(buildFlow(links, limits).columns.at(-1)).toEqual([{ name: ENDED_NODE, count: 8 }]);
 });

@@ -1,20 +1,20 @@
 // Computes the columns of the flow (Sankey) diagram. Every column accounts for all customers: rare activities are
 // grouped into one node, and ended paths carry through to the last column.
 import type { Link } from "../../api/path-reports";
-import { END, START } from "./names";
+import { END_ACTIVITY, START_ACTIVITY } from "./names";
 
 /**
- * Pseudo-activities: `OTHER` groups rare activities, and `ENDED` holds paths that have ended (or, backwards, not
- * begun).
+ * Pseudo-activities: `OTHER_NODE` groups rare activities, and `ENDED_NODE` holds paths that have ended (or, backwards,
+ * not begun).
  */
-export const OTHER = "\nother";
-export const ENDED = "\nover";
+export const OTHER_NODE = "\nother";
+export const ENDED_NODE = "\nover";
 /** Paths that have not ended yet. Like ended paths, they stay until the last column. */
-export const IN_PROGRESS = "\nopen";
+export const IN_PROGRESS_NODE = "\nopen";
 
-const terminalNodes = [IN_PROGRESS, ENDED];
+const terminalNodes = [IN_PROGRESS_NODE, ENDED_NODE];
 const isTerminalNode = (name: string) => terminalNodes.includes(name);
-export const isActivity = (name: string) => name !== OTHER && !isTerminalNode(name);
+export const isActivity = (name: string) => name !== OTHER_NODE && !isTerminalNode(name);
 
 export interface FlowNode {
   name: string;
@@ -23,7 +23,7 @@ export interface FlowNode {
   of?: string[];
 }
 
-export interface Band {
+export interface FlowBand {
   /** The index of the band's source column. */
   column: number;
   from: string;
@@ -33,10 +33,10 @@ export interface Band {
 
 export interface Flow {
   columns: FlowNode[][];
-  bands: Band[];
+  bands: FlowBand[];
 }
 
-interface Limits {
+interface FlowLimits {
   columns: number;
   /** A column shows at most `rows` activities, each with at least `share` of the customers. The rest are grouped. */
   rows: number;
@@ -47,12 +47,12 @@ const addCount = (counts: Map<string, number>, name: string, count: number) =>
   counts.set(name, (counts.get(name) ?? 0) + count);
 
 /** Counts the customers at each activity in each column. The first column is counted from its outgoing links. */
-function countsOf(links: readonly Link[], columns: number): Map<string, number>[] {
+function countByColumn(links: readonly Link[], columns: number): Map<string, number>[] {
   const counts = Array.from({ length: columns }, () => new Map<string, number>());
   for (const [step, from, to, count] of links) {
     const [before, after] = [counts[step - 1], counts[step]];
     if (before && step === 1) addCount(before, from, count);
-    if (after) addCount(after, to === END || to === START ? ENDED : to, count);
+    if (after) addCount(after, to === END_ACTIVITY || to === START_ACTIVITY ? ENDED_NODE : to, count);
   }
   // Carry paths that have no further step into each later column.
   for (const [at, own] of counts.entries()) {
@@ -64,8 +64,8 @@ function countsOf(links: readonly Link[], columns: number): Map<string, number>[
   return counts;
 }
 
-/** The activities of a column to group as `OTHER`. A single rare activity is not grouped. */
-function rareActivities(counts: ReadonlyMap<string, number>, { rows, share }: Limits): Set<string> {
+/** The activities of a column to group as `OTHER_NODE`. A single rare activity is not grouped. */
+function rareActivities(counts: ReadonlyMap<string, number>, { rows, share }: FlowLimits): Set<string> {
   const all = [...counts.values()].reduce((sum, count) => sum + count, 0);
   const sorted = [...counts].filter(([name]) => !isTerminalNode(name)).toSorted(([, a], [, b]) => b - a);
   const small = sorted.filter(([, count], at) => at >= rows || count < share * all).map(([name]) => name);
@@ -74,31 +74,31 @@ function rareActivities(counts: ReadonlyMap<string, number>, { rows, share }: Li
 
 /**
  * Splits each link to the end of a path into those who have ended and those who are `open`, which leads to
- * `IN_PROGRESS`.
+ * `IN_PROGRESS_NODE`.
  */
 export function splitOpenPaths(links: readonly Link[], open: readonly Link[]): Link[] {
   const counts = new Map(open.map(([step, from, , count]) => [`${step} ${from}`, count]));
   return links.flatMap(([step, from, to, count]) => {
-    const waiting = (to === END && counts.get(`${step} ${from}`)) || 0;
+    const waiting = (to === END_ACTIVITY && counts.get(`${step} ${from}`)) || 0;
     const parts: Link[] = [
       [step, from, to, count - waiting],
-      [step, from, IN_PROGRESS, waiting],
+      [step, from, IN_PROGRESS_NODE, waiting],
     ];
     return parts.filter((part) => part[3] > 0);
   });
 }
 
-export function flowOf(links: readonly Link[], limits: Limits): Flow {
+export function buildFlow(links: readonly Link[], limits: FlowLimits): Flow {
   const known = links.reduce((most, [step]) => Math.max(most, step + 1), 0);
-  const counts = countsOf(links, Math.min(limits.columns, known));
+  const counts = countByColumn(links, Math.min(limits.columns, known));
   // Drop the columns after the first one in which no path has a step left.
   const last = counts.findIndex((own) => [...own.keys()].every(isTerminalNode));
   if (last >= 0) counts.length = last + 1;
   const others = counts.map((own) => rareActivities(own, limits));
   const nameIn = (column: number, name: string) =>
-    name === END || name === START ? ENDED : others[column]?.has(name) ? OTHER : name;
+    name === END_ACTIVITY || name === START_ACTIVITY ? ENDED_NODE : others[column]?.has(name) ? OTHER_NODE : name;
 
-  const bands = new Map<string, Band>();
+  const bands = new Map<string, FlowBand>();
   const band = (column: number, from: string, to: string, count: number) => {
     const key = `${column}\n${from}\n${to}`;
     const known = bands.get(key);
@@ -118,7 +118,7 @@ export function flowOf(links: readonly Link[], limits: Limits): Flow {
     const nodes = new Map<string, FlowNode>();
     for (const [name, count] of own) {
       const shown = nameIn(column, name);
-      const node = nodes.get(shown) ?? { name: shown, count: 0, ...(shown === OTHER && { of: [] }) };
+      const node = nodes.get(shown) ?? { name: shown, count: 0, ...(shown === OTHER_NODE && { of: [] }) };
       node.count += count;
       node.of?.push(name);
       nodes.set(shown, node);
@@ -128,10 +128,11 @@ export function flowOf(links: readonly Link[], limits: Limits): Flow {
   return { columns: sortColumns(columns, [...bands.values()]), bands: [...bands.values()] };
 }
 
-const pseudoActivityRank = (name: string) => (name === IN_PROGRESS ? 3 : name === ENDED ? 2 : name === OTHER ? 1 : 0);
+const pseudoActivityRank = (name: string) =>
+  name === IN_PROGRESS_NODE ? 3 : name === ENDED_NODE ? 2 : name === OTHER_NODE ? 1 : 0;
 
 /** Orders each column by the position of its sources, so that few bands cross. Pseudo-activities go last. */
-function sortColumns(columns: FlowNode[][], bands: readonly Band[]): FlowNode[][] {
+function sortColumns(columns: FlowNode[][], bands: readonly FlowBand[]): FlowNode[][] {
   const done: FlowNode[][] = [];
   for (const [at, nodes] of columns.entries()) {
     const before = new Map(done[at - 1]?.map(({ name }, index) => [name, index]));
@@ -152,7 +153,7 @@ function sortColumns(columns: FlowNode[][], bands: readonly Band[]): FlowNode[][
   return done;
 }
 
-export interface Box {
+export interface NodeBox {
   node: FlowNode;
   column: number;
   /** The top of the node's bar, measured from the top of the diagram. */
@@ -162,7 +163,7 @@ export interface Box {
   room: number;
 }
 
-export interface Ribbon extends Band {
+export interface Ribbon extends FlowBand {
   y0: number;
   y1: number;
   height: number;
@@ -172,7 +173,7 @@ export interface Ribbon extends Band {
 export function layOutFlow({ columns, bands }: Flow, tall: number, least: number, gap: number) {
   const all = columns[0]?.reduce((sum, { count }) => sum + count, 0) ?? 0;
   const scale = all === 0 ? 0 : tall / all;
-  const boxes: Box[] = [];
+  const boxes: NodeBox[] = [];
   let height = 0;
   for (const [column, nodes] of columns.entries()) {
     let y = 0;
@@ -187,7 +188,7 @@ export function layOutFlow({ columns, bands }: Flow, tall: number, least: number
   const at = new Map(boxes.map((box, index) => [`${box.column}\n${box.node.name}`, { ...box, index }]));
   const out = new Map<string, number>();
   const into = new Map<string, number>();
-  const order = (band: Band) => [
+  const order = (band: FlowBand) => [
     at.get(`${band.column}\n${band.from}`)?.index ?? 0,
     at.get(`${band.column + 1}\n${band.to}`)?.index ?? 0,
   ];

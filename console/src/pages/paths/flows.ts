@@ -1,13 +1,13 @@
 // Splits a map into flows: groups of activities that the same customers go through, such as buying or onboarding.
 import { connectedParts } from "../../components/drawing/network-packing";
 import { ENROLLED_SIGNAL } from "../../format/notices";
-import type { Log, RankedLog } from "./choose";
+import type { LogReports, RankedLog } from "./choose";
 
 /** The value of `flow` in the URL that shows all flows together. */
 export const ALL_FLOWS = "*";
 
 /** Two groups are one flow if this share of the smaller one's paths takes an arrow between them. */
-const JOINING_SHARE = 1 / 3;
+const FLOW_MERGE_THRESHOLD = 1 / 3;
 
 export interface Flow {
   /** The activity at which most of the flow's paths start, or else its first. */
@@ -25,8 +25,8 @@ type SignalTypeLookup = (title: string) => string | undefined;
  * follows one activity, such as a confirmation, is a step of that flow.
  */
 function isInterruption(
-  { from, to, cases }: Log["dfg"][number],
-  { activities }: Log,
+  { from, to, cases }: LogReports["dfg"][number],
+  { activities }: LogReports,
   typeOf?: SignalTypeLookup,
 ): boolean {
   const [source, target] = [typeOf?.(from) ?? from, typeOf?.(to) ?? to];
@@ -38,7 +38,7 @@ function isInterruption(
  * The flows, with the most events first. A few customers cross between almost any two flows, so an arrow alone does not
  * join them: each activity belongs with the one from which it is usually reached.
  */
-export function flowsOf({ log, activities: nodes, before }: RankedLog, typeOf?: SignalTypeLookup): Flow[] {
+export function detectFlows({ log, activities: nodes, before }: RankedLog, typeOf?: SignalTypeLookup): Flow[] {
   const steps = log.dfg.filter((arrow) => !isInterruption(arrow, log, typeOf));
   const usual = steps.filter(({ from, to }) => before.get(to) === from).map(({ from, to }) => [from, to] as const);
   const groupSize = new Map<string, number>();
@@ -48,7 +48,8 @@ export function flowsOf({ log, activities: nodes, before }: RankedLog, typeOf?: 
   }
   const busy = steps
     .filter(
-      ({ from, to, cases }) => cases >= JOINING_SHARE * Math.min(groupSize.get(from) ?? 0, groupSize.get(to) ?? 0),
+      ({ from, to, cases }) =>
+        cases >= FLOW_MERGE_THRESHOLD * Math.min(groupSize.get(from) ?? 0, groupSize.get(to) ?? 0),
     )
     .map(({ from, to }) => [from, to] as const);
   const starts = new Map(Object.entries(log.start_activities));

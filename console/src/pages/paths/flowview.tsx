@@ -8,20 +8,20 @@ import type { Link } from "../../api/path-reports";
 import { usePathReports } from "../../api/analytics/paths";
 import { customersRoute } from "./behind";
 import {
-  type Box,
+  type NodeBox,
   type Flow,
-  flowOf,
+  buildFlow,
   isActivity,
-  IN_PROGRESS,
-  ENDED,
+  IN_PROGRESS_NODE,
+  ENDED_NODE,
   layOutFlow,
   type Ribbon,
   splitOpenPaths,
 } from "./flow";
-import { END, type ActivityNames, formatShare, START } from "./names";
+import { END_ACTIVITY, type ActivityNames, formatShare, START_ACTIVITY } from "./names";
 import own from "./flow.module.css";
 import style from "./paths.module.css";
-import { Step } from "./steps";
+import { PathStep } from "./steps";
 import type { ViewProps } from "./view";
 
 const COLUMN_WIDTH = 148;
@@ -38,7 +38,7 @@ function ribbonPath({ y0, y1, height }: Ribbon, x0: number, x1: number): string 
   return `M${x0} ${a}C${middle} ${a} ${middle} ${b} ${x1} ${b}v${height}C${middle} ${b + height} ${middle} ${a + height} ${x0} ${a + height}z`;
 }
 
-interface DrawingProps {
+interface FlowDiagramProps {
   flow: Flow;
   names: ActivityNames;
   /** Paths are traced backwards, so the first column is on the right. */
@@ -48,15 +48,15 @@ interface DrawingProps {
   follow: (name: string) => void;
 }
 
-function FlowDiagram({ flow, names, back, anchored, width, follow }: DrawingProps) {
-  const [near, setNear] = useState<Box>();
+function FlowDiagram({ flow, names, back, anchored, width, follow }: FlowDiagramProps) {
+  const [near, setNear] = useState<NodeBox>();
   const { boxes, ribbons, height } = layOutFlow(flow, FLOW_HEIGHT, ONE_LINE_HEIGHT, 8);
   const count = flow.columns.length;
   const step = width / count;
   const x = (column: number) => (back ? count - 1 - column : column) * step;
   const all = flow.columns[0]?.reduce((sum, node) => sum + node.count, 0) ?? 0;
   const colour = (name: string) =>
-    isActivity(name) ? names.colour(name) : name === IN_PROGRESS ? "var(--in-progress)" : "var(--control)";
+    isActivity(name) ? names.colour(name) : name === IN_PROGRESS_NODE ? "var(--in-progress)" : "var(--control)";
   const isNear = ({ column, from, to }: Ribbon) =>
     (near?.column === column && near.node.name === from) || (near?.column === column + 1 && near.node.name === to);
   const head = (column: number) =>
@@ -73,7 +73,7 @@ function FlowDiagram({ flow, names, back, anchored, width, follow }: DrawingProp
               className={isNear(one) ? own.lit : undefined}
               style={
                 {
-                  "--own": colour(!back && (one.to === IN_PROGRESS || names.outcome(one.to)) ? one.to : one.from),
+                  "--own": colour(!back && (one.to === IN_PROGRESS_NODE || names.outcome(one.to)) ? one.to : one.from),
                 } as CSSProperties
               }
               d={ribbonPath(turned, left + BAR_WIDTH, right)}
@@ -91,7 +91,10 @@ function FlowDiagram({ flow, names, back, anchored, width, follow }: DrawingProp
       {boxes.map((box) => {
         const { node, column, y, room } = box;
         const activity = isActivity(node.name);
-        const fixed: Record<string, string> = { [IN_PROGRESS]: "In progress", [ENDED]: back ? "Not started" : "Ended" };
+        const fixed: Record<string, string> = {
+          [IN_PROGRESS_NODE]: "In progress",
+          [ENDED_NODE]: back ? "Not started" : "Ended",
+        };
         const title = activity ? names.title(node.name) : (fixed[node.name] ?? `${node.of?.length ?? 0} others`);
         const props = {
           className: own.box,
@@ -139,14 +142,14 @@ function FlowTable({
   behind: (link: Link) => WorkspaceRoute;
 }) {
   const name = (one: string) =>
-    one === END ? "path ends" : one === START ? "path starts" : <Step name={one} names={names} />;
+    one === END_ACTIVITY ? "path ends" : one === START_ACTIVITY ? "path starts" : <PathStep name={one} names={names} />;
   const columns: Column<Link>[] = [
     { key: "step", title: "Step", number: true, render: ([step]) => formatNumber(step) },
     { key: "from", title: "From", main: true, render: ([, from]) => name(from) },
     {
       key: "to",
       title: "To",
-      render: ([, , to]) => (to === IN_PROGRESS ? "in progress" : name(to)),
+      render: ([, , to]) => (to === IN_PROGRESS_NODE ? "in progress" : name(to)),
     },
     {
       key: "customers",
@@ -169,7 +172,7 @@ function FlowTable({
   );
 }
 
-const reportOf = ({ from, to, repeats }: ViewProps["place"]) =>
+const flowReportFor = ({ from, to, repeats }: ViewProps["place"]) =>
   to !== undefined ? "paths_to" : from !== undefined ? "paths_from" : repeats ? "sankey" : "sankey_collapsed";
 
 export function FlowView({ place, ranked, names, change }: ViewProps) {
@@ -177,7 +180,7 @@ export function FlowView({ place, ranked, names, change }: ViewProps) {
   const as = place.as ?? (globalThis.matchMedia?.("(max-width: 640px)").matches ? "table" : "drawing");
   const frame = useRef<HTMLDivElement>(null);
   const width = (usePane(frame)?.width ?? 0) - 32;
-  const report = reportOf(place);
+  const report = flowReportFor(place);
   const read = usePathReports(place, [report, "in_progress"], { anchor_from: from, anchor_to: to });
   const links = useMemo(() => {
     const answer = read.data?.reports[report];
@@ -186,14 +189,14 @@ export function FlowView({ place, ranked, names, change }: ViewProps) {
   }, [read.data, report]);
   const flow = useMemo(() => {
     const columns = Math.max(3, Math.floor(width / COLUMN_WIDTH));
-    return links && flowOf(links, { columns, rows: 7, share: 0.02 });
+    return links && buildFlow(links, { columns, rows: 7, share: 0.02 });
   }, [links, width]);
   const behind = ([step, a, b]: Link) => {
-    const isSplit = b === IN_PROGRESS || (b === END && Boolean(read.data?.reports.in_progress.cases));
-    const link = [step, a, b === IN_PROGRESS ? END : b] as const;
+    const isSplit = b === IN_PROGRESS_NODE || (b === END_ACTIVITY && Boolean(read.data?.reports.in_progress.cases));
+    const link = [step, a, b === IN_PROGRESS_NODE ? END_ACTIVITY : b] as const;
     return customersRoute(place, {
       flow: { report, anchor: to ?? from, link },
-      ...(isSplit && { open: b === IN_PROGRESS }),
+      ...(isSplit && { open: b === IN_PROGRESS_NODE }),
     });
   };
   const follow = (value: string) => {

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { type Log, rankActivities } from "./choose";
+import { type LogReports, rankActivities } from "./choose";
 import { moveStep, suggestSteps } from "./funnel";
 
 test("the suggested funnel uses the steps of a frequent path at which customers drop off", () => {
   const path = ["seen", "looked", "ordered", "packed", "paid"];
   const cases = [100, 99, 60, 59, 30];
-  const log: Log = {
+  const log: LogReports = {
     summary: {
       cases: 100,
       events: 348,

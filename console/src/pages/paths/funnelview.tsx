@@ -1,10 +1,10 @@
 // Path Finder's funnel, which is a funnel card with its editor.
 import type { Card } from "../../api/analytics/dashboards";
 import { Panel } from "../../components";
-import { propertiesOf } from "./analytics/cards";
+import { referencedProperties } from "./analytics/cards";
 import { FunnelFields } from "./analytics/funnel-fields";
 import { AddButton, PlaceCard } from "./analytics/place-card";
-import { cardOf } from "./analytics/places";
+import { routeToCard } from "./analytics/places";
 import { withRequiredVariables, useProperties } from "./analytics/properties";
 import { suggestSteps } from "./funnel";
 import style from "./paths.module.css";
@@ -14,11 +14,11 @@ export function FunnelView({ place: route, ranked, names, change }: ViewProps) {
   const mode = route.mode ?? (route.step || route.within ? "window" : "loose");
   const place = { ...route, mode, step: route.step ?? suggestSteps(ranked) };
   const { workspace } = place;
-  const card = cardOf("Funnel", place);
+  const card = routeToCard("Funnel", place);
   const known = { workspace, activities: ranked.activities, names, properties: useProperties(workspace, [card]) };
   const edit = (next: Partial<Card>) => {
     const { steps, window, step_windows, strict, by, split, split_at } = { ...card, ...next };
-    const variables = withRequiredVariables(card, propertiesOf(next), known.properties);
+    const variables = withRequiredVariables(card, referencedProperties(next), known.properties);
     const funnel = JSON.stringify({ steps, window, step_windows, strict, by, split, split_at, variables });
     change({ funnel, step: undefined, within: undefined, mode: undefined });
   };

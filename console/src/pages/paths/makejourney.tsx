@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { navigate } from "../../routing";
 import { ConfirmDialog, ReadResult, TextField } from "../../components";
-import { myName } from "../../format/me";
+import { currentUserName } from "../../format/me";
 import { pluralise, formatNumber } from "../../format/numbers";
 import { OperationError, localRefusal } from "../../format/api-error";
 import { callWrite, Journeys, useRead } from "../../api";
@@ -12,14 +12,14 @@ import { formatShare } from "./names";
 import style from "./paths.module.css";
 import type { ViewProps } from "./view";
 
-interface MakeJourneyProps {
+interface MakeJourneyDialogProps {
   place: ViewProps["place"];
   /** The paths to build the journey from. If empty, the most frequent ones are used. */
   paths: readonly (readonly string[])[];
   close: () => void;
 }
 
-export function MakeJourney({ place, paths, close }: MakeJourneyProps) {
+export function MakeJourneyDialog({ place, paths, close }: MakeJourneyDialogProps) {
   const { workspace, goal } = place;
   const [name, setName] = useState("");
   const read = usePathDraft(place, paths, goal === undefined ? [] : [goal]);
@@ -35,7 +35,7 @@ export function MakeJourney({ place, paths, close }: MakeJourneyProps) {
       journey: name,
       text,
       expectedRevision: 0n,
-      actor: myName(),
+      actor: currentUserName(),
     });
     if (!saved) {
       throw new OperationError(

@@ -1,41 +1,41 @@
 // The map: which activity follows which, how often, and how long it takes.
 import { useMemo, useState } from "react";
 import { ChoiceGroup, Panel, Picker } from "../../components";
-import { FullHeight } from "../../components/drawing/full-height";
-import type { Pane } from "../../components/drawing/layout";
-import { Network } from "../../components/drawing/network";
+import { FullHeightContainer } from "../../components/drawing/full-height";
+import type { PaneSize } from "../../components/drawing/layout";
+import { NetworkDiagram } from "../../components/drawing/network";
 import { useFittingSize } from "../../components/drawing/network-fit";
-import { shapeOf } from "../../components/drawing/network-layout";
+import { toNetworkShape } from "../../components/drawing/network-layout";
 import { formatNumber } from "../../format/numbers";
 import type { Edge } from "../../api/path-reports";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { chooseMapContents, type RankedLog } from "./choose";
-import { Details } from "./details";
+import { SelectionDetails } from "./details";
 import { ArrowTable } from "./arrowtable";
 import { FlowList } from "./flow-list";
-import { ALL_FLOWS, type Flow, flowsOf, narrowToFlow } from "./flows";
-import { formatMeasure, measures, valueOf, weightsOf } from "./measures";
+import { ALL_FLOWS, type Flow, detectFlows, narrowToFlow } from "./flows";
+import { formatMeasure, measureOptions, arrowMeasureValue, arrowWeights } from "./measures";
 import { findVariant } from "./names";
 import style from "./paths.module.css";
-import { Sliders } from "./sliders";
+import { MapDetailSliders } from "./sliders";
 import type { ViewProps } from "./view";
 
 /** The map opens with as many activities as fit, within these limits. */
 const MIN_ACTIVITIES = 4;
 const MAX_ACTIVITIES = 14;
 /** Activities on a smaller share of the paths are left out at first, even if they would fit. */
-const MIN_SHARE = 0.02;
+const MIN_ACTIVITY_SHARE = 0.02;
 
 /** The maps to try, from the least detailed to the most. */
 function candidateMaps(ranked: RankedLog) {
   const { log } = ranked;
   const common = ranked.activities.findLastIndex(
-    (name) => (log.activities[name]?.cases ?? 0) >= MIN_SHARE * log.summary.cases,
+    (name) => (log.activities[name]?.cases ?? 0) >= MIN_ACTIVITY_SHARE * log.summary.cases,
   );
   const most = Math.max(MIN_ACTIVITIES, Math.min(MAX_ACTIVITIES, common + 1));
   return Array.from({ length: most - MIN_ACTIVITIES + 1 }, (_, at) => {
     const { activities, arrows } = chooseMapContents(ranked, { points: MIN_ACTIVITIES + at });
-    return shapeOf(activities, arrows);
+    return toNetworkShape(activities, arrows);
   });
 }
 
@@ -49,12 +49,13 @@ function currentFlow(flows: readonly Flow[], { flow, points }: ViewProps["place"
 export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
   const { measure = "times", as = "drawing", points, arrows, at, next } = place;
   const { log } = ranked;
-  const sorted = (all: readonly Edge[]) => all.toSorted((a, b) => valueOf(b, measure) - valueOf(a, measure));
+  const sorted = (all: readonly Edge[]) =>
+    all.toSorted((a, b) => arrowMeasureValue(b, measure) - arrowMeasureValue(a, measure));
   const variant = findVariant(log.variants.top, place.path);
   const { typeOf } = useSignalTitles(place.workspace);
   // A flow with every activity leaves nothing to choose.
   const flows = useMemo(
-    () => flowsOf(ranked, typeOf).filter((one) => one.activities.length < ranked.activities.length),
+    () => detectFlows(ranked, typeOf).filter((one) => one.activities.length < ranked.activities.length),
     [ranked, typeOf],
   );
   const flow = currentFlow(flows, place, variant?.path[0] ?? at);
@@ -62,7 +63,7 @@ export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
   // Changes record the flow, so that selecting something does not switch to another.
   const change: ViewProps["change"] = (to, replace) => navigate({ flow: flow?.start ?? place.flow, ...to }, replace);
 
-  const [pane, setPane] = useState<Pane>();
+  const [pane, setPane] = useState<PaneSize>();
   const automatic = points === undefined && as === "drawing";
   const candidates = useMemo(() => (automatic ? candidateMaps(scope) : []), [automatic, scope]);
   const fit = useFittingSize(candidates, pane);
@@ -76,7 +77,7 @@ export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
     change({ at: now?.at, next: now?.next, path: undefined });
 
   const drawn = useMemo(() => {
-    const weights = weightsOf(shown.arrows, measure);
+    const weights = arrowWeights(shown.arrows, measure);
     return shown.arrows.map((arrow, index) => ({
       from: arrow.from,
       to: arrow.to,
@@ -114,8 +115,8 @@ export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
             place={place}
           />
         ) : (
-          <FullHeight className={style.map}>
-            <Network
+          <FullHeightContainer className={style.map}>
+            <NetworkDiagram
               label="Activities, and what follows them"
               nodes={nodes}
               arrows={drawn}
@@ -126,11 +127,11 @@ export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
               pending={!fit.settled}
               onResize={setPane}
             />
-          </FullHeight>
+          </FullHeightContainer>
         )}
       </Panel>
       <div className={style.beside}>
-        <Details place={place} ranked={ranked} names={names} change={change} />
+        <SelectionDetails place={place} ranked={ranked} names={names} change={change} />
         {flows.length > 0 && <FlowList flows={flows} current={flow} ranked={ranked} names={names} change={change} />}
         <Panel
           title="Display"
@@ -150,10 +151,13 @@ export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
             <Picker
               label="Metric"
               value={measure}
-              options={measures.map(([value, label]) => ({ value, label: value === "customers" ? names.unit : label }))}
+              options={measureOptions.map(([value, label]) => ({
+                value,
+                label: value === "customers" ? names.unit : label,
+              }))}
               choose={(next) => change({ measure: next === "times" ? undefined : next })}
             />
-            <Sliders ranked={scope} shown={shown} inFlow={flow !== undefined} change={change} />
+            <MapDetailSliders ranked={scope} shown={shown} inFlow={flow !== undefined} change={change} />
           </div>
         </Panel>
         {!chosen && !variant && <p className={style.note}>Select an activity or an arrow to see its metrics.</p>}

@@ -4,7 +4,7 @@ import { formatNumber } from "../../format/numbers";
 import type { Edge } from "../../api/path-reports";
 import { formatShortDuration } from "./names";
 
-export const measures: readonly (readonly [PathMeasure, string])[] = [
+export const measureOptions: readonly (readonly [PathMeasure, string])[] = [
   ["times", "Event count"],
   ["customers", "Customers"],
   ["median", "Median wait"],
@@ -12,17 +12,19 @@ export const measures: readonly (readonly [PathMeasure, string])[] = [
   ["sum", "Total wait"],
 ];
 
-export function valueOf(arrow: Edge, measure: PathMeasure): number {
+export function arrowMeasureValue(arrow: Edge, measure: PathMeasure): number {
   if (measure === "times") return arrow.n;
   if (measure === "customers") return arrow.cases;
   return arrow[measure] ?? 0;
 }
 
 export const formatMeasure = (arrow: Edge, measure: PathMeasure): string =>
-  (measure === "times" || measure === "customers" ? formatNumber : formatShortDuration)(valueOf(arrow, measure));
+  (measure === "times" || measure === "customers" ? formatNumber : formatShortDuration)(
+    arrowMeasureValue(arrow, measure),
+  );
 
 /** Arrow weights from 0 to 1. The square root keeps small values distinguishable. */
-export function weightsOf(arrows: readonly Edge[], measure: PathMeasure): number[] {
-  const most = Math.max(...arrows.map((arrow) => valueOf(arrow, measure)), Number.MIN_VALUE);
-  return arrows.map((arrow) => Math.sqrt(valueOf(arrow, measure) / most));
+export function arrowWeights(arrows: readonly Edge[], measure: PathMeasure): number[] {
+  const most = Math.max(...arrows.map((arrow) => arrowMeasureValue(arrow, measure)), Number.MIN_VALUE);
+  return arrows.map((arrow) => Math.sqrt(arrowMeasureValue(arrow, measure) / most));
 }

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { activityNames, collapseRepeats, formatShortDuration, shortName } from "./names";
+import { activityNames, collapseRepeats, formatShortDuration, pathHash } from "./names";
 
 test("titles omit only the prefix that all activity names share", () => {
   const titles = (...names: string[]) => names.map(activityNames(names).title);
@@ -16,9 +16,9 @@ test("an activity has a stable colour that differs from its neighbours'", () => 
   expect(new Set(["a", "b", "c"].map(colour)).size).toBe(3);
 });
 
-test("a path's short name is determined by its steps and their order", () => {
-  expect(shortName(["a", "b"])).toBe(shortName(["a", "b"]));
-  expect(new Set([["a", "b"], ["b", "a"], ["ab"], ["a", "b", "b"]].map(shortName)).size).toBe(4);
+test("a path's hash is determined by its steps and their order", () => {
+  expect(pathHash(["a", "b"])).toBe(pathHash(["a", "b"]));
+  expect(new Set([["a", "b"], ["b", "a"], ["ab"], ["a", "b", "b"]].map(pathHash)).size).toBe(4);
 });
 
 test("consecutive repeats collapse into one step with a count", () => {

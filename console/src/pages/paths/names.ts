@@ -1,11 +1,11 @@
 // The labels and colours of activities, shared by all views.
-import { noticeWords } from "../../format/notices";
+import { describeNoticeSignal } from "../../format/notices";
 import { formatDecimal, pluralise, formatPercent } from "../../format/numbers";
 import type { Variant } from "../../api/path-reports";
 
 /** The server's names for what comes before the first event and after the last. */
-export const START = "__START__";
-export const END = "__END__";
+export const START_ACTIVITY = "__START__";
+export const END_ACTIVITY = "__END__";
 
 /** The final steps of a journey's paths, by outcome. */
 export interface EndSteps {
@@ -28,7 +28,7 @@ export interface ActivityNames {
 }
 
 /** Ordered so that consecutive activities get contrasting hues. */
-const hues = [262, 45, 165, 325, 100, 215, 15, 135, 290, 70, 190, 350];
+const activityHues = [262, 45, 165, 325, 100, 215, 15, 135, 290, 70, 190, 350];
 /** Green and red would suggest an outcome, so other stages do without them. */
 const stageHues = [262, 70, 310, 215, 285, 95, 335, 235];
 
@@ -46,12 +46,12 @@ export function activityNames(
   const at = new Map(activities.map((name, index) => [name, index]));
   const outcome: ActivityNames["outcome"] = (name) =>
     ends?.converted.includes(name) ? "converted" : ends?.lost.includes(name) ? "lost" : undefined;
-  const palette = stages ? stageHues : hues;
+  const palette = stages ? stageHues : activityHues;
   return {
     prefix,
     outcome,
     title: (name) =>
-      stages?.get(name) ?? noticeWords(name) ?? (name.startsWith(prefix) ? name.slice(prefix.length) : name),
+      stages?.get(name) ?? describeNoticeSignal(name) ?? (name.startsWith(prefix) ? name.slice(prefix.length) : name),
     unit: stages ? "Entries" : severalPaths ? "Paths" : "Customers",
     count: (paths) =>
       stages ? pluralise(paths, "entry", "entries") : pluralise(paths, severalPaths ? "path" : "customer"),
@@ -74,14 +74,14 @@ export const describePathCount = ({ cases, customers }: { cases: number; custome
     : `${pluralise(cases, "path")} of ${pluralise(customers, "customer")}`;
 
 /** A short, stable hash that identifies a path in URLs. */
-export function shortName(path: readonly string[]): string {
+export function pathHash(path: readonly string[]): string {
   let hash = 0x811c9dc5;
   for (const unit of path.join("\n")) hash = Math.imul(hash ^ (unit.codePointAt(0) ?? 0), 0x01000193);
   return (hash >>> 0).toString(36);
 }
 
 export const findVariant = (variants: readonly Variant[], short: string | undefined): Variant | undefined =>
-  short === undefined ? undefined : variants.find(({ path }) => shortName(path) === short);
+  short === undefined ? undefined : variants.find(({ path }) => pathHash(path) === short);
 
 /** Collapses consecutive repeats of a step into one entry with a count. */
 export function collapseRepeats(path: readonly string[]): { name: string; times: number }[] {
@@ -98,7 +98,7 @@ export function collapseRepeats(path: readonly string[]): { name: string; times:
 export const formatShare = (part: number, all: number): string =>
   part > 0 && part < 0.005 * all ? `< ${formatPercent(1, 100)}` : formatPercent(part, all);
 
-const units = [
+const durationUnits = [
   ["d", 86_400],
   ["h", 3_600],
   ["min", 60],
@@ -106,7 +106,7 @@ const units = [
 
 /** Formats a duration in one unit, so that it fits on an arrow: "5.6 d". */
 export function formatShortDuration(seconds: number): string {
-  const unit = units.find(([, size]) => seconds >= size * 0.95);
+  const unit = durationUnits.find(([, size]) => seconds >= size * 0.95);
   if (unit) {
     const value = seconds / unit[1];
     return `${formatDecimal(value >= 100 ? Math.round(value) : value)} ${unit[0]}`;

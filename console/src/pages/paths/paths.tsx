@@ -17,8 +17,8 @@ import { pluralise } from "../../format/numbers";
 import { formatDate, toMicros, formatDuration } from "../../format/times";
 import { type ReportsResult, usePathReports } from "../../api/analytics/paths";
 import { useSignalTitles } from "../../api/signals/signal-titles";
-import { type Log, rankActivities } from "./choose";
-import { Conditions, PropertyRows } from "./conditions";
+import { type LogReports, rankActivities } from "./choose";
+import { PathConditions, PropertyRows } from "./conditions";
 import { CustomersView } from "./customers";
 import { FlowView } from "./flowview";
 import { MapView } from "./map";
@@ -35,7 +35,7 @@ const CompareView = lazy(async () => ({ default: (await import("./compareview"))
 const ConformanceView = lazy(async () => ({ default: (await import("./conformanceview")).ConformanceView }));
 const FunnelView = lazy(async () => ({ default: (await import("./funnelview")).FunnelView }));
 const ExploreView = lazy(async () => ({ default: (await import("./analytics/explore")).ExploreView }));
-const Tabs = lazy(async () => ({ default: (await import("./analytics/tabs")).Tabs }));
+const AnalyticsTabs = lazy(async () => ({ default: (await import("./analytics/tabs")).AnalyticsTabs }));
 
 const baseReports = [
   "summary",
@@ -49,7 +49,7 @@ const baseReports = [
   "throughput",
 ] as const;
 
-const views: readonly (readonly [PathView, string])[] = [
+const viewTabs: readonly (readonly [PathView, string])[] = [
   ["map", "Map"],
   ["paths", "Paths"],
   ["flow", "Sankey"],
@@ -66,7 +66,7 @@ const PATH_LIMIT_WITH_RARE = 5_000;
 /** Percentages are unreliable below this many customers. */
 const MIN_RELIABLE_CUSTOMERS = 30;
 
-function Summary({
+function PathsSummary({
   place,
   summary,
   totals,
@@ -155,7 +155,7 @@ export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { 
   // A funnel applies the dates to its first step, so customers who started earlier count too.
   const whose = view === "funnel" && !place.during ? { ...place, since: undefined, until: undefined } : place;
   const read = usePathReports(whose, baseReports, place.all ? { variants_top: PATH_LIMIT_WITH_RARE } : {}, { keep: 2 });
-  const log: Log | undefined = read.data?.reports;
+  const log: LogReports | undefined = read.data?.reports;
   const ranked = useMemo(() => log && rankActivities(log), [log]);
   const totals = read.data?.reports.totals;
   const names = useNames(place, ranked?.activities ?? [], totals?.cases !== totals?.customers);
@@ -182,22 +182,22 @@ export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { 
           Definitions
         </Link>
       }
-      beside={read.data && !empty && <Summary place={place} {...read.data.reports} />}
+      beside={read.data && !empty && <PathsSummary place={place} {...read.data.reports} />}
     >
-      <Suspense>{view === "figures" && <Tabs place={place} />}</Suspense>
+      <Suspense>{view === "figures" && <AnalyticsTabs place={place} />}</Suspense>
       <div className={style.bar}>
         {log && !empty && view !== "figures" && (
           <ChoiceGroup
             label="View"
             value={view}
-            options={views}
+            options={viewTabs}
             choose={(next) => change({ view: next === "map" ? undefined : next }, false)}
           />
         )}
         <div className={style.controls}>
           <SourcePicker place={place} />
           {((log && !empty) || narrowed) && (
-            <Conditions place={place} names={names} change={change} activities={ranked?.activities ?? []} />
+            <PathConditions place={place} names={names} change={change} activities={ranked?.activities ?? []} />
           )}
         </div>
       </div>

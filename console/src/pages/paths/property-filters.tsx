@@ -1,8 +1,8 @@
 // Path Finder's conditions on properties, which are those of a card.
 import { type PropertyConditions, parsePropertyConditions } from "../../routing/conditions";
-import { cardOf } from "./analytics/places";
+import { routeToCard } from "./analytics/places";
 import { undeclaredProperties, useProperties } from "./analytics/properties";
-import { AddWhere, WhereRows } from "./analytics/where-fields";
+import { AddPropertyCondition, WhereRows } from "./analytics/where-fields";
 import type { ViewProps } from "./view";
 
 /** `part` is the menu that adds a condition, or the conditions themselves. */
@@ -12,11 +12,11 @@ export default function PropertyFilters({
   part,
 }: Pick<ViewProps, "place" | "change"> & { part: "menu" | "rows" }) {
   const { workspace } = place;
-  const card = cardOf("Values", { ...place, view: undefined });
+  const card = routeToCard("Values", { ...place, view: undefined });
   const where = {
     known: { workspace, properties: undeclaredProperties(useProperties(workspace, [card])) },
     value: parsePropertyConditions(place),
     set: (next?: PropertyConditions) => change({ where: next && JSON.stringify(next) }),
   };
-  return part === "menu" ? <AddWhere inToolbar {...where} /> : <WhereRows card={card} {...where} />;
+  return part === "menu" ? <AddPropertyCondition inToolbar {...where} /> : <WhereRows card={card} {...where} />;
 }

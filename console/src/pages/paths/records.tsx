@@ -4,7 +4,7 @@ import { navigate, Link, type PathsRoute, type WorkspaceRoute } from "../../rout
 import { usePathReports } from "../../api/analytics/paths";
 import { buttonClass, Explanation, Page } from "../../components";
 import { ExportLink, RecordTabs } from "../../components/record-tabs";
-import { Conditions, PropertyRows } from "./conditions";
+import { PathConditions, PropertyRows } from "./conditions";
 import { CustomersView } from "./customers";
 import style from "./paths.module.css";
 import { SourcePicker } from "./source";
@@ -37,7 +37,7 @@ export default function PathRecordsPage({ place: route }: { place: Extract<Works
       <RecordTabs current="records" />
       <div className={style.controls}>
         <SourcePicker place={route} />
-        <Conditions place={place} names={names} change={change} activities={activities} />
+        <PathConditions place={place} names={names} change={change} activities={activities} />
       </div>
       <PropertyRows place={place} change={change} />
       <CustomersView place={place} names={names} change={change} />

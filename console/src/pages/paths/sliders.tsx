@@ -40,7 +40,7 @@ function Slider({
   );
 }
 
-interface SlidersProps {
+interface MapDetailSlidersProps {
   ranked: RankedLog;
   shown: MapContents;
   /** Whether `ranked` is one flow of a larger map. */
@@ -48,7 +48,7 @@ interface SlidersProps {
   change: ViewProps["change"];
 }
 
-export function Sliders({ ranked: { activities, log }, shown, inFlow, change }: SlidersProps) {
+export function MapDetailSliders({ ranked: { activities, log }, shown, inFlow, change }: MapDetailSlidersProps) {
   const { points, least, count, most, covered } = shown;
   const all = log.summary.cases;
   const hidden = activities.length - points;

@@ -1,13 +1,13 @@
 import { useMemo } from "react";
-import { conversionSteps, Journeys, type ReportResponse, Status, statusWord, useRead } from "../../api";
+import { conversionSteps, Journeys, type ReportResponse, Status, toStatusKeyword, useRead } from "../../api";
 import { useTitles } from "../../api/journeys/titles";
 import { type EndSteps, type ActivityNames, activityNames } from "./names";
 import type { ViewProps } from "./view";
 
-function endsOf(report: ReportResponse): EndSteps {
+function toEndSteps(report: ReportResponse): EndSteps {
   const converted = conversionSteps(report);
   const ended = report.outcomes.map(({ status, stage, outcome }) =>
-    status === Status.COMPLETED ? stage : [statusWord(status), outcome].filter(Boolean).join(": "),
+    status === Status.COMPLETED ? stage : [toStatusKeyword(status), outcome].filter(Boolean).join(": "),
   );
   return { converted, lost: ended.filter((step) => !converted.includes(step)) };
 }
@@ -24,7 +24,7 @@ export function useNames(
     { workspace, journey: stages },
     { when: stages !== undefined, every: 30_000 },
   ).data;
-  const endsKey = JSON.stringify(report ? endsOf(report) : null);
+  const endsKey = JSON.stringify(report ? toEndSteps(report) : null);
   // Serialised, so that the map is laid out again only when a label changes.
   const key = JSON.stringify(
     activities.map((name) => [name, stages === undefined ? name : titles.stage(stages, name)]),

@@ -4,16 +4,16 @@ import { Link } from "../../routing";
 import { Button, type Column, Panel, Table } from "../../components";
 import { pluralise, formatNumber } from "../../format/numbers";
 import { formatDuration } from "../../format/times";
-import { completeReport, unlimited } from "../../api/analytics/path-records";
+import { fetchCompleteReport, NO_ROW_LIMIT } from "../../api/analytics/path-records";
 import type { Variant } from "../../api/path-reports";
 import { CustomersLink } from "./behind";
-import { MakeJourney } from "./makejourney";
-import { formatShare, shortName } from "./names";
+import { MakeJourneyDialog } from "./makejourney";
+import { formatShare, pathHash } from "./names";
 import style from "./paths.module.css";
-import { StepPair, Share, Step, Steps } from "./steps";
+import { StepPair, ShareBar, PathStep, PathSteps } from "./steps";
 import type { ViewProps } from "./view";
 
-interface Row extends Variant {
+interface VariantRow extends Variant {
   rank: number;
   /** Customers on this path and those above it. */
   sofar: number;
@@ -23,12 +23,12 @@ interface Row extends Variant {
 export const passesThrough = (path: readonly string[], at: string | undefined, next: string | undefined): boolean =>
   at === undefined || path.some((name, index) => name === at && (next === undefined || path[index + 1] === next));
 
-function rowsOf(variants: readonly Variant[], at: string | undefined, next: string | undefined): Row[] {
+function toVariantRows(variants: readonly Variant[], at: string | undefined, next: string | undefined): VariantRow[] {
   let sofar = 0;
   return variants
     .map((variant, index) => ({ ...variant, rank: index + 1 }))
     .filter((variant) => passesThrough(variant.path, at, next))
-    .map((variant): Row => ({ ...variant, sofar: (sofar += variant.count) }));
+    .map((variant): VariantRow => ({ ...variant, sofar: (sofar += variant.count) }));
 }
 
 export function VariantsView({ place, ranked: { log }, names, change }: ViewProps) {
@@ -37,19 +37,19 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
   const { at, next, path } = place;
   const { top, total, needed_for_80pct_cases: most, singletons } = log.variants;
   const all = log.summary.cases;
-  const rows = useMemo(() => rowsOf(top, at, next), [top, at, next]);
+  const rows = useMemo(() => toVariantRows(top, at, next), [top, at, next]);
   const allRows = async () =>
-    rowsOf((await completeReport(place, "variants", { variants_top: unlimited })).top, at, next);
+    toVariantRows((await fetchCompleteReport(place, "variants", { variants_top: NO_ROW_LIMIT })).top, at, next);
   const highest = rows[0]?.count ?? 1;
   const listed = top.reduce((sum, variant) => sum + variant.count, 0);
   // A journey is built from signal types, and the activities of other sources may not be signals.
   const signals = [place.of, place.stages, place.model, place.messages].every((part) => part === undefined);
-  const tick: Column<Row> = {
+  const tick: Column<VariantRow> = {
     key: "tick",
     title: "Select",
     silent: true,
     render: ({ path, rank }) => {
-      const key = shortName(path);
+      const key = pathHash(path);
       return (
         <input
           type="checkbox"
@@ -65,7 +65,7 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
       );
     },
   };
-  const columns: Column<Row>[] = [
+  const columns: Column<VariantRow>[] = [
     ...(signals ? [tick] : []),
     {
       key: "rank",
@@ -80,11 +80,11 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
       main: true,
       render: (row) => (
         <Link
-          to={{ ...place, view: undefined, at: undefined, next: undefined, path: shortName(row.path) }}
+          to={{ ...place, view: undefined, at: undefined, next: undefined, path: pathHash(row.path) }}
           className={style.path}
           title="Show in the map"
         >
-          <Steps path={row.path} names={names} />
+          <PathSteps path={row.path} names={names} />
         </Link>
       ),
       saved: [["Path", (row) => row.path.join(" > ")]],
@@ -94,12 +94,12 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
       title: names.unit,
       number: true,
       render: ({ count, path }) => (
-        <Share of={count / highest}>
+        <ShareBar of={count / highest}>
           <CustomersLink place={place} of={{ path }}>
             {formatNumber(count)}
           </CustomersLink>{" "}
           <small>{formatShare(count, all)}</small>
-        </Share>
+        </ShareBar>
       ),
       saved: [[names.unit, ({ count }) => count]],
     },
@@ -123,8 +123,8 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
       ) : (
         <p className={style.note}>
           {pluralise(rows.length, "path goes", "paths go")} through{" "}
-          {next === undefined ? <Step name={at} names={names} /> : <StepPair from={at} to={next} names={names} />}, with{" "}
-          {names.count(rows.at(-1)?.sofar ?? 0)}.{" "}
+          {next === undefined ? <PathStep name={at} names={names} /> : <StepPair from={at} to={next} names={names} />},
+          with {names.count(rows.at(-1)?.sofar ?? 0)}.{" "}
           <Button small look="quiet" onClick={() => change({ at: undefined, next: undefined })}>
             Show all paths
           </Button>
@@ -139,7 +139,7 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
           </Button>
         </div>
       )}
-      {making && <MakeJourney place={place} paths={[...ticked.values()]} close={() => setMaking(false)} />}
+      {making && <MakeJourneyDialog place={place} paths={[...ticked.values()]} close={() => setMaking(false)} />}
       <Panel flush>
         <Table
           file="paths"
@@ -148,7 +148,7 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
           columns={columns}
           rows={rows}
           keyOf={({ rank }) => String(rank)}
-          chosen={(row) => path !== undefined && shortName(row.path) === path}
+          chosen={(row) => path !== undefined && pathHash(row.path) === path}
         />
       </Panel>
       {listed < all && (

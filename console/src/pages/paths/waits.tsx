@@ -7,7 +7,7 @@ import { usePathReports } from "../../api/analytics/paths";
 import { CustomersLink } from "./behind";
 import { formatShare, formatShortDuration } from "./names";
 import style from "./paths.module.css";
-import { StepPair, Share, Step } from "./steps";
+import { StepPair, ShareBar, PathStep } from "./steps";
 import type { ViewProps } from "./view";
 
 interface DropoffRow {
@@ -33,7 +33,7 @@ const dropoffRows = (dropoff: Reports["dropoff"]): DropoffRow[] =>
       lost: dropped ?? lost ?? ends,
     }));
 
-function Dropoffs({ dropoff, ...props }: ViewProps & { dropoff: Reports["dropoff"] }) {
+function DropoffsPanel({ dropoff, ...props }: ViewProps & { dropoff: Reports["dropoff"] }) {
   const { place, ranked, names, change } = props;
   const { goal } = place;
   const rows = dropoffRows(dropoff);
@@ -48,7 +48,7 @@ function Dropoffs({ dropoff, ...props }: ViewProps & { dropoff: Reports["dropoff
       main: true,
       render: ({ name }) => (
         <Link to={{ ...place, view: undefined, at: name, next: undefined, path: undefined }} className={style.path}>
-          <Step name={name} names={names} />
+          <PathStep name={name} names={names} />
         </Link>
       ),
       saved: [["Last activity", ({ name }) => name]],
@@ -58,12 +58,12 @@ function Dropoffs({ dropoff, ...props }: ViewProps & { dropoff: Reports["dropoff
       title: "Ended here",
       number: true,
       render: ({ name, ends }) => (
-        <Share of={ends / most}>
+        <ShareBar of={ends / most}>
           <CustomersLink place={place} of={{ ends: name, ...closed }}>
             {formatNumber(ends)}
           </CustomersLink>{" "}
           <small>{formatShare(ends, all)}</small>
-        </Share>
+        </ShareBar>
       ),
       saved: [["Ended here", ({ ends }) => ends]],
     },
@@ -129,7 +129,7 @@ function Dropoffs({ dropoff, ...props }: ViewProps & { dropoff: Reports["dropoff
   );
 }
 
-function Waits({
+function WaitsPanel({
   title,
   figure,
   rows,
@@ -164,7 +164,9 @@ function Waits({
       key: "wait",
       title: figure,
       number: true,
-      render: ([, , , seconds]) => <Share of={most === 0 ? 0 : seconds / most}>{formatShortDuration(seconds)}</Share>,
+      render: ([, , , seconds]) => (
+        <ShareBar of={most === 0 ? 0 : seconds / most}>{formatShortDuration(seconds)}</ShareBar>
+      ),
       saved: [[`${figure}, in seconds`, ([, , , seconds]) => seconds]],
     },
   ];
@@ -195,7 +197,7 @@ export function WaitsView(props: ViewProps) {
       {({ reports: { dropoff, bottlenecks } }) => (
         <>
           <div className={style.two}>
-            <Waits
+            <WaitsPanel
               title="Longest total wait"
               figure="Total wait"
               rows={bottlenecks.by_total_wait.slice(0, 10)}
@@ -203,7 +205,7 @@ export function WaitsView(props: ViewProps) {
               place={place}
               names={names}
             />
-            <Waits
+            <WaitsPanel
               title="Longest median wait"
               figure="Median wait"
               rows={bottlenecks.by_median_wait.slice(0, 10)}
@@ -212,7 +214,7 @@ export function WaitsView(props: ViewProps) {
               names={names}
             />
           </div>
-          <Dropoffs {...props} dropoff={dropoff} />
+          <DropoffsPanel {...props} dropoff={dropoff} />
         </>
       )}
     </ReadResult>

@@ -19,7 +19,7 @@ import {
   TextField,
   Time,
 } from "../../components";
-import { myName } from "../../format/me";
+import { currentUserName } from "../../format/me";
 import { formatList, formatNumber } from "../../format/numbers";
 import style from "./access.module.css";
 import { useScope } from "./scope";
@@ -33,10 +33,10 @@ interface DialogProps {
   close: () => void;
 }
 
-const grantsOf = ({ grants, workspace: own }: ServiceAccount) =>
+const describeGrants = ({ grants, workspace: own }: ServiceAccount) =>
   grants.map(({ profile, workspace }) => (workspace === own ? profile : `${profile} in ${workspace}`)).join(", ");
 
-function EditApplication({
+function EditApplicationDialog({
   workspace,
   account,
   created,
@@ -61,7 +61,7 @@ function EditApplication({
       certificateNames: splitList(certificates),
       disabled: account?.disabled,
     };
-    const request = { workspace, account: next, createOnly: !account, actor: myName() };
+    const request = { workspace, account: next, createOnly: !account, actor: currentUserName() };
     warn((await callWrite(Access.method.putAccount, request).finally(refreshAll)).unconfirmedNodes);
     if (!account) created(next.name);
   };
@@ -90,7 +90,7 @@ function EditApplication({
         value={profile}
         onChange={({ target }) => setProfile(target.value)}
       >
-        {account && !isSimple && <option value="">Keep {grantsOf(account) || "none"}</option>}
+        {account && !isSimple && <option value="">Keep {describeGrants(account) || "none"}</option>}
         {profiles
           .filter((one) => one.name !== "external")
           .map((one) => (
@@ -116,11 +116,11 @@ function EditApplication({
   );
 }
 
-function SwitchApplication({ workspace, account, warn, close }: DialogProps & { account: ServiceAccount }) {
+function ToggleApplicationDialog({ workspace, account, warn, close }: DialogProps & { account: ServiceAccount }) {
   const { name, disabled } = account;
   const word = disabled ? "on" : "off";
   const act = async () => {
-    const request = { workspace, account: { ...account, disabled: !disabled }, actor: myName() };
+    const request = { workspace, account: { ...account, disabled: !disabled }, actor: currentUserName() };
     warn((await callWrite(Access.method.putAccount, request).finally(refreshAll)).unconfirmedNodes);
   };
   return (
@@ -141,9 +141,14 @@ function SwitchApplication({ workspace, account, warn, close }: DialogProps & { 
   );
 }
 
-function DeleteApplication({ workspace, account: { name }, warn, close }: DialogProps & { account: ServiceAccount }) {
+function DeleteApplicationDialog({
+  workspace,
+  account: { name },
+  warn,
+  close,
+}: DialogProps & { account: ServiceAccount }) {
   const act = async () => {
-    const request = { workspace, name, actor: myName() };
+    const request = { workspace, name, actor: currentUserName() };
     warn((await callWrite(Access.method.deleteAccount, request).finally(refreshAll)).unconfirmedNodes);
   };
   return (
@@ -160,7 +165,7 @@ function DeleteApplication({ workspace, account: { name }, warn, close }: Dialog
   );
 }
 
-export default function Applications({ place }: SectionProps) {
+export default function ApplicationsSection({ place }: SectionProps) {
   const { scope: workspace, control } = useScope(place, "members.read");
   const read = useRead(Access.method.listAccounts, { workspace }, { every: 15_000 });
   const [dialog, setDialog] = useState<{ kind: "edit" | "switch" | "delete"; account?: ServiceAccount }>();
@@ -187,7 +192,7 @@ export default function Applications({ place }: SectionProps) {
         </span>
       ),
     },
-    { key: "profile", title: "Profile", render: grantsOf },
+    { key: "profile", title: "Profile", render: describeGrants },
     { key: "sources", title: "Sources", render: ({ sources }) => sources.join(", ") || <MutedText>Any</MutedText> },
     {
       key: "used",
@@ -258,9 +263,9 @@ export default function Applications({ place }: SectionProps) {
       </Panel>
       {selected && <Tokens key={selected.name} workspace={workspace} account={selected} warn={warn} />}
       <CliEquivalent>{`sojourn account list ${workspace === "*" ? "--cluster" : `--workspace ${workspace}`}`}</CliEquivalent>
-      {dialog?.kind === "edit" && <EditApplication {...props} account={dialog.account} created={select} />}
-      {dialog?.kind === "switch" && dialog.account && <SwitchApplication {...props} account={dialog.account} />}
-      {dialog?.kind === "delete" && dialog.account && <DeleteApplication {...props} account={dialog.account} />}
+      {dialog?.kind === "edit" && <EditApplicationDialog {...props} account={dialog.account} created={select} />}
+      {dialog?.kind === "switch" && dialog.account && <ToggleApplicationDialog {...props} account={dialog.account} />}
+      {dialog?.kind === "delete" && dialog.account && <DeleteApplicationDialog {...props} account={dialog.account} />}
     </>
   );
 }

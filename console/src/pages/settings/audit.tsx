@@ -21,18 +21,26 @@ import {
   usePager,
   useWrite,
 } from "../../components";
-import { download } from "../../components/csv";
+import { downloadBlob } from "../../components/csv";
 import { formatNumber } from "../../format/numbers";
-import { clockSeconds, formatDate, dayKey, formatExactTime, toMicros, now, parseDay } from "../../format/times";
+import {
+  formatTimeWithSeconds,
+  formatDate,
+  dayKey,
+  formatExactTime,
+  toMicros,
+  nowMicros,
+  parseDay,
+} from "../../format/times";
 import style from "./access.module.css";
 import { operationFilter, operationTitle } from "./operations";
 import { useScope } from "./scope";
 import type { SectionProps } from "./sections";
 
 const filterKeys = ["actor", "operation", "object", "outcome", "customer", "from", "to"] as const;
-type Filters = Partial<Record<(typeof filterKeys)[number], string>>;
+type AuditFilters = Partial<Record<(typeof filterKeys)[number], string>>;
 
-function queryOf(workspace: string, { from = "", to = "", customer, ...texts }: Filters): AuditQuery {
+function toAuditQuery(workspace: string, { from = "", to = "", customer, ...texts }: AuditFilters): AuditQuery {
   const [since, until] = [parseDay(from), parseDay(to, 1)].map((day) => day && toMicros(day));
   const isPseudonym = /^[0-9a-f]{32}$/.test(customer ?? "");
   const who = isPseudonym ? { pseudonym: customer } : { customer: customer ? parseIdentifier(customer) : undefined };
@@ -45,9 +53,9 @@ const unnamedActorLabels: Record<string, string> = {
   socket: "Local administrator",
   system: "Sojourn",
 };
-const actorOf = ({ actor, via }: AuditRow) => actor || (unnamedActorLabels[via] ?? via);
-const objectOf = ({ objectType, object, objectName }: AuditRow) => objectName || `${objectType} ${object}`.trim();
-const detailsOf = ({ detail, fields, customer, count }: AuditRow) =>
+const actorLabel = ({ actor, via }: AuditRow) => actor || (unnamedActorLabels[via] ?? via);
+const objectLabel = ({ objectType, object, objectName }: AuditRow) => objectName || `${objectType} ${object}`.trim();
+const describeDetails = ({ detail, fields, customer, count }: AuditRow) =>
   [
     detail,
     fields.join(", "),
@@ -57,7 +65,7 @@ const detailsOf = ({ detail, fields, customer, count }: AuditRow) =>
     .filter(Boolean)
     .join(" · ");
 
-function Outcome({ outcome }: { outcome: string }) {
+function AuditOutcome({ outcome }: { outcome: string }) {
   if (outcome === "ok") return null;
   return (
     <Tag tone="bad" icon="blocked">
@@ -66,16 +74,16 @@ function Outcome({ outcome }: { outcome: string }) {
   );
 }
 
-function Details({ row, close }: { row: AuditRow; close: () => void }) {
+function DetailsDialog({ row, close }: { row: AuditRow; close: () => void }) {
   const facts = [
     ["Time", formatExactTime(row.at)],
     ["Operation", row.operation],
-    ["Who", row.principal > 0n ? `${row.actor} (ID ${row.principal})` : actorOf(row)],
+    ["Who", row.principal > 0n ? `${row.actor} (ID ${row.principal})` : actorLabel(row)],
     ["Authenticated by", row.via === "anonymous" || row.via === "system" ? "" : row.via],
     ["Credential", row.credential],
     ["Address", row.address],
     ["Workspace", row.workspace],
-    ["Object", objectOf(row)],
+    ["Object", objectLabel(row)],
     ["Customer", row.customer],
     ["Outcome", row.outcome],
     ["Changed fields", row.fields.join(", ")],
@@ -103,9 +111,9 @@ function Details({ row, close }: { row: AuditRow; close: () => void }) {
   );
 }
 
-function FilterForm({ applied, apply }: { applied: Filters; apply: (filters: Filters) => void }) {
+function FilterForm({ applied, apply }: { applied: AuditFilters; apply: (filters: AuditFilters) => void }) {
   const [typed, setTyped] = useState(applied);
-  const bind = (key: keyof Filters): ComponentProps<"input"> & ComponentProps<"select"> => ({
+  const bind = (key: keyof AuditFilters): ComponentProps<"input"> & ComponentProps<"select"> => ({
     value: typed[key] ?? "",
     onChange: ({ target }: { target: { value: string } }) => setTyped({ ...typed, [key]: target.value }),
   });
@@ -139,7 +147,7 @@ function FilterForm({ applied, apply }: { applied: Filters; apply: (filters: Fil
   );
 }
 
-function Rows({ query, queryKey, filtered }: { query: AuditQuery; queryKey: string; filtered: boolean }) {
+function AuditRows({ query, queryKey, filtered }: { query: AuditQuery; queryKey: string; filtered: boolean }) {
   const pager = usePager(queryKey);
   const { token } = pager;
   const read = useApiQuery(["audit", queryKey, token], (signal) => readAuditPage(query, token, signal), {
@@ -148,7 +156,7 @@ function Rows({ query, queryKey, filtered }: { query: AuditQuery; queryKey: stri
   const [open, setOpen] = useState<AuditRow>();
   const exporting = useWrite(async () => {
     const name = query.workspace === "*" ? "cluster" : query.workspace;
-    download(`audit-${name}-${dayKey(now())}.jsonl`, await exportAudit(query));
+    downloadBlob(`audit-${name}-${dayKey(nowMicros())}.jsonl`, await exportAudit(query));
   }, toApiError);
   const columns: Column<AuditRow>[] = [
     {
@@ -156,7 +164,7 @@ function Rows({ query, queryKey, filtered }: { query: AuditQuery; queryKey: stri
       title: "Time",
       render: ({ at }) => (
         <span className={style.time} title={formatExactTime(at)}>
-          {formatDate(at)}, {clockSeconds(at)}
+          {formatDate(at)}, {formatTimeWithSeconds(at)}
         </span>
       ),
     },
@@ -165,7 +173,7 @@ function Rows({ query, queryKey, filtered }: { query: AuditQuery; queryKey: stri
       title: "Who",
       render: (row) => (
         <span className={style.cell}>
-          {actorOf(row)} <MutedText>{row.address}</MutedText>
+          {actorLabel(row)} <MutedText>{row.address}</MutedText>
         </span>
       ),
     },
@@ -175,7 +183,7 @@ function Rows({ query, queryKey, filtered }: { query: AuditQuery; queryKey: stri
       main: true,
       render: (row) => (
         <span className={style.operation}>
-          {operationTitle(row.operation)} <Outcome outcome={row.outcome} />
+          {operationTitle(row.operation)} <AuditOutcome outcome={row.outcome} />
         </span>
       ),
     },
@@ -187,7 +195,7 @@ function Rows({ query, queryKey, filtered }: { query: AuditQuery; queryKey: stri
       title: "Object",
       render: (row) => (
         <span className={style.cell}>
-          <span className={style.clamped}>{objectOf(row)}</span> <MutedText>{detailsOf(row)}</MutedText>
+          <span className={style.clamped}>{objectLabel(row)}</span> <MutedText>{describeDetails(row)}</MutedText>
         </span>
       ),
     },
@@ -237,16 +245,16 @@ function Rows({ query, queryKey, filtered }: { query: AuditQuery; queryKey: stri
           )}
         </ReadResult>
       </Panel>
-      {open && <Details row={open} close={() => setOpen(undefined)} />}
+      {open && <DetailsDialog row={open} close={() => setOpen(undefined)} />}
     </>
   );
 }
 
-export default function AuditTrail({ place }: SectionProps) {
+export default function AuditTrailSection({ place }: SectionProps) {
   const { scope, control } = useScope(place, "audit.read");
   const isFilter = ([key]: readonly [string, string]) => filterKeys.some((known) => known === key);
-  const filters: Filters = Object.fromEntries((place.rest ?? []).filter(isFilter));
-  const apply = (next: Filters) => {
+  const filters: AuditFilters = Object.fromEntries((place.rest ?? []).filter(isFilter));
+  const apply = (next: AuditFilters) => {
     const given = Object.entries(next).map(([key, value]) => [key, value.trim()] as const);
     const others = (place.rest ?? []).filter((pair) => !isFilter(pair));
     navigate({ ...place, rest: [...others, ...given.filter(([, value]) => value !== "")] }, true);
@@ -256,7 +264,7 @@ export default function AuditTrail({ place }: SectionProps) {
     <Fragment key={key}>
       {control && <div className={style.bar}>{control}</div>}
       <FilterForm applied={filters} apply={apply} />
-      <Rows query={queryOf(scope, filters)} queryKey={key} filtered={Object.keys(filters).length > 0} />
+      <AuditRows query={toAuditQuery(scope, filters)} queryKey={key} filtered={Object.keys(filters).length > 0} />
       <CliEquivalent>{`sojourn audit list ${scope === "*" ? "--all" : `--workspace ${scope}`}`}</CliEquivalent>
     </Fragment>
   );

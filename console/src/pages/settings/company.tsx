@@ -17,15 +17,23 @@ import {
   TextField,
   useWrite,
 } from "../../components";
-import { RecordingCheck } from "../../components/recording-check";
+import { RecordingCheckbox } from "../../components/recording-check";
 import { bindInput } from "../../components/submit";
 import { TimeZoneField } from "../../components/time-zone-field";
 import { fieldErrors } from "../../format/api-error";
-import { myName } from "../../format/me";
+import { currentUserName } from "../../format/me";
 import type { SectionProps } from "./sections";
 import style from "./settings.module.css";
 
-const valuesOf = ({ title, timeZone, locale, company, allowedOrigins, auditReads, recordEverything }: Workspace) => ({
+const toFormValues = ({
+  title,
+  timeZone,
+  locale,
+  company,
+  allowedOrigins,
+  auditReads,
+  recordEverything,
+}: Workspace) => ({
   title,
   timeZone,
   locale,
@@ -38,14 +46,14 @@ const valuesOf = ({ title, timeZone, locale, company, allowedOrigins, auditReads
   auditReads,
   recordEverything,
 });
-type Values = ReturnType<typeof valuesOf>;
+type FormValues = ReturnType<typeof toFormValues>;
 
-function Details({ workspace }: { workspace: Workspace }) {
+function CompanyDetails({ workspace }: { workspace: Workspace }) {
   const mayWrite = useSession().can("workspace.write", workspace.name);
   // Only edited fields are sent, so that saving does not undo a colleague's changes to the others.
-  const [edits, setEdits] = useState<Partial<Values>>({});
-  const values = { ...valuesOf(workspace), ...edits };
-  const field = (key: Exclude<keyof Values, "auditReads" | "recordEverything">) => ({
+  const [edits, setEdits] = useState<Partial<FormValues>>({});
+  const values = { ...toFormValues(workspace), ...edits };
+  const field = (key: Exclude<keyof FormValues, "auditReads" | "recordEverything">) => ({
     ...bindInput(values[key], (value) => setEdits({ ...edits, [key]: value })),
     disabled: !mayWrite,
   });
@@ -61,7 +69,7 @@ function Details({ workspace }: { workspace: Workspace }) {
       company: Object.keys(company).length > 0 ? { name, address, email, phone, website } : undefined,
       allowedOrigins: origins === undefined ? undefined : { origins: origins.split(/[\s,]+/).filter(Boolean) },
     };
-    await callWrite(Workspaces.method.update, { workspace: workspace.name, settings, actor: myName() });
+    await callWrite(Workspaces.method.update, { workspace: workspace.name, settings, actor: currentUserName() });
     await refreshAll();
     setEdits({});
   });
@@ -100,7 +108,7 @@ function Details({ workspace }: { workspace: Workspace }) {
             error={errors.origins}
             {...field("origins")}
           />
-          <RecordingCheck
+          <RecordingCheckbox
             checked={values.recordEverything}
             disabled={!mayWrite}
             set={(recordEverything) => setEdits({ ...edits, recordEverything })}
@@ -140,7 +148,7 @@ function Details({ workspace }: { workspace: Workspace }) {
 function DeleteDialog({ workspace, close }: { workspace: Workspace; close: () => void }) {
   const [typed, setTyped] = useState("");
   const remove = async () => {
-    await callWrite(Workspaces.method.delete, { workspace: workspace.name, actor: myName() });
+    await callWrite(Workspaces.method.delete, { workspace: workspace.name, actor: currentUserName() });
     await refreshAll();
   };
   return (
@@ -162,7 +170,7 @@ function DeleteDialog({ workspace, close }: { workspace: Workspace; close: () =>
   );
 }
 
-function Deletion({ workspace }: { workspace: Workspace }) {
+function WorkspaceDeletion({ workspace }: { workspace: Workspace }) {
   const [asking, setAsking] = useState(false);
   return (
     <Panel title="Delete workspace">
@@ -177,15 +185,15 @@ function Deletion({ workspace }: { workspace: Workspace }) {
   );
 }
 
-export default function Company({ workspace: name }: SectionProps) {
+export default function CompanySection({ workspace: name }: SectionProps) {
   const mayDelete = useSession().can("workspace.delete", name) && name !== defaultWorkspace;
   return (
     <ReadResult read={useWorkspace(name)}>
       {({ workspace }) =>
         workspace && (
           <>
-            <Details workspace={workspace} />
-            {mayDelete && <Deletion workspace={workspace} />}
+            <CompanyDetails workspace={workspace} />
+            {mayDelete && <WorkspaceDeletion workspace={workspace} />}
           </>
         )
       }

@@ -2,11 +2,11 @@
 import { type ReactNode, useId, useState } from "react";
 import { Button, Checkbox, IconButton, Notice, Panel, MutedText, SelectField, TextField } from "../../components";
 import { zoneName } from "../../format/times";
-import { type Cap, type QuietHours, type Unit, units } from "./policy";
+import { type FrequencyCap, type QuietHours, type PeriodUnit, periodUnits } from "./policy";
 import style from "./settings.module.css";
 
 /** The choices for how long a cap may postpone a message. The empty one is the server's default. */
-const delays = new Map([
+const postponeOptions = new Map([
   ["12h", "12 hours"],
   ["1d", "1 day"],
   ["", "3 days"],
@@ -14,7 +14,7 @@ const delays = new Map([
   ["14d", "2 weeks"],
 ]);
 
-interface NamesProps {
+interface NameCheckboxesProps {
   legend: string;
   names: readonly string[];
   chosen: readonly string[];
@@ -23,7 +23,7 @@ interface NamesProps {
   set: (chosen: string[]) => void;
 }
 
-const NameCheckboxes = ({ legend, names, chosen, locked = [], set }: NamesProps) => (
+const NameCheckboxes = ({ legend, names, chosen, locked = [], set }: NameCheckboxesProps) => (
   <fieldset className={style.names}>
     <legend>{legend}</legend>
     {names.map((name) => (
@@ -38,7 +38,7 @@ const NameCheckboxes = ({ legend, names, chosen, locked = [], set }: NamesProps)
   </fieldset>
 );
 
-interface RulesProps<T> {
+interface RuleListProps<T> {
   noun: string;
   rules: readonly T[];
   blank: T;
@@ -47,7 +47,7 @@ interface RulesProps<T> {
   children: (rule: T, edit: (part: Partial<T>) => void) => ReactNode;
 }
 
-function Rules<T extends { of: string[] }>({ noun, rules, blank, names, set, children }: RulesProps<T>) {
+function RuleList<T extends { of: string[] }>({ noun, rules, blank, names, set, children }: RuleListProps<T>) {
   return (
     <>
       {rules.map((rule, at) => {
@@ -81,9 +81,9 @@ function Rules<T extends { of: string[] }>({ noun, rules, blank, names, set, chi
   );
 }
 
-type RulePanelProps<T> = Pick<RulesProps<T>, "rules" | "names" | "set">;
+type RulePanelProps<T> = Pick<RuleListProps<T>, "rules" | "names" | "set">;
 
-export function FrequencyCaps({ rules, names, set }: RulePanelProps<Cap>) {
+export function FrequencyCaps({ rules, names, set }: RulePanelProps<FrequencyCap>) {
   return (
     <Panel title="Frequency caps">
       <div className={style.section}>
@@ -91,7 +91,7 @@ export function FrequencyCaps({ rules, names, set }: RulePanelProps<Cap>) {
           Limit how many messages one customer gets across all journeys. A message over a cap is skipped or postponed;
           it always waits if the cap is about to clear. Required messages are always sent.
         </MutedText>
-        <Rules<Cap>
+        <RuleList<FrequencyCap>
           noun="Cap"
           rules={rules}
           names={names}
@@ -119,9 +119,9 @@ export function FrequencyCaps({ rules, names, set }: RulePanelProps<Cap>) {
               <SelectField
                 label="Unit"
                 value={cap.unit}
-                onChange={({ target }) => change({ unit: target.value as Unit })}
+                onChange={({ target }) => change({ unit: target.value as PeriodUnit })}
               >
-                {Object.entries(units).map(([unit, label]) => (
+                {Object.entries(periodUnits).map(([unit, label]) => (
                   <option key={unit} value={unit}>
                     {label}
                   </option>
@@ -141,17 +141,17 @@ export function FrequencyCaps({ rules, names, set }: RulePanelProps<Cap>) {
                   value={cap.maxDelay}
                   onChange={({ target }) => change({ maxDelay: target.value })}
                 >
-                  {[...delays].map(([delay, label]) => (
+                  {[...postponeOptions].map(([delay, label]) => (
                     <option key={delay} value={delay}>
                       {label}
                     </option>
                   ))}
-                  {!delays.has(cap.maxDelay) && <option>{cap.maxDelay}</option>}
+                  {!postponeOptions.has(cap.maxDelay) && <option>{cap.maxDelay}</option>}
                 </SelectField>
               )}
             </>
           )}
-        </Rules>
+        </RuleList>
       </div>
     </Panel>
   );
@@ -166,7 +166,7 @@ export function QuietPeriods({ rules, names, set }: RulePanelProps<QuietHours>) 
           Messages wait until quiet hours end, unless they are required. A customer’s <code>time_zone</code> attribute
           overrides the default time zone.
         </MutedText>
-        <Rules<QuietHours>
+        <RuleList<QuietHours>
           noun="Quiet period"
           rules={rules}
           names={names}
@@ -199,7 +199,7 @@ export function QuietPeriods({ rules, names, set }: RulePanelProps<QuietHours>) 
               />
             </>
           )}
-        </Rules>
+        </RuleList>
         <datalist id={zones}>
           {Intl.supportedValuesOf("timeZone").map((zone) => (
             <option key={zone} value={zone} />
@@ -210,7 +210,7 @@ export function QuietPeriods({ rules, names, set }: RulePanelProps<QuietHours>) 
   );
 }
 
-export function Channels({ names, chosen, locked, set }: Omit<NamesProps, "legend">) {
+export function Channels({ names, chosen, locked, set }: Omit<NameCheckboxesProps, "legend">) {
   const [typed, setTyped] = useState("");
   const name = typed.trim();
   const addable = name !== "" && name !== "email" && !chosen.includes(name);

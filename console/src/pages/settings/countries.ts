@@ -1,5 +1,5 @@
 // The countries that have phone numbers, with the browser's names for them.
-const names = new Intl.DisplayNames("en", { type: "region", fallback: "none" });
+const regionNames = new Intl.DisplayNames("en", { type: "region", fallback: "none" });
 const letters = [..."ABCDEFGHIJKLMNOPQRSTUVWXYZ"];
 
 /** Groups of countries, private-use codes, and territories without a numbering plan of their own. */
@@ -10,6 +10,6 @@ const isCurrent = (code: string) => new Intl.Locale(`und-${code}`).region === co
 
 export const countries = letters
   .flatMap((first) => letters.map((second) => first + second))
-  .map((code) => ({ code, name: names.of(code) ?? "" }))
+  .map((code) => ({ code, name: regionNames.of(code) ?? "" }))
   .filter(({ code, name }) => name !== "" && isCurrent(code) && !regionsWithoutPhoneNumbers.has(code))
   .toSorted((a, b) => a.name.localeCompare(b.name, "en"));

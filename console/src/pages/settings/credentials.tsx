@@ -1,15 +1,15 @@
 // The fields for the credentials of an endpoint or integration.
 import type { EndpointCredential } from "../../api";
-import type { SavingSecrets, SecretFields } from "../../api/integrations/secrets";
+import type { SecretSaver, SecretFields } from "../../api/integrations/secrets";
 import { secretDraftOf, type SecretDraft, SecretField } from "../../components/secret-field";
 
 /** By credential name. */
-export type Drafts = Readonly<Record<string, SecretDraft>>;
+export type CredentialDrafts = Readonly<Record<string, SecretDraft>>;
 
-export const draftsOf = (credentials: readonly EndpointCredential[] = []): Drafts =>
+export const toCredentialDrafts = (credentials: readonly EndpointCredential[] = []): CredentialDrafts =>
   Object.fromEntries(credentials.map(({ name, env, file }) => [name, secretDraftOf(env, file)]));
 
-export const draftFor = (drafts: Drafts, name: string) => drafts[name] ?? secretDraftOf();
+export const draftFor = (drafts: CredentialDrafts, name: string) => drafts[name] ?? secretDraftOf();
 
 interface CredentialSpec {
   name: string;
@@ -20,7 +20,7 @@ interface CredentialSpec {
 }
 
 /** Returns the location of each credential, and stores the new ones. */
-export const locateCredentials = (saving: SavingSecrets, needed: readonly CredentialSpec[], drafts: Drafts) =>
+export const locateCredentials = (saving: SecretSaver, needed: readonly CredentialSpec[], drafts: CredentialDrafts) =>
   Promise.all(
     needed.map(async ({ name, later }) => {
       const { env, file } = await saving.locate(draftFor(drafts, name), name, later);
@@ -28,21 +28,21 @@ export const locateCredentials = (saving: SavingSecrets, needed: readonly Creden
     }),
   );
 
-const spellings: Record<string, string> = { id: "ID", url: "URL", sid: "SID", api: "API", org: "organisation" };
+const acronymSpellings: Record<string, string> = { id: "ID", url: "URL", sid: "SID", api: "API", org: "organisation" };
 
 /** Turns `client_id` into "Client ID". */
-export const labelOf = (name: string) =>
+export const credentialLabel = (name: string) =>
   name
     .split("_")
-    .map((word) => spellings[word] ?? word)
+    .map((word) => acronymSpellings[word] ?? word)
     .join(" ")
     .replace(/^./, (first) => first.toUpperCase());
 
 interface Props {
   needed: readonly CredentialSpec[];
   secrets: SecretFields;
-  drafts: Drafts;
-  set: (drafts: Drafts) => void;
+  drafts: CredentialDrafts;
+  set: (drafts: CredentialDrafts) => void;
 }
 
 export function CredentialFields({ needed, secrets, drafts, set }: Props) {
@@ -50,7 +50,7 @@ export function CredentialFields({ needed, secrets, drafts, set }: Props) {
     <SecretField
       key={name}
       // An endpoint already has a field called URL.
-      label={name === "url" ? "Secret URL" : labelOf(name)}
+      label={name === "url" ? "Secret URL" : credentialLabel(name)}
       hint={description}
       optional={optional}
       secrets={secrets}

@@ -32,14 +32,14 @@ import type { SectionProps } from "./sections";
 
 const MAX_RETENTION_DAYS = 36_500;
 
-const nameOf = ({ key }: InactiveCustomer) => `${key?.name}=${key?.value}`;
+const formatCustomerKey = ({ key }: InactiveCustomer) => `${key?.name}=${key?.value}`;
 
 const exampleColumns: Column<InactiveCustomer>[] = [
   {
     key: "customer",
     title: "Customer",
     main: true,
-    render: (row) => <span className={style.cell}>{nameOf(row)}</span>,
+    render: (row) => <span className={style.cell}>{formatCustomerKey(row)}</span>,
   },
   { key: "at", title: "Last activity", render: ({ activeAt }) => <Time at={activeAt} /> },
 ];
@@ -50,7 +50,7 @@ interface DialogProps {
   close: () => void;
 }
 
-function ApplyPeriod({ workspace, preview, close }: DialogProps) {
+function ApplyPeriodDialog({ workspace, preview, close }: DialogProps) {
   const who = useActorFields({ why: false });
   const { days, confirmation, counts, examples, inactiveBefore } = preview;
   const apply = async () => {
@@ -86,7 +86,7 @@ function ApplyPeriod({ workspace, preview, close }: DialogProps) {
           caption="Examples of customers who would be erased"
           columns={exampleColumns}
           rows={examples}
-          keyOf={nameOf}
+          keyOf={formatCustomerKey}
         />
       )}
       {who.fields}
@@ -94,7 +94,7 @@ function ApplyPeriod({ workspace, preview, close }: DialogProps) {
   );
 }
 
-function ApplyHistoryPeriod({ workspace, preview, close }: DialogProps) {
+function ApplyHistoryPeriodDialog({ workspace, preview, close }: DialogProps) {
   const who = useActorFields({ why: false });
   const { days, confirmation, counts, recordedBefore, warnings } = preview;
   const apply = async () => {
@@ -130,7 +130,7 @@ function ApplyHistoryPeriod({ workspace, preview, close }: DialogProps) {
   );
 }
 
-interface SwitchProps {
+interface ConfirmedToggleProps {
   title: string;
   verb: string;
   done: string;
@@ -139,7 +139,7 @@ interface SwitchProps {
 }
 
 /** A button that asks before it changes a setting. */
-function ConfirmedToggle({ title, verb, done, text, act }: SwitchProps) {
+function ConfirmedToggle({ title, verb, done, text, act }: ConfirmedToggleProps) {
   const who = useActorFields({ why: false });
   const [open, setOpen] = useState(false);
   return (
@@ -172,7 +172,7 @@ interface RetentionSubject {
   Apply: ComponentType<DialogProps>;
 }
 
-const customers: RetentionSubject = {
+const customerRetention: RetentionSubject = {
   title: "Inactive customers",
   field: "Days without activity",
   describe: (days) => (
@@ -186,10 +186,10 @@ const customers: RetentionSubject = {
   ),
   whenOff: "Inactive customers will be kept. Those who have already been erased do not come back.",
   methods: Retention.method,
-  Apply: ApplyPeriod,
+  Apply: ApplyPeriodDialog,
 };
 
-const oldHistory: RetentionSubject = {
+const historyRetention: RetentionSubject = {
   title: "Old history",
   field: "Days of history to keep",
   describe: (days) => (
@@ -206,10 +206,10 @@ const oldHistory: RetentionSubject = {
     preview: Retention.method.previewHistory,
     set: Retention.method.setHistory,
   },
-  Apply: ApplyHistoryPeriod,
+  Apply: ApplyHistoryPeriodDialog,
 };
 
-function Period({
+function RetentionPeriodForm({
   workspace,
   subject,
   policy,
@@ -274,7 +274,7 @@ function RetentionPanel({ workspace, subject }: { workspace: string; subject: Re
   return (
     <Panel title={subject.title} flush>
       <ReadResult read={read} lines={3}>
-        {(policy) => <Period workspace={workspace} subject={subject} policy={policy} />}
+        {(policy) => <RetentionPeriodForm workspace={workspace} subject={subject} policy={policy} />}
       </ReadResult>
     </Panel>
   );
@@ -321,12 +321,12 @@ function DownloadsPanel({ workspace }: { workspace: string }) {
   );
 }
 
-export default function DataProtection({ workspace }: SectionProps) {
+export default function DataProtectionSection({ workspace }: SectionProps) {
   const mayErase = useCan("customers.erase");
   return (
     <>
-      {mayErase && <RetentionPanel workspace={workspace} subject={customers} />}
-      {mayErase && <RetentionPanel workspace={workspace} subject={oldHistory} />}
+      {mayErase && <RetentionPanel workspace={workspace} subject={customerRetention} />}
+      {mayErase && <RetentionPanel workspace={workspace} subject={historyRetention} />}
       <DownloadsPanel workspace={workspace} />
       <CliEquivalent>{`sojourn customer retention show --workspace ${workspace}`}</CliEquivalent>
     </>

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { credentialsOf } from "./endpoint-credentials";
+import { parseCredentialSpecs } from "./endpoint-credentials";
 
 test.each([
   ["", "url"],
@@ -10,5 +10,5 @@ test.each([
   ["auth: { oauth2: { client_id: a, header: X-Token } }", "client_secret refresh_token url"],
   ['{"auth": {"oauth2": {"grant": "jwt_bearer"}}}', "private_key url"],
 ])("the endpoint definition %j requires the credentials %s", (definition, expected) => {
-  expect(credentialsOf(definition).map(({ name }) => name)).toEqual(expected.split(" "));
+  expect(parseCredentialSpecs(definition).map(({ name }) => name)).toEqual(expected.split(" "));
 });

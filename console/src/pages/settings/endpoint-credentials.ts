@@ -1,7 +1,7 @@
 // Works out from a definition's text which credentials the endpoint form asks for. The server has the last word.
 import { isMap, parseDocument } from "yaml";
 
-const DESCRIPTIONS = {
+const CREDENTIAL_DESCRIPTIONS = {
   token: "The value of the header.",
   username: "The user name, such as an API key.",
   password: "The password.",
@@ -10,12 +10,12 @@ const DESCRIPTIONS = {
   private_key: "An RSA key in PEM format, or a service account’s JSON key file.",
   url: "Optional. The full URL on the host above, if it is a secret.",
 };
-type Name = keyof typeof DESCRIPTIONS;
+type CredentialName = keyof typeof CREDENTIAL_DESCRIPTIONS;
 
 const propertyOf = (value: unknown, key: string): unknown =>
   typeof value === "object" && value !== null ? Reflect.get(value, key) : undefined;
 
-function requiredCredentials(auth: unknown): Name[] {
+function requiredCredentials(auth: unknown): CredentialName[] {
   const [basic, oauth] = [propertyOf(auth, "basic"), propertyOf(auth, "oauth2")];
   if (propertyOf(auth, "header") !== undefined) return ["token"];
   if (basic !== undefined)
@@ -25,9 +25,9 @@ function requiredCredentials(auth: unknown): Name[] {
   return propertyOf(oauth, "grant") === "client_credentials" ? ["client_secret"] : ["client_secret", "refresh_token"];
 }
 
-export function credentialsOf(definition: string) {
+export function parseCredentialSpecs(definition: string) {
   // This reads as much as it can of a text that is still being typed.
   const auth: unknown = parseDocument(definition).get("auth");
-  const names: Name[] = [...requiredCredentials(isMap(auth) ? auth.toJSON() : undefined), "url"];
-  return names.map((name) => ({ name, description: DESCRIPTIONS[name] }));
+  const names: CredentialName[] = [...requiredCredentials(isMap(auth) ? auth.toJSON() : undefined), "url"];
+  return names.map((name) => ({ name, description: CREDENTIAL_DESCRIPTIONS[name] }));
 }

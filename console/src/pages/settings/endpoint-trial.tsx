@@ -21,7 +21,7 @@ import settings from "./settings.module.css";
 /** The server's longest deadline, in milliseconds. */
 const MAX_DEADLINE_MS = 60_000;
 
-const SUMMARIES: Partial<Record<TrialOutcome, string>> = {
+const OUTCOME_SUMMARIES: Partial<Record<TrialOutcome, string>> = {
   [TrialOutcome.CAPTURED]: "Nothing was sent, because this is a sandbox. The request is in the inbox.",
   [TrialOutcome.UNKNOWN]: "The call may have taken effect, so check before you repeat it:",
   [TrialOutcome.DONE]: "The call succeeded.",
@@ -29,14 +29,14 @@ const SUMMARIES: Partial<Record<TrialOutcome, string>> = {
   [TrialOutcome.FAILED]: "The call failed, and a journey would not retry it:",
 };
 
-interface MessageProps {
+interface HttpMessageProps {
   title: string;
   start: string;
   headers?: Record<string, string>;
   body?: string;
 }
 
-function Message({ title, start, headers = {}, body }: MessageProps) {
+function HttpMessage({ title, start, headers = {}, body }: HttpMessageProps) {
   const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}`);
   return (
     <section className={style.message} aria-label={title}>
@@ -46,9 +46,9 @@ function Message({ title, start, headers = {}, body }: MessageProps) {
   );
 }
 
-function Outcome({ tried }: { tried: TryEndpointResponse }) {
+function TrialResult({ tried }: { tried: TryEndpointResponse }) {
   const { request, response, outcome, error, result, warnings } = tried;
-  const summary = SUMMARIES[outcome];
+  const summary = OUTCOME_SUMMARIES[outcome];
   const top = useRef<HTMLDivElement>(null);
   useEffect(() => {
     top.current?.scrollIntoView({ block: "nearest" });
@@ -66,7 +66,7 @@ function Outcome({ tried }: { tried: TryEndpointResponse }) {
         </Notice>
       ))}
       {request && (
-        <Message
+        <HttpMessage
           title={summary ? "Request" : "Request (not sent)"}
           start={`${request.method} ${request.url}`}
           headers={request.headers}
@@ -74,26 +74,26 @@ function Outcome({ tried }: { tried: TryEndpointResponse }) {
         />
       )}
       {response && (
-        <Message
+        <HttpMessage
           title={response.truncated ? "Response (truncated)" : "Response"}
           start={`${response.status} (${response.durationMs} ms)`}
           headers={response.headers}
           body={response.body}
         />
       )}
-      {result && <Message title="Result for the journey" start={result} />}
+      {result && <HttpMessage title="Result for the journey" start={result} />}
     </div>
   );
 }
 
-interface TryProps {
+interface TryEndpointDialogProps {
   workspace: string;
   endpoint: string;
   operations: EndpointOperation[];
   close: () => void;
 }
 
-export default function TryEndpoint({ workspace, endpoint, operations, close }: TryProps) {
+export default function TryEndpointDialog({ workspace, endpoint, operations, close }: TryEndpointDialogProps) {
   const [operation, setOperation] = useState(operations[0]);
   const [values, setValues] = useState(new Map<string, string>());
   const [body, setBody] = useState("{}");
@@ -150,7 +150,7 @@ export default function TryEndpoint({ workspace, endpoint, operations, close }: 
           })}
           <MutedText>Sending makes a real request, except in a sandbox. Secrets are never shown.</MutedText>
           {error && <ErrorBox error={error} />}
-          {data && <Outcome tried={data} />}
+          {data && <TrialResult tried={data} />}
         </div>
         <div className={dialog.buttons}>
           <Button onClick={close}>Close</Button>

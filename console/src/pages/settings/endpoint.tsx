@@ -4,11 +4,11 @@ import { ConfirmDialog, TextArea, TextField, useActorFields } from "../../compon
 import { callWrite, type Endpoint, Journeys, refreshAll } from "../../api";
 import { useSecretFields } from "../../api/integrations/secrets";
 import { secretDraftOf, hasSecret, SecretField } from "../../components/secret-field";
-import { CredentialFields, draftFor, draftsOf, locateCredentials } from "./credentials";
-import { credentialsOf } from "./endpoint-credentials";
+import { CredentialFields, draftFor, toCredentialDrafts, locateCredentials } from "./credentials";
+import { parseCredentialSpecs } from "./endpoint-credentials";
 import style from "./settings.module.css";
 
-const limits = [
+const limitFields = [
   ["timeoutMs", "Timeout (ms)", "15,000"],
   ["attempts", "Attempts", "3 days"],
   ["backoffFirstMs", "First retry delay (ms)", "1,000"],
@@ -19,12 +19,12 @@ const limits = [
   ["breakerPauseMs", "Pause duration (ms)", "30,000"],
 ] as const;
 
-const bind = (value: string, set: (value: string) => void): ComponentProps<"input"> => ({
+const bindTextInput = (value: string, set: (value: string) => void): ComponentProps<"input"> => ({
   value,
   onChange: (event) => set(event.target.value),
 });
 
-interface PutProps {
+interface PutEndpointDialogProps {
   workspace: string;
   endpoint?: Endpoint;
   /** The endpoint's circuit breaker has tripped, so webhooks to it are being held back. */
@@ -33,21 +33,21 @@ interface PutProps {
   warn: (warnings: string[]) => void;
 }
 
-export function PutEndpoint({ workspace, endpoint, rests, close, warn }: PutProps) {
+export function PutEndpointDialog({ workspace, endpoint, rests, close, warn }: PutEndpointDialogProps) {
   const who = useActorFields({ why: false });
   const [name, setName] = useState(endpoint?.name ?? "");
   const [url, setUrl] = useState(endpoint?.url ?? "");
   const secrets = useSecretFields(workspace);
   const [signing, setSigning] = useState(secretDraftOf(endpoint?.secretEnv, endpoint?.secretFile));
   const [values, setValues] = useState<Record<string, string>>(
-    Object.fromEntries(limits.map(([key]) => [key, endpoint && endpoint[key] !== 0 ? String(endpoint[key]) : ""])),
+    Object.fromEntries(limitFields.map(([key]) => [key, endpoint && endpoint[key] !== 0 ? String(endpoint[key]) : ""])),
   );
   const [definition, setDefinition] = useState(endpoint?.definition ?? "");
-  const [drafts, setDrafts] = useState(draftsOf(endpoint?.credentials));
-  const needed = credentialsOf(definition);
+  const [drafts, setDrafts] = useState(toCredentialDrafts(endpoint?.credentials));
+  const needed = parseCredentialSpecs(definition);
   const act = async () => {
     const had = endpoint?.credentials.map((credential) => credential.name) ?? [];
-    const chosen = Object.fromEntries(limits.map(([key]) => [key, Number(values[key] || 0)]));
+    const chosen = Object.fromEntries(limitFields.map(([key]) => [key, Number(values[key] || 0)]));
     const given = needed.filter((one) => hasSecret(draftFor(drafts, one.name)) || had.includes(one.name));
     const saving = secrets.begin(name.trim(), who.actor());
     const secret = await saving.locate(signing, "signing_secret");
@@ -82,10 +82,10 @@ export function PutEndpoint({ workspace, endpoint, rests, close, warn }: PutProp
           label="Name"
           hint="Journeys refer to the endpoint by this name."
           data-first
-          {...bind(name, setName)}
+          {...bindTextInput(name, setName)}
         />
       )}
-      <TextField label="URL" placeholder="https://" inputMode="url" {...bind(url, setUrl)} />
+      <TextField label="URL" placeholder="https://" inputMode="url" {...bindTextInput(url, setUrl)} />
       <SecretField
         label="Signing secret"
         hint="Optional. To rotate it, put the new and old secrets on separate lines."
@@ -111,7 +111,7 @@ export function PutEndpoint({ workspace, endpoint, rests, close, warn }: PutProp
       <details>
         <summary>Retries and limits</summary>
         <div className={style.pair}>
-          {limits.map(([key, label, usual]) => (
+          {limitFields.map(([key, label, usual]) => (
             <TextField
               key={key}
               label={label}
@@ -119,7 +119,7 @@ export function PutEndpoint({ workspace, endpoint, rests, close, warn }: PutProp
               min={0}
               step={key === "rate" ? "any" : 1}
               placeholder={usual}
-              {...bind(values[key] ?? "", (value) => setValues({ ...values, [key]: value }))}
+              {...bindTextInput(values[key] ?? "", (value) => setValues({ ...values, [key]: value }))}
             />
           ))}
         </div>
@@ -128,7 +128,15 @@ export function PutEndpoint({ workspace, endpoint, rests, close, warn }: PutProp
   );
 }
 
-export function DeleteEndpoint({ workspace, name, close }: { workspace: string; name: string; close: () => void }) {
+export function DeleteEndpointDialog({
+  workspace,
+  name,
+  close,
+}: {
+  workspace: string;
+  name: string;
+  close: () => void;
+}) {
   const who = useActorFields({ why: false });
   const act = () =>
     callWrite(Journeys.method.deleteEndpoint, { workspace, name, actor: who.actor() }).finally(refreshAll);

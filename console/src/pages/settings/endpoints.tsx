@@ -1,5 +1,5 @@
 import { lazy, Suspense, useState } from "react";
-import { navigate, OutsideLink, type WorkspaceRoute } from "../../routing";
+import { navigate, ExternalLink, type WorkspaceRoute } from "../../routing";
 import {
   CliEquivalent,
   Button,
@@ -16,11 +16,11 @@ import { formatNumber } from "../../format/numbers";
 import { formatTimePhrase } from "../../format/times";
 import { Breaker, type Endpoint, type EndpointState, Journeys, useRead } from "../../api";
 import { awaitsRestoreDecision } from "../../api/core/legacy";
-import { DeleteEndpoint, PutEndpoint } from "./endpoint";
+import { DeleteEndpointDialog, PutEndpointDialog } from "./endpoint";
 import { FailedActions } from "./failed";
 import style from "./settings.module.css";
 
-const TryEndpoint = lazy(() => import("./endpoint-trial"));
+const TryEndpointDialog = lazy(() => import("./endpoint-trial"));
 
 const formatTime = (time: bigint) => formatTimePhrase(time).replace(/^on /, "");
 const isBreakerTripped = (state: EndpointState | undefined) => state !== undefined && state.breaker !== Breaker.CLOSED;
@@ -51,7 +51,7 @@ export function StateTag({ state }: { state: EndpointState | undefined }) {
   );
 }
 
-export function Endpoints({ place }: { place: Extract<WorkspaceRoute, { page: "settings" }> }) {
+export function EndpointsSection({ place }: { place: Extract<WorkspaceRoute, { page: "settings" }> }) {
   const { workspace, at } = place;
   const read = useRead(Journeys.method.listEndpoints, { workspace });
   const [form, setForm] = useState<{ endpoint?: Endpoint }>();
@@ -61,7 +61,7 @@ export function Endpoints({ place }: { place: Extract<WorkspaceRoute, { page: "s
   const stateOf = (name: string) => read.data?.states.find((state) => state.name === name);
   const columns: Column<Endpoint>[] = [
     { key: "name", title: "Name", main: true, render: ({ name }) => name },
-    { key: "url", title: "URL", render: ({ url }) => <OutsideLink url={url} /> },
+    { key: "url", title: "URL", render: ({ url }) => <ExternalLink url={url} /> },
     { key: "state", title: "Status", render: ({ name }) => <StateTag state={stateOf(name)} /> },
     {
       key: "waiting",
@@ -132,7 +132,7 @@ export function Endpoints({ place }: { place: Extract<WorkspaceRoute, { page: "s
       {at !== undefined && <FailedActions workspace={workspace} endpoint={at} />}
       <CliEquivalent>sojourn endpoint list</CliEquivalent>
       {form && (
-        <PutEndpoint
+        <PutEndpointDialog
           {...form}
           rests={isBreakerTripped(stateOf(form.endpoint?.name ?? ""))}
           workspace={workspace}
@@ -142,7 +142,7 @@ export function Endpoints({ place }: { place: Extract<WorkspaceRoute, { page: "s
       )}
       {trying !== undefined && (
         <Suspense>
-          <TryEndpoint
+          <TryEndpointDialog
             workspace={workspace}
             endpoint={trying}
             operations={read.data?.operations.filter(({ endpoint }) => endpoint === trying) ?? []}
@@ -151,7 +151,7 @@ export function Endpoints({ place }: { place: Extract<WorkspaceRoute, { page: "s
         </Suspense>
       )}
       {deleting !== undefined && (
-        <DeleteEndpoint workspace={workspace} name={deleting} close={() => setDeleting(undefined)} />
+        <DeleteEndpointDialog workspace={workspace} name={deleting} close={() => setDeleting(undefined)} />
       )}
     </>
   );

@@ -23,9 +23,9 @@ import { toSentence } from "../../format/states";
 import style from "./access.module.css";
 
 const MAX_FILE_BYTES = 8 * 1024 * 1024;
-const rowsAtOnce = 4;
+const CONCURRENT_ROWS = 4;
 
-interface Result {
+interface RowResult {
   row: ErasureRow;
   label: string;
   tone: Tone;
@@ -35,7 +35,7 @@ interface Result {
   searchToken?: string;
 }
 
-const outcomes: Record<RowOutcome, [string, Tone]> = {
+const outcomeStyles: Record<RowOutcome, [string, Tone]> = {
   [RowOutcome.UNSPECIFIED]: ["Unknown", "warn"],
   [RowOutcome.ERASED]: ["Erased", "good"],
   [RowOutcome.WOULD_ERASE]: ["Will be erased", "accent"],
@@ -46,9 +46,9 @@ const outcomes: Record<RowOutcome, [string, Tone]> = {
   [RowOutcome.ERASING]: ["Erasing", "accent"],
 };
 
-const nameOf = (key: ErasureRow["customer"]) => (key ? `${key.name}=${key.value}` : "");
+const formatCustomerKey = (key: ErasureRow["customer"]) => (key ? `${key.name}=${key.value}` : "");
 
-const columns: Column<Result>[] = [
+const columns: Column<RowResult>[] = [
   {
     key: "line",
     title: "Line",
@@ -59,8 +59,8 @@ const columns: Column<Result>[] = [
     key: "customer",
     title: "Identifier",
     main: true,
-    render: ({ row }) => <span className={style.cell}>{nameOf(row.customer)}</span>,
-    saved: [["Identifier", ({ row }) => nameOf(row.customer)]],
+    render: ({ row }) => <span className={style.cell}>{formatCustomerKey(row.customer)}</span>,
+    saved: [["Identifier", ({ row }) => formatCustomerKey(row.customer)]],
   },
   {
     key: "result",
@@ -79,14 +79,14 @@ const columns: Column<Result>[] = [
   },
 ];
 
-async function resultOf(row: ErasureRow, request: Parameters<typeof eraseRow>[0]): Promise<Result> {
+async function processErasureRow(row: ErasureRow, request: Parameters<typeof eraseRow>[0]): Promise<RowResult> {
   if (!row.customer) return { row, label: "Invalid", tone: "warn", detail: row.error };
   if (row.repeats > 0n) return { row, label: "Duplicate", tone: "quiet", detail: `same as line ${row.repeats}` };
   const { outcome, receipt, detail, records, needsReview, searchToken } = await eraseRow(request);
-  const [label, tone] = outcomes[outcome];
-  const others = records.filter(({ key }) => nameOf(key) !== nameOf(row.customer));
+  const [label, tone] = outcomeStyles[outcome];
+  const others = records.filter(({ key }) => formatCustomerKey(key) !== formatCustomerKey(row.customer));
   const details = [
-    ...others.map(({ covered, key, why }) => `${covered ? "covers" : "keeps"} ${nameOf(key)} (${why})`),
+    ...others.map(({ covered, key, why }) => `${covered ? "covers" : "keeps"} ${formatCustomerKey(key)} (${why})`),
     detail,
   ];
   return {
@@ -100,14 +100,14 @@ async function resultOf(row: ErasureRow, request: Parameters<typeof eraseRow>[0]
   };
 }
 
-export default function EraseFile({ workspace, close }: { workspace: string; close: () => void }) {
+export default function EraseFileDialog({ workspace, close }: { workspace: string; close: () => void }) {
   const who = useActorFields();
   const [file, setFile] = useState<File>();
   const [options, setOptions] = useState({ column: "", identifier: "", keyOnly: false });
-  const [progress, setProgress] = useState<{ results: Result[]; total: number; notes: string[] }>();
+  const [progress, setProgress] = useState<{ results: RowResult[]; total: number; notes: string[] }>();
   // Erasing uses the rows that were checked, even if the file has changed on disk since.
   const checked = useRef<{ rows: ErasureRow[]; notes: string[] }>({ rows: [], notes: [] });
-  const shown = useRef<Result[]>([]);
+  const shown = useRef<RowResult[]>([]);
   const isOpen = useRef(true);
   useEffect(() => {
     isOpen.current = true;
@@ -127,15 +127,15 @@ export default function EraseFile({ workspace, close }: { workspace: string; clo
     const { rows, notes } = checked.current;
     const scope = options.keyOnly ? RecordScope.KEY_ONLY : RecordScope.UNSPECIFIED;
     const [actor, reason] = [who.actor(), who.reason];
-    let results: Result[] = [];
-    for (let at = 0; at < rows.length && isOpen.current; at += rowsAtOnce) {
-      const some = rows.slice(at, at + rowsAtOnce);
+    let results: RowResult[] = [];
+    for (let at = 0; at < rows.length && isOpen.current; at += CONCURRENT_ROWS) {
+      const some = rows.slice(at, at + CONCURRENT_ROWS);
       const each = some.map(async (row, index) => {
         // Only the rows and records that the dry run showed are erased.
         const before = dryRun ? undefined : shown.current[at + index];
         if (before && before.outcome !== RowOutcome.WOULD_ERASE) return before;
         const pageToken = before?.searchToken;
-        return resultOf(row, { workspace, customer: row.customer, actor, reason, dryRun, scope, pageToken });
+        return processErasureRow(row, { workspace, customer: row.customer, actor, reason, dryRun, scope, pageToken });
       });
       results = results.concat(await Promise.all(each));
       setProgress({ results, total: rows.length, notes });

@@ -27,10 +27,10 @@ import {
 import { formatList, pluralise, formatNumber } from "../../format/numbers";
 import { formatExactTime } from "../../format/times";
 import style from "./access.module.css";
-import EraseFile from "./erase-file";
+import EraseFileDialog from "./erase-file";
 import type { SectionProps } from "./sections";
 
-const states: Record<ErasureState, [string, Tone]> = {
+const stateStyles: Record<ErasureState, [string, Tone]> = {
   [ErasureState.UNSPECIFIED]: ["Unknown", "quiet"],
   [ErasureState.ERASING]: ["Erasing", "accent"],
   [ErasureState.PURGING]: ["Erased, purge pending", "accent"],
@@ -39,11 +39,11 @@ const states: Record<ErasureState, [string, Tone]> = {
 };
 
 function StateTag({ state }: { state: ErasureState }) {
-  const [text, tone] = states[state];
+  const [text, tone] = stateStyles[state];
   return <Tag tone={tone}>{text}</Tag>;
 }
 
-const timeOf = (at?: bigint) => (at === undefined ? "" : formatExactTime(at));
+const formatOptionalTime = (at?: bigint) => (at === undefined ? "" : formatExactTime(at));
 
 function describePurge({ purgedAt, removed, problem }: Erasure["nodes"][number], due: bigint) {
   if (purgedAt !== undefined) return `Purged ${formatExactTime(purgedAt)}`;
@@ -68,7 +68,7 @@ function receiptFacts(erasure: Erasure): [string, string][] {
           `${formatNumber(erasure.customers)} with no activity since ${formatExactTime(erasure.inactiveBefore)}`,
         ],
     ["Covers", pseudonym === "" ? "All customers of the workspace" : formatList(covered)],
-    ["Erased", timeOf(erasure.erasedAt)],
+    ["Erased", formatOptionalTime(erasure.erasedAt)],
     ...erasure.nodes.map((node): [string, string] => [
       `Node ${node.node}${node.name && ` (${node.name})`}`,
       describePurge(node, erasure.purgeBy),
@@ -77,10 +77,10 @@ function receiptFacts(erasure: Erasure): [string, string][] {
       "Backups",
       `${place}: ${recordedAt === undefined ? "not recorded there yet" : "restores omit the customer"}`,
     ]),
-    ["In backups until", timeOf(erasure.backupsUntil)],
+    ["In backups until", formatOptionalTime(erasure.backupsUntil)],
     ["Data was sent to", destinations.length > 0 ? `${formatList(destinations)}. Erase the customer there too.` : ""],
     ["Confirmed", confirmed ? `${confirmed.actor}: ${confirmed.reason}` : ""],
-    ["Completed", timeOf(erasure.completedAt)],
+    ["Completed", formatOptionalTime(erasure.completedAt)],
   ];
 }
 
@@ -120,7 +120,7 @@ function ConfirmErasureDialog({ erasure, close }: { erasure: Erasure; close: () 
   );
 }
 
-function Receipt({ workspace, id, close }: { workspace: string; id: string; close: () => void }) {
+function ReceiptDialog({ workspace, id, close }: { workspace: string; id: string; close: () => void }) {
   const read = useRead(Privacy.method.getErasure, { workspace, id }, { every: 2_000 });
   const [confirming, setConfirming] = useState(false);
   const current = read.data?.erasure;
@@ -174,7 +174,7 @@ function PrivacyRequest({ workspace }: { workspace: string }) {
       beside={<Button onClick={() => setHasFile(true)}>Erase from a file…</Button>}
       flush
     >
-      {hasFile && <EraseFile workspace={workspace} close={() => setHasFile(false)} />}
+      {hasFile && <EraseFileDialog workspace={workspace} close={() => setHasFile(false)} />}
       <form
         className={style.body}
         onSubmit={(event) => {
@@ -197,7 +197,7 @@ function PrivacyRequest({ workspace }: { workspace: string }) {
   );
 }
 
-export default function Erasures({ place, workspace }: SectionProps) {
+export default function ErasuresSection({ place, workspace }: SectionProps) {
   const pager = usePager(workspace);
   const read = useRead(Privacy.method.listErasures, { workspace, pageSize: 50, pageToken: pager.token });
   const show = (at?: string) => navigate({ ...place, at }, true);
@@ -240,7 +240,7 @@ export default function Erasures({ place, workspace }: SectionProps) {
         </ReadResult>
       </Panel>
       <CliEquivalent>{`sojourn customer erasures --workspace ${workspace}`}</CliEquivalent>
-      {place.at !== undefined && <Receipt workspace={workspace} id={place.at} close={() => show()} />}
+      {place.at !== undefined && <ReceiptDialog workspace={workspace} id={place.at} close={() => show()} />}
     </>
   );
 }

@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { Link } from "../../routing";
 import {
-  batchLimit,
+  MAX_BATCH_RECORDS,
   Button,
   type Column,
   ConfirmDialog,
@@ -26,27 +26,27 @@ import {
   refreshAll,
   useApiQuery,
 } from "../../api";
-import { type Titles, useTitles } from "../../api/journeys/titles";
+import { type TitleLookup, useTitles } from "../../api/journeys/titles";
 import style from "./settings.module.css";
 
-interface Row {
+interface FailedActionRow {
   execution: Execution;
   action: FailedInfo;
 }
 
-const keyOf = ({ execution, action }: Row) => `${execution.id} ${action.number}`;
-const customerOf = ({ execution }: Row) => execution.customer?.value ?? "";
+const rowKey = ({ execution, action }: FailedActionRow) => `${execution.id} ${action.number}`;
+const customerLabel = ({ execution }: FailedActionRow) => execution.customer?.value ?? "";
 
-interface SettleProps {
+interface RetryOrSkipAllDialogProps {
   workspace: string;
-  rows: readonly Row[];
+  rows: readonly FailedActionRow[];
   skip: boolean;
   close: () => void;
 }
 
-function RetryOrSkipAll({ workspace, rows, skip, close }: SettleProps) {
+function RetryOrSkipAllDialog({ workspace, rows, skip, close }: RetryOrSkipAllDialogProps) {
   const who = useActorFields({ optional: !skip });
-  const items = rows.map((item) => ({ item, key: keyOf(item), label: customerOf(item) }));
+  const items = rows.map((item) => ({ item, key: rowKey(item), label: customerLabel(item) }));
   const { act, results } = useBatch(items, ({ execution, action }, id) => {
     const reason = who.reason || "retried from the console";
     const command = { execution: { workspace, id: execution.id }, id, actor: who.actor(), reason };
@@ -75,12 +75,12 @@ function RetryOrSkipAll({ workspace, rows, skip, close }: SettleProps) {
   );
 }
 
-const columnsOf = (titles: Titles): Column<Row>[] => [
+const failedActionColumns = (titles: TitleLookup): Column<FailedActionRow>[] => [
   {
     key: "customer",
     title: "Customer",
     main: true,
-    render: (row) => <Link to={{ page: "execution", id: row.execution.id }}>{customerOf(row)}</Link>,
+    render: (row) => <Link to={{ page: "execution", id: row.execution.id }}>{customerLabel(row)}</Link>,
   },
   { key: "journey", title: "Journey", render: ({ execution }) => titles.journey(execution.journey) },
   { key: "error", title: "Error", render: ({ action }) => action.error },
@@ -93,15 +93,15 @@ export function FailedActions({ workspace, endpoint }: { workspace: string; endp
     listExecutions(workspace, { incident: ["yes"] }, 1_000, undefined, signal),
   );
   const titles = useTitles(workspace);
-  const [settling, setSettling] = useState<{ skip: boolean; rows: Row[] }>();
+  const [settling, setSettling] = useState<{ skip: boolean; rows: FailedActionRow[] }>();
   const { executions = [], more = false } = read.data ?? {};
   const rows = executions.flatMap((execution) =>
     execution.failed.filter(({ action }) => action?.to === endpoint).map((action) => ({ execution, action })),
   );
-  const some = rows.slice(0, batchLimit);
+  const some = rows.slice(0, MAX_BATCH_RECORDS);
   const what =
-    rows.length > batchLimit
-      ? `the first ${batchLimit}`
+    rows.length > MAX_BATCH_RECORDS
+      ? `the first ${MAX_BATCH_RECORDS}`
       : rows.length === 1
         ? "it"
         : `all ${formatNumber(rows.length)}`;
@@ -128,11 +128,11 @@ export function FailedActions({ workspace, endpoint }: { workspace: string; endp
           rows.length === 0 ? (
             <EmptyState title="No failed actions">Actions that are still being retried aren’t listed.</EmptyState>
           ) : (
-            <Table caption="Failed actions" columns={columnsOf(titles)} rows={rows} keyOf={keyOf} />
+            <Table caption="Failed actions" columns={failedActionColumns(titles)} rows={rows} keyOf={rowKey} />
           )
         }
       </ReadResult>
-      {settling && <RetryOrSkipAll {...settling} workspace={workspace} close={() => setSettling(undefined)} />}
+      {settling && <RetryOrSkipAllDialog {...settling} workspace={workspace} close={() => setSettling(undefined)} />}
     </Panel>
   );
 }

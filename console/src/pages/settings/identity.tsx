@@ -25,14 +25,14 @@ import { identifierText, type IdentitySettings, Linking, useConflicts, useIdenti
 import { useCan } from "../../api/access/can";
 import style from "./settings.module.css";
 
-interface EditProps {
+interface EditDialogProps {
   workspace: string;
   saved: IdentitySettings | undefined;
   warn: (warnings: string[]) => void;
   close: () => void;
 }
 
-function EditDialog({ workspace, saved, warn, close }: EditProps) {
+function EditDialog({ workspace, saved, warn, close }: EditDialogProps) {
   const who = useActorFields({ why: false });
   const [added, setAdded] = useState("");
   const [shared, setShared] = useState<readonly string[]>(saved?.shared ?? []);
@@ -116,7 +116,7 @@ const conflictColumns: Column<IdentityConflict>[] = [
   { key: "at", title: "Since", render: ({ at }) => <Time at={at} /> },
 ];
 
-function Conflicts({ workspace }: { workspace: string }) {
+function ConflictsPanel({ workspace }: { workspace: string }) {
   const read = useConflicts(workspace);
   return (
     <Panel
@@ -156,7 +156,7 @@ function Conflicts({ workspace }: { workspace: string }) {
   );
 }
 
-function columnsOf({ names, shared, ignored }: IdentitySettings): Column<string>[] {
+function identifierColumns({ names, shared, ignored }: IdentitySettings): Column<string>[] {
   const valuesOf = (name: string) => ignored.filter((one) => one.name === name).map(({ value }) => value);
   return [
     { key: "name", title: "Identifier", main: true, render: (name) => name },
@@ -166,7 +166,7 @@ function columnsOf({ names, shared, ignored }: IdentitySettings): Column<string>
   ];
 }
 
-export function Identity({ workspace }: { workspace: string }) {
+export function IdentitySection({ workspace }: { workspace: string }) {
   const read = useIdentity(workspace);
   const [editing, setEditing] = useState(false);
   const [warnings, setWarnings] = useState<string[]>([]);
@@ -190,7 +190,7 @@ export function Identity({ workspace }: { workspace: string }) {
               <div className={style.section}>
                 <Table
                   caption="Linked identifiers"
-                  columns={columnsOf(settings)}
+                  columns={identifierColumns(settings)}
                   rows={settings.names}
                   keyOf={String}
                 />
@@ -221,7 +221,7 @@ export function Identity({ workspace }: { workspace: string }) {
           {toSentence(warning)}
         </Notice>
       ))}
-      {saved && seesCustomers && <Conflicts workspace={workspace} />}
+      {saved && seesCustomers && <ConflictsPanel workspace={workspace} />}
       {editing && <EditDialog workspace={workspace} saved={saved} warn={setWarnings} close={() => setEditing(false)} />}
     </div>
   );

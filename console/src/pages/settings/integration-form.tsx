@@ -5,7 +5,7 @@ import { type Integration, IntegrationParts, Integrations, type Preset } from ".
 import { Checkbox, ConfirmDialog, MutedText, TextArea, TextField, useActorFields } from "../../components";
 import { useSecretFields } from "../../api/integrations/secrets";
 import { hasSecret } from "../../components/secret-field";
-import { CredentialFields, draftFor, draftsOf, labelOf, locateCredentials } from "./credentials";
+import { CredentialFields, draftFor, toCredentialDrafts, credentialLabel, locateCredentials } from "./credentials";
 import style from "./settings.module.css";
 
 interface FormProps {
@@ -14,7 +14,7 @@ interface FormProps {
   saved: (name: string, response: { warnings: string[]; secretWarnings: string[] }) => void;
 }
 
-interface PutProps extends FormProps {
+interface PutIntegrationDialogProps extends FormProps {
   preset: Preset;
   integration?: Integration;
   /** The names of the existing integrations. */
@@ -31,7 +31,14 @@ function nameProblem(name: string, taken: readonly string[]): string | undefined
 const fillPlaceholders = (text: string, values: ReadonlyMap<string, string>) =>
   text.replaceAll(/\$\{(\w+)\}/g, (_, name: string) => values.get(name) || name.toUpperCase());
 
-export function PutIntegration({ workspace, preset, integration, taken, close, saved }: PutProps) {
+export function PutIntegrationDialog({
+  workspace,
+  preset,
+  integration,
+  taken,
+  close,
+  saved,
+}: PutIntegrationDialogProps) {
   const who = useActorFields({ why: false });
   const [name, setName] = useState(
     integration?.name ?? (taken.includes(preset.name) ? `${preset.name}_2` : preset.name),
@@ -40,7 +47,7 @@ export function PutIntegration({ workspace, preset, integration, taken, close, s
   const [outgoing, setOutgoing] = useState(integration?.outgoing ?? preset.outgoing);
   const [settings, setSettings] = useState<Record<string, string>>(integration?.settings ?? {});
   const secrets = useSecretFields(workspace);
-  const [drafts, setDrafts] = useState(draftsOf(integration?.credentials));
+  const [drafts, setDrafts] = useState(toCredentialDrafts(integration?.credentials));
   const [url, setUrl] = useState(integration?.customUrl ? integration.url : "");
   const [rate, setRate] = useState(integration?.rate ? String(integration.rate) : "");
 
@@ -63,10 +70,10 @@ export function PutIntegration({ workspace, preset, integration, taken, close, s
   const prominent = used.filter((setting) => required.includes(setting) || setting === preset.settings[0]);
   const problem = integration ? undefined : nameProblem(name, taken);
   const missing = [
-    ...required.filter((setting) => !settings[setting.name]?.trim()).map((setting) => labelOf(setting.name)),
+    ...required.filter((setting) => !settings[setting.name]?.trim()).map((setting) => credentialLabel(setting.name)),
     ...credentials
       .filter((one) => !one.later && !hasSecret(draftFor(drafts, one.name)))
-      .map((one) => labelOf(one.name)),
+      .map((one) => credentialLabel(one.name)),
   ];
 
   const act = async () => {
@@ -89,7 +96,7 @@ export function PutIntegration({ workspace, preset, integration, taken, close, s
   const settingField = (setting: Preset["settings"][number]) => (
     <TextField
       key={setting.name}
-      label={labelOf(setting.name)}
+      label={credentialLabel(setting.name)}
       hint={setting.description}
       placeholder={fillPlaceholders(setting.default ?? "", values)}
       value={settings[setting.name] ?? ""}
@@ -186,7 +193,7 @@ const parsePairs = (text: string) =>
 const toCredential = ([name, location]: [string, string]) =>
   location.startsWith("$") ? { name, env: location.slice(1) } : { name, file: location };
 
-export function AddCustom({ workspace, close, saved }: FormProps) {
+export function AddCustomIntegrationDialog({ workspace, close, saved }: FormProps) {
   const who = useActorFields({ why: false });
   const [name, setName] = useState("");
   const [files, setFiles] = useState<File[]>([]);
@@ -254,7 +261,15 @@ export function AddCustom({ workspace, close, saved }: FormProps) {
   );
 }
 
-export function RemoveIntegration({ workspace, name, close }: { workspace: string; name: string; close: () => void }) {
+export function RemoveIntegrationDialog({
+  workspace,
+  name,
+  close,
+}: {
+  workspace: string;
+  name: string;
+  close: () => void;
+}) {
   const who = useActorFields({ why: false });
   const act = () => callWrite(Integrations.method.delete, { workspace, name, actor: who.actor() }).finally(refreshAll);
   return (

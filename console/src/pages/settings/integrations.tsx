@@ -23,15 +23,15 @@ import {
 } from "../../components";
 import { LastDelivery } from "../../components/last-delivery";
 import { pluralise } from "../../format/numbers";
-import { titleOf } from "../../format/states";
-import { labelOf } from "./credentials";
+import { humaniseId } from "../../format/states";
+import { credentialLabel } from "./credentials";
 import { StateTag } from "./endpoints";
-import { AddCustom, PutIntegration, RemoveIntegration } from "./integration-form";
+import { AddCustomIntegrationDialog, PutIntegrationDialog, RemoveIntegrationDialog } from "./integration-form";
 import own from "./integrations.module.css";
-import { SetSecret } from "./secret-dialogs";
+import { SetSecretDialog } from "./secret-dialogs";
 import style from "./settings.module.css";
 
-const withCode = (text: string) =>
+const renderInlineCode = (text: string) =>
   text.split("`").map((part, index) => (index % 2 === 1 ? <code key={`${index} ${part}`}>{part}</code> : part));
 
 const signalColumns: Column<PresetSignal>[] = [
@@ -42,7 +42,7 @@ const signalColumns: Column<PresetSignal>[] = [
 
 const operationColumns: Column<EndpointOperation>[] = [
   { key: "name", title: "Operation", main: true, render: ({ name }) => <code>{name}</code> },
-  { key: "description", title: "Description", render: ({ description }) => withCode(description) },
+  { key: "description", title: "Description", render: ({ description }) => renderInlineCode(description) },
   {
     key: "inputs",
     title: "Required inputs",
@@ -68,7 +68,7 @@ function MissingSecrets({ workspace, integration }: { workspace: string; integra
       {integration.credentials.map(({ name, file }) => {
         const secret = store.all.find((one) => file === `secret:${one.name}` && one.savedAt === undefined);
         if (!secret) return null;
-        const label = labelOf(name).toLowerCase();
+        const label = credentialLabel(name).toLowerCase();
         return (
           <Notice key={name} tone="warn">
             {name === "webhook_secret"
@@ -82,12 +82,20 @@ function MissingSecrets({ workspace, integration }: { workspace: string; integra
           </Notice>
         );
       })}
-      {setting && <SetSecret store={store} secret={setting} close={() => setSetting(undefined)} />}
+      {setting && <SetSecretDialog store={store} secret={setting} close={() => setSetting(undefined)} />}
     </>
   );
 }
 
-function Details({ workspace, integration, preset }: { workspace: string; integration: Integration; preset: Preset }) {
+function IntegrationDetails({
+  workspace,
+  integration,
+  preset,
+}: {
+  workspace: string;
+  integration: Integration;
+  preset: Preset;
+}) {
   const { name, incoming, outgoing } = integration;
   const maySeeUrl = useCan("signals.define");
   const hook = useRead(Hooks.method.get, { workspace, name }, { when: incoming && maySeeUrl }).data;
@@ -105,7 +113,7 @@ function Details({ workspace, integration, preset }: { workspace: string; integr
                 <CopyableCommand what="the webhook URL">{hook.address}</CopyableCommand>
               </>
             )}
-            {preset.setup !== "" && <p className={own.setup}>{withCode(preset.setup)}</p>}
+            {preset.setup !== "" && <p className={own.setup}>{renderInlineCode(preset.setup)}</p>}
             {preset.signals.length > 0 && (
               <Table caption="Signals" columns={signalColumns} rows={preset.signals} keyOf={({ type }) => type} />
             )}
@@ -203,7 +211,7 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
       key: "name",
       title: "Name",
       main: true,
-      render: ({ name }) => <Link to={{ page: "hooks", at: name }}>{titleOf(name)}</Link>,
+      render: ({ name }) => <Link to={{ page: "hooks", at: name }}>{humaniseId(name)}</Link>,
     },
     {
       key: "kind",
@@ -256,11 +264,11 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
         warned?.name === chosen.name &&
         warned.warnings.map((warning) => (
           <Notice key={warning} tone="warn">
-            {withCode(warning.replace(/^./, (first) => first.toUpperCase()))}
+            {renderInlineCode(warning.replace(/^./, (first) => first.toUpperCase()))}
           </Notice>
         ))}
       {chosen && <MissingSecrets workspace={workspace} integration={chosen} />}
-      {chosen?.preset && <Details workspace={workspace} integration={chosen} preset={chosen.preset} />}
+      {chosen?.preset && <IntegrationDetails workspace={workspace} integration={chosen} preset={chosen.preset} />}
       {!chosen && read.data && ownHooks.length > 0 && (
         <Panel title="Your own connections" flush>
           <Table caption="Your own connections" columns={hookColumns} rows={ownHooks} keyOf={({ name }) => name} />
@@ -310,12 +318,12 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
         </Panel>
       )}
       <CliEquivalent>sojourn integration list</CliEquivalent>
-      {open === "custom" && <AddCustom workspace={workspace} close={close} saved={saved} />}
+      {open === "custom" && <AddCustomIntegrationDialog workspace={workspace} close={close} saved={saved} />}
       {typeof open === "object" &&
         ("removing" in open ? (
-          <RemoveIntegration workspace={workspace} name={open.removing} close={close} />
+          <RemoveIntegrationDialog workspace={workspace} name={open.removing} close={close} />
         ) : (
-          <PutIntegration
+          <PutIntegrationDialog
             {...open}
             workspace={workspace}
             taken={integrations.map(({ name }) => name)}

@@ -1,5 +1,5 @@
 // The licences of the console's dependencies, and where to find their source.
-import { OutsideLink } from "../../routing";
+import { ExternalLink } from "../../routing";
 import { type Column, Panel, Table } from "../../components";
 
 type LicensedSoftware = readonly [what: string, licence: string, source: string];
@@ -21,10 +21,10 @@ const licensedSoftware: readonly LicensedSoftware[] = [
 const columns: Column<LicensedSoftware>[] = [
   { key: "what", title: "Software", main: true, render: ([what]) => what },
   { key: "licence", title: "Licence", render: ([, licence]) => licence },
-  { key: "source", title: "Source code", render: ([, , source]) => source && <OutsideLink url={source} /> },
+  { key: "source", title: "Source code", render: ([, , source]) => source && <ExternalLink url={source} /> },
 ];
 
-export function Licences() {
+export function LicencesSection() {
   return (
     <Panel title="Licences" flush>
       <Table caption="Licences" columns={columns} rows={licensedSoftware} keyOf={([what]) => what} />

@@ -20,12 +20,12 @@ import { type ContactPolicy, Templates } from "../../api/messaging/templates";
 import { useCan } from "../../api/access/can";
 import { countries } from "./countries";
 import { type Policy, readPolicy, writePolicy } from "./policy";
-import { Topics } from "./topics";
+import { TopicsPanel } from "./topics";
 import shared from "./access.module.css";
 import { Channels, FrequencyCaps, QuietPeriods } from "./contact-rules";
 import style from "./settings.module.css";
 
-interface Draft {
+interface PolicyDraft {
   policy: Policy;
   /** The saved policy that the edits started from. */
   base: ContactPolicy | undefined;
@@ -34,7 +34,7 @@ interface Draft {
 function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPolicy | undefined }) {
   const who = useActorFields({ why: false });
   const endpoints = useRead(Journeys.method.listEndpoints, { workspace }).data?.endpoints ?? [];
-  const [draft, setDraft] = useState<Draft>();
+  const [draft, setDraft] = useState<PolicyDraft>();
   const stored = readPolicy(saved?.text ?? "");
   const { policy, base } = draft ?? { policy: stored, base: saved };
   const edit = (part: Partial<Policy>) => setDraft({ policy: { ...policy, ...part }, base });
@@ -71,7 +71,7 @@ function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPol
   const mayEdit = useCan("workspace.write");
   return (
     <form className={style.sections} onSubmit={save.submit}>
-      <Topics topics={policy.topics} set={(topics) => edit({ topics })} />
+      <TopicsPanel topics={policy.topics} set={(topics) => edit({ topics })} />
       <FrequencyCaps rules={policy.caps} names={names} set={(caps) => edit({ caps })} />
       <QuietPeriods rules={policy.quiet} names={names} set={(quiet) => edit({ quiet })} />
       <Panel title="Other channels">
@@ -155,7 +155,7 @@ function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPol
   );
 }
 
-export default function Messaging({ workspace }: { workspace: string }) {
+export default function MessagingSection({ workspace }: { workspace: string }) {
   const read = useRead(Templates.method.getContactPolicy, { workspace });
   const readOnly = !useCan("workspace.write");
   return (

@@ -27,7 +27,7 @@ function listNames(items: OffboardingItem[], name: (item: OffboardingItem) => st
   return formatList([...items.slice(0, MAX_LISTED_NAMES).map(name), ...more]);
 }
 
-function Consequences({ offboarding }: { offboarding: Offboarding }) {
+function OffboardingConsequences({ offboarding }: { offboarding: Offboarding }) {
   const { reports, alerts, invitations, tasks, tasksIncomplete, journeys, externalReports } = offboarding;
   return (
     <>
@@ -58,7 +58,7 @@ function Consequences({ offboarding }: { offboarding: Offboarding }) {
   );
 }
 
-function RevokeTokens({
+function RevokeTokensOption({
   tokens,
   value,
   set,
@@ -78,7 +78,7 @@ function RevokeTokens({
   );
 }
 
-export function Remove({ workspace, scope, person, close }: Props) {
+export function RemovePersonDialog({ workspace, scope, person, close }: Props) {
   const places = person.grants.map((grant) => grant.workspace);
   const [from, setFrom] = useState(places.includes(workspace) ? workspace : (places[0] ?? scope));
   const [deleteAccount, setDeleteAccount] = useState(places.length === 0);
@@ -131,8 +131,8 @@ export function Remove({ workspace, scope, person, close }: Props) {
       )}
       {preview?.offboarding && (
         <>
-          <Consequences offboarding={preview.offboarding} />
-          <RevokeTokens tokens={preview.offboarding.tokens} value={revokeTokens} set={setRevokeTokens} />
+          <OffboardingConsequences offboarding={preview.offboarding} />
+          <RevokeTokensOption tokens={preview.offboarding.tokens} value={revokeTokens} set={setRevokeTokens} />
         </>
       )}
       {person.provider !== "" && (
@@ -145,7 +145,7 @@ export function Remove({ workspace, scope, person, close }: Props) {
   );
 }
 
-export function Disable({ scope, person, close }: Props) {
+export function DisablePersonDialog({ scope, person, close }: Props) {
   const request = { workspace: scope, person: String(person.id) };
   const [revokeTokens, setRevokeTokens] = useState(false);
   // Disabling concerns the same tokens as deleting the account.
@@ -160,12 +160,12 @@ export function Disable({ scope, person, close }: Props) {
         Their sessions and the invitations that they issued end. They keep their profiles, but cannot log in and get no
         reports or alerts until you enable them again.
       </p>
-      <RevokeTokens tokens={preview?.offboarding?.tokens ?? []} value={revokeTokens} set={setRevokeTokens} />
+      <RevokeTokensOption tokens={preview?.offboarding?.tokens ?? []} value={revokeTokens} set={setRevokeTokens} />
     </ConfirmDialog>
   );
 }
 
-export function Enable({ scope, person, close }: Props) {
+export function EnablePersonDialog({ scope, person, close }: Props) {
   const act = () =>
     callWrite(Members.method.enable, { workspace: scope, person: String(person.id) }).finally(refreshAll);
   return (
@@ -175,7 +175,7 @@ export function Enable({ scope, person, close }: Props) {
   );
 }
 
-export function EndSessions({ scope, person, close }: Props) {
+export function EndSessionsDialog({ scope, person, close }: Props) {
   const request = { workspace: scope, person: String(person.id) };
   const read = useRead(Members.method.listSessions, request);
   const act = async () =>
@@ -209,7 +209,7 @@ export function EndSessions({ scope, person, close }: Props) {
   );
 }
 
-export function ResetCodes({ scope, person, close }: Props) {
+export function ResetCodesDialog({ scope, person, close }: Props) {
   const act = () =>
     callWrite(Members.method.resetCodes, { workspace: scope, person: String(person.id) }).finally(refreshAll);
   return (

@@ -4,7 +4,7 @@ import { callWrite, refreshAll, useRead } from "../../api";
 import { type AuthenticatorKey, Logins } from "../../api/generated/sojourn/v1/logins_pb";
 import { Button, ConfirmDialog, Dialog, ErrorBox, Panel, ReadResult, TextField, useWrite } from "../../components";
 import dialog from "../../components/dialog.module.css";
-import { CodeField, NewKey, RecoveryCodes } from "../../components/one-time-codes";
+import { CodeField, NewAuthenticatorKey, RecoveryCodes } from "../../components/one-time-codes";
 import { bindInput } from "../../components/submit";
 import { pluralise } from "../../format/numbers";
 import style from "./settings.module.css";
@@ -30,7 +30,12 @@ function PasswordField({ value, set }: { value: string; set: (value: string) => 
   );
 }
 
-function SetUp({ generated, replacing, show, close }: Props & { generated: AuthenticatorKey; replacing: boolean }) {
+function SetUpCodesDialog({
+  generated,
+  replacing,
+  show,
+  close,
+}: Props & { generated: AuthenticatorKey; replacing: boolean }) {
   const [code, setCode] = useState("");
   const [password, setPassword] = useState("");
   const [currentCode, setCurrentCode] = useState("");
@@ -40,7 +45,7 @@ function SetUp({ generated, replacing, show, close }: Props & { generated: Authe
   };
   return (
     <ConfirmDialog title="Set up one-time codes" verb="Turn on" close={close} act={act} done="One-time codes are on">
-      <NewKey generated={generated} />
+      <NewAuthenticatorKey generated={generated} />
       <CodeField data-first {...bindInput(code, setCode)} />
       <PasswordField value={password} set={setPassword} />
       {replacing && (
@@ -112,7 +117,7 @@ export function OneTimeCodes({ email }: { email: string }) {
         )}
       </ReadResult>
       {generate.data && (
-        <SetUp generated={generate.data} replacing={replacing} show={setCodes} close={generate.reset} />
+        <SetUpCodesDialog generated={generate.data} replacing={replacing} show={setCodes} close={generate.reset} />
       )}
       {confirming && <ConfirmCodeDialog kind={confirming} show={setCodes} close={() => setConfirming(undefined)} />}
       {codes && !generate.data && !confirming && (

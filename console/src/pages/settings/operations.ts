@@ -1,5 +1,5 @@
 // The names of audited operations in words, and back again for the filter, which the server applies to the names.
-import { titleOf } from "../../format/states";
+import { humaniseId } from "../../format/states";
 
 const termReplacements = [
   ["put", "save"],
@@ -9,7 +9,7 @@ const termReplacements = [
 
 /** `Templates.PutContactPolicy` as "Templates: save contact policy". */
 export const operationTitle = (operation: string) =>
-  titleOf(
+  humaniseId(
     operation
       .replaceAll(/([a-z])([A-Z])/g, "$1 $2")
       .toLowerCase()

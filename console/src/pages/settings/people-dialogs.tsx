@@ -75,7 +75,7 @@ function GrantFields({
   );
 }
 
-export function Invite({ workspace, issue, close }: Props) {
+export function InviteDialog({ workspace, issue, close }: Props) {
   const everywhere = useSession().can("members.write");
   const [email, setEmail] = useState("");
   const [name, setName] = useState("");
@@ -100,11 +100,12 @@ export function Invite({ workspace, issue, close }: Props) {
   );
 }
 
-const grantIn = ({ grants }: Person, workspace: string) => grants.find((grant) => grant.workspace === workspace);
+const findWorkspaceGrant = ({ grants }: Person, workspace: string) =>
+  grants.find((grant) => grant.workspace === workspace);
 
-export function ChangeProfile({ workspace, person, issue, close }: Props & { person: Person }) {
+export function ChangeProfileDialog({ workspace, person, issue, close }: Props & { person: Person }) {
   const everywhere = useSession().can("members.write");
-  const current = grantIn(person, workspace) ?? person.grants[0];
+  const current = findWorkspaceGrant(person, workspace) ?? person.grants[0];
   const [grant, setGrant] = useState({
     workspace: current?.workspace ?? workspace,
     profile: current?.profile ?? "standard",
@@ -117,12 +118,14 @@ export function ChangeProfile({ workspace, person, issue, close }: Props & { per
   return (
     <ConfirmDialog title={`Edit ${person.email}`} verb="Save profile" close={close} act={act} done="Profile saved">
       <GrantFields places={places} value={grant} set={setGrant} />
-      {grantIn(person, grant.workspace)?.external && <p>The profile that you choose overrides the provider’s rules.</p>}
+      {findWorkspaceGrant(person, grant.workspace)?.external && (
+        <p>The profile that you choose overrides the provider’s rules.</p>
+      )}
     </ConfirmDialog>
   );
 }
 
-export function Reset({ scope, person, issue, close }: Props & { person: Person }) {
+export function ResetDialog({ scope, person, issue, close }: Props & { person: Person }) {
   const invited = person.lastLoginAt === undefined;
   const act = () =>
     callWrite(People.method.resetPassword, { workspace: scope, person: String(person.id) }, INVITE_TIMEOUT_MS)
@@ -146,7 +149,7 @@ export function Reset({ scope, person, issue, close }: Props & { person: Person 
   );
 }
 
-export function IssuedLink({ issued, close }: { issued: IssuedInvitation; close: () => void }) {
+export function IssuedLinkDialog({ issued, close }: { issued: IssuedInvitation; close: () => void }) {
   const { person, link, emailed, emailError, needsAcceptance } = issued;
   const until = person?.linkExpiresAt === undefined ? "" : formatTimePhrase(person.linkExpiresAt);
   const expiry = needsAcceptance

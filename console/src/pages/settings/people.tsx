@@ -19,12 +19,24 @@ import {
   Time,
 } from "../../components";
 import { LoginPolicy } from "./login-policy";
-import { Disable, Enable, EndSessions, Remove, ResetCodes } from "./offboarding";
-import { ChangeProfile, Invite, type IssuedInvitation, IssuedLink, Reset } from "./people-dialogs";
+import {
+  DisablePersonDialog,
+  EnablePersonDialog,
+  EndSessionsDialog,
+  RemovePersonDialog,
+  ResetCodesDialog,
+} from "./offboarding";
+import {
+  ChangeProfileDialog,
+  InviteDialog,
+  type IssuedInvitation,
+  IssuedLinkDialog,
+  ResetDialog,
+} from "./people-dialogs";
 import type { SectionProps } from "./sections";
 import style from "./settings.module.css";
 
-function Status({ person }: { person: Person }) {
+function PersonStatus({ person }: { person: Person }) {
   if (person.status === "disabled")
     return (
       <Tag tone="bad" icon="warning">
@@ -48,9 +60,17 @@ function Status({ person }: { person: Person }) {
   return person.lastLoginAt !== undefined && <Time at={person.lastLoginAt} />;
 }
 
-const dialogs = { ChangeProfile, Reset, Remove, Disable, Enable, EndSessions, ResetCodes };
+const dialogs = {
+  ChangeProfile: ChangeProfileDialog,
+  Reset: ResetDialog,
+  Remove: RemovePersonDialog,
+  Disable: DisablePersonDialog,
+  Enable: EnablePersonDialog,
+  EndSessions: EndSessionsDialog,
+  ResetCodes: ResetCodesDialog,
+};
 
-type Action = { kind: "invite" } | { kind: keyof typeof dialogs; person: Person };
+type OpenDialog = { kind: "invite" } | { kind: keyof typeof dialogs; person: Person };
 
 export default function PeopleSection({ workspace }: SectionProps) {
   const session = useSession();
@@ -58,7 +78,7 @@ export default function PeopleSection({ workspace }: SectionProps) {
   const scope = session.can("members.read") ? "*" : workspace;
   const read = useRead(People.method.list, { workspace: scope });
   const [search, setSearch] = useState("");
-  const [action, setAction] = useState<Action>();
+  const [action, setAction] = useState<OpenDialog>();
   const [issued, setIssued] = useState<IssuedInvitation>();
   const mayWrite = session.can("members.write", workspace);
   const mayChange = ({ grants }: Person) =>
@@ -98,7 +118,7 @@ export default function PeopleSection({ workspace }: SectionProps) {
           ))
         ),
     },
-    { key: "status", title: "Last login", render: (person) => <Status person={person} /> },
+    { key: "status", title: "Last login", render: (person) => <PersonStatus person={person} /> },
     {
       key: "actions",
       title: "Actions",
@@ -179,9 +199,9 @@ export default function PeopleSection({ workspace }: SectionProps) {
       </Panel>
       {session.can("cluster.read") && <LoginPolicy />}
       <CliEquivalent>sojourn user list</CliEquivalent>
-      {action?.kind === "invite" && <Invite {...shared} />}
+      {action?.kind === "invite" && <InviteDialog {...shared} />}
       {action && action.kind !== "invite" && createElement(dialogs[action.kind], { ...shared, person: action.person })}
-      {issued && !action && <IssuedLink issued={issued} close={() => setIssued(undefined)} />}
+      {issued && !action && <IssuedLinkDialog issued={issued} close={() => setIssued(undefined)} />}
     </>
   );
 }

@@ -30,7 +30,7 @@ test("a policy can be created from nothing and removed again", () => {
   expect(writePolicy(text, readPolicy(""))).toBe("");
 });
 
-test("topics, their translations and postponing survive the form", () => {
+test("topics, translations and postponement settings are unchanged after saving and reading a policy", () => {
   const policy = {
     caps: [{ of: ["email"], at_most: 1, within: "1d", postpone: true, max_delay: "36h" }],
     topics: [{ topic: "beta", default: "unsubscribed", translations: { de: { title: "Vorschau" } } }],

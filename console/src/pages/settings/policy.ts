@@ -1,12 +1,12 @@
 // The contact policy as form values, and back to its YAML text.
 import { parseDocument } from "yaml";
 
-export interface Cap {
+export interface FrequencyCap {
   of: string[];
   atMost: string;
   /** The period: `amount` followed by `unit` is a duration such as 7d. */
   amount: string;
-  unit: Unit;
+  unit: PeriodUnit;
   postpone: boolean;
   /** A duration such as 12h, or empty for the default. */
   maxDelay: string;
@@ -34,20 +34,20 @@ export interface Policy {
   /** An ISO 3166 code, or empty. */
   country: string;
   channels: string[];
-  caps: Cap[];
+  caps: FrequencyCap[];
   quiet: QuietHours[];
   topics: Topic[];
 }
 
-export const units = { w: "weeks", d: "days", h: "hours", m: "minutes", s: "seconds" } as const;
-export type Unit = keyof typeof units;
-const secondsPerUnit: Record<Unit, number> = { w: 604_800, d: 86_400, h: 3_600, m: 60, s: 1 };
+export const periodUnits = { w: "weeks", d: "days", h: "hours", m: "minutes", s: "seconds" } as const;
+export type PeriodUnit = keyof typeof periodUnits;
+const secondsPerUnit: Record<PeriodUnit, number> = { w: 604_800, d: 86_400, h: 3_600, m: 60, s: 1 };
 
 /** A duration such as 1d12h, in the smallest unit that it uses. */
-function periodOf(text: string): Pick<Cap, "amount" | "unit"> {
+function parsePeriod(text: string): Pick<FrequencyCap, "amount" | "unit"> {
   const parts = [...text.matchAll(/(\d+)([wdhms])/g)].map(([, amount, unit]) => ({
     amount: Number(amount),
-    unit: unit as Unit,
+    unit: unit as PeriodUnit,
   }));
   const unit = parts.at(-1)?.unit ?? "d";
   return {
@@ -58,29 +58,29 @@ function periodOf(text: string): Pick<Cap, "amount" | "unit"> {
   };
 }
 
-type Names = string | string[] | undefined;
-const namesOf = (names: Names) => [names ?? []].flat().map(String);
+type OneOrManyNames = string | string[] | undefined;
+const toNameList = (names: OneOrManyNames) => [names ?? []].flat().map(String);
 const padHour = (text: string) => text.replace(/^\d:/, "0$&");
 
-const readText = ({ title, description }: Partial<TopicText>) => ({
+const readTopicText = ({ title, description }: Partial<TopicText>) => ({
   title: String(title ?? ""),
   description: String(description ?? ""),
 });
-const writeText = ({ title, description }: TopicText) => ({
+const writeTopicText = ({ title, description }: TopicText) => ({
   ...(title && { title }),
   ...(description && { description }),
 });
 
 interface StoredPolicy {
   country?: string | null;
-  channels?: Names;
-  caps?: { of: Names; at_most: number; within: string; postpone?: boolean | string; max_delay?: string }[];
+  channels?: OneOrManyNames;
+  caps?: { of: OneOrManyNames; at_most: number; within: string; postpone?: boolean | string; max_delay?: string }[];
   topics?: (Partial<TopicText> & {
     topic: string;
     default?: string;
     translations?: Record<string, Partial<TopicText>>;
   })[];
-  quiet?: { of: Names; from: string; to: string; zone?: string }[];
+  quiet?: { of: OneOrManyNames; from: string; to: string; zone?: string }[];
 }
 
 /** `text` is empty or has been validated by the server. */
@@ -88,25 +88,25 @@ export function readPolicy(text: string): Policy {
   const stored = (parseDocument(text).toJS() ?? {}) as StoredPolicy;
   return {
     country: (stored.country ?? "").toUpperCase(),
-    channels: namesOf(stored.channels),
+    channels: toNameList(stored.channels),
     caps: (stored.caps ?? []).map((cap) => ({
-      of: namesOf(cap.of),
+      of: toNameList(cap.of),
       atMost: String(cap.at_most),
-      ...periodOf(String(cap.within)),
+      ...parsePeriod(String(cap.within)),
       postpone: /^(true|yes|y|on)$/i.test(String(cap.postpone)),
       maxDelay: String(cap.max_delay ?? ""),
     })),
     topics: (stored.topics ?? []).map((topic) => ({
       topic: String(topic.topic),
-      ...readText(topic),
+      ...readTopicText(topic),
       optIn: topic.default === "unsubscribed",
       translations: Object.entries(topic.translations ?? {}).map(([language, words]) => ({
         language,
-        ...readText(words ?? {}),
+        ...readTopicText(words ?? {}),
       })),
     })),
     quiet: (stored.quiet ?? []).map(({ of, from, to, zone = "UTC" }) => ({
-      of: namesOf(of),
+      of: toNameList(of),
       from: padHour(String(from)),
       to: padHour(String(to)),
       zone,
@@ -130,10 +130,10 @@ export function writePolicy(text: string, policy: Policy): string {
     })),
     topics: policy.topics.map((topic) => ({
       topic: topic.topic,
-      ...writeText(topic),
+      ...writeTopicText(topic),
       ...(topic.optIn && { default: "unsubscribed" }),
       ...(topic.translations.length > 0 && {
-        translations: Object.fromEntries(topic.translations.map((one) => [one.language, writeText(one)])),
+        translations: Object.fromEntries(topic.translations.map((one) => [one.language, writeTopicText(one)])),
       }),
     })),
     quiet: policy.quiet,

@@ -15,12 +15,12 @@ import {
   useWrite,
 } from "../../components";
 import { bindInput } from "../../components/submit";
-import { type Density, density, setDensity, setTheme, type Theme, theme } from "../../styles/theme";
+import { type Density, currentDensity, setDensity, setTheme, type Theme, currentTheme } from "../../styles/theme";
 import { fieldErrors } from "../../format/api-error";
 import { browserFormats, saveBrowserFormats } from "../../format/formats";
-import { myName, setMyName } from "../../format/me";
+import { currentUserName, setCurrentUserName } from "../../format/me";
 import { formatDecimal, numberFormats } from "../../format/numbers";
-import { dateFormats, formatDateTime, now, zoneName } from "../../format/times";
+import { dateFormats, formatDateTime, nowMicros, zoneName } from "../../format/times";
 import style from "./settings.module.css";
 
 const themes: readonly (readonly [Theme, string])[] = [
@@ -32,16 +32,16 @@ const densities: readonly (readonly [Density, string])[] = [
   ["normal", "Normal"],
   ["dense", "Compact"],
 ];
-const zones = ["UTC", ...Intl.supportedValuesOf("timeZone")];
+const timeZones = ["UTC", ...Intl.supportedValuesOf("timeZone")];
 
-const options = (values: string[]) =>
+const renderOptions = (values: string[]) =>
   [...new Set(values)].map((value) => value && <option key={value}>{value}</option>);
 
-function Details() {
+function ProfileDetails() {
   const { person } = useSession();
   const [values, setValues] = useState(() => {
     const { name, phone, timeZone, numberFormat, dateFormat, timeFormat } = person?.settings ?? {
-      name: myName(),
+      name: currentUserName(),
       phone: "",
       ...browserFormats(),
     };
@@ -52,7 +52,7 @@ function Details() {
   const { submit, busy, error } = useWrite(async () => {
     if (person) await callWrite(People.method.updateSelf, { settings: values });
     else {
-      setMyName(values.name);
+      setCurrentUserName(values.name);
       saveBrowserFormats(values);
     }
     await refreshSession();
@@ -72,12 +72,12 @@ function Details() {
         {person && <TextField label="Phone" type="tel" error={errors.phone} {...field("phone")} />}
         <SelectField label="Time zone" {...field("timeZone")}>
           <option value="">Browser default ({new Intl.DateTimeFormat().resolvedOptions().timeZone})</option>
-          {options([...zones, values.timeZone])}
+          {renderOptions([...timeZones, values.timeZone])}
         </SelectField>
         <div className={style.pair}>
           <SelectField label="Date format" {...field("dateFormat")}>
             <option value="">Browser default</option>
-            {options(dateFormats)}
+            {renderOptions(dateFormats)}
           </SelectField>
           <SelectField label="Time format" {...field("timeFormat")}>
             <option value="">24-hour</option>
@@ -86,10 +86,10 @@ function Details() {
         </div>
         <SelectField label="Number format" {...field("numberFormat")}>
           <option value="">Browser default</option>
-          {options(numberFormats)}
+          {renderOptions(numberFormats)}
         </SelectField>
         <MutedText>
-          It is {formatDateTime(now(), 0n)} in {zoneName()}. Numbers look like {formatDecimal(1_234_567.8)}.
+          It is {formatDateTime(nowMicros(), 0n)} in {zoneName()}. Numbers look like {formatDecimal(1_234_567.8)}.
         </MutedText>
         {rest && <ErrorBox error={rest} />}
         {saved === values && !error && <Notice tone="good">Profile saved.</Notice>}
@@ -101,9 +101,9 @@ function Details() {
   );
 }
 
-function Appearance() {
-  const [look, setLook] = useState(theme);
-  const [rows, setRows] = useState(density);
+function AppearancePanel() {
+  const [look, setLook] = useState(currentTheme);
+  const [rows, setRows] = useState(currentDensity);
   return (
     <Panel title="Appearance">
       <div className={style.form}>
@@ -136,11 +136,11 @@ function Appearance() {
   );
 }
 
-export default function Profile() {
+export default function ProfileSection() {
   return (
     <>
-      <Details />
-      <Appearance />
+      <ProfileDetails />
+      <AppearancePanel />
     </>
   );
 }

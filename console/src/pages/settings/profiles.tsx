@@ -16,14 +16,14 @@ import {
   Table,
   TextField,
 } from "../../components";
-import { myName } from "../../format/me";
+import { currentUserName } from "../../format/me";
 import { pluralise } from "../../format/numbers";
 import { profileTitle } from "../../api/access/people";
 import style from "./access.module.css";
 import { useScope } from "./scope";
 import type { SectionProps } from "./sections";
 
-interface EditProps {
+interface EditProfileDialogProps {
   workspace: string;
   /** The profile to edit or copy. */
   from: Profile | undefined;
@@ -33,7 +33,7 @@ interface EditProps {
   close: () => void;
 }
 
-function EditProfile({ workspace, from, isNew, taken, available, close }: EditProps) {
+function EditProfileDialog({ workspace, from, isNew, taken, available, close }: EditProfileDialogProps) {
   const { can } = useSession();
   const grantable = (permission: string) =>
     available.some((one) => one.name === permission) && can(permission, workspace);
@@ -51,7 +51,9 @@ function EditProfile({ workspace, from, isNew, taken, available, close }: EditPr
       ready={!isTaken}
       needs={[...(name === "" ? ["a name"] : []), ...(permissions.length === 0 ? ["a permission"] : [])]}
       close={close}
-      act={() => callWrite(Access.method.putProfile, { workspace, profile, actor: myName() }).finally(refreshAll)}
+      act={() =>
+        callWrite(Access.method.putProfile, { workspace, profile, actor: currentUserName() }).finally(refreshAll)
+      }
       done={`Profile ${name} saved`}
     >
       {isNew ? (
@@ -88,7 +90,7 @@ function EditProfile({ workspace, from, isNew, taken, available, close }: EditPr
   );
 }
 
-export default function Profiles({ place }: SectionProps) {
+export default function ProfilesSection({ place }: SectionProps) {
   const { scope: workspace, control } = useScope(place, "members.read");
   const read = useRead(Access.method.listProfiles, { workspace }, { every: 15_000 });
   const [dialog, setDialog] = useState<{ kind: "view" | "new" | "edit" | "delete"; profile?: Profile }>();
@@ -181,7 +183,7 @@ export default function Profiles({ place }: SectionProps) {
         </Dialog>
       )}
       {(dialog?.kind === "new" || dialog?.kind === "edit") && (
-        <EditProfile
+        <EditProfileDialog
           workspace={workspace}
           from={dialog.profile}
           isNew={dialog.kind === "new"}
@@ -196,7 +198,9 @@ export default function Profiles({ place }: SectionProps) {
           verb="Delete profile"
           danger
           close={close}
-          act={() => callWrite(Access.method.deleteProfile, { workspace, name, actor: myName() }).finally(refreshAll)}
+          act={() =>
+            callWrite(Access.method.deleteProfile, { workspace, name, actor: currentUserName() }).finally(refreshAll)
+          }
           done={`Profile ${name} deleted`}
         >
           <p>You can’t delete a profile while a person or application has it.</p>

@@ -29,7 +29,7 @@ import { useProfiles } from "./people-dialogs";
 import type { SectionProps } from "./sections";
 import style from "./settings.module.css";
 
-interface Rule {
+interface ClaimRule {
   key: number;
   claim: string;
   value: string;
@@ -37,8 +37,9 @@ interface Rule {
   profile: string;
 }
 
-function RuleFields({ rule, set, remove }: { rule: Rule; set: (rule: Rule) => void; remove: () => void }) {
-  const field = (key: Exclude<keyof Rule, "key">) => bindInput(rule[key], (value) => set({ ...rule, [key]: value }));
+function RuleFields({ rule, set, remove }: { rule: ClaimRule; set: (rule: ClaimRule) => void; remove: () => void }) {
+  const field = (key: Exclude<keyof ClaimRule, "key">) =>
+    bindInput(rule[key], (value) => set({ ...rule, [key]: value }));
   const profiles = useProfiles(rule.workspace).map(({ name }) => name);
   const names = new Set([...profiles.filter((name) => name !== "super_admin" && name !== "external"), rule.profile]);
   return (
@@ -60,14 +61,14 @@ function RuleFields({ rule, set, remove }: { rule: Rule; set: (rule: Rule) => vo
 
 const splitWords = (text: string) => text.split(/[\s,]+/).filter(Boolean);
 
-interface EditProps {
+interface EditDialogProps {
   provider?: LoginProvider;
   taken: string[];
   workspace: string;
   close: () => void;
 }
 
-function EditDialog({ provider, taken, workspace, close }: EditProps) {
+function EditDialog({ provider, taken, workspace, close }: EditDialogProps) {
   const [values, setValues] = useState({
     name: provider?.name ?? "",
     title: provider?.title ?? "",
@@ -79,7 +80,7 @@ function EditDialog({ provider, taken, workspace, close }: EditProps) {
   });
   const secrets = useSecretFields("*");
   const [secret, setSecret] = useState(secretDraftOf(provider?.secretEnv, provider?.secretFile));
-  const [rules, setRules] = useState<Rule[]>(
+  const [rules, setRules] = useState<ClaimRule[]>(
     provider?.rules.map(({ claim, value, workspace, profile }, key) => ({ key, claim, value, workspace, profile })) ??
       [],
   );
@@ -168,7 +169,7 @@ function EditDialog({ provider, taken, workspace, close }: EditProps) {
   );
 }
 
-export default function Providers({ workspace }: SectionProps) {
+export default function ProvidersSection({ workspace }: SectionProps) {
   const mayWrite = useSession().can("cluster.access");
   const read = useRead(People.method.listProviders, {});
   const [form, setForm] = useState<{ provider?: LoginProvider }>();

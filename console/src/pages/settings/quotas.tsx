@@ -5,21 +5,21 @@ import { useSession } from "../../api/access/session";
 import { QUOTAS, type QuotaUsage, useWorkspace, Workspaces } from "../../api/workspaces/workspaces";
 import { Button, ConfirmDialog, Panel, MutedText, ReadResult, TextField } from "../../components";
 import { bindInput } from "../../components/submit";
-import { myName } from "../../format/me";
+import { currentUserName } from "../../format/me";
 import { formatNumber, formatPercent } from "../../format/numbers";
-import { now, formatDuration } from "../../format/times";
+import { nowMicros, formatDuration } from "../../format/times";
 import style from "./quotas.module.css";
 import type { SectionProps } from "./sections";
 
 type QuotaKey = (typeof QUOTAS)[number]["key"];
 
-const isValid = (text: string) => /^\d{0,12}$/.test(text.trim());
+const isValidQuota = (text: string) => /^\d{0,12}$/.test(text.trim());
 
 function EditDialog({ workspace, usage, close }: { workspace: string; usage: QuotaUsage[]; close: () => void }) {
   const [edits, setEdits] = useState<Partial<Record<QuotaKey, string>>>({});
   const save = async () => {
     const quotas = Object.fromEntries(Object.entries(edits).map(([key, text]) => [key, BigInt(text)]));
-    await callWrite(Workspaces.method.setQuotas, { ...quotas, workspace, actor: myName() });
+    await callWrite(Workspaces.method.setQuotas, { ...quotas, workspace, actor: currentUserName() });
     await refreshAll();
   };
   return (
@@ -27,7 +27,7 @@ function EditDialog({ workspace, usage, close }: { workspace: string; usage: Quo
       title="Edit quotas"
       verb="Save quotas"
       done="Quotas saved"
-      ready={Object.values(edits).every(isValid)}
+      ready={Object.values(edits).every(isValidQuota)}
       close={close}
       act={save}
     >
@@ -40,7 +40,7 @@ function EditDialog({ workspace, usage, close }: { workspace: string; usage: Quo
             label={title}
             inputMode="numeric"
             placeholder="No limit"
-            error={isValid(text) ? undefined : "Enter a whole number of up to 12 digits."}
+            error={isValidQuota(text) ? undefined : "Enter a whole number of up to 12 digits."}
             {...bindInput(text, (value) => setEdits({ ...edits, [key]: value }))}
           />
         );
@@ -75,7 +75,7 @@ function Usage({ title, effect, usage }: { title: string; effect: string; usage:
   );
 }
 
-export default function Quotas({ workspace }: SectionProps) {
+export default function QuotasSection({ workspace }: SectionProps) {
   const read = useWorkspace(workspace);
   const mayEdit = useSession().can("cluster.access");
   const [editing, setEditing] = useState(false);
@@ -97,7 +97,7 @@ export default function Quotas({ workspace }: SectionProps) {
             </ul>
             <MutedText>
               Daily quotas reset at midnight ({record?.timeZone}), in{" "}
-              {formatDuration(Math.max(0, Number(resetsAt - now()) / 1e6))}.
+              {formatDuration(Math.max(0, Number(resetsAt - nowMicros()) / 1e6))}.
               {!mayEdit && " A super administrator can change quotas."}
             </MutedText>
             {editing && <EditDialog workspace={workspace} usage={usage} close={() => setEditing(false)} />}

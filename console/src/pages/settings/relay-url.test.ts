@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { joinRelay, splitRelay } from "./relay-url";
+import { formatRelayUrl, parseRelayUrl } from "./relay-url";
 
 test.each([
   ["smtp://mail.example.org:587?tls=required", "mail.example.org", "587", "required"],
@@ -7,6 +7,6 @@ test.each([
   ["smtp://[::1]:25?tls=none", "[::1]", "25", "none"],
   ["smtp://mx", "mx", "", "automatic"],
 ])("the relay URL %s is unchanged after splitting and joining", (url, host, port, encryption) => {
-  expect(splitRelay(url)).toEqual({ host, port, encryption });
-  expect(joinRelay(splitRelay(url))).toBe(url);
+  expect(parseRelayUrl(url)).toEqual({ host, port, encryption });
+  expect(formatRelayUrl(parseRelayUrl(url))).toBe(url);
 });

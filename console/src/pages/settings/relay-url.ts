@@ -14,14 +14,14 @@ export interface RelayAddress {
   encryption: keyof typeof ENCRYPTIONS;
 }
 
-export function splitRelay(url: string): RelayAddress {
+export function parseRelayUrl(url: string): RelayAddress {
   const [, secure, host, port = ""] = /^smtp(s?):\/\/(\[.*\]|[^:/?]+)(?::(\d+))?/i.exec(url) ?? [];
   if (host === undefined) return { host: "", port: "", encryption: "required" };
   const option = (["required", "none"] as const).find((value) => url.includes(`?tls=${value}`));
   return { host, port, encryption: secure ? "implicit" : (option ?? "automatic") };
 }
 
-export function joinRelay({ host, port, encryption }: RelayAddress): string {
+export function formatRelayUrl({ host, port, encryption }: RelayAddress): string {
   const address = [host.trim(), port.trim()].filter(Boolean).join(":");
   if (encryption === "implicit") return `smtps://${address}`;
   return `smtp://${address}${encryption === "automatic" ? "" : `?tls=${encryption}`}`;

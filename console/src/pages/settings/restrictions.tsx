@@ -20,11 +20,11 @@ import {
 } from "../../components";
 import dialog from "../../components/dialog.module.css";
 import { bindInput } from "../../components/submit";
-import { myName } from "../../format/me";
+import { currentUserName } from "../../format/me";
 import type { SectionProps } from "./sections";
 import style from "./settings.module.css";
 
-const LISTS = [
+const ALLOW_LISTS = [
   {
     key: "senders",
     field: "allowedSenders",
@@ -46,16 +46,16 @@ const LISTS = [
       "(10.1.0.0/16), or “public” for the whole internet. A private address needs an entry for its network.",
   },
 ] as const;
-type List = (typeof LISTS)[number];
+type AllowList = (typeof ALLOW_LISTS)[number];
 
-interface EditProps {
+interface EditDialogProps {
   workspace: string;
-  list: List;
+  list: AllowList;
   entries: string[] | undefined;
   close: () => void;
 }
 
-function EditDialog({ workspace, list, entries: current, close }: EditProps) {
+function EditDialog({ workspace, list, entries: current, close }: EditDialogProps) {
   // Saving sends only the difference from these initial entries, so other users' additions are kept.
   const [entries] = useState(current);
   const [restricted, setRestricted] = useState(entries !== undefined);
@@ -71,7 +71,7 @@ function EditDialog({ workspace, list, entries: current, close }: EditProps) {
       const blocked = after.warnings.filter((warning) => !before.warnings.includes(warning));
       if (blocked.length > 0) return blocked;
     }
-    await callWrite(Restrictions.method.set, { ...request, actor: myName() }).finally(refreshAll);
+    await callWrite(Restrictions.method.set, { ...request, actor: currentUserName() }).finally(refreshAll);
     announce(`${list.title} saved`);
     close();
     return undefined;
@@ -117,11 +117,11 @@ function EditDialog({ workspace, list, entries: current, close }: EditProps) {
 export default function RestrictionsSection({ workspace }: SectionProps) {
   const read = useWorkspace(workspace);
   const mayEdit = useSession().can("cluster.access");
-  const [editing, setEditing] = useState<List>();
-  const entriesOf = ({ field }: List) => read.data?.workspace?.[field]?.entries;
+  const [editing, setEditing] = useState<AllowList>();
+  const entriesOf = ({ field }: AllowList) => read.data?.workspace?.[field]?.entries;
   return (
     <>
-      {LISTS.map((list) => {
+      {ALLOW_LISTS.map((list) => {
         const entries = entriesOf(list);
         const edit = (
           <Button small onClick={() => setEditing(list)}>

@@ -20,7 +20,7 @@ interface Props {
   close: () => void;
 }
 
-export function SetSecret({ store, secret, close }: Props & { secret?: Secret }) {
+export function SetSecretDialog({ store, secret, close }: Props & { secret?: Secret }) {
   const who = useActorFields({ why: false });
   const [name, setName] = useState(secret?.name ?? "");
   const [value, setValue] = useState("");
@@ -58,7 +58,7 @@ export function SetSecret({ store, secret, close }: Props & { secret?: Secret })
   );
 }
 
-export function RemoveSecret({ store, secret, close }: Props & { secret: Secret }) {
+export function RemoveSecretDialog({ store, secret, close }: Props & { secret: Secret }) {
   const who = useActorFields({ why: false });
   const isUsed = secret.usedBy.length > 0;
   return (

@@ -15,7 +15,7 @@ import {
   Time,
 } from "../../components";
 import { useScope } from "./scope";
-import { RemoveSecret, SetSecret, usersOf } from "./secret-dialogs";
+import { RemoveSecretDialog, SetSecretDialog, usersOf } from "./secret-dialogs";
 import type { SectionProps } from "./sections";
 import style from "./settings.module.css";
 
@@ -31,7 +31,7 @@ function SecretStatus({ secret: { savedAt, actor, problem } }: { secret: Secret 
   );
 }
 
-export default function Secrets({ place }: SectionProps) {
+export default function SecretsSection({ place }: SectionProps) {
   const { scope, control } = useScope(place, "cluster.access");
   const store = useSecrets(scope);
   const [setting, setSetting] = useState<{ secret?: Secret }>();
@@ -93,8 +93,8 @@ export default function Secrets({ place }: SectionProps) {
         </ReadResult>
       </Panel>
       <CliEquivalent>{scope === "*" ? "sojourn secret list --cluster" : "sojourn secret list"}</CliEquivalent>
-      {setting && <SetSecret {...setting} store={store} close={() => setSetting(undefined)} />}
-      {removing && <RemoveSecret store={store} secret={removing} close={() => setRemoving(undefined)} />}
+      {setting && <SetSecretDialog {...setting} store={store} close={() => setSetting(undefined)} />}
+      {removing && <RemoveSecretDialog store={store} secret={removing} close={() => setRemoving(undefined)} />}
     </>
   );
 }

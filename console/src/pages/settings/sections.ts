@@ -8,12 +8,12 @@ export interface SectionProps {
   workspace: string;
 }
 
-export const GROUPS = ["Account", "Workspace", "System"] as const;
+export const SECTION_GROUPS = ["Account", "Workspace", "System"] as const;
 
 export interface Section {
   id: SettingsPart;
   title: string;
-  group: (typeof GROUPS)[number];
+  group: (typeof SECTION_GROUPS)[number];
   /** The permission that it needs, in this workspace or, for `cluster.*`, on the cluster. */
   needs?: string;
   /** Whether it is only for people who are logged in. */
@@ -60,14 +60,14 @@ export const SECTIONS: Section[] = [
     title: "Identity",
     group: "Workspace",
     needs: "signals.read",
-    page: lazy(async () => ({ default: (await import("./identity")).Identity })),
+    page: lazy(async () => ({ default: (await import("./identity")).IdentitySection })),
   },
   {
     id: "endpoints",
     title: "Endpoints",
     group: "Workspace",
     needs: "endpoints.read",
-    page: lazy(async () => ({ default: (await import("./endpoints")).Endpoints })),
+    page: lazy(async () => ({ default: (await import("./endpoints")).EndpointsSection })),
   },
   {
     id: "streams",
@@ -116,7 +116,7 @@ export const SECTIONS: Section[] = [
     id: "licences",
     title: "Licences",
     group: "System",
-    page: lazy(async () => ({ default: (await import("./licences")).Licences })),
+    page: lazy(async () => ({ default: (await import("./licences")).LicencesSection })),
   },
 ];
 

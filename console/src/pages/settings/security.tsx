@@ -63,7 +63,7 @@ function Password({ email }: { email: string }) {
   );
 }
 
-function Sessions() {
+function SessionsPanel() {
   const read = useRead(People.method.listSessions, {});
   const [ending, setEnding] = useState<LoginSession | "others">();
   const columns: Column<LoginSession>[] = [
@@ -132,7 +132,7 @@ function Sessions() {
   );
 }
 
-export default function Security() {
+export default function SecuritySection() {
   const { person } = useSession();
   if (!person) return null;
   return (
@@ -145,7 +145,7 @@ export default function Security() {
         )}
       </Panel>
       {person.provider === "" && <OneTimeCodes email={person.email} />}
-      <Sessions />
+      <SessionsPanel />
     </>
   );
 }

@@ -19,28 +19,28 @@ import {
 import { ExposureWarning } from "../../components/exposure-warning";
 import { bindInput } from "../../components/submit";
 import { fieldErrors } from "../../format/api-error";
-import { myName } from "../../format/me";
+import { currentUserName } from "../../format/me";
 import { toSentence } from "../../format/states";
-import { ENCRYPTIONS, joinRelay, type RelayAddress, splitRelay } from "./relay-url";
+import { ENCRYPTIONS, formatRelayUrl, type RelayAddress, parseRelayUrl } from "./relay-url";
 import style from "./settings.module.css";
 
 /** Long enough for a slow SMTP server. */
-const sendTimeout = 60_000;
-const PRIVATE_URL = /^https?:\/\/(?:localhost\b|127\.|10\.|192\.168\.|172\.(?:1[6-9]|2\d|3[01])\.|\[::1\])/i;
+const SEND_TIMEOUT_MS = 60_000;
+const PRIVATE_URL_PATTERN = /^https?:\/\/(?:localhost\b|127\.|10\.|192\.168\.|172\.(?:1[6-9]|2\d|3[01])\.|\[::1\])/i;
 
-const valuesOf = ({ settings }: EmailSetupStatus) => ({
-  ...splitRelay(settings?.relay ?? ""),
+const toFormValues = ({ settings }: EmailSetupStatus) => ({
+  ...parseRelayUrl(settings?.relay ?? ""),
   user: settings?.user ?? "",
   password: "",
   from: settings?.from ?? "",
   publicUrl: settings?.publicUrl ?? "",
   tracking: settings?.tracking ?? false,
 });
-type Values = ReturnType<typeof valuesOf>;
+type FormValues = ReturnType<typeof toFormValues>;
 
-function CreateKey({ created, close }: { created: (file: string) => void; close: () => void }) {
+function CreateKeyDialog({ created, close }: { created: (file: string) => void; close: () => void }) {
   const create = async () => {
-    created((await callWrite(Secrets.method.createKey, { actor: myName() })).file);
+    created((await callWrite(Secrets.method.createKey, { actor: currentUserName() })).file);
     await refreshAll();
   };
   return (
@@ -56,7 +56,7 @@ function CreateKey({ created, close }: { created: (file: string) => void; close:
 
 function RemoveDialog({ close }: { close: () => void }) {
   const remove = async () => {
-    await callWrite(EmailSetup.method.delete, { actor: myName() });
+    await callWrite(EmailSetup.method.delete, { actor: currentUserName() });
     await refreshAll();
   };
   return (
@@ -76,32 +76,32 @@ function RemoveDialog({ close }: { close: () => void }) {
   );
 }
 
-function Form({ status }: { status: EmailSetupStatus }) {
-  const [edits, setEdits] = useState<Partial<Values>>({});
+function EmailSetupForm({ status }: { status: EmailSetupStatus }) {
+  const [edits, setEdits] = useState<Partial<FormValues>>({});
   const [asking, setAsking] = useState<"key" | "removal">();
   const [keyFile, setKeyFile] = useState<string>();
   const [to, setTo] = useState("");
   const isFixed = status.source === Source.CONFIGURATION;
-  const saved = valuesOf(status);
+  const saved = toFormValues(status);
   const values = { ...saved, ...edits };
   const { user, password, from, publicUrl, tracking } = values;
-  const isSameRelay = joinRelay(values) === joinRelay(saved);
-  const relay = isSameRelay ? status.settings?.relay : joinRelay(values);
+  const isSameRelay = formatRelayUrl(values) === formatRelayUrl(saved);
+  const relay = isSameRelay ? status.settings?.relay : formatRelayUrl(values);
   const request = { settings: { relay, user, from, publicUrl, tracking }, password };
   const keepsPassword = status.hasPassword && isSameRelay && user.trim() === saved.user;
   const needsKey = !isFixed && user.trim() !== "" && status.keyProblem !== "";
   const isChanged = Object.keys(edits).length > 0;
 
   const save = useWrite(async () => {
-    await callWrite(EmailSetup.method.put, { ...request, actor: myName() });
+    await callWrite(EmailSetup.method.put, { ...request, actor: currentUserName() });
     await refreshAll();
     setEdits({});
   });
   const test = useWrite((to: string) =>
-    callWrite(EmailSetup.method.sendTest, { to, ...(isChanged && request) }, sendTimeout),
+    callWrite(EmailSetup.method.sendTest, { to, ...(isChanged && request) }, SEND_TIMEOUT_MS),
   );
   const mayTest = !test.busy && to.trim() !== "" && values.host.trim() !== "";
-  const edit = (part: Partial<Values>) => {
+  const edit = (part: Partial<FormValues>) => {
     save.reset();
     test.reset();
     setEdits({ ...edits, ...part });
@@ -114,7 +114,7 @@ function Form({ status }: { status: EmailSetupStatus }) {
     publicUrl: "settings.public_url",
     to: "to",
   });
-  const field = (key: Exclude<keyof Values, "tracking" | "encryption">) => ({
+  const field = (key: Exclude<keyof FormValues, "tracking" | "encryption">) => ({
     ...bindInput(values[key], (value) => edit({ [key]: value })),
     error: key === "port" ? undefined : errors[key],
     disabled: isFixed || (key === "publicUrl" && status.publicUrlIsConfigured),
@@ -206,7 +206,7 @@ function Form({ status }: { status: EmailSetupStatus }) {
               }
               {...field("publicUrl")}
             />
-            {PRIVATE_URL.test(publicUrl) && (
+            {PRIVATE_URL_PATTERN.test(publicUrl) && (
               <Notice tone="warn">Readers outside your network cannot reach this address.</Notice>
             )}
             <Checkbox
@@ -260,13 +260,13 @@ function Form({ status }: { status: EmailSetupStatus }) {
           </div>
         )}
       </form>
-      {asking === "key" && <CreateKey created={setKeyFile} close={() => setAsking(undefined)} />}
+      {asking === "key" && <CreateKeyDialog created={setKeyFile} close={() => setAsking(undefined)} />}
       {asking === "removal" && <RemoveDialog close={() => setAsking(undefined)} />}
     </>
   );
 }
 
-export default function Sending() {
+export default function SendingSection() {
   return (
     <ReadResult read={useRead(EmailSetup.method.get, {})}>
       {(status) =>
@@ -278,7 +278,7 @@ export default function Sending() {
             </p>
           </Panel>
         ) : (
-          <Form status={status} />
+          <EmailSetupForm status={status} />
         )
       }
     </ReadResult>

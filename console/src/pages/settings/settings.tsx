@@ -2,7 +2,7 @@ import { Suspense } from "react";
 import { navigate, Link } from "../../routing";
 import { useSession } from "../../api/access/session";
 import { EmptyState, Page, Panel, Picker, LoadingSkeleton } from "../../components";
-import { GROUPS, isAvailable, type SectionProps, SECTIONS } from "./sections";
+import { SECTION_GROUPS, isAvailable, type SectionProps, SECTIONS } from "./sections";
 import style from "./settings.module.css";
 
 export default function SettingsPage({ place }: Pick<SectionProps, "place">) {
@@ -13,7 +13,7 @@ export default function SettingsPage({ place }: Pick<SectionProps, "place">) {
     <Page title="Settings" named={current?.title ?? "Settings"}>
       <div className={style.layout}>
         <nav className={style.menu} aria-label="Settings">
-          {GROUPS.filter((name) => sections.some(({ group }) => group === name)).map((name) => (
+          {SECTION_GROUPS.filter((name) => sections.some(({ group }) => group === name)).map((name) => (
             <div key={name}>
               <p>{name}</p>
               <ul aria-label={name}>

@@ -4,10 +4,10 @@ import { callWrite, Journeys, refreshAll, useRead } from "../../api";
 import { type EventStream, EventStreams } from "../../api/integrations/event-streams";
 import { Checkbox, ConfirmDialog, Notice, SelectField, TextField, useActorFields } from "../../components";
 import { bindInput } from "../../components/submit";
-import { localTime, toMicros, parseLocalTime, zoneName } from "../../format/times";
+import { formatLocalTime, toMicros, parseLocalTime, zoneName } from "../../format/times";
 import style from "./access.module.css";
 
-const TYPES = [
+const EVENT_TYPE_OPTIONS = [
   ["execution.started", "A customer enters a journey"],
   ["execution.moved", "A customer moves to another stage"],
   ["execution.migrated", "A record is migrated to another version"],
@@ -33,14 +33,14 @@ interface Props {
   close: () => void;
 }
 
-interface ChecksProps {
+interface CheckboxGroupProps {
   legend: string;
   options: readonly (readonly [value: string, label: string])[];
   chosen: string[];
   choose: (values: string[]) => void;
 }
 
-function CheckboxGroup({ legend, options, chosen, choose }: ChecksProps) {
+function CheckboxGroup({ legend, options, chosen, choose }: CheckboxGroupProps) {
   return (
     <fieldset className={style.checks}>
       <legend>{legend}</legend>
@@ -56,7 +56,7 @@ function CheckboxGroup({ legend, options, chosen, choose }: ChecksProps) {
   );
 }
 
-export function PutStream({ workspace, stream, close }: Props & { stream: EventStream | undefined }) {
+export function PutStreamDialog({ workspace, stream, close }: Props & { stream: EventStream | undefined }) {
   const who = useActorFields({ why: false });
   const saved = useRead(Journeys.method.listEndpoints, { workspace }).data;
   const published = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys ?? [];
@@ -107,7 +107,7 @@ export function PutStream({ workspace, stream, close }: Props & { stream: EventS
       />
       <CheckboxGroup
         legend="Events. Select none to send all journey events."
-        options={TYPES}
+        options={EVENT_TYPE_OPTIONS}
         chosen={types}
         choose={setTypes}
       />
@@ -127,9 +127,9 @@ export function PutStream({ workspace, stream, close }: Props & { stream: EventS
   );
 }
 
-export function RewindStream({ workspace, name, close }: Props & { name: string }) {
+export function RewindStreamDialog({ workspace, name, close }: Props & { name: string }) {
   const who = useActorFields({ why: false });
-  const [time, setTime] = useState(() => localTime(Date.now() - 3_600_000));
+  const [time, setTime] = useState(() => formatLocalTime(Date.now() - 3_600_000));
   const [isAll, setAll] = useState(false);
   const parsed = isAll ? undefined : parseLocalTime(time);
   const to = parsed && toMicros(parsed);
@@ -160,17 +160,17 @@ export function RewindStream({ workspace, name, close }: Props & { name: string 
   );
 }
 
-const CHANGES = {
+const STREAM_CHANGE_TEXTS = {
   pause: ["Pause", "paused", "Events wait for up to 30 days, and are delivered when you resume the stream."],
   resume: ["Resume", "resumed", "The waiting events are delivered first."],
   delete: ["Delete", "deleted", "Events that have not been delivered are never sent. You can’t undo this."],
 } as const;
 
-export type StreamChange = keyof typeof CHANGES;
+export type StreamChange = keyof typeof STREAM_CHANGE_TEXTS;
 
-export function ChangeStream({ kind, workspace, name, close }: Props & { kind: StreamChange; name: string }) {
+export function ChangeStreamDialog({ kind, workspace, name, close }: Props & { kind: StreamChange; name: string }) {
   const who = useActorFields({ why: false });
-  const [verb, done, effect] = CHANGES[kind];
+  const [verb, done, effect] = STREAM_CHANGE_TEXTS[kind];
   const act = () => {
     const request = { workspace, name, actor: who.actor() };
     return kind === "delete"

@@ -18,11 +18,11 @@ import { formatList, pluralise, formatNumber } from "../../format/numbers";
 import { formatDateTime, formatDuration } from "../../format/times";
 import type { SectionProps } from "./sections";
 import style from "./settings.module.css";
-import { ChangeStream, PutStream, RewindStream, type StreamChange } from "./stream-dialogs";
+import { ChangeStreamDialog, PutStreamDialog, RewindStreamDialog, type StreamChange } from "./stream-dialogs";
 
-const nameOf = (info: EventStreamInfo) => info.stream?.name ?? "";
+const streamName = (info: EventStreamInfo) => info.stream?.name ?? "";
 
-const TAGS = {
+const STATE_TAGS = {
   [EventStreamState.UNSPECIFIED]: ["quiet", "unknown"],
   [EventStreamState.ACTIVE]: ["good", "active"],
   [EventStreamState.FAILING]: ["bad", "failing"],
@@ -31,13 +31,13 @@ const TAGS = {
 } as const;
 
 function StateTag({ state }: { state: EventStreamState }) {
-  const [tone, label] = TAGS[state];
+  const [tone, label] = STATE_TAGS[state];
   return <Tag tone={tone}>{label}</Tag>;
 }
 
-function Problems({ info }: { info: EventStreamInfo }) {
+function StreamProblems({ info }: { info: EventStreamInfo }) {
   const { state, lastError, lastGap, erased } = info;
-  const name = nameOf(info);
+  const name = streamName(info);
   return (
     <>
       {lastError && state === EventStreamState.FAILING && (
@@ -62,19 +62,19 @@ function Problems({ info }: { info: EventStreamInfo }) {
   );
 }
 
-type Dialog = { kind: "put"; info?: EventStreamInfo } | { kind: "rewind" | StreamChange; info: EventStreamInfo };
+type OpenDialog = { kind: "put"; info?: EventStreamInfo } | { kind: "rewind" | StreamChange; info: EventStreamInfo };
 
-export default function Streams({ workspace }: SectionProps) {
+export default function StreamsSection({ workspace }: SectionProps) {
   const read = useRead(EventStreams.method.list, { workspace }, { every: 2_000 });
-  const [dialog, setDialog] = useState<Dialog>();
+  const [dialog, setDialog] = useState<OpenDialog>();
   const close = () => setDialog(undefined);
-  const button = (label: string, opens: Dialog) => (
+  const button = (label: string, opens: OpenDialog) => (
     <Button small needs="endpoints.write" onClick={() => setDialog(opens)}>
       {label}
     </Button>
   );
   const columns: Column<EventStreamInfo>[] = [
-    { key: "name", title: "Name", main: true, render: nameOf },
+    { key: "name", title: "Name", main: true, render: streamName },
     {
       key: "endpoint",
       title: "Endpoint",
@@ -113,7 +113,7 @@ export default function Streams({ workspace }: SectionProps) {
   return (
     <>
       {read.data?.streams.map((info) => (
-        <Problems key={nameOf(info)} info={info} />
+        <StreamProblems key={streamName(info)} info={info} />
       ))}
       <Panel title="Event streams" flush beside={button("New stream…", { kind: "put" })}>
         <ReadResult read={read}>
@@ -123,16 +123,18 @@ export default function Streams({ workspace }: SectionProps) {
                 An event stream posts every move and outcome to one of your endpoints, and catches up after an outage.
               </EmptyState>
             ) : (
-              <Table caption="Event streams" columns={columns} rows={streams} keyOf={nameOf} />
+              <Table caption="Event streams" columns={columns} rows={streams} keyOf={streamName} />
             )
           }
         </ReadResult>
       </Panel>
       <CliEquivalent>sojourn stream list</CliEquivalent>
-      {dialog?.kind === "put" && <PutStream workspace={workspace} stream={dialog.info?.stream} close={close} />}
-      {dialog?.kind === "rewind" && <RewindStream workspace={workspace} name={nameOf(dialog.info)} close={close} />}
+      {dialog?.kind === "put" && <PutStreamDialog workspace={workspace} stream={dialog.info?.stream} close={close} />}
+      {dialog?.kind === "rewind" && (
+        <RewindStreamDialog workspace={workspace} name={streamName(dialog.info)} close={close} />
+      )}
       {dialog && dialog.kind !== "put" && dialog.kind !== "rewind" && (
-        <ChangeStream kind={dialog.kind} workspace={workspace} name={nameOf(dialog.info)} close={close} />
+        <ChangeStreamDialog kind={dialog.kind} workspace={workspace} name={streamName(dialog.info)} close={close} />
       )}
     </>
   );

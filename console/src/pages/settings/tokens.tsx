@@ -20,7 +20,7 @@ import {
   TextField,
   Time,
 } from "../../components";
-import { myName } from "../../format/me";
+import { currentUserName } from "../../format/me";
 import style from "./access.module.css";
 
 export const splitList = (text: string) =>
@@ -29,30 +29,30 @@ export const splitList = (text: string) =>
     .map((item) => item.trim())
     .filter((item) => item !== "");
 
-const hour = 3_600;
-const day = 24 * hour;
-const lifetimes = [
-  [7 * day, "In 7 days"],
-  [30 * day, "In 30 days"],
-  [90 * day, "In 90 days"],
-  [365 * day, "In a year"],
+const HOUR_SECONDS = 3_600;
+const DAY_SECONDS = 24 * HOUR_SECONDS;
+const lifetimeOptions = [
+  [7 * DAY_SECONDS, "In 7 days"],
+  [30 * DAY_SECONDS, "In 30 days"],
+  [90 * DAY_SECONDS, "In 90 days"],
+  [365 * DAY_SECONDS, "In a year"],
   [0, "Never"],
 ] as const;
 const rotationOverlaps = [
   [0, "Immediately"],
-  [hour, "In an hour"],
-  [day, "In 24 hours"],
-  [7 * day, "In 7 days"],
+  [HOUR_SECONDS, "In an hour"],
+  [DAY_SECONDS, "In 24 hours"],
+  [7 * DAY_SECONDS, "In 7 days"],
 ] as const;
 
-interface SecondsProps {
+interface SecondsFieldProps {
   label: string;
   options: readonly (readonly [number, string])[];
   value: number;
   set: (seconds: number) => void;
 }
 
-const SecondsField = ({ label, options, value, set }: SecondsProps) => (
+const SecondsField = ({ label, options, value, set }: SecondsFieldProps) => (
   <SelectField label={label} value={value} onChange={({ target }) => set(Number(target.value))}>
     {options.map(([seconds, words]) => (
       <option key={seconds} value={seconds}>
@@ -68,12 +68,12 @@ interface DialogProps {
   close: () => void;
 }
 
-function NewToken({ workspace, account, show, close }: DialogProps & { account: ServiceAccount }) {
+function NewTokenDialog({ workspace, account, show, close }: DialogProps & { account: ServiceAccount }) {
   const profiles = useRead(Access.method.listProfiles, { workspace }, { every: false }).data?.profiles ?? [];
   const granted = profiles.filter(({ name }) => account.grants.some(({ profile }) => profile === name));
   const available = [...new Set(granted.flatMap(({ permissions }) => permissions))];
   const [name, setName] = useState("");
-  const [lifetime, setLifetime] = useState(90 * day);
+  const [lifetime, setLifetime] = useState(90 * DAY_SECONDS);
   const [permissions, setPermissions] = useState<string[]>([]);
   const [sources, setSources] = useState("");
   const act = async () => {
@@ -84,7 +84,7 @@ function NewToken({ workspace, account, show, close }: DialogProps & { account: 
       scope: { permissions, sources: splitList(sources) },
       lifetimeSeconds: BigInt(lifetime),
       neverExpires: lifetime === 0,
-      actor: myName(),
+      actor: currentUserName(),
     };
     show((await callWrite(Access.method.createToken, request).finally(refreshAll)).secret);
   };
@@ -103,7 +103,7 @@ function NewToken({ workspace, account, show, close }: DialogProps & { account: 
         value={name}
         onChange={({ target }) => setName(target.value)}
       />
-      <SecondsField label="Expires" options={lifetimes} value={lifetime} set={setLifetime} />
+      <SecondsField label="Expires" options={lifetimeOptions} value={lifetime} set={setLifetime} />
       <details>
         <summary>Restrictions</summary>
         <div className={style.checks}>
@@ -132,10 +132,10 @@ function NewToken({ workspace, account, show, close }: DialogProps & { account: 
   );
 }
 
-function RotateToken({ workspace, token, show, close }: DialogProps & { token: ApiToken }) {
-  const [overlap, setOverlap] = useState(day);
+function RotateTokenDialog({ workspace, token, show, close }: DialogProps & { token: ApiToken }) {
+  const [overlap, setOverlap] = useState(DAY_SECONDS);
   const act = async () => {
-    const request = { workspace, id: token.id, overlapSeconds: BigInt(overlap), actor: myName() };
+    const request = { workspace, id: token.id, overlapSeconds: BigInt(overlap), actor: currentUserName() };
     show((await callWrite(Access.method.rotateToken, request).finally(refreshAll)).secret);
   };
   return (
@@ -152,7 +152,7 @@ function RotateToken({ workspace, token, show, close }: DialogProps & { token: A
   );
 }
 
-function Expiry({ token: { expired, expiresAt, replacedBy } }: { token: ApiToken }) {
+function TokenExpiry({ token: { expired, expiresAt, replacedBy } }: { token: ApiToken }) {
   if (expired) return <Tag tone="quiet">Expired</Tag>;
   return (
     <span>
@@ -173,7 +173,7 @@ export function Tokens({ workspace, account, warn }: TokensProps) {
   const [secret, show] = useState<string>();
   const props = { workspace, show, close: () => setDialog(undefined) };
   const revoke = async ({ id }: ApiToken) => {
-    const request = { workspace, id, actor: myName() };
+    const request = { workspace, id, actor: currentUserName() };
     warn((await callWrite(Access.method.revokeToken, request).finally(refreshAll)).unconfirmedNodes);
   };
   const columns: Column<ApiToken>[] = [
@@ -204,7 +204,7 @@ export function Tokens({ workspace, account, warn }: TokensProps) {
         </span>
       ),
     },
-    { key: "expires", title: "Expires", render: (token) => <Expiry token={token} /> },
+    { key: "expires", title: "Expires", render: (token) => <TokenExpiry token={token} /> },
     {
       key: "used",
       title: "Last used",
@@ -249,8 +249,8 @@ export function Tokens({ workspace, account, warn }: TokensProps) {
           }
         </ReadResult>
       </Panel>
-      {dialog?.kind === "new" && <NewToken {...props} account={account} />}
-      {dialog?.kind === "rotate" && <RotateToken {...props} token={dialog.token} />}
+      {dialog?.kind === "new" && <NewTokenDialog {...props} account={account} />}
+      {dialog?.kind === "rotate" && <RotateTokenDialog {...props} token={dialog.token} />}
       {dialog?.kind === "revoke" && (
         <ConfirmDialog
           title={`Revoke ${dialog.token.name || dialog.token.id}?`}

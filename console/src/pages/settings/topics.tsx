@@ -3,7 +3,7 @@ import { Button, IconButton, Panel, MutedText, SelectField, TextField } from "..
 import type { Topic, TopicText } from "./policy";
 import style from "./settings.module.css";
 
-const idOf = (title: string) =>
+const topicIdFromTitle = (title: string) =>
   title
     .normalize("NFD")
     .replaceAll(/\p{M}/gu, "")
@@ -12,7 +12,7 @@ const idOf = (title: string) =>
     .replaceAll(/^[^a-z]+|_$/g, "")
     .slice(0, 32);
 
-const Texts = ({ text, edit }: { text: TopicText; edit: (part: Partial<TopicText>) => void }) => (
+const TopicTextFields = ({ text, edit }: { text: TopicText; edit: (part: Partial<TopicText>) => void }) => (
   <>
     <TextField label="Title" value={text.title} onChange={({ target }) => edit({ title: target.value })} />
     <div className={style.description}>
@@ -27,7 +27,7 @@ const Texts = ({ text, edit }: { text: TopicText; edit: (part: Partial<TopicText
 
 type Translation = Topic["translations"][number];
 
-function Translations({ all, set }: { all: Translation[]; set: (all: Translation[]) => void }) {
+function TranslationFields({ all, set }: { all: Translation[]; set: (all: Translation[]) => void }) {
   return (
     <section className={style.translations}>
       {all.map((one, at) => {
@@ -44,7 +44,7 @@ function Translations({ all, set }: { all: Translation[]; set: (all: Translation
               error={isRepeated ? "Already translated above." : undefined}
               onChange={({ target }) => edit({ language: target.value.trim() })}
             />
-            <Texts text={one} edit={edit} />
+            <TopicTextFields text={one} edit={edit} />
             <IconButton
               icon="trash"
               needs="workspace.write"
@@ -71,7 +71,7 @@ function Translations({ all, set }: { all: Translation[]; set: (all: Translation
 type EditedTopic = Topic & { isNew?: boolean };
 const blankTopic: EditedTopic = { topic: "", title: "", description: "", optIn: false, translations: [], isNew: true };
 
-export function Topics({ topics, set }: { topics: EditedTopic[]; set: (topics: EditedTopic[]) => void }) {
+export function TopicsPanel({ topics, set }: { topics: EditedTopic[]; set: (topics: EditedTopic[]) => void }) {
   return (
     <Panel title="Topics">
       <div className={style.section}>
@@ -81,14 +81,16 @@ export function Topics({ topics, set }: { topics: EditedTopic[]; set: (topics: E
         </MutedText>
         {topics.map((topic, at) => {
           const edit = (part: Partial<Topic>) => set(topics.with(at, { ...topic, ...part }));
-          const followsTitle = topic.isNew && topic.topic === idOf(topic.title);
+          const followsTitle = topic.isNew && topic.topic === topicIdFromTitle(topic.title);
           return (
             // A new topic's ID changes as its title is typed.
             // oxlint-disable-next-line react/no-array-index-key
             <fieldset key={at} className={style.rule} aria-label={`Topic ${at + 1}`}>
-              <Texts
+              <TopicTextFields
                 text={topic}
-                edit={(part) => edit(followsTitle ? { ...part, topic: idOf(part.title ?? topic.title) } : part)}
+                edit={(part) =>
+                  edit(followsTitle ? { ...part, topic: topicIdFromTitle(part.title ?? topic.title) } : part)
+                }
               />
               <TextField
                 label="ID"
@@ -112,7 +114,7 @@ export function Topics({ topics, set }: { topics: EditedTopic[]; set: (topics: E
                 label={`Remove topic ${at + 1}`}
                 onClick={() => set(topics.toSpliced(at, 1))}
               />
-              <Translations all={topic.translations} set={(translations) => edit({ translations })} />
+              <TranslationFields all={topic.translations} set={(translations) => edit({ translations })} />
             </fieldset>
           );
         })}

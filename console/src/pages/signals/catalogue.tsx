@@ -18,8 +18,8 @@ import {
 } from "../../components";
 import { formatList, formatNumber } from "../../format/numbers";
 import { shellQuote } from "../../format/shell";
-import { titleOf } from "../../format/states";
-import { jsonText, suggestSignalType, useRead } from "../../api";
+import { humaniseId } from "../../format/states";
+import { formatJsonBytes, suggestSignalType, useRead } from "../../api";
 import {
   fieldExpression,
   type ListSignalTypesResponse,
@@ -30,7 +30,7 @@ import {
 } from "../../api/signals/catalogue";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { useTitles } from "../../api/journeys/titles";
-import { Send } from "./send";
+import { SendSignal } from "./send";
 import style from "./signals.module.css";
 import { SignalTabs } from "./tabs";
 
@@ -47,26 +47,26 @@ const fieldColumns: Column<FieldRow>[] = [
   { key: "last", title: "Last received", render: ({ field }) => <Time at={field.lastSeen} /> },
 ];
 
-const rowsOf = (root: "customer" | "signal.data", fields: readonly SignalField[], kind?: string): FieldRow[] =>
+const toFieldRows = (root: "customer" | "signal.data", fields: readonly SignalField[], kind?: string): FieldRow[] =>
   fields.map((field) => ({
     expression: fieldExpression(root, field.path),
-    kind: kind ?? (field.kind === "null" ? "Not set" : titleOf(field.kind)),
+    kind: kind ?? (field.kind === "null" ? "Not set" : humaniseId(field.kind)),
     field,
   }));
 
 const customerRows = ({ identifiers, attributes }: Pick<SignalType, "identifiers" | "attributes">) => [
-  ...rowsOf("customer", identifiers, "Identifier"),
-  ...rowsOf("customer", attributes),
+  ...toFieldRows("customer", identifiers, "Identifier"),
+  ...toFieldRows("customer", attributes),
 ];
 
-const Fields = ({ title, rows }: { title: string; rows: readonly FieldRow[] }) =>
+const FieldTable = ({ title, rows }: { title: string; rows: readonly FieldRow[] }) =>
   rows.length > 0 && (
     <Panel title={title} flush>
       <Table caption={title} columns={fieldColumns} rows={rows} keyOf={(row) => `${row.kind} ${row.expression}`} />
     </Panel>
   );
 
-function UsedBy({ workspace, journeys }: { workspace: string; journeys: readonly string[] }) {
+function JourneysUsingSignal({ workspace, journeys }: { workspace: string; journeys: readonly string[] }) {
   const titles = useTitles(workspace);
   if (journeys.length === 0) return <MutedText>No journey</MutedText>;
   return (
@@ -96,7 +96,7 @@ const IncompleteNotice = ({ catalogue: { incomplete, missingNodes } }: { catalog
   </>
 );
 
-function Types({ workspace, catalogue }: { workspace: string; catalogue: ListSignalTypesResponse }) {
+function SignalTypeList({ workspace, catalogue }: { workspace: string; catalogue: ListSignalTypesResponse }) {
   const [search, setSearch] = useState("");
   const titles = useSignalTitles(workspace);
   const has = (text: string) => text.toLowerCase().includes(search.trim().toLowerCase());
@@ -139,7 +139,11 @@ function Types({ workspace, catalogue }: { workspace: string; catalogue: ListSig
         );
       },
     },
-    { key: "journeys", title: "Used by", render: (row) => <UsedBy workspace={workspace} journeys={row.journeys} /> },
+    {
+      key: "journeys",
+      title: "Used by",
+      render: (row) => <JourneysUsingSignal workspace={workspace} journeys={row.journeys} />,
+    },
   ];
   if (catalogue.types.length === 0) {
     return (
@@ -170,7 +174,7 @@ function Types({ workspace, catalogue }: { workspace: string; catalogue: ListSig
           <Table caption="Signal types" columns={columns} rows={types} keyOf={({ type }) => type} />
         )}
       </Panel>
-      <Fields title="Customer fields" rows={customerRows(catalogue).filter(({ field }) => has(field.path))} />
+      <FieldTable title="Customer fields" rows={customerRows(catalogue).filter(({ field }) => has(field.path))} />
     </>
   );
 }
@@ -196,7 +200,7 @@ function SignalTypeDetails({ workspace, type }: { workspace: string; type: strin
     >
       <ReadResult read={read} lines={8}>
         {({ types: [seen] }) => {
-          const example = seen?.example ? jsonText(new TextEncoder().encode(seen.example)) : undefined;
+          const example = seen?.example ? formatJsonBytes(new TextEncoder().encode(seen.example)) : undefined;
           return (
             <div className={style.two}>
               <div className={style.main}>
@@ -208,13 +212,13 @@ function SignalTypeDetails({ workspace, type }: { workspace: string; type: strin
                     <dd>{seen?.source || "Unknown"}</dd>
                     <dt>Used by</dt>
                     <dd>
-                      <UsedBy workspace={workspace} journeys={seen?.journeys ?? []} />
+                      <JourneysUsingSignal workspace={workspace} journeys={seen?.journeys ?? []} />
                     </dd>
                   </dl>
                 </Panel>
                 {seen?.incomplete && <Notice tone="warn">This type has more fields than the catalogue keeps.</Notice>}
-                <Fields title="Data fields" rows={rowsOf("signal.data", seen?.data ?? [])} />
-                <Fields title="Customer fields" rows={seen ? customerRows(seen) : []} />
+                <FieldTable title="Data fields" rows={toFieldRows("signal.data", seen?.data ?? [])} />
+                <FieldTable title="Customer fields" rows={seen ? customerRows(seen) : []} />
                 {example !== undefined && example !== "{}" && (
                   <Panel title="Example">
                     <pre className={style.json}>{example}</pre>
@@ -222,7 +226,7 @@ function SignalTypeDetails({ workspace, type }: { workspace: string; type: strin
                 )}
                 <CliEquivalent>{`sojourn signal types ${shellQuote(type)}`}</CliEquivalent>
               </div>
-              <Send workspace={workspace} type={type} types={[type]} data={example} />
+              <SendSignal workspace={workspace} type={type} types={[type]} data={example} />
             </div>
           );
         }}
@@ -245,7 +249,7 @@ function AllTypes({ workspace }: { workspace: string }) {
     >
       <SignalTabs current="catalogue" />
       <ReadResult read={read} lines={8}>
-        {(catalogue) => <Types workspace={workspace} catalogue={catalogue} />}
+        {(catalogue) => <SignalTypeList workspace={workspace} catalogue={catalogue} />}
       </ReadResult>
       <CliEquivalent>sojourn signal types</CliEquivalent>
     </Page>

@@ -18,41 +18,41 @@ import {
 } from "../../components";
 import { formatList } from "../../format/numbers";
 import { shellQuote } from "../../format/shell";
-import { clockSeconds, dayKey, formatExactTime, now, formatRelativeTime } from "../../format/times";
+import { formatTimeWithSeconds, dayKey, formatExactTime, nowMicros, formatRelativeTime } from "../../format/times";
 import type { ApiError } from "../../format/api-error";
-import { call, jsonText, toApiError, useDebounced } from "../../api";
+import { call, formatJsonBytes, toApiError, useDebounced } from "../../api";
 import { type RecentSignal, SignalCatalogue, useCatalogue } from "../../api/signals/catalogue";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { useTitles } from "../../api/journeys/titles";
-import { describeSignalResult, ReceiptView, Send } from "./send";
+import { describeSignalResult, ReceiptView, SendSignal } from "./send";
 import style from "./signals.module.css";
 import { SignalTabs } from "./tabs";
 
 const MAX_ROWS = 100;
 const POLL_INTERVAL_MS = 1_000;
 
-interface Row extends RecentSignal {
+interface FeedRow extends RecentSignal {
   key: string;
 }
 
-interface Feed {
+interface FeedState {
   /** The filter that the rows and the cursor belong to. */
   filter: string;
   /** Newest first. */
-  rows?: Row[];
+  rows?: FeedRow[];
   skipped?: boolean;
   missingNodes?: bigint[];
   error?: ApiError;
 }
 
-function useFeed(workspace: string, type: string, customer: string, paused: boolean): Feed {
+function useFeed(workspace: string, type: string, customer: string, paused: boolean): FeedState {
   const filter = JSON.stringify([workspace, type, customer]);
-  const [feed, setFeed] = useState<Feed>({ filter });
+  const [feed, setFeed] = useState<FeedState>({ filter });
   const position = useRef({ filter, cursor: "" });
   useEffect(() => {
     const abort = new AbortController();
     let timer: ReturnType<typeof setTimeout> | undefined;
-    const update = (change: (old: Feed) => Partial<Feed>) =>
+    const update = (change: (old: FeedState) => Partial<FeedState>) =>
       setFeed((old) => {
         const same = old.filter === filter ? old : { filter };
         return { ...same, ...change(same) };
@@ -88,7 +88,7 @@ function useFeed(workspace: string, type: string, customer: string, paused: bool
   return feed;
 }
 
-function Details({ workspace, row, close }: { workspace: string; row: Row; close: () => void }) {
+function SignalDetails({ workspace, row, close }: { workspace: string; row: FeedRow; close: () => void }) {
   const { signal, receipt } = row;
   const titles = useSignalTitles(workspace);
   if (!signal) return null;
@@ -113,14 +113,14 @@ function Details({ workspace, row, close }: { workspace: string; row: Row; close
             {row.shortened ? (
               "Too large for the live feed (over 4 KiB)"
             ) : (
-              <pre className={style.json}>{jsonText(signal.data)}</pre>
+              <pre className={style.json}>{formatJsonBytes(signal.data)}</pre>
             )}
           </dd>
           {signal.attributes.length > 0 && (
             <>
               <dt>Attributes</dt>
               <dd>
-                <pre className={style.json}>{jsonText(signal.attributes)}</pre>
+                <pre className={style.json}>{formatJsonBytes(signal.attributes)}</pre>
               </dd>
             </>
           )}
@@ -131,16 +131,26 @@ function Details({ workspace, row, close }: { workspace: string; row: Row; close
   );
 }
 
-function Rows({ workspace, rows, open }: { workspace: string; rows: readonly Row[]; open: (row: Row) => void }) {
+function FeedRows({
+  workspace,
+  rows,
+  open,
+}: {
+  workspace: string;
+  rows: readonly FeedRow[];
+  open: (row: FeedRow) => void;
+}) {
   const journeys = rows.flatMap(({ receipt }) => receipt?.parts.map(({ journey }) => journey) ?? []);
   const titles = useTitles(workspace, journeys.toSorted());
   const titleOf = useSignalTitles(workspace).of;
-  const columns: Column<Row>[] = [
+  const columns: Column<FeedRow>[] = [
     {
       key: "at",
       title: "Received",
       render: ({ at }) => (
-        <span className={style.time}>{dayKey(at) === dayKey(now()) ? clockSeconds(at) : formatRelativeTime(at)}</span>
+        <span className={style.time}>
+          {dayKey(at) === dayKey(nowMicros()) ? formatTimeWithSeconds(at) : formatRelativeTime(at)}
+        </span>
       ),
     },
     {
@@ -199,7 +209,7 @@ function Rows({ workspace, rows, open }: { workspace: string; rows: readonly Row
 export default function FeedPage({ place }: { place: Extract<WorkspaceRoute, { page: "feed" }> }) {
   const { workspace } = place;
   const [paused, setPaused] = useState(false);
-  const [open, setOpen] = useState<Row>();
+  const [open, setOpen] = useState<FeedRow>();
   const typed = useDebounced(place.type?.trim() ?? "");
   const type = useSignalTitles(workspace).typeOf(typed) ?? typed;
   const customer = useDebounced(place.customer?.trim() ?? "");
@@ -243,14 +253,14 @@ export default function FeedPage({ place }: { place: Extract<WorkspaceRoute, { p
                 They appear here within a second of arriving.
               </EmptyState>
             ) : (
-              <Rows workspace={workspace} rows={rows} open={setOpen} />
+              <FeedRows workspace={workspace} rows={rows} open={setOpen} />
             )}
           </Panel>
           <CliEquivalent>{`sojourn signal tail${flags}`}</CliEquivalent>
         </div>
-        <Send workspace={workspace} type="" types={types} />
+        <SendSignal workspace={workspace} type="" types={types} />
       </div>
-      {open && <Details workspace={workspace} row={open} close={() => setOpen(undefined)} />}
+      {open && <SignalDetails workspace={workspace} row={open} close={() => setOpen(undefined)} />}
     </Page>
   );
 }

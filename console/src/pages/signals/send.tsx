@@ -2,7 +2,7 @@
 import { useRef, useState } from "react";
 import { Link } from "../../routing";
 import { Button, ErrorBox, Icon, Panel, TextArea, TextField, useWrite } from "../../components";
-import { newId } from "../../format/ids";
+import { newIdempotencyId } from "../../format/ids";
 
 import { OperationError, fieldErrors } from "../../format/api-error";
 import { callWrite, type Fate, parseIdentifier, jsonObjectError, type Receipt, refreshAll, Signals } from "../../api";
@@ -70,7 +70,7 @@ export function ReceiptView({ workspace, receipt }: { workspace: string; receipt
   );
 }
 
-interface SendProps {
+interface SendSignalProps {
   workspace: string;
   /** The initial type and data. */
   type: string;
@@ -79,9 +79,9 @@ interface SendProps {
   types: readonly string[];
 }
 
-export const Send = (props: SendProps) => (useCan("signals.send") ? <SendForm {...props} /> : null);
+export const SendSignal = (props: SendSignalProps) => (useCan("signals.send") ? <SendForm {...props} /> : null);
 
-function SendForm({ workspace, type: first, data: example = "{}", types }: SendProps) {
+function SendForm({ workspace, type: first, data: example = "{}", types }: SendSignalProps) {
   const [type, setType] = useState(first);
   const [customer, setCustomer] = useState("");
   const [data, setData] = useState(example);
@@ -95,7 +95,7 @@ function SendForm({ workspace, type: first, data: example = "{}", types }: SendP
     data: receipt,
   } = useWrite(async () => {
     const signal = {
-      id: (id.current ??= newId()),
+      id: (id.current ??= newIdempotencyId()),
       source: "console",
       type: type.trim(),
       identifiers: [parseIdentifier(customer)],

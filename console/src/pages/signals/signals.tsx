@@ -33,7 +33,7 @@ import {
 import { useJourneys } from "../../api/journeys/journey";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { useTitles } from "../../api/journeys/titles";
-import { Send } from "./send";
+import { SendSignal } from "./send";
 import style from "./signals.module.css";
 import { SignalTabs } from "./tabs";
 
@@ -217,7 +217,7 @@ export default function SignalsPage({ place }: { place: SignalsRoute }) {
           </ReadResult>
           <CliEquivalent>{`sojourn signal unmatched${type ? ` --type ${type}` : ""}${journey ? ` --journey ${journey}` : ""}${stage ? ` --stage ${stage}` : ""}`}</CliEquivalent>
         </div>
-        <Send key={type} workspace={workspace} type={type ?? ""} types={named} />
+        <SendSignal key={type} workspace={workspace} type={type ?? ""} types={named} />
       </div>
     </Page>
   );

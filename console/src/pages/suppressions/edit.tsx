@@ -49,7 +49,7 @@ export function ReasonField({
 /** The limit of one request. */
 const MAX_ADDRESSES_PER_REQUEST = 1_000;
 
-export function AddAddresses({ workspace, close }: DialogProps) {
+export function AddAddressesDialog({ workspace, close }: DialogProps) {
   const who = useActorFields({ why: false });
   const [text, setText] = useState("");
   const [reason, setReason] = useState(SuppressionReason.MANUAL);
@@ -135,7 +135,7 @@ export function AddAddresses({ workspace, close }: DialogProps) {
   );
 }
 
-const cautions: Partial<Record<SuppressionReason, string>> = {
+const removalWarnings: Partial<Record<SuppressionReason, string>> = {
   [SuppressionReason.UNSUBSCRIBED]:
     "Remove an opt-out only if the person has asked to hear from you again. A customer who is marked as unsubscribed stays unsubscribed until you resubscribe them on their page.",
   [SuppressionReason.HARD_BOUNCE]:
@@ -144,7 +144,7 @@ const cautions: Partial<Record<SuppressionReason, string>> = {
     "This person reported your email as spam. Emailing them again can harm your sender reputation.",
 };
 
-export function RemoveEntry({ workspace, entry, close }: DialogProps & { entry: Suppression }) {
+export function RemoveEntryDialog({ workspace, entry, close }: DialogProps & { entry: Suppression }) {
   const who = useActorFields({ why: false });
   const { address, reason, at, topic } = entry;
   const all = useRead(Suppressions.method.list, { workspace, address }, { every: false }).data?.suppressions;
@@ -180,7 +180,7 @@ export function RemoveEntry({ workspace, entry, close }: DialogProps & { entry: 
           Messages that were skipped are not resent.
         </p>
       )}
-      {cautions[reason] && <p>{cautions[reason]}</p>}
+      {removalWarnings[reason] && <p>{removalWarnings[reason]}</p>}
       {who.fields}
     </ConfirmDialog>
   );

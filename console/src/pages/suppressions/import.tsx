@@ -13,7 +13,7 @@ import style from "./suppressions.module.css";
 const MAX_FILE_BYTES = 8 * 1024 * 1024;
 const TIMEOUT_MS = 300_000;
 
-function Result({ result, close }: { result: ImportSuppressionsResponse; close: () => void }) {
+function ImportResult({ result, close }: { result: ImportSuppressionsResponse; close: () => void }) {
   const { added, existing, rejected, rejectedCount, notes } = result;
   return (
     <Dialog title="Import finished" close={close}>
@@ -48,7 +48,7 @@ function Result({ result, close }: { result: ImportSuppressionsResponse; close: 
   );
 }
 
-export function ImportFile({ workspace, close }: DialogProps) {
+export function ImportFileDialog({ workspace, close }: DialogProps) {
   const who = useActorFields({ why: false });
   const [file, setFile] = useState<File>();
   const [column, setColumn] = useState("");
@@ -57,7 +57,7 @@ export function ImportFile({ workspace, close }: DialogProps) {
   const [result, setResult] = useState<ImportSuppressionsResponse>();
   const [consent, setConsent] = useState<string[]>([]);
   const [consentColumns, setConsentColumns] = useState<ImportSuppressionsResponse["consentColumns"]>([]);
-  if (result) return <Result result={result} close={close} />;
+  if (result) return <ImportResult result={result} close={close} />;
   const tooLarge = file !== undefined && file.size > MAX_FILE_BYTES;
   const upload = async () => {
     const content = await file?.arrayBuffer().catch(() => undefined);

@@ -18,7 +18,7 @@ import {
   useWrite,
 } from "../../components";
 import { startDownload } from "../../api/customers/start-download";
-import { asTextFormula, csvOf, saveCsv } from "../../components/csv";
+import { asTextFormula, formatCsv, saveCsv } from "../../components/csv";
 import { pluralise } from "../../format/numbers";
 import { toDate } from "../../format/times";
 import { call, collectPages, toApiError, useApiQuery, useDebounced } from "../../api";
@@ -30,11 +30,11 @@ import {
   type SuppressionReason,
   Suppressions,
 } from "../../api/messaging/suppressions";
-import { AddAddresses, RemoveEntry } from "./edit";
-import { ImportFile } from "./import";
+import { AddAddressesDialog, RemoveEntryDialog } from "./edit";
+import { ImportFileDialog } from "./import";
 import style from "./suppressions.module.css";
 
-interface Query {
+interface SuppressionQuery {
   workspace: string;
   search: string;
   reason?: SuppressionReason;
@@ -42,7 +42,7 @@ interface Query {
 
 const pageSize = 100;
 
-async function listSuppressions(query: Query, most: number, from: string, signal?: AbortSignal) {
+async function listSuppressions(query: SuppressionQuery, most: number, from: string, signal?: AbortSignal) {
   let total = 0n;
   const { items, next } = await collectPages(
     most,
@@ -61,7 +61,7 @@ async function listSuppressions(query: Query, most: number, from: string, signal
 }
 
 /** Saves every entry that matches the filters, in a format that Import reads. */
-async function exportCsv(query: Query) {
+async function exportCsv(query: SuppressionQuery) {
   await startDownload(query.workspace, "SUPPRESSIONS");
   const { entries } = await listSuppressions(query, Number.POSITIVE_INFINITY, "");
   const hasTopics = entries.some(({ topic }) => topic !== "");
@@ -74,7 +74,7 @@ async function exportCsv(query: Query) {
     ...(hasTopics ? [topic] : []),
   ]);
   const header = ["address", "reason", "at", "actor", "note", ...(hasTopics ? ["topic"] : [])];
-  saveCsv("suppressions", csvOf([header, ...rows], asTextFormula));
+  saveCsv("suppressions", formatCsv([header, ...rows], asTextFormula));
 }
 
 export default function SuppressionsPage({ place }: { place: Extract<WorkspaceRoute, { page: "suppressions" }> }) {
@@ -177,9 +177,9 @@ export default function SuppressionsPage({ place }: { place: Extract<WorkspaceRo
         </ReadResult>
         {read.data && <Pager pager={pager} next={read.data.next} loading={read.data.from !== pager.token} />}
       </Panel>
-      {dialog === "add" && <AddAddresses workspace={workspace} close={close} />}
-      {dialog === "import" && <ImportFile workspace={workspace} close={close} />}
-      {typeof dialog === "object" && <RemoveEntry workspace={workspace} entry={dialog} close={close} />}
+      {dialog === "add" && <AddAddressesDialog workspace={workspace} close={close} />}
+      {dialog === "import" && <ImportFileDialog workspace={workspace} close={close} />}
+      {typeof dialog === "object" && <RemoveEntryDialog workspace={workspace} entry={dialog} close={close} />}
     </Page>
   );
 }

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { answersOf, parseResult } from "./answers";
+import { suggestedAnswers, parseResult } from "./answers";
 
 test("the results that a journey tests for are offered as answers", () => {
   const journey = `
@@ -7,18 +7,18 @@ test("the results that a journey tests for are offered as answers", () => {
     - { to: asked, when: action.look.result == 'ask again' }
     - { to: granted, when: action.look.result == "approve" && vars.amount > 5 }
     - { to: other, when: action.score.result == "high" }`;
-  expect(answersOf(journey, "look")).toEqual(["approve", "ask again"]);
-  expect(answersOf(journey, "score")).toEqual(["high"]);
+  expect(suggestedAnswers(journey, "look")).toEqual(["approve", "ask again"]);
+  expect(suggestedAnswers(journey, "score")).toEqual(["high"]);
 });
 
 test("yes and no are both offered if a journey tests for yes or for any result", () => {
-  expect(answersOf('when: action.look.result == "yes"', "look")).toEqual(["yes", "no"]);
-  expect(answersOf("when: has(action.look.result)", "look")).toEqual(["yes", "no"]);
+  expect(suggestedAnswers('when: action.look.result == "yes"', "look")).toEqual(["yes", "no"]);
+  expect(suggestedAnswers("when: has(action.look.result)", "look")).toEqual(["yes", "no"]);
 });
 
 test("no answers are offered if a journey ignores the result", () => {
-  expect(answersOf('when: action.look.status == "done"', "look")).toEqual([]);
-  expect(answersOf('when: action.look.result == "yes"', "")).toEqual([]);
+  expect(suggestedAnswers('when: action.look.status == "done"', "look")).toEqual([]);
+  expect(suggestedAnswers('when: action.look.result == "yes"', "")).toEqual([]);
 });
 
 test("a typed result is treated as text unless it is valid JSON", () => {
@@ -32,5 +32,5 @@ test("a typed result is treated as text unless it is valid JSON", () => {
 
 test("a typed outcome matches an offered one in any case", () => {
   expect(parseResult(" Won ", ["won", "lost"])).toMatchObject({ json: '"won"' });
-  expect(answersOf(`when: action.call.result in ["won", 'call back']`, "call")).toEqual(["won", "call back"]);
+  expect(suggestedAnswers(`when: action.call.result in ["won", 'call back']`, "call")).toEqual(["won", "call back"]);
 });

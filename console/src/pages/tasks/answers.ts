@@ -6,7 +6,7 @@ const defaultAnswers = ["yes", "no"];
  * The strings that a journey compares an action's result with, or *yes* and *no* if there are none. Empty if the
  * journey never reads the result.
  */
-export function answersOf(journey: string, awaited: string): string[] {
+export function suggestedAnswers(journey: string, awaited: string): string[] {
   const result = `action\\.${awaited.replaceAll(/\W/g, "\\$&")}\\.result\\b`;
   if (awaited === "" || !new RegExp(result).test(journey)) return [];
   const text = `"([^"\\n{}]{1,40})"|'([^'\\n{}]{1,40})'`;
@@ -18,10 +18,10 @@ export function answersOf(journey: string, awaited: string): string[] {
   return answers.every((answer) => defaultAnswers.includes(answer)) ? defaultAnswers : answers;
 }
 
-export type Result = { json: string; words: string } | { wrong: string };
+export type ParsedTaskResult = { json: string; words: string } | { wrong: string };
 
 /** Parses a typed outcome as JSON or text. Text that differs from one of `answers` only in case becomes that answer. */
-export function parseResult(typed: string, answers: readonly string[] = []): Result {
+export function parseResult(typed: string, answers: readonly string[] = []): ParsedTaskResult {
   const text = typed.trim();
   if (text === "") return { json: "", words: "" };
   const answer = answers.find((one) => one === text) ?? answers.find((one) => one.toLowerCase() === text.toLowerCase());

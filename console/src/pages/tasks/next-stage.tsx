@@ -1,22 +1,22 @@
 // Says where completing a task takes the customer. The server works it out with the journey's own rules.
-import { titleOf } from "../../format/states";
+import { humaniseId } from "../../format/states";
 import { Status, useRead } from "../../api";
-import { type Completion, type Task, Tasks } from "../../api/executions/tasks";
+import { type TaskCompletion, type Task, Tasks } from "../../api/executions/tasks";
 
 interface Props {
   workspace: string;
   task: Task;
   /** Missing until the form says enough to predict from. */
-  completion: Completion | undefined;
+  completion: TaskCompletion | undefined;
 }
 
-export function NextStage({ workspace, task, completion }: Props) {
+export function NextStagePreview({ workspace, task, completion }: Props) {
   const request = { workspace, id: task.id, ...completion };
   const { data } = useRead(Tasks.method.preview, request, { when: completion !== undefined });
   if (data?.outdated ?? task.outdated)
     return <p role="status">A newer action has replaced this task. Completing it does not move the customer.</p>;
   if (completion === undefined || !data) return <p role="status" />;
-  const stage = <b>{data.stageTitle === data.stage ? titleOf(data.stage) : data.stageTitle}</b>;
+  const stage = <b>{data.stageTitle === data.stage ? humaniseId(data.stage) : data.stageTitle}</b>;
   const ended = data.status !== Status.ACTIVE && data.status !== Status.HELD;
   const outcome = data.outcome === "" ? "" : ` as ${data.outcome.replaceAll("_", " ")}`;
   return (

@@ -1,6 +1,6 @@
 // The dialogs that take over a task, and that complete it or close it as not done.
 import { useRef, useState } from "react";
-import { Link, OutsideLink } from "../../routing";
+import { Link, ExternalLink } from "../../routing";
 import {
   Checkbox,
   ChoiceGroup,
@@ -13,15 +13,15 @@ import {
   useBatch,
   useActorFields,
 } from "../../components";
-import { newId } from "../../format/ids";
-import { titleOf } from "../../format/states";
-import { now } from "../../format/times";
+import { newIdempotencyId } from "../../format/ids";
+import { humaniseId } from "../../format/states";
+import { nowMicros } from "../../format/times";
 import { OperationError } from "../../format/api-error";
 import { Executions, Journeys, readJson, refreshAll, formatPlainValue, useRead } from "../../api";
 import { claimTask, completeTask, pendingActionOf, type Task } from "../../api/executions/tasks";
-import { type Titles, useTitles } from "../../api/journeys/titles";
-import { answersOf, parseResult } from "./answers";
-import { NextStage } from "./next-stage";
+import { type TitleLookup, useTitles } from "../../api/journeys/titles";
+import { suggestedAnswers, parseResult } from "./answers";
+import { NextStagePreview } from "./next-stage";
 import { StaleTag } from "./stale";
 import style from "./tasks.module.css";
 
@@ -31,13 +31,13 @@ interface Props {
   close: () => void;
 }
 
-export const titleOfTask = ({ title, queue }: Task) => title || titleOf(queue);
-export const isOverdue = ({ due }: Task) => due !== undefined && due < now();
+export const titleOfTask = ({ title, queue }: Task) => title || humaniseId(queue);
+export const isOverdue = ({ due }: Task) => due !== undefined && due < nowMicros();
 
 /** Assigns a task to the user, after asking for their name or confirming that it is taken from its assignee. */
 export function ClaimTaskDialog({ workspace, task, close }: Props) {
   const who = useActorFields({ why: false });
-  const ids = useRef([newId(), newId()]);
+  const ids = useRef([newIdempotencyId(), newIdempotencyId()]);
   const act = async () => {
     const [first = "", second = ""] = ids.current;
     const by = { workspace, actor: who.actor() };
@@ -46,7 +46,8 @@ export function ClaimTaskDialog({ workspace, task, close }: Props) {
       await claimTask(task, by.actor, { ...by, requestId: second });
     } catch (error) {
       // A refused request is retried under new IDs. After an unknown outcome, the same IDs are reused.
-      if (error instanceof OperationError && !error.apiError.unknown) ids.current = [newId(), newId()];
+      if (error instanceof OperationError && !error.apiError.unknown)
+        ids.current = [newIdempotencyId(), newIdempotencyId()];
       throw error;
     } finally {
       void refreshAll();
@@ -70,7 +71,7 @@ export function ClaimTaskDialog({ workspace, task, close }: Props) {
 /** Standard task fields, which are left out of the task's details. */
 const standardFields = ["title", "due", "opened", "to", "await", "cancel_on_leave"];
 
-function TaskDetails({ task, titles }: { task: Task; titles: Titles }) {
+function TaskDetails({ task, titles }: { task: Task; titles: TitleLookup }) {
   const data = readJson(task.data);
   const more = typeof data === "object" && data !== null ? Object.entries(data) : [];
   return (
@@ -92,9 +93,9 @@ function TaskDetails({ task, titles }: { task: Task; titles: Titles }) {
         .filter(([key]) => !standardFields.includes(key) && !(key === "outcomes" && task.outcomes.length > 0))
         .map(([key, value]) => (
           <div key={key}>
-            <dt>{titleOf(key)}</dt>
+            <dt>{humaniseId(key)}</dt>
             <dd>
-              <OutsideLink url={formatPlainValue(value)} />
+              <ExternalLink url={formatPlainValue(value)} />
             </dd>
           </div>
         ))}
@@ -125,7 +126,7 @@ export function CompleteTaskDialog({ workspace, task, close }: Props) {
     { every: false, when: awaited !== undefined && !fixed },
   ).data;
   const has = owed?.claimedBy ?? task.claimedBy;
-  const answers = fixed ? task.outcomes : answersOf(journey?.text ?? "", awaited ?? "");
+  const answers = fixed ? task.outcomes : suggestedAnswers(journey?.text ?? "", awaited ?? "");
   const result = parseResult(text, answers);
   const wrong = "wrong" in result;
   const json = new TextEncoder().encode(wrong ? "" : result.json);
@@ -232,7 +233,7 @@ export function CompleteTaskDialog({ workspace, task, close }: Props) {
           />
         </div>
       )}
-      <NextStage workspace={workspace} task={task} completion={chosen} />
+      <NextStagePreview workspace={workspace} task={task} completion={chosen} />
       {who.fields}
     </ConfirmDialog>
   );

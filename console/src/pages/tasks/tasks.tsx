@@ -19,11 +19,11 @@ import {
   useWrite,
   ErrorBox,
 } from "../../components";
-import { newId } from "../../format/ids";
-import { myName } from "../../format/me";
+import { newIdempotencyId } from "../../format/ids";
+import { currentUserName } from "../../format/me";
 import { pluralise } from "../../format/numbers";
 import { shellQuote } from "../../format/shell";
-import { titleOf } from "../../format/states";
+import { humaniseId } from "../../format/states";
 import { refreshAll, useRead } from "../../api";
 import { claimTask, type Task, Tasks } from "../../api/executions/tasks";
 import { CompleteTaskDialog, isOverdue, ClaimTaskDialog, titleOfTask } from "./settle";
@@ -42,7 +42,7 @@ interface Claim {
 /** Assigns or unassigns a task without a dialog. Errors are shown above the list. */
 function useClaim(workspace: string) {
   const { run, input, error, reset } = useWrite(async ({ task, to, id }: Claim) => {
-    await claimTask(task, to, { workspace, requestId: id, actor: myName() }).finally(() => void refreshAll());
+    await claimTask(task, to, { workspace, requestId: id, actor: currentUserName() }).finally(() => void refreshAll());
     announce(to === "" ? `Unassigned: ${titleOfTask(task)}` : `Assigned to you: ${titleOfTask(task)}`);
   });
   const failure = error && input && (
@@ -54,7 +54,7 @@ function useClaim(workspace: string) {
       )}
     </ErrorBox>
   );
-  return { error: failure, start: (task: Task, to: string) => run({ task, to, id: newId() }) };
+  return { error: failure, start: (task: Task, to: string) => run({ task, to, id: newIdempotencyId() }) };
 }
 
 type TasksRoute = Extract<WorkspaceRoute, { page: "tasks" }>;
@@ -73,7 +73,7 @@ function NoTasks({ place }: { place: TasksRoute }) {
 
 export default function TasksPage({ place }: { place: TasksRoute }) {
   const { workspace, queue, mine = false } = place;
-  const me = myName();
+  const me = currentUserName();
   const read = useRead(
     Tasks.method.list,
     { workspace, queue, claimedBy: mine ? me : "", limit: MAX_TASKS },
@@ -104,7 +104,7 @@ export default function TasksPage({ place }: { place: TasksRoute }) {
       title: "Customer",
       render: ({ customer, execution }) => <Link to={{ page: "execution", id: execution }}>{customer?.value}</Link>,
     },
-    { key: "queue", title: "Queue", render: (task) => titleOf(task.queue) },
+    { key: "queue", title: "Queue", render: (task) => humaniseId(task.queue) },
     {
       key: "due",
       title: "Due",
@@ -169,7 +169,7 @@ export default function TasksPage({ place }: { place: TasksRoute }) {
               value={queue ?? ""}
               options={[
                 { value: "", label: "All queues" },
-                ...queues.map((name) => ({ value: name, label: titleOf(name) })),
+                ...queues.map((name) => ({ value: name, label: humaniseId(name) })),
               ]}
               choose={(next) => navigate({ ...place, queue: next || undefined })}
             />

@@ -1,10 +1,10 @@
 // A template in the gallery: a thumbnail of the email, its subject, and the journeys that send it.
 import { Fragment, useEffect, useRef, useState } from "react";
 import { Link } from "../../routing";
-import { withSamples } from "../../document/samples";
+import { fillWithSamples } from "../../document/samples";
 import { Time } from "../../components";
 import { showEmail } from "../../components/email/inert";
-import { broadcastOf, journeyTitle, titleOf } from "../../format/states";
+import { broadcastOfJourney, journeyTitle, humaniseId } from "../../format/states";
 import { call, useApiQuery, useRead } from "../../api";
 import { Audiences } from "../../api/audiences/audiences";
 import { type Template, Templates } from "../../api/messaging/templates";
@@ -29,13 +29,13 @@ function Thumbnail({ workspace, template: { name, revision } }: { workspace: str
     { every: false, when: isSeen },
   ).data?.email?.html;
   useEffect(() => {
-    if (html !== undefined && loaded?.frame) showEmail(withSamples(html), loaded.frame);
+    if (html !== undefined && loaded?.frame) showEmail(fillWithSamples(html), loaded.frame);
   }, [html, loaded]);
   return (
     <div ref={box} className={style.thumbnail} inert>
       {html !== undefined && (
         <iframe
-          title={`Thumbnail of ${titleOf(name)}`}
+          title={`Thumbnail of ${humaniseId(name)}`}
           // Same origin, so that the page can fill it. Never add allow-scripts.
           sandbox="allow-same-origin"
           srcDoc=""
@@ -54,17 +54,29 @@ export function useSenders(workspace: string, template: Template | undefined): {
   return [...template.usedBy, ...own];
 }
 
-export const UsedBy = ({ senders }: { senders: ReturnType<typeof useSenders> }) =>
+export const TemplateUsage = ({ senders }: { senders: ReturnType<typeof useSenders> }) =>
   senders.map(({ journey: name, title }, at) => (
     <Fragment key={name}>
       {at > 0 && ", "}
-      <Link to={broadcastOf(name) ? { page: "broadcasts", name: broadcastOf(name) } : { page: "journey", name }}>
+      <Link
+        to={
+          broadcastOfJourney(name) ? { page: "broadcasts", name: broadcastOfJourney(name) } : { page: "journey", name }
+        }
+      >
         {journeyTitle({ name, title })}
       </Link>
     </Fragment>
   ));
 
-function Card({ workspace, template, all }: { workspace: string; template: Template; all: readonly Template[] }) {
+function TemplateCard({
+  workspace,
+  template,
+  all,
+}: {
+  workspace: string;
+  template: Template;
+  all: readonly Template[];
+}) {
   const languages = variantsOf(template.name, all).map(({ language }) => languageName(language));
   const { name, subject, savedAt, actor } = template;
   const senders = useSenders(workspace, template);
@@ -75,13 +87,13 @@ function Card({ workspace, template, all }: { workspace: string; template: Templ
         <Link to={{ page: "template", name }} className={style.name}>
           {templateTitle(name)}
         </Link>
-        <p>{withSamples(subject)}</p>
+        <p>{fillWithSamples(subject)}</p>
         {languages.length > 0 && <p>Also in {languages.join(", ")}</p>}
       </div>
       <div className={style.foot}>
         <span>
           {senders.length > 0 ? "Used by " : "Not in use"}
-          <UsedBy senders={senders} />
+          <TemplateUsage senders={senders} />
         </span>
         <span title={actor && `Saved by ${actor}`}>
           <Time at={savedAt} />
@@ -91,7 +103,7 @@ function Card({ workspace, template, all }: { workspace: string; template: Templ
   );
 }
 
-export const Gallery = ({
+export const TemplateGallery = ({
   workspace,
   templates,
   all,
@@ -102,7 +114,7 @@ export const Gallery = ({
 }) => (
   <ul className={style.gallery} aria-label="Email templates">
     {templates.map((template) => (
-      <Card key={template.name} workspace={workspace} template={template} all={all} />
+      <TemplateCard key={template.name} workspace={workspace} template={template} all={all} />
     ))}
   </ul>
 );

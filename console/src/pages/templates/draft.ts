@@ -12,17 +12,17 @@ const headers = {
   subject: "Subject",
 } as const;
 
-type Header = keyof typeof headers;
+type HeaderKey = keyof typeof headers;
 
 /** A layout has no subject. */
-export type TemplateParts = { [header in Header]?: string } & { body: string };
+export type TemplateParts = { [header in HeaderKey]?: string } & { body: string };
 
 export interface Draft extends TemplateParts {
   /** The revision that it is based on; 0 for a new template. */
   revision: bigint;
 }
 
-const keys = Object.keys(headers) as Header[];
+const headerKeys = Object.keys(headers) as HeaderKey[];
 const HEADER_LINE = /^\s*(layout|language|from|reply[-_ ]to|colou?r|preheader|subject)\s*:(.*)$/is;
 
 export function parseTemplate(text: string): TemplateParts {
@@ -31,7 +31,7 @@ export function parseTemplate(text: string): TemplateParts {
   let count = 0;
   for (const line of lines) {
     const [, name = "", value = ""] = HEADER_LINE.exec(line) ?? [];
-    const key = keys.find((one) => name !== "" && one.startsWith(name.slice(0, 3).toLowerCase()));
+    const key = headerKeys.find((one) => name !== "" && one.startsWith(name.slice(0, 3).toLowerCase()));
     if (key === undefined) break;
     parts[key] = value.trim();
     count += 1;
@@ -41,7 +41,7 @@ export function parseTemplate(text: string): TemplateParts {
 }
 
 export function printTemplate(parts: TemplateParts): string {
-  const lines = keys.flatMap((key) => (parts[key]?.trim() ? `${headers[key]}: ${parts[key].trim()}\n` : []));
+  const lines = headerKeys.flatMap((key) => (parts[key]?.trim() ? `${headers[key]}: ${parts[key].trim()}\n` : []));
   return lines.length === 0 ? parts.body : `${lines.join("")}\n${parts.body}`;
 }
 
@@ -67,7 +67,9 @@ function readStoredDraft(key: string): Draft | undefined {
     const kept: unknown = JSON.parse(sessionStorage.getItem(key) ?? "null");
     if (typeof kept !== "object" || kept === null) return undefined;
     const { body, revision, ...rest } = kept as Record<string, unknown>;
-    const lines = keys.flatMap((header) => (typeof rest[header] === "string" ? [[header, rest[header]] as const] : []));
+    const lines = headerKeys.flatMap((header) =>
+      typeof rest[header] === "string" ? [[header, rest[header]] as const] : [],
+    );
     return { ...Object.fromEntries(lines), body: String(body), revision: BigInt(String(revision)) };
   } catch {
     return undefined;

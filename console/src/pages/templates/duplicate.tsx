@@ -4,26 +4,27 @@ import { navigate } from "../../routing";
 import { call, callWrite, refreshAll } from "../../api";
 import { Templates } from "../../api/messaging/templates";
 import { ConfirmDialog, TextField, useActorFields } from "../../components";
-import { slug } from "../../document/ids";
+import { slugify } from "../../document/ids";
 import { OperationError, localRefusal } from "../../format/api-error";
-import { titleOf } from "../../format/states";
+import { humaniseId } from "../../format/states";
 import { draftNames } from "./draft";
-import { splitName } from "./language";
+import { splitVariantName } from "./language";
 
 const idTakenError = (name: string) =>
   new OperationError(localRefusal(`The ID ${name} is taken`, "Choose another name."));
 
-export function Duplicate({ workspace, name, close }: { workspace: string; name: string; close: () => void }) {
+export function DuplicateDialog({ workspace, name, close }: { workspace: string; name: string; close: () => void }) {
   const who = useActorFields({ why: false });
-  const [typed, setTyped] = useState(`${titleOf(name)} copy`);
+  const [typed, setTyped] = useState(`${humaniseId(name)} copy`);
   // After a failure, trying again finishes the copy that this dialog started.
   const [started, setStarted] = useState<string>();
-  const copy = typed.trim() === "" ? "" : slug(typed, "template");
+  const copy = typed.trim() === "" ? "" : slugify(typed, "template");
   const duplicate = async () => {
     const { templates } = await call(Templates.method.list, { workspace });
-    const languagesOf = (base: string) => templates.map((one) => one.name).filter((one) => splitName(one)[0] === base);
+    const languagesOf = (base: string) =>
+      templates.map((one) => one.name).filter((one) => splitVariantName(one)[0] === base);
     if (started !== copy && languagesOf(copy).length > 0) throw idTakenError(copy);
-    if (draftNames(workspace).some((one) => splitName(one)[0] === copy))
+    if (draftNames(workspace).some((one) => splitVariantName(one)[0] === copy))
       throw new OperationError(localRefusal(`You have an unsaved draft with the ID ${copy}`, "Choose another name."));
     setStarted(copy);
     const save = async (source: string) => {
@@ -45,12 +46,12 @@ export function Duplicate({ workspace, name, close }: { workspace: string; name:
   };
   return (
     <ConfirmDialog
-      title={`Duplicate ${titleOf(name)}`}
+      title={`Duplicate ${humaniseId(name)}`}
       verb="Create copy"
       needs={[...(copy === "" ? ["a name"] : []), ...who.needs]}
       close={close}
       act={duplicate}
-      done={`${titleOf(copy)} created`}
+      done={`${humaniseId(copy)} created`}
     >
       <TextField
         label="Name"

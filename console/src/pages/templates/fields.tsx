@@ -3,7 +3,7 @@ import { useRef } from "react";
 import { Link } from "../../routing";
 import { SelectField, TextField } from "../../components";
 import { type FieldGroup, FieldPicker } from "../../components/field-picker";
-import { titleOf } from "../../format/states";
+import { humaniseId } from "../../format/states";
 import { useRead } from "../../api";
 import { Part, Templates } from "../../api/messaging/templates";
 import { DEFAULT_COLOUR, type TemplateParts, isDocument, joinLayout, splitLayout } from "./draft";
@@ -35,7 +35,7 @@ const partByField = {
 const errorAt = (field: keyof typeof partByField, error: FieldsProps["error"]) =>
   error?.part === partByField[field] ? error.message : undefined;
 
-interface LineProps extends Omit<FieldsProps, "workspace"> {
+interface LineFieldProps extends Omit<FieldsProps, "workspace"> {
   name: "subject" | "preheader" | "from" | "replyTo" | "language";
   label: string;
   hint?: string;
@@ -43,7 +43,7 @@ interface LineProps extends Omit<FieldsProps, "workspace"> {
   fields?: readonly FieldGroup[];
 }
 
-function LineField({ name, parts, edit, error, fields, label, hint, placeholder }: LineProps) {
+function LineField({ name, parts, edit, error, fields, label, hint, placeholder }: LineFieldProps) {
   const input = useRef<HTMLInputElement>(null);
   return (
     <div className={style.line}>
@@ -63,7 +63,7 @@ function LineField({ name, parts, edit, error, fields, label, hint, placeholder 
   );
 }
 
-const Sender = (props: FieldsProps) => (
+const SenderFields = (props: FieldsProps) => (
   <div className={style.pair}>
     <LineField {...props} name="from" label="From" placeholder="Default sender" hint="A name, or Name <address>" />
     <LineField {...props} name="replyTo" label="Reply to" placeholder="Default" />
@@ -71,13 +71,13 @@ const Sender = (props: FieldsProps) => (
 );
 
 /** A colour input only takes the six-digit form. */
-function longColour(colour: string | undefined): string {
+function toSixDigitColour(colour: string | undefined): string {
   const digits = colour?.replace("#", "") ?? "";
   if (/^[\da-f]{6}$/i.test(digits)) return `#${digits}`;
   return /^[\da-f]{3}$/i.test(digits) ? `#${digits.replace(/./g, "$&$&")}` : DEFAULT_COLOUR;
 }
 
-const Colour = ({ parts, edit, error }: FieldsProps) => (
+const ColourField = ({ parts, edit, error }: FieldsProps) => (
   <div className={style.colour}>
     <TextField
       label="Brand colour"
@@ -90,7 +90,7 @@ const Colour = ({ parts, edit, error }: FieldsProps) => (
     <input
       type="color"
       aria-label="Pick a colour"
-      value={longColour(parts.colour)}
+      value={toSixDigitColour(parts.colour)}
       onChange={({ target }) => edit({ colour: target.value })}
     />
   </div>
@@ -130,7 +130,7 @@ export function TemplateFields(props: FieldsProps) {
             : "Write Markdown, or paste an HTML document. Type {{ to insert a field."
         }
       />
-      <Sender {...props} />
+      <SenderFields {...props} />
       <div className={style.pair}>
         <SelectField
           label="Layout"
@@ -147,7 +147,7 @@ export function TemplateFields(props: FieldsProps) {
           <option value="">None</option>
           {[...layouts].filter(Boolean).map((name) => (
             <option key={name} value={name}>
-              {titleOf(name)}
+              {humaniseId(name)}
             </option>
           ))}
         </SelectField>
@@ -160,7 +160,7 @@ export function TemplateFields(props: FieldsProps) {
             hint="A code such as en. Sets the format of dates and numbers."
           />
         )}
-        {(layout === "" || parts.colour !== undefined) && <Colour {...props} />}
+        {(layout === "" || parts.colour !== undefined) && <ColourField {...props} />}
       </div>
     </>
   );
@@ -208,8 +208,8 @@ export function LayoutFields(props: FieldsProps) {
           change={(body) => edit({ body })}
         />
       )}
-      <Sender {...props} />
-      <Colour {...props} />
+      <SenderFields {...props} />
+      <ColourField {...props} />
     </>
   );
 }

@@ -26,7 +26,7 @@ interface Props {
   close: () => void;
 }
 
-export function History({ workspace, saved, restored, close }: Props) {
+export function HistoryDialog({ workspace, saved, restored, close }: Props) {
   const { name } = saved;
   const who = useActorFields({ why: false });
   const maySave = useCan("journeys.publish");

@@ -5,17 +5,17 @@ import { Button, ChoiceGroup, Dialog, DialogForm, TextField } from "../../compon
 import { useRead } from "../../api";
 import { type Template, Templates } from "../../api/messaging/templates";
 import { draftNames, loadDraft, parseTemplate, storeDraft } from "./draft";
-import { commonLanguages, languageName, splitName, languageTagOf, translateFooter } from "./language";
+import { commonLanguages, languageName, splitVariantName, languageTagOf, translateFooter } from "./language";
 import style from "./templates.module.css";
 
-interface AddProps {
+interface AddLanguageDialogProps {
   workspace: string;
   original: Template;
   existing: readonly string[];
   close: () => void;
 }
 
-function AddLanguage({ workspace, original, existing, close }: AddProps) {
+function AddLanguageDialog({ workspace, original, existing, close }: AddLanguageDialogProps) {
   const list = useId();
   const [typed, setTyped] = useState("");
   const tag = languageTagOf(typed);
@@ -70,7 +70,7 @@ function AddLanguage({ workspace, original, existing, close }: AddProps) {
 }
 
 export function LanguageTabs({ workspace, name }: { workspace: string; name: string }) {
-  const [base] = splitName(name);
+  const [base] = splitVariantName(name);
   const [adding, setAdding] = useState(false);
   const saved = useRead(Templates.method.list, { workspace }, { every: 30_000 }).data?.templates.map((one) => one.name);
   const original = useRead(Templates.method.list, { workspace, name: base, usage: true }).data?.templates[0];
@@ -78,7 +78,7 @@ export function LanguageTabs({ workspace, name }: { workspace: string; name: str
     .filter((one) => one.startsWith(`${base}.`))
     .toSorted();
   const label = (one: string) =>
-    languageName(splitName(one)[1]) + (saved?.includes(one) === false ? " (not saved)" : "");
+    languageName(splitVariantName(one)[1]) + (saved?.includes(one) === false ? " (not saved)" : "");
   return (
     <div className={style.languages}>
       <ChoiceGroup
@@ -97,7 +97,12 @@ export function LanguageTabs({ workspace, name }: { workspace: string; name: str
         Add language…
       </Button>
       {adding && original && (
-        <AddLanguage workspace={workspace} original={original} existing={variants} close={() => setAdding(false)} />
+        <AddLanguageDialog
+          workspace={workspace}
+          original={original}
+          existing={variants}
+          close={() => setAdding(false)}
+        />
       )}
     </div>
   );

@@ -1,18 +1,22 @@
 // Language variants: `welcome.de` is the German variant of `welcome`.
 import type { Template } from "../../api/messaging/templates";
-import { titleOf } from "../../format/states";
+import { humaniseId } from "../../format/states";
 
 /** The name of the default, and the variant's language, which is empty for the default itself. */
-export function splitName(name: string): [base: string, language: string] {
+export function splitVariantName(name: string): [base: string, language: string] {
   const [base = "", language = ""] = name.split(".");
   return [base, language];
 }
 
-const names = new Intl.DisplayNames(["en"], { type: "language", languageDisplay: "standard", fallback: "none" });
+const languageNames = new Intl.DisplayNames(["en"], {
+  type: "language",
+  languageDisplay: "standard",
+  fallback: "none",
+});
 
 function knownName(tag: string): string | undefined {
   try {
-    return names.of(tag);
+    return languageNames.of(tag);
   } catch {
     return undefined;
   }
@@ -21,8 +25,8 @@ function knownName(tag: string): string | undefined {
 export const languageName = (tag: string) => knownName(tag) ?? tag;
 
 export function templateTitle(name: string): string {
-  const [base, language] = splitName(name);
-  return language ? `${titleOf(base)} in ${languageName(language)}` : titleOf(base);
+  const [base, language] = splitVariantName(name);
+  return language ? `${humaniseId(base)} in ${languageName(language)}` : humaniseId(base);
 }
 
 export const variantsOf = (base: string, all: readonly Template[]) =>
@@ -76,6 +80,6 @@ export function languageTagOf(typed: string): string | undefined {
   const text = typed.trim().toLowerCase();
   const named = commonLanguages.find((tag) => languageName(tag).toLowerCase() === text);
   const [, language, script, region] = /^([a-z]{2,3})(?:[-_]([a-z]{4}))?(?:[-_]([a-z]{2}|\d{3}))?$/.exec(text) ?? [];
-  const tag = [language, script && titleOf(script), region?.toUpperCase()].filter(Boolean).join("-");
+  const tag = [language, script && humaniseId(script), region?.toUpperCase()].filter(Boolean).join("-");
   return named ?? (knownName(tag) && tag);
 }

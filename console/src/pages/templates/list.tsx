@@ -1,7 +1,7 @@
 // The email templates and layouts of a workspace.
 import { useState } from "react";
 import { navigate, Link, type WorkspaceRoute } from "../../routing";
-import { slug } from "../../document/ids";
+import { slugify } from "../../document/ids";
 import {
   CliEquivalent,
   Button,
@@ -22,12 +22,12 @@ import {
 import { pluralise } from "../../format/numbers";
 import { useRead } from "../../api";
 import { type Template, Templates } from "../../api/messaging/templates";
-import { Gallery } from "./card";
+import { TemplateGallery } from "./card";
 import { isLayout, loadDraft, storeDraft } from "./draft";
-import { splitName, templateTitle } from "./language";
-import { newLayout, newTemplate, readStarter } from "./starter";
+import { splitVariantName, templateTitle } from "./language";
+import { newLayout, newTemplate, loadStarterContext } from "./starter";
 
-type Kind = "template" | "layout";
+type TemplateKind = "template" | "layout";
 
 const layoutColumns = (templates: readonly Template[]): Column<Template>[] => [
   {
@@ -45,22 +45,22 @@ const layoutColumns = (templates: readonly Template[]): Column<Template>[] => [
   { key: "by", title: "By", render: ({ actor }) => actor },
 ];
 
-interface NewProps {
+interface NewTemplateDialogProps {
   workspace: string;
-  kind: Kind;
+  kind: TemplateKind;
   known: readonly Template[];
   close: () => void;
 }
 
-function NewTemplateDialog({ workspace, kind, known, close }: NewProps) {
+function NewTemplateDialog({ workspace, kind, known, close }: NewTemplateDialogProps) {
   const [typed, setTyped] = useState("");
-  const name = typed.trim() === "" ? "" : slug(typed, kind);
+  const name = typed.trim() === "" ? "" : slugify(typed, kind);
   const existing = known.find((template) => template.name === name);
   const existingKind = existing?.isLayout ? "layout" : "template";
   const open = useWrite(async () => {
     const unsaved = loadDraft(workspace, name);
     if (!existing && (!unsaved || isLayout(unsaved) !== (kind === "layout"))) {
-      storeDraft(workspace, name, (kind === "layout" ? newLayout : newTemplate)(await readStarter(workspace)));
+      storeDraft(workspace, name, (kind === "layout" ? newLayout : newTemplate)(await loadStarterContext(workspace)));
     }
     navigate({ page: "template", name });
   });
@@ -96,10 +96,12 @@ function NewTemplateDialog({ workspace, kind, known, close }: NewProps) {
 export default function TemplatesPage({ place }: { place: Extract<WorkspaceRoute, { page: "templates" }> }) {
   const { workspace } = place;
   const read = useRead(Templates.method.list, { workspace, usage: true });
-  const [creating, setCreating] = useState<Kind>();
+  const [creating, setCreating] = useState<TemplateKind>();
   const all = read.data?.templates ?? [];
   // A variant is a tab of its default, unless that is missing.
-  const listed = all.filter(({ name, language }) => !language || !all.some((one) => one.name === splitName(name)[0]));
+  const listed = all.filter(
+    ({ name, language }) => !language || !all.some((one) => one.name === splitVariantName(name)[0]),
+  );
   const outdated = all.filter((template) => template.outdated);
   const templates = listed.filter((template) => !template.isLayout);
   const layouts = listed.filter((template) => template.isLayout);
@@ -153,7 +155,7 @@ export default function TemplatesPage({ place }: { place: Extract<WorkspaceRoute
               </EmptyState>
             </Panel>
           ) : (
-            <Gallery workspace={workspace} templates={templates} all={all} />
+            <TemplateGallery workspace={workspace} templates={templates} all={all} />
           )
         }
       </ReadResult>

@@ -4,31 +4,31 @@ import { type KeyboardEvent, type ReactNode, useMemo, useRef, useState } from "r
 import { createPortal, flushSync } from "react-dom";
 import { Button, Dialog, DialogForm, Icon, TextField } from "../../components";
 import { TemplateEditor } from "../../components/editor/template-editor";
-import { type FieldGroup, FieldPicker, FieldSelect, placeholderOf } from "../../components/field-picker";
+import { type FieldGroup, FieldPicker, FieldSelect, fieldPlaceholder } from "../../components/field-picker";
 import { isDocument } from "./draft";
 import { unsubscribeLabel } from "./language";
 import {
-  type Format,
+  type FormatCommand,
   type LinkKind,
-  condition,
-  divider,
-  emphasis,
-  htmlImage,
+  insertCondition,
+  insertDivider,
+  toggleEmphasis,
+  insertHtmlImage,
   toggleLineMarkers,
-  link,
-  loop,
+  insertLink,
+  insertLoop,
 } from "./markdown";
 import { PictureChooser } from "./pictures";
 import style from "./templates.module.css";
 
-const bold = emphasis(2, "bold text");
-const italic = emphasis(1, "italic text");
+const toggleBold = toggleEmphasis(2, "bold text");
+const toggleItalic = toggleEmphasis(1, "italic text");
 
 const insertField =
-  (expression: string): Format =>
+  (expression: string): FormatCommand =>
   ({ text, from, to }) => {
     const gap = from === text.length && /[\p{L}\d,]$/u.test(text) ? " " : "";
-    return { from, to, insert: gap + placeholderOf(expression) };
+    return { from, to, insert: gap + fieldPlaceholder(expression) };
   };
 
 /** A new template has an empty paragraph between its greeting and its footer. Other texts continue at their end. */
@@ -124,9 +124,9 @@ export function MarkdownField({
 }: MarkdownFieldProps) {
   const isHtml = isDocument(value);
   const optOut = unsubscribeLabel(language);
-  const unsubscribe: Format = isHtml
+  const unsubscribe: FormatCommand = isHtml
     ? ({ from, to }) => ({ from, to, insert: `<a href="unsubscribe:">${optOut}</a>` })
-    : link("link", optOut, "unsubscribe:");
+    : insertLink("link", optOut, "unsubscribe:");
   const editor = useRef<EditorView>(null);
   const [linking, setLinking] = useState<{ kind: LinkKind; selected: string }>();
   const attributes = useMemo(
@@ -144,7 +144,7 @@ export function MarkdownField({
     const { from = 0, to = 0 } = editor.current?.state.selection.main ?? {};
     return { text: value, from, to };
   };
-  const apply = (format: Format) => {
+  const apply = (format: FormatCommand) => {
     const { from, to, insert, select } = format(selection());
     const [start, end] = select ?? [insert.length, insert.length];
     editor.current?.dispatch({
@@ -159,7 +159,7 @@ export function MarkdownField({
     setLinking({ kind, selected: value.slice(from, to).trim().replace(/\s+/g, " ") });
   };
   const onKeyDown = (event: KeyboardEvent) => {
-    const format = (event.ctrlKey || event.metaKey) && !event.shiftKey && { b: bold, i: italic }[event.key];
+    const format = (event.ctrlKey || event.metaKey) && !event.shiftKey && { b: toggleBold, i: toggleItalic }[event.key];
     if (!format || isHtml) return;
     event.preventDefault();
     apply(format);
@@ -174,8 +174,8 @@ export function MarkdownField({
         <div className={style.toolbar} role="group" aria-label="Formatting">
           {!isHtml && (
             <>
-              <ToolbarButton name="Bold" act={() => apply(bold)} face={<b>B</b>} />
-              <ToolbarButton name="Italic" act={() => apply(italic)} face={<i>I</i>} />
+              <ToolbarButton name="Bold" act={() => apply(toggleBold)} face={<b>B</b>} />
+              <ToolbarButton name="Italic" act={() => apply(toggleItalic)} face={<i>I</i>} />
               <ToolbarButton name="Heading" act={() => apply(toggleLineMarkers("heading"))} face="H" />
               <ToolbarButton
                 name="Bulleted list"
@@ -187,14 +187,14 @@ export function MarkdownField({
                 act={() => apply(toggleLineMarkers("numbers"))}
                 face={<Icon name="numbers" />}
               />
-              <ToolbarButton name="Divider" act={() => apply(divider)} face="—" />
+              <ToolbarButton name="Divider" act={() => apply(insertDivider)} face="—" />
               <ToolbarButton name="Link" act={() => askFor("link")} />
               <ToolbarButton name="Button" act={() => askFor("button")} />
             </>
           )}
           <ToolbarButton name="Image" act={() => askFor("image")} />
-          <ToolbarButton name="If" act={() => apply(condition)} />
-          <ToolbarButton name="For each" act={() => apply(loop)} />
+          <ToolbarButton name="If" act={() => apply(insertCondition)} />
+          <ToolbarButton name="For each" act={() => apply(insertLoop)} />
           <ToolbarButton name="Unsubscribe" act={() => apply(unsubscribe)} />
         </div>
         <div role="presentation" className={style.text} onKeyDown={onKeyDown}>
@@ -224,7 +224,7 @@ export function MarkdownField({
             insert={(text, url) => {
               // The editor cannot take the focus while the dialog is open.
               flushSync(() => setLinking(undefined));
-              apply(isHtml ? htmlImage(text, url) : link(linking.kind, text, url));
+              apply(isHtml ? insertHtmlImage(text, url) : insertLink(linking.kind, text, url));
             }}
           />,
           document.body,

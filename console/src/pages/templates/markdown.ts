@@ -15,7 +15,7 @@ export interface Replacement {
   select?: [number, number];
 }
 
-export type Format = (selected: TextSelection) => Replacement;
+export type FormatCommand = (selected: TextSelection) => Replacement;
 
 /** Trims the selection: Markdown ignores emphasis marks next to a space, and a double click often selects one. */
 function trimSelection({ text, from, to }: TextSelection): TextSelection {
@@ -25,8 +25,8 @@ function trimSelection({ text, from, to }: TextSelection): TextSelection {
 }
 
 /** Adds or removes emphasis: one star for italics, two for bold. */
-export const emphasis =
-  (stars: 1 | 2, placeholder: string): Format =>
+export const toggleEmphasis =
+  (stars: 1 | 2, placeholder: string): FormatCommand =>
   (selected) => {
     const { text, from, to } = trimSelection(selected);
     const inner = text.slice(from, to);
@@ -43,25 +43,25 @@ export const emphasis =
   };
 
 /** Separates a block from its neighbours by empty lines. */
-function paragraph({ text, from, to }: TextSelection, block: string): Replacement {
+function insertParagraph({ text, from, to }: TextSelection, block: string): Replacement {
   const gap = (newlines: string | undefined) => "\n".repeat(Math.max(0, 2 - (newlines?.length ?? 0)));
   const before = from === 0 ? "" : gap(/\n*$/.exec(text.slice(0, from))?.[0]);
   const after = gap(/^\n*/.exec(text.slice(to))?.[0]);
   return { from, to, insert: before + block + after };
 }
 
-const markers = { heading: /^#+ /, bullets: /^[-*+] /, numbers: /^\d+\. / };
+const lineMarkerPatterns = { heading: /^#+ /, bullets: /^[-*+] /, numbers: /^\d+\. / };
 
 /** Turns the selected lines into headings or list items, or back into text. */
 export const toggleLineMarkers =
-  (kind: keyof typeof markers): Format =>
+  (kind: keyof typeof lineMarkerPatterns): FormatCommand =>
   ({ text, from, to }) => {
     const start = text.slice(0, from).lastIndexOf("\n") + 1;
     const end = `${text}\n`.indexOf("\n", to > from && text[to - 1] === "\n" ? to - 1 : to);
     const old = text.slice(start, end).split("\n");
     const filled = old.filter((line) => line.trim() !== "");
-    if (filled.length > 0 && filled.every((line) => markers[kind].test(line)))
-      return { from: start, to: end, insert: old.map((line) => line.replace(markers[kind], "")).join("\n") };
+    if (filled.length > 0 && filled.every((line) => lineMarkerPatterns[kind].test(line)))
+      return { from: start, to: end, insert: old.map((line) => line.replace(lineMarkerPatterns[kind], "")).join("\n") };
     const marked = (filled.length > 0 ? filled : [""]).map(
       (line, index) =>
         ({ heading: "## ", bullets: "- ", numbers: `${index + 1}. ` })[kind] + line.replace(/^(?:#+|[-*+]|\d+\.) /, ""),
@@ -69,7 +69,7 @@ export const toggleLineMarkers =
     const block = marked.join("\n");
     // A line of text right after a list would become part of its last item.
     const next = text.slice(end + 1).split("\n", 1)[0] ?? "";
-    const gap = kind !== "heading" && next.trim() !== "" && !markers[kind].test(next) ? "\n" : "";
+    const gap = kind !== "heading" && next.trim() !== "" && !lineMarkerPatterns[kind].test(next) ? "\n" : "";
     return { from: start, to: end, insert: block + gap, select: [block.length, block.length] };
   };
 
@@ -92,11 +92,11 @@ function normaliseDestination(typed: string): string {
 
 export type LinkKind = "link" | "button" | "image";
 
-export const link =
-  (kind: LinkKind, label: string, url: string): Format =>
+export const insertLink =
+  (kind: LinkKind, label: string, url: string): FormatCommand =>
   (selected) => {
     const markdown = `[${replaceOutsidePlaceholders(label.trim(), /[[\]]/g, (bracket) => `\\${bracket}`)}](${normaliseDestination(url)})`;
-    if (kind !== "link") return paragraph(selected, kind === "button" ? `${markdown}{.button}` : `!${markdown}`);
+    if (kind !== "link") return insertParagraph(selected, kind === "button" ? `${markdown}{.button}` : `!${markdown}`);
     const { from, to } = trimSelection(selected);
     return { from, to, insert: markdown };
   };
@@ -104,8 +104,8 @@ export const link =
 const escapeAttribute = (text: string) =>
   replaceOutsidePlaceholders(text, /["&<]/g, (char) => `&#${char.charCodeAt(0)};`);
 
-export const htmlImage =
-  (label: string, url: string): Format =>
+export const insertHtmlImage =
+  (label: string, url: string): FormatCommand =>
   ({ from, to }) => ({
     from,
     to,
@@ -113,16 +113,21 @@ export const htmlImage =
   });
 
 /** Encloses the selection in a Liquid tag, and selects the example argument that the author replaces. */
-const enclose =
-  (start: string, argument: string, example: string, end: string): Format =>
+const encloseInLiquidTag =
+  (start: string, argument: string, example: string, end: string): FormatCommand =>
   (selected) => {
     const inner = selected.text.slice(selected.from, selected.to).trim() || example;
-    const block = paragraph(selected, `{% ${start} ${argument} %}\n${inner}\n{% ${end} %}`);
+    const block = insertParagraph(selected, `{% ${start} ${argument} %}\n${inner}\n{% ${end} %}`);
     const at = block.insert.indexOf(argument);
     return { ...block, select: [at, at + argument.length] };
   };
 
-export const condition = enclose("if", 'customer.plan == "pro"', "Only these customers see this.", "endif");
-export const loop = enclose("for item in", "vars.items", "- {{ item.name }}", "endfor");
+export const insertCondition = encloseInLiquidTag(
+  "if",
+  'customer.plan == "pro"',
+  "Only these customers see this.",
+  "endif",
+);
+export const insertLoop = encloseInLiquidTag("for item in", "vars.items", "- {{ item.name }}", "endfor");
 
-export const divider: Format = (selected) => paragraph({ ...selected, from: selected.to }, "---");
+export const insertDivider: FormatCommand = (selected) => insertParagraph({ ...selected, from: selected.to }, "---");

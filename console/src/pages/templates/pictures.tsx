@@ -4,33 +4,37 @@ import { call, callWrite, refreshAll, useRead } from "../../api";
 import { useCan } from "../../api/access/can";
 import { Pictures } from "../../api/messaging/pictures";
 import { Button, ErrorBox, Notice, TextField, useWrite } from "../../components";
-import { slug } from "../../document/ids";
+import { slugify } from "../../document/ids";
 import { OperationError, fieldErrors, localRefusal } from "../../format/api-error";
-import { myName } from "../../format/me";
+import { currentUserName } from "../../format/me";
 import { formatDecimal } from "../../format/numbers";
 import style from "./templates.module.css";
 
-const SCHEME = "picture:";
-const EXTENSIONS: Record<string, string> = { "image/png": "png", "image/jpeg": "jpg", "image/gif": "gif" };
-const megabytes = (size: number) => `${formatDecimal(size / 2 ** 20)} MB`;
+const PICTURE_URL_SCHEME = "picture:";
+const EXTENSIONS_BY_MEDIA_TYPE: Record<string, string> = {
+  "image/png": "png",
+  "image/jpeg": "jpg",
+  "image/gif": "gif",
+};
+const formatMegabytes = (size: number) => `${formatDecimal(size / 2 ** 20)} MB`;
 
 /** Uploads under a free name, because replacing a picture would change the emails that have it. */
-async function upload(workspace: string, file: File) {
+async function uploadUnderFreeName(workspace: string, file: File) {
   const { pictures, sizeLimit } = await call(Pictures.method.list, { workspace });
   if (file.size > sizeLimit)
     throw new OperationError(
       localRefusal(
-        `${file.name} is larger than ${megabytes(sizeLimit)}`,
+        `${file.name} is larger than ${formatMegabytes(sizeLimit)}`,
         "Scale it down. A width of 1,200 pixels is enough for email.",
       ),
     );
-  const stem = slug(file.name.replace(/\.[^.]*$/, ""), "picture");
-  const extension = EXTENSIONS[file.type] ?? "png";
+  const stem = slugify(file.name.replace(/\.[^.]*$/, ""), "picture");
+  const extension = EXTENSIONS_BY_MEDIA_TYPE[file.type] ?? "png";
   const taken = new Set(pictures.map(({ name }) => name));
   let name = `${stem}.${extension}`;
   for (let number = 2; taken.has(name); number += 1) name = `${stem}_${number}.${extension}`;
   const data = new Uint8Array(await file.arrayBuffer());
-  await callWrite(Pictures.method.put, { workspace, name, data, actor: myName() }, 60_000);
+  await callWrite(Pictures.method.put, { workspace, name, data, actor: currentUserName() }, 60_000);
   return name;
 }
 
@@ -51,11 +55,11 @@ export function PictureChooser({ workspace, url, choose }: PictureChooserProps) 
   });
   if (!data) return error && <ErrorBox error={error} />;
   const { pictures, sizeLimit, workspaceLimit } = data;
-  const chosen = pictures.find(({ name }) => SCHEME + name === url)?.name;
+  const chosen = pictures.find(({ name }) => PICTURE_URL_SCHEME + name === url)?.name;
   const used = pictures.reduce((total, { size }) => total + size, 0);
   const { errors, rest } = fieldErrors(write.error, { file: "data" });
   const remove = async () => {
-    await callWrite(Pictures.method.delete, { workspace, name: chosen, actor: myName() });
+    await callWrite(Pictures.method.delete, { workspace, name: chosen, actor: currentUserName() });
     return "";
   };
   return (
@@ -64,13 +68,13 @@ export function PictureChooser({ workspace, url, choose }: PictureChooserProps) 
         <TextField
           label="Upload a picture"
           type="file"
-          accept={Object.keys(EXTENSIONS).join(",")}
+          accept={Object.keys(EXTENSIONS_BY_MEDIA_TYPE).join(",")}
           disabled={write.busy}
           error={errors.file}
-          hint={`PNG, JPEG or GIF, up to ${megabytes(sizeLimit)}. This workspace has used ${megabytes(used)} of ${megabytes(workspaceLimit)}.`}
+          hint={`PNG, JPEG or GIF, up to ${formatMegabytes(sizeLimit)}. This workspace has used ${formatMegabytes(used)} of ${formatMegabytes(workspaceLimit)}.`}
           onChange={({ target }) => {
             const file = target.files?.[0];
-            if (file) write.run(async () => SCHEME + (await upload(workspace, file)));
+            if (file) write.run(async () => PICTURE_URL_SCHEME + (await uploadUnderFreeName(workspace, file)));
             // The same file can then be chosen again.
             target.value = "";
           }}
@@ -86,7 +90,7 @@ export function PictureChooser({ workspace, url, choose }: PictureChooserProps) 
                 type="button"
                 title={name}
                 aria-pressed={name === chosen}
-                onClick={() => choose(SCHEME + name)}
+                onClick={() => choose(PICTURE_URL_SCHEME + name)}
               >
                 <img src={path} alt="" loading="lazy" />
                 {name}

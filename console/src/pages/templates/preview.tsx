@@ -30,32 +30,32 @@ import {
   Templates,
 } from "../../api/messaging/templates";
 import { withBodyLine } from "./draft";
-import { splitName } from "./language";
+import { splitVariantName } from "./language";
 import style from "./templates.module.css";
 import { useJourneys } from "./use-journeys";
 
-type Request = MessageInitShape<typeof PreviewTemplateRequestSchema>;
+type PreviewRequest = MessageInitShape<typeof PreviewTemplateRequestSchema>;
 
 /** Long enough for a slow SMTP server. */
-const sendTimeout = 60_000;
+const SEND_TIMEOUT_MS = 60_000;
 /** Earlier releases put this into the footer of every new layout. */
-const OLD_PLACEHOLDER = "Your postal address";
-const lastRecipient = "test recipient";
+const LEGACY_FOOTER_PLACEHOLDER = "Your postal address";
+const LAST_RECIPIENT_KEY = "test recipient";
 
-function SendTest({
+function SendTestDialog({
   preview,
   sent,
   close,
 }: {
-  preview: Request;
+  preview: PreviewRequest;
   sent: (response: SendTestEmailResponse) => void;
   close: () => void;
 }) {
-  const [to, setTo] = useState(() => sessionStorage.getItem(lastRecipient) ?? "");
+  const [to, setTo] = useState(() => sessionStorage.getItem(LAST_RECIPIENT_KEY) ?? "");
   const send = async () => {
-    sessionStorage.setItem(lastRecipient, to.trim());
+    sessionStorage.setItem(LAST_RECIPIENT_KEY, to.trim());
     try {
-      sent(await callWrite(Templates.method.sendTest, { preview, to: to.trim() }, sendTimeout));
+      sent(await callWrite(Templates.method.sendTest, { preview, to: to.trim() }, SEND_TIMEOUT_MS));
       void refreshAll();
     } catch (error) {
       // Unlike other changes, a test email has no ID that would make repeating it harmless.
@@ -153,7 +153,7 @@ function parseSampleValue(text: string): unknown {
   }
 }
 
-interface PreviewProps {
+interface TemplatePreviewProps {
   workspace: string;
   name: string;
   text: string;
@@ -161,8 +161,8 @@ interface PreviewProps {
   explained: boolean;
 }
 
-export function Preview({ workspace, name: variant, text, explained }: PreviewProps) {
-  const [template, language] = splitName(variant);
+export function TemplatePreview({ workspace, name: variant, text, explained }: TemplatePreviewProps) {
+  const [template, language] = splitVariantName(variant);
   const [customer, setCustomer] = useState("");
   const [samples, setSamples] = useState<Record<string, string>>({});
   const [testing, setTesting] = useState(false);
@@ -180,7 +180,7 @@ export function Preview({ workspace, name: variant, text, explained }: PreviewPr
     ["preview", workspace, variant, settled],
     async (signal) => {
       const [text, who, vars, journey] = JSON.parse(settled) as [string, string, string, string];
-      const request: Request = { workspace, name: template, language, text, vars };
+      const request: PreviewRequest = { workspace, name: template, language, text, vars };
       try {
         // The preview needs the primary identifier, and any of them may have been typed.
         if (who !== "") request.customer = (await getCustomer(workspace, parseIdentifier(who), signal)).identifiers[0];
@@ -272,8 +272,8 @@ export function Preview({ workspace, name: variant, text, explained }: PreviewPr
               )}
           </Notice>
         )}
-        {data?.email?.text?.includes(OLD_PLACEHOLDER) && (
-          <Notice tone="warn">The footer still says “{OLD_PLACEHOLDER}”. Replace it in the layout.</Notice>
+        {data?.email?.text?.includes(LEGACY_FOOTER_PLACEHOLDER) && (
+          <Notice tone="warn">The footer still says “{LEGACY_FOOTER_PLACEHOLDER}”. Replace it in the layout.</Notice>
         )}
         {data?.warnings.map((warning) => (
           <Notice key={warning} tone="warn">
@@ -287,7 +287,7 @@ export function Preview({ workspace, name: variant, text, explained }: PreviewPr
           </ReadResult>
         )}
       </div>
-      {testing && data && <SendTest preview={data.request} sent={setSent} close={() => setTesting(false)} />}
+      {testing && data && <SendTestDialog preview={data.request} sent={setSent} close={() => setTesting(false)} />}
     </Panel>
   );
 }

@@ -3,17 +3,17 @@ import { call } from "../../api";
 import { SignalCatalogue } from "../../api/signals/catalogue";
 import { type Template, Templates } from "../../api/messaging/templates";
 import { Workspaces } from "../../api/workspaces/workspaces";
-import { FIRST_NAME, FULL_NAME } from "../../format/person";
+import { FIRST_NAME_PATTERN, FULL_NAME_PATTERN } from "../../format/person";
 import { DEFAULT_COLOUR, type Draft, joinLayout } from "./draft";
 
-export interface Starter {
+export interface StarterContext {
   attributes: readonly string[];
   company?: { name: string; address: string };
   layout?: Pick<Template, "name" | "hasUnsubscribeLink">;
 }
 
 /** Leaves out the attributes and company details if they cannot be read. */
-export async function readStarter(workspace: string, signal?: AbortSignal): Promise<Starter> {
+export async function loadStarterContext(workspace: string, signal?: AbortSignal): Promise<StarterContext> {
   const [catalogue, settings, { templates }] = await Promise.all([
     call(SignalCatalogue.method.listTypes, { workspace }, signal).catch(() => undefined),
     call(Workspaces.method.get, { workspace }, signal).catch(() => undefined),
@@ -26,9 +26,9 @@ export async function readStarter(workspace: string, signal?: AbortSignal): Prom
   };
 }
 
-function greeting(attributes: readonly string[]): string {
-  const first = attributes.find((name) => FIRST_NAME.test(name));
-  const full = attributes.find((name) => FULL_NAME.test(name));
+function defaultGreeting(attributes: readonly string[]): string {
+  const first = attributes.find((name) => FIRST_NAME_PATTERN.test(name));
+  const full = attributes.find((name) => FULL_NAME_PATTERN.test(name));
   // Imports write `first_name`, so it is the best guess for an empty workspace.
   const field = first ?? (full ? `${full} | split: " " | first` : "first_name");
   return `Hi {{ customer.${field} | default: "there" }},\n\n`;
@@ -42,19 +42,19 @@ const escapeMarkup = (text: string) =>
     .join(", ")
     .replaceAll(/[\\`*_~[\]<>{}%]|&(?=\S)|^[#+-]|(?<=^\d+)[.)]/g, "\\$&");
 
-const footer = ({ name = "", address = "" } = {}) =>
+const defaultFooter = ({ name = "", address = "" } = {}) =>
   `${escapeMarkup(`${name}\n${address}`)}\n[Unsubscribe](unsubscribe:)`.trim();
 
 /** A new template has its own footer, unless its layout has an unsubscribe link. */
-export const newTemplate = ({ attributes, company, layout }: Starter): Draft => ({
+export const newTemplate = ({ attributes, company, layout }: StarterContext): Draft => ({
   subject: "",
   layout: layout?.name,
-  body: greeting(attributes) + (layout?.hasUnsubscribeLink ? "" : `\n\n---\n\n${footer(company)}`),
+  body: defaultGreeting(attributes) + (layout?.hasUnsubscribeLink ? "" : `\n\n---\n\n${defaultFooter(company)}`),
   revision: 0n,
 });
 
-export const newLayout = ({ company }: Starter): Draft => ({
+export const newLayout = ({ company }: StarterContext): Draft => ({
   colour: DEFAULT_COLOUR,
-  body: joinLayout(company?.name ? `# ${escapeMarkup(company.name)}` : "", footer(company)),
+  body: joinLayout(company?.name ? `# ${escapeMarkup(company.name)}` : "", defaultFooter(company)),
   revision: 0n,
 });

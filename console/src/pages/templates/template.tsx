@@ -19,12 +19,12 @@ import {
   useActorFields,
   useWrite,
 } from "../../components";
-import { toSentence, titleOf } from "../../format/states";
+import { toSentence, humaniseId } from "../../format/states";
 import { OperationError, fieldErrors, localRefusal } from "../../format/api-error";
 import { callWrite, queryKeyOf, queryClient, refreshAll, useApiQuery, useRead } from "../../api";
 import { Part, type Template, Templates } from "../../api/messaging/templates";
 import { useCan } from "../../api/access/can";
-import { UsedBy, useSenders } from "./card";
+import { TemplateUsage, useSenders } from "./card";
 import {
   type TemplateParts,
   isLayout,
@@ -35,15 +35,15 @@ import {
   useDraft,
   withBodyLine,
 } from "./draft";
-import { Duplicate } from "./duplicate";
+import { DuplicateDialog } from "./duplicate";
 import { LayoutFields, TemplateFields } from "./fields";
-import { History } from "./history";
-import { splitName, templateTitle } from "./language";
+import { HistoryDialog } from "./history";
+import { splitVariantName, templateTitle } from "./language";
 import { LanguageTabs } from "./language-tabs";
-import { Preview } from "./preview";
-import { newTemplate, readStarter, type Starter } from "./starter";
+import { TemplatePreview } from "./preview";
+import { newTemplate, loadStarterContext, type StarterContext } from "./starter";
 import style from "./templates.module.css";
-import { UseInJourney } from "./use-in-journey";
+import { UseInJourneyDialog } from "./use-in-journey";
 
 function DeleteDialog({ workspace, saved, close }: { workspace: string; saved: Template; close: () => void }) {
   const { name } = saved;
@@ -55,8 +55,8 @@ function DeleteDialog({ workspace, saved, close }: { workspace: string; saved: T
       <Dialog title={`${templateTitle(name)} is in use`} close={close}>
         <div className={style.dialog}>
           <p>
-            This template can’t be deleted, because emails from <UsedBy senders={senders} /> would fail. Publish a
-            version without it, and wait for the customers on earlier versions to finish, or migrate them. A broadcast
+            This template can’t be deleted, because emails from <TemplateUsage senders={senders} /> would fail. Publish
+            a version without it, and wait for the customers on earlier versions to finish, or migrate them. A broadcast
             must finish or be cancelled.
           </p>
         </div>
@@ -75,7 +75,7 @@ function DeleteDialog({ workspace, saved, close }: { workspace: string; saved: T
         await callWrite(Templates.method.delete, { workspace, name, actor: who.actor() }, 60_000);
         void refreshAll();
         storeDraft(workspace, name, undefined);
-        navigate(saved.language ? { page: "template", name: splitName(name)[0] } : { page: "templates" });
+        navigate(saved.language ? { page: "template", name: splitVariantName(name)[0] } : { page: "templates" });
       }}
       done={`Deleted ${kind} ${name}`}
     >
@@ -117,16 +117,16 @@ function NewerVersionNotice({ theirs, take, replace }: { theirs: Template; take:
   );
 }
 
-interface EditorProps {
+interface TemplateWorkbenchProps {
   workspace: string;
   name: string;
   saved: Template | undefined;
-  starter: Starter;
+  starter: StarterContext;
   /** The place for the form's buttons, which stays in view. */
   bar: HTMLElement | null;
 }
 
-function Editor({ workspace, name, saved, starter, bar }: EditorProps) {
+function TemplateWorkbench({ workspace, name, saved, starter, bar }: TemplateWorkbenchProps) {
   const form = useId();
   const who = useActorFields({ why: false });
   const [draft, keep] = useDraft(workspace, name);
@@ -159,7 +159,7 @@ function Editor({ workspace, name, saved, starter, bar }: EditorProps) {
       keep(undefined);
       void refreshAll();
       const caveat = response.template?.journeyWarnings.length ? ", but a journey lacks a value that it uses" : "";
-      announce(`${titleOf(kind)} ${name} saved${caveat}`);
+      announce(`${humaniseId(kind)} ${name} saved${caveat}`);
     } else if (!response.template) {
       // The template was deleted. Revision 0 makes the next save recreate it.
       keep({ ...shown, revision: 0n });
@@ -186,7 +186,7 @@ function Editor({ workspace, name, saved, starter, bar }: EditorProps) {
           message: mistake ? toSentence(withBodyLine(mistake, text)) : errors.body,
         };
   const lacksSubject = shown.subject?.trim() === "";
-  const lacksAddress = !saved && !shown.layout && !splitName(name)[1] && !starter.company?.address;
+  const lacksAddress = !saved && !shown.layout && !splitVariantName(name)[1] && !starter.company?.address;
   const maySave = useCan("journeys.publish");
   return (
     <div className={style.two}>
@@ -217,7 +217,13 @@ function Editor({ workspace, name, saved, starter, bar }: EditorProps) {
               <Link to={{ page: "settings", part: "company" }}>Company</Link> for future templates.
             </Notice>
           )}
-          <Fields workspace={workspace} variant={splitName(name)[1]} parts={shown} edit={edit} error={objection} />
+          <Fields
+            workspace={workspace}
+            variant={splitVariantName(name)[1]}
+            parts={shown}
+            edit={edit}
+            error={objection}
+          />
           {bar &&
             createPortal(
               <>
@@ -225,11 +231,11 @@ function Editor({ workspace, name, saved, starter, bar }: EditorProps) {
                 {draft && changed && saved && !newer && (
                   <Button onClick={() => keep(undefined)}>Discard changes</Button>
                 )}
-                {!saved && splitName(name)[1] && (
+                {!saved && splitVariantName(name)[1] && (
                   <Button
                     onClick={() => {
                       keep(undefined);
-                      navigate({ page: "template", name: splitName(name)[0] });
+                      navigate({ page: "template", name: splitVariantName(name)[0] });
                     }}
                   >
                     Discard language
@@ -249,7 +255,7 @@ function Editor({ workspace, name, saved, starter, bar }: EditorProps) {
             )}
         </form>
       </Panel>
-      <Preview
+      <TemplatePreview
         name={name}
         explained={errors.body !== undefined}
         workspace={workspace}
@@ -265,14 +271,14 @@ export default function TemplatePage({ place }: { place: Extract<WorkspaceRoute,
   const saved = read.data?.templates[0];
   const senders = useSenders(workspace, saved);
   const unsaved = saved ? undefined : loadDraft(workspace, name);
-  const [base] = splitName(name);
+  const [base] = splitVariantName(name);
   const [browsing, setBrowsing] = useState(false);
   const [restores, setRestores] = useState(0);
   const restored = () => {
     storeDraft(workspace, name, undefined);
     setRestores(restores + 1);
   };
-  const starter = useApiQuery(["template starter", workspace], (signal) => readStarter(workspace, signal), {
+  const starter = useApiQuery(["template starter", workspace], (signal) => loadStarterContext(workspace, signal), {
     every: false,
   });
   const [bar, setBar] = useState<HTMLElement | null>(null);
@@ -281,14 +287,14 @@ export default function TemplatePage({ place }: { place: Extract<WorkspaceRoute,
   const [deleting, setDeleting] = useState(false);
   return (
     <Page
-      title={titleOf(base)}
+      title={humaniseId(base)}
       named={templateTitle(name)}
       beside={
         saved ? (
           <>
             Saved <Time at={saved.savedAt} /> by {saved.actor}
             {senders.length > 0 && " · Used by "}
-            <UsedBy senders={senders} />
+            <TemplateUsage senders={senders} />
           </>
         ) : (
           read.data && (unsaved && isLayout(unsaved) ? "new layout" : "new template")
@@ -326,7 +332,7 @@ export default function TemplatePage({ place }: { place: Extract<WorkspaceRoute,
         {() => (
           <ReadResult read={starter} lines={8}>
             {(found) => (
-              <Editor
+              <TemplateWorkbench
                 key={`${workspace}/${name}/${restores}`}
                 workspace={workspace}
                 name={name}
@@ -338,11 +344,11 @@ export default function TemplatePage({ place }: { place: Extract<WorkspaceRoute,
           </ReadResult>
         )}
       </ReadResult>
-      {duplicating && <Duplicate workspace={workspace} name={base} close={() => setDuplicating(false)} />}
+      {duplicating && <DuplicateDialog workspace={workspace} name={base} close={() => setDuplicating(false)} />}
       {browsing && saved && (
-        <History workspace={workspace} saved={saved} restored={restored} close={() => setBrowsing(false)} />
+        <HistoryDialog workspace={workspace} saved={saved} restored={restored} close={() => setBrowsing(false)} />
       )}
-      {using && <UseInJourney workspace={workspace} name={base} close={() => setUsing(false)} />}
+      {using && <UseInJourneyDialog workspace={workspace} name={base} close={() => setUsing(false)} />}
       {deleting && saved && <DeleteDialog workspace={workspace} saved={saved} close={() => setDeleting(false)} />}
     </Page>
   );

@@ -4,7 +4,7 @@ import { journeyTitle } from "../../format/states";
 import { Journeys, useRead } from "../../api";
 import style from "./templates.module.css";
 
-export function UseInJourney({ workspace, name, close }: { workspace: string; name: string; close: () => void }) {
+export function UseInJourneyDialog({ workspace, name, close }: { workspace: string; name: string; close: () => void }) {
   const journeys = useRead(Journeys.method.list, { workspace }).data?.journeys ?? [];
   return (
     <Dialog title="Use in a journey" close={close}>

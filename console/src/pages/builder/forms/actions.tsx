@@ -1,21 +1,21 @@
 // Lists of actions, and the form of each kind.
 import type { ReactNode } from "react";
 import { Link } from "../../../routing";
-import { type Path, isMap, itemPaths, textOf, titleOf, valueAt } from "../../../document";
-import { type ActionKind, actionKinds, isActionKind, kindOf, offeredActions } from "../../../document/actions";
+import { type Path, isMap, itemPaths, textOf, humaniseId, valueAt } from "../../../document";
+import { type ActionKind, actionKinds, isActionKind, actionKindOf, offeredActions } from "../../../document/actions";
 import { actionLabel } from "../../../document/labels";
-import { awaitedNames, freeResultName } from "../../../document/results";
-import { withSamples } from "../../../document/samples";
-import { SEND_SMS } from "../../../document/sms";
+import { actionResultNames, freeResultName } from "../../../document/results";
+import { fillWithSamples } from "../../../document/samples";
+import { SEND_SMS_OPERATION } from "../../../document/sms";
 import { actionIcons } from "../../../components/drawing";
 import { renameResult } from "../awaited";
-import { append, setOrRemove, combineEdits } from "../edits";
+import { appendAndOpenItem, setOrRemove, combineEdits } from "../edits";
 import { newAction } from "../gestures";
 import { changeRecordKind, isRecordKind, type RecordKind, recordKeys } from "../record-kinds";
 import { useForm, useValue } from "./context";
-import { PlainMessage, Recipient } from "./email-fields";
+import { PlainMessageFields, RecipientFields } from "./email-fields";
 import {
-  Chips,
+  ChipsField,
   Field,
   CheckboxField,
   ProblemMessages,
@@ -24,12 +24,12 @@ import {
   DropdownField,
   TextValueField,
   checkId,
-  checkSignal,
+  validateSignalType,
   useProblemsAt,
 } from "./fields";
 import style from "./forms.module.css";
-import { Input, Select } from "./input";
-import { Item, Section } from "./list";
+import { CommittingInput, Select } from "./input";
+import { SectionItem, ListSection } from "./list";
 import { OperationFields, operationTitle, useOperations } from "./operation";
 import { KeyValueFields } from "./pairs";
 import { SmsFields, newSms, sendsSms } from "./sms";
@@ -101,13 +101,13 @@ function ResultFields({ path, kind }: ActionBodyProps & { kind: ActionKind }) {
             hint={`Conditions can test action.${name}.status${result}.`}
           >
             {(control) => (
-              <Input
+              <CommittingInput
                 {...control}
                 code
                 whole
                 value={name}
                 validate={(next) =>
-                  awaitedNames(value).includes(next) ? "Another action has this result name." : checkId(next)
+                  actionResultNames(value).includes(next) ? "Another action has this result name." : checkId(next)
                 }
                 commit={(next) => act(renameResult(path, name, next))}
               />
@@ -141,13 +141,13 @@ function EmailFields({ path }: ActionBodyProps) {
   };
   return (
     <>
-      <Recipient path={path} />
+      <RecipientFields path={path} />
       <DropdownField
         path={key("template")}
         label="Template"
         options={[
           ["", "None: write the message here"],
-          ...known.templates.map(({ name }) => [name, titleOf(name)] as const),
+          ...known.templates.map(({ name }) => [name, humaniseId(name)] as const),
         ]}
         choose={chooseTemplate}
         hint={
@@ -155,13 +155,13 @@ function EmailFields({ path }: ActionBodyProps) {
             <Link to={{ page: "templates" }}>Manage templates</Link>
           ) : (
             <>
-              Subject: {withSamples(subject)} · <Link to={{ page: "template", name: template }}>Edit template</Link>
+              Subject: {fillWithSamples(subject)} · <Link to={{ page: "template", name: template }}>Edit template</Link>
             </>
           )
         }
       />
       {shows("subject") && <PersonalisedText path={key("subject")} label="Subject" spellCheck />}
-      {shows("text") && <PlainMessage path={path} />}
+      {shows("text") && <PlainMessageFields path={path} />}
       <TopicField path={path} />
       <AdvancedFields path={path} keys={["html", "with", "reply_to", "required", "only_in_stage", "await"]}>
         {shows("html") && <TextValueField code path={key("html")} label="HTML version" rows={4} />}
@@ -220,8 +220,8 @@ function RecordFields({ path, kind }: ActionBodyProps & { kind: RecordKind }) {
       )}
       {own.includes("into") && <TextValueField path={key("into")} label="Convert into" />}
       {own.includes("fields") && <KeyValueFields path={key("fields")} label="Fields" hint={PERSONALISE_HINT} />}
-      {kind === "tag" && <Chips path={key("add")} label="Tags to add" />}
-      {kind === "tag" && <Chips path={key("remove")} label="Tags to remove" />}
+      {kind === "tag" && <ChipsField path={key("add")} label="Tags to add" />}
+      {kind === "tag" && <ChipsField path={key("remove")} label="Tags to remove" />}
       <KeyValueFields path={path} label="Other data" noun="value" except={["to", "record", "await", ...own]} />
       <ResultFields path={path} kind={kind} />
     </>
@@ -232,7 +232,7 @@ function WebhookFields({ path }: ActionBodyProps) {
   const operations = useOperations(path);
   const hasOperations = operations.length > 0;
   const [operation] = useValue([...path, "operation"]);
-  if (operation === SEND_SMS && (!hasOperations || operations.some(sendsSms)))
+  if (operation === SEND_SMS_OPERATION && (!hasOperations || operations.some(sendsSms)))
     return (
       <SmsFields path={path}>
         <DeliveryFields path={path} />
@@ -272,14 +272,14 @@ function QueueField({ path }: ActionBodyProps) {
   return <TextValueField path={[...path, "to"]} label="Queue" placeholder={placeholder} />;
 }
 
-const forms: Record<ActionKind, (body: ActionBodyProps) => ReactNode> = {
+const formsByActionKind: Record<ActionKind, (body: ActionBodyProps) => ReactNode> = {
   email: EmailFields,
   task: ({ path }) => (
     <>
       <PersonalisedText path={[...path, "title"]} label="Title" spellCheck />
       <QueueField path={path} />
       <DurationField path={[...path, "due"]} label="Due in" />
-      <Chips
+      <ChipsField
         path={[...path, "outcomes"]}
         label="Outcomes"
         placeholder="won, lost…"
@@ -302,7 +302,7 @@ const forms: Record<ActionKind, (body: ActionBodyProps) => ReactNode> = {
         code
         path={[...path, "type"]}
         label="Signal"
-        validate={(type) => (type.includes("{{") ? undefined : checkSignal(type))}
+        validate={(type) => (type.includes("{{") ? undefined : validateSignalType(type))}
       />
       <KeyValueFields path={[...path, "data"]} label="Properties" noun="property" />
       <KeyValueFields path={[...path, "attributes"]} label="Customer attributes to set" noun="attribute" />
@@ -352,7 +352,7 @@ function ActionFields({ path, kind }: ActionBodyProps & { kind: ActionKind }) {
   // The short form, as in `log: "a message"`.
   if (body !== undefined && !isMap(body))
     return <TextValueField keep path={path} label="Message" hint={PERSONALISE_HINT} />;
-  const Fields = forms[kind];
+  const Fields = formsByActionKind[kind];
   return (
     <>
       <ProblemMessages problems={problems} />
@@ -361,14 +361,15 @@ function ActionFields({ path, kind }: ActionBodyProps & { kind: ActionKind }) {
   );
 }
 
-export function Actions({ path, title, hint }: { path: Path; title: string; hint?: string }) {
+export function ActionsSection({ path, title, hint }: { path: Path; title: string; hint?: string }) {
   const { value, act, known } = useForm();
   const operations = new Map(known.operations.map((one) => [`${one.endpoint}.${one.name}`, one]));
   const choose = (choice: string) => {
     const operation = operations.get(choice);
-    if (choice === SEND_SMS) act(append(path, newSms(known.operations)));
-    else if (operation) act(append(path, newAction("webhook", { to: operation.endpoint, operation: operation.name })));
-    else if (isActionKind(choice)) act(append(path, newAction(choice)));
+    if (choice === SEND_SMS_OPERATION) act(appendAndOpenItem(path, newSms(known.operations)));
+    else if (operation)
+      act(appendAndOpenItem(path, newAction("webhook", { to: operation.endpoint, operation: operation.name })));
+    else if (isActionKind(choice)) act(appendAndOpenItem(path, newAction(choice)));
   };
   const add = (
     <Select
@@ -379,19 +380,19 @@ export function Actions({ path, title, hint }: { path: Path; title: string; hint
       options={[
         ["", "Add action"],
         ...offeredActions,
-        [SEND_SMS, "Send SMS"],
-        ...[...operations].map(([key, one]) => [key, `${titleOf(one.endpoint)}: ${operationTitle(one)}`] as const),
+        [SEND_SMS_OPERATION, "Send SMS"],
+        ...[...operations].map(([key, one]) => [key, `${humaniseId(one.endpoint)}: ${operationTitle(one)}`] as const),
       ]}
       choose={choose}
     />
   );
   return (
-    <Section path={path} title={title} hint={hint} add={add}>
+    <ListSection path={path} title={title} hint={hint} add={add}>
       {itemPaths(value, path).map((item) => {
         const action = valueAt(value, item);
-        const kind = kindOf(action);
+        const kind = actionKindOf(action);
         return (
-          <Item
+          <SectionItem
             key={item.join(".")}
             path={item}
             noun="action"
@@ -400,9 +401,9 @@ export function Actions({ path, title, hint }: { path: Path; title: string; hint
           >
             {kind && isRecordKind(kind) && <RecordKindField action={item} kind={kind} />}
             {kind && <ActionFields key={kind} path={[...item, kind]} kind={kind} />}
-          </Item>
+          </SectionItem>
         );
       })}
-    </Section>
+    </ListSection>
   );
 }

@@ -6,14 +6,14 @@ import { useAudienceOptions, useAudiences } from "../../../api/audiences/audienc
 import { useCatalogue } from "../../../api/signals/catalogue";
 import { fieldTypes } from "../../../api/signals/field-types";
 import { Button } from "../../../components";
-import { ConditionRows, type RowsProps } from "../../../components/conditions/rows";
-import { type Path, type Value, textOf, textsOf, valueAt } from "../../../document";
-import { proposePerDay } from "../../../document/ceilings";
+import { ConditionRows, type ConditionRowsProps } from "../../../components/conditions/rows";
+import { type Path, type Value, textOf, toStringList, valueAt } from "../../../document";
+import { suggestDailyLimit } from "../../../document/ceilings";
 import type { FieldType } from "../../../document/field-types";
 import { formatNumber } from "../../../format/numbers";
 import { setOrRemove, combineEdits } from "../edits";
 import { useForm, useValue } from "./context";
-import { Chips, CountField, Field, DropdownField, TextValueField, ZoneField, checkId } from "./fields";
+import { ChipsField, CountField, Field, DropdownField, TextValueField, ZoneField, checkId } from "./fields";
 import style from "./forms.module.css";
 import { Select } from "./input";
 import { OffsetField } from "./offset";
@@ -26,7 +26,11 @@ const variableTypes: Partial<Record<string, FieldType>> = {
   time: "date",
 };
 
-export function Rows({ path, timeless, ...rows }: { path: Path; timeless?: boolean } & Omit<RowsProps, "known">) {
+export function Rows({
+  path,
+  timeless,
+  ...rows
+}: { path: Path; timeless?: boolean } & Omit<ConditionRowsProps, "known">) {
   const { known, value } = useForm();
   const { workspace } = useRoute();
   const audiences = useAudienceOptions(workspace);
@@ -50,11 +54,13 @@ interface AudienceFieldProps {
 export function AudienceField({ path, label = "Audience", buttons, choose }: AudienceFieldProps) {
   const [value, setValue] = useValue(path);
   const options = useAudienceOptions(useRoute().workspace);
-  const names = textsOf(value);
+  const names = toStringList(value);
   const hint = <Link to={{ page: "audiences" }}>Manage audiences</Link>;
   if (names.length > 1) {
     const suggestions = options.map(([name]) => name);
-    return <Chips one keep path={path} label="Any of these audiences" suggestions={suggestions} validate={checkId} />;
+    return (
+      <ChipsField one keep path={path} label="Any of these audiences" suggestions={suggestions} validate={checkId} />
+    );
   }
   return (
     <Field path={path} label={label} hint={hint}>
@@ -133,12 +139,12 @@ export function AudienceEntry({ path }: { path: Path }) {
   const audiences = useAudiences(useRoute().workspace).data?.audiences ?? [];
   const proposalFor = (names: readonly string[]) => {
     const sizes = audiences.filter(({ name }) => names.includes(name)).map(({ members }) => Number(members));
-    return proposePerDay(
+    return suggestDailyLimit(
       "audience",
       sizes.reduce((sum, size) => sum + size, 0),
     );
   };
-  const names = textsOf(useValue(path)[0]);
+  const names = toStringList(useValue(path)[0]);
   const proposed = names.length > 0 ? proposalFor(names) : undefined;
   const set = useSetWithLimit(entry, proposed);
   return (
@@ -168,7 +174,7 @@ export function DateEntry({ path }: { path: Path }) {
   const fields = useForm().known.fields.filter((field) => /^customer\b/.test(field));
   const [date, every] = [textOf(useValue(key("date"))[0]), textOf(useValue(key("every"))[0])];
   const customers = useCustomerCount();
-  const proposalFor = (period: string) => proposePerDay(period === "year" ? "year" : "month", customers);
+  const proposalFor = (period: string) => suggestDailyLimit(period === "year" ? "year" : "month", customers);
   const proposed = proposalFor(every);
   const set = useSetWithLimit(path, proposed);
   return (

@@ -3,22 +3,22 @@ import { useState } from "react";
 import { textOf } from "../../../document";
 import { blankRow, printCondition } from "../../../document/condition-edit";
 import { Button } from "../../../components";
-import type { Subject } from "../../../components/conditions/rows";
+import type { FieldScope } from "../../../components/conditions/rows";
 import { useValue } from "./context";
 import { type FieldProps, ProblemMessages, useProblemsAt } from "./fields";
 import style from "./forms.module.css";
-import { Input } from "./input";
+import { CommittingInput } from "./input";
 import { Rows } from "./on-demand";
 
-interface ConditionsProps extends FieldProps {
-  subject: Subject;
+interface ConditionsFieldProps extends FieldProps {
+  subject: FieldScope;
   /** The condition is the trigger, so removing the last row leaves a blank one. */
   required?: boolean;
   /** Overrides the default handler, which writes the condition to `path`. */
   commit?: (condition: string | undefined, join?: boolean) => void;
 }
 
-export function Conditions({ path, label, hint, subject, required, commit }: ConditionsProps) {
+export function ConditionsField({ path, label, hint, subject, required, commit }: ConditionsFieldProps) {
   const [value, setValue] = useValue(path);
   const [asExpression, setAsExpression] = useState(false);
   const problems = useProblemsAt(path, true);
@@ -42,7 +42,7 @@ export function Conditions({ path, label, hint, subject, required, commit }: Con
       {hint && source === "" && <p className={style.hint}>{hint}</p>}
       {asExpression ? (
         <div className={style.line}>
-          <Input code rows={3} aria-label="Expression" value={source} commit={write} />
+          <CommittingInput code rows={3} aria-label="Expression" value={source} commit={write} />
         </div>
       ) : (
         <Rows path={path} timeless={required} subject={subject} source={source} change={write} />
@@ -66,14 +66,14 @@ export function TriggerConditions({
   return (
     <>
       {(signal || where !== undefined) && (
-        <Conditions
+        <ConditionsField
           path={[...path, "where"]}
           subject="signal.data"
           label="Signal filter"
           hint="Only count signals whose properties match."
         />
       )}
-      <Conditions
+      <ConditionsField
         path={[...path, "when"]}
         subject="customer"
         label="Conditions"

@@ -3,29 +3,29 @@ import { type Journey, type Path, type Value, valueAt } from "../../../document"
 import type { DiagramSelection } from "../../../components/drawing";
 import { type Edit, setOrRemove } from "../edits";
 import type { WorkspaceVocabulary } from "../use-known";
-import type { Problem } from "../use-problems";
+import type { LocatedProblem } from "../use-problems";
 
 /** What every form needs. Forms hold no values of their own: they read `value` and edit the text through `act`. */
-export interface Form {
+export interface FormContextValue {
   journey: Journey;
   value: Value;
   known: WorkspaceVocabulary;
   /** The IDs of other journeys; undefined once this one is published and its ID is fixed. */
   takenIds: readonly string[] | undefined;
   publishedStages: readonly string[];
-  problems: readonly Problem[];
+  problems: readonly LocatedProblem[];
   /** The list items on this path are expanded. */
   opened: Path;
   open: (path: Path) => void;
   /** `join` merges the edit with the previous undo step. */
   act: (edit: Edit, join?: boolean) => void;
   select: (chosen: DiagramSelection | undefined) => void;
-  showProblem: (problem: Problem) => void;
+  showProblem: (problem: LocatedProblem) => void;
 }
 
-export const FormContext = createContext<Form | undefined>(undefined);
+export const FormContext = createContext<FormContextValue | undefined>(undefined);
 
-export function useForm(): Form {
+export function useForm(): FormContextValue {
   const form = use(FormContext);
   if (!form) throw new Error("a form is rendered outside the builder");
   return form;

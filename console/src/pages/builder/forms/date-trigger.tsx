@@ -5,7 +5,7 @@ import { useValue } from "./context";
 import { ExpressionField, DropdownField, TextValueField } from "./fields";
 import style from "./forms.module.css";
 import { Select } from "./input";
-import { WaitZone, Weekdays } from "./local-time";
+import { WaitZoneField, WeekdaysField } from "./local-time";
 
 const isLocalTime = (text: string) => /^\d{4,6}-\d\d-\d\dT\d\d:\d\d$/.test(text);
 
@@ -57,8 +57,8 @@ export default function DateTrigger({ transition }: { transition: Path }) {
           hint={!hasOwnZone && `A time without a zone is read in ${zone}.`}
         />
       )}
-      <Weekdays path={[...transition, "weekdays"]} />
-      <WaitZone path={[...transition, "zone"]} />
+      <WeekdaysField path={[...transition, "weekdays"]} />
+      <WaitZoneField path={[...transition, "zone"]} />
       <DropdownField
         path={ifPast}
         label="If the date has already passed"

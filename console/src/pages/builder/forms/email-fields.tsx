@@ -9,12 +9,14 @@ import { Select } from "./input";
 
 const CUSTOMER_ADDRESS = "{{ customer.email }}";
 const UNSUBSCRIBE_LINK = "(unsubscribe:)";
-const FOOTER = `\n\nUnsubscribe ${UNSUBSCRIBE_LINK}`;
+const UNSUBSCRIBE_FOOTER = `\n\nUnsubscribe ${UNSUBSCRIBE_LINK}`;
 
-const withoutFooter = (text: string) => (text.endsWith(FOOTER) ? text.slice(0, -FOOTER.length) : text);
-const withFooter = (text: string) => (text === "" || text.includes(UNSUBSCRIBE_LINK) ? text : text + FOOTER);
+const withoutFooter = (text: string) =>
+  text.endsWith(UNSUBSCRIBE_FOOTER) ? text.slice(0, -UNSUBSCRIBE_FOOTER.length) : text;
+const withFooter = (text: string) =>
+  text === "" || text.includes(UNSUBSCRIBE_LINK) ? text : text + UNSUBSCRIBE_FOOTER;
 
-const hints = {
+const recipientHints = {
   customer: undefined,
   colleague: "Sent even if the customer has unsubscribed, without tracking or an unsubscribe link.",
   owner: "Sent to the journey's owner, even if the customer has unsubscribed.",
@@ -22,7 +24,7 @@ const hints = {
 };
 
 /** Classifies an email's recipient. Empty if `internal` is unset and the address does not show whose it is. */
-function recipientOf(to: string, internal: unknown): keyof typeof hints {
+function classifyRecipient(to: string, internal: unknown): keyof typeof recipientHints {
   if (to === "owner" && internal !== false) return "owner";
   if (typeof internal === "boolean") return internal ? "colleague" : "customer";
   if (/(?:^|<)\{\{\s*customer\.email\s*\}\}>?$/.test(to)) return "customer";
@@ -34,13 +36,13 @@ function useEmail(path: Path) {
   const to = textOf(valueAt(body, ["to"]));
   return {
     to,
-    recipient: recipientOf(to, valueAt(body, ["internal"])),
+    recipient: classifyRecipient(to, valueAt(body, ["internal"])),
     required: valueAt(body, ["required"]) === true,
     text: textOf(valueAt(body, ["text"])),
   };
 }
 
-export function Recipient({ path }: { path: Path }) {
+export function RecipientFields({ path }: { path: Path }) {
   const { act } = useForm();
   const { to, recipient, required, text } = useEmail(path);
   const set = (key: string, value: string | boolean | undefined) => setOrRemove([...path, key], value);
@@ -59,7 +61,7 @@ export function Recipient({ path }: { path: Path }) {
   };
   return (
     <>
-      <Field path={[...path, "internal"]} label="Recipient" hint={hints[recipient]}>
+      <Field path={[...path, "internal"]} label="Recipient" hint={recipientHints[recipient]}>
         {(control) => (
           <Select
             {...control}
@@ -85,7 +87,7 @@ export function Recipient({ path }: { path: Path }) {
 }
 
 /** The plain text. Its footer is a checkbox, so that rewriting the message does not lose the link. */
-export function PlainMessage({ path }: { path: Path }) {
+export function PlainMessageFields({ path }: { path: Path }) {
   const { recipient, required, text } = useEmail(path);
   const [, setText] = useValue([...path, "text"]);
   const isMarketing = recipient !== "colleague" && recipient !== "owner" && !required;

@@ -1,24 +1,31 @@
 // Labelled fields that are bound to a path in the journey and show its problems.
 import { type ReactNode, useId, useState } from "react";
-import { type Path, textOf, textsOf, valueAt, isWithinPath } from "../../../document";
-import { ID_RULE, isId, slug } from "../../../document/ids";
-import { titleOf } from "../../../document/labels";
-import { checkSignal } from "../../../document/signal-type";
+import { type Path, textOf, toStringList, valueAt, isWithinPath } from "../../../document";
+import { ID_FORMAT_HINT, isId, slugify } from "../../../document/ids";
+import { humaniseId } from "../../../document/labels";
+import { validateSignalType } from "../../../document/signal-type";
 import { Button, Checkbox, Icon, ScreenReaderText } from "../../../components";
 import { FieldPicker, type TextControl } from "../../../components/field-picker";
 import { InlineCode } from "../../../components/inline-code";
-import type { Problem } from "../use-problems";
+import type { LocatedProblem } from "../use-problems";
 import { useForm, useValue } from "./context";
 import style from "./forms.module.css";
-import { Input, type InputProps, SIGNAL_PLACEHOLDER, Select, Suggestions, controlClass } from "./input";
+import {
+  CommittingInput,
+  type CommittingInputProps,
+  SIGNAL_PLACEHOLDER,
+  Select,
+  Suggestions,
+  controlClass,
+} from "./input";
 import { useFields } from "./use-fields";
 
 /** The problems at a path. `deep` includes those of values inside it. */
-export function useProblemsAt(path: Path, deep: boolean): Problem[] {
+export function useProblemsAt(path: Path, deep: boolean): LocatedProblem[] {
   return useForm().problems.filter((p) => isWithinPath(p.path, path) && (deep || p.path.length === path.length));
 }
 
-export function ProblemMessages({ id, problems }: { id?: string; problems: readonly Problem[] }) {
+export function ProblemMessages({ id, problems }: { id?: string; problems: readonly LocatedProblem[] }) {
   const { showProblem } = useForm();
   if (problems.length === 0) return null;
   return (
@@ -49,21 +56,21 @@ export interface FieldProps {
 }
 
 /** The attributes that tie a control to its label and messages. */
-export interface Control {
+export interface ControlAttributes {
   id: string;
   "aria-describedby": string | undefined;
   "aria-invalid": boolean;
 }
 
-interface FrameProps extends FieldProps {
+interface FieldFrameProps extends FieldProps {
   /** Shown at the end of the label's line. */
   beside?: ReactNode;
   /** Replaces the problems at the path, if those are shown elsewhere. */
-  problems?: readonly Problem[];
-  children: (control: Control) => ReactNode;
+  problems?: readonly LocatedProblem[];
+  children: (control: ControlAttributes) => ReactNode;
 }
 
-export function Field({ path, label, hint, beside, problems: given, children }: FrameProps) {
+export function Field({ path, label, hint, beside, problems: given, children }: FieldFrameProps) {
   const id = useId();
   const found = useProblemsAt(path, true);
   const problems = given ?? found;
@@ -90,7 +97,7 @@ export function Field({ path, label, hint, beside, problems: given, children }: 
   );
 }
 
-interface TextProps extends FieldProps, Partial<InputProps> {
+interface TextProps extends FieldProps, Partial<CommittingInputProps> {
   /** Clearing the field leaves the key in the journey, with a blank value. */
   keep?: boolean;
   beside?: ReactNode;
@@ -101,7 +108,7 @@ export function TextValueField({ path, label, hint, keep, beside, ...input }: Te
   return (
     <Field path={path} label={label} hint={hint} beside={beside}>
       {(control) => (
-        <Input
+        <CommittingInput
           commit={(text, join) => setValue(text === "" && !keep ? undefined : text, join)}
           value={textOf(value)}
           {...input}
@@ -138,7 +145,7 @@ export function PersonalisedText(props: TextProps) {
   );
 }
 
-export const checkId = (id: string) => (isId(id) ? undefined : ID_RULE);
+export const checkId = (id: string) => (isId(id) ? undefined : ID_FORMAT_HINT);
 export const checkCount = (text: string) =>
   /^(?:[1-9]\d{0,5})?$/.test(text) ? undefined : "Enter a whole number, 1 or more.";
 
@@ -154,7 +161,7 @@ export function CountField(props: FieldProps & { placeholder?: string }) {
   );
 }
 
-interface PickProps extends FieldProps {
+interface DropdownFieldProps extends FieldProps {
   options: readonly (readonly [string, string])[];
   /** The value that applies while the key is absent. */
   fallback?: string;
@@ -162,7 +169,7 @@ interface PickProps extends FieldProps {
 }
 
 /** A drop-down. The empty option removes the key. */
-export function DropdownField({ options, fallback = "", choose, ...field }: PickProps) {
+export function DropdownField({ options, fallback = "", choose, ...field }: DropdownFieldProps) {
   const [value, setValue] = useValue(field.path);
   return (
     <Field {...field}>
@@ -216,21 +223,21 @@ export function OutcomeField({ path, fallback }: { path: Path; fallback?: string
           <Select
             {...control}
             value={custom ? "+" : textOf(value) || (fallback ?? "")}
-            options={[...outcomes.map((outcome) => [outcome, titleOf(outcome)] as const), ["+", "Custom…"]]}
+            options={[...outcomes.map((outcome) => [outcome, humaniseId(outcome)] as const), ["+", "Custom…"]]}
             choose={(next) => {
               setCustom(next === "+");
               if (next !== "+") setValue(next);
             }}
           />
           {custom && (
-            <Input
+            <CommittingInput
               whole
               aria-label="Custom outcome"
               placeholder="Name"
               value=""
               validate={(name) => (/[a-z]/i.test(name) ? undefined : "Use at least one letter from A to Z.")}
               commit={(name) => {
-                setValue(slug(name, "outcome"));
+                setValue(slugify(name, "outcome"));
                 setCustom(false);
               }}
             />
@@ -241,7 +248,7 @@ export function OutcomeField({ path, fallback }: { path: Path; fallback?: string
   );
 }
 
-interface ChipsProps extends FieldProps {
+interface ChipsFieldProps extends FieldProps {
   suggestions?: readonly string[];
   placeholder?: string;
   validate?: (value: string) => string | undefined;
@@ -252,11 +259,11 @@ interface ChipsProps extends FieldProps {
 }
 
 /** A list of short values. Whatever is typed becomes exactly one value. */
-export function Chips({ suggestions = [], placeholder, validate, one, keep, ...field }: ChipsProps) {
+export function ChipsField({ suggestions = [], placeholder, validate, one, keep, ...field }: ChipsFieldProps) {
   const [value, setValue] = useValue(field.path);
   const [draft, setDraft] = useState("");
   const [error, setError] = useState<string>();
-  const values = textsOf(value);
+  const values = toStringList(value);
   const write = (next: string[]) =>
     setValue(next.length === 0 && !keep ? undefined : one && next.length === 1 ? next[0] : next);
   const add = () => {
@@ -313,20 +320,20 @@ export function Chips({ suggestions = [], placeholder, validate, one, keep, ...f
   );
 }
 
-export { SIGNAL_PLACEHOLDER, checkSignal };
+export { SIGNAL_PLACEHOLDER, validateSignalType };
 
 export function SignalsField({ hint, ...props }: FieldProps & { one?: boolean }) {
   const { known } = useForm();
   // The hint takes the place of "Enter a signal", so that the form doesn't shift under the click that leaves the field.
   const blank = useProblemsAt(props.path, true).some((problem) => problem.blank);
   return (
-    <Chips
+    <ChipsField
       {...props}
       hint={!blank && hint}
       keep
       suggestions={known.signals}
       placeholder={SIGNAL_PLACEHOLDER}
-      validate={checkSignal}
+      validate={validateSignalType}
     />
   );
 }
@@ -340,7 +347,7 @@ export function SignalField(props: FieldProps & { keep?: boolean }) {
       whole
       suggestions={known.signals}
       placeholder={SIGNAL_PLACEHOLDER}
-      validate={checkSignal}
+      validate={validateSignalType}
     />
   );
 }
@@ -356,14 +363,14 @@ export function DateField(props: FieldProps & { keep?: boolean }) {
   return <TextValueField {...props} type={/^(?:\d{4,6}-\d\d-\d\d)?$/.test(textOf(value)) ? "date" : "text"} />;
 }
 
-const zones = ["UTC", ...Intl.supportedValuesOf("timeZone").filter((zone) => zone !== "UTC")];
+const timeZones = ["UTC", ...Intl.supportedValuesOf("timeZone").filter((zone) => zone !== "UTC")];
 
 /** With `fields`, the zone can also be read from one of those. */
 export const ZoneField = ({
   fields = [],
   ...props
 }: FieldProps & { placeholder: string; fields?: readonly string[] }) => (
-  <TextValueField {...props} whole suggestions={[...fields, ...zones]} />
+  <TextValueField {...props} whole suggestions={[...fields, ...timeZones]} />
 );
 
 /** Rarely needed fields. They are expanded while one of the keys has a problem, or had a value when the form opened. */

@@ -6,9 +6,9 @@ import { type Path, type Value, isMap, itemPaths, parseJourney, valueAt, isWithi
 import { actionKinds } from "../../../document/actions";
 import definition from "../../../document/journey.schema.json";
 import { type Schema, schemasAt } from "../../../document/schema";
-import { type Form, FormContext } from "./context";
+import { type FormContextValue, FormContext } from "./context";
 import { loadForms } from "./on-demand";
-import { parseValue, showValue } from "./pairs";
+import { parseValue, formatValue } from "./pairs";
 import { SidePanel } from "./panel";
 
 /** Has every kind of trigger, wait and action. It sets few optional keys: a form must offer them while they are absent. */
@@ -51,7 +51,7 @@ function renderedPaths(text: string): Path[] {
   const reading = parseJourney(text);
   if (!("journey" in reading)) throw new Error(reading.unreadable.message);
   const { journey, value } = reading;
-  const known: Form["known"] = {
+  const known: FormContextValue["known"] = {
     stages: [],
     endpoints: [],
     signals: [],
@@ -67,7 +67,16 @@ function renderedPaths(text: string): Path[] {
   const html = pathsIn(value, []).map((opened) => {
     const stage = opened[0] === "stages" ? journey.stages[Number(opened[1])] : undefined;
     const way = stage?.ways.find(({ path }) => isWithinPath(opened, path));
-    const form: Form = { journey, value, known, takenIds: [], publishedStages: [], problems: [], opened, ...callbacks };
+    const form: FormContextValue = {
+      journey,
+      value,
+      known,
+      takenIds: [],
+      publishedStages: [],
+      problems: [],
+      opened,
+      ...callbacks,
+    };
     return renderToStaticMarkup(
       <QueryClientProvider client={queryClient}>
         <FormContext value={form}>
@@ -126,5 +135,5 @@ test.each<Value>([
   { a: 1 },
   "",
 ])("the value %j keeps its type when it is shown and typed again", (value) =>
-  expect(parseValue(showValue(value))).toEqual(value),
+  expect(parseValue(formatValue(value))).toEqual(value),
 );

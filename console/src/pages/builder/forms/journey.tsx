@@ -1,12 +1,12 @@
 // The form of the journey as a whole.
-import { type Path, isMap, renameKey, textOf, titleOf, valueAt } from "../../../document";
-import { freeId } from "../../../document/ids";
-import { append, setOrRemove } from "../edits";
-import { nameJourney } from "../gestures";
-import { ID_TAKEN } from "../use-problems";
+import { type Path, isMap, renameKey, textOf, humaniseId, valueAt } from "../../../document";
+import { firstUnusedId } from "../../../document/ids";
+import { appendAndOpenItem, setOrRemove } from "../edits";
+import { setJourneyTitle } from "../gestures";
+import { ID_TAKEN_MESSAGE } from "../use-problems";
 import { useForm, useValue } from "./context";
 import {
-  Chips,
+  ChipsField,
   CountField,
   DateField,
   ExpressionField,
@@ -22,27 +22,27 @@ import {
   useStageOptions,
 } from "./fields";
 import style from "./forms.module.css";
-import { Input } from "./input";
-import { AddButton, Item, Section } from "./list";
+import { CommittingInput } from "./input";
+import { AddButton, SectionItem, ListSection } from "./list";
 import { OwnerFields } from "./owner";
-import { RuleTrigger, ruleKindOf } from "./rule-trigger";
-import { Deadlines } from "./timers";
+import { RuleTriggerFields, ruleKindOf } from "./rule-trigger";
+import { DeadlinesSection } from "./timers";
 import { TopicField } from "./topic";
 import { DurationField, WaitField } from "./wait";
 
-function EntryTriggers() {
+function EntryTriggersSection() {
   const { journey, value, act } = useForm();
   const isSignal = (path: Path) => ruleKindOf(value, path) === "on";
   const stages = useStageOptions();
   return (
-    <Section
+    <ListSection
       path={["entry"]}
       title="Entry triggers"
-      add={<AddButton what="entry trigger" onClick={() => act(append(["entry"], { on: [] }))} />}
+      add={<AddButton what="entry trigger" onClick={() => act(appendAndOpenItem(["entry"], { on: [] }))} />}
     >
       {journey.entry.map(({ path, label }) => (
-        <Item key={path.join(".")} path={path} noun="entry trigger" icon="signal" title={label}>
-          <RuleTrigger path={path} />
+        <SectionItem key={path.join(".")} path={path} noun="entry trigger" icon="signal" title={label}>
+          <RuleTriggerFields path={path} />
           <AdvancedFields
             path={path}
             keys={["stage", "from", "until", "at_most", ...(isSignal(path) ? ["per_day"] : [])]}
@@ -62,35 +62,35 @@ function EntryTriggers() {
               <CountField path={[...path, "per_day"]} label="Maximum entries per day" placeholder="No limit" />
             )}
           </AdvancedFields>
-        </Item>
+        </SectionItem>
       ))}
-    </Section>
+    </ListSection>
   );
 }
 
-function ExitRules() {
+function ExitRulesSection() {
   const { journey, act } = useForm();
   return (
-    <Section
+    <ListSection
       path={["exit"]}
       title="Exit rules"
       hint="Take a customer out of the journey from any stage."
-      add={<AddButton what="exit rule" onClick={() => act(append(["exit"], { on: [] }))} />}
+      add={<AddButton what="exit rule" onClick={() => act(appendAndOpenItem(["exit"], { on: [] }))} />}
     >
       {journey.exit.map(({ path, label, outcome }) => (
-        <Item
+        <SectionItem
           key={path.join(".")}
           path={path}
           noun="exit rule"
           icon="stop"
           title={label}
-          detail={`Outcome: ${titleOf(outcome ?? "exited")}`}
+          detail={`Outcome: ${humaniseId(outcome ?? "exited")}`}
         >
-          <RuleTrigger path={path} />
+          <RuleTriggerFields path={path} />
           <OutcomeField path={[...path, "outcome"]} fallback="exited" />
-        </Item>
+        </SectionItem>
       ))}
-    </Section>
+    </ListSection>
   );
 }
 
@@ -102,16 +102,16 @@ const variableTypes = [
   ["time", "Date and time"],
 ] as const;
 
-function Variables() {
+function VariablesSection() {
   const { value, act, open } = useForm();
   const variables = valueAt(value, ["variables"]);
   const names = isMap(variables) ? Object.keys(variables) : [];
   const add = () => {
-    const path = ["variables", freeId("variable", names)];
+    const path = ["variables", firstUnusedId("variable", names)];
     act((text) => ({ ...setOrRemove(path, { from: "" })(text), reveal: [...path, "name"] }));
   };
   return (
-    <Section
+    <ListSection
       path={["variables"]}
       title="Variables"
       hint="Remember values from signals for use in conditions, waits and messages."
@@ -122,7 +122,7 @@ function Variables() {
         return (
           // Keyed by position, so that the form keeps the focus when the variable is renamed.
           // oxlint-disable-next-line react/no-array-index-key
-          <Item
+          <SectionItem
             key={index}
             path={path}
             noun={`variable ${name}`}
@@ -133,7 +133,7 @@ function Variables() {
             <div className={style.pair}>
               <Field path={[...path, "name"]} label="Variable name">
                 {(control) => (
-                  <Input
+                  <CommittingInput
                     {...control}
                     code
                     whole
@@ -155,10 +155,10 @@ function Variables() {
               placeholder="signal.data.…"
               hint={`Use it elsewhere as vars.${name}.`}
             />
-          </Item>
+          </SectionItem>
         );
       })}
-    </Section>
+    </ListSection>
   );
 }
 
@@ -210,7 +210,7 @@ export function JourneyForm() {
           label="Name"
           placeholder={journey.title}
           spellCheck
-          commit={(title, join) => act((text) => nameJourney(text, title, takenIds), join)}
+          commit={(title, join) => act((text) => setJourneyTitle(text, title, takenIds), join)}
         />
         <TextValueField
           code
@@ -219,13 +219,17 @@ export function JourneyForm() {
           label="ID"
           readOnly={!takenIds}
           hint={takenIds ? "Follows the name until you publish." : "The ID of a published journey cannot change."}
-          validate={(id) => (takenIds?.includes(id) ? ID_TAKEN : checkId(id))}
+          validate={(id) => (takenIds?.includes(id) ? ID_TAKEN_MESSAGE : checkId(id))}
         />
       </div>
-      <EntryTriggers />
-      <ExitRules />
-      <Variables />
-      <Deadlines path={["deadline"]} title="Journey deadlines" hint="Limit how long a customer stays in the journey." />
+      <EntryTriggersSection />
+      <ExitRulesSection />
+      <VariablesSection />
+      <DeadlinesSection
+        path={["deadline"]}
+        title="Journey deadlines"
+        hint="Limit how long a customer stays in the journey."
+      />
       <GoalAndReentry />
       <TopicField path={[]} />
       <OwnerFields />
@@ -240,7 +244,7 @@ export function JourneyForm() {
           hint="For customers who have none, such as de or en-GB."
         />
         <TextValueField path={["currency"]} label="Currency" hint="For the money filter in messages, such as EUR." />
-        <Chips
+        <ChipsField
           path={["identify_by"]}
           label="Identify customers by"
           suggestions={["email"]}

@@ -7,7 +7,7 @@ import { useForm } from "./context";
 import { ProblemMessages, useProblemsAt } from "./fields";
 import style from "./forms.module.css";
 
-interface SectionProps {
+interface ListSectionProps {
   path: Path;
   title: string;
   /** Shown while the list is empty. */
@@ -19,7 +19,7 @@ interface SectionProps {
   children: readonly ReactNode[];
 }
 
-export function Section({ path, title, hint, add, single, children }: SectionProps) {
+export function ListSection({ path, title, hint, add, single, children }: ListSectionProps) {
   const problems = useProblemsAt(path, false);
   return (
     <div className={style.section} role="group" aria-label={title} data-path={single ? undefined : path.join(".")}>
@@ -44,7 +44,7 @@ export const AddButton = ({ what, onClick }: { what: string; onClick: () => void
   </Button>
 );
 
-interface ItemProps {
+interface SectionItemProps {
   path: Path;
   icon: IconName;
   title: string;
@@ -56,7 +56,7 @@ interface ItemProps {
   children?: ReactNode;
 }
 
-export function Item({ path, icon, title, detail, noun, onOpen, children }: ItemProps) {
+export function SectionItem({ path, icon, title, detail, noun, onOpen, children }: SectionItemProps) {
   const { value, opened, open, act } = useForm();
   const inside = useProblemsAt(path, true);
   const own = useProblemsAt(path, false);

@@ -1,5 +1,5 @@
 // The fields that fit a wait to the customer's week: its weekdays and its time zone.
-import { type Path, textOf, textsOf, titleOf } from "../../../document";
+import { type Path, textOf, toStringList, humaniseId } from "../../../document";
 import { Checkbox } from "../../../components";
 import { useValue } from "./context";
 import { ProblemMessages, ZoneField, useProblemsAt } from "./fields";
@@ -8,7 +8,7 @@ import { useFields } from "./use-fields";
 
 const weekdays = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 
-interface WeekdaysProps {
+interface WeekdaysFieldProps {
   path: Path;
   /** The weekdays define business days. */
   business?: boolean;
@@ -16,9 +16,9 @@ interface WeekdaysProps {
   required?: boolean;
 }
 
-export function Weekdays({ path, business, required }: WeekdaysProps) {
+export function WeekdaysField({ path, business, required }: WeekdaysFieldProps) {
   const [value, setValue] = useValue(path);
-  const chosen = value === undefined && business ? weekdays.slice(0, 5) : textsOf(value);
+  const chosen = value === undefined && business ? weekdays.slice(0, 5) : toStringList(value);
   const isOptional = !business && !required;
   const toggle = (day: string, checked: boolean) => {
     const days = weekdays.filter((other) => (other === day ? checked : chosen.includes(other)));
@@ -31,7 +31,7 @@ export function Weekdays({ path, business, required }: WeekdaysProps) {
         {weekdays.map((day) => (
           <Checkbox
             key={day}
-            label={titleOf(day)}
+            label={humaniseId(day)}
             checked={chosen.includes(day)}
             onChange={({ target }) => toggle(day, target.checked)}
           />
@@ -48,12 +48,12 @@ export function Weekdays({ path, business, required }: WeekdaysProps) {
 }
 
 /** The attribute that quiet hours and date formats read too. */
-const CUSTOMER_ZONE = "customer.time_zone";
+const CUSTOMER_ZONE_FIELD = "customer.time_zone";
 
-export function WaitZone({ path }: { path: Path }) {
+export function WaitZoneField({ path }: { path: Path }) {
   const [value, setValue] = useValue(path);
   const fields = useFields(path).filter((field) => /zone/i.test(field) && !field.startsWith("signal."));
-  const isCustomers = textOf(value) === CUSTOMER_ZONE;
+  const isCustomers = textOf(value) === CUSTOMER_ZONE_FIELD;
   return (
     <>
       <ZoneField
@@ -66,7 +66,7 @@ export function WaitZone({ path }: { path: Path }) {
       <Checkbox
         label="Use the customer’s time zone"
         checked={isCustomers}
-        onChange={({ target }) => setValue(target.checked ? CUSTOMER_ZONE : undefined)}
+        onChange={({ target }) => setValue(target.checked ? CUSTOMER_ZONE_FIELD : undefined)}
       />
     </>
   );

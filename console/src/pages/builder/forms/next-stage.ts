@@ -4,13 +4,13 @@ import type { Edit } from "../edits";
 import { connectStages } from "../gestures";
 
 /** The options that create a stage. Any text after `+` is the outcome of a new end stage. */
-export const newStages = [
+export const newStageOptions = [
   ["+", "Add a new stage"],
   ["+converted", "New end stage: converted"],
   ["+lost", "New end stage: lost"],
 ] as const;
 
-/** Points a transition or group at the chosen stage, which may be one of `newStages`. */
+/** Points a transition or group at the chosen stage, which may be one of `newStageOptions`. */
 export const setTargetStage =
   (stage: Stage, way: Transition, choice: string): Edit =>
   (text) => {

@@ -2,18 +2,18 @@
 import { type ComponentProps, type ComponentType, createElement, useEffect, useState } from "react";
 import type * as Forms from "./audience-fields";
 
-let forms: typeof Forms | undefined;
+let formsModule: typeof Forms | undefined;
 
 export async function loadForms() {
-  forms ??= await import("./audience-fields");
-  return forms;
+  formsModule ??= await import("./audience-fields");
+  return formsModule;
 }
 
 /** Renders nothing until the code has arrived. React.lazy would wait at least 300 ms, and move the form under the pointer. */
-const onDemand =
+const lazyForm =
   <Name extends keyof typeof Forms>(name: Name) =>
   (props: ComponentProps<(typeof Forms)[Name]>) => {
-    const [loaded, setLoaded] = useState(forms);
+    const [loaded, setLoaded] = useState(formsModule);
     useEffect(() => {
       // Throwing in an update hands the error to the page's error boundary.
       loadForms().then(setLoaded, (error: unknown) =>
@@ -25,8 +25,8 @@ const onDemand =
     return loaded && createElement(loaded[name] as ComponentType<object>, props);
   };
 
-export const AddAudienceStep = onDemand("AddAudienceStep");
-export const AudienceEntry = onDemand("AudienceEntry");
-export const AudienceField = onDemand("AudienceField");
-export const DateEntry = onDemand("DateEntry");
-export const Rows = onDemand("Rows");
+export const AddAudienceStep = lazyForm("AddAudienceStep");
+export const AudienceEntry = lazyForm("AudienceEntry");
+export const AudienceField = lazyForm("AudienceField");
+export const DateEntry = lazyForm("DateEntry");
+export const Rows = lazyForm("Rows");

@@ -1,13 +1,13 @@
 // The form of an action whose endpoint has operations.
 import type { EndpointOperation, OperationInput } from "../../../api";
-import { type Path, isMap, textOf, titleOf, valueAt } from "../../../document";
+import { type Path, isMap, textOf, humaniseId, valueAt } from "../../../document";
 import type { ActionKind } from "../../../document/actions";
 import { setOrRemove, combineEdits } from "../edits";
 import { InlineCode } from "../../../components/inline-code";
 import { useForm, useValue } from "./context";
-import { Chips, Field, CheckboxField, PersonalisedText, DropdownField } from "./fields";
-import { Input } from "./input";
-import { KeyValueFields, parseValue, showValue } from "./pairs";
+import { ChipsField, Field, CheckboxField, PersonalisedText, DropdownField } from "./fields";
+import { CommittingInput } from "./input";
+import { KeyValueFields, parseValue, formatValue } from "./pairs";
 
 /** The operations of the endpoint that the action at `path` names. */
 export function useOperations(path: Path): EndpointOperation[] {
@@ -16,24 +16,25 @@ export function useOperations(path: Path): EndpointOperation[] {
 }
 
 /** The first sentence of the description. */
-export const operationTitle = ({ name, description }: EndpointOperation) => description.split(". ")[0] || titleOf(name);
+export const operationTitle = ({ name, description }: EndpointOperation) =>
+  description.split(". ")[0] || humaniseId(name);
 
 export function InputField({ path, input }: { path: Path; input: OperationInput }) {
   const [value, setValue] = useValue(path);
-  const label = `${titleOf(input.name).replace(/\bid\b/i, "ID")}${input.optional ? " (optional)" : ""}`;
+  const label = `${humaniseId(input.name).replace(/\bid\b/i, "ID")}${input.optional ? " (optional)" : ""}`;
   const field = { path, label, hint: input.description && <InlineCode>{input.description}</InlineCode> };
   if (input.type === "map") return <KeyValueFields {...field} />;
   if (input.type === "boolean" && typeof value !== "string") return <CheckboxField {...field} />;
   if (input.type !== "list") return <PersonalisedText {...field} />;
   if (value === undefined || (Array.isArray(value) && value.every((item) => typeof item === "string")))
-    return <Chips {...field} />;
+    return <ChipsField {...field} />;
   return (
     <Field {...field}>
       {(control) => (
-        <Input
+        <CommittingInput
           {...control}
           code
-          value={showValue(value)}
+          value={formatValue(value)}
           commit={(text, join) => setValue(text === "" ? undefined : parseValue(text), join)}
         />
       )}

@@ -1,13 +1,13 @@
 // The journey's owner, and the actions that run on every move.
 import { Button } from "../../../components";
-import { append } from "../edits";
+import { appendAndOpenItem } from "../edits";
 import { newAction } from "../gestures";
-import { Actions } from "./actions";
+import { ActionsSection } from "./actions";
 import { useForm, useValue } from "./context";
 import { ExpressionField } from "./fields";
 import style from "./forms.module.css";
 
-const notification = newAction("email", {
+const ownerNotificationAction = newAction("email", {
   to: "owner",
   subject: "{{ customer.name | default: customer.id }} is now in {{ execution.stage_title }}",
   text: "Previous stage: {{ execution.previous_stage_title }}\n\n{{ execution.url }}",
@@ -28,13 +28,13 @@ export function OwnerFields() {
         />
         {owner !== undefined && actions === undefined && (
           <div className={style.buttons}>
-            <Button small onClick={() => act(append(["on_move"], notification))}>
+            <Button small onClick={() => act(appendAndOpenItem(["on_move"], ownerNotificationAction))}>
               Email the owner on every move
             </Button>
           </div>
         )}
       </div>
-      <Actions path={["on_move"]} title="Actions on every move" />
+      <ActionsSection path={["on_move"]} title="Actions on every move" />
     </>
   );
 }

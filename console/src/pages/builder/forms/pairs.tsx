@@ -7,7 +7,7 @@ import { setOrRemove } from "../edits";
 import { useForm, useValue } from "./context";
 import { type FieldProps, ProblemMessages, TextValueField } from "./fields";
 import style from "./forms.module.css";
-import { Input } from "./input";
+import { CommittingInput } from "./input";
 import { useFields } from "./use-fields";
 
 /** Typed text as a value: numbers, booleans and JSON keep their type, and anything else is text. */
@@ -21,11 +21,11 @@ export function parseValue(text: string): Value {
 }
 
 /** The reverse of `parseValue`. Text that would be read as another type is shown in quotes. */
-export const showValue = (value: Value): string =>
+export const formatValue = (value: Value): string =>
   typeof value === "string" && parseValue(value) === value && !/\n|^\s|\s$/.test(value) ? value : JSON.stringify(value);
 
 /** Offered for a value that is a single expression, which is sent as text unless it ends with `| json`. */
-function KeepType({ value, set }: { value: Value | undefined; set: (value: string) => void }) {
+function KeepTypeOption({ value, set }: { value: Value | undefined; set: (value: string) => void }) {
   const match = typeof value === "string" ? /^\{\{\s*((?:(?!\{\{).)+?)(\s*\|\s*json)?\s*\}\}$/s.exec(value) : null;
   if (!match) return null;
   return (
@@ -65,7 +65,7 @@ export function PairRows({ entries, set, rename, noun, checkName, expressions, p
         // oxlint-disable-next-line react/no-array-index-key
         <div key={index} className={style.entry} data-path={path && [...path, name].join(".")}>
           <div className={style.line}>
-            <Input
+            <CommittingInput
               code
               whole
               // The user has just asked for this row.
@@ -87,17 +87,17 @@ export function PairRows({ entries, set, rename, noun, checkName, expressions, p
                 setAdding(false);
               }}
             />
-            <Input
+            <CommittingInput
               code={expressions}
               className={style.wider}
               aria-label={`Value of ${noun} ${index + 1}`}
               placeholder="Value"
               readOnly={value === undefined}
-              value={value === undefined ? "" : expressions ? textOf(value) : showValue(value)}
+              value={value === undefined ? "" : expressions ? textOf(value) : formatValue(value)}
               commit={(text, join) => set(name, expressions ? text : parseValue(text), join)}
               suggestions={suggestions}
             />
-            {path && !expressions && <KeepType value={value} set={(next) => set(name, next)} />}
+            {path && !expressions && <KeepTypeOption value={value} set={(next) => set(name, next)} />}
           </div>
           <IconButton
             small
@@ -116,12 +116,20 @@ export function PairRows({ entries, set, rename, noun, checkName, expressions, p
   );
 }
 
-interface PairsProps extends FieldProps, Partial<Pick<PairRowsProps, "noun" | "checkName" | "expressions">> {
+interface KeyValueFieldsProps extends FieldProps, Partial<Pick<PairRowsProps, "noun" | "checkName" | "expressions">> {
   /** Keys of the map that have fields of their own. */
   except?: readonly string[];
 }
 
-export function KeyValueFields({ path, label, hint, except, noun = "field", checkName, expressions }: PairsProps) {
+export function KeyValueFields({
+  path,
+  label,
+  hint,
+  except,
+  noun = "field",
+  checkName,
+  expressions,
+}: KeyValueFieldsProps) {
   const { act, problems } = useForm();
   const [value, setValue] = useValue(path);
   const fields = useFields(path);

@@ -9,7 +9,7 @@ import { Field, SignalsField } from "./fields";
 import { Select } from "./input";
 import { AudienceEntry, AudienceField, DateEntry } from "./on-demand";
 
-const titles = { ...triggerKinds, date: "On a date" };
+const ruleKindTitles = { ...triggerKinds, date: "On a date" };
 const entryKinds = ["on", "joins", "leaves", "date"] as const;
 const exitKinds = ["on", "joins", "leaves", "when"] as const;
 type RuleKind = (typeof entryKinds | typeof exitKinds)[number];
@@ -32,7 +32,7 @@ function withRuleKind(rule: Value | undefined, kind: RuleKind): Value {
   return { [kind]: audience ?? "", ...(audience && limit ? { per_day: limit } : {}), ...rest };
 }
 
-export function RuleTrigger({ path }: { path: Path }) {
+export function RuleTriggerFields({ path }: { path: Path }) {
   const { act, value } = useForm();
   const isEntry = path[0] === "entry";
   const kind = ruleKindOf(value, path);
@@ -45,7 +45,7 @@ export function RuleTrigger({ path }: { path: Path }) {
             {...control}
             data-secondary
             value={kind}
-            options={(isEntry ? entryKinds : exitKinds).map((one) => [one, titles[one]])}
+            options={(isEntry ? entryKinds : exitKinds).map((one) => [one, ruleKindTitles[one]])}
             choose={(next) => act(setOrRemove(path, withRuleKind(valueAt(value, path), next as RuleKind)))}
           />
         )}

@@ -2,9 +2,9 @@
 import type { ReactNode } from "react";
 import { Link } from "../../../routing";
 import type { EndpointOperation } from "../../../api";
-import { type Path, textOf, titleOf } from "../../../document";
-import { withSamples } from "../../../document/samples";
-import { SEND_SMS, smsSize } from "../../../document/sms";
+import { type Path, textOf, humaniseId } from "../../../document";
+import { fillWithSamples } from "../../../document/samples";
+import { SEND_SMS_OPERATION, smsSize } from "../../../document/sms";
 import { pluralise } from "../../../format/numbers";
 import { newAction } from "../gestures";
 import { useForm, useValue } from "./context";
@@ -16,17 +16,17 @@ const MAIN_INPUTS = ["to", "text"];
 
 /** Only an operation that counts as a message honours opt-outs. */
 export const sendsSms = ({ name, message, inputs }: EndpointOperation) =>
-  name === SEND_SMS && message && MAIN_INPUTS.every((key) => inputs.some((input) => input.name === key));
+  name === SEND_SMS_OPERATION && message && MAIN_INPUTS.every((key) => inputs.some((input) => input.name === key));
 
 export const newSms = (operations: readonly EndpointOperation[]) =>
   newAction("webhook", {
     to: operations.find(sendsSms)?.endpoint ?? "",
-    operation: SEND_SMS,
+    operation: SEND_SMS_OPERATION,
     body: { to: "{{ customer.phone }}" },
   });
 
-function Preview({ text }: { text: string }) {
-  const shown = withSamples(text);
+function SmsPreview({ text }: { text: string }) {
+  const shown = fillWithSamples(text);
   const { characters, segments, unicode } = smsSize(shown);
   const size = `${pluralise(characters, "character")}, ${pluralise(segments, "segment")}`;
   return (
@@ -55,7 +55,7 @@ export function SmsFields({ path, children }: { path: Path; children: ReactNode 
       <DropdownField
         path={[...path, "to"]}
         label="Provider"
-        options={providers.map(({ endpoint }) => [endpoint, titleOf(endpoint)])}
+        options={providers.map(({ endpoint }) => [endpoint, humaniseId(endpoint)])}
         hint={
           providers.length === 0 ? (
             <Link to={{ page: "integrations" }}>Connect an SMS provider</Link>
@@ -66,7 +66,7 @@ export function SmsFields({ path, children }: { path: Path; children: ReactNode 
       />
       <PersonalisedText path={input("to")} label="To" />
       <PersonalisedText path={input("text")} label="Text" rows={4} spellCheck />
-      {text !== "" && <Preview text={text} />}
+      {text !== "" && <SmsPreview text={text} />}
       {inputs
         .filter(({ name }) => !MAIN_INPUTS.includes(name))
         .map((other) => (

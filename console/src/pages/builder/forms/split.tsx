@@ -5,18 +5,18 @@ import {
   type Transition,
   itemPaths,
   textOf,
-  textsOf,
-  titleOf,
+  toStringList,
+  humaniseId,
   valueAt,
 } from "../../../document";
-import { append } from "../edits";
+import { appendAndOpenItem } from "../edits";
 import { newTransition } from "../gestures";
-import { Conditions } from "./conditions";
+import { ConditionsField } from "./conditions";
 import { useForm, useValue } from "./context";
 import { CheckboxField, DropdownField, SignalsField, TextValueField, checkId, useStageOptions } from "./fields";
 import style from "./forms.module.css";
-import { AddButton, Item, Section } from "./list";
-import { setTargetStage, newStages } from "./next-stage";
+import { AddButton, SectionItem, ListSection } from "./list";
+import { setTargetStage, newStageOptions } from "./next-stage";
 import { useFields } from "./use-fields";
 import { DurationField } from "./wait";
 
@@ -34,7 +34,7 @@ function MetricFields({ path }: { path: Path }) {
         suggestions={amounts}
         hint="A property such as signal.data.amount. Leave it empty to count the signals."
       />
-      <Conditions
+      <ConditionsField
         path={key("where")}
         subject="signal.data"
         label="Signal filter"
@@ -54,35 +54,35 @@ function MetricFields({ path }: { path: Path }) {
   );
 }
 
-function Metrics({ path }: { path: Path }) {
+function MetricsSection({ path }: { path: Path }) {
   const { value, act } = useForm();
   return (
-    <Section
+    <ListSection
       path={path}
       title="Metrics"
       hint="Compare the groups by revenue or other amounts, as well as by the goal."
-      add={<AddButton what="metric" onClick={() => act(append(path, { title: "", on: [] }))} />}
+      add={<AddButton what="metric" onClick={() => act(appendAndOpenItem(path, { title: "", on: [] }))} />}
     >
       {itemPaths(value, path).map((item) => (
-        <Item
+        <SectionItem
           key={item.join(".")}
           path={item}
           noun="metric"
           icon="figures"
           title={textOf(valueAt(value, [...item, "title"])) || "New metric"}
-          detail={textsOf(valueAt(value, [...item, "on"])).join(", ") || undefined}
+          detail={toStringList(valueAt(value, [...item, "on"])).join(", ") || undefined}
         >
           <MetricFields path={item} />
-        </Item>
+        </SectionItem>
       ))}
-    </Section>
+    </ListSection>
   );
 }
 
 export function SplitFields({ stage }: { stage: Stage }) {
   const { journey, act, select } = useForm();
   const path = [...stage.path, "split"];
-  const nameOf = (id: string) => journey.stages.find(({ name }) => name === id)?.title ?? titleOf(id);
+  const nameOf = (id: string) => journey.stages.find(({ name }) => name === id)?.title ?? humaniseId(id);
   return (
     <>
       <div className={style.fields}>
@@ -96,7 +96,7 @@ export function SplitFields({ stage }: { stage: Stage }) {
           hint="Customers keep their group while this stays the same. A new ID starts a new experiment."
         />
       </div>
-      <Section
+      <ListSection
         path={[...path, "groups"]}
         title="Groups"
         hint="Add 2 to 10 groups whose shares add up to 100%."
@@ -105,7 +105,7 @@ export function SplitFields({ stage }: { stage: Stage }) {
         {stage.ways
           .filter(({ trigger }) => trigger === "split")
           .map((way) => (
-            <Item
+            <SectionItem
               key={way.number}
               path={way.path}
               noun="group"
@@ -115,8 +115,8 @@ export function SplitFields({ stage }: { stage: Stage }) {
               onOpen={() => select({ stage: stage.name, way: way.number })}
             />
           ))}
-      </Section>
-      <Metrics path={[...path, "metrics"]} />
+      </ListSection>
+      <MetricsSection path={[...path, "metrics"]} />
     </>
   );
 }
@@ -144,7 +144,7 @@ export function GroupForm({ stage, way }: { stage: Stage; way: Transition }) {
       <DropdownField
         path={key("to")}
         label="Next stage"
-        options={[...useStageOptions(), ...newStages]}
+        options={[...useStageOptions(), ...newStageOptions]}
         choose={(choice) => act(setTargetStage(stage, way, choice))}
       />
       <CheckboxField path={key("holdout")} label="Holdout" hint="The other groups are compared with this one." />

@@ -1,27 +1,27 @@
 // The forms of a stage and of a transition.
 import { Suspense, lazy, useMemo, useState } from "react";
-import { type Stage, type Transition, titleOf, valueAt } from "../../../document";
-import { completionOf } from "../../../document/results";
+import { type Stage, type Transition, humaniseId, valueAt } from "../../../document";
+import { parseCompletionTest } from "../../../document/results";
 import { Button } from "../../../components";
-import { triggers } from "../../../components/drawing";
+import { triggerDisplay } from "../../../components/drawing";
 import {
   type TriggerKind,
-  makeEnd,
-  makeFirst,
-  makeSplit,
-  nameStage,
+  convertToEndStage,
+  moveStageFirst,
+  convertToSplit,
+  setStageTitle,
   newTransition,
   renameStage,
   triggerKindOf,
   triggerKinds,
   withTrigger,
 } from "../gestures";
-import { tasksOf, waitForFirstTask } from "../awaited";
+import { tasksInStage, waitForFirstTask } from "../awaited";
 import { setOrRemove, combineEdits } from "../edits";
 import { withOwnEmail } from "../own-email";
-import { Actions } from "./actions";
+import { ActionsSection } from "./actions";
 import { TriggerConditions } from "./conditions";
-import { type Form, FormContext, useForm, useValue } from "./context";
+import { type FormContextValue, FormContext, useForm, useValue } from "./context";
 import {
   Field,
   ProblemMessages,
@@ -36,24 +36,24 @@ import {
   useStageOptions,
 } from "./fields";
 import style from "./forms.module.css";
-import { Input, Select } from "./input";
-import { AddButton, Item, Section } from "./list";
-import { setTargetStage, newStages } from "./next-stage";
+import { CommittingInput, Select } from "./input";
+import { AddButton, SectionItem, ListSection } from "./list";
+import { setTargetStage, newStageOptions } from "./next-stage";
 import { AudienceField } from "./on-demand";
 import { KeyValueFields } from "./pairs";
 import { SplitFields } from "./split";
-import { Steps } from "./steps";
-import { TaskTrigger } from "./task-trigger";
-import { Deadlines, Reminders, Repeats } from "./timers";
+import { SignalStepsField } from "./steps";
+import { TaskTriggerFields } from "./task-trigger";
+import { DeadlinesSection, RemindersSection, RepeatsSection } from "./timers";
 import { WaitField } from "./wait";
 
 const DateTrigger = lazy(() => import("./date-trigger"));
 
-function Transitions({ stage }: { stage: Stage }) {
+function TransitionsSection({ stage }: { stage: Stage }) {
   const { journey, act, select } = useForm();
-  const nameOf = (id: string) => journey.stages.find(({ name }) => name === id)?.title ?? titleOf(id);
+  const nameOf = (id: string) => journey.stages.find(({ name }) => name === id)?.title ?? humaniseId(id);
   return (
-    <Section
+    <ListSection
       path={[...stage.path, "transitions"]}
       title="Transitions"
       hint="Move the customer to another stage on a signal, a condition or after a delay."
@@ -62,17 +62,17 @@ function Transitions({ stage }: { stage: Stage }) {
       {stage.ways
         .filter((way) => !way.deadline)
         .map((way) => (
-          <Item
+          <SectionItem
             key={way.number}
             path={way.path}
             noun="transition"
-            icon={triggers[way.trigger].icon}
+            icon={triggerDisplay[way.trigger].icon}
             title={way.label}
             detail={way.stays ? "Act and stay" : way.to === "" ? "Next stage not set" : `Move to ${nameOf(way.to)}`}
             onOpen={() => select({ stage: stage.name, way: way.number })}
           />
         ))}
-    </Section>
+    </ListSection>
   );
 }
 
@@ -82,7 +82,7 @@ export function StageForm({ stage }: { stage: Stage }) {
   const type = stage.end !== undefined ? "end" : stage.split === undefined ? "step" : "split";
   const setType = (next: string) => {
     if (next === "step") act(setOrRemove(key(type), undefined));
-    else act((text) => (next === "end" ? makeEnd : makeSplit)(text, stage));
+    else act((text) => (next === "end" ? convertToEndStage : convertToSplit)(text, stage));
   };
   const splitProblems = useProblemsAt(key("split"), false);
   const published = publishedStages.includes(stage.name);
@@ -96,7 +96,7 @@ export function StageForm({ stage }: { stage: Stage }) {
           label="Name"
           placeholder={stage.title}
           spellCheck
-          commit={(title, join) => act((text) => nameStage(text, stage, title, publishedStages), join)}
+          commit={(title, join) => act((text) => setStageTitle(text, stage, title, publishedStages), join)}
         />
         <Field path={key("type")} label="Stage type" problems={splitProblems}>
           {(control) => (
@@ -115,20 +115,24 @@ export function StageForm({ stage }: { stage: Stage }) {
         {type === "end" && <OutcomeField path={key("end")} />}
       </div>
       {type === "split" && <SplitFields stage={stage} />}
-      <Actions path={key("enter")} title="Actions on entry" hint="Run as soon as a customer enters this stage." />
+      <ActionsSection
+        path={key("enter")}
+        title="Actions on entry"
+        hint="Run as soon as a customer enters this stage."
+      />
       {type === "step" && (
         <>
-          <Transitions stage={stage} />
-          <Repeats path={key("repeat")} />
-          <Reminders path={key("remind")} />
-          <Deadlines
+          <TransitionsSection stage={stage} />
+          <RepeatsSection path={key("repeat")} />
+          <RemindersSection path={key("remind")} />
+          <DeadlinesSection
             path={key("deadline")}
             title="Deadlines"
             hint="Flag customers who stay too long, then run actions or move them."
           />
         </>
       )}
-      {type !== "end" && <Actions path={key("leave")} title="Actions on exit" />}
+      {type !== "end" && <ActionsSection path={key("leave")} title="Actions on exit" />}
       <AdvancedFields path={stage.path} keys={["description", "application", "stalled_after"]}>
         <Field
           path={key("stage")}
@@ -139,7 +143,7 @@ export function StageForm({ stage }: { stage: Stage }) {
           }
         >
           {(control) => (
-            <Input
+            <CommittingInput
               {...control}
               code
               whole
@@ -161,7 +165,7 @@ export function StageForm({ stage }: { stage: Stage }) {
         {type === "step" && <WaitField optional path={key("stalled_after")} label="Flag as stalled after" />}
         {journey.stages[0] !== stage && (
           <div className={style.buttons}>
-            <Button small onClick={() => act((text) => makeFirst(text, stage))}>
+            <Button small onClick={() => act((text) => moveStageFirst(text, stage))}>
               Make this the first stage
             </Button>
           </div>
@@ -183,7 +187,10 @@ const triggerHints: Partial<Record<TriggerKind, string>> = {
 export function TransitionForm({ stage, way }: { stage: Stage; way: Transition }) {
   const form = useForm();
   const own = useMemo(
-    (): Form => ({ ...form, act: (edit, join) => form.act(withOwnEmail(edit, form.journey, stage, way.path), join) }),
+    (): FormContextValue => ({
+      ...form,
+      act: (edit, join) => form.act(withOwnEmail(edit, form.journey, stage, way.path), join),
+    }),
     [form, stage, way.path],
   );
   return (
@@ -197,9 +204,11 @@ function TransitionFields({ stage, way }: { stage: Stage; way: Transition }) {
   const { act } = useForm();
   const [transition] = useValue(way.path);
   const written = triggerKindOf(transition);
-  const completion = completionOf(valueAt(transition, ["when"]));
+  const completion = parseCompletionTest(valueAt(transition, ["when"]));
   const waitsForTask =
-    written === "when" && completion !== undefined && tasksOf(stage).some(({ awaited }) => awaited === completion.name);
+    written === "when" &&
+    completion !== undefined &&
+    tasksInStage(stage).some(({ awaited }) => awaited === completion.name);
   // A condition that is being edited as rows must not turn into a task trigger halfway.
   const [asRows, setAsRows] = useState(written === "when" && !waitsForTask);
   const kind = waitsForTask && !asRows ? "task" : written;
@@ -235,9 +244,9 @@ function TransitionFields({ stage, way }: { stage: Stage; way: Transition }) {
           <SignalsField one path={key("on")} label="Signal" hint="Any of these triggers the transition." />
         )}
         {isAudienceChange && <AudienceField path={key(kind)} />}
-        {kind === "all" && <Steps path={key("all")} label="Signals" hint="All must arrive, in any order." />}
+        {kind === "all" && <SignalStepsField path={key("all")} label="Signals" hint="All must arrive, in any order." />}
         {kind === "sequence" && (
-          <Steps ordered path={key("sequence")} label="Signals" hint="All must arrive, in this order." />
+          <SignalStepsField ordered path={key("sequence")} label="Signals" hint="All must arrive, in this order." />
         )}
         {kind === "absent" && <SignalField keep path={key("absent")} label="Signal" />}
         {(kind === "all" || kind === "sequence" || kind === "absent") && (
@@ -267,7 +276,7 @@ function TransitionFields({ stage, way }: { stage: Stage; way: Transition }) {
             <DateTrigger transition={way.path} />
           </Suspense>
         )}
-        {kind === "task" && completion && <TaskTrigger stage={stage} way={way} completion={completion} />}
+        {kind === "task" && completion && <TaskTriggerFields stage={stage} way={way} completion={completion} />}
         {kind === "when" && <TriggerConditions path={way.path} signal={false} required />}
         <DropdownField
           path={key("to")}
@@ -276,7 +285,7 @@ function TransitionFields({ stage, way }: { stage: Stage; way: Transition }) {
           options={[
             ...useStageOptions(),
             ...(kind === "otherwise" ? [] : [[STAY_OPTION, "None: act and stay"] as const]),
-            ...newStages,
+            ...newStageOptions,
           ]}
           choose={(choice) =>
             act(choice === STAY_OPTION ? setOrRemove(key("to"), undefined) : setTargetStage(stage, way, choice))
@@ -290,7 +299,7 @@ function TransitionFields({ stage, way }: { stage: Stage; way: Transition }) {
           <TriggerConditions path={way.path} signal={!isAudienceChange && kind !== "after" && kind !== "at"} />
         )}
       </div>
-      <Actions path={key("do")} title="Actions on transition" />
+      <ActionsSection path={key("do")} title="Actions on transition" />
       <AdvancedFields path={way.path} keys={["keep"]}>
         <KeyValueFields
           expressions

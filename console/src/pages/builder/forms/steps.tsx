@@ -2,14 +2,21 @@
 import { type Path, type Value, isMap, listOf, stepSignal } from "../../../document";
 import { IconButton } from "../../../components";
 import { moveItem, setOrRemove } from "../edits";
-import { Conditions } from "./conditions";
+import { ConditionsField } from "./conditions";
 import { useForm, useValue } from "./context";
-import { Field, type FieldProps, ProblemMessages, SIGNAL_PLACEHOLDER, checkSignal, useProblemsAt } from "./fields";
+import {
+  Field,
+  type FieldProps,
+  ProblemMessages,
+  SIGNAL_PLACEHOLDER,
+  validateSignalType,
+  useProblemsAt,
+} from "./fields";
 import style from "./forms.module.css";
-import { Input } from "./input";
+import { CommittingInput } from "./input";
 import { AddAudienceStep, AudienceField } from "./on-demand";
 
-interface StepProps {
+interface SignalStepFieldsProps {
   path: Path;
   step: Value;
   number: number;
@@ -17,7 +24,7 @@ interface StepProps {
   remove: () => void;
 }
 
-function Step({ path, step, number, ordered, remove }: StepProps) {
+function SignalStepFields({ path, step, number, ordered, remove }: SignalStepFieldsProps) {
   const { act, known } = useForm();
   const on = stepSignal(step);
   const problems = [...useProblemsAt(path, false), ...useProblemsAt([...path, "on"], true)];
@@ -49,20 +56,20 @@ function Step({ path, step, number, ordered, remove }: StepProps) {
       <Field path={[...path, "on"]} label={`Signal ${number}`} problems={problems}>
         {(control) => (
           <>
-            <Input
+            <CommittingInput
               {...control}
               code
               whole
               suggestions={known.signals}
               value={on}
-              validate={(type) => (type === "" ? "Enter a signal, or remove this one." : checkSignal(type))}
+              validate={(type) => (type === "" ? "Enter a signal, or remove this one." : validateSignalType(type))}
               commit={(type) => act(setOrRemove(isMap(step) ? [...path, "on"] : path, type))}
             />
             {buttons}
           </>
         )}
       </Field>
-      <Conditions
+      <ConditionsField
         path={[...path, "where"]}
         subject="signal.data"
         label={`Filter for signal ${number}`}
@@ -72,7 +79,7 @@ function Step({ path, step, number, ordered, remove }: StepProps) {
   );
 }
 
-export function Steps({ path, label, hint, ordered = false }: FieldProps & { ordered?: boolean }) {
+export function SignalStepsField({ path, label, hint, ordered = false }: FieldProps & { ordered?: boolean }) {
   const { known } = useForm();
   const [value, setValue] = useValue(path);
   const steps = listOf(value);
@@ -89,7 +96,7 @@ export function Steps({ path, label, hint, ordered = false }: FieldProps & { ord
       {steps.map((step, index) => (
         // Steps have no identity other than their position.
         // oxlint-disable-next-line react/no-array-index-key
-        <Step
+        <SignalStepFields
           key={index}
           path={[...path, index]}
           step={step}
@@ -99,14 +106,14 @@ export function Steps({ path, label, hint, ordered = false }: FieldProps & { ord
         />
       ))}
       <div className={style.line}>
-        <Input
+        <CommittingInput
           code
           whole
           aria-label="Add a signal"
           placeholder={steps.length === 0 ? SIGNAL_PLACEHOLDER : "Add another signal"}
           suggestions={known.signals}
           value=""
-          validate={checkSignal}
+          validate={validateSignalType}
           commit={(type) => setValue([...steps, type])}
         />
         <AddAudienceStep add={(step) => setValue([...steps, step])} />

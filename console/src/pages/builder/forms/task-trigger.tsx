@@ -1,17 +1,25 @@
 // The fields of the trigger "Task completed as…", which is written as a condition on the task's result.
 import type { Stage, Transition } from "../../../document";
-import { type Completion, printCompletion } from "../../../document/results";
-import { tasksOf, waitForTask } from "../awaited";
+import { type CompletionTest, printCompletion } from "../../../document/results";
+import { tasksInStage, waitForTask } from "../awaited";
 import { useForm, useValue } from "./context";
 import { Field } from "./fields";
 import { Select } from "./input";
 
-export function TaskTrigger({ stage, way, completion }: { stage: Stage; way: Transition; completion: Completion }) {
+export function TaskTriggerFields({
+  stage,
+  way,
+  completion,
+}: {
+  stage: Stage;
+  way: Transition;
+  completion: CompletionTest;
+}) {
   const { act } = useForm();
   const path = [...way.path, "when"];
   const [, setCondition] = useValue(path);
   const { name } = completion;
-  const tasks = tasksOf(stage);
+  const tasks = tasksInStage(stage);
   const index = tasks.findIndex(({ awaited }) => awaited === name);
   const offered = tasks[index]?.outcomes ?? [];
   const outcomes = [...new Set([...offered, ...("outcome" in completion ? [completion.outcome] : [])])];

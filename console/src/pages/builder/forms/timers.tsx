@@ -1,12 +1,12 @@
 // Repeats, reminders and deadlines.
-import { type Path, isMap, itemPaths, listOf, textOf, titleOf, valueAt } from "../../../document";
+import { type Path, isMap, itemPaths, listOf, textOf, humaniseId, valueAt } from "../../../document";
 import { actionLabel, dueLabel, reminderLabel, repeatLabel } from "../../../document/labels";
 import { Button, Icon, IconButton } from "../../../components";
-import { append } from "../edits";
+import { appendAndOpenItem } from "../edits";
 import { newReminder } from "../gestures";
-import { Actions } from "./actions";
-import { Conditions } from "./conditions";
-import { type Form, useForm, useValue } from "./context";
+import { ActionsSection } from "./actions";
+import { ConditionsField } from "./conditions";
+import { type FormContextValue, useForm, useValue } from "./context";
 import {
   CountField,
   ExpressionField,
@@ -18,33 +18,33 @@ import {
   useStageOptions,
 } from "./fields";
 import style from "./forms.module.css";
-import { AddButton, Item, Section } from "./list";
+import { AddButton, SectionItem, ListSection } from "./list";
 import { useFields } from "./use-fields";
 import { WaitField } from "./wait";
 
 const capitalise = (text: string) => text.charAt(0).toUpperCase() + text.slice(1);
-const labelsOf = ({ value }: Form, list: Path) =>
+const timerLabels = ({ value }: FormContextValue, list: Path) =>
   itemPaths(value, list).map((path) => actionLabel(valueAt(value, path)));
 
-export function Repeats({ path }: { path: Path }) {
+export function RepeatsSection({ path }: { path: Path }) {
   const form = useForm();
   const { value, act } = form;
   return (
-    <Section
+    <ListSection
       path={path}
       single={isMap(valueAt(value, path))}
       title="Repeats"
       hint="Run actions at an interval while the customer stays here."
-      add={<AddButton what="repeat" onClick={() => act(append(path, { every: "", do: [] }))} />}
+      add={<AddButton what="repeat" onClick={() => act(appendAndOpenItem(path, { every: "", do: [] }))} />}
     >
       {itemPaths(value, path).map((item) => (
-        <Item
+        <SectionItem
           key={item.join(".")}
           path={item}
           noun="repeat"
           icon="repeat"
           title={capitalise(repeatLabel(valueAt(value, item)))}
-          detail={labelsOf(form, [...item, "do"]).join(", ") || undefined}
+          detail={timerLabels(form, [...item, "do"]).join(", ") || undefined}
         >
           <WaitField
             interval
@@ -53,16 +53,16 @@ export function Repeats({ path }: { path: Path }) {
             hint="The first run is one interval after entering the stage."
           />
           <CountField path={[...item, "at_most"]} label="Maximum number of times" placeholder="No limit" />
-          <Actions path={[...item, "do"]} title="Repeated actions" />
-          <Conditions
+          <ActionsSection path={[...item, "do"]} title="Repeated actions" />
+          <ConditionsField
             path={[...item, "when"]}
             subject="customer"
             label="Conditions"
             hint="Skip a run unless these are true. The “round” field counts the runs from 1."
           />
-        </Item>
+        </SectionItem>
       ))}
-    </Section>
+    </ListSection>
   );
 }
 
@@ -97,26 +97,26 @@ function LeadTimes({ path }: { path: Path }) {
   );
 }
 
-export function Reminders({ path }: { path: Path }) {
+export function RemindersSection({ path }: { path: Path }) {
   const form = useForm();
   const { value, act } = form;
   const zoneFields = [...new Set(["customer.time_zone", ...useFields(path).filter((field) => /zone/i.test(field))])];
   return (
-    <Section
+    <ListSection
       path={path}
       single={isMap(valueAt(value, path))}
       title="Reminders"
       hint="Act before a date, such as the start of an event."
-      add={<AddButton what="reminder" onClick={() => act(append(path, newReminder))} />}
+      add={<AddButton what="reminder" onClick={() => act(appendAndOpenItem(path, newReminder))} />}
     >
       {itemPaths(value, path).map((item) => (
-        <Item
+        <SectionItem
           key={item.join(".")}
           path={item}
           noun="reminder"
           icon="calendar"
           title={reminderLabel(valueAt(value, item))}
-          detail={labelsOf(form, [...item, "do"]).join(", ") || undefined}
+          detail={timerLabels(form, [...item, "do"]).join(", ") || undefined}
         >
           <ExpressionField
             keep
@@ -126,19 +126,19 @@ export function Reminders({ path }: { path: Path }) {
             hint="Reminders follow the date when it changes. Those already past are skipped."
           />
           <LeadTimes path={[...item, "by"]} />
-          <Actions path={[...item, "do"]} title="Reminder actions" />
+          <ActionsSection path={[...item, "do"]} title="Reminder actions" />
           <AdvancedFields path={item} keys={["zone", "when"]}>
             <ZoneField path={[...item, "zone"]} label="Time zone" placeholder="Same as journey" fields={zoneFields} />
-            <Conditions
+            <ConditionsField
               path={[...item, "when"]}
               subject="customer"
               label="Conditions"
               hint="Skip a reminder unless these are true. The “round” field is its position in the list."
             />
           </AdvancedFields>
-        </Item>
+        </SectionItem>
       ))}
-    </Section>
+    </ListSection>
   );
 }
 
@@ -162,39 +162,39 @@ export function DeadlineFields({ path }: { path: Path }) {
         label="Then move to"
         options={[["", ofStage ? "Stay in the stage" : "Exit as expired"], ...useStageOptions()]}
       />
-      <Actions path={[...path, "escalate"]} title="Actions when due" />
+      <ActionsSection path={[...path, "escalate"]} title="Actions when due" />
     </>
   );
 }
 
-export function Deadlines({ path, title, hint }: { path: Path; title: string; hint: string }) {
+export function DeadlinesSection({ path, title, hint }: { path: Path; title: string; hint: string }) {
   const form = useForm();
   const { journey, value, act } = form;
   return (
-    <Section
+    <ListSection
       path={path}
       single={isMap(valueAt(value, path))}
       title={title}
       hint={hint}
-      add={<AddButton what="deadline" onClick={() => act(append(path, { after: "" }))} />}
+      add={<AddButton what="deadline" onClick={() => act(appendAndOpenItem(path, { after: "" }))} />}
     >
       {itemPaths(value, path).map((item) => {
         const to = textOf(valueAt(value, [...item, "move"]));
         const move =
-          to === "" ? [] : [`Move to ${journey.stages.find(({ name }) => name === to)?.title ?? titleOf(to)}`];
+          to === "" ? [] : [`Move to ${journey.stages.find(({ name }) => name === to)?.title ?? humaniseId(to)}`];
         return (
-          <Item
+          <SectionItem
             key={item.join(".")}
             path={item}
             noun="deadline"
             icon="flag"
             title={capitalise(dueLabel(valueAt(value, [...item, "after"])))}
-            detail={[...labelsOf(form, [...item, "escalate"]), ...move].join(", ") || undefined}
+            detail={[...timerLabels(form, [...item, "escalate"]), ...move].join(", ") || undefined}
           >
             <DeadlineFields path={item} />
-          </Item>
+          </SectionItem>
         );
       })}
-    </Section>
+    </ListSection>
   );
 }

@@ -1,5 +1,5 @@
 // The fields that make sense at a place in the journey.
-import { type Path, type Value, signalsOf, valueAt } from "../../../document";
+import { type Path, type Value, stepSignalTypes, valueAt } from "../../../document";
 import { useForm } from "./context";
 
 const moveFields = ["stage_title", "previous_stage_title", "owner", "url"].map((name) => `execution.${name}`);
@@ -10,8 +10,8 @@ export function signalsAt(root: Value, path: Path): string[] {
     const owner = valueAt(root, path.slice(0, length));
     const isStep = path[length - 2] === "all" || path[length - 2] === "sequence";
     const types = isStep
-      ? signalsOf(owner)
-      : ["on", "all", "sequence", "absent", "idle"].flatMap((key) => signalsOf(valueAt(owner, [key])));
+      ? stepSignalTypes(owner)
+      : ["on", "all", "sequence", "absent", "idle"].flatMap((key) => stepSignalTypes(valueAt(owner, [key])));
     if (types.length > 0) return types;
   }
   return [];

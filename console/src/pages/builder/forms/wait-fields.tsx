@@ -2,16 +2,16 @@
 import { type Path, type ValueMap, isMap, textOf } from "../../../document";
 import { setOrRemove, combineEdits } from "../edits";
 import { useForm, useValue } from "./context";
-import { Chips, DateField, ExpressionField, Field, TextValueField, checkCount } from "./fields";
+import { ChipsField, DateField, ExpressionField, Field, TextValueField, checkCount } from "./fields";
 import style from "./forms.module.css";
-import { Input, Select } from "./input";
-import { WaitZone, Weekdays } from "./local-time";
+import { CommittingInput, Select } from "./input";
+import { WaitZoneField, WeekdaysField } from "./local-time";
 import { OffsetField } from "./offset";
 import { DurationField, type WaitKind } from "./wait";
 
-const periods = ["days", "weeks", "months", "years"] as const;
+const calendarUnits = ["days", "weeks", "months", "years"] as const;
 
-function Period({ path, unit, choices }: { path: Path; unit: string; choices: readonly string[] }) {
+function CalendarPeriodFields({ path, unit, choices }: { path: Path; unit: string; choices: readonly string[] }) {
   const { act } = useForm();
   const [wait] = useValue(path);
   const [count, setCount] = useValue([...path, unit]);
@@ -20,7 +20,7 @@ function Period({ path, unit, choices }: { path: Path; unit: string; choices: re
     <Field path={[...path, unit]} label="Period">
       {(control) => (
         <>
-          <Input
+          <CommittingInput
             {...control}
             className={style.number}
             inputMode="numeric"
@@ -55,9 +55,16 @@ export default function WaitFields({ path, wait, kind, lead }: WaitFieldsProps) 
   const key = (name: string) => [...path, name];
   return (
     <div className={style.inset}>
-      {periods.map(
+      {calendarUnits.map(
         (unit) =>
-          unit in wait && <Period key={unit} path={path} unit={unit} choices={lead ? periods.slice(0, 3) : periods} />,
+          unit in wait && (
+            <CalendarPeriodFields
+              key={unit}
+              path={path}
+              unit={unit}
+              choices={lead ? calendarUnits.slice(0, 3) : calendarUnits}
+            />
+          ),
       )}
       {kind === "date" && <DateField keep path={key("date")} label="Date" />}
       {kind === "field" && (
@@ -70,8 +77,8 @@ export default function WaitFields({ path, wait, kind, lead }: WaitFieldsProps) 
         <>
           <DurationField keep initialUnit="h" path={key("business")} label="Business time" />
           <TextValueField whole path={key("hours")} label="Opening hours" placeholder="09:00-17:00" />
-          <Weekdays business path={key("weekdays")} />
-          <Chips
+          <WeekdaysField business path={key("weekdays")} />
+          <ChipsField
             path={key("holidays")}
             label="Holidays"
             placeholder="YYYY-MM-DD"
@@ -79,9 +86,9 @@ export default function WaitFields({ path, wait, kind, lead }: WaitFieldsProps) 
           />
         </>
       )}
-      {kind !== "business" && !lead && <Weekdays required={kind === "weekday"} path={key("weekdays")} />}
+      {kind !== "business" && !lead && <WeekdaysField required={kind === "weekday"} path={key("weekdays")} />}
       {kind !== "business" && <TextValueField path={key("at")} label="Time of day" type="time" />}
-      {!lead && <WaitZone path={key("zone")} />}
+      {!lead && <WaitZoneField path={key("zone")} />}
     </div>
   );
 }

@@ -1,7 +1,7 @@
 // Waits: a number and a unit, or one of the calendar forms.
 import { Suspense, lazy } from "react";
 import { type Value, isMap, textOf } from "../../../document";
-import type { Unit } from "../../../document/duration";
+import type { DurationUnit } from "../../../document/duration";
 import { isWeekdayWait } from "../../../document/labels";
 import { useValue } from "./context";
 import { Field, type FieldProps, ProblemMessages, useProblemsAt } from "./fields";
@@ -11,7 +11,11 @@ import { DurationInput, Select } from "./input";
 const WaitFields = lazy(() => import("./wait-fields"));
 
 /** An exact duration. With `keep`, clearing it leaves the key in the journey. */
-export function DurationField({ keep, initialUnit, ...field }: FieldProps & { keep?: boolean; initialUnit?: Unit }) {
+export function DurationField({
+  keep,
+  initialUnit,
+  ...field
+}: FieldProps & { keep?: boolean; initialUnit?: DurationUnit }) {
   const [value, setValue] = useValue(field.path);
   return (
     <Field {...field}>
@@ -39,13 +43,13 @@ const waitKinds = {
 
 export type WaitKind = keyof typeof waitKinds;
 
-function kindOf(wait: Value | undefined): WaitKind {
+function waitKindOf(wait: Value | undefined): WaitKind {
   if (!isMap(wait)) return "duration";
   if (isWeekdayWait(wait)) return "weekday";
   return (["field", "date", "business"] as const).find((key) => key in wait) ?? "calendar";
 }
 
-interface WaitProps extends FieldProps {
+interface WaitFieldProps extends FieldProps {
   optional?: boolean;
   /** The wait is the interval of a repeat, so it cannot be a date. */
   interval?: boolean;
@@ -55,10 +59,10 @@ interface WaitProps extends FieldProps {
   lead?: boolean;
 }
 
-export function WaitField({ optional, interval, period, lead, ...field }: WaitProps) {
+export function WaitField({ optional, interval, period, lead, ...field }: WaitFieldProps) {
   const { path, label } = field;
   const [wait, setWait] = useValue(path);
-  const kind = kindOf(wait);
+  const kind = waitKindOf(wait);
   const isOffered: Record<string, boolean> = {
     field: !(lead || period || interval),
     date: !(lead || period || interval),

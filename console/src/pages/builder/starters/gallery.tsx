@@ -1,10 +1,10 @@
 // Offers the starter journeys on a blank canvas.
 import { applyChanges, parsePlainValue, setAtPath, textOf, valueAt } from "../../../document";
 import { duplicateJourney } from "../../../document/duplicate";
-import { freeId, slug } from "../../../document/ids";
+import { firstUnusedId, slugify } from "../../../document/ids";
 import { ErrorBox, useWrite } from "../../../components";
 import { OperationError } from "../../../format/api-error";
-import { myName } from "../../../format/me";
+import { currentUserName } from "../../../format/me";
 import { pluralise } from "../../../format/numbers";
 import { call, callWrite, queryKeyOf, queryClient, toApiError } from "../../../api";
 import { Templates } from "../../../api/messaging/templates";
@@ -14,8 +14,8 @@ import { useCan } from "../../../api/access/can";
 import style from "./starters.module.css";
 import { type Starter, starters, withoutLiquid } from "./starters";
 
-async function save(workspace: string, name: string, text: string) {
-  const request = { workspace, name, text, expectedRevision: 0n, actor: myName() };
+async function saveTemplate(workspace: string, name: string, text: string) {
+  const request = { workspace, name, text, expectedRevision: 0n, actor: currentUserName() };
   try {
     await callWrite(Templates.method.put, request);
   } catch (error) {
@@ -31,7 +31,7 @@ async function addTemplates(workspace: string, starter: Starter): Promise<number
   for (const template of missing) {
     // One at a time, because the layout must exist first.
     // oxlint-disable-next-line no-await-in-loop
-    await save(workspace, template.name, template.text);
+    await saveTemplate(workspace, template.name, template.text);
   }
   await queryClient.invalidateQueries({ queryKey: queryKeyOf(Templates.method.list, { workspace }) });
   return missing.length;
@@ -43,7 +43,7 @@ const applyStarter =
   (text) => {
     const typed = textOf(valueAt(parsePlainValue(text), ["title"]));
     const title = typed === "" || typed === BLANK_TITLE ? starter.title : typed;
-    const copy = duplicateJourney(starter.text, freeId(slug(title, "journey"), takenIds), title);
+    const copy = duplicateJourney(starter.text, firstUnusedId(slugify(title, "journey"), takenIds), title);
     const zone = valueAt(parsePlainValue(copy), ["zone"]) ?? valueAt(parsePlainValue(text), ["zone"]);
     const insert = zone === undefined ? copy : applyChanges(copy, setAtPath(copy, ["zone"], zone));
     return { changes: [{ from: 0, to: text.length, insert }], notice };
@@ -51,14 +51,14 @@ const applyStarter =
 
 const TEMPLATES_SKIPPED_NOTE = " Its email templates were not added, because you cannot save templates.";
 
-interface GalleryProps {
+interface StarterGalleryProps {
   workspace: string;
   takenIds: readonly string[];
   act: (edit: Edit) => void;
   setTests: (tests: string) => void;
 }
 
-export default function Gallery({ workspace, takenIds, act, setTests }: GalleryProps) {
+export default function StarterGallery({ workspace, takenIds, act, setTests }: StarterGalleryProps) {
   const savesTemplates = useCan("journeys.publish");
   const { run, busy, input, error } = useWrite(async (starter: Starter) => {
     const added = savesTemplates ? await addTemplates(workspace, starter) : 0;

@@ -1,13 +1,13 @@
 // The starter journeys. They are read from examples/, which the demo and the examples' own tests use too.
 import { type Value, parsePlainValue, textOf, valueAt } from "../../../document";
 
-const files = import.meta.glob<string>(
+const starterFiles = import.meta.glob<string>(
   // Without the demo's translations, which would keep its wording after the author has rewritten the default.
   ["/examples/brand.md", "/examples/{webinar,cart,home-loan,property,onboarding}/*.{yaml,md}", "!**/*.de.md"],
   { query: "?raw", import: "default", eager: true },
 );
 
-const folders = ["webinar", "cart", "onboarding", "home-loan", "property"];
+const starterFolders = ["webinar", "cart", "onboarding", "home-loan", "property"];
 
 export interface Starter {
   id: string;
@@ -20,11 +20,11 @@ export interface Starter {
 }
 
 function loadStarter(folder: string): Starter {
-  const own = Object.entries(files).filter(([path]) => path.startsWith(`/examples/${folder}/`));
-  const text = files[`/examples/${folder}/journey.yaml`] ?? "";
+  const own = Object.entries(starterFiles).filter(([path]) => path.startsWith(`/examples/${folder}/`));
+  const text = starterFiles[`/examples/${folder}/journey.yaml`] ?? "";
   const value: Value | undefined = parsePlainValue(text);
   const markdown = [
-    ["/brand.md", files["/examples/brand.md"] ?? ""] as const,
+    ["/brand.md", starterFiles["/examples/brand.md"] ?? ""] as const,
     ...own.filter(([path]) => path.endsWith(".md")),
   ];
   return {
@@ -40,7 +40,7 @@ function loadStarter(folder: string): Starter {
   };
 }
 
-export const starters = folders.map(loadStarter);
+export const starters = starterFolders.map(loadStarter);
 
 /** A starter's template for a cluster below feature level 9: without its language, optional blocks and formatted prices. */
 export const withoutLiquid = (text: string) =>

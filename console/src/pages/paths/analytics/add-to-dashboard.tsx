@@ -5,11 +5,11 @@ import { useDashboards } from "../../../api/analytics/dashboards";
 import { ConfirmDialog, SelectField, TextField } from "../../../components";
 import { bindInput } from "../../../components/submit";
 import { saveEdit } from "./edits";
-import { optionsOf } from "./fields";
-import { cardOf } from "./places";
+import { toOptions } from "./fields";
+import { routeToCard } from "./places";
 import { createDashboard } from "./settings";
 
-export default function AddToDashboard({
+export default function AddToDashboardDialog({
   place,
   close,
 }: {
@@ -24,7 +24,7 @@ export default function AddToDashboard({
   const name = chosen ?? all?.[0]?.name ?? "";
   const dashboard = all?.find((one) => one.name === name);
   const act = async () => {
-    const card = cardOf(title.trim(), { ...place, since: undefined, until: undefined });
+    const card = routeToCard(title.trim(), { ...place, since: undefined, until: undefined });
     delete card.period;
     if (!dashboard) return createDashboard(workspace, all ?? [], newTitle.trim(), { period: "all", cards: [card] });
     await saveEdit(workspace, dashboard, { add: card });
@@ -46,7 +46,7 @@ export default function AddToDashboard({
         hint="The card will follow the dashboard’s period."
         {...bindInput(name, setChosen)}
       >
-        {optionsOf((all ?? []).map((one) => [one.name, one.title]))}
+        {toOptions((all ?? []).map((one) => [one.name, one.title]))}
         <option value="">New dashboard…</option>
       </SelectField>
       {!dashboard && <TextField label="Dashboard name" maxLength={100} {...bindInput(newTitle, setNewTitle)} />}

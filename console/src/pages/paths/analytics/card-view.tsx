@@ -1,28 +1,28 @@
 // Draws a computed card as its type asks, or as a table.
 import { Link } from "../../../routing";
 import { CardHeadingKind, CardUnit, type RunDashboardResponse } from "../../../api/analytics/dashboards";
-import { Explanation, Notice, MutedText, termLines } from "../../../components";
-import { colourOf, Legend, type Series } from "../../../components/chart/axes";
+import { Explanation, Notice, MutedText, glossaryLines } from "../../../components";
+import { seriesColourStyle, Legend, type Series } from "../../../components/chart/axes";
 import { BarChart } from "../../../components/chart/bars";
 import { LineChart } from "../../../components/chart/lines";
 import { pluralise } from "../../../format/numbers";
 import { toSentence } from "../../../format/states";
-import { periodName, localiseDates } from "../../../format/times";
+import { formatReportPeriod, localiseDates } from "../../../format/times";
 import style from "./analytics.module.css";
 import { hasSteps, isProperty, isTime } from "./cards";
 import {
   CardTable,
-  Change,
+  PeriodChange,
   type ComputedCard,
   CellMetric,
   isTotal,
-  labelOf,
+  formatHeading,
   recordsRouteOf,
   shareStyle,
-  Terms,
-  Value,
+  FormulaTerms,
+  LinkedValue,
 } from "./cells";
-import { format, formatCardValue, formatTick } from "./formats";
+import { formatWithUnit, formatCardValue, formatTick } from "./formats";
 
 /** The number of series that colours can tell apart. */
 const MAX_SERIES = 5;
@@ -52,7 +52,7 @@ function TimeChart(of: ComputedCard) {
   const isRates = card.type === "emails";
   const unit = isRates ? CardUnit.SHARE : (result.rows.at(-1)?.cells.at(-1)?.unit ?? CardUnit.COUNT);
   const series: Series[] = shown.map((at) => ({
-    name: labelOf(result.columns[at], card.split),
+    name: formatHeading(result.columns[at], card.split),
     values: rows.map(({ cells }) => cells[at]?.value ?? null),
   }));
   // Draw the earlier period only for a single series. With several, the lines would be hard to tell apart.
@@ -63,13 +63,15 @@ function TimeChart(of: ComputedCard) {
       name: "Earlier period",
       values: rows.map(({ cells }) => cells[shown[0] ?? 0]?.previous?.value ?? null),
       partial: rows.map(({ cells }) => cells[shown[0] ?? 0]?.previous?.incomplete === true),
-      places: rows.map(({ heading }) => periodName(heading?.previousLabel ?? "") || labelOf(heading, card.by)),
+      places: rows.map(
+        ({ heading }) => formatReportPeriod(heading?.previousLabel ?? "") || formatHeading(heading, card.by),
+      ),
     });
   }
-  const short = rows.map(({ heading }) => labelOf(heading, card.by, true));
+  const short = rows.map(({ heading }) => formatHeading(heading, card.by, true));
   // Without the year, a period that spans several would be ambiguous.
   const isOneYear = new Set(rows.map(({ heading }) => heading?.label.slice(0, 4))).size <= 1;
-  const ticks = isOneYear ? short : rows.map(({ heading }) => labelOf(heading, card.by).replace("Week of ", ""));
+  const ticks = isOneYear ? short : rows.map(({ heading }) => formatHeading(heading, card.by).replace("Week of ", ""));
   const Chart = card.type === "bar" ? BarChart : LineChart;
   return (
     <>
@@ -106,11 +108,16 @@ function BarList(of: ComputedCard) {
       <dl className={style.bars}>
         {[...rows.entries()].map(([key, row]) => (
           <div key={key}>
-            <dt>{labelOf(row.heading, card.by)}</dt>
+            <dt>{formatHeading(row.heading, card.by)}</dt>
             <dd>
               {shown.map((at, series) => (
                 <div key={at}>
-                  <i style={{ ...colourOf(series), ...shareStyle((row.cells[at]?.value ?? 0) / (highest || 1)) }} />
+                  <i
+                    style={{
+                      ...seriesColourStyle(series),
+                      ...shareStyle((row.cells[at]?.value ?? 0) / (highest || 1)),
+                    }}
+                  />
                   <span>
                     <CellMetric of={of} row={row} at={at} withBase />
                   </span>
@@ -120,14 +127,14 @@ function BarList(of: ComputedCard) {
           </div>
         ))}
       </dl>
-      {card.split !== undefined && <Legend names={shown.map((at) => labelOf(result.columns[at], card.split))} />}
+      {card.split !== undefined && <Legend names={shown.map((at) => formatHeading(result.columns[at], card.split))} />}
       {(isCut || rows.length < all.length) && <TruncationNote />}
     </>
   );
 }
 
 /** A funnel's first two columns are the count and its share of the first step. The others describe the step. */
-function Funnel(of: ComputedCard) {
+function FunnelChart(of: ComputedCard) {
   const { rows, columns } = of.result;
   return (
     <ol className={style.funnel}>
@@ -136,21 +143,21 @@ function Funnel(of: ComputedCard) {
           <div className={style.step}>
             <span>{row.heading?.label}</span>
             <b>
-              <Value of={of} row={row} at={0} />
+              <LinkedValue of={of} row={row} at={0} />
             </b>
-            <MutedText>{format(row.cells[1]?.value ?? 0, CardUnit.SHARE, columns[1]?.format)}</MutedText>
+            <MutedText>{formatWithUnit(row.cells[1]?.value ?? 0, CardUnit.SHARE, columns[1]?.format)}</MutedText>
           </div>
           <div className={style.track}>
-            <i style={{ ...colourOf(0), ...shareStyle(row.cells[1]?.value ?? 0) }} />
+            <i style={{ ...seriesColourStyle(0), ...shareStyle(row.cells[1]?.value ?? 0) }} />
           </div>
           <p className={style.details}>
-            <Change of={of} row={row} at={0} />
+            <PeriodChange of={of} row={row} at={0} />
             {[...columns.entries()].map(
               ([at, { label }]) =>
                 at > 1 &&
                 row.cells[at]?.value !== undefined && (
                   <span key={at}>
-                    {label}: <Value of={of} row={row} at={at} />
+                    {label}: <LinkedValue of={of} row={row} at={at} />
                   </span>
                 ),
             )}
@@ -184,12 +191,12 @@ function SplitFunnel(of: ComputedCard) {
               {[...shown.entries()].map(([series, row]) => {
                 const share = (row.cells[at]?.value ?? 0) / (row.cells[0]?.value || 1);
                 return (
-                  <div key={series} role="group" aria-label={`${label}, ${labelOf(row.heading)}`}>
-                    <i style={{ ...colourOf(series), ...shareStyle(share) }} />
+                  <div key={series} role="group" aria-label={`${label}, ${formatHeading(row.heading)}`}>
+                    <i style={{ ...seriesColourStyle(series), ...shareStyle(share) }} />
                     <span>
-                      <Value of={of} row={row} at={at} />
-                      {at > 0 && <MutedText> ({format(share, CardUnit.SHARE, rate)})</MutedText>}
-                      <Change of={of} row={row} at={at} />
+                      <LinkedValue of={of} row={row} at={at} />
+                      {at > 0 && <MutedText> ({formatWithUnit(share, CardUnit.SHARE, rate)})</MutedText>}
+                      <PeriodChange of={of} row={row} at={at} />
                     </span>
                   </div>
                 );
@@ -198,14 +205,14 @@ function SplitFunnel(of: ComputedCard) {
           </div>
         ))}
       </dl>
-      <Legend names={shown.map(({ heading }) => labelOf(heading))} />
+      <Legend names={shown.map(({ heading }) => formatHeading(heading))} />
       {shown.length < groups.length && <TruncationNote />}
     </>
   );
 }
 
 /** The time to convert has a row for each range of times, which starts with its count and share. The total has the median too. */
-function Histogram(of: ComputedCard) {
+function TimeToConvertHistogram(of: ComputedCard) {
   const { columns } = of.result;
   const all = of.result.rows.find(({ heading }) => isTotal(heading));
   const rows = of.result.rows.filter(({ heading }) => !isTotal(heading));
@@ -218,13 +225,16 @@ function Histogram(of: ComputedCard) {
             <dt>{row.heading?.label}</dt>
             <dd>
               <div>
-                <i style={{ ...colourOf(0), ...shareStyle((row.cells[0]?.value ?? 0) / highest) }} />
+                <i style={{ ...seriesColourStyle(0), ...shareStyle((row.cells[0]?.value ?? 0) / highest) }} />
                 <span>
-                  <Value of={of} row={row} at={0} />
+                  <LinkedValue of={of} row={row} at={0} />
                   {Boolean(row.cells[1]?.value) && (
-                    <MutedText> ({format(row.cells[1]?.value ?? 0, CardUnit.SHARE, columns[1]?.format)})</MutedText>
+                    <MutedText>
+                      {" "}
+                      ({formatWithUnit(row.cells[1]?.value ?? 0, CardUnit.SHARE, columns[1]?.format)})
+                    </MutedText>
                   )}
-                  <Change of={of} row={row} at={0} />
+                  <PeriodChange of={of} row={row} at={0} />
                 </span>
               </div>
             </dd>
@@ -235,7 +245,7 @@ function Histogram(of: ComputedCard) {
         <p className={`${style.note} ${style.details}`}>
           {[0, 3].map((at) => (
             <span key={at}>
-              {columns[at]?.label}: <Value of={of} row={all} at={at} />
+              {columns[at]?.label}: <LinkedValue of={of} row={all} at={at} />
             </span>
           ))}
         </p>
@@ -254,8 +264,8 @@ function RetentionCurve(of: ComputedCard) {
     <LineChart
       label={`${metric}, as a curve`}
       places={columns.slice(1).map(({ label }) => label)}
-      series={[{ name: labelOf(row.heading), values: cells.map(({ value }) => value ?? null) }]}
-      words={(value) => format(value, CardUnit.SHARE, columns[1]?.format)}
+      series={[{ name: formatHeading(row.heading), values: cells.map(({ value }) => value ?? null) }]}
+      words={(value) => formatWithUnit(value, CardUnit.SHARE, columns[1]?.format)}
       tick={(value) => formatTick(value, CardUnit.SHARE)}
       partial={cells.map(({ incomplete }) => incomplete)}
       href={(_, at) => recordsRouteOf({ of, row, at: at + 1 })}
@@ -269,15 +279,15 @@ export const isDrawn = ({ type, by }: ComputedCard["card"]) =>
   (type === "funnel" && by === undefined) ||
   (type === "emails" && isTime(by));
 
-function Body({ asTable, ...of }: ComputedCard & { asTable?: boolean }) {
+function CardBody({ asTable, ...of }: ComputedCard & { asTable?: boolean }) {
   const { card, result } = of;
   const [first] = result.rows;
   if (card.type === "number" && first) {
     return (
       <div className={style.number}>
-        {first.cells[0]?.value === undefined ? <span>–</span> : <Value of={of} row={first} at={0} withBase />}
-        <Change of={of} row={first} at={0} />
-        {result.terms.length > 0 && <Terms of={of} row={first} at={0} />}
+        {first.cells[0]?.value === undefined ? <span>–</span> : <LinkedValue of={of} row={first} at={0} withBase />}
+        <PeriodChange of={of} row={first} at={0} />
+        {result.terms.length > 0 && <FormulaTerms of={of} row={first} at={0} />}
       </div>
     );
   }
@@ -302,8 +312,8 @@ function Body({ asTable, ...of }: ComputedCard & { asTable?: boolean }) {
       </>
     );
   }
-  if (card.type === "funnel") return card.split === undefined ? <Funnel {...of} /> : <SplitFunnel {...of} />;
-  if (card.type === "time_to_convert") return <Histogram {...of} />;
+  if (card.type === "funnel") return card.split === undefined ? <FunnelChart {...of} /> : <SplitFunnel {...of} />;
+  if (card.type === "time_to_convert") return <TimeToConvertHistogram {...of} />;
   if (!isTime(card.by)) return <BarList {...of} />;
   return (
     <>
@@ -328,7 +338,7 @@ export function CardView({ bare, ...props }: ComputedCard & { asTable?: boolean;
     hasSteps(card) || card.stages_of !== undefined || card.metric === "conversion" || card.metric === "drop_offs";
   return (
     <>
-      <Body {...props} />
+      <CardBody {...props} />
       <p className={style.note}>
         {!bare && (
           <span>
@@ -340,7 +350,7 @@ export function CardView({ bare, ...props }: ComputedCard & { asTable?: boolean;
             {notes.map((note) => (
               <span key={note}>{isProperty(note) ? `${note}.` : toSentence(note)}</span>
             ))}
-            {hasTerms && termLines}
+            {hasTerms && glossaryLines}
           </Explanation>
         )}
       </p>
@@ -359,7 +369,7 @@ export const ZoneNote = ({ result }: { result: RunDashboardResponse }) => (
 );
 
 /** Says what a result leaves out. */
-export const Omissions = ({ result: { missingShards, dropped } }: { result: RunDashboardResponse }) => (
+export const OmissionNotes = ({ result: { missingShards, dropped } }: { result: RunDashboardResponse }) => (
   <>
     {missingShards.length > 0 && (
       <Notice tone="warn">

@@ -1,14 +1,14 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { type Card, CardCellSchema, CardResultSchema, CardUnit } from "../../../api/analytics/dashboards";
-import { normaliseCard, missingChoices, stepOf } from "./cards";
-import { savedColumns } from "./cells";
+import { normaliseCard, missingChoices, toShortestStep } from "./cards";
+import { exportColumns } from "./cells";
 import { applyEdit } from "./edits";
-import { pairsOf, selectionsOf } from "./filters";
-import { formatChange, format } from "./formats";
+import { formatSelections, parseSelections } from "./filters";
+import { formatChange, formatWithUnit } from "./formats";
 import { renameTerm } from "./measure-fields";
-import { cardOf } from "./places";
-import { fieldName, typedProperty } from "./properties";
+import { routeToCard } from "./places";
+import { fieldName, parsePropertyInput } from "./properties";
 
 const revenue: Card = {
   title: "Revenue",
@@ -20,7 +20,7 @@ const revenue: Card = {
   period_of: "events",
 };
 
-test("a card keeps only what its type can use", () => {
+test("normalising a card drops the keys that its type does not use", () => {
   expect(normaliseCard({ ...revenue, type: "line" })).toEqual({
     ...revenue,
     type: "line",
@@ -47,7 +47,7 @@ test("a formula keeps its terms' variables, and a unit stays only where it fits"
   expect(Object.keys(normaliseCard({ ...card, type: "cohort" }))).toEqual(["title", "type", "by", "period_of"]);
 });
 
-test("conditions keep their variables, and an unfinished one holds the card back", () => {
+test("a card declares its conditions' variables, and is incomplete while a condition is unfinished", () => {
   const funnel: Card = { ...revenue, type: "funnel", steps: ["a", { is: "b", where: { "vars.total": { min: 0 } } }] };
   expect(normaliseCard(funnel).variables).toEqual({ total: "signal.data.total" });
   expect(normaliseCard(funnel, ["vars.plan"]).variables).toEqual(revenue.variables);
@@ -67,11 +67,11 @@ test("a variable that only a filter uses stays declared", () => {
 
 test("a start event without activities or conditions is left out", () => {
   expect(
-    normaliseCard({ title: "Retention", type: "cohort", start: stepOf({ is: [], where: {} }) }).start,
+    normaliseCard({ title: "Retention", type: "cohort", start: toShortestStep({ is: [], where: {} }) }).start,
   ).toBeUndefined();
 });
 
-test("typed values stay text in the file", () => {
+test("values entered by the user are saved as strings in the dashboard file", () => {
   const where = { "event.code": ["007", "NO", "1_000", "1e3", "true", "null", "1.10"] };
   const text = applyEdit("dashboard: sales\n", { add: { title: "Codes", type: "number", where } });
   for (const value of where["event.code"]) expect(text).toContain(`- "${value}"`);
@@ -79,17 +79,19 @@ test("typed values stay text in the file", () => {
 
 test("properties are named from catalogue paths and typed text", () => {
   expect(['["Due date"]', 'cart["Net total"].eur'].map(fieldName)).toEqual(["Due date", "cart.Net total.eur"]);
-  expect(["item.sku", "customer.plan"].map(typedProperty)).toEqual(["event.item.sku", "customer.plan"]);
+  expect(["item.sku", "customer.plan"].map(parsePropertyInput)).toEqual(["event.item.sku", "customer.plan"]);
 });
 
 test("a URL keeps the selected values of existing filters only", () => {
-  const selections = selectionsOf([{ title: "Plan", by: "vars.plan" }], ["Plan=a=b", "Plans=c", "Plan="]);
+  const selections = parseSelections([{ title: "Plan", by: "vars.plan" }], ["Plan=a=b", "Plans=c", "Plan="]);
   expect(selections).toEqual([{ title: "Plan", values: ["a=b", ""] }]);
-  expect(pairsOf(selections)).toEqual(["Plan=a=b", "Plan="]);
+  expect(formatSelections(selections)).toEqual(["Plan=a=b", "Plan="]);
 });
 
 test("a column has one format, and a download has its plain numbers", () => {
-  const written = [4_200_157.7, 10_800_000, -0.001].map((value) => format(value, CardUnit.NUMBER, { decimals: 2 }));
+  const written = [4_200_157.7, 10_800_000, -0.001].map((value) =>
+    formatWithUnit(value, CardUnit.NUMBER, { decimals: 2 }),
+  );
   expect(written).toEqual(["4,200,157.70", "10,800,000.00", "0.00"]);
   const euros = { decimals: 2, currency: "EUR" };
   const cell = { value: 5, previous: { value: 0, terms: [{ value: 0 }] }, terms: [{ value: 10 }] };
@@ -100,7 +102,7 @@ test("a column has one format, and a download has its plain numbers", () => {
     terms: [{ name: "a" }],
     comparison: { period: "2026-01-01" },
   });
-  expect(savedColumns(result, 0).map(([title, value]) => [title, ...result.rows.map(value)])).toEqual([
+  expect(exportColumns(result, 0).map(([title, value]) => [title, ...result.rows.map(value)])).toEqual([
     ["a / 2 (EUR)", 5],
     ["a / 2, previous (EUR)", 0],
     ["a / 2, change", undefined],
@@ -110,12 +112,12 @@ test("a column has one format, and a download has its plain numbers", () => {
 });
 
 test("the days of a custom range are left to the card's time zone", () => {
-  const { filter } = cardOf("A", { page: "paths", view: "figures", since: "2026-03-01", until: "2026-03-31" });
+  const { filter } = routeToCard("A", { page: "paths", view: "figures", since: "2026-03-01", until: "2026-03-31" });
   expect(filter).toEqual([{ begun: { from: "2026-03-01", to: "2026-04-01" } }]);
 });
 
 test("saved reports and funnels become cards", () => {
-  expect(cardOf("A", { page: "paths", view: "figures", stages: "loan", as: "drawing", figure: "ends" })).toEqual({
+  expect(routeToCard("A", { page: "paths", view: "figures", stages: "loan", as: "drawing", figure: "ends" })).toEqual({
     title: "A",
     type: "line",
     stages_of: "loan",
@@ -123,7 +125,7 @@ test("saved reports and funnels become cards", () => {
     by: "month",
     split: "activity",
   });
-  expect(cardOf("B", { page: "paths", view: "funnel", step: ["a", "b"], within: "1h" })).toEqual({
+  expect(routeToCard("B", { page: "paths", view: "funnel", step: ["a", "b"], within: "1h" })).toEqual({
     title: "B",
     type: "funnel",
     steps: ["a", "b"],
@@ -131,7 +133,7 @@ test("saved reports and funnels become cards", () => {
   });
 });
 
-test("an edit keeps the file's comments, and text stays text", () => {
+test("editing a dashboard preserves its comments and string values", () => {
   const text = applyEdit("# For the board\ndashboard: a\n", {
     add: { title: "No", type: "number", activities: ["404"] },
   });

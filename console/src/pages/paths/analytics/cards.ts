@@ -1,10 +1,18 @@
 // The choices that cards offer, and the rules that keep a card valid while it is edited.
 import { isUnfinished } from "../../../routing/conditions";
-import type { Card, CardType, Metric, Step, Term, Unit, PropertyConditions } from "../../../api/analytics/dashboards";
+import type {
+  Card,
+  CardType,
+  Metric,
+  EventStep,
+  MeasureTerm,
+  Unit,
+  PropertyConditions,
+} from "../../../api/analytics/dashboards";
 
-type Options<T extends string = string> = readonly (readonly [value: T, label: string])[];
+type LabelledOptions<T extends string = string> = readonly (readonly [value: T, label: string])[];
 
-export const cardTypes: Options<CardType> = [
+export const cardTypes: LabelledOptions<CardType> = [
   ["number", "Number"],
   ["bar", "Bar"],
   ["line", "Line"],
@@ -20,7 +28,7 @@ export const cardTypes: Options<CardType> = [
 export const pathNoun = ({ stages_of, paths }: Pick<Card, "stages_of" | "paths">) =>
   stages_of ? "Entries" : paths ? "Paths" : "Customers";
 
-export const metricsOf = (card: Pick<Card, "stages_of" | "paths">): Options<Metric> => [
+export const metricOptionsFor = (card: Pick<Card, "stages_of" | "paths">): LabelledOptions<Metric> => [
   ["paths", pathNoun(card)],
   ...(card.stages_of || card.paths ? ([["customers", "Customers"]] as const) : []),
   ["events", "Events"],
@@ -32,16 +40,16 @@ export const metricsOf = (card: Pick<Card, "stages_of" | "paths">): Options<Metr
   ["mean", "Mean of a property"],
 ];
 
-export const calendarUnits: Options = [
+export const calendarUnits: LabelledOptions = [
   ["day", "Day"],
   ["week", "Week"],
   ["month", "Month"],
   ["quarter", "Quarter"],
   ["year", "Year"],
 ];
-const timeUnits: Options = [...calendarUnits, ["weekday", "Day of the week"], ["hour", "Hour of the day"]];
+const timeUnits: LabelledOptions = [...calendarUnits, ["weekday", "Day of the week"], ["hour", "Hour of the day"]];
 
-export const axisGroups: readonly (readonly [group: string, axes: Options])[] = [
+export const axisGroups: readonly (readonly [group: string, axes: LabelledOptions])[] = [
   ["Event time", timeUnits],
   ["Start of the path", timeUnits.map(([unit, label]) => [`begun_${unit}`, `Start ${label.toLowerCase()}`])],
   [
@@ -61,7 +69,7 @@ export const axisGroups: readonly (readonly [group: string, axes: Options])[] = 
   ],
 ];
 
-export const attributionModels: Options = [
+export const attributionModels: LabelledOptions = [
   ["linear", "Linear: equal credit for every touch"],
   ["first_touch", "First touch"],
   ["last_touch", "Last touch"],
@@ -71,7 +79,7 @@ export const attributionModels: Options = [
   ["markov_order1", "Markov chain"],
 ];
 
-export const periods: Options = [
+export const periodOptions: LabelledOptions = [
   ["all", "All time"],
   ["today", "Today"],
   ["yesterday", "Yesterday"],
@@ -90,7 +98,7 @@ export const periods: Options = [
 ];
 
 export const isTime = (axis = "") => timeUnits.some(([unit]) => axis === unit || axis === `begun_${unit}`);
-export const variableOf = (axis = "") => (axis.startsWith("vars.") ? axis.slice(5) : undefined);
+export const axisVariable = (axis = "") => (axis.startsWith("vars.") ? axis.slice(5) : undefined);
 export const isProperty = (axis = "") => /^(event|customer|group|vars)\./.test(axis);
 /** A card's `variable` as a property. */
 export const measuredProperty = (variable: string | undefined) =>
@@ -110,26 +118,26 @@ export interface StepParts {
   where?: PropertyConditions;
 }
 
-export function stepPartsOf(step: Step = []): StepParts {
+export function stepPartsOf(step: EventStep = []): StepParts {
   if (typeof step === "string" || "length" in step) return { is: [step].flat() };
   return { is: [step.is ?? []].flat(), where: step.where };
 }
 
 /** The shortest way to write a step. It is an empty list if it matches every event. */
-export function stepOf({ is, where }: StepParts): Step {
+export function toShortestStep({ is, where }: StepParts): EventStep {
   const [first] = is;
   const names = first !== undefined && is.length === 1 ? first : is;
   return isSet(where) ? { ...(is.length > 0 && { is: names }), where } : names;
 }
 
 export const hasMetric = ({ type }: Card) => ["number", "bar", "line", "pivot"].includes(type);
-export const isMeasured = ({ metric }: Term) => metric === "sum" || metric === "mean";
+export const isMeasured = ({ metric }: MeasureTerm) => metric === "sum" || metric === "mean";
 
 /** What a card measures: the terms of its formula, or else its own metric. */
-const termsOf = (card: Partial<Card>): Term[] => (card.terms ? Object.values(card.terms) : [card]);
+const measuredTerms = (card: Partial<Card>): MeasureTerm[] => (card.terms ? Object.values(card.terms) : [card]);
 
 /** All conditions of a card, including those of its terms and steps. */
-const conditionsOf = (card: Partial<Card>) =>
+const collectConditions = (card: Partial<Card>) =>
   [
     card,
     ...Object.values(card.terms ?? {}),
@@ -137,28 +145,28 @@ const conditionsOf = (card: Partial<Card>) =>
   ].flatMap(({ where }) => Object.entries(where ?? {}));
 
 /** The properties and axes that a card measures, groups by or tests. */
-export const propertiesOf = (card: Partial<Card>) => [
-  ...termsOf(card).map(({ variable }) => measuredProperty(variable)),
-  ...conditionsOf(card).map(([property]) => property),
+export const referencedProperties = (card: Partial<Card>) => [
+  ...measuredTerms(card).map(({ variable }) => measuredProperty(variable)),
+  ...collectConditions(card).map(([property]) => property),
   card.by,
   card.split,
   card.channel,
 ];
 
-const isCount = ({ metric = "paths" }: Term) => ["paths", "customers", "events", "drop_offs"].includes(metric);
+const isCount = ({ metric = "paths" }: MeasureTerm) => ["paths", "customers", "events", "drop_offs"].includes(metric);
 
 /** The units that a card can have. Rates and times have their own. */
-export function unitsOf(card: Card): "any" | "suffix" | "none" {
+export function allowedUnits(card: Card): "any" | "suffix" | "none" {
   if (card.type === "attribution" || card.type === "emails") return card.variable ? "any" : "none";
   if (!hasMetric(card)) return "none";
   if (card.terms || isMeasured(card)) return "any";
   return isCount(card) ? "suffix" : "none";
 }
 
-function unitOf(card: Card): Unit | undefined {
+function effectiveUnit(card: Card): Unit | undefined {
   const { unit } = card;
   const isPlain = typeof unit === "object" && unit.currency === undefined;
-  return unitsOf(card) === "any" || (unitsOf(card) === "suffix" && isPlain) ? unit : undefined;
+  return allowedUnits(card) === "any" || (allowedUnits(card) === "suffix" && isPlain) ? unit : undefined;
 }
 
 /** Whether a card counts only the paths or customers that started in its period, unless it says otherwise. */
@@ -175,7 +183,7 @@ const withoutUnset = <T extends object>(keys: T) =>
   Object.fromEntries(Object.entries(keys).filter(([, value]) => isSet(value))) as T;
 
 /** The keys of a term that its metric uses. */
-export const measureOf = (term: Term): Term =>
+export const pickMetricKeys = (term: MeasureTerm): MeasureTerm =>
   withoutUnset({
     metric: term.metric,
     activities: term.activities,
@@ -183,7 +191,7 @@ export const measureOf = (term: Term): Term =>
   });
 
 /** The keys of a card's type, with defaults where they are required. */
-function ownKeys(card: Card): Partial<Card> {
+function pickTypeKeys(card: Card): Partial<Card> {
   const { metric, formula, terms, variable, window, steps, strict } = card;
   const period = calendarUnits.some(([unit]) => unit === card.by) ? card.by : undefined;
   const exists = (axis?: string) => (axis === "version" ? card.stages_of : axis !== "journey" && axis !== "message");
@@ -192,10 +200,13 @@ function ownKeys(card: Card): Partial<Card> {
     ? {
         formula,
         terms: Object.fromEntries(
-          Object.entries(terms).map(([name, term]) => [name, withoutUnset({ ...measureOf(term), where: term.where })]),
+          Object.entries(terms).map(([name, term]) => [
+            name,
+            withoutUnset({ ...pickMetricKeys(term), where: term.where }),
+          ]),
         ),
       }
-    : measureOf(card);
+    : pickMetricKeys(card);
   switch (card.type) {
     case "number":
       return measured;
@@ -242,14 +253,14 @@ export function normaliseCard(draft: Card, kept: readonly string[] = []): Card {
   const { title, type, wide, paths, stages_of, signals_of, messages, version, details, where } = draft;
   const { hide, filter, goals, period } = draft;
   const source = type === "emails" ? {} : { paths, stages_of, signals_of, messages, version, details };
-  const card: Card = { title, type, wide, ...source, ...ownKeys(draft), where };
-  const used = [...propertiesOf(card), ...kept];
+  const card: Card = { title, type, wide, ...source, ...pickTypeKeys(draft), where };
+  const used = [...referencedProperties(card), ...kept];
   // A filter names a variable without its prefix under `vars`, and with it under `where`.
   const isFiltered = (name: string) => JSON.stringify(filter ?? []).includes(JSON.stringify(name));
   const isUsed = (name: string) => used.includes(`vars.${name}`) || [name, `vars.${name}`].some(isFiltered);
   return withoutUnset({
     ...card,
-    unit: unitOf({ ...card, unit: draft.unit }),
+    unit: effectiveUnit({ ...card, unit: draft.unit }),
     ...(type !== "emails" && { goals, hide, filter }),
     variables: Object.fromEntries(Object.entries(draft.variables ?? {}).filter(([name]) => isUsed(name))),
     period,
@@ -261,10 +272,10 @@ export function normaliseCard(draft: Card, kept: readonly string[] = []): Card {
 /** The choices that a card still needs before it can be computed. */
 export const missingChoices = (card: Card): string[] => [
   ...(card.type === "funnel" && !card.steps?.length ? ["a step"] : []),
-  ...(termsOf(card).some((term) => isMeasured(term) && !term.variable) ? ["a property"] : []),
+  ...(measuredTerms(card).some((term) => isMeasured(term) && !term.variable) ? ["a property"] : []),
   ...(card.type === "time_to_convert" && (card.steps?.length ?? 0) < 2 ? ["two steps"] : []),
   ...(card.type === "emails" && card.variable && !card.activities ? ["a purchase"] : []),
-  ...(conditionsOf(card).some(([, wanted]) => isUnfinished(wanted)) ? ["a value for each condition"] : []),
+  ...(collectConditions(card).some(([, wanted]) => isUnfinished(wanted)) ? ["a value for each condition"] : []),
   ...(card.terms && !card.formula?.trim() ? ["a formula"] : []),
   ...(typeof card.unit === "object" && card.unit.suffix?.trim() === "" ? ["a suffix"] : []),
 ];

@@ -12,11 +12,11 @@ import {
 } from "../../../api/analytics/dashboards";
 import { type Column, MutedText, Table } from "../../../components";
 import { pluralise, formatNumber } from "../../../format/numbers";
-import { hourLabel, periodName, localiseDates } from "../../../format/times";
+import { hourLabel, formatReportPeriod, localiseDates } from "../../../format/times";
 import style from "./analytics.module.css";
 import { hasMetric } from "./cards";
 import { formatChange, formatCardValue } from "./formats";
-import { recordsBehind } from "./places";
+import { recordsRouteForNumber } from "./places";
 
 export interface ComputedCard {
   card: Card;
@@ -28,16 +28,16 @@ export interface ComputedCard {
 }
 
 /** A heading in the user's date and time formats. */
-export function labelOf(heading: CardHeading | undefined, axis = "", isTick = false): string {
+export function formatHeading(heading: CardHeading | undefined, axis = "", isTick = false): string {
   const label = heading?.label ?? "";
-  if (heading?.kind === CardHeadingKind.TIME) return periodName(label, isTick);
+  if (heading?.kind === CardHeadingKind.TIME) return formatReportPeriod(label, isTick);
   return /^(begun_)?hour$/.test(axis) && !isTotal(heading) ? hourLabel(label.slice(0, 2)) : label;
 }
 
 export const isTotal = (heading: CardHeading | undefined) => heading?.kind === CardHeadingKind.TOTAL;
 
 /** One of the numbers of a cell: its own or that of a term, in the current or the earlier period. */
-export interface NumberProps {
+export interface CellNumberProps {
   of: ComputedCard;
   row: CardRow;
   /** The index of the column. */
@@ -46,20 +46,20 @@ export interface NumberProps {
   term?: number;
 }
 
-export function cellOf({ row, at, isEarlier, term }: NumberProps): CardCell | undefined {
+export function selectCell({ row, at, isEarlier, term }: CellNumberProps): CardCell | undefined {
   const cell = isEarlier ? row.cells[at]?.previous : row.cells[at];
   return term === undefined ? cell : cell?.terms[term];
 }
 
 /** Where the records of a number are listed. */
-export function recordsRouteOf(number: NumberProps, records = cellOf(number)?.records): Route | undefined {
+export function recordsRouteOf(number: CellNumberProps, records = selectCell(number)?.records): Route | undefined {
   const { of, row, at, isEarlier } = number;
   const { card, result } = of;
   const term = result.terms[number.term ?? -1];
   const headings = [row.heading, card.type === "number" ? undefined : result.columns[at]];
   const parts = headings.flatMap((heading) => {
     if (!heading || isTotal(heading)) return [];
-    return [isEarlier && heading.previousLabel ? periodName(heading.previousLabel) : labelOf(heading)];
+    return [isEarlier && heading.previousLabel ? formatReportPeriod(heading.previousLabel) : formatHeading(heading)];
   });
   const scope = localiseDates((isEarlier && result.comparison?.period) || result.scope);
   const chosen = (of.filters ?? [])
@@ -68,7 +68,7 @@ export function recordsRouteOf(number: NumberProps, records = cellOf(number)?.re
   const label = [card.title, ...new Set(parts), ...(term ? [term.name] : []), scope, ...chosen].join(" · ");
   const shared = isEarlier ? (term?.previousConfig ?? result.comparison?.config) : (term ?? result).config;
   const config = records?.config || shared;
-  return records && config !== undefined ? recordsBehind(card, config, records, label, of.audience) : undefined;
+  return records && config !== undefined ? recordsRouteForNumber(card, config, records, label, of.audience) : undefined;
 }
 
 const OptionalLink = ({ to, title, children }: { to: Route | undefined; title: string; children: ReactNode }) =>
@@ -81,8 +81,8 @@ const OptionalLink = ({ to, title, children }: { to: Route | undefined; title: s
   );
 
 /** A number, linked to its records. With `withBase`, a share is followed by the numbers that it comes from. */
-export function Value({ withBase, ...props }: NumberProps & { withBase?: boolean }) {
-  const cell = cellOf(props);
+export function LinkedValue({ withBase, ...props }: CellNumberProps & { withBase?: boolean }) {
+  const cell = selectCell(props);
   if (cell?.value === undefined) return null;
   const { records, base } = cell;
   const { terms, columns } = props.of.result;
@@ -110,27 +110,27 @@ export function Value({ withBase, ...props }: NumberProps & { withBase?: boolean
 }
 
 /** The change since the earlier period, and the value then. Whether more is better depends on the card, so it has no colour. */
-export function Change(props: NumberProps) {
-  const cell = cellOf(props);
+export function PeriodChange(props: CellNumberProps) {
+  const cell = selectCell(props);
   if (cell?.previous?.value === undefined) return null;
   const change = formatChange(cell, props.of.result.columns[props.at]?.format);
   return (
     <small className={style.change}>
-      {change === undefined ? "was" : `${change} from`} <Value {...props} isEarlier />
+      {change === undefined ? "was" : `${change} from`} <LinkedValue {...props} isEarlier />
     </small>
   );
 }
 
 /** The numbers that a formula's value comes from. The value has no records of its own, but each of these has. */
-export const Terms = (props: NumberProps) => (
+export const FormulaTerms = (props: CellNumberProps) => (
   <ul className={style.terms}>
     {[...props.of.result.terms.entries()].map(([term, { name, metric }]) => (
       <li key={name}>
         <span title={metric}>{name}</span>:{" "}
-        {cellOf({ ...props, term })?.value === undefined ? "–" : <Value {...props} term={term} />}
-        {cellOf({ ...props, term, isEarlier: true })?.value !== undefined && (
+        {selectCell({ ...props, term })?.value === undefined ? "–" : <LinkedValue {...props} term={term} />}
+        {selectCell({ ...props, term, isEarlier: true })?.value !== undefined && (
           <>
-            , was <Value {...props} term={term} isEarlier />
+            , was <LinkedValue {...props} term={term} isEarlier />
           </>
         )}
       </li>
@@ -139,26 +139,26 @@ export const Terms = (props: NumberProps) => (
 );
 
 /** A cell's value and change. A formula's value unfolds to show its terms. */
-export function CellMetric({ withBase, ...props }: NumberProps & { withBase?: boolean }) {
-  const cell = cellOf(props);
+export function CellMetric({ withBase, ...props }: CellNumberProps & { withBase?: boolean }) {
+  const cell = selectCell(props);
   const hasTerms = [cell, cell?.previous].some((one) => one?.terms.some(({ records }) => records));
   const shown = (
     <>
-      {hasTerms && cell?.value === undefined ? "–" : <Value {...props} withBase={withBase} />}
-      <Change {...props} />
+      {hasTerms && cell?.value === undefined ? "–" : <LinkedValue {...props} withBase={withBase} />}
+      <PeriodChange {...props} />
     </>
   );
   if (!hasTerms) return shown;
   return (
     <details className={style.unfolds}>
       <summary title="Show the terms of the formula">{shown}</summary>
-      <Terms {...props} />
+      <FormulaTerms {...props} />
     </details>
   );
 }
 
 /** A column's fields in a downloaded file: plain numbers, with their unit in the heading. */
-export function savedColumns({ columns, terms, comparison }: CardResult, at: number) {
+export function exportColumns({ columns, terms, comparison }: CardResult, at: number) {
   const { label = "", format: { currency = "", suffix = "" } = {} } = columns[at] ?? {};
   const unit = currency || suffix;
   const withUnit = (title: string) => (unit ? `${title} (${unit})` : title);
@@ -182,7 +182,7 @@ export const shareStyle = (share: number) => ({ "--share": Math.max(0, share) })
 export function CardTable(of: ComputedCard) {
   const { card, result } = of;
   const mark = (heading: CardHeading | undefined, axis?: string) =>
-    `${labelOf(heading, axis)}${heading?.incomplete ? "*" : ""}`;
+    `${formatHeading(heading, axis)}${heading?.incomplete ? "*" : ""}`;
   const isShaded = (row: CardRow, at: number) =>
     card.type === "cohort" ? at > 0 : hasMetric(card) && !isTotal(row.heading) && !isTotal(result.columns[at]);
   const valueOf = (cell: CardCell | undefined) => cell?.value ?? 0;
@@ -214,7 +214,7 @@ export function CardTable(of: ComputedCard) {
           <CellMetric of={of} row={row} at={at} withBase={hasMetric(card)} />
         </span>
       ),
-      saved: savedColumns(result, at),
+      saved: exportColumns(result, at),
     })),
   ];
   // An activity at which every path ends has no time until the next one.

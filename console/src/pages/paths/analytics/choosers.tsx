@@ -2,7 +2,7 @@
 import { type ReactNode, useState } from "react";
 import { Button, Picker, type PickerOption, SelectField, TextField } from "../../../components";
 import style from "./analytics.module.css";
-import { propertyLabel, typedProperty } from "./properties";
+import { propertyLabel, parsePropertyInput } from "./properties";
 
 export interface SelectProps {
   label: string;
@@ -48,7 +48,7 @@ export function Select({ label, hint, none, value = "", set, options, inToolbar 
   );
 }
 
-interface TypedProps {
+interface CustomValueFieldProps {
   label: string;
   hint?: string;
   /** Gets the text, which is empty if the user gave up. */
@@ -56,7 +56,7 @@ interface TypedProps {
 }
 
 /** A field for text that a list doesn't offer. */
-export function CustomValueField({ done, ...field }: TypedProps) {
+export function CustomValueField({ done, ...field }: CustomValueFieldProps) {
   const [text, setText] = useState("");
   return (
     <div className={style.typed}>
@@ -83,14 +83,14 @@ export function CustomValueField({ done, ...field }: TypedProps) {
 
 const CUSTOM_VALUE_OPTION = "\ntype";
 
-interface OpenSelectProps extends SelectProps {
+interface SelectWithCustomValueProps extends SelectProps {
   /** The option that opens the text field. */
   prompt: string;
-  typed: TypedProps;
+  typed: CustomValueFieldProps;
 }
 
 /** A select whose last option lets the user type something else. */
-export function OpenSelect({ prompt, typed, set, options, ...select }: OpenSelectProps) {
+export function SelectWithCustomValue({ prompt, typed, set, options, ...select }: SelectWithCustomValueProps) {
   const [isTyping, setTyping] = useState(false);
   const done = (text: string) => {
     setTyping(false);
@@ -106,14 +106,14 @@ export function PropertySelect({ options, ...select }: SelectProps) {
   const { label, value, set } = select;
   const isListed = value === undefined || options.some((option) => option.value === value);
   return (
-    <OpenSelect
+    <SelectWithCustomValue
       {...select}
       options={isListed ? options : [...options, { value, label: propertyLabel(value) }]}
       prompt="Type a name…"
       typed={{
         label: `${label}: name`,
         hint: "Such as event.item.sku or customer.plan.",
-        done: (text) => set(typedProperty(text)),
+        done: (text) => set(parsePropertyInput(text)),
       }}
     />
   );

@@ -1,7 +1,13 @@
 // A dashboard, with its period, its cards and the controls that edit it.
 import { useEffect, useState } from "react";
 import { navigate, type WorkspaceRoute } from "../../../routing";
-import { type Card, type Dashboard, definitionOf, MAX_CARDS, useDashboards } from "../../../api/analytics/dashboards";
+import {
+  type Card,
+  type Dashboard,
+  parseDashboardDefinition,
+  MAX_CARDS,
+  useDashboards,
+} from "../../../api/analytics/dashboards";
 import {
   Button,
   ConfirmDialog,
@@ -17,13 +23,13 @@ import {
 import style from "./analytics.module.css";
 import { sourceKeysOf } from "./cards";
 import { CardEditor } from "./editor";
-import { type Edit, saveEdit } from "./edits";
+import { type DashboardEdit, saveEdit } from "./edits";
 import { EmailDialog } from "./email";
-import { pairsOf, selectionsOf } from "./filters";
+import { formatSelections, parseSelections } from "./filters";
 import { CardGrid } from "./grid";
 import { PeriodFields, ZoneField } from "./period";
-import { DeleteDashboard, NewDashboard, Settings } from "./settings";
-import { Tabs, useSavedReports } from "./tabs";
+import { DeleteDashboardDialog, NewDashboardButtons, DashboardSettingsDialog } from "./settings";
+import { AnalyticsTabs, useSavedReports } from "./tabs";
 
 type AnalyticsRoute = Extract<WorkspaceRoute, { page: "analytics" }>;
 
@@ -43,9 +49,9 @@ function DashboardView({
   all: readonly Dashboard[];
 }) {
   const { workspace } = place;
-  const { cards, ...defaults } = definitionOf(dashboard);
+  const { cards, ...defaults } = parseDashboardDefinition(dashboard);
   const { filters } = defaults;
-  const selections = selectionsOf(filters ?? [], place.filter);
+  const selections = parseSelections(filters ?? [], place.filter);
   const [open, setOpen] = useState<OpenDialog>();
   const [isEditing, setEditing] = useState(false);
   const [warning, setWarning] = useState("");
@@ -55,9 +61,9 @@ function DashboardView({
   const common = { workspace, dashboard, close };
 
   // If this card is unchanged, save on top of the latest revision, so that edits to other cards cause no conflict.
-  const saveCard = ({ card, at, from }: Extract<OpenDialog, { at: number }>, edit: Edit) =>
+  const saveCard = ({ card, at, from }: Extract<OpenDialog, { at: number }>, edit: DashboardEdit) =>
     saveEdit(workspace, JSON.stringify(cards[at]) === JSON.stringify(card) ? dashboard : from, edit);
-  const { run, error } = useWrite((edit: Edit) => saveEdit(workspace, dashboard, edit));
+  const { run, error } = useWrite((edit: DashboardEdit) => saveEdit(workspace, dashboard, edit));
   const move = (at: number, to: number) => run({ move: at, to });
   const addCard = (
     <Button
@@ -148,7 +154,7 @@ function DashboardView({
           exclude={defaults.exclude}
           filters={filters}
           selections={selections}
-          select={(next) => show({ filter: pairsOf(next) })}
+          select={(next) => show({ filter: formatSelections(next) })}
           tools={isEditing ? tools : undefined}
         />
       )}
@@ -180,13 +186,15 @@ function DashboardView({
         </ConfirmDialog>
       )}
       {open?.dialog === "email" && <EmailDialog {...common} {...when} filters={selections} warn={setWarning} />}
-      {open?.dialog === "settings" && <Settings {...common} all={all} remove={() => setOpen({ dialog: "delete" })} />}
-      {open?.dialog === "delete" && <DeleteDashboard {...common} />}
+      {open?.dialog === "settings" && (
+        <DashboardSettingsDialog {...common} all={all} remove={() => setOpen({ dialog: "delete" })} />
+      )}
+      {open?.dialog === "delete" && <DeleteDashboardDialog {...common} />}
     </>
   );
 }
 
-export default function Analytics({ place }: { place: AnalyticsRoute }) {
+export default function AnalyticsPage({ place }: { place: AnalyticsRoute }) {
   const { workspace, name } = place;
   const read = useDashboards(workspace);
   const all = read.data?.dashboards ?? [];
@@ -196,8 +204,12 @@ export default function Analytics({ place }: { place: AnalyticsRoute }) {
     if (hasOnlySaved && name === undefined) navigate({ page: "dashboard" }, true);
   }, [hasOnlySaved, name]);
   return (
-    <Page title="Analytics" named={dashboard?.title ?? "Analytics"} actions={<NewDashboard workspace={workspace} />}>
-      <Tabs place={place} current={dashboard?.name} />
+    <Page
+      title="Analytics"
+      named={dashboard?.title ?? "Analytics"}
+      actions={<NewDashboardButtons workspace={workspace} />}
+    >
+      <AnalyticsTabs place={place} current={dashboard?.name} />
       <ReadResult read={read} lines={8}>
         {() =>
           dashboard ? (

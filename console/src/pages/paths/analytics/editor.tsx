@@ -4,7 +4,7 @@ import { Journeys, useRead } from "../../../api";
 import {
   type Card,
   type ComparisonPeriod,
-  type Term,
+  type MeasureTerm,
   useCards,
   type PropertyConditions,
 } from "../../../api/analytics/dashboards";
@@ -24,8 +24,16 @@ import { journeyTitle } from "../../../format/states";
 import { ConditionDescription } from "../conditions";
 import style from "./analytics.module.css";
 import { CardView } from "./card-view";
-import { countsStarts, normaliseCard, hasSteps, missingChoices, cardTypes, propertiesOf, variableOf } from "./cards";
-import { Activities, AddActivity, type FormProps, optionsOf, useSourceVocabulary } from "./fields";
+import {
+  countsStarts,
+  normaliseCard,
+  hasSteps,
+  missingChoices,
+  cardTypes,
+  referencedProperties,
+  axisVariable,
+} from "./cards";
+import { ActivitiesField, AddActivitySelect, type FormProps, toOptions, useSourceVocabulary } from "./fields";
 import { CompareField, PeriodFields } from "./period";
 import { withRequiredVariables } from "./properties";
 import { TypeFields } from "./type-fields";
@@ -34,9 +42,9 @@ import { WhereFields } from "./where-fields";
 const sourceKeys = ["paths", "stages_of", "signals_of"] as const;
 
 /** The part of a formula's term that stays valid when the data source changes. */
-const portableTerm = ({ metric }: Term): Term => ({ metric });
+const portableTerm = ({ metric }: MeasureTerm): MeasureTerm => ({ metric });
 
-function Source({ workspace, card, set }: { workspace: string; card: Card; set: (card: Card) => void }) {
+function SourceField({ workspace, card, set }: { workspace: string; card: Card; set: (card: Card) => void }) {
   const definitions = usePathDefinitions(workspace).data?.definitions ?? [];
   const journeys = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys ?? [];
   const groups = [
@@ -52,7 +60,7 @@ function Source({ workspace, card, set }: { workspace: string; card: Card; set: 
     const { title, type, wide, period, period_of, compare, formula, unit } = card;
     const terms =
       card.terms && Object.fromEntries(Object.entries(card.terms).map(([term, one]) => [term, portableTerm(one)]));
-    const [by, split] = [card.by, card.split].map((axis) => (variableOf(axis) === undefined ? axis : undefined));
+    const [by, split] = [card.by, card.split].map((axis) => (axisVariable(axis) === undefined ? axis : undefined));
     const kept = { title, type, wide, period, period_of, compare, formula, terms, unit, by, split };
     set({ ...kept, ...portableTerm(card), ...(chosen && { [chosen]: name ?? true }) });
   };
@@ -63,14 +71,14 @@ function Source({ workspace, card, set }: { workspace: string; card: Card; set: 
       {!isListed && <option value={value}>{card[key]}</option>}
       {groups.map(([group, options]) => (
         <optgroup key={group} label={group}>
-          {optionsOf(options)}
+          {toOptions(options)}
         </optgroup>
       ))}
     </SelectField>
   );
 }
 
-function Filters({ card, known, change }: FormProps) {
+function CardFilters({ card, known, change }: FormProps) {
   const { filter = [] } = card;
   const add = (condition: object) => change({ filter: [...filter, condition] });
   return (
@@ -85,8 +93,13 @@ function Filters({ card, known, change }: FormProps) {
         </div>
       )}
       <div className={style.fields}>
-        <AddActivity label="Only paths with" prompt="Choose an activity…" known={known} add={(has) => add({ has })} />
-        <AddActivity
+        <AddActivitySelect
+          label="Only paths with"
+          prompt="Choose an activity…"
+          known={known}
+          add={(has) => add({ has })}
+        />
+        <AddActivitySelect
           label="Only paths without"
           prompt="Choose an activity…"
           known={known}
@@ -106,7 +119,7 @@ const whereHints: Partial<Record<Card["type"], string>> = {
   emails: "Applies to the emails, or to purchases for fields that emails lack.",
 };
 
-interface EditorProps {
+interface CardEditorProps {
   workspace: string;
   initial: Card;
   isNew: boolean;
@@ -131,12 +144,16 @@ export function CardEditor({
   filtered,
   save,
   close,
-}: EditorProps) {
+}: CardEditorProps) {
   const [draft, setDraft] = useState(initial);
   const card = normaliseCard(draft, filtered);
   const known = useSourceVocabulary(workspace, card);
   const change = (next: Partial<Card>) =>
-    setDraft({ ...card, variables: withRequiredVariables(card, propertiesOf(next), known.properties), ...next });
+    setDraft({
+      ...card,
+      variables: withRequiredVariables(card, referencedProperties(next), known.properties),
+      ...next,
+    });
   const needs = missingChoices(card);
   const preview = useCards(
     { workspace, cards: [{ ...card, title: "Preview", wide: undefined }], period, timeZone, compare, exclude },
@@ -164,7 +181,7 @@ export function CardEditor({
           value={card.title}
           onChange={({ target }) => change({ title: target.value })}
         />
-        {card.type !== "emails" && <Source workspace={workspace} card={card} set={setDraft} />}
+        {card.type !== "emails" && <SourceField workspace={workspace} card={card} set={setDraft} />}
         {card.type !== "cohort" && (
           <CompareField ofCard value={card.compare} set={(next) => change({ compare: next })} />
         )}
@@ -197,10 +214,10 @@ export function CardEditor({
       )}
       <details className={style.more} open={initial.filter !== undefined || undefined}>
         <summary>Filters and more options</summary>
-        {card.type !== "emails" && <Filters {...form} />}
+        {card.type !== "emails" && <CardFilters {...form} />}
         <div className={style.fields}>
           {card.type !== "emails" && (
-            <Activities
+            <ActivitiesField
               label="Ignore"
               none="Nothing"
               known={known}

@@ -3,9 +3,9 @@ import { isSeq, parseDocument } from "yaml";
 import { callWrite } from "../../../api/core/client";
 import { type Card, type Dashboard, Dashboards, refreshDashboards } from "../../../api/analytics/dashboards";
 import { OperationError, localRefusal } from "../../../format/api-error";
-import { myName } from "../../../format/me";
+import { currentUserName } from "../../../format/me";
 
-export type Edit =
+export type DashboardEdit =
   /** Sets top-level keys, and removes those that are `undefined`. */
   | { set: Record<string, unknown> }
   | { add: Card }
@@ -13,7 +13,7 @@ export type Edit =
   | { remove: number }
   | { move: number; to: number };
 
-export function applyEdit(text: string, edit: Edit): string {
+export function applyEdit(text: string, edit: DashboardEdit): string {
   // With YAML 1.1's rules too, words such as "No" are quoted.
   const document = parseDocument(text, { compat: "yaml-1.1" });
   if ("set" in edit) {
@@ -39,9 +39,9 @@ export function applyEdit(text: string, edit: Edit): string {
 export async function saveEdit(
   workspace: string,
   { text, revision }: Pick<Dashboard, "text" | "revision">,
-  edit: Edit,
+  edit: DashboardEdit,
 ) {
-  const request = { workspace, text: applyEdit(text, edit), expectedRevision: revision, actor: myName() };
+  const request = { workspace, text: applyEdit(text, edit), expectedRevision: revision, actor: currentUserName() };
   const { saved } = await callWrite(Dashboards.method.put, request);
   await refreshDashboards();
   if (!saved) {

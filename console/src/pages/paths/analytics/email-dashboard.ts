@@ -1,5 +1,5 @@
 // The ready-made dashboard on email performance.
-import type { Card, Definition } from "../../../api/analytics/dashboards";
+import type { Card, DashboardDefinition } from "../../../api/analytics/dashboards";
 
 /** Counts the emails that were sent in the period, or those of them that have this field set. */
 const sentEmailsTerm = (title: string, field?: string): Card => ({
@@ -12,7 +12,7 @@ const sentEmailsTerm = (title: string, field?: string): Card => ({
   ...(field && { where: { [`event.${field}`]: 1 } }),
 });
 
-export const emailDashboard: Definition = {
+export const emailDashboard: DashboardDefinition = {
   period: "90d",
   filters: [{ title: "Journey", by: "event.journey" }],
   cards: [

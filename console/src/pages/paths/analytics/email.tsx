@@ -7,7 +7,7 @@ import {
   Dashboards,
   type DashboardSchedule,
   refreshDashboards,
-  type Selection,
+  type FilterSelection,
 } from "../../../api/analytics/dashboards";
 import {
   Button,
@@ -22,10 +22,10 @@ import {
 } from "../../../components";
 import { bindInput } from "../../../components/submit";
 import { OperationError, localRefusal } from "../../../format/api-error";
-import { myName } from "../../../format/me";
+import { currentUserName } from "../../../format/me";
 import { formatDateTime } from "../../../format/times";
 import style from "./analytics.module.css";
-import { optionsOf } from "./fields";
+import { toOptions } from "./fields";
 import { ZoneField } from "./period";
 
 const frequencies = [
@@ -61,13 +61,13 @@ function CurrentSchedule({ schedule, stop }: { schedule: DashboardSchedule; stop
   );
 }
 
-interface EmailProps {
+interface EmailDialogProps {
   workspace: string;
   dashboard: Dashboard;
   /** The period, time zone and filters on the screen, which an email sent now uses too. */
   period: string | undefined;
   timeZone: string | undefined;
-  filters: Selection[];
+  filters: FilterSelection[];
   /** Shows a warning after the dialog has closed. */
   warn: (text: string) => void;
   close: () => void;
@@ -81,7 +81,7 @@ export function EmailDialog({
   filters,
   warn,
   close,
-}: EmailProps) {
+}: EmailDialogProps) {
   const [recipients, setRecipients] = useState(schedule?.to.join(", ") ?? "");
   const [every, setEvery] = useState((schedule?.every ?? "now") as Frequency);
   const [day, setDay] = useState(String(schedule?.day ?? 1));
@@ -107,7 +107,7 @@ export function EmailDialog({
       workspace,
       name,
       schedule: next,
-      actor: myName(),
+      actor: currentUserName(),
     });
     warn(warning);
     await refreshDashboards();
@@ -143,7 +143,7 @@ export function EmailDialog({
         <div className={style.fields}>
           {every !== "day" && (
             <SelectField label="Day" {...bindInput(day, setDay)}>
-              {optionsOf((every === "week" ? weekdays : monthDays).map((label, index) => [`${index + 1}`, label]))}
+              {toOptions((every === "week" ? weekdays : monthDays).map((label, index) => [`${index + 1}`, label]))}
             </SelectField>
           )}
           <TextField label="Time" type="time" required {...bindInput(at, setAt)} />

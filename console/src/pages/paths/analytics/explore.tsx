@@ -5,14 +5,14 @@ import shared from "../paths.module.css";
 import type { ViewProps } from "../view";
 import style from "./analytics.module.css";
 
-import { isMeasured, metricsOf } from "./cards";
+import { isMeasured, metricOptionsFor } from "./cards";
 import { PropertySelect, Select } from "./choosers";
 import { AmountField, axisOptions } from "./fields";
 import { AddButton, PlaceCard } from "./place-card";
-import { axesOf, cardOf, figureMetrics } from "./places";
+import { exploreAxes, routeToCard, cardMetricsByPathMetric } from "./places";
 import { undeclaredProperties, useProperties } from "./properties";
 
-const questions: readonly (readonly [label: string, asks: Pick<PathsRoute, "rows" | "columns" | "figure">])[] = [
+const presetQuestions: readonly (readonly [label: string, asks: Pick<PathsRoute, "rows" | "columns" | "figure">])[] = [
   ["Activity by month", { rows: "activity", columns: "month", figure: "customers" }],
   ["Step duration by month", { rows: "activity", columns: "month", figure: "wait" }],
   ["Conversion by start week", { rows: "begun_week", columns: "none", figure: "goal" }],
@@ -23,11 +23,11 @@ const questions: readonly (readonly [label: string, asks: Pick<PathsRoute, "rows
 export function ExploreView({ place, ranked, names, change }: ViewProps) {
   const { workspace, figure = "customers", count = [] } = place;
   const counted = count.map(names.title).join(", ") || "All activities";
-  const { rows, columns, canDraw } = axesOf(place);
-  const card = cardOf("Explore", place);
+  const { rows, columns, canDraw } = exploreAxes(place);
+  const card = routeToCard("Explore", place);
   const known = { workspace, properties: undeclaredProperties(useProperties(workspace, [card])) };
   const axes = axisOptions(known.properties, (axis) => axis !== "version" || place.stages !== undefined);
-  const labels = new Map(metricsOf(card));
+  const labels = new Map(metricOptionsFor(card));
   const toggle = (name: string) => {
     const next = count.includes(name) ? count.filter((other) => other !== name) : [...count, name];
     change({ count: next.length > 0 ? next : undefined });
@@ -35,7 +35,7 @@ export function ExploreView({ place, ranked, names, change }: ViewProps) {
   return (
     <>
       <div className={shared.buttons}>
-        {questions.map(([label, asks]) => (
+        {presetQuestions.map(([label, asks]) => (
           <Button key={label} small onClick={() => change(asks, false)}>
             {label}
           </Button>
@@ -48,7 +48,7 @@ export function ExploreView({ place, ranked, names, change }: ViewProps) {
             label="Metric"
             value={figure}
             set={(to) => change({ figure: pathMetrics.find((one) => one === to) })}
-            options={pathMetrics.map((one) => ({ value: one, label: labels.get(figureMetrics[one]) ?? one }))}
+            options={pathMetrics.map((one) => ({ value: one, label: labels.get(cardMetricsByPathMetric[one]) ?? one }))}
           />
           {isMeasured(card) && (
             <AmountField

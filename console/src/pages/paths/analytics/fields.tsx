@@ -6,17 +6,17 @@ import { Chip, type PickerOption, SelectField } from "../../../components";
 import type { ActivityNames } from "../names";
 import { useNames } from "../use-names";
 import style from "./analytics.module.css";
-import { axisGroups, measuredProperty, variableOf } from "./cards";
+import { axisGroups, measuredProperty, axisVariable } from "./cards";
 import { PropertySelect, type SelectProps } from "./choosers";
-import { sourceOf } from "./places";
-import { type Property, useProperties } from "./properties";
+import { cardSourceParams } from "./places";
+import { type PropertyOption, useProperties } from "./properties";
 
 /** What a card's data source offers. */
 export interface SourceVocabulary {
   workspace: string;
   activities: readonly string[];
   names: ActivityNames;
-  properties: readonly Property[];
+  properties: readonly PropertyOption[];
 }
 
 export interface FormProps {
@@ -26,52 +26,52 @@ export interface FormProps {
 }
 
 export function useSourceVocabulary(workspace: string, card: Card): SourceVocabulary {
-  const place = { page: "paths", workspace, ...sourceOf(card) } as const;
+  const place = { page: "paths", workspace, ...cardSourceParams(card) } as const;
   const counts = usePathReports(place, ["activities"], {}, { every: false }).data?.reports.activities ?? {};
   const activities = Object.keys(counts).toSorted((a, b) => (counts[b]?.cases ?? 0) - (counts[a]?.cases ?? 0));
   return { workspace, activities, names: useNames(place, activities), properties: useProperties(workspace, [card]) };
 }
 
-export const optionsOf = (options: readonly (readonly [value: string, label: string])[]) =>
+export const toOptions = (options: readonly (readonly [value: string, label: string])[]) =>
   options.map(([value, label]) => (
     <option key={value} value={value}>
       {label}
     </option>
   ));
 
-interface PickProps {
+interface ActivityPickerProps {
   label: string;
   hint?: ReactNode;
   known: SourceVocabulary;
 }
 
 /** A select that hands over an activity and then resets itself. */
-export function AddActivity({
+export function AddActivitySelect({
   known,
   prompt,
   add,
   ...field
-}: PickProps & { prompt: string; add: (name: string) => void }) {
+}: ActivityPickerProps & { prompt: string; add: (name: string) => void }) {
   return (
     <SelectField {...field} value="" onChange={({ target }) => target.value !== "" && add(target.value)}>
       <option value="">{prompt}</option>
-      {optionsOf(known.activities.map((name) => [name, known.names.title(name)]))}
+      {toOptions(known.activities.map((name) => [name, known.names.title(name)]))}
     </SelectField>
   );
 }
 
-interface ActivitiesProps extends PickProps {
+interface ActivitiesFieldProps extends ActivityPickerProps {
   /** The label shown when nothing is selected. */
   none: string;
   value: readonly string[] | undefined;
   set: (names: string[]) => void;
 }
 
-export function Activities({ none, value = [], set, ...field }: ActivitiesProps) {
+export function ActivitiesField({ none, value = [], set, ...field }: ActivitiesFieldProps) {
   const { title } = field.known.names;
   return (
     <div className={style.picked}>
-      <AddActivity
+      <AddActivitySelect
         {...field}
         prompt={value.length === 0 ? none : "Add another…"}
         add={(name) => set([...new Set([...value, name])])}
@@ -91,28 +91,28 @@ export function Activities({ none, value = [], set, ...field }: ActivitiesProps)
   );
 }
 
-interface AmountProps extends Omit<SelectProps, "options"> {
+interface AmountFieldProps extends Omit<SelectProps, "options"> {
   known: Pick<SourceVocabulary, "properties">;
 }
 
 /** Chooses a card's `variable`, in which a variable is written without `vars.`. */
-export const AmountField = ({ known, value, set, ...select }: AmountProps) => (
+export const AmountField = ({ known, value, set, ...select }: AmountFieldProps) => (
   <PropertySelect
     {...select}
     value={measuredProperty(value)}
-    set={(next) => set(variableOf(next) ?? next)}
+    set={(next) => set(axisVariable(next) ?? next)}
     options={known.properties.filter((one) => !one.value.startsWith("group."))}
   />
 );
 
 /** The axes and properties that `allows` accepts. */
-export const axisOptions = (properties: readonly Property[], allows: (axis: string) => boolean): PickerOption[] =>
+export const axisOptions = (properties: readonly PropertyOption[], allows: (axis: string) => boolean): PickerOption[] =>
   [
     ...axisGroups.flatMap(([group, axes]) => axes.map(([value, label]) => ({ value, label, group }))),
     ...properties,
   ].filter(({ value }) => allows(value));
 
-const windows = [
+const timeWindowOptions = [
   ["1h", "1 hour"],
   ["1d", "1 day"],
   ["3d", "3 days"],
@@ -124,7 +124,7 @@ const windows = [
   ["365d", "365 days"],
 ] as const;
 
-interface WindowProps {
+interface TimeWindowFieldProps {
   label: string;
   /** The label shown when nothing is selected. */
   none?: string;
@@ -132,13 +132,13 @@ interface WindowProps {
   set: (window?: string) => void;
 }
 
-export function TimeWindowField(props: WindowProps) {
+export function TimeWindowField(props: TimeWindowFieldProps) {
   const value = props.value ?? "";
   return (
     <SelectField label={props.label} value={value} onChange={({ target }) => props.set(target.value || undefined)}>
       <option value="">{props.none ?? "No limit"}</option>
-      {optionsOf(windows)}
-      {value !== "" && !windows.some(([window]) => window === value) && <option>{value}</option>}
+      {toOptions(timeWindowOptions)}
+      {value !== "" && !timeWindowOptions.some(([window]) => window === value) && <option>{value}</option>}
     </SelectField>
   );
 }

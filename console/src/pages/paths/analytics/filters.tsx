@@ -1,13 +1,18 @@
 // A dashboard's filters: the menus above its cards, and their settings.
 import { useState } from "react";
-import { type DashboardFilter, type Filter, MAX_FILTERS, type Selection } from "../../../api/analytics/dashboards";
+import {
+  type DashboardFilter,
+  type Filter,
+  MAX_FILTERS,
+  type FilterSelection,
+} from "../../../api/analytics/dashboards";
 import { Button, IconButton, Menu, TextField } from "../../../components";
 import style from "./analytics.module.css";
 import { PropertySelect, CustomValueField } from "./choosers";
-import type { Property } from "./properties";
+import type { PropertyOption } from "./properties";
 
 /** The values that an address chooses, written as `Country=NL`. Filters that the dashboard no longer has are left out. */
-export const selectionsOf = (filters: readonly Filter[], pairs: readonly string[] = []): Selection[] =>
+export const parseSelections = (filters: readonly Filter[], pairs: readonly string[] = []): FilterSelection[] =>
   filters
     .map(({ title }) => {
       const own = pairs.filter((pair) => pair.startsWith(`${title}=`));
@@ -15,12 +20,12 @@ export const selectionsOf = (filters: readonly Filter[], pairs: readonly string[
     })
     .filter(({ values }) => values.length > 0);
 
-export const pairsOf = (selections: readonly Selection[]) =>
+export const formatSelections = (selections: readonly FilterSelection[]) =>
   selections.flatMap(({ title, values }) => values.map((value) => `${title}=${value}`));
 
 const valueLabel = (value: string) => value || "Not set";
 
-interface FilterMenuProps extends Selection {
+interface FilterMenuProps extends FilterSelection {
   /** Absent until the cards have been computed. */
   offered: DashboardFilter | undefined;
   set: (values: string[]) => void;
@@ -55,9 +60,9 @@ function FilterMenu({ title, values, offered, set }: FilterMenuProps) {
 
 interface FilterBarProps {
   filters: readonly Filter[];
-  selections: readonly Selection[];
+  selections: readonly FilterSelection[];
   offered: readonly DashboardFilter[];
-  select: (selections: Selection[]) => void;
+  select: (selections: FilterSelection[]) => void;
 }
 
 export const FilterBar = ({ filters, selections, offered, select }: FilterBarProps) => (
@@ -95,7 +100,7 @@ function suggestedTitle(property: string): string {
 }
 
 interface FilterFieldsProps {
-  properties: readonly Property[];
+  properties: readonly PropertyOption[];
   filters: readonly Filter[];
   set: (filters: Filter[]) => void;
 }

@@ -4,9 +4,13 @@ import { formatDecimal, formatFixed, formatPercent } from "../../../format/numbe
 import { formatShortDuration } from "../names";
 import { hasMetric } from "./cards";
 
-type Format = Partial<Pick<CardFormat, "decimals" | "currency" | "suffix">>;
+type ValueFormat = Partial<Pick<CardFormat, "decimals" | "currency" | "suffix">>;
 
-export function format(value: number, unit: CardUnit, { decimals = 0, currency, suffix }: Format = {}): string {
+export function formatWithUnit(
+  value: number,
+  unit: CardUnit,
+  { decimals = 0, currency, suffix }: ValueFormat = {},
+): string {
   if (unit === CardUnit.SECONDS) return `${value < 0 ? "-" : ""}${formatShortDuration(Math.abs(value))}`;
   if (unit === CardUnit.SHARE) return `${formatFixed(value * 100, decimals)}%`;
   const number = formatFixed(value, decimals, currency);
@@ -14,8 +18,8 @@ export function format(value: number, unit: CardUnit, { decimals = 0, currency, 
 }
 
 /** One of a card's values. A conversion rate is in whole percent, as on Home and Journeys, unless it is below 10%. */
-export function formatCardValue(card: Card, value: number, unit: CardUnit, column?: Format): string {
-  if (!hasMetric(card) || card.metric !== "conversion") return format(value, unit, column);
+export function formatCardValue(card: Card, value: number, unit: CardUnit, column?: ValueFormat): string {
+  if (!hasMetric(card) || card.metric !== "conversion") return formatWithUnit(value, unit, column);
   return value >= 0.01 && value < 0.1 ? `${formatDecimal(value * 100)}%` : formatPercent(value, 1);
 }
 
@@ -25,15 +29,15 @@ export function formatTick(value: number, unit: CardUnit): string {
   if (unit !== CardUnit.SHARE && unit !== CardUnit.SECONDS && Math.abs(value) >= 1_000_000)
     return `${formatDecimal(value / 1_000_000)}M`;
   const decimals = [0, 1, 2, 3, 4, 5].find((count) => Math.abs(shown - Number(shown.toFixed(count))) < 1e-9) ?? 6;
-  return format(value, unit, { decimals });
+  return formatWithUnit(value, unit, { decimals });
 }
 
 /** The change since the earlier period: in points for a share, and as a difference if the earlier value is zero. */
-export function formatChange({ value, previous, change, unit }: CardCell, column?: Format): string | undefined {
+export function formatChange({ value, previous, change, unit }: CardCell, column?: ValueFormat): string | undefined {
   if (value === undefined || previous?.value === undefined) return undefined;
   const difference = value - previous.value;
   const sign = difference === 0 ? "" : difference < 0 ? "−" : "+";
   if (unit === CardUnit.SHARE) return `${sign}${formatFixed(Math.abs(difference) * 100, 1)} pp`;
-  if (change === undefined) return sign + format(Math.abs(difference), unit, column);
-  return sign + format(Math.abs(change), CardUnit.SHARE, { decimals: 1 });
+  if (change === undefined) return sign + formatWithUnit(Math.abs(difference), unit, column);
+  return sign + formatWithUnit(Math.abs(change), CardUnit.SHARE, { decimals: 1 });
 }

@@ -1,18 +1,18 @@
 // The part of the card editor for funnels and time to convert.
 import { useState } from "react";
-import type { Card, Step } from "../../../api/analytics/dashboards";
+import type { Card, EventStep } from "../../../api/analytics/dashboards";
 import { Button, IconButton, SelectField } from "../../../components";
 import { moveStep } from "../funnel";
 import style from "./analytics.module.css";
-import { calendarUnits, canSplitFunnel, isProperty, stepPartsOf, stepOf } from "./cards";
+import { calendarUnits, canSplitFunnel, isProperty, stepPartsOf, toShortestStep } from "./cards";
 import { PropertySelect, Select } from "./choosers";
-import { AddActivity, axisOptions, type FormProps, type SourceVocabulary, TimeWindowField } from "./fields";
-import { AddWhere, WhereRows } from "./where-fields";
+import { AddActivitySelect, axisOptions, type FormProps, type SourceVocabulary, TimeWindowField } from "./fields";
+import { AddPropertyCondition, WhereRows } from "./where-fields";
 
-const stepTitle = (step: Step, { names }: SourceVocabulary) =>
+const stepTitle = (step: EventStep, { names }: SourceVocabulary) =>
   stepPartsOf(step).is.map(names.title).join(" or ") || "Any event";
 
-function Steps({ card, known, change }: FormProps) {
+function FunnelStepFields({ card, known, change }: FormProps) {
   const { steps = [], split_at: splitAt } = card;
   // The step that is getting a condition.
   const [adding, setAdding] = useState<number>();
@@ -36,7 +36,7 @@ function Steps({ card, known, change }: FormProps) {
           setAdding(undefined);
           // A step without activities is defined only by its conditions, so removing the last one removes the step.
           if (next === undefined && is.length === 0) reorder(positions.toSpliced(at, 1));
-          else change({ steps: steps.with(at, stepOf({ is, where: next })) });
+          else change({ steps: steps.with(at, toShortestStep({ is, where: next })) });
         };
         return (
           <li key={at}>
@@ -71,7 +71,7 @@ function Steps({ card, known, change }: FormProps) {
             <WhereRows card={card} known={known} value={where} set={set} />
             {adding === at && (
               <div className={style.fields}>
-                <AddWhere known={known} value={where} set={set} />
+                <AddPropertyCondition known={known} value={where} set={set} />
               </div>
             )}
           </li>
@@ -120,9 +120,9 @@ export function FunnelFields(props: FormProps) {
   const { steps = [] } = card;
   return (
     <>
-      {steps.length > 0 && <Steps {...props} />}
+      {steps.length > 0 && <FunnelStepFields {...props} />}
       <div className={style.fields}>
-        <AddActivity
+        <AddActivitySelect
           label="Add a step"
           prompt="Choose an activity…"
           known={known}

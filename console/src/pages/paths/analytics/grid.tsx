@@ -4,13 +4,13 @@ import {
   type Card,
   type ComparisonPeriod,
   type Filter,
-  type Selection,
+  type FilterSelection,
   useCards,
   type PropertyConditions,
 } from "../../../api/analytics/dashboards";
 import { Button, Panel, ReadResult, ErrorBox } from "../../../components";
 import style from "./analytics.module.css";
-import { CardView, isDrawn, Omissions, ZoneNote } from "./card-view";
+import { CardView, isDrawn, OmissionNotes, ZoneNote } from "./card-view";
 import type { ComputedCard } from "./cells";
 import { FilterBar } from "./filters";
 
@@ -31,16 +31,16 @@ function CardPanel({ title, tools, ...of }: ComputedCard & { title: ReactNode; t
   );
 }
 
-interface GridProps {
+interface CardGridProps {
   workspace: string;
   cards: readonly Card[];
   period: string | undefined;
   timeZone: string | undefined;
   compare?: ComparisonPeriod;
   filters?: readonly Filter[];
-  selections?: Selection[];
+  selections?: FilterSelection[];
   exclude?: readonly PropertyConditions[];
-  select?: (selections: Selection[]) => void;
+  select?: (selections: FilterSelection[]) => void;
   /** A card's heading, if it is more than its title. */
   title?: (at: number) => ReactNode;
   /** Names the time zone, on a page that has no control for it. */
@@ -49,7 +49,7 @@ interface GridProps {
   tools?: (at: number) => ReactNode;
 }
 
-export function CardGrid({ title, tools, namesZone, select, ...run }: GridProps) {
+export function CardGrid({ title, tools, namesZone, select, ...run }: CardGridProps) {
   const read = useCards(run, { keep: 2 });
   const { filters = [], selections = [] } = run;
   return (
@@ -69,7 +69,7 @@ export function CardGrid({ title, tools, namesZone, select, ...run }: GridProps)
           return (
             <>
               {read.error && <ErrorBox error={read.error} again={read.again} />}
-              <Omissions result={result} />
+              <OmissionNotes result={result} />
               <div className={style.grid}>
                 {[...cards.entries()].map(([at, card]) => {
                   const computed = result.cards[at];

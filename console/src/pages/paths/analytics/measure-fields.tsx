@@ -1,20 +1,20 @@
 // The part of the card editor that says what a card measures: one metric, or a formula with its terms.
 import { useState } from "react";
-import { type Card, type Metric, MAX_FORMULA_TERMS, type Term } from "../../../api/analytics/dashboards";
+import { type Card, type Metric, MAX_FORMULA_TERMS, type MeasureTerm } from "../../../api/analytics/dashboards";
 import { Button, IconButton, SelectField, TextField } from "../../../components";
 import style from "./analytics.module.css";
-import { isMeasured, measureOf, metricsOf } from "./cards";
-import { Activities, AmountField, type FormProps, optionsOf } from "./fields";
+import { isMeasured, pickMetricKeys, metricOptionsFor } from "./cards";
+import { ActivitiesField, AmountField, type FormProps, toOptions } from "./fields";
 import { WhereFields } from "./where-fields";
 
-interface TermProps extends Pick<FormProps, "card" | "known"> {
-  term: Term;
-  set: (term: Term) => void;
+interface TermFieldsProps extends Pick<FormProps, "card" | "known"> {
+  term: MeasureTerm;
+  set: (term: MeasureTerm) => void;
   /** Offers a formula among the metrics. */
   toFormula?: () => void;
 }
 
-function amountHint({ variable = "event.", activities }: Term): string | undefined {
+function amountHint({ variable = "event.", activities }: MeasureTerm): string | undefined {
   if (variable.startsWith("event.")) return "Each counted event adds its own value.";
   if (variable.startsWith("customer.")) return "The customer’s current value.";
   return activities
@@ -22,18 +22,18 @@ function amountHint({ variable = "event.", activities }: Term): string | undefin
     : "Each path adds its latest value. For revenue, count only the purchase.";
 }
 
-function TermFields({ card, known, term, set, toFormula }: TermProps) {
+function TermFields({ card, known, term, set, toFormula }: TermFieldsProps) {
   const { metric = "paths", variable, activities } = term;
   return (
     <>
       <SelectField
         label="Metric"
-        value={metricsOf(card).some(([one]) => one === metric) ? metric : "paths"}
+        value={metricOptionsFor(card).some(([one]) => one === metric) ? metric : "paths"}
         onChange={({ target: { value } }) =>
           value === "formula" ? toFormula?.() : set({ ...term, metric: value as Metric })
         }
       >
-        {optionsOf(metricsOf(card))}
+        {toOptions(metricOptionsFor(card))}
         {toFormula && <option value="formula">Formula…</option>}
       </SelectField>
       {isMeasured(term) && (
@@ -46,7 +46,7 @@ function TermFields({ card, known, term, set, toFormula }: TermProps) {
           set={(next) => set({ ...term, variable: next })}
         />
       )}
-      <Activities
+      <ActivitiesField
         label="Count only"
         none="All activities"
         known={known}
@@ -160,7 +160,7 @@ function FormulaFields(props: FormProps) {
 export function MeasureFields(props: FormProps) {
   const { card, known, change } = props;
   if (card.terms) return <FormulaFields {...props} />;
-  const term = measureOf(card);
+  const term = pickMetricKeys(card);
   const toFormula = () => change({ formula: "a / b", terms: { a: term, b: {} } });
   return <TermFields card={card} known={known} term={term} set={change} toFormula={toFormula} />;
 }

@@ -1,8 +1,8 @@
 // Chooses a period, what it is compared with, and a time zone.
 import type { ComparisonPeriod } from "../../../api/analytics/dashboards";
 import { Picker, type PickerOption, SelectField, TextField } from "../../../components";
-import { dayKey, now } from "../../../format/times";
-import { periods } from "./cards";
+import { dayKey, nowMicros } from "../../../format/times";
+import { periodOptions } from "./cards";
 
 interface FieldProps {
   label: string;
@@ -30,8 +30,8 @@ function Chooser({ label, unset, value = "", set, inToolbar, options }: FieldPro
 
 export function PeriodFields({ value = "", set, ...field }: FieldProps) {
   const days = value.includes("..") ? value.split("..") : undefined;
-  const isListed = days !== undefined || value === "" || periods.some(([period]) => period === value);
-  const today = dayKey(now());
+  const isListed = days !== undefined || value === "" || periodOptions.some(([period]) => period === value);
+  const today = dayKey(nowMicros());
   // Moving one end past the other takes the other along, so the range is never empty.
   const setDay = (end: number, day: string) => {
     const range = (days ?? []).with(end, day);
@@ -45,7 +45,7 @@ export function PeriodFields({ value = "", set, ...field }: FieldProps) {
         value={days ? "custom" : value}
         set={(next) => set(next === "custom" ? `${today}..${today}` : next)}
         options={[
-          ...periods.map(([period, label]) => ({ value: period, label })),
+          ...periodOptions.map(([period, label]) => ({ value: period, label })),
           ...(isListed ? [] : [{ value, label: value.replace(/^(\d+)d$/, "Last $1 days") }]),
           { value: "custom", label: "Custom range…" },
         ]}
@@ -66,26 +66,26 @@ export function PeriodFields({ value = "", set, ...field }: FieldProps) {
   );
 }
 
-const comparisons = [
+const comparisonOptions = [
   { value: "previous", label: "The previous period" },
   { value: "year", label: "A year earlier" },
   { value: "none", label: "Nothing" },
 ] as const;
 
-interface CompareProps {
+interface CompareFieldProps {
   /** A card follows its dashboard unless it has a value of its own. */
   ofCard?: boolean;
   value: ComparisonPeriod | undefined;
   set: (value: ComparisonPeriod | undefined) => void;
 }
 
-export const CompareField = ({ ofCard, value, set }: CompareProps) => (
+export const CompareField = ({ ofCard, value, set }: CompareFieldProps) => (
   <Chooser
     label="Compare with"
     unset={ofCard ? "Same as the dashboard" : "Nothing"}
     value={value}
-    set={(next) => set(comparisons.find((one) => one.value === next)?.value)}
-    options={comparisons.filter((one) => ofCard || one.value !== "none")}
+    set={(next) => set(comparisonOptions.find((one) => one.value === next)?.value)}
+    options={comparisonOptions.filter((one) => ofCard || one.value !== "none")}
   />
 );
 

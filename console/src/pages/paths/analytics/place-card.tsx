@@ -8,7 +8,7 @@ import style from "./analytics.module.css";
 import { CardView, ZoneNote } from "./card-view";
 import { missingChoices } from "./cards";
 
-const AddToDashboard = lazy(() => import("./add-to-dashboard"));
+const AddToDashboardDialog = lazy(() => import("./add-to-dashboard"));
 
 type Props = Pick<ViewProps, "place"> & { card: Card };
 
@@ -48,7 +48,7 @@ export function AddButton({ place, card }: Props) {
       <Button needs="reports.write" disabled={missingChoices(card).length > 0} onClick={() => setAdding(true)}>
         Add to dashboard
       </Button>
-      <Suspense>{isAdding && <AddToDashboard place={place} close={() => setAdding(false)} />}</Suspense>
+      <Suspense>{isAdding && <AddToDashboardDialog place={place} close={() => setAdding(false)} />}</Suspense>
     </>
   );
 }

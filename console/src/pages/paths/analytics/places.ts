@@ -1,11 +1,11 @@
 // Converts between cards and the addresses of Path Finder and Records.
-import { parseCondition, conditionsOf, type PathMetric, type PathsRoute, type Route } from "../../../routing";
+import { parseCondition, parseFilterConditions, type PathMetric, type PathsRoute, type Route } from "../../../routing";
 import { parsePropertyConditions } from "../../../routing/conditions";
 import type { Card, CardRecords, Metric } from "../../../api/analytics/dashboards";
 import { dayKey, toMicros, parseDay } from "../../../format/times";
 import { normaliseCard, hasEmails, isTime } from "./cards";
 
-export const figureMetrics: Record<PathMetric, Metric> = {
+export const cardMetricsByPathMetric: Record<PathMetric, Metric> = {
   customers: "paths",
   times: "events",
   ends: "drop_offs",
@@ -17,7 +17,7 @@ export const figureMetrics: Record<PathMetric, Metric> = {
 };
 
 /** A card's data source, as in an address. */
-export const sourceOf = (card: Card) => ({
+export const cardSourceParams = (card: Card) => ({
   of: card.paths,
   stages: card.stages_of,
   model: card.signals_of,
@@ -27,7 +27,7 @@ export const sourceOf = (card: Card) => ({
 });
 
 /** The list of the paths behind a number. `selection` is the `config` that belongs to it, and `label` says which number it is. */
-export function recordsBehind(
+export function recordsRouteForNumber(
   card: Card,
   selection: string,
   { condition }: CardRecords,
@@ -37,7 +37,7 @@ export function recordsBehind(
   const { filter = [], ...config } = JSON.parse(selection) as { filter?: unknown[] };
   return {
     page: "records",
-    ...sourceOf(card),
+    ...cardSourceParams(card),
     config: JSON.stringify({ ...config, filter: [...filter, JSON.parse(condition)] }),
     label,
     audience,
@@ -45,12 +45,12 @@ export function recordsBehind(
 }
 
 /** The rows and columns of a report in Explore, and whether it can be drawn as lines. */
-export function axesOf({ rows = "activity", columns = "month" }: PathsRoute) {
+export function exploreAxes({ rows = "activity", columns = "month" }: PathsRoute) {
   const across = columns === "none" ? undefined : columns;
   return { rows, columns: across, canDraw: isTime(across) || isTime(rows) };
 }
 
-function funnelOf(place: PathsRoute): Omit<Card, "title"> {
+function toFunnelCard(place: PathsRoute): Omit<Card, "title"> {
   // Older links omit a window of 30 days.
   const { step, mode = "window", within = "30d", funnel = "" } = place;
   const keys = parseCondition(funnel);
@@ -63,9 +63,9 @@ function funnelOf(place: PathsRoute): Omit<Card, "title"> {
 }
 
 function metricCardOf(place: PathsRoute): Omit<Card, "title"> {
-  const { rows, columns, canDraw } = axesOf(place);
+  const { rows, columns, canDraw } = exploreAxes(place);
   const measured = {
-    metric: figureMetrics[place.figure ?? "customers"],
+    metric: cardMetricsByPathMetric[place.figure ?? "customers"],
     variable: place.variable,
     activities: place.count,
     where: parsePropertyConditions(place),
@@ -79,7 +79,7 @@ function metricCardOf(place: PathsRoute): Omit<Card, "title"> {
 }
 
 /** A page's conditions. Its first and last day stay dates, so that they are in the time zone of the card's own days. */
-function filterOf(place: PathsRoute): unknown[] {
+function toCardFilter(place: PathsRoute): unknown[] {
   const { where, since = "", until = "" } = place;
   // Invalid conditions become a filter, which the server rejects with an explanation.
   const only = [
@@ -87,21 +87,22 @@ function filterOf(place: PathsRoute): unknown[] {
     ...(where === undefined || parsePropertyConditions(place) ? [] : [JSON.stringify(where)]),
   ];
   const [first, end] = [parseDay(since), parseDay(until, 1)].map((day) => day && dayKey(toMicros(day)));
-  const others = conditionsOf({ only, since: first ? undefined : since });
+  const others = parseFilterConditions({ only, since: first ? undefined : since });
   return first || end ? [...others, { begun: { from: first, to: end } }] : others;
 }
 
 /** A funnel's period selects its first steps, whereas Explore follows the dates of the other views. */
 function cardTimeSettings(place: PathsRoute): Pick<Card, "filter" | "period" | "period_of"> {
   const { view, during, since, until } = place;
-  if (view !== "funnel") return { filter: filterOf(place), period: during, period_of: during ? "events" : undefined };
-  if (during) return { filter: filterOf(place), period: during };
+  if (view !== "funnel")
+    return { filter: toCardFilter(place), period: during, period_of: during ? "events" : undefined };
+  if (during) return { filter: toCardFilter(place), period: during };
   const period = until !== undefined || parseDay(since ?? "") ? `${since ?? ""}..${until ?? ""}` : since;
-  return { filter: filterOf({ ...place, since: undefined, until: undefined }), period };
+  return { filter: toCardFilter({ ...place, since: undefined, until: undefined }), period };
 }
 
 /** The card that shows the same as a report or funnel in Path Finder. */
-export const cardOf = (title: string, place: PathsRoute): Card =>
+export const routeToCard = (title: string, place: PathsRoute): Card =>
   normaliseCard({
     title,
     paths: place.of,
@@ -113,5 +114,5 @@ export const cardOf = (title: string, place: PathsRoute): Card =>
     hide: place.hide,
     ...cardTimeSettings(place),
     goals: place.goal === undefined ? undefined : [place.goal],
-    ...(place.view === "funnel" ? funnelOf(place) : metricCardOf(place)),
+    ...(place.view === "funnel" ? toFunnelCard(place) : metricCardOf(place)),
   });

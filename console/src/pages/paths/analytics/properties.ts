@@ -4,11 +4,11 @@ import { fieldExpression, type SignalField, useCatalogue } from "../../../api/si
 import type { Card } from "../../../api/analytics/dashboards";
 import { useJourneys } from "../../../api/journeys/journey";
 import { usePathDefinitions } from "../../../api/analytics/paths";
-import { freeId, slug } from "../../../document/ids";
+import { firstUnusedId, slugify } from "../../../document/ids";
 import { journeyTitle } from "../../../format/states";
 import { hasEmails, isProperty } from "./cards";
 
-export interface Property {
+export interface PropertyOption {
   value: string;
   label: string;
   group: string;
@@ -27,20 +27,20 @@ export const fieldName = (path: string) =>
   );
 
 /** A typed name without a prefix is a field of the event. */
-export const typedProperty = (text: string) => (isProperty(text) ? text : `event.${text}`);
+export const parsePropertyInput = (text: string) => (isProperty(text) ? text : `event.${text}`);
 
 export function propertyLabel(property: string): string {
   const [, kind = "vars", name = property] = /^(\w+)\.(.*)/s.exec(property) ?? [];
   return kind === "vars" ? name : `${name} (${kind})`;
 }
 
-const toProperty = (group: string, value: string): Property => ({ value, label: propertyLabel(value), group });
+const toProperty = (group: string, value: string): PropertyOption => ({ value, label: propertyLabel(value), group });
 
-const pathsOf = (fields: readonly SignalField[]) =>
+const distinctFieldPaths = (fields: readonly SignalField[]) =>
   [...new Set(fields.filter(({ kind }) => kind !== "object" && kind !== "list").map(({ path }) => path))].toSorted();
 
 /** The splits in the live versions of the workspace's journeys. */
-function useGroups(workspace: string): Property[] {
+function useGroups(workspace: string): PropertyOption[] {
   const journeys = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys ?? [];
   const find = useJourneys(
     workspace,
@@ -69,10 +69,10 @@ function useJourneyVariables(workspace: string, journey: string | undefined): st
 }
 
 /** The properties that any of these cards can use. */
-export function useProperties(workspace: string, cards: readonly Card[]): Property[] {
+export function useProperties(workspace: string, cards: readonly Card[]): PropertyOption[] {
   const definitions = usePathDefinitions(workspace).data?.definitions ?? [];
   const catalogue = useCatalogue(workspace).data;
-  const fields = pathsOf((catalogue?.types ?? []).flatMap(({ data }) => data));
+  const fields = distinctFieldPaths((catalogue?.types ?? []).flatMap(({ data }) => data));
   const ofJourney = useJourneyVariables(workspace, cards.find(({ stages_of }) => stages_of)?.stages_of);
   const variables = cards.flatMap((card) => [
     ...(definitions.find(({ name }) => name === card.paths)?.variables ?? []),
@@ -83,7 +83,7 @@ export function useProperties(workspace: string, cards: readonly Card[]): Proper
   const all = [
     ...(cards.some(hasEmails) ? emailFields : []).map((name) => toProperty("Email fields", `event.${name}`)),
     ...fields.map((path) => toProperty("Event fields", `event.${fieldName(path)}`)),
-    ...pathsOf(catalogue?.attributes ?? []).map((path) =>
+    ...distinctFieldPaths(catalogue?.attributes ?? []).map((path) =>
       toProperty("Customer attributes", `customer.${fieldName(path)}`),
     ),
     ...useGroups(workspace),
@@ -92,7 +92,7 @@ export function useProperties(workspace: string, cards: readonly Card[]): Proper
   for (const path of fields) {
     const from = fieldExpression("signal.data", path);
     if (Object.values(declared).includes(from)) continue;
-    const name = freeId(slug(path, "field"), taken);
+    const name = firstUnusedId(slugify(path, "field"), taken);
     taken.push(name);
     all.push({ value: `vars.${name}`, label: `${fieldName(path)} (latest value)`, group: "Latest values", from });
   }
@@ -100,14 +100,14 @@ export function useProperties(workspace: string, cards: readonly Card[]): Proper
 }
 
 /** The properties that work without a declaration in the card. */
-export const undeclaredProperties = (properties: readonly Property[]) =>
+export const undeclaredProperties = (properties: readonly PropertyOption[]) =>
   properties.filter(({ from }) => from === undefined);
 
 /** A card's `variables`, with those that the properties in `used` need. */
 export function withRequiredVariables(
   card: Card,
   used: readonly (string | undefined)[],
-  properties: readonly Property[],
+  properties: readonly PropertyOption[],
 ) {
   const needed = properties.flatMap(({ value, from }) =>
     from && used.includes(value) ? [[value.slice("vars.".length), from] as const] : [],

@@ -7,19 +7,19 @@ import { StartDateFilter } from "../conditions";
 import { suggestSteps } from "../funnel";
 import shared from "../paths.module.css";
 import { CardGrid } from "./grid";
-import { cardOf } from "./places";
-import { NewDashboard } from "./settings";
-import { type SavedReport, Tabs, useSavedReports } from "./tabs";
+import { routeToCard } from "./places";
+import { NewDashboardButtons } from "./settings";
+import { type SavedReport, AnalyticsTabs, useSavedReports } from "./tabs";
 
 /** The number of reports that one request computes. */
 const REPORTS_PER_REQUEST = 25;
 
-function Reports({ workspace, saved }: { workspace: string; saved: readonly SavedReport[] }) {
+function SavedReportCards({ workspace, saved }: { workspace: string; saved: readonly SavedReport[] }) {
   const link = ({ name, place }: SavedReport) => <Link to={place}>{name}</Link>;
   return (
     <CardGrid
       workspace={workspace}
-      cards={saved.map(({ name, place }) => cardOf(name, place))}
+      cards={saved.map(({ name, place }) => routeToCard(name, place))}
       period={undefined}
       timeZone={undefined}
       namesZone
@@ -42,7 +42,7 @@ function SuggestedFunnel({ name, place }: SavedReport) {
   return (
     <ReadResult read={usePathReports(place, names)}>
       {({ reports }) => (
-        <Reports
+        <SavedReportCards
           workspace={place.workspace}
           saved={[{ name, place: { ...place, step: suggestSteps(rankActivities(reports)) } }]}
         />
@@ -70,8 +70,8 @@ export default function SavedReports({ place }: { place: Extract<WorkspaceRoute,
   const { workspace, since, until } = place;
   const read = useSavedReports(workspace);
   return (
-    <Page title="Analytics" named="Saved reports" actions={<NewDashboard workspace={workspace} />}>
-      <Tabs place={place} />
+    <Page title="Analytics" named="Saved reports" actions={<NewDashboardButtons workspace={workspace} />}>
+      <AnalyticsTabs place={place} />
       <ReadResult read={read} lines={8}>
         {(views) => {
           if (views.length === 0) return <NoSavedReports />;
@@ -90,7 +90,11 @@ export default function SavedReports({ place }: { place: Extract<WorkspaceRoute,
                 <StartDateFilter place={place} change={(next) => navigate({ ...place, ...next }, true)} />
               </div>
               {starts.map((start) => (
-                <Reports key={start} workspace={workspace} saved={ready.slice(start, start + REPORTS_PER_REQUEST)} />
+                <SavedReportCards
+                  key={start}
+                  workspace={workspace}
+                  saved={ready.slice(start, start + REPORTS_PER_REQUEST)}
+                />
               ))}
               {stepless.map((view) => (
                 <SuggestedFunnel key={view.name} {...view} />

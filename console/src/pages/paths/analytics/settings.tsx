@@ -7,23 +7,23 @@ import {
   type ComparisonPeriod,
   type Dashboard,
   Dashboards,
-  type Definition,
-  definitionOf,
+  type DashboardDefinition,
+  parseDashboardDefinition,
   refreshDashboards,
   useDashboards,
 } from "../../../api/analytics/dashboards";
 import { Button, ConfirmDialog, ErrorBox, SelectField, TextField, useWrite } from "../../../components";
 import { bindInput } from "../../../components/submit";
-import { freeId, slug } from "../../../document/ids";
-import { myName } from "../../../format/me";
+import { firstUnusedId, slugify } from "../../../document/ids";
+import { currentUserName } from "../../../format/me";
 import style from "./analytics.module.css";
 import { saveEdit } from "./edits";
 import { emailDashboard } from "./email-dashboard";
-import { optionsOf } from "./fields";
+import { toOptions } from "./fields";
 import { FilterFields, titleProblem } from "./filters";
 import { CompareField, PeriodFields, ZoneField } from "./period";
 import { undeclaredProperties, useProperties } from "./properties";
-import { AddWhere, WhereRows } from "./where-fields";
+import { AddPropertyCondition, WhereRows } from "./where-fields";
 
 interface DialogProps {
   workspace: string;
@@ -37,11 +37,11 @@ export async function createDashboard(
   workspace: string,
   all: readonly Dashboard[],
   title: string,
-  content?: Definition,
+  content?: DashboardDefinition,
 ) {
   const taken = all.map(({ name }) => name);
-  const name = freeId(slug(title, "dashboard"), taken);
-  const position = Math.max(0, ...all.map((one) => definitionOf(one).position ?? 0)) + 1;
+  const name = firstUnusedId(slugify(title, "dashboard"), taken);
+  const position = Math.max(0, ...all.map((one) => parseDashboardDefinition(one).position ?? 0)) + 1;
   const text = `dashboard: ${JSON.stringify(name)}\n`;
   await saveEdit(workspace, { text, revision: 0n }, { set: { title, position, period: "90d", ...content } });
   navigate({ page: "analytics", name });
@@ -51,13 +51,13 @@ export async function createDashboard(
  * The buttons that create a dashboard. The ready-made email dashboard is offered until some dashboard has an emails
  * card.
  */
-export function NewDashboard({ workspace }: { workspace: string }) {
+export function NewDashboardButtons({ workspace }: { workspace: string }) {
   const all = useDashboards(workspace).data?.dashboards;
   const [isOpen, setOpen] = useState(false);
   const { submit, busy, error } = useWrite(() =>
     createDashboard(workspace, all ?? [], "Email performance", emailDashboard),
   );
-  const lacksEmails = all?.every((one) => definitionOf(one).cards.every(({ type }) => type !== "emails"));
+  const lacksEmails = all?.every((one) => parseDashboardDefinition(one).cards.every(({ type }) => type !== "emails"));
   return (
     <>
       {error && <ErrorBox error={error} />}
@@ -96,14 +96,14 @@ function NameDialog({ workspace, all, close }: DialogProps) {
   );
 }
 
-export function Settings({
+export function DashboardSettingsDialog({
   workspace,
   all,
   dashboard,
   close,
   remove,
 }: DialogProps & { dashboard: Dashboard; remove: () => void }) {
-  const definition = definitionOf(dashboard);
+  const definition = parseDashboardDefinition(dashboard);
   const index = all.findIndex(({ name }) => name === dashboard.name);
   const others = all.toSpliced(index, 1);
   const [title, setTitle] = useState(dashboard.title);
@@ -134,7 +134,7 @@ export function Settings({
     });
     if (isMoved) {
       const renumbered = others.map((other, at) => [other, at + (at < Number(place) ? 1 : 2)] as const);
-      const moved = renumbered.filter(([other, to]) => definitionOf(other).position !== to);
+      const moved = renumbered.filter(([other, to]) => parseDashboardDefinition(other).position !== to);
       await Promise.all(moved.map(([other, to]) => saveEdit(workspace, other, { set: { position: to } })));
     }
     navigate({ page: "analytics", name: dashboard.name }, true);
@@ -157,12 +157,12 @@ export function Settings({
         {others.length > 0 && (
           <SelectField label="Position" {...bindInput(place, setPlace)}>
             <option value="0">First</option>
-            {optionsOf(others.map((other, at) => [String(at + 1), `After ${other.title}`]))}
+            {toOptions(others.map((other, at) => [String(at + 1), `After ${other.title}`]))}
           </SelectField>
         )}
       </div>
       <FilterFields properties={properties} filters={filters} set={setFilters} />
-      <AddWhere
+      <AddPropertyCondition
         label="Leave out events"
         hint="Every card ignores the events that match any of these, such as test orders."
         known={known}
@@ -187,9 +187,13 @@ export function Settings({
   );
 }
 
-export function DeleteDashboard({ workspace, dashboard, close }: Omit<DialogProps, "all"> & { dashboard: Dashboard }) {
+export function DeleteDashboardDialog({
+  workspace,
+  dashboard,
+  close,
+}: Omit<DialogProps, "all"> & { dashboard: Dashboard }) {
   const act = async () => {
-    await callWrite(Dashboards.method.delete, { workspace, name: dashboard.name, actor: myName() });
+    await callWrite(Dashboards.method.delete, { workspace, name: dashboard.name, actor: currentUserName() });
     await refreshDashboards();
     navigate({ page: "analytics" }, true);
   };

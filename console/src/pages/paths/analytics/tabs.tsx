@@ -25,7 +25,7 @@ export function useSavedReports(workspace: string) {
 }
 
 /** `current` is the name of the dashboard that is shown, if any. */
-export function Tabs({ place, current }: { place: WorkspaceRoute; current?: string }) {
+export function AnalyticsTabs({ place, current }: { place: WorkspaceRoute; current?: string }) {
   const dashboards = useDashboards(place.workspace).data?.dashboards ?? [];
   const hasSaved = Boolean(useSavedReports(place.workspace).data?.length) || place.page === "dashboard";
   const tab = (key: string, label: string, to: Route, isCurrent: boolean, className?: string) => (

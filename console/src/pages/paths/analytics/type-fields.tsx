@@ -2,17 +2,27 @@
 import type { Metric } from "../../../api/analytics/dashboards";
 import { SelectField, TextField } from "../../../components";
 import style from "./analytics.module.css";
-import { calendarUnits, hasSteps, isTime, attributionModels, stepPartsOf, stepOf, type StepParts } from "./cards";
+import {
+  calendarUnits,
+  hasSteps,
+  isTime,
+  attributionModels,
+  stepPartsOf,
+  toShortestStep,
+  type StepParts,
+} from "./cards";
 import { PropertySelect, Select } from "./choosers";
-import { Activities, AmountField, axisOptions, type FormProps, optionsOf, TimeWindowField } from "./fields";
+import { ActivitiesField, AmountField, axisOptions, type FormProps, toOptions, TimeWindowField } from "./fields";
 import { FunnelFields } from "./funnel-fields";
 import { MeasureFields } from "./measure-fields";
 import { UnitFields } from "./unit-fields";
 import { WhereFields } from "./where-fields";
 
-function Goals({ card, known, change }: FormProps) {
+function GoalsField({ card, known, change }: FormProps) {
   const none = card.paths || card.stages_of ? "Default goal" : "Choose a goal…";
-  return <Activities label="Goal" none={none} known={known} value={card.goals} set={(goals) => change({ goals })} />;
+  return (
+    <ActivitiesField label="Goal" none={none} known={known} value={card.goals} set={(goals) => change({ goals })} />
+  );
 }
 
 function MetricFields(props: FormProps) {
@@ -23,7 +33,9 @@ function MetricFields(props: FormProps) {
   return (
     <div className={style.fields}>
       <MeasureFields {...props} />
-      {[card, ...Object.values(card.terms ?? {})].some(({ metric }) => metric === "conversion") && <Goals {...props} />}
+      {[card, ...Object.values(card.terms ?? {})].some(({ metric }) => metric === "conversion") && (
+        <GoalsField {...props} />
+      )}
       {card.type !== "number" && (
         <>
           <Axis
@@ -46,17 +58,17 @@ function MetricFields(props: FormProps) {
   );
 }
 
-interface EventProps extends FormProps {
+interface EventFieldsProps extends FormProps {
   label: string;
   step: "start" | "return";
 }
 
-function EventFields({ card, known, change, label, step }: EventProps) {
+function EventFields({ card, known, change, label, step }: EventFieldsProps) {
   const parts = stepPartsOf(card[step]);
-  const set = (next: Partial<StepParts>) => change({ [step]: stepOf({ ...parts, ...next }) });
+  const set = (next: Partial<StepParts>) => change({ [step]: toShortestStep({ ...parts, ...next }) });
   return (
     <fieldset className={`${style.event} ${style.fields}`} aria-label={label}>
-      <Activities label={label} none="Any event" known={known} value={parts.is} set={(is) => set({ is })} />
+      <ActivitiesField label={label} none="Any event" known={known} value={parts.is} set={(is) => set({ is })} />
       <WhereFields card={card} known={known} value={parts.where} set={(where) => set({ where })} />
     </fieldset>
   );
@@ -73,7 +85,7 @@ function CohortFields(props: FormProps) {
   return (
     <div className={style.fields}>
       <SelectField label="Cohorts by" value={card.by} onChange={({ target }) => change({ by: target.value })}>
-        {optionsOf(cohortPeriods.map(([period, label]) => [period, label]))}
+        {toOptions(cohortPeriods.map(([period, label]) => [period, label]))}
       </SelectField>
       <SelectField
         label="Metric"
@@ -83,7 +95,7 @@ function CohortFields(props: FormProps) {
         <option value="paths">Share that returns</option>
         <option value="conversion">Share that converts</option>
       </SelectField>
-      {card.metric === "conversion" && <Goals {...props} />}
+      {card.metric === "conversion" && <GoalsField {...props} />}
       <TextField
         label={`${cohortPeriods.find(([period]) => period === card.by)?.[2]} to follow`}
         type="number"
@@ -114,7 +126,7 @@ function AttributionFields(props: FormProps) {
   const { card, known, change } = props;
   return (
     <div className={style.fields}>
-      <Goals {...props} />
+      <GoalsField {...props} />
       <PropertySelect
         label="Channel"
         none="The activity"
@@ -123,7 +135,7 @@ function AttributionFields(props: FormProps) {
         set={(channel) => change({ channel })}
         options={known.properties.filter(({ value }) => /^(event|vars)\./.test(value))}
       />
-      <Activities
+      <ActivitiesField
         label="Touches"
         none="All other activities"
         known={known}
@@ -135,7 +147,7 @@ function AttributionFields(props: FormProps) {
         value={card.model ?? "linear"}
         onChange={({ target }) => change({ model: target.value })}
       >
-        {optionsOf(attributionModels)}
+        {toOptions(attributionModels)}
       </SelectField>
       <TimeWindowField label="Look back" value={card.window} set={(window) => change({ window })} />
       <AmountField
@@ -173,7 +185,7 @@ function EmailFields(props: FormProps) {
       />
       {card.variable && (
         <>
-          <Activities
+          <ActivitiesField
             label="Purchase"
             none="Choose an activity…"
             known={known}

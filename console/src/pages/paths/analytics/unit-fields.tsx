@@ -1,10 +1,10 @@
 // The part of the card editor that says how numbers are written.
 import type { Unit } from "../../../api/analytics/dashboards";
 import { SelectField, TextField } from "../../../components";
-import { unitsOf } from "./cards";
-import { type FormProps, optionsOf } from "./fields";
+import { allowedUnits } from "./cards";
+import { type FormProps, toOptions } from "./fields";
 
-const kinds: readonly (readonly [kind: string, label: string, initial: Unit | undefined])[] = [
+const unitKinds: readonly (readonly [kind: string, label: string, initial: Unit | undefined])[] = [
   ["number", "Number", undefined],
   ["suffix", "Number with a suffix", { suffix: "" }],
   ["currency", "Currency", { currency: "USD" }],
@@ -12,23 +12,23 @@ const kinds: readonly (readonly [kind: string, label: string, initial: Unit | un
   ["duration", "Duration", "duration"],
 ];
 
-const hints: Record<string, string> = {
+const unitHints: Record<string, string> = {
   currency: "Amounts are not converted.",
   percent: "1 is shown as 100%.",
   duration: "The number counts seconds.",
 };
 
-function kindOf(unit: Unit): string {
+function unitKindOf(unit: Unit): string {
   if (typeof unit === "string") return unit;
   if (unit.currency !== undefined) return "currency";
   return unit.suffix === undefined ? "number" : "suffix";
 }
 
 export function UnitFields({ card, change }: FormProps) {
-  const allowed = unitsOf(card);
+  const allowed = allowedUnits(card);
   if (allowed === "none") return null;
   const { unit = {} } = card;
-  const kind = kindOf(unit);
+  const kind = unitKindOf(unit);
   const keys = typeof unit === "string" ? undefined : unit;
   const set = (next: typeof keys) => {
     const entries = Object.entries({ ...keys, ...next }).filter(([, value]) => value !== undefined);
@@ -39,15 +39,15 @@ export function UnitFields({ card, change }: FormProps) {
     <>
       <SelectField
         label="Unit"
-        hint={hints[kind]}
+        hint={unitHints[kind]}
         value={kind}
-        onChange={({ target }) => change({ unit: kinds.find(([one]) => one === target.value)?.[2] })}
+        onChange={({ target }) => change({ unit: unitKinds.find(([one]) => one === target.value)?.[2] })}
       >
-        {optionsOf(kinds.slice(0, allowed === "any" ? undefined : 2).map(([one, label]) => [one, label]))}
+        {toOptions(unitKinds.slice(0, allowed === "any" ? undefined : 2).map(([one, label]) => [one, label]))}
       </SelectField>
       {currency !== undefined && (
         <SelectField label="Currency" value={currency} onChange={({ target }) => set({ currency: target.value })}>
-          {optionsOf([...new Set([...Intl.supportedValuesOf("currency"), currency])].map((code) => [code, code]))}
+          {toOptions([...new Set([...Intl.supportedValuesOf("currency"), currency])].map((code) => [code, code]))}
         </SelectField>
       )}
       {keys?.suffix !== undefined && (
@@ -66,7 +66,7 @@ export function UnitFields({ card, change }: FormProps) {
           onChange={({ target }) => set({ decimals: target.value === "" ? undefined : Number(target.value) })}
         >
           <option value="">Automatic</option>
-          {optionsOf([..."0123456"].map((count) => [count, count]))}
+          {toOptions([..."0123456"].map((count) => [count, count]))}
         </SelectField>
       )}
     </>

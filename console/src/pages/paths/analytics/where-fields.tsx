@@ -2,7 +2,7 @@
 import { isOperators } from "../../../routing/conditions";
 import {
   type Card,
-  type Operators,
+  type MatchOperators,
   useCards,
   type MatchValue,
   type PropertyConditions,
@@ -10,8 +10,8 @@ import {
 import { Chip, IconButton, SelectField, TextField } from "../../../components";
 import style from "./analytics.module.css";
 import { sourceKeysOf } from "./cards";
-import { OpenSelect, PropertySelect } from "./choosers";
-import { type SourceVocabulary, optionsOf } from "./fields";
+import { SelectWithCustomValue, PropertySelect } from "./choosers";
+import { type SourceVocabulary, toOptions } from "./fields";
 import { propertyLabel } from "./properties";
 
 interface WhereProps {
@@ -21,7 +21,7 @@ interface WhereProps {
   set: (where: PropertyConditions | undefined) => void;
 }
 
-function wantedLabel(wanted: MatchValue): string {
+function describeMatchValue(wanted: MatchValue): string {
   if (isOperators(wanted)) {
     return "not" in wanted || "contains" in wanted
       ? JSON.stringify(wanted)
@@ -37,25 +37,25 @@ function useValues(workspace: string, card: Card, by: string): string[] {
   return read.data?.result.filters[0]?.values.filter((value) => value !== "") ?? [];
 }
 
-interface ValuesProps extends Pick<WhereProps, "card" | "known"> {
+interface PropertyValuesFieldProps extends Pick<WhereProps, "card" | "known"> {
   property: string;
   values: readonly MatchValue[];
   set: (values: MatchValue[]) => void;
 }
 
-function Values({ card, known, property, values, set }: ValuesProps) {
+function PropertyValuesField({ card, known, property, values, set }: PropertyValuesFieldProps) {
   // The server offers text, but a file may have the same value as a number or a boolean.
   const chosen = new Set(values.map((one) => (typeof one === "object" ? one : String(one))));
   const offered = [...useValues(known.workspace, card, property), null].filter((one) => !chosen.has(one));
   const add = (value: MatchValue) => set([...new Set([...values, value])]);
   return (
     <div className={style.picked}>
-      <OpenSelect
+      <SelectWithCustomValue
         label="Value"
         none={values.length === 0 ? "Choose a value…" : "Add another…"}
         value={undefined}
         set={(json) => json && add(JSON.parse(json) as MatchValue)}
-        options={offered.map((one) => ({ value: JSON.stringify(one), label: wantedLabel(one) }))}
+        options={offered.map((one) => ({ value: JSON.stringify(one), label: describeMatchValue(one) }))}
         prompt="Type a value…"
         typed={{ label: "Value", done: add }}
       />
@@ -63,8 +63,8 @@ function Values({ card, known, property, values, set }: ValuesProps) {
         <ul>
           {[...values.entries()].map(([at, one]) => (
             <li key={at}>
-              <Chip description={wantedLabel(one)} remove={() => set(values.toSpliced(at, 1))}>
-                {wantedLabel(one)}
+              <Chip description={describeMatchValue(one)} remove={() => set(values.toSpliced(at, 1))}>
+                {describeMatchValue(one)}
               </Chip>
             </li>
           ))}
@@ -74,13 +74,13 @@ function Values({ card, known, property, values, set }: ValuesProps) {
   );
 }
 
-const limits = [
+const rangeBounds = [
   ["min", "At least"],
   ["max", "At most"],
 ] as const;
 
-const Limits = ({ range, set }: { range: Operators; set: (range: Operators) => void }) =>
-  limits.map(([key, label]) => (
+const RangeFields = ({ range, set }: { range: MatchOperators; set: (range: MatchOperators) => void }) =>
+  rangeBounds.map(([key, label]) => (
     <TextField
       key={key}
       label={label}
@@ -93,7 +93,7 @@ const Limits = ({ range, set }: { range: Operators; set: (range: Operators) => v
     />
   ));
 
-const operators = [
+const operatorOptions = [
   ["values", "is any of"],
   ["not values", "is not"],
   ["text", "contains"],
@@ -101,7 +101,7 @@ const operators = [
   ["range", "is a number"],
 ] as const;
 
-const singleOperator = (one: PropertyConditions[string]): Operators =>
+const singleOperator = (one: PropertyConditions[string]): MatchOperators =>
   isOperators(one) && Object.keys(one).length === 1 ? one : {};
 
 /** Takes a condition apart. One that the controls cannot express is shown as a single value. */
@@ -109,7 +109,7 @@ function splitCondition(wanted: PropertyConditions[string]): {
   isNegated: boolean;
   values?: MatchValue[];
   text?: string;
-  range?: Operators;
+  range?: MatchOperators;
 } {
   const { not } = singleOperator(wanted);
   const [isNegated, inner] = not === undefined ? [false, wanted] : [true, not];
@@ -140,14 +140,14 @@ export function WhereRows({ card, known, value = {}, set }: WhereProps) {
             value={`${isNegated ? "not " : ""}${range ? "range" : values ? "values" : "text"}`}
             onChange={({ target }) => choose(target.value)}
           >
-            {optionsOf(operators)}
+            {toOptions(operatorOptions)}
           </SelectField>
-          {range && <Limits range={range} set={put} />}
+          {range && <RangeFields range={range} set={put} />}
           {text !== undefined && (
             <TextField label="Text" value={text} onChange={({ target }) => put({ contains: target.value })} />
           )}
           {values && (
-            <Values
+            <PropertyValuesField
               card={card}
               known={known}
               property={property}
@@ -173,7 +173,7 @@ interface AddProps {
   inToolbar?: boolean;
 }
 
-export const AddWhere = ({
+export const AddPropertyCondition = ({
   known,
   value = {},
   set,
@@ -197,7 +197,7 @@ export const AddWhere = ({
 /** The select that adds a condition, followed by the conditions. It belongs in a grid of fields. */
 export const WhereFields = (props: WhereProps & AddProps) => (
   <>
-    <AddWhere {...props} />
+    <AddPropertyCondition {...props} />
     <WhereRows {...props} />
   </>
 );

@@ -21,24 +21,24 @@ import { OperationError, localRefusal } from "../../../format/api-error";
 import style from "./definitions.module.css";
 import { DefinitionForm } from "./form";
 import * as model from "./model";
-import { Preview } from "./preview";
-import { type Draft, type InitialDraft, useDraft } from "./use-draft";
+import { DefinitionPreview } from "./preview";
+import { type DraftAutosaver, type InitialDraft, useDraft } from "./use-draft";
 
-const views = [
+const editorViews = [
   ["form", "Form"],
   ["yaml", "YAML"],
 ] as const;
 
 const noProblems = [] as const;
 
-interface PublishProps {
+interface PublishDialogProps {
   start: InitialDraft;
   text: string;
-  draft: Draft;
+  draft: DraftAutosaver;
   close: () => void;
 }
 
-function PublishDialog({ start: { workspace, name }, text, draft, close }: PublishProps) {
+function PublishDialog({ start: { workspace, name }, text, draft, close }: PublishDialogProps) {
   const who = useActorFields({ why: "What changed", optional: true });
   const publish = async () => {
     // The server takes the name from the text, so a different one would replace another definition.
@@ -68,7 +68,7 @@ function PublishDialog({ start: { workspace, name }, text, draft, close }: Publi
   );
 }
 
-function Conflict({ actor, draft }: { actor: string | undefined; draft: Draft }) {
+function DraftConflict({ actor, draft }: { actor: string | undefined; draft: DraftAutosaver }) {
   return (
     <Notice tone="warn">
       <p>
@@ -87,11 +87,11 @@ function Conflict({ actor, draft }: { actor: string | undefined; draft: Draft })
   );
 }
 
-function Workbench({ start }: { start: InitialDraft }) {
+function DefinitionWorkbench({ start }: { start: InitialDraft }) {
   const { workspace, name, maySave } = start;
   const [{ text, base, saved, conflict, error, generation }, draft] = useDraft(start);
   const live = usePathDefinitions(workspace).data?.definitions.find((one) => one.name === name);
-  const definition = useMemo(() => model.read(text), [text]);
+  const definition = useMemo(() => model.parseDefinition(text), [text]);
   const [view, setView] = useState<"form" | "yaml">(definition ? "form" : "yaml");
   const [dialog, setDialog] = useState<"publish" | "discard">();
   const close = () => setDialog(undefined);
@@ -127,10 +127,10 @@ function Workbench({ start }: { start: InitialDraft }) {
       }
     >
       {!maySave && <Notice tone="warn">You can try changes in the preview, but you can’t save them.</Notice>}
-      {conflict && <Conflict actor={conflict.theirs?.actor} draft={draft} />}
+      {conflict && <DraftConflict actor={conflict.theirs?.actor} draft={draft} />}
       {error && <ErrorBox error={error} again={() => void draft.save(true)} />}
       <div>
-        <ChoiceGroup label="Editor" value={view} options={views} choose={setView} />
+        <ChoiceGroup label="Editor" value={view} options={editorViews} choose={setView} />
       </div>
       <div className={style.columns}>
         <div className={style.stack}>
@@ -153,7 +153,7 @@ function Workbench({ start }: { start: InitialDraft }) {
             <DefinitionForm
               workspace={workspace}
               definition={definition}
-              edit={(edit) => draft.edit(model.apply(draft.state.text, edit))}
+              edit={(edit) => draft.edit(model.applyEdit(draft.state.text, edit))}
             />
           ) : (
             <Notice tone="warn">
@@ -161,7 +161,7 @@ function Workbench({ start }: { start: InitialDraft }) {
             </Notice>
           )}
         </div>
-        <Preview workspace={workspace} text={text} definition={definition} />
+        <DefinitionPreview workspace={workspace} text={text} definition={definition} />
       </div>
       {dialog === "publish" && <PublishDialog start={start} text={text} draft={draft} close={close} />}
       {dialog === "discard" && (
@@ -211,6 +211,6 @@ export default function DefinitionPage({ place }: { place: Extract<WorkspaceRout
     );
   }
   const { live, draft } = read.data;
-  const base = live ?? model.starter(name, title);
-  return <Workbench key={`${workspace}/${name}`} start={{ workspace, name, base, draft, maySave }} />;
+  const base = live ?? model.starterDefinition(name, title);
+  return <DefinitionWorkbench key={`${workspace}/${name}`} start={{ workspace, name, base, draft, maySave }} />;
 }

@@ -10,7 +10,7 @@ interface Props {
   edit: (edit: model.Edit) => void;
 }
 
-interface SignalsProps {
+interface SignalsFieldProps {
   label: string;
   hint?: string;
   signals: readonly string[];
@@ -21,7 +21,7 @@ interface SignalsProps {
   set: (signals: string[]) => void;
 }
 
-function Signals({ label, hint, signals, known, repeatable, set }: SignalsProps) {
+function SignalsField({ label, hint, signals, known, repeatable, set }: SignalsFieldProps) {
   const [typed, setTyped] = useState("");
   const add = () => {
     const all = [...signals, ...typed.split(/[\s,]+/).filter((type) => type !== "")];
@@ -84,7 +84,7 @@ function StageFields({
           value={stage.trigger}
           onChange={({ target }) => edit(model.setTrigger(index, stage, target.value as model.Trigger))}
         >
-          {model.triggers.map((trigger) => (
+          {model.triggerKinds.map((trigger) => (
             <option key={trigger} value={trigger}>
               {triggerLabels[trigger]}
             </option>
@@ -113,7 +113,7 @@ function StageFields({
           />
         </span>
       </div>
-      <Signals
+      <SignalsField
         label="Signals"
         signals={stage.signals}
         known={known}
@@ -126,14 +126,14 @@ function StageFields({
           code
           placeholder="e.g. signal.data.amount > 1000"
           value={stage.where}
-          onChange={({ target }) => edit(model.set(["stages", index, "where"], target.value))}
+          onChange={({ target }) => edit(model.setOrRemove(["stages", index, "where"], target.value))}
         />
         {stage.trigger !== "on" && (
           <TextField
             label="Within (optional)"
             placeholder="30d"
             value={stage.within}
-            onChange={({ target }) => edit(model.set(["stages", index, "within"], target.value))}
+            onChange={({ target }) => edit(model.setOrRemove(["stages", index, "within"], target.value))}
           />
         )}
       </div>
@@ -141,13 +141,13 @@ function StageFields({
   );
 }
 
-function Outcome({ definition, edit }: Props) {
+function OutcomeFields({ definition, edit }: Props) {
   const { stages, touchpoints, goal, endsAfter, endsAt, keepsRepeats } = definition;
   const exact = touchpoints.filter((type) => !type.endsWith("*"));
   const named = [...stages.map(({ name }) => name), ...exact, ...endsAt, goal ?? ""];
   const steps = [...new Set(named)].filter((name) => name !== "");
   const setEnd = (name: string, ends: boolean) =>
-    edit(model.set(["ends", "at"], ends ? [...endsAt, name] : endsAt.filter((other) => other !== name)));
+    edit(model.setOrRemove(["ends", "at"], ends ? [...endsAt, name] : endsAt.filter((other) => other !== name)));
   return (
     <div className={style.fields}>
       <div className={style.pair}>
@@ -155,7 +155,7 @@ function Outcome({ definition, edit }: Props) {
           label="Goal"
           hint="Reaching it counts as a conversion."
           value={goal ?? ""}
-          onChange={({ target }) => edit(model.set(["goal"], target.value))}
+          onChange={({ target }) => edit(model.setOrRemove(["goal"], target.value))}
         >
           <option value="">No goal</option>
           {steps.map((name) => (
@@ -169,7 +169,7 @@ function Outcome({ definition, edit }: Props) {
           hint="A duration such as 2h or 60d, or never."
           placeholder="30d"
           value={endsAfter}
-          onChange={({ target }) => edit(model.set(["ends", "after"], target.value))}
+          onChange={({ target }) => edit(model.setOrRemove(["ends", "after"], target.value))}
         />
       </div>
       {steps.length > 0 && (
@@ -189,13 +189,13 @@ function Outcome({ definition, edit }: Props) {
         label="Count repeats"
         hint="Otherwise, the same step several times in a row counts once."
         checked={keepsRepeats}
-        onChange={({ target }) => edit(model.set(["repeats"], target.checked ? "keep" : ""))}
+        onChange={({ target }) => edit(model.setOrRemove(["repeats"], target.checked ? "keep" : ""))}
       />
     </div>
   );
 }
 
-function Variables({ definition: { variables }, edit, known }: Props & { known: string }) {
+function VariableFields({ definition: { variables }, edit, known }: Props & { known: string }) {
   const [typed, setTyped] = useState("");
   const name = typed.trim();
   const isTaken = variables.some((variable) => variable.name === name);
@@ -214,7 +214,7 @@ function Variables({ definition: { variables }, edit, known }: Props & { known: 
           <IconButton
             icon="close"
             label={`Remove variable ${variable.name}`}
-            onClick={() => edit(model.remove(["variables", variable.name]))}
+            onClick={() => edit(model.removeAndPrune(["variables", variable.name]))}
           />
         </div>
       ))}
@@ -256,7 +256,7 @@ export function DefinitionForm({ workspace, definition, edit }: Props & { worksp
         <TextField
           label="Title"
           value={definition.title}
-          onChange={({ target }) => edit(model.set(["title"], target.value))}
+          onChange={({ target }) => edit(model.setOrRemove(["title"], target.value))}
         />
       </Panel>
       <Panel title="Stages">
@@ -272,20 +272,20 @@ export function DefinitionForm({ workspace, definition, edit }: Props & { worksp
           <div>
             <Button onClick={() => edit(model.addStage(unusedName(definition.stages)))}>Add stage</Button>
           </div>
-          <Signals
+          <SignalsField
             label="Other touchpoints"
             hint="These signals appear under their own names. shop.* matches a prefix."
             signals={definition.touchpoints}
             known={typeList}
-            set={(signals) => edit(model.set(["touchpoints"], signals))}
+            set={(signals) => edit(model.setOrRemove(["touchpoints"], signals))}
           />
         </div>
       </Panel>
       <Panel title="Goal and end">
-        <Outcome definition={definition} edit={edit} />
+        <OutcomeFields definition={definition} edit={edit} />
       </Panel>
       <Panel title="Variables">
-        <Variables definition={definition} edit={edit} known={fieldList} />
+        <VariableFields definition={definition} edit={edit} known={fieldList} />
       </Panel>
       <datalist id={typeList}>
         {types.map(({ type }) => (

@@ -31,13 +31,13 @@ import {
   Time,
   useActorFields,
 } from "../../../components";
-import { slug } from "../../../document/ids";
+import { slugify } from "../../../document/ids";
 import { OperationError, localRefusal } from "../../../format/api-error";
 import { pluralise } from "../../../format/numbers";
 import { describePathCount } from "../names";
 import style from "./definitions.module.css";
 
-interface Row {
+interface DefinitionRow {
   name: string;
   live: PathDefinition | undefined;
   draft: DefinitionDraft | undefined;
@@ -45,11 +45,11 @@ interface Row {
 
 interface RowDialogProps {
   workspace: string;
-  row: Row;
+  row: DefinitionRow;
   close: () => void;
 }
 
-function Records({ workspace, name }: { workspace: string; name: string }) {
+function DefinitionRecords({ workspace, name }: { workspace: string; name: string }) {
   const { data, error } = usePathReports({ workspace, of: name }, ["totals"], {}, { every: false });
   if (!data) return <MutedText>{error ? "Unavailable" : "Counting…"}</MutedText>;
   const { totals } = data.reports;
@@ -61,7 +61,7 @@ function Records({ workspace, name }: { workspace: string; name: string }) {
   );
 }
 
-function LastChange({ live, draft }: Row) {
+function LastChange({ live, draft }: DefinitionRow) {
   const isDraft = draft !== undefined && draft.savedAt > (live?.publishedAt ?? 0n);
   const actor = isDraft ? draft.actor : live?.actor;
   return (
@@ -142,10 +142,10 @@ function DeleteDialog({ workspace, row: { name, live, draft }, close }: RowDialo
   );
 }
 
-function NewDefinitionDialog({ rows, close }: { rows: readonly Row[]; close: () => void }) {
+function NewDefinitionDialog({ rows, close }: { rows: readonly DefinitionRow[]; close: () => void }) {
   const [typed, setTyped] = useState("");
   const title = typed.trim();
-  const name = title === "" ? "" : slug(title, "paths");
+  const name = title === "" ? "" : slugify(title, "paths");
   const exists = rows.some((row) => row.name === name);
   return (
     <Dialog title="New path definition" close={close}>
@@ -184,15 +184,15 @@ export default function DefinitionsPage({ place }: { place: Extract<WorkspaceRou
   const drafts = useRead(Paths.method.listDefinitionDrafts, { workspace }).data?.drafts ?? [];
   const mayPublish = useCan("paths.publish");
   const [creating, setCreating] = useState(false);
-  const [switching, setSwitching] = useState<Row>();
-  const [deleting, setDeleting] = useState<Row>();
+  const [switching, setSwitching] = useState<DefinitionRow>();
+  const [deleting, setDeleting] = useState<DefinitionRow>();
   const names = new Set([...definitions, ...drafts].map(({ name }) => name));
   const rows = [...names].toSorted().map((name) => ({
     name,
     live: definitions.find((one) => one.name === name),
     draft: drafts.find((one) => one.name === name),
   }));
-  const columns: Column<Row>[] = [
+  const columns: Column<DefinitionRow>[] = [
     {
       key: "name",
       title: "Definition",
@@ -211,7 +211,7 @@ export default function DefinitionsPage({ place }: { place: Extract<WorkspaceRou
     {
       key: "records",
       title: "Records",
-      render: ({ name, live }) => live && <Records workspace={workspace} name={name} />,
+      render: ({ name, live }) => live && <DefinitionRecords workspace={workspace} name={name} />,
     },
     { key: "changed", title: "Last change", render: (row) => <LastChange {...row} /> },
     {

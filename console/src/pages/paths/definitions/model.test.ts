@@ -15,19 +15,19 @@ ends: { at: [paid] }
 
 function applyEdits(from: string, ...edits: ((definition: model.Definition) => model.Edit)[]): string {
   return edits.reduce((now, edit) => {
-    const definition = model.read(now);
+    const definition = model.parseDefinition(now);
     if (!definition) throw new Error(`The form cannot read:\n${now}`);
-    return model.apply(now, edit(definition));
+    return model.applyEdit(now, edit(definition));
   }, from);
 }
 
-test("a definition can be built from nothing", () => {
+test("form edits build a complete path definition from a blank one", () => {
   const stage = { name: "2024", trigger: "on", signals: [], within: "", where: "" } satisfies model.Stage;
   const built = applyEdits(
-    model.starter("shop", "Shop: EU"),
+    model.starterDefinition("shop", "Shop: EU"),
     () => model.addStage("2024"),
     () => model.setSignals(0, stage, ["shop.*"]),
-    () => model.set(["ends", "after"], "never"),
+    () => model.setOrRemove(["ends", "after"], "never"),
     () => model.setVariable("plan", "signal.data.plan"),
   );
   expect(parse(built)).toEqual({
@@ -51,7 +51,7 @@ test("renaming a stage keeps its references and the comments", () => {
   expect(renamed).toContain("# the first step");
 });
 
-test("typing past another stage's name does not take its references", () => {
+test("a stage that briefly has another stage's name during typing does not take over its references", () => {
   const names = ["paid", "paid late"].map((name) => (now: model.Definition) => model.renameStage(now, 0, name));
   expect(parse(applyEdits(text, ...names))).toMatchObject({ goal: "paid", ends: { at: ["paid"] } });
 });
@@ -63,6 +63,6 @@ test("removing a stage removes its references", () => {
 
 test("the form rejects definitions that it cannot represent", () => {
   for (const other of ["paths: [", "- a", "stages: applied", "title: { a: b }", "goal: &a b\ntitle: *a"]) {
-    expect(model.read(other), other).toBeUndefined();
+    expect(model.parseDefinition(other), other).toBeUndefined();
   }
 });

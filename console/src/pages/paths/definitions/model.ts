@@ -1,8 +1,8 @@
 // A path definition as the form sees it. The YAML text is the source of truth: edits keep its comments and key order.
 import { type Document, isCollection, isMap, isSeq, parseDocument } from "yaml";
 
-export const triggers = ["on", "all", "sequence"] as const;
-export type Trigger = (typeof triggers)[number];
+export const triggerKinds = ["on", "all", "sequence"] as const;
+export type Trigger = (typeof triggerKinds)[number];
 
 export interface Stage {
   name: string;
@@ -23,7 +23,7 @@ export interface Definition {
   keepsRepeats: boolean;
 }
 
-type Key = string | number;
+type PathSegment = string | number;
 export type Edit = (document: Document) => void;
 
 class UnsupportedShapeError extends Error {}
@@ -35,47 +35,47 @@ function textOf(value: unknown): string {
   throw new UnsupportedShapeError();
 }
 
-function fieldsOf(value: unknown): Record<string, unknown> {
+function parseFields(value: unknown): Record<string, unknown> {
   if (value === undefined || value === null) return {};
   if (typeof value !== "object" || Array.isArray(value)) throw new UnsupportedShapeError();
   return value as Record<string, unknown>;
 }
 
-const itemsOf = (value: unknown): unknown[] =>
+const toList = (value: unknown): unknown[] =>
   Array.isArray(value) ? value : value === undefined || value === null ? [] : [value];
-const textsOf = (value: unknown) => itemsOf(value).map(textOf);
+const toStringList = (value: unknown) => toList(value).map(textOf);
 
-function stageOf(value: unknown): Stage {
-  const fields = fieldsOf(value);
-  const trigger = triggers.find((key) => key in fields) ?? "on";
+function parseStage(value: unknown): Stage {
+  const fields = parseFields(value);
+  const trigger = triggerKinds.find((key) => key in fields) ?? "on";
   return {
     name: textOf(fields.stage),
     trigger,
-    signals: textsOf(fields[trigger]),
+    signals: toStringList(fields[trigger]),
     within: textOf(fields.within),
     where: textOf(fields.where),
   };
 }
 
 /** Returns nothing if the text has a syntax error, an alias or a shape that the form cannot show. */
-export function read(text: string): Definition | undefined {
+export function parseDefinition(text: string): Definition | undefined {
   const document = parseDocument(text);
   if (document.errors.length > 0 || !isMap(document.contents)) return undefined;
   try {
-    const fields = fieldsOf(document.toJS({ maxAliasCount: 0 }));
+    const fields = parseFields(document.toJS({ maxAliasCount: 0 }));
     if (fields.stages !== undefined && fields.stages !== null && !Array.isArray(fields.stages)) return undefined;
-    const ends = fieldsOf(fields.ends);
+    const ends = parseFields(fields.ends);
     return {
       title: textOf(fields.title),
-      stages: itemsOf(fields.stages).map(stageOf),
-      touchpoints: textsOf(fields.touchpoints),
-      variables: Object.entries(fieldsOf(fields.variables)).map(([name, source]) => ({
+      stages: toList(fields.stages).map(parseStage),
+      touchpoints: toStringList(fields.touchpoints),
+      variables: Object.entries(parseFields(fields.variables)).map(([name, source]) => ({
         name,
-        from: textOf(typeof source === "object" ? fieldsOf(source).from : source),
+        from: textOf(typeof source === "object" ? parseFields(source).from : source),
       })),
       goal: fields.goal === undefined || fields.goal === null ? undefined : textOf(fields.goal),
       endsAfter: textOf(ends.after),
-      endsAt: textsOf(ends.at),
+      endsAt: toStringList(ends.at),
       keepsRepeats: fields.repeats === "keep",
     };
   } catch (error) {
@@ -85,21 +85,21 @@ export function read(text: string): Definition | undefined {
   }
 }
 
-export function apply(text: string, edit: Edit): string {
+export function applyEdit(text: string, edit: Edit): string {
   const document = parseDocument(text);
   edit(document);
   return document.toString({ lineWidth: 0, flowCollectionPadding: false });
 }
 
-export const starter = (name: string, title: string | undefined) =>
-  apply(`paths: ${JSON.stringify(name)}\n`, (document) => {
+export const starterDefinition = (name: string, title: string | undefined) =>
+  applyEdit(`paths: ${JSON.stringify(name)}\n`, (document) => {
     document.set("paths", document.createNode(name));
     if (title) document.set("title", title);
   });
 
 /** Sets a value, even an empty one. */
-const put =
-  (path: readonly Key[], value: string | readonly string[]): Edit =>
+const setValue =
+  (path: readonly PathSegment[], value: string | readonly string[]): Edit =>
   (document) => {
     const parent = path.slice(0, -1);
     if (parent.length > 0 && !isCollection(document.getIn(parent))) document.setIn(parent, document.createNode({}));
@@ -107,8 +107,8 @@ const put =
   };
 
 /** Removes a key or a list item, and its parent if nothing is left in it. */
-export const remove =
-  (path: readonly Key[]): Edit =>
+export const removeAndPrune =
+  (path: readonly PathSegment[]): Edit =>
   (document) => {
     const parent = document.getIn(path.slice(0, -1));
     if (!isCollection(parent)) return;
@@ -117,8 +117,8 @@ export const remove =
   };
 
 /** Sets an optional value, or removes it if it is empty. */
-export const set = (path: readonly Key[], value: string | readonly string[]): Edit =>
-  value.length === 0 ? remove(path) : put(path, value);
+export const setOrRemove = (path: readonly PathSegment[], value: string | readonly string[]): Edit =>
+  value.length === 0 ? removeAndPrune(path) : setValue(path, value);
 
 export const addStage =
   (name: string): Edit =>
@@ -128,14 +128,14 @@ export const addStage =
   };
 
 export const setSignals = (index: number, stage: Stage, signals: readonly string[]) =>
-  put(["stages", index, stage.trigger], signals);
+  setValue(["stages", index, stage.trigger], signals);
 
 export const setTrigger =
   (index: number, stage: Stage, trigger: Trigger): Edit =>
   (document) => {
-    put(["stages", index, trigger], stage.signals)(document);
-    for (const key of triggers) if (key !== trigger) remove(["stages", index, key])(document);
-    if (trigger === "on") remove(["stages", index, "within"])(document);
+    setValue(["stages", index, trigger], stage.signals)(document);
+    for (const key of triggerKinds) if (key !== trigger) removeAndPrune(["stages", index, key])(document);
+    if (trigger === "on") removeAndPrune(["stages", index, "within"])(document);
   };
 
 export const moveStage =
@@ -150,24 +150,24 @@ function updateReferences(document: Document, { stages, goal, endsAt }: Definiti
   const old = stages[index]?.name;
   // While a name is being typed, it may briefly equal that of another stage, which keeps its references.
   if (old === undefined || stages.some((other, at) => at !== index && other.name === old)) return;
-  if (goal === old) (name === undefined ? remove(["goal"]) : put(["goal"], name))(document);
+  if (goal === old) (name === undefined ? removeAndPrune(["goal"]) : setValue(["goal"], name))(document);
   if (endsAt.includes(old)) {
     const ends = endsAt.flatMap((end) => (end === old ? (name ?? []) : end));
-    set(["ends", "at"], ends)(document);
+    setOrRemove(["ends", "at"], ends)(document);
   }
 }
 
 export const renameStage =
   (definition: Definition, index: number, name: string): Edit =>
   (document) => {
-    put(["stages", index, "stage"], name)(document);
+    setValue(["stages", index, "stage"], name)(document);
     updateReferences(document, definition, index, name);
   };
 
 export const removeStage =
   (definition: Definition, index: number): Edit =>
   (document) => {
-    remove(["stages", index])(document);
+    removeAndPrune(["stages", index])(document);
     updateReferences(document, definition, index);
   };
 
@@ -175,7 +175,7 @@ export const setVariable =
   (name: string, from: string): Edit =>
   (document) => {
     const path = ["variables", name];
-    put(isMap(document.getIn(path)) ? [...path, "from"] : path, from)(document);
+    setValue(isMap(document.getIn(path)) ? [...path, "from"] : path, from)(document);
   };
 
 /** The name under which the server would publish a text. */

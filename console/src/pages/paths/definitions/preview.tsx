@@ -5,19 +5,19 @@ import { usePathReports } from "../../../api/analytics/paths";
 import { type Column, EmptyState, Notice, Panel, MutedText, ReadResult, Table } from "../../../components";
 import { pluralise, formatNumber } from "../../../format/numbers";
 import { activityNames, describePathCount, formatShare } from "../names";
-import { Step, Steps } from "../steps";
+import { PathStep, PathSteps } from "../steps";
 import style from "./definitions.module.css";
 import type { Definition } from "./model";
 
-const reports = ["totals", "activities", "variants"] as const;
+const previewReports = ["totals", "activities", "variants"] as const;
 const PREVIEW_DELAY_MS = 500;
 
-function Result({
+function PreviewResult({
   totals,
   activities,
   variants,
   stages,
-}: Pick<Reports, (typeof reports)[number]> & { stages: string[] }) {
+}: Pick<Reports, (typeof previewReports)[number]> & { stages: string[] }) {
   if (totals.cases === 0) {
     return (
       <EmptyState title="No recorded signals match">
@@ -31,7 +31,7 @@ function Result({
   const names = activityNames(steps);
   const share = (count: number) => `${formatNumber(count)} (${formatShare(count, totals.cases)})`;
   const stepColumns: Column<string>[] = [
-    { key: "step", title: "Step", main: true, render: (name) => <Step name={name} names={names} /> },
+    { key: "step", title: "Step", main: true, render: (name) => <PathStep name={name} names={names} /> },
     { key: "paths", title: "Paths", number: true, render: (name) => share(counts.get(name)?.cases ?? 0) },
   ];
   const pathColumns: Column<Variant>[] = [
@@ -39,7 +39,7 @@ function Result({
       key: "path",
       title: "Most frequent paths",
       main: true,
-      render: ({ path }) => <Steps path={path} names={names} />,
+      render: ({ path }) => <PathSteps path={path} names={names} />,
     },
     { key: "paths", title: "Paths", number: true, render: ({ count }) => share(count) },
   ];
@@ -67,11 +67,11 @@ interface Props {
   definition: Definition | undefined;
 }
 
-export function Preview({ workspace, text, definition }: Props) {
+export function DefinitionPreview({ workspace, text, definition }: Props) {
   const settled = useDebounced(text, PREVIEW_DELAY_MS);
   const isBlank = text.trim() === "" || (definition?.stages.length === 0 && definition.touchpoints.length === 0);
   const options = { keep: 2, when: !isBlank && settled === text };
-  const read = usePathReports({ workspace, text: settled }, reports, { variants_top: 5 }, options);
+  const read = usePathReports({ workspace, text: settled }, previewReports, { variants_top: 5 }, options);
   const problem = read.error?.fields[0]?.description;
   const stages = definition?.stages.map(({ name }) => name) ?? [];
   return (
@@ -81,7 +81,7 @@ export function Preview({ workspace, text, definition }: Props) {
           Add a stage or a touchpoint to see the paths that it produces.
         </EmptyState>
       ) : problem === undefined ? (
-        <ReadResult read={read}>{(data) => <Result {...data.reports} stages={stages} />}</ReadResult>
+        <ReadResult read={read}>{(data) => <PreviewResult {...data.reports} stages={stages} />}</ReadResult>
       ) : (
         <Notice tone="warn">
           <b>The definition is not valid yet</b>

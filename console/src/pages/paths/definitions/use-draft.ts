@@ -3,7 +3,7 @@ import { useEffect, useState, useSyncExternalStore } from "react";
 import { callWrite } from "../../../api/core/client";
 import { type DefinitionDraft, Paths } from "../../../api/generated/sojourn/v1/paths_pb";
 import { type ApiError, OperationError } from "../../../format/api-error";
-import { myName } from "../../../format/me";
+import { currentUserName } from "../../../format/me";
 
 const SAVE_DELAY_MS = 800;
 
@@ -28,7 +28,7 @@ interface DraftState {
   generation: number;
 }
 
-export class Draft {
+export class DraftAutosaver {
   state: DraftState;
   private revision: bigint;
   private timer: ReturnType<typeof setTimeout> | undefined;
@@ -70,7 +70,7 @@ export class Draft {
     if (!maySave || conflict || (text === saved && !force)) return;
     const sent = text === base ? "" : text;
     try {
-      const request = { workspace, name, text: sent, expectedRevision: this.revision, actor: myName() };
+      const request = { workspace, name, text: sent, expectedRevision: this.revision, actor: currentUserName() };
       const { saved: isSaved, draft } = await callWrite(Paths.method.putDefinitionDraft, request);
       // After a save whose outcome was unknown, the other draft may be our own.
       if (isSaved || draft?.text === sent) {
@@ -106,8 +106,8 @@ export class Draft {
   }
 }
 
-export function useDraft(start: InitialDraft): [DraftState, Draft] {
-  const [draft] = useState(() => new Draft(start));
+export function useDraft(start: InitialDraft): [DraftState, DraftAutosaver] {
+  const [draft] = useState(() => new DraftAutosaver(start));
   const state = useSyncExternalStore(draft.subscribe, () => draft.state);
   const isUnsaved = start.maySave && state.text !== state.saved;
   useEffect(() => () => void draft.save(), [draft]);
