@@ -11,7 +11,7 @@ pub mod token;
 
 pub use permission::{Permission, Permissions};
 pub use profile::{BUILT_IN_PROFILES, BuiltInProfile, EXTERNAL, SUPER_ADMIN, built_in_permissions};
-pub use state::{AccessState, TokenRejection, expiry};
+pub use state::{AccessState, TokenRejection, credential_expires_at};
 
 /// The scope of a grant that applies to every workspace and to the cluster itself.
 pub const ALL_WORKSPACES: &str = "*";

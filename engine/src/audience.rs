@@ -50,20 +50,20 @@ pub fn summary(context: &ShardContext, workspace: &str) -> ShardSummary {
 ///
 /// # Errors
 /// A record cannot be read, or `visit` fails.
-pub fn scan(
+pub fn scan_workspace_customers(
     context: &ShardContext,
     workspace: &str,
     from: u64,
     buckets: usize,
     visit: &mut dyn FnMut(u64, &CustomerState) -> Result<(), ReadError>,
 ) -> Result<Option<u64>, ReadError> {
-    scan_all(context, from, buckets, &mut |hash, record| {
+    scan_all_customers(context, from, buckets, &mut |hash, record| {
         if record.workspace == workspace { visit(hash, record) } else { Ok(()) }
     })
 }
 
 /// Like [`scan`], for all workspaces.
-pub(crate) fn scan_all(
+pub(crate) fn scan_all_customers(
     context: &ShardContext,
     from: u64,
     buckets: usize,
@@ -75,14 +75,14 @@ pub(crate) fn scan_all(
     })
 }
 
-/// Like [`scan_all`], including the records that have been merged into another.
+/// Like [`scan_all_customers`], including the records that have been merged into another.
 pub(crate) fn scan_records(
     context: &ShardContext,
     from: u64,
     buckets: usize,
     visit: &mut dyn FnMut(u64, &CustomerState) -> Result<(), ReadError>,
 ) -> Result<Option<u64>, ReadError> {
-    let (_, next) = scan::slots(context, from..=u64::MAX, buckets);
+    let (_, next) = scan::copy_slots(context, from..=u64::MAX, buckets);
     let last = next.map_or(u64::MAX, |next| next.saturating_sub(1));
     for found in scan::buckets(context, from..=last, RecordDetail::Whole) {
         let (hash, bucket) = found?;
@@ -112,7 +112,7 @@ pub fn with_current_memberships(
     if !audiences.is_empty() && !audiences.is_current(&customer) {
         reading.read_all(context, hash, record)?;
     }
-    audiences.catch_up(&mut customer, reading.into_fill(context, record), now);
+    audiences.catch_up(&mut customer, reading.into_backfill(context, record), now);
     Ok(customer)
 }
 
@@ -127,7 +127,7 @@ pub fn fill_from_history(
     hash: u64,
     record: &CustomerState,
 ) -> Result<TallyBackfill, ReadError> {
-    let mut reading = PastSignalScan::for_fill(context, fill, record);
+    let mut reading = PastSignalScan::for_backfill(context, fill, record);
     reading.read_all(context, hash, record)?;
-    Ok(reading.into_fill(context, record))
+    Ok(reading.into_backfill(context, record))
 }

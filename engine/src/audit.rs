@@ -22,10 +22,10 @@ use std::sync::Arc;
 /// How many days rows are kept unless `audit.keep_days` is set.
 pub const DEFAULT_RETENTION_DAYS: u32 = 400;
 /// The outcome of an operation that was carried out.
-pub const OK: &str = "ok";
+pub const OK_OUTCOME: &str = "ok";
 /// The object type of people. Rows store their IDs, and their names are looked up when a row is
 /// read.
-pub const USER: &str = "user";
+pub const USER_OBJECT_TYPE: &str = "user";
 /// The most bytes in a row's object or detail.
 const MAX_TEXT_BYTES: usize = 512;
 const DAY_MICROS: i64 = 86_400_000_000;
@@ -76,12 +76,12 @@ pub fn pseudonym_text(key: Option<&[u8]>, workspace: &str, customer: &Identifier
 
 /// Sets a row's time, expiry and defaults, and truncates its texts, before it is proposed. All rows
 /// from the same day expire together.
-pub(crate) fn stamp(row: &mut AuditRow, at: i64, history: &Store) {
+pub(crate) fn finalise_row(row: &mut AuditRow, at: i64, history: &Store) {
     row.at = at;
     row.expires = (at / DAY_MICROS + 1 + i64::from(history.audit_keep_days())) * DAY_MICROS;
     row.count = row.count.max(1);
     if row.outcome.is_empty() {
-        row.outcome = OK.to_owned();
+        row.outcome = OK_OUTCOME.to_owned();
     }
     for text in [&mut row.object, &mut row.detail] {
         text.truncate(text.floor_char_boundary(MAX_TEXT_BYTES));

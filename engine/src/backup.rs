@@ -44,6 +44,6 @@ fn each_part(pages: &[u8], mut each: impl FnMut(Part) -> Result<(), String>) -> 
 }
 
 /// Formats a hash for display and the API.
-pub fn hash_text(hash: u128) -> String {
+pub fn format_hash(hash: u128) -> String {
     format!("{hash:032x}")
 }

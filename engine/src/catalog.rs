@@ -39,6 +39,6 @@ pub use hooks::Hooks;
 pub use machine::{CatalogMachine, CatalogState};
 pub use parts::{CatalogDecoder, CatalogParts};
 pub use path_definitions::PathDefinitions;
-pub use revised::{TextKind, Texts, Views};
+pub use revised::{SavedTexts, SavedViews, TextKind};
 pub use titles::Titles;
 pub use view::{JourneyView, VersionView, View, WorkspaceView};

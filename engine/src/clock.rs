@@ -12,7 +12,7 @@ use std::fmt;
 use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering::SeqCst};
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
-use trust::{ClockReading, ClockTrust, LEASE, NEGLIGIBLE_DRIFT, TOLERANCE};
+use trust::{ClockReading, ClockTrust, NEGLIGIBLE_DRIFT, STEADY_CLOCK_LEASE, TOLERANCE};
 
 /// Reading both clocks takes less than this, unless the thread is interrupted.
 const MAX_CLOCK_READ_TIME: Duration = Duration::from_millis(5);
@@ -37,10 +37,10 @@ struct TimeSetting {
 }
 
 impl TimeSetting {
-    /// The time of the last comparison with peers, if that was more than [`LEASE`] ago. The node's
-    /// time stays frozen there until the next comparison.
+    /// The time of the last comparison with peers, if that was more than [`STEADY_CLOCK_LEASE`]
+    /// ago. The node's time stays frozen there until the next comparison.
     fn frozen_time(self, now: ClockReading) -> Option<Time> {
-        let at = self.leased_at.filter(|at| now.steady.0 - at.0 > LEASE.0)?;
+        let at = self.leased_at.filter(|at| now.steady.0 - at.0 > STEADY_CLOCK_LEASE.0)?;
         Some(Time(self.offset).plus(at))
     }
 }
@@ -52,7 +52,7 @@ static CLOCKS: LazyLock<Clocks> = LazyLock::new(|| {
         checked: AtomicI64::new(0),
         setting: RwLock::new(TimeSetting { offset: 0, is_confirmed: true, leased_at: None }),
     };
-    clocks.count_sleep();
+    clocks.add_suspended_time();
     clocks.setting.write().offset = clocks.read().offset();
     clocks
 });
@@ -73,7 +73,7 @@ impl Clocks {
         };
         let difference = system.0 - elapsed;
         if (difference - self.checked.load(SeqCst)).abs() > NEGLIGIBLE_DRIFT.0 {
-            self.count_sleep();
+            self.add_suspended_time();
             self.checked.store(difference, SeqCst);
         }
         let steady = Span(elapsed + self.base.load(SeqCst));
@@ -82,7 +82,7 @@ impl Clocks {
 
     /// Adds time spent suspended to the steady clock, using Linux's uptime, because `Instant` stops
     /// during sleep. Without the uptime, sleep looks like a clock jump.
-    fn count_sleep(&self) {
+    fn add_suspended_time(&self) {
         let text = std::fs::read_to_string("/proc/uptime").unwrap_or_default();
         let seconds = text.split(' ').next().and_then(|word| word.parse().ok());
         if let Some(Ok(uptime)) = seconds.map(Duration::try_from_secs_f64) {
@@ -103,14 +103,14 @@ pub fn read() -> ClockReading {
     CLOCKS.read()
 }
 
-fn setting() -> TimeSetting {
+fn current_time_setting() -> TimeSetting {
     *CLOCKS.setting.read()
 }
 
 /// The node's time. Until it is [`confirmed_now`], it is only an estimate, and the node neither
 /// owns shards nor changes the catalog.
 pub fn wall() -> Time {
-    let setting = setting();
+    let setting = current_time_setting();
     let now = read();
     setting.frozen_time(now).unwrap_or(now.time(setting.offset))
 }
@@ -118,7 +118,7 @@ pub fn wall() -> Time {
 /// The node's time, or `None` until enough clocks agree on it. Code that deletes data by age must
 /// use this, unless it runs on a shard's owner, whose time is always confirmed.
 pub fn confirmed_now() -> Option<Time> {
-    let setting = setting();
+    let setting = current_time_setting();
     let now = read();
     (setting.is_confirmed && setting.frozen_time(now).is_none()).then(|| now.time(setting.offset))
 }
@@ -130,9 +130,9 @@ pub fn is_future(recorded: i64) -> bool {
 }
 
 /// How far the system clock is ahead of the node's time.
-pub fn system_error() -> Span {
+pub fn system_clock_skew() -> Span {
     let now = read();
-    now.system.since(now.time(setting().offset))
+    now.system.since(now.time(current_time_setting().offset))
 }
 
 /// How many nodes run in this process.
@@ -189,7 +189,7 @@ impl Clock {
     /// Whether the clock is stopped until its next comparison with peers, as happens after a
     /// cluster's node wakes from sleep.
     pub fn has_lapsed(&self) -> bool {
-        let setting = setting();
+        let setting = current_time_setting();
         matches!(self, Clock::Wall)
             && setting.leased_at.is_some()
             && setting.frozen_time(read()).is_some()

@@ -34,7 +34,7 @@ pub struct RecordId {
 }
 
 impl RecordId {
-    /// The ID of the record with this key, which may be [anonymous](RecordId::key).
+    /// The ID of the record with this key, which may be [anonymous](RecordId::anonymous_key).
     pub fn from_key(workspace: &str, key: &Identifier) -> RecordId {
         RecordId::from_anonymous_key(key).unwrap_or_else(|| {
             let digest = digest(&[workspace, &key.name, &key.value]);
@@ -51,7 +51,7 @@ impl RecordId {
         RecordId::from_key(workspace, &key)
     }
 
-    /// The inverse of [`RecordId::key`]. Returns `None` for a real identifier.
+    /// The inverse of [`RecordId::anonymous_key`]. Returns `None` for a real identifier.
     pub fn from_anonymous_key(key: &Identifier) -> Option<RecordId> {
         key.name.is_empty().then(|| RecordId::parse(&key.value))?
     }
@@ -67,7 +67,7 @@ impl RecordId {
 
     /// An *anonymous key*, which stands in for the record's real key after an erasure. Its name is
     /// empty, so it cannot clash with a real identifier.
-    pub fn key(self) -> Identifier {
+    pub fn anonymous_key(self) -> Identifier {
         Identifier { name: String::new(), value: self.to_string() }
     }
 }

@@ -11,7 +11,7 @@
 mod events;
 pub(crate) mod messages;
 
-pub use events::{TYPES, batch_id, is_relevant};
+pub use events::{DEFAULT_EVENT_TYPES, batch_id, is_relevant};
 pub(crate) use messages::consent_change;
 pub use messages::{MESSAGE_TYPES, has_message_types};
 
@@ -67,7 +67,7 @@ fn complete_since(shard: &ShardContext) -> i64 {
 
 /// Lists up to `limit` of a workspace's streamed decisions from a position on. Also returns the
 /// last applied log index.
-fn entries(
+fn list_streamed_decisions(
     shard: &ShardContext,
     workspace: &str,
     from: StreamPosition,
@@ -88,7 +88,7 @@ fn entries(
 ///
 /// # Errors
 /// The history cannot be read.
-pub fn position(
+pub fn find_stream_position(
     shard: &ShardContext,
     request: &v1::GetStreamPositionRequest,
 ) -> Result<v1::GetStreamPositionResponse, ReadError> {
@@ -97,7 +97,7 @@ pub fn position(
         let mut low = 0;
         while low < index {
             let middle = low + (index - low) / 2;
-            let (next, _) = entries(shard, &request.workspace, (middle + 1, 0), 1)?;
+            let (next, _) = list_streamed_decisions(shard, &request.workspace, (middle + 1, 0), 1)?;
             match next.first() {
                 Some((_, at)) if at.0 < before => low = middle + 1,
                 _ => index = middle,
@@ -115,7 +115,7 @@ pub fn position(
 ///
 /// # Errors
 /// The history cannot be read.
-pub fn changes(
+pub fn list_changes(
     shard: &ShardContext,
     request: &v1::ListShardEventsRequest,
 ) -> Result<v1::ListShardEventsResponse, ReadError> {
@@ -125,7 +125,7 @@ pub fn changes(
         None => (after.index + 1, 0),
     };
     let limit = request.limit.max(1) as usize;
-    let (found, applied) = entries(shard, &request.workspace, from, limit + 1)?;
+    let (found, applied) = list_streamed_decisions(shard, &request.workspace, from, limit + 1)?;
 
     let mut page = v1::ListShardEventsResponse {
         read_up_to: applied,
@@ -145,14 +145,14 @@ pub fn changes(
             page.more = true;
             break;
         }
-        let change = change(shard, request, (index, customer), at, &mut page_messages)?;
+        let change = read_stream_change(shard, request, (index, customer), at, &mut page_messages)?;
         bytes += change.events.iter().map(|event| event.len()).sum::<usize>();
         page.changes.push(change);
     }
     Ok(page)
 }
 
-fn change(
+fn read_stream_change(
     shard: &ShardContext,
     request: &v1::ListShardEventsRequest,
     (index, customer): StreamPosition,
@@ -183,7 +183,7 @@ fn change(
     let everything = v1::EventStream::default();
     let stream = request.stream.as_ref().unwrap_or(&everything);
     for decision in &decisions {
-        change.merges.extend(events::merge(decision));
+        change.merges.extend(events::merged_customer_of(decision));
         if has_message_types(stream) {
             let events = if messages::lists_type_prefix(stream, "message.") {
                 page_messages.take(shard, decision)?
@@ -202,7 +202,7 @@ fn change(
 ///
 /// # Errors
 /// The history cannot be read.
-pub fn merges(
+pub fn locate_merges(
     shard: &ShardContext,
     request: &v1::ListShardMergesRequest,
 ) -> Result<v1::ListShardMergesResponse, ReadError> {

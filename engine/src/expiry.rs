@@ -22,7 +22,7 @@ use crate::shard::replica::customer::CustomerState;
 use crate::shard::replica::state::ShardState;
 use crate::table::decision::DecisionOutline;
 use sojourn_journey::customers::activity::HistoryCollector;
-use sojourn_journey::customers::broadcast::ENROLLED;
+use sojourn_journey::customers::broadcast::ENROLLED_SIGNAL_TYPE;
 use sojourn_journey::customers::notice::is_internal;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::data::time::{Span, Time};
@@ -31,7 +31,7 @@ use std::collections::BTreeSet;
 
 /// How long history is kept under a setting of `days`: at least as long as duplicates, caps and
 /// event streams need it.
-pub fn period(context: &ShardContext, workspace: &str, days: u32) -> Span {
+pub fn effective_retention(context: &ShardContext, workspace: &str, days: u32) -> Span {
     let has_streams = context.view().workspace_or_empty(workspace).has_streams;
     let needed = [
         Some(context.dedup_window),
@@ -45,13 +45,13 @@ pub fn period(context: &ShardContext, workspace: &str, days: u32) -> Span {
 /// `None` if it has no period, or the node's time is unconfirmed.
 pub(crate) fn cutoff(context: &ShardContext, workspace: &str) -> Option<(Span, Time)> {
     let days = context.view().workspace(workspace)?.history_days?;
-    let period = period(context, workspace, days);
+    let period = effective_retention(context, workspace, days);
     Some((period, context.env.clock.confirmed_now()?.plus(Span(-period.0))))
 }
 
 /// Finds where a record's expired history ends: the log index just after its last decision before
 /// `cutoff`. Returns `None` if no further decision has expired since the previous expiry. Blocks.
-pub(crate) fn boundary(
+pub(crate) fn expired_history_end(
     context: &ShardContext,
     hash: u64,
     record: &CustomerState,
@@ -97,7 +97,7 @@ pub fn plan(
     released: &[ExecutionId],
 ) -> Result<Option<ExpiryPlan>, ReadError> {
     let earlier = HistoryTrim::new(record);
-    let before = match boundary(context, hash, record, cutoff)? {
+    let before = match expired_history_end(context, hash, record, cutoff)? {
         Some(before) => before,
         None if released.iter().any(|id| earlier.kept.contains(id)) => earlier.before,
         None => return Ok(None),
@@ -126,15 +126,15 @@ pub fn plan(
             return Ok(true);
         }
 
-        add_executions(&decision, if is_old { &mut old } else { &mut needed })?;
+        collect_execution_ids(&decision, if is_old { &mut old } else { &mut needed })?;
         match &decision.cause {
-            Cause::Signal(signal) if signal.r#type == ENROLLED && !decision.traced => {}
+            Cause::Signal(signal) if signal.r#type == ENROLLED_SIGNAL_TYPE && !decision.traced => {}
             Cause::Signal(signal) if is_old && !is_internal(&signal.r#type) => {
                 seen.add(&signal.r#type, decision.occurred, None);
                 signals += 1;
             }
             Cause::Signal(signal) if !is_old && decision.traced => {
-                let number = context.state.lock().traces.known_number(&signal.r#type);
+                let number = context.state.lock().traces.signal_type_number(&signal.r#type);
                 after.trace.insert(number, decision.occurred.0, MAX_EVENTS_PER_TRACE);
             }
             _ => {}
@@ -157,7 +157,10 @@ pub fn plan(
 }
 
 /// Collects the IDs of the executions that a decision changes or takes over in a merge.
-fn add_executions(decision: &Decision, to: &mut BTreeSet<ExecutionId>) -> Result<(), Unreadable> {
+fn collect_execution_ids(
+    decision: &Decision,
+    to: &mut BTreeSet<ExecutionId>,
+) -> Result<(), Unreadable> {
     let changed = decision.parts.iter().filter(|part| !part.events.is_empty());
     to.extend(changed.map(|part| decision.execution_id(part)));
     if let Cause::Link(link) = &decision.cause

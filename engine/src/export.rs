@@ -9,7 +9,7 @@
 mod replay;
 mod rows;
 
-pub use replay::adoption;
+pub use replay::find_adoption;
 pub(crate) use rows::cause_word;
 pub use rows::columns;
 
@@ -51,7 +51,7 @@ pub fn shard_rows(
     let mut next = Some(page.from.customer);
     let mut has_progress = false;
     while let Some(from) = next {
-        let (slots, after) = scan::slots(replica, from..=u64::MAX, CUSTOMERS_PER_LOCK);
+        let (slots, after) = scan::copy_slots(replica, from..=u64::MAX, CUSTOMERS_PER_LOCK);
         for (hash, slot) in slots {
             page.place = v1::ExportPlace { customer: hash, ..Default::default() };
             if has_progress && is_time_up() {
@@ -88,7 +88,7 @@ impl Page<'_> {
     }
 
     /// Moves the cursor to the first row of the decision at this log position.
-    fn begin(&mut self, index: u64, sub: u32) {
+    fn begin_decision(&mut self, index: u64, sub: u32) {
         self.place.index = index;
         self.place.sub = sub;
         self.place.row = 0;
@@ -138,9 +138,10 @@ impl Page<'_> {
                 (&request.workspace, hash),
                 first..=self.window.up_to,
                 |record, decision, events| {
-                    self.begin(record.index, record.sub);
-                    for row in
-                        events.iter().filter_map(|event| rows::message(selection, decision, event))
+                    self.begin_decision(record.index, record.sub);
+                    for row in events
+                        .iter()
+                        .filter_map(|event| rows::message_row(selection, decision, event))
                     {
                         self.push(row, None);
                     }
@@ -155,7 +156,7 @@ impl Page<'_> {
             }
             let decision = Decision::decode(&record.bytes)?;
             if decision.workspace == self.request.workspace {
-                self.begin(record.index, record.sub);
+                self.begin_decision(record.index, record.sub);
                 let id = format!("{}:{}:{}", replica.shard(), record.index, record.sub);
                 for row in rows::from_decision(self.selection, &id, &decision)? {
                     self.push(row, None);

@@ -54,7 +54,7 @@ pub struct RetentionLimits {
 
 impl RetentionLimits {
     /// The days whose receipts are kept. Tomorrow is included, to allow for clock skew.
-    pub fn days(&self, now: Time) -> std::ops::RangeInclusive<u32> {
+    pub fn retained_receipt_days(&self, now: Time) -> std::ops::RangeInclusive<u32> {
         let window = u32::try_from(self.window.0 / DAY.0).unwrap_or(u32::MAX);
         let today = day_of(now);
         today.saturating_sub(window.saturating_add(1))..=today.saturating_add(1)

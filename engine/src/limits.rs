@@ -23,9 +23,9 @@ pub const MAX_REQUEST_DEADLINE: Duration = Duration::from_secs(60);
 /// The maximum size of a decision, with all of its parts. A log entry can hold 16 MiB.
 pub const MAX_DECISION_BYTES: usize = 8 << 20;
 /// The maximum number of bytes read from a webhook's response.
-pub const WEBHOOK_ANSWER_BYTES: usize = 64 << 10;
+pub const MAX_WEBHOOK_ANSWER_BYTES: usize = 64 << 10;
 /// The maximum size of a response that decides an action's success or result.
-pub const RESPONSE_BYTES: usize = 1 << 20;
+pub const MAX_EVALUATED_RESPONSE_BYTES: usize = 1 << 20;
 /// A shard rejects signals while it has more than this many bytes of history waiting for a
 /// checkpoint.
 pub const MAX_BUFFERED_HISTORY_BYTES: u64 = 128 << 20;
@@ -47,7 +47,7 @@ pub const MAX_TRACED_SIGNAL_TYPES: usize = 4_096;
 /// its signals.
 pub const MIN_TRUNCATED_TRACE_EVENTS: usize = MAX_EVENTS_PER_TRACE - MAX_EVENTS_PER_TRACE / 8;
 /// The longest value of a property that reports show in full.
-pub const PROPERTY_BYTES: usize = 1_024;
+pub const MAX_REPORT_PROPERTY_BYTES: usize = 1_024;
 /// How many bytes of a customer's decisions an email report buffers undecoded, in case it never
 /// needs to decode them.
 pub const DEFERRED_DECISION_BYTES: usize = 1 << 20;
@@ -68,11 +68,11 @@ pub const MAX_EXECUTIONS_PER_BATCH: u64 = 1_000_000;
 /// million executions, or 6.4 million members.
 pub const MAX_BATCH_LIST_BYTES_PER_SHARD: usize = 58_000_000;
 /// How many finished batches are kept for each workspace.
-pub const BATCHES_KEPT: usize = 100;
+pub const BATCHES_KEPT_PER_WORKSPACE: usize = 100;
 /// How many finished batches are kept across all workspaces.
 pub const BATCHES_KEPT_IN_CLUSTER: usize = 500;
 /// The length at which the reason for a batch's result is cut off.
-pub const BATCH_REASON_BYTES: usize = 400;
+pub const MAX_BATCH_REASON_BYTES: usize = 400;
 /// How many of the most common reasons for skipped or refused items a batch shows.
 pub const BATCH_REASONS_SHOWN: usize = 10;
 /// How long a merge may stay unfinished before it is reported as a health problem.

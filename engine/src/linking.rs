@@ -128,6 +128,6 @@ async fn send_step(
     }
 }
 
-fn input(step: Step) -> Arc<CustomerInput> {
+fn step_to_input(step: Step) -> Arc<CustomerInput> {
     Arc::new(CustomerInput::from(step))
 }

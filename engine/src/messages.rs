@@ -2,14 +2,14 @@
 //! `docs/messages/messages.md`.
 //!
 //! They are derived from history rather than stored. A `MessageTracker` derives events from the
-//! decisions of one customer record, and [`fold`] combines the events from all records that were
-//! merged into a customer. Audiences, email reports, streams, exports and `Customers.ListMessages`
-//! all read messages this way.
+//! decisions of one customer record, and [`fold_into_records`] combines the events from all records
+//! that were merged into a customer. Audiences, email reports, streams, exports and
+//! `Customers.ListMessages` all read messages this way.
 
 pub(crate) mod delivery;
 mod follow;
 
-pub(crate) use follow::{MessageTracker, decode, may_have_events, replay};
+pub(crate) use follow::{MessageTracker, decode_if_relevant, may_have_events, replay};
 
 use crate::catalog::WorkspaceView;
 use crate::convert::value::identifier_to_proto;
@@ -22,7 +22,7 @@ use crate::shard::queries::read::ReadError;
 use prost::Message;
 use serde_json::{Value, json};
 use sojourn_journey::customers::broadcast::{broadcast_of_journey, journey_name};
-use sojourn_journey::customers::contact::EMAIL;
+use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::customers::contact::message::action_at;
 use sojourn_journey::customers::contact::reader::strip_display_name;
@@ -48,7 +48,7 @@ pub const OTHER_RECIPIENT_CLASS: &str = "other";
 /// message to the customer at the time, even if the contact policy changes later.
 pub const CHANNEL_DELIVERY_MARKER: &str = "{}";
 /// The `source` field of the signals that Sojourn raises about an email, such as `email.sent`.
-pub(crate) const OWN_SOURCE: &str = "sojourn";
+pub(crate) const OWN_SIGNAL_SOURCE: &str = "sojourn";
 
 /// An event's type in streams and exports.
 pub(crate) fn type_of(event: &MessageEvent) -> &'static str {
@@ -99,8 +99,8 @@ pub(crate) fn exclusion_cause(
         id,
         journey: journey_name(&broadcast.name),
         class: MessageClass::Broadcast.word().to_owned(),
-        channel: EMAIL.to_owned(),
-        to: customer.address(EMAIL).unwrap_or_default(),
+        channel: EMAIL_CHANNEL.to_owned(),
+        to: customer.address(EMAIL_CHANNEL).unwrap_or_default(),
         template: broadcast.content.clone().unwrap_or_default().template,
         reason: why.to_owned(),
         ..MessageEvent::default()
@@ -128,11 +128,11 @@ pub fn exclusion_event(decision: &Decision) -> Option<MessageEvent> {
 /// Whether an event is about an email to the customer, rather than one to staff or a message on
 /// another channel.
 pub fn is_customer_email(event: &MessageEvent) -> bool {
-    event.channel == EMAIL && event.class != MessageClass::Staff.word()
+    event.channel == EMAIL_CHANNEL && event.class != MessageClass::Staff.word()
 }
 
 /// Looks up a message's class in its journey, unless the class was recorded when it was sent.
-pub fn classify(event: &mut MessageEvent, workspace: &WorkspaceView) {
+pub fn fill_in_class(event: &mut MessageEvent, workspace: &WorkspaceView) {
     if event.class.is_empty()
         && let Some(compiled) = Catalog::version(workspace, &event.journey, event.version)
         && let Some(action) = action_at(&compiled, &event.place)
@@ -161,7 +161,7 @@ pub fn signal_about(
     }
     v1::Signal {
         id: format!("{}.{kind}", event.id),
-        source: OWN_SOURCE.to_owned(),
+        source: OWN_SIGNAL_SOURCE.to_owned(),
         r#type: kind.to_owned(),
         identifiers: vec![identifier_to_proto(customer)],
         data: data.to_string().into(),
@@ -172,7 +172,8 @@ pub fn signal_about(
 /// Whether a signal is Sojourn's own, and is about a broadcast's email.
 pub(crate) fn is_about_broadcast(signal: &v1::Signal) -> bool {
     let data: Value = serde_json::from_slice(&signal.data).unwrap_or_default();
-    signal.source == OWN_SOURCE && data["journey"].as_str().and_then(broadcast_of_journey).is_some()
+    signal.source == OWN_SIGNAL_SOURCE
+        && data["journey"].as_str().and_then(broadcast_of_journey).is_some()
 }
 
 /// Reads the events of all of a customer's records, from whichever nodes own them.
@@ -186,7 +187,7 @@ pub async fn events_of(
     until: Instant,
 ) -> Result<Vec<MessageEvent>, ReadError> {
     let request = PastRequest { messages: true, ..PastRequest::default() };
-    Ok(past_of(records, workspace, customer, request, until).await?.messages)
+    Ok(read_customer_history(records, workspace, customer, request, until).await?.messages)
 }
 
 /// Reads the signals and message events that `request` selects from all of a customer's records, on
@@ -194,7 +195,7 @@ pub async fn events_of(
 ///
 /// # Errors
 /// A record cannot be read by `until`.
-pub async fn past_of(
+pub async fn read_customer_history(
     records: &dyn Records,
     workspace: &str,
     customer: &Customer,
@@ -232,7 +233,7 @@ pub(crate) async fn all_events(
 }
 
 /// Combines a customer's events into one record for each message, oldest first.
-pub fn fold(mut events: Vec<MessageEvent>) -> Vec<MessageRecord> {
+pub fn fold_into_records(mut events: Vec<MessageEvent>) -> Vec<MessageRecord> {
     events.sort_by_key(|event| event.time);
     let mut positions = HashMap::new();
     let mut records = Vec::new();
@@ -327,7 +328,11 @@ mod tests {
             });
             let mut events = Vec::from_iter(events);
             events.reverse();
-            assert_eq!(fold(events).first().map(MessageRecord::status), expected, "{kinds:?}");
+            assert_eq!(
+                fold_into_records(events).first().map(MessageRecord::status),
+                expected,
+                "{kinds:?}"
+            );
         }
     }
 }

@@ -147,7 +147,7 @@ impl Shard {
     }
 
     /// Whether so much history is waiting for a checkpoint that inputs are rejected.
-    pub fn history_full(&self) -> bool {
+    pub fn is_history_buffer_full(&self) -> bool {
         self.machine.history_full.load(Ordering::Relaxed)
     }
 
@@ -193,7 +193,8 @@ impl Shard {
                 Role::Owner { term, node, epoch } => {
                     let mut lost = role.clone();
                     let mut may_not = may_own.clone();
-                    let lead = AssertUnwindSafe(self.clone().lead(term, node)).catch_unwind();
+                    let lead =
+                        AssertUnwindSafe(self.clone().run_leadership(term, node)).catch_unwind();
                     let failed = tokio::select! {
                         ended = lead => ended.unwrap_or_else(|panic| {
                             let error = panic_text(panic.as_ref());
@@ -254,7 +255,7 @@ impl Shard {
     }
 
     /// Runs one leadership until any part of it ends. Returns whether the shard's actor failed.
-    async fn lead(self: Arc<Self>, term: u64, node: u64) -> bool {
+    async fn run_leadership(self: Arc<Self>, term: u64, node: u64) -> bool {
         if let Err(error) = self.use_newest_catalog().await {
             tracing::warn!(shard = self.number, error, "the shard cannot open");
             tokio::time::sleep(Duration::from_millis(50)).await;
@@ -320,9 +321,9 @@ impl Shard {
         let restart = async {
             loop {
                 tokio::select! {
-                    Some((hash, decided)) = stale.recv() => self.customers.invalidate(hash, decided),
+                    Some((hash, decided)) = stale.recv() => self.customers.discard_pending_state(hash, decided),
                     Some((ignored, request)) = again.recv() => {
-                        self.customers.invalidate(request.customer.hash, ignored);
+                        self.customers.discard_pending_state(request.customer.hash, ignored);
                         self.customers.requeue(request);
                     }
                     else => return,

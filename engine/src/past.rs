@@ -18,7 +18,7 @@ use crate::shard::queries::read::ReadError;
 use crate::shard::replica::customer::CustomerState;
 use sojourn_cluster::Executor;
 use sojourn_journey::customers::activity::{
-    Activity, ActivityRebuilder, HistoryCollector, Occurrences, TIMES_ONLY, Watchers,
+    Activity, ActivityRebuilder, ActivityWatchers, HistoryCollector, OccurrenceRange, TIMES_ONLY,
 };
 use sojourn_journey::customers::audience::{Audiences, TallyBackfill};
 use sojourn_journey::customers::customer::Customer;
@@ -77,7 +77,7 @@ impl<C: HistoryCollector> PastSignalScan<C> {
 
     /// Adds a record to be read through its owner, such as the customer's own record when it may be
     /// on another shard.
-    pub fn include(&mut self, key: Identifier) {
+    pub fn include_remote_record(&mut self, key: Identifier) {
         self.others.push(key);
     }
 
@@ -97,7 +97,7 @@ impl<C: HistoryCollector> PastSignalScan<C> {
     }
 
     /// Reads a committed record of this shard. Blocks.
-    pub fn read_own(
+    pub fn read_local_record(
         &mut self,
         context: &ShardContext,
         hash: u64,
@@ -111,7 +111,7 @@ impl<C: HistoryCollector> PastSignalScan<C> {
     }
 
     /// Reads the other records, from whichever nodes own them.
-    pub async fn read_others(
+    pub async fn read_other_records(
         &mut self,
         context: &ShardContext,
         workspace: &str,
@@ -135,11 +135,11 @@ impl<C: HistoryCollector> PastSignalScan<C> {
         hash: u64,
         record: &CustomerState,
     ) -> Result<(), ReadError> {
-        self.read_own(context, hash, record)?;
+        self.read_local_record(context, hash, record)?;
         match context.env.executor {
             _ if self.others.is_empty() => Ok(()),
             Executor::Threads => {
-                Handle::current().block_on(self.read_others(context, &record.workspace))
+                Handle::current().block_on(self.read_other_records(context, &record.workspace))
             }
             // Simulations run blocking work on the runtime's own thread, where `block_on` is not
             // allowed.
@@ -171,10 +171,14 @@ impl PastSignalScan<TallyBackfill> {
         audiences: &Audiences,
         record: &CustomerState,
     ) -> Self {
-        PastSignalScan::for_fill(context, audiences.start_backfill(&record.customer), record)
+        PastSignalScan::for_backfill(context, audiences.start_backfill(&record.customer), record)
     }
 
-    pub fn for_fill(context: &ShardContext, fill: TallyBackfill, record: &CustomerState) -> Self {
+    pub fn for_backfill(
+        context: &ShardContext,
+        fill: TallyBackfill,
+        record: &CustomerState,
+    ) -> Self {
         let expirable = deleted_until(context, context.env.clock.now());
         let with_expiry = expirable.is_some_and(|time| fill.reaches_back_to(time));
         let mut reading = PastSignalScan::new(context, fill, &record.customer, with_expiry);
@@ -186,7 +190,7 @@ impl PastSignalScan<TallyBackfill> {
 
     /// Finishes the read, and adds to the result when the customer was first seen and which signals
     /// may be missing.
-    pub fn into_fill(self, context: &ShardContext, record: &CustomerState) -> TallyBackfill {
+    pub fn into_backfill(self, context: &ShardContext, record: &CustomerState) -> TallyBackfill {
         let mut fill = self.collector;
         match self.earliest {
             Some(earliest) => fill.note_signal_at(earliest),
@@ -214,7 +218,7 @@ impl PastSignalScan<ActivityRebuilder> {
     /// customer's activity summary does not cover yet.
     pub fn for_activity(
         context: &ShardContext,
-        watchers: &Arc<Watchers>,
+        watchers: &Arc<ActivityWatchers>,
         customer: &Customer,
     ) -> Self {
         let summary = ActivityRebuilder::new(watchers.clone(), &customer.activity, context.level());
@@ -232,7 +236,7 @@ impl PastSignalScan<ActivityRebuilder> {
 ///
 /// # Errors
 /// The customer's history cannot be read.
-pub fn with_activity(
+pub fn with_backfilled_activity(
     context: &ShardContext,
     hash: u64,
     record: &CustomerState,
@@ -295,7 +299,7 @@ impl HistoryCollector for ActivityCollector {
         if self.0.signals.len() < limits::MAX_TRACED_SIGNAL_TYPES
             || self.0.signals.contains_key(kind)
         {
-            self.0.record(kind, Occurrences::at(time));
+            self.0.record(kind, OccurrenceRange::at(time));
         }
     }
 }

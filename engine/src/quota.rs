@@ -57,7 +57,8 @@ impl Allowance {
     pub fn new(record: &v1::Workspace, meters: &Meters) -> Allowance {
         Allowance {
             name: record.name.clone(),
-            zone: sojourn_journey::data::reading::zone(&record.time_zone).unwrap_or(TimeZone::UTC),
+            zone: sojourn_journey::data::reading::parse_zone_name(&record.time_zone)
+                .unwrap_or(TimeZone::UTC),
             quotas: record.quotas.unwrap_or_default(),
             closed: is_closed(record),
             meter: meters.for_workspace(&record.name),
@@ -101,9 +102,9 @@ impl Allowance {
     }
 
     /// Counts moves that were decided or actions that were started.
-    pub fn count(&self, quota: DailyQuota, count: u64, now: Time) {
+    pub fn record_usage(&self, quota: DailyQuota, count: u64, now: Time) {
         if count > 0 && self.has_daily_quota() {
-            self.meter.count(self.today(now), quota, count);
+            self.meter.record_usage(self.today(now), quota, count);
         }
     }
 
@@ -125,7 +126,7 @@ impl Allowance {
     }
 
     /// Explains that a daily quota is used up; `None` if it is not.
-    pub fn explain(&self, quota: DailyQuota, now: Time) -> Option<String> {
+    pub fn explain_exhaustion(&self, quota: DailyQuota, now: Time) -> Option<String> {
         let (limit, used, unit) = match quota {
             DailyQuota::Moves => (self.quotas.moves_per_day, self.usage(now).moves, "moves"),
             DailyQuota::Actions => {
@@ -144,11 +145,11 @@ impl Allowance {
 
     /// Explains which quota an execution is waiting for, if any.
     pub fn delay_reason(&self, execution: &Execution, now: Time) -> Option<String> {
-        let moves = self.explain(DailyQuota::Moves, now);
-        let actions = self.explain(DailyQuota::Actions, now);
+        let moves = self.explain_exhaustion(DailyQuota::Moves, now);
+        let actions = self.explain_exhaustion(DailyQuota::Actions, now);
         moves
             .filter(|_| needs_release(execution))
-            .or(actions.filter(|_| ready_actions(execution).any(is_counted)))
+            .or(actions.filter(|_| ready_actions(execution).any(uses_action_quota)))
     }
 
     fn today(&self, now: Time) -> u32 {
@@ -172,7 +173,7 @@ pub(crate) fn is_future_day(day: u32, now: Time) -> bool {
 }
 
 /// Whether starting this attempt uses the quota of actions. Retries, tasks and log lines do not.
-pub(crate) fn is_counted(owed: &PendingAction) -> bool {
+pub(crate) fn uses_action_quota(owed: &PendingAction) -> bool {
     let kind = owed.action.kind;
     let is_free = kind.goes_to(Destination::Person) || kind.goes_to(Destination::Log);
     owed.attempts == 0 && owed.next.is_none() && !is_free

@@ -178,7 +178,7 @@ impl CustomerInput {
     }
 
     /// Converts the input for the journey rules. Returns `None` for record steps and housekeeping.
-    pub fn for_turn(&self) -> Option<turn::TurnInput<'_>> {
+    pub fn to_turn_input(&self) -> Option<turn::TurnInput<'_>> {
         Some(match self {
             CustomerInput::Signal { signal, sent, routing, .. } => match sent.history() {
                 v1::History::End => turn::TurnInput::EndHistory,
@@ -340,9 +340,9 @@ pub struct SignalWithReceipt<'a> {
     /// The signal as it was sent.
     pub sent: &'a v1::Signal,
     pub receipt: &'a v1::Receipt,
-    /// The encoded decision, if [`crate::shard::receipt::with_signal`] can recover `sent` (apart
-    /// from `exact_time`) and `receipt` from it. An observer can then keep these bytes instead of
-    /// both.
+    /// The encoded decision, if [`crate::shard::receipt::decode_signal_and_receipt`] can recover
+    /// `sent` (apart from `exact_time`) and `receipt` from it. An observer can then keep these
+    /// bytes instead of both.
     pub record: Option<&'a [u8]>,
 }
 
@@ -444,7 +444,7 @@ impl Responder {
     }
 
     /// Drops this responder without a reply, because another one will send it.
-    pub fn withdraw(mut self) {
+    pub fn drop_without_reply(mut self) {
         self.recipient = None;
     }
 

@@ -15,17 +15,17 @@ use crate::limits::MIN_TRUNCATED_TRACE_EVENTS;
 use crate::shard::queries::read::{ReadError, Replica};
 use crate::shard::queries::read_pages::{BatchReader, BucketSnapshot, Page, page};
 use crate::shard::queries::remembered::NameInterner;
-use crate::shard::replica::customer::{Slot, messages as packed_states};
+use crate::shard::replica::customer::{Slot, bytes_after_header as packed_states};
 use crate::wire;
 use bytes::Bytes;
 use columns::Columns;
 use decision::DecisionOutline;
-use executions::{EncodedDecision, Executions};
-use messages::Messages;
+use executions::{EncodedDecision, ExecutionRowCollector};
+use messages::EmailEventCollector;
 use prost::Message;
 use rows::{Row, SHARED_SIGNAL_COLUMN, Values, put_value};
-use signals::Signals;
-use sojourn_journey::customers::broadcast::{ENROLLED, broadcast_of_journey};
+use signals::SignalRowCollector;
+use sojourn_journey::customers::broadcast::{ENROLLED_SIGNAL_TYPE, broadcast_of_journey};
 use sojourn_proto::v1::{self, table_column::Kind};
 use state::{HeaderWriter, Record};
 use std::time::Instant;
@@ -35,7 +35,7 @@ use std::time::Instant;
 ///
 /// # Errors
 /// A column is invalid, or a customer cannot be read.
-pub fn table(
+pub fn read_table_page(
     replica: &impl Replica,
     request: &v1::TracesRequest,
     wanted: &v1::TableRequest,
@@ -47,11 +47,11 @@ pub fn table(
 
     // Create the reader lazily. Compiling its expressions is slow, and most requests are
     // incremental and find no changed customers.
-    let mut reader: Option<Reader<'_>> = None;
+    let mut reader: Option<TableReader<'_>> = None;
     let read = |taken: &BucketSnapshot, pass: &mut BatchReader<'_>| {
         let reader = match &mut reader {
             Some(reader) => reader,
-            none => none.insert(Reader::new(request, wanted, with_history)?),
+            none => none.insert(TableReader::new(request, wanted, with_history)?),
         };
         reader.read(replica, taken, pass)?;
         let rows = &reader.rows;
@@ -67,7 +67,7 @@ pub fn table(
     })
 }
 
-struct Reader<'a> {
+struct TableReader<'a> {
     wanted: &'a v1::TableRequest,
     /// Whether the request needs data that only history has. Otherwise signals come from the trace
     /// in each customer's record, unless that is incomplete.
@@ -75,21 +75,21 @@ struct Reader<'a> {
     columns: Columns<'a>,
     states: HeaderWriter<'a>,
     names: NameInterner,
-    signals: Signals,
-    executions: Executions,
+    signals: SignalRowCollector,
+    executions: ExecutionRowCollector,
     /// The encoded column values of the signal being read.
     values: Vec<u8>,
     /// The encoded rows of the bucket being read.
     rows: Vec<u8>,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> TableReader<'a> {
     fn new(
         request: &'a v1::TracesRequest,
         wanted: &'a v1::TableRequest,
         with_history: bool,
-    ) -> Result<Reader<'a>, Unreadable> {
-        Ok(Reader {
+    ) -> Result<TableReader<'a>, Unreadable> {
+        Ok(TableReader {
             wanted,
             with_history,
             columns: Columns::compile(&wanted.columns)?,
@@ -99,8 +99,8 @@ impl<'a> Reader<'a> {
                 values: Vec::new(),
             },
             names: NameInterner::default(),
-            signals: Signals::default(),
-            executions: Executions::default(),
+            signals: SignalRowCollector::default(),
+            executions: ExecutionRowCollector::default(),
             values: Vec::new(),
             rows: Vec::new(),
         })
@@ -161,7 +161,9 @@ impl<'a> Reader<'a> {
         // Before feature level 10, traces included broadcast enrolments, which reports leave out.
         // Only history can distinguish them from other enrolments.
         let needs_history = |activity: u32| {
-            pass.types.get((activity as usize).wrapping_sub(1)).is_none_or(|kind| kind == ENROLLED)
+            pass.types
+                .get((activity as usize).wrapping_sub(1))
+                .is_none_or(|kind| kind == ENROLLED_SIGNAL_TYPE)
         };
         if self.with_history
             || traced.any(|(step, count)| {
@@ -195,17 +197,17 @@ impl<'a> Reader<'a> {
     ) -> Result<(), ReadError> {
         self.signals.clear();
         self.executions.clear();
-        let mut messages = Messages::default();
+        let mut messages = EmailEventCollector::default();
 
         let key = (record.identifier.as_bytes(), record.name.as_bytes());
-        pass.decisions(taken, |decision| {
+        pass.visit_decisions(taken, |decision| {
             let outline = DecisionOutline::read(decision)?;
             // Ignore the decisions before an expiry. They remain on disk only until the next
             // checkpoint.
             if outline.is_expiry {
                 self.signals.clear();
                 self.executions.clear();
-                messages = Messages::default();
+                messages = EmailEventCollector::default();
             }
             if outline.workspace != self.states.workspace.as_bytes() || outline.customer != key {
                 return Ok(());
@@ -285,6 +287,6 @@ fn repeats_journey(decision: &[u8]) -> Result<bool, Unreadable> {
 
 /// Whether a decision's signal enters its customer in a broadcast.
 fn enters_broadcast(decision: &[u8], signal: &[u8]) -> Result<bool, Unreadable> {
-    Ok(wire::field(signal, 3)?.bytes == ENROLLED.as_bytes()
+    Ok(wire::field(signal, 3)?.bytes == ENROLLED_SIGNAL_TYPE.as_bytes()
         && broadcast_of_journey(wire::field(wire::field(decision, 9)?.bytes, 1)?.text()?).is_some())
 }

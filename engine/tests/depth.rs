@@ -14,7 +14,7 @@ use sojourn_journey::executions::evolve::evolve;
 use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::language::compiled::CompiledJourney;
-use sojourn_journey::limits::VALUE_DEPTH;
+use sojourn_journey::limits::MAX_VALUE_DEPTH;
 use sojourn_proto::{stored, v1};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -162,7 +162,7 @@ impl ValueFixture {
 #[test]
 fn values_at_the_limit_are_written_and_read_again() {
     let journey = journey();
-    for value in [nested_lists(VALUE_DEPTH), nested_maps(VALUE_DEPTH)] {
+    for value in [nested_lists(MAX_VALUE_DEPTH), nested_maps(MAX_VALUE_DEPTH)] {
         let mut made = build_fixture(&journey, &value);
         assert_eq!(made.state.facts["Deep.Thing.x"].value, value);
         assert_eq!(made.state.vars["v"], value);
@@ -179,14 +179,16 @@ fn values_at_the_limit_are_written_and_read_again() {
 #[test]
 fn values_beyond_the_depth_limit_are_refused_everywhere() {
     let journey = journey();
-    for value in [nested_lists(VALUE_DEPTH + 1), nested_maps(VALUE_DEPTH + 1), nested_maps(60)] {
+    for value in
+        [nested_lists(MAX_VALUE_DEPTH + 1), nested_maps(MAX_VALUE_DEPTH + 1), nested_maps(60)]
+    {
         let made = build_fixture(&journey, &value);
         assert!(made.state.facts.is_empty(), "{:?}", made.state.facts);
         assert!(made.state.vars.is_empty(), "{:?}", made.state.vars);
         assert!(made.state.kept.is_empty(), "{:?}", made.state.kept);
         assert!(made.customer.attributes.is_empty());
         assert_eq!(made.change.left_out, ["x"]);
-        let limit = format!("levels: expected at most {VALUE_DEPTH}");
+        let limit = format!("levels: expected at most {MAX_VALUE_DEPTH}");
         let incident = |e: &Event| match &e.what {
             EventKind::Incident { place, message, .. } if message.ends_with(&limit) => {
                 Some(place.clone())

@@ -36,7 +36,7 @@ impl AddressList {
         column: &str,
         reason: SuppressionReason,
     ) -> Result<AddressList, String> {
-        collect(SuppressionFile::open(path, &options(column, reason))?)
+        collect_address_list(SuppressionFile::open(path, &suppression_options(column, reason))?)
     }
 
     /// Like [`AddressList::open`], for a file in memory.
@@ -48,15 +48,18 @@ impl AddressList {
         column: &str,
         reason: SuppressionReason,
     ) -> Result<AddressList, String> {
-        collect(SuppressionFile::from_bytes(bytes.into(), &options(column, reason))?)
+        collect_address_list(SuppressionFile::from_bytes(
+            bytes.into(),
+            &suppression_options(column, reason),
+        )?)
     }
 }
 
-fn options(column: &str, reason: SuppressionReason) -> SuppressionOptions {
+fn suppression_options(column: &str, reason: SuppressionReason) -> SuppressionOptions {
     SuppressionOptions { column: column.to_owned(), reason, ..SuppressionOptions::default() }
 }
 
-fn collect(mut file: SuppressionFile) -> Result<AddressList, String> {
+fn collect_address_list(mut file: SuppressionFile) -> Result<AddressList, String> {
     let all = file.next_batch(MAX_ENTRIES)?.unwrap_or_default();
     if file.next_batch(1)?.is_some() {
         return Err(format!(

@@ -18,7 +18,7 @@ pub(crate) use propose::snake_case;
 
 use crate::consent::{Channel, ConsentAnswers, ConsentReader, FileKind};
 use crate::mapping::DateOrder;
-use crate::number_columns::is_code;
+use crate::number_columns::is_code_heading;
 use crate::table::list::ListFile;
 use bytes::Bytes;
 use profile::ColumnProfile;
@@ -134,7 +134,7 @@ impl AudienceFile {
     /// # Errors
     /// As for [`AudienceFile::from_bytes`].
     pub fn from_upload(bytes: Bytes, options: ListOptions) -> Result<AudienceFile, String> {
-        AudienceFile::survey(table::upload_input(bytes), options)
+        AudienceFile::survey(table::list_file_from_upload(bytes), options)
     }
 
     /// Opens a local file of up to 10 million rows; `-` is the standard input.
@@ -167,17 +167,17 @@ impl AudienceFile {
                 for ((profile, heading), cell) in
                     profiles.iter_mut().zip(&table.headings).zip(&row.cells)
                 {
-                    if table.is_value(cell) {
+                    if table.is_usable_value(cell) {
                         profile.observe(heading, cell, row.line, table.separator == b';');
                     }
                 }
             }
             Ok(())
         })?;
-        consent.finish();
+        consent.finish_observing();
 
         let amounts = profiles.iter().zip(&table.headings).filter(|(profile, heading)| {
-            profile.is_mostly_numbers() && !is_code(&snake_case(heading))
+            profile.is_mostly_numbers() && !is_code_heading(&snake_case(heading))
         });
         let mut marks = amounts.filter_map(|(profile, _)| profile.decimal_comma);
         let decimal_comma = marks.next().filter(|first| marks.all(|mark| mark == *first));
@@ -254,9 +254,9 @@ impl AudienceFile {
 
         for (index, column) in columns.iter().enumerate() {
             let is_value = matches!(column.role(), ColumnRole::Attribute | ColumnRole::Data);
-            notes.extend(propose::date_warning(self, index).filter(|_| is_value));
+            notes.extend(propose::non_date_values_warning(self, index).filter(|_| is_value));
             if is_value && column.format() == ColumnFormat::Unspecified {
-                notes.extend(propose::text_warning(self, index));
+                notes.extend(propose::imported_as_text_warning(self, index));
             }
             if matches!(column.role(), ColumnRole::Key | ColumnRole::Identifier)
                 && column.format() != ColumnFormat::Number
@@ -341,7 +341,7 @@ impl AudienceFile {
 
     /// Whether a column's decimals follow a comma, if the user, its values or the file's other
     /// numbers settle that.
-    fn decimal_comma(&self, column: usize) -> Option<bool> {
+    fn uses_decimal_comma(&self, column: usize) -> Option<bool> {
         self.options.decimal_comma.or(self.profiles[column].decimal_comma).or(self.decimal_comma)
     }
 }
@@ -352,7 +352,7 @@ pub(crate) fn truncate_sample(text: &str) -> String {
 
 /// The address in a cell such as `ann@example.org`, `Ann <ann@example.org>` or
 /// `mailto:ann@example.org`.
-fn email_address(cell: &str) -> Option<&str> {
+fn extract_email_address(cell: &str) -> Option<&str> {
     let unbracketed = match cell.strip_suffix('>').and_then(|rest| rest.split_once('<')) {
         Some((_name, address)) => address.trim(),
         None => cell,

@@ -9,7 +9,7 @@ use sojourn_proto::v1::{AuditFilter, AuditRow};
 use std::collections::BTreeMap;
 use std::io::{BufRead, Read};
 
-const VERSION: u32 = 1;
+const EXPORT_FORMAT_VERSION: u32 = 1;
 /// The longest line that is read. A row has a few hundred bytes.
 const MAX_LINE_BYTES: u64 = 64 << 10;
 
@@ -42,11 +42,11 @@ impl Header {
     /// Describes an export. The filter must name its customer by pseudonym.
     pub fn new(workspace: &str, filter: &AuditFilter, exported_at: i64) -> Header {
         Header {
-            version: VERSION,
-            exported_at: timestamp(exported_at),
+            version: EXPORT_FORMAT_VERSION,
+            exported_at: timestamp_from_micros(exported_at),
             workspace: workspace.to_owned(),
-            since: filter.since.map(timestamp),
-            until: filter.until.map(timestamp),
+            since: filter.since.map(timestamp_from_micros),
+            until: filter.until.map(timestamp_from_micros),
             actor: filter.actor.clone(),
             operation: filter.operation.clone(),
             object: filter.object.clone(),
@@ -76,7 +76,7 @@ impl Header {
     }
 }
 
-fn timestamp(micros: i64) -> Timestamp {
+fn timestamp_from_micros(micros: i64) -> Timestamp {
     let limit = [Timestamp::MIN, Timestamp::MAX][usize::from(micros > 0)];
     Timestamp::from_microsecond(micros).unwrap_or(limit)
 }
@@ -93,8 +93,8 @@ macro_rules! row {
 
         impl From<AuditRow> for Row {
             fn from(row: AuditRow) -> Row {
-                let at = timestamp(row.at);
-                let expires = timestamp(row.expires);
+                let at = timestamp_from_micros(row.at);
+                let expires = timestamp_from_micros(row.expires);
                 Row { at, expires, $($field: row.$field,)* }
             }
         }
@@ -220,7 +220,7 @@ pub fn verify(mut file: impl BufRead, mut visit: impl FnMut(AuditRow)) -> Result
         let line = serde_json::from_str(&text)
             .map_err(|error| at_line(format!("not a line of an audit export: {error}")))?;
         match (line, &mut verified) {
-            (Line::Header(header), None) if header.version > VERSION => {
+            (Line::Header(header), None) if header.version > EXPORT_FORMAT_VERSION => {
                 return Err("the export was written by a later version of Sojourn; verify it with that version".into());
             }
             (Line::Header(header), None) => {

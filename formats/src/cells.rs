@@ -7,7 +7,7 @@ use std::borrow::Cow;
 /// Checks a row against the width of the header. Empty cells at its end may be left out, unless a
 /// cell contains the end of another cell or line, which suggests that a stray quote has swallowed
 /// the rest.
-pub(super) fn check_width(
+pub(super) fn check_row_width(
     record: &csv::ByteRecord,
     width: usize,
     separator: u8,
@@ -33,7 +33,7 @@ pub(super) fn check_width(
 }
 
 /// The text of a cell, trimmed and with accents composed.
-pub(super) fn text(cell: &[u8]) -> Result<Cow<'_, str>, &'static str> {
+pub(super) fn normalised_text(cell: &[u8]) -> Result<Cow<'_, str>, &'static str> {
     let text = std::str::from_utf8(cell).map_err(
         |_| "the text is not utf-8; save the file as utf-8, or specify its encoding with --encoding",
     )?;
@@ -59,12 +59,12 @@ pub(super) fn text(cell: &[u8]) -> Result<Cow<'_, str>, &'static str> {
 }
 
 /// The marker that replaces a workbook formula with no saved result.
-pub(super) const UNCALCULATED: &str = "#UNCALCULATED";
+pub(super) const UNCALCULATED_FORMULA_MARKER: &str = "#UNCALCULATED";
 /// The marker for any workbook error that has no entry of its own in [`WORKBOOK_ERRORS`].
-pub(super) const OTHER_ERROR: &str = "#ERROR!";
+pub(super) const GENERIC_ERROR_MARKER: &str = "#ERROR!";
 #[rustfmt::skip]
 const WORKBOOK_ERRORS: [&str; 10] = [
-    "#N/A", "#DIV/0!", "#NAME?", "#NULL!", "#NUM!", "#REF!", "#VALUE!", "#SPILL!", "#CALC!", OTHER_ERROR,
+    "#N/A", "#DIV/0!", "#NAME?", "#NULL!", "#NUM!", "#REF!", "#VALUE!", "#SPILL!", "#CALC!", GENERIC_ERROR_MARKER,
 ];
 
 pub(super) fn is_error(cell: &str) -> bool {
@@ -74,15 +74,15 @@ pub(super) fn is_error(cell: &str) -> bool {
 /// Whether a workbook's cell has an error or an uncalculated formula instead of a value. Such cells
 /// hold a marker rather than being left empty, because an empty cell in a consent column can mean
 /// permission.
-pub(super) fn is_unavailable(cell: &str) -> bool {
-    cell == UNCALCULATED || is_error(cell)
+pub(super) fn is_error_or_uncalculated(cell: &str) -> bool {
+    cell == UNCALCULATED_FORMULA_MARKER || is_error(cell)
 }
 
 /// Reads a workbook cell. An error such as `#N/A` counts as empty. An uncalculated formula is
 /// rejected, because treating it as empty would silently lose its value.
 pub(super) fn workbook_value(cell: &str) -> Result<&str, &'static str> {
     match cell {
-        UNCALCULATED => Err(
+        UNCALCULATED_FORMULA_MARKER => Err(
             "it is a formula without a saved result; recalculate the workbook in a spreadsheet, and save it again",
         ),
         _ if is_error(cell) => Ok(""),
@@ -91,7 +91,7 @@ pub(super) fn workbook_value(cell: &str) -> Result<&str, &'static str> {
 }
 
 /// Refuses an ID that has been turned into a number such as 8,93144E+19.
-pub(super) fn check_digits(text: &str) -> Result<(), String> {
+pub(super) fn reject_rounded_id(text: &str) -> Result<(), String> {
     let parts = text.split_once("E+");
     let shortened = parts.is_some_and(|(number, power)| {
         let digits = |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());

@@ -57,13 +57,13 @@ impl EventRows {
         if !self.skip_row()? {
             return Ok(None);
         }
-        Ok(Some(Row { number: self.number, line: self.events.line(), signal: self.signal() }))
+        Ok(Some(Row { number: self.number, line: self.events.line(), signal: self.build_signal() }))
     }
 
     /// Returns the event's signal ID. CloudEvents IDs are unique only within a source, so if the
     /// mapping overrides the source, events from any source but the file's first get a hash of
     /// their original source appended.
-    fn id(&self, event: &Map<String, Value>) -> Result<String, RowError> {
+    fn signal_id_for(&self, event: &Map<String, Value>) -> Result<String, RowError> {
         let id = required_text(event, "id")?;
         let own = event.get("source").and_then(Value::as_str);
         Ok(match own {
@@ -74,7 +74,7 @@ impl EventRows {
         })
     }
 
-    fn signal(&mut self) -> Result<Signal, RowError> {
+    fn build_signal(&mut self) -> Result<Signal, RowError> {
         let what = self.events.value_noun();
         let text_of = numbers::keep_digits(self.events.text());
         if let Cow::Owned(_) = &text_of {
@@ -113,18 +113,18 @@ impl EventRows {
 
         let kind = format!("{}{}", self.mapping.prefix, required_text(&event, "type")?);
         if !self.mapping.keep_types {
-            names::refuse_reserved("type", &kind)?;
+            names::reject_reserved_type("type", &kind)?;
         }
         let kind = self.types.signal_type(kind);
         let source = match &self.mapping.source {
             Some(source) => source.clone(),
-            None => names::source(required_text(&event, "source")?),
+            None => names::to_source_name(required_text(&event, "source")?),
         };
-        let id = names::signal_id(self.id(&event)?);
+        let id = names::shorten_signal_id(self.signal_id_for(&event)?);
         let mut signal = Signal::with_id(kind, id).source(source);
 
         if event.contains_key("time") {
-            signal = signal.time(self.mapping.time("time", required_text(&event, "time")?)?);
+            signal = signal.time(self.mapping.parse_time("time", required_text(&event, "time")?)?);
         }
         signal.wire.identifiers = crate::identifiers::read_non_blank(
             self.mapping.customer.iter().map(|i| (i.name.as_str(), i)),
@@ -135,10 +135,10 @@ impl EventRows {
             signal = signal.customer("subject", required_text(&event, "subject")?);
         }
         if let Some(data) = event.get("data") {
-            signal = signal.data_bytes(json::signal_data(data));
+            signal = signal.data_bytes(json::to_signal_data(data));
         }
         if let Some(attributes) = event.get(ATTRIBUTES_EXTENSION) {
-            signal.wire.attributes = customer_attributes(attributes)?.into();
+            signal.wire.attributes = parse_customer_attributes(attributes)?.into();
         }
         if let Some(trace) = event.get("traceparent").and_then(Value::as_str) {
             signal = signal.traceparent(trace);
@@ -174,7 +174,7 @@ const ATTRIBUTES_EXTENSION: &str = "customerattributes";
 
 /// Accepts an object, or its JSON text, because CloudEvents libraries allow only scalar extension
 /// attributes.
-fn customer_attributes(value: &Value) -> Result<String, RowError> {
+fn parse_customer_attributes(value: &Value) -> Result<String, RowError> {
     let parsed = value.as_str().map(|text| json::parse(text.as_bytes()));
     match parsed.as_ref().map_or(Some(value), |parsed| parsed.as_ref().ok()) {
         Some(object @ Value::Object(_)) => Ok(object.to_string()),
@@ -283,12 +283,12 @@ fn text_at_path(event: &Map<String, Value>, path: &str) -> Result<String, RowErr
         Some(Value::String(text)) if !text.is_empty() => Ok(text.clone()),
         Some(Value::Number(number)) => Ok(number.to_string()),
         Some(other) => {
-            Err(RowError::new(path, format!("it is {}, expected a string", describe(other))))
+            Err(RowError::new(path, format!("it is {}, expected a string", json_type_name(other))))
         }
         None => Err(RowError::new(path, "it is missing")),
     }
 }
 
-fn describe(value: &Value) -> &'static str {
+fn json_type_name(value: &Value) -> &'static str {
     if value == "" { "empty" } else { kind_of(value) }
 }

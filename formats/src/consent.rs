@@ -13,7 +13,7 @@ pub use answers::ConsentAnswers;
 pub(crate) use heading::{address_channel, suggests_consent};
 pub use signals::SignalConsent;
 pub(crate) use signals::{FileConsent, OptOutMark};
-pub(crate) use value::latest_time;
+pub(crate) use value::parse_latest_possible_time;
 
 use column::{Column, ConsentStatement};
 use heading::ColumnKind;
@@ -79,7 +79,7 @@ impl ConsentReader {
 
     /// Call after the last row. If no column covers email consent, asks about indirect evidence,
     /// such as a consent date that only some people have.
-    pub fn finish(&mut self) {
+    pub fn finish_observing(&mut self) {
         if self.has_column_for(Channel::All) || self.has_column_for(Channel::Email) {
             return;
         }
@@ -113,12 +113,10 @@ impl ConsentReader {
     /// list. In a file where everyone has opted out, "Bounced: no" or an old subscription date must
     /// not be read as permission. `has_reasons` says that the file or the user gives a reason for
     /// suppression.
-    pub fn confirm_skipping(&mut self, has_reasons: bool) {
-        let refuses_anyone = self
-            .columns
-            .iter()
-            .flat_map(Column::statements)
-            .any(|statement| statement != ConsentStatement::Nothing && !statement.permits());
+    pub fn ask_about_weak_consent(&mut self, has_reasons: bool) {
+        let refuses_anyone = self.columns.iter().flat_map(Column::statements).any(|statement| {
+            statement != ConsentStatement::Nothing && !statement.permits_messages()
+        });
         let is_convincing = |column: &Column| match column.reading {
             _ if column.is_answered => true,
             _ if column.channel == Channel::Phone => false,
@@ -133,7 +131,7 @@ impl ConsentReader {
         for column in &mut self.columns {
             if column.can_grant_consent()
                 && column.doubt.is_none()
-                && column.statements().any(ConsentStatement::permits)
+                && column.statements().any(ConsentStatement::permits_messages)
             {
                 column.needs_confirmation = true;
                 column.doubt = Some("it is not clear whether to list everyone in the file, or only those whom this column rules out".to_owned());
@@ -166,7 +164,7 @@ impl ConsentReader {
     }
 
     /// Whether a column gives the reason for an entry of a suppression list.
-    pub fn is_reason(&self, column: usize) -> bool {
+    pub fn is_reason_column(&self, column: usize) -> bool {
         self.columns[column].kind == ColumnKind::Reason
     }
 
@@ -176,21 +174,21 @@ impl ConsentReader {
             c.reading.is_some()
                 || c.is_answered
                 || c.doubt.is_some()
-                || c.unread_opt_out().is_some()
+                || c.suspected_opt_out_event().is_some()
         });
         let described = shown.map(|column| ConsentColumn {
             name: column.name.clone(),
             applied: column.reading.is_some(),
             question: column.question().unwrap_or_default(),
             unknown_values: column
-                .unread_opt_out()
+                .suspected_opt_out_event()
                 .map_or_else(|| column.unknown_values(), |event| vec![event.to_owned()]),
         });
         described.collect()
     }
 
     /// Fails if there is an open question, or an answer that fits no column.
-    pub fn check(&self) -> Result<(), String> {
+    pub fn check_questions_and_answers(&self) -> Result<(), String> {
         self.answers.check_names(self.columns.iter().map(|column| column.name.as_str()))?;
         self.check_questions()
     }
@@ -252,7 +250,7 @@ impl ConsentReader {
     /// Points out events that sound like opt-outs.
     pub fn notes(&self) -> impl Iterator<Item = String> {
         self.columns.iter().filter_map(|column| {
-            let event = column.unread_opt_out()?;
+            let event = column.suspected_opt_out_event()?;
             let answer = answer_as_flag(&format!("{}:{event}=unsubscribed", column.name));
             Some(format!(
                 "the event {event:?} is not read as an opt-out; if it is one, add {answer}"
@@ -260,12 +258,12 @@ impl ConsentReader {
         })
     }
 
-    pub fn verdict<'a>(&self, cell: impl Fn(usize) -> &'a str) -> ConsentVerdict {
+    pub fn row_verdict<'a>(&self, cell: impl Fn(usize) -> &'a str) -> ConsentVerdict {
         let read = self.columns.iter().enumerate().filter(|(_, column)| column.reading.is_some());
         let findings = read.filter_map(|(index, column)| {
             // A value that cannot be read is never permission.
             let fallback = (!column.is_validated).then_some(ConsentStatement::Pending);
-            let statement = column.read(cell(index)).or(fallback)?;
+            let statement = column.interpret_cell(cell(index)).or(fallback)?;
             let finding = ConsentFinding { column: index, channel: column.channel, statement };
             (statement != ConsentStatement::Nothing).then_some(finding)
         });

@@ -30,7 +30,7 @@ struct PreviousRow {
     key: u64,
 }
 
-fn hash(name: &str, value: &str) -> u64 {
+fn hash_identifier(name: &str, value: &str) -> u64 {
     let mut hash = DefaultHasher::new();
     (name, value).hash(&mut hash);
     hash.finish()
@@ -43,7 +43,7 @@ impl Course {
     }
 
     pub fn see(&mut self, signal: &Signal) {
-        let by_key = self.previous_time(signal);
+        let by_key = self.replace_previous_time(signal);
         let Some(now) = signal.wire.time else { return };
         let before = match self.people.as_ref().and_then(|p| p.group(signal)) {
             Some(group) => self.last_in_group.insert(group, now),
@@ -58,7 +58,7 @@ impl Course {
 
     /// Records a row under its first identifier, and returns the time of that identifier's previous
     /// row.
-    fn previous_time(&mut self, signal: &Signal) -> Option<i64> {
+    fn replace_previous_time(&mut self, signal: &Signal) -> Option<i64> {
         let identifier = signal.wire.identifiers.first()?;
         let name = &identifier.name;
         let value = identifier.value.trim();
@@ -68,10 +68,10 @@ impl Course {
             value.nfkc().flat_map(char::to_lowercase).collect()
         };
         // Email addresses are case-insensitive.
-        let key = hash(name, if name == "email" { &folded } else { value });
+        let key = hash_identifier(name, if name == "email" { &folded } else { value });
 
         let time = signal.wire.time;
-        let last = match self.last.entry(hash(name, folded.trim_end_matches('.'))) {
+        let last = match self.last.entry(hash_identifier(name, folded.trim_end_matches('.'))) {
             Entry::Vacant(entry) => {
                 entry.insert(PreviousRow { time, key });
                 return None;

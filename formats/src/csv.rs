@@ -4,15 +4,17 @@
 mod survey;
 
 use super::consent::{FileConsent, OptOutMark};
-use super::header::{CellType, Columns, Field, Header, take_id_types, unreadable_error};
-use super::ids::RowIds;
+use super::header::{
+    CellType, Field, Header, ResolvedColumns, strip_id_type_suffixes, unreadable_error,
+};
+use super::ids::RowIdGenerator;
 use super::names::{self, FileTypeNames};
 use super::notes::Notes;
 use super::open::OpenedFile;
-use super::order_items::OrderItems;
+use super::order_items::RepeatedOrderDetector;
 use super::table::{Preamble, Rows};
 use super::values::{self, excerpt_for_error};
-use super::whole_numbers::whole_number;
+use super::whole_numbers::float_to_integer_text;
 use super::{OpenError, ReadSettings, Row, RowError, cells, numbers};
 use jiff::Timestamp;
 use sojourn_proto::v1;
@@ -30,10 +32,10 @@ const ID_SEED_BYTES: u64 = 64 << 10;
 pub(super) struct CsvRows {
     rows: Rows,
     mapping: ReadSettings,
-    columns: Columns,
+    columns: ResolvedColumns,
     pub(super) types: FileTypeNames,
     /// Generates row IDs if the mapping has no ID column.
-    ids: Option<RowIds>,
+    ids: Option<RowIdGenerator>,
     /// The generated ID of the current row.
     id: String,
     number: u64,
@@ -45,7 +47,7 @@ pub(super) struct CsvRows {
     consent: Option<FileConsent>,
     is_workbook: bool,
     /// The column of order numbers, if the mapping has no ID.
-    orders: Option<(usize, OrderItems)>,
+    orders: Option<(usize, RepeatedOrderDetector)>,
 }
 
 impl CsvRows {
@@ -72,7 +74,7 @@ impl CsvRows {
 
         let mut preamble = Preamble::new(reader, mapping.escape);
         let mut header = Header::find(&mut preamble, &mapping)?;
-        take_id_types(&mut mapping, &header.columns.names);
+        strip_id_type_suffixes(&mut mapping, &header.columns.names);
         if let Some(forms) = contents.forms.get() {
             let fields = header.columns.data.iter_mut().chain(&mut header.columns.attributes);
             for field in fields.filter(|field| !field.is_typed) {
@@ -85,13 +87,13 @@ impl CsvRows {
             (Some(_), _) => None,
             // Timestamped rows get the same IDs in any file, so that overlapping exports are
             // deduplicated.
-            (None, Some(_)) => Some(RowIds::new(&[])),
-            (None, None) if has_stages => Some(RowIds::new(&[])),
+            (None, Some(_)) => Some(RowIdGenerator::new(&[])),
+            (None, None) if has_stages => Some(RowIdGenerator::new(&[])),
             (None, None) => {
                 let start = preamble
                     .peek(ID_SEED_BYTES)
                     .map_err(|e| OpenError::File(format!("it cannot be read: {e}")))?;
-                Some(RowIds::new(&[name.as_bytes(), start]))
+                Some(RowIdGenerator::new(&[name.as_bytes(), start]))
             }
         };
 
@@ -149,7 +151,9 @@ impl CsvRows {
         // row's customer key.
         let key = self.columns.customer[0];
         let whole = match self.columns.ids[0].form {
-            Some(CellType::Number) => self.text(key).ok().and_then(|text| whole_number(&text)),
+            Some(CellType::Number) => {
+                self.cell_value(key).ok().and_then(|text| float_to_integer_text(&text))
+            }
             _ => None,
         };
 
@@ -202,7 +206,7 @@ impl CsvRows {
 
             let mark = self.read_consent()?;
             if self.columns.stages.is_empty() {
-                let signal = self.signal().map(|signal| mark.apply(signal));
+                let signal = self.build_signal().map(|signal| mark.apply(signal));
                 self.observe_order(signal.as_ref().ok());
                 return Ok(Some(Row { number: self.number, line: self.line(), signal }));
             }
@@ -226,7 +230,8 @@ impl CsvRows {
         let lossy =
             |column| String::from_utf8_lossy(self.rows.record.get(column).unwrap_or_default());
         let cells = Vec::from_iter(
-            (0..names.len()).map(|column| self.cell(column).unwrap_or_else(|_| lossy(column))),
+            (0..names.len())
+                .map(|column| self.raw_cell_text(column).unwrap_or_else(|_| lossy(column))),
         );
         let named = names.iter().zip(&cells).map(|(name, text)| (name.as_str(), &**text));
         consent.read(&self.mapping, self.line(), named, || v1::Signal {
@@ -236,7 +241,7 @@ impl CsvRows {
             },
             source: self.mapping.source.as_deref().unwrap_or(DEFAULT_SOURCE).to_owned(),
             identifiers: self.identifiers().unwrap_or_default(),
-            time: self.time().ok().flatten().map(|time| time.as_microsecond()),
+            time: self.parse_row_time().ok().flatten().map(|time| time.as_microsecond()),
             ..v1::Signal::default()
         })
     }
@@ -245,12 +250,12 @@ impl CsvRows {
         let names = self.mapping.customer.iter().map(|i| i.name.as_str());
         crate::identifiers::read_non_blank(
             names.zip(self.columns.customer.iter().copied()),
-            |column| self.text(column).is_ok_and(|text| text.is_empty()),
+            |column| self.cell_value(column).is_ok_and(|text| text.is_empty()),
             |column| self.id_text(column),
         )
     }
 
-    fn time(&self) -> Result<Option<Timestamp>, RowError> {
+    fn parse_row_time(&self) -> Result<Option<Timestamp>, RowError> {
         let Some(column) = self.columns.time else {
             return Ok(None);
         };
@@ -258,7 +263,7 @@ impl CsvRows {
         if let Some(column) = self.columns.time_of_day {
             text = Cow::Owned(format!("{text} {}", self.required_text(column)?));
         }
-        self.mapping.time(&self.columns.names[column], &text).map(Some)
+        self.mapping.parse_time(&self.columns.names[column], &text).map(Some)
     }
 
     fn line(&self) -> u64 {
@@ -266,7 +271,7 @@ impl CsvRows {
     }
 
     fn check_width(&self) -> Result<(), RowError> {
-        cells::check_width(&self.rows.record, self.columns.names.len(), self.rows.separator)
+        cells::check_row_width(&self.rows.record, self.columns.names.len(), self.rows.separator)
             .map_err(|why| RowError::new("", why))
     }
 
@@ -283,16 +288,18 @@ impl CsvRows {
         let mut events = Vec::new();
         for stage in &self.columns.stages {
             let heading = &self.columns.names[stage.column];
-            let time = match self.text(stage.column) {
+            let time = match self.cell_value(stage.column) {
                 Ok(text) if text.is_empty() => continue,
-                text => text.and_then(|text| self.mapping.time(heading, &text)),
+                text => text.and_then(|text| self.mapping.parse_time(heading, &text)),
             };
             events.push(time.map(|time| {
                 // A record's other cells change between exports as it moves through the stages, so
                 // the ID must not depend on them.
                 let event = format!("{}\n{time}", stage.activity);
                 let id = match (&row_id, &mut self.ids) {
-                    (Some(id), _) => names::signal_id(format!("{id}-{}", names::hash(&event))),
+                    (Some(id), _) => {
+                        names::shorten_signal_id(format!("{id}-{}", names::hash(&event)))
+                    }
                     (None, Some(ids)) => {
                         let customer =
                             common.wire.identifiers.iter().take(1).map(|i| i.value.as_bytes());
@@ -311,7 +318,7 @@ impl CsvRows {
         Ok(events)
     }
 
-    fn signal(&mut self) -> Result<Signal, RowError> {
+    fn build_signal(&mut self) -> Result<Signal, RowError> {
         self.check_width()?;
         let id = match self.columns.id {
             Some(column) => self.id_text(column)?,
@@ -324,7 +331,7 @@ impl CsvRows {
                 // Text copied from web pages and word processors often has non-breaking spaces.
                 self.types.signal_type(kind.replace('\u{a0}', " "))
             }
-            // Unreachable: `Columns::new` requires a type column or a constant type.
+            // Unreachable: `ResolvedColumns::new` requires a type column or a constant type.
             (None, None) => String::new(),
         };
         self.complete_signal(Signal::with_id(kind, id))
@@ -337,7 +344,7 @@ impl CsvRows {
         }
         let mut signal = signal.source(self.mapping.source.as_deref().unwrap_or(DEFAULT_SOURCE));
         signal.wire.identifiers = self.identifiers()?;
-        if let Some(time) = self.time()? {
+        if let Some(time) = self.parse_row_time()? {
             signal = signal.time(time);
         }
         if let Some(data) = self.json_object(&self.columns.data)? {
@@ -350,9 +357,9 @@ impl CsvRows {
     }
 
     /// The value of a cell.
-    fn text(&self, column: usize) -> Result<Cow<'_, str>, RowError> {
-        let text = self.cell(column)?;
-        if !(self.is_workbook && cells::is_unavailable(&text)) {
+    fn cell_value(&self, column: usize) -> Result<Cow<'_, str>, RowError> {
+        let text = self.raw_cell_text(column)?;
+        if !(self.is_workbook && cells::is_error_or_uncalculated(&text)) {
             return Ok(text);
         }
         match cells::workbook_value(&text) {
@@ -362,8 +369,8 @@ impl CsvRows {
     }
 
     /// The text of a cell, even if that is a workbook's error.
-    fn cell(&self, column: usize) -> Result<Cow<'_, str>, RowError> {
-        let text = cells::text(self.rows.record.get(column).unwrap_or_default())
+    fn raw_cell_text(&self, column: usize) -> Result<Cow<'_, str>, RowError> {
+        let text = cells::normalised_text(self.rows.record.get(column).unwrap_or_default())
             .map_err(|why| RowError::new(&self.columns.names[column], why))?;
         Ok(if self.mapping.is_missing(&text) { Cow::Borrowed("") } else { text })
     }
@@ -381,9 +388,9 @@ impl CsvRows {
     }
 
     fn required_text(&self, column: usize) -> Result<Cow<'_, str>, RowError> {
-        let text = self.text(column)?;
+        let text = self.cell_value(column)?;
         if text.is_empty() {
-            let why = match &*self.cell(column)? {
+            let why = match &*self.raw_cell_text(column)? {
                 "" => "it is empty, expected a value".to_owned(),
                 error => format!("it has the error {error}, expected a value"),
             };
@@ -397,7 +404,7 @@ impl CsvRows {
     fn json_object(&self, fields: &[Field]) -> Result<Option<Vec<u8>>, RowError> {
         let mut json: Vec<u8> = Vec::new();
         for field in fields {
-            let text = self.text(field.column)?;
+            let text = self.cell_value(field.column)?;
             if text.is_empty() {
                 continue;
             }

@@ -8,7 +8,7 @@ use crate::audience::snake_case;
 use crate::dates;
 use crate::mapping::{DateOrder, Mapping};
 use crate::notes::Notes;
-use crate::values::{excerpt_for_error, is_unknown_number};
+use crate::values::{excerpt_for_error, is_missing_number_placeholder};
 use jiff::Timestamp;
 use jiff::civil::{Date, DateTime, Time};
 use jiff::fmt::temporal::Pieces;
@@ -39,14 +39,14 @@ pub(crate) fn is_date_heading(heading: &str) -> bool {
 
 /// Splits `03/15` or `15.3.1990` into its first two numbers, the mark between them, and the rest.
 fn leading_numbers(text: &str) -> Option<(u8, u8, char, &str)> {
-    fn number(text: &str) -> Option<(u8, &str)> {
+    fn split_leading_number(text: &str) -> Option<(u8, &str)> {
         let digits = text.bytes().take(3).take_while(u8::is_ascii_digit).count();
         let number = text[..digits].parse().ok().filter(|n| digits < 3 && (1..=31).contains(n))?;
         Some((number, &text[digits..]))
     }
-    let (first, rest) = number(text)?;
+    let (first, rest) = split_leading_number(text)?;
     let mark = rest.chars().next().filter(|c| matches!(c, '/' | '.' | '-'))?;
-    let (second, rest) = number(rest[1..].trim_start())?;
+    let (second, rest) = split_leading_number(rest[1..].trim_start())?;
     Some((first, second, mark, rest))
 }
 
@@ -60,8 +60,12 @@ fn lacks_year(text: &str) -> bool {
 
 /// The text to store for a cell; `None` for a placeholder. A time of day other than midnight is
 /// kept, as a moment if it has an offset or the mapping has a zone.
-pub(crate) fn read(mapping: &Mapping, heading: &str, text: &str) -> Result<Option<String>, String> {
-    if is_unknown_number(text) || text == "0" || text.starts_with("0000-00-00") {
+pub(crate) fn normalise_date_cell(
+    mapping: &Mapping,
+    heading: &str,
+    text: &str,
+) -> Result<Option<String>, String> {
+    if is_missing_number_placeholder(text) || text == "0" || text.starts_with("0000-00-00") {
         return Ok(None);
     }
 
@@ -83,7 +87,7 @@ pub(crate) fn read(mapping: &Mapping, heading: &str, text: &str) -> Result<Optio
     // their separators.
     let whole = text.strip_suffix(".0").unwrap_or(text);
     if (is_numeric(text) || text.starts_with("--") || text.starts_with("0000-"))
-        && let Some(stored) = stored_form(whole)
+        && let Some(stored) = to_stored_iso_date(whole)
         && !(whole.len() <= 8 && stored.contains('T'))
     {
         return Ok(Some(stored));
@@ -109,18 +113,19 @@ pub(crate) fn read(mapping: &Mapping, heading: &str, text: &str) -> Result<Optio
         // Keep the offset: a journey that starts on this date uses the day as written, which
         // converting to UTC could change.
         _ if pieces.offset().is_some() => Some(pieces.to_string()),
-        None => stored_form(&day.to_string()),
+        None => to_stored_iso_date(&day.to_string()),
         Some(time) if mapping.zone.is_none() && !has_zone => {
             Some(DateTime::from_parts(day, time).to_string())
         }
-        Some(_) => Some(mapping.time("", text).map_err(|error| error.message)?.to_string()),
+        Some(_) => Some(mapping.parse_time("", text).map_err(|error| error.message)?.to_string()),
     })
 }
 
 /// Parses a date or timestamp as journeys do, and returns it in ISO 8601. Returns `None` if it is
 /// invalid or a placeholder.
-fn stored_form(text: &str) -> Option<String> {
-    let date = reading::date(&JourneyValue::String(text.to_owned()), &TimeZone::UTC).ok()?;
+fn to_stored_iso_date(text: &str) -> Option<String> {
+    let date =
+        reading::parse_stored_date(&JourneyValue::String(text.to_owned()), &TimeZone::UTC).ok()?;
     match date.instant {
         _ if date.is_placeholder() => None,
         Some(instant) => Some(Timestamp::from_microsecond(instant.0).ok()?.to_string()),
@@ -136,7 +141,7 @@ pub(crate) fn looks_like_date(heading: &str, text: &str) -> bool {
     }
     let is_date = [DateOrder::Day, DateOrder::Month].into_iter().any(|order| {
         let mapping = Mapping { date_order: Some(order), ..Mapping::default() };
-        text != "0" && read(&mapping, "", text).is_ok()
+        text != "0" && normalise_date_cell(&mapping, "", text).is_ok()
     });
     // 1.2.30 may be a version, and 10-11-12 a bank's sort code.
     let is_short =
@@ -145,7 +150,7 @@ pub(crate) fn looks_like_date(heading: &str, text: &str) -> bool {
 }
 
 /// Whether a cell has a time of day other than midnight.
-pub(crate) fn has_time(text: &str) -> bool {
+pub(crate) fn has_time_of_day(text: &str) -> bool {
     let time = || {
         Pieces::parse(
             &dates::to_iso_time(text, Some(DateOrder::Day))
@@ -219,7 +224,7 @@ impl TextDateDetector {
         let values: Map<String, Value> = serde_json::from_slice(attributes).unwrap_or_default();
         self.columns.retain(|column| {
             let value = values.get(column).or_else(|| values.get(column.rsplit(['.', '/']).next()?));
-            let is_unusable = |text: &&str| looks_like_date(column, text) && stored_form(text).is_none();
+            let is_unusable = |text: &&str| looks_like_date(column, text) && to_stored_iso_date(text).is_none();
             let Some(text) = value.and_then(Value::as_str).filter(is_unusable) else {
                 return true;
             };

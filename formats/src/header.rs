@@ -3,7 +3,7 @@
 
 use super::consent::address_channel;
 use super::mapping::Mapping;
-use super::stages::{self, Stage};
+use super::stages::{self, StageColumn};
 use super::table::Preamble;
 use super::whole_numbers::IdColumn;
 use super::{OpenError, ReadSettings};
@@ -11,13 +11,13 @@ use unicode_normalization::UnicodeNormalization as _;
 
 pub(super) struct Header {
     pub separator: u8,
-    pub columns: Columns,
+    pub columns: ResolvedColumns,
     /// Its place among the rows of the preamble.
     pub index: usize,
 }
 
 /// A mapping whose column names have been resolved to indices.
-pub(super) struct Columns {
+pub(super) struct ResolvedColumns {
     pub names: Vec<String>,
     /// Whether any data key was changed from the file's capitalisation to the mapping's.
     pub respelled: bool,
@@ -27,7 +27,7 @@ pub(super) struct Columns {
     pub time: Option<usize>,
     pub time_of_day: Option<usize>,
     pub kind: Option<usize>,
-    pub stages: Vec<Stage>,
+    pub stages: Vec<StageColumn>,
     pub customer: Vec<usize>,
     /// The columns of `customer` and `id`.
     pub ids: Vec<IdColumn>,
@@ -78,8 +78,10 @@ impl Header {
 
         while preamble.has_row(index).map_err(unreadable_error)? {
             let mut best = None;
-            for separator in mapping.separator.map_or(preamble.separators(), |given| vec![given]) {
-                let record = preamble.split(index, separator).map_err(unreadable_error);
+            for separator in
+                mapping.separator.map_or(preamble.candidate_separators(), |given| vec![given])
+            {
+                let record = preamble.split_row(index, separator).map_err(unreadable_error);
                 let names = match record.and_then(|record| column_names(&record)) {
                     Ok(names) => names,
                     Err(wrong) => {
@@ -89,7 +91,7 @@ impl Header {
                 };
 
                 let count = names.iter().filter(|name| !name.is_empty()).count();
-                match Columns::new(names, mapping) {
+                match ResolvedColumns::new(names, mapping) {
                     Ok(columns) => {
                         return Ok(Header { separator, columns, index });
                     }
@@ -145,7 +147,7 @@ pub(super) fn separator_name(separator: u8) -> String {
 
 /// Finds the one column with this name, falling back to a case-insensitive match. `key` is the flag
 /// to mention in errors.
-pub(super) fn find(names: &[String], key: &str, name: &str) -> Result<usize, String> {
+pub(super) fn find_column_index(names: &[String], key: &str, name: &str) -> Result<usize, String> {
     let columns = |same: &dyn Fn(&str) -> bool| -> Vec<usize> {
         (0..names.len()).filter(|at| same(&names[*at])).collect()
     };
@@ -177,14 +179,17 @@ pub(super) fn find(names: &[String], key: &str, name: &str) -> Result<usize, Str
 
 /// Removes `:text` or `:number` from the names of a mapping's customer and ID columns, and returns
 /// them in that order.
-pub(super) fn take_id_types(mapping: &mut Mapping, names: &[String]) -> Vec<Option<CellType>> {
+pub(super) fn strip_id_type_suffixes(
+    mapping: &mut Mapping,
+    names: &[String],
+) -> Vec<Option<CellType>> {
     let customer = mapping.customer.iter_mut().map(|i| &mut i.value);
     let take = |name: &mut String| {
         let is_its = |(ending, form): &&(&str, CellType)| {
             matches!(form, CellType::Text | CellType::Number) && name.ends_with(ending)
         };
         let (ending, form) = TYPE_SUFFIXES.iter().find(is_its)?;
-        find(names, "", name).is_err().then(|| {
+        find_column_index(names, "", name).is_err().then(|| {
             name.truncate(name.len() - ending.len());
             *form
         })
@@ -192,21 +197,21 @@ pub(super) fn take_id_types(mapping: &mut Mapping, names: &[String]) -> Vec<Opti
     customer.chain(&mut mapping.id).map(take).collect()
 }
 
-impl Columns {
-    fn new(names: Vec<String>, mapping: &ReadSettings) -> Result<Columns, String> {
+impl ResolvedColumns {
+    fn new(names: Vec<String>, mapping: &ReadSettings) -> Result<ResolvedColumns, String> {
         let mut mapping = mapping.clone();
-        let id_forms = take_id_types(&mut mapping, &names);
+        let id_forms = strip_id_type_suffixes(&mut mapping, &names);
         let mapping = &mapping;
 
         let one = |key: &str, name: &Option<String>| {
-            name.as_ref().map(|n| find(&names, key, n)).transpose()
+            name.as_ref().map(|n| find_column_index(&names, key, n)).transpose()
         };
         let id = one("id", &mapping.id)?;
         let time = one("time", &mapping.time)?;
         let time_of_day = one("time-of-day", &mapping.time_of_day)?;
         let kind = one("type", &mapping.kind)?;
 
-        let stages = stages::resolve(&names, &mapping.stage_columns)?;
+        let stages = stages::resolve_stage_columns(&names, &mapping.stage_columns)?;
         if kind.is_none() && mapping.constant.is_none() && stages.is_empty() {
             let has_addresses = names.iter().any(|name| address_channel(name).is_some());
             let hint = if has_addresses {
@@ -229,7 +234,7 @@ impl Columns {
         let customer = mapping
             .customer
             .iter()
-            .map(|i| find(&names, "customer", &i.value))
+            .map(|i| find_column_index(&names, "customer", &i.value))
             .collect::<Result<Vec<_>, _>>()?;
 
         // If the file and the mapping capitalise names differently, unlisted columns follow the
@@ -238,11 +243,13 @@ impl Columns {
             .filter(|_| !mapping.columns().all(|c| names.iter().any(|n| n == c)));
         let spelled = |name: &str| case.map_or(name.to_owned(), |case| case.apply(name));
 
-        let attributes = listed_fields(&names, "attributes", &mapping.attributes, CellType::Text)?;
-        let mut data = listed_fields(&names, "data-json", &mapping.data_json, CellType::Json)?;
+        let attributes =
+            resolve_listed_fields(&names, "attributes", &mapping.attributes, CellType::Text)?;
+        let mut data =
+            resolve_listed_fields(&names, "data-json", &mapping.data_json, CellType::Json)?;
         let has = |fields: &[Field], column: usize| fields.iter().any(|f| f.column == column);
         let texts = match &mapping.data {
-            Some(list) => listed_fields(&names, "data", list, CellType::Text)?,
+            Some(list) => resolve_listed_fields(&names, "data", list, CellType::Text)?,
             None => (0..names.len())
                 .filter(|c| {
                     id != Some(*c)
@@ -264,8 +271,8 @@ impl Columns {
         let differs = |field: &Field| spelled(&names[field.column]) != names[field.column];
         let respelled = mapping.data.is_none() && data.iter().any(differs);
         let ids = Vec::from_iter(customer.iter().copied().chain(id).zip(id_forms));
-        Ok(Columns {
-            ids: IdColumn::list(&ids, &names)?,
+        Ok(ResolvedColumns {
+            ids: IdColumn::from_mapped_columns(&ids, &names)?,
             id,
             time,
             time_of_day,
@@ -283,7 +290,7 @@ impl Columns {
 
 /// Finds the columns that the option `key` lists. They keep the mapping's spelling, so that
 /// journeys find them however the file capitalises them.
-fn listed_fields(
+fn resolve_listed_fields(
     names: &[String],
     key: &str,
     list: &[String],
@@ -297,7 +304,8 @@ fn listed_fields(
                 .filter(|_| form == CellType::Text && !names.contains(name));
             let is_typed = typed.is_some() || form != CellType::Text;
             let (name, form) = typed.unwrap_or((name, form));
-            find(names, key, name).map(|column| Field { is_typed, ..field(column, name, form) })
+            find_column_index(names, key, name)
+                .map(|column| Field { is_typed, ..field(column, name, form) })
         })
         .collect()
 }

@@ -163,7 +163,7 @@ impl Items {
         json: &str,
     ) -> Result<(), Unreadable> {
         if self.items.len() == EVENTS {
-            return Err(too_many_events());
+            return Err(too_many_events_error());
         }
 
         for opt_out in &mut opt_outs {
@@ -218,13 +218,13 @@ impl Items {
     }
 }
 
-fn too_many_events() -> Unreadable {
+fn too_many_events_error() -> Unreadable {
     Unreadable::TooLarge(format!(
         "a request may have at most {EVENTS} events; send smaller batches"
     ))
 }
 
-fn not_json(error: &dyn std::fmt::Display) -> Unreadable {
+fn invalid_json_error(error: &dyn std::fmt::Display) -> Unreadable {
     Unreadable::Malformed(format!("the body is not valid JSON: {error}"))
 }
 
@@ -250,5 +250,5 @@ fn read_time(place: &str, text: &str, zone: Option<TimeZone>) -> Result<i64, Row
         return Ok((number * unit).round() as i64);
     }
     let mapping = Mapping { zone, ..Mapping::default() };
-    Ok(mapping.time(place, text)?.as_microsecond())
+    Ok(mapping.parse_time(place, text)?.as_microsecond())
 }

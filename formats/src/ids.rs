@@ -5,22 +5,22 @@ use sha2::Digest as _;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 
-pub(super) struct RowIds {
+pub(super) struct RowIdGenerator {
     /// The initial hash state for every row, seeded with the file's identity.
     seed: sha2::Sha256,
     /// How many times each row has appeared, by its hash.
     seen: HashMap<u64, u32>,
 }
 
-impl RowIds {
+impl RowIdGenerator {
     /// `file` is hashed into every ID. It distinguishes files whose rows have no times, and is
     /// empty if identical rows in different files should get the same ID.
-    pub fn new(file: &[&[u8]]) -> RowIds {
+    pub fn new(file: &[&[u8]]) -> RowIdGenerator {
         let mut begin = sha2::Sha256::new();
         for part in file {
             hash_part(&mut begin, part);
         }
-        RowIds { seed: begin, seen: HashMap::new() }
+        RowIdGenerator { seed: begin, seen: HashMap::new() }
     }
 
     /// The id of the next row with these cells.
@@ -52,7 +52,7 @@ impl RowIds {
     }
 }
 
-/// Whether an ID looks as if [`RowIds`] generated it. Only identical rows share such an ID.
+/// Whether an ID looks as if [`RowIdGenerator`] generated it. Only identical rows share such an ID.
 pub(super) fn is_derived(id: &str) -> bool {
     let hash = id.strip_prefix("row-").and_then(|rest| rest.get(..24));
     hash.is_some_and(|hash| hash.bytes().all(|byte| byte.is_ascii_hexdigit()))

@@ -21,9 +21,9 @@ pub fn import_definition(
     if let Some(text) = published
         && let Some(known) = &known
     {
-        let generated = generate(name, &known.touchpoints.iter().collect());
+        let generated = generate_definition_yaml(name, &known.touchpoints.iter().collect());
         // Earlier releases wrote the same text without its last line.
-        if text != generated && Some(text) != generated.strip_suffix(KEEP_REPEATS) {
+        if text != generated && Some(text) != generated.strip_suffix(KEEP_REPEATS_LINE) {
             return match types.iter().find(|kind| !known.uses_type(kind)) {
                 Some(kind) => Err(format!(
                     "the path definition {name} does not include the signal type {kind}: add it, or choose another name"
@@ -33,18 +33,18 @@ pub fn import_definition(
         }
         all.extend(&known.touchpoints);
     }
-    let text = generate(name, &all);
+    let text = generate_definition_yaml(name, &all);
     Definition::read(&text)?;
     Ok(Some(text).filter(|text| Some(text.as_str()) != published))
 }
 
-const KEEP_REPEATS: &str = "repeats: keep\n";
+const KEEP_REPEATS_LINE: &str = "repeats: keep\n";
 
-fn generate(name: &str, types: &BTreeSet<&String>) -> String {
+fn generate_definition_yaml(name: &str, types: &BTreeSet<&String>) -> String {
     // The quotes keep a type such as `true` a string.
     let touchpoints: Vec<String> = types.iter().map(|kind| format!("{kind:?}")).collect();
     format!(
-        "paths: {name}\ntouchpoints: [{}]\nends: {{ after: never }}\n{KEEP_REPEATS}",
+        "paths: {name}\ntouchpoints: [{}]\nends: {{ after: never }}\n{KEEP_REPEATS_LINE}",
         touchpoints.join(", ")
     )
 }

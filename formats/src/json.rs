@@ -8,24 +8,24 @@ use serde::Deserializer as _;
 use serde::de::{MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
 use serde_json::value::RawValue;
-use sojourn_journey::limits::SIGNAL_DATA_BYTES;
+use sojourn_journey::limits::MAX_SIGNAL_DATA_BYTES;
 
 /// Room for the attributes of an event around its data.
 const ENVELOPE_BYTES: usize = 16 << 10;
 
 /// Parses a value. Whole numbers beyond 64 bits become strings, which keep their digits.
 pub(super) fn parse(json: &[u8]) -> Result<Value, String> {
-    let most = SIGNAL_DATA_BYTES + ENVELOPE_BYTES;
-    if json.len() > most && structure_bytes(json) > most {
+    let most = MAX_SIGNAL_DATA_BYTES + ENVELOPE_BYTES;
+    if json.len() > most && count_structural_bytes(json) > most {
         return Err(format!(
-            "too large: a signal's data may have at most {SIGNAL_DATA_BYTES} bytes"
+            "too large: a signal's data may have at most {MAX_SIGNAL_DATA_BYTES} bytes"
         ));
     }
     serde_json::from_slice(&keep_digits(json)).map_err(|error| format!("not valid JSON: {error}"))
 }
 
 /// The data of a signal is always an object, so any other value is put under the key `body`.
-pub(super) fn signal_data(value: &Value) -> String {
+pub(super) fn to_signal_data(value: &Value) -> String {
     match value {
         Value::Object(_) => value.to_string(),
         other => format!("{{\"body\":{other}}}"),
@@ -34,7 +34,7 @@ pub(super) fn signal_data(value: &Value) -> String {
 
 /// Counts quotes and punctuation. However the text is indented or escaped, its compact form is at
 /// least this long.
-pub(super) fn structure_bytes(json: &[u8]) -> usize {
+pub(super) fn count_structural_bytes(json: &[u8]) -> usize {
     let mut count = 0;
     let mut quoted = false;
     let mut escaped = false;
@@ -54,7 +54,7 @@ pub(super) fn structure_bytes(json: &[u8]) -> usize {
 }
 
 /// Finds the value at a JSON pointer (RFC 6901) without parsing the rest into memory.
-pub(super) fn pointer<'a>(json: &'a RawValue, pointer: &str) -> Option<&'a RawValue> {
+pub(super) fn find_at_pointer<'a>(json: &'a RawValue, pointer: &str) -> Option<&'a RawValue> {
     if pointer.is_empty() {
         return Some(json);
     }

@@ -125,16 +125,16 @@ impl std::fmt::Display for RowError {
 
 /// Reads the rows of one file in their order.
 pub struct Reader {
-    rows: Rows,
+    rows: FormatReader,
     read: Arc<AtomicU64>,
     size: Option<u64>,
     notes: notes::Notes,
-    placeholders: placeholders::Placeholders,
+    placeholders: placeholders::PlaceholderIdFilter,
     text_dates: days::TextDateDetector,
     consent: Option<SignalConsent>,
 }
 
-enum Rows {
+enum FormatReader {
     Csv(Box<csv::CsvRows>),
     CloudEvents(Box<cloudevents::EventRows>),
     Records(Box<records::RecordRows>),
@@ -196,32 +196,34 @@ impl Reader {
         let mut size = opened.size;
         let mut notes = opened.notes.clone();
         let rows = match format {
-            Format::Csv => Rows::Csv(Box::new(csv::CsvRows::new(opened, settings, name)?)),
+            Format::Csv => FormatReader::Csv(Box::new(csv::CsvRows::new(opened, settings, name)?)),
             Format::Cloudevents if settings.kind.is_some() || settings.constant.is_some() => {
-                Rows::Records(Box::new(records::RecordRows::new(
+                FormatReader::Records(Box::new(records::RecordRows::new(
                     opened.reader,
                     settings,
                     opened.notes,
                     name,
                 )?))
             }
-            Format::Cloudevents => Rows::CloudEvents(Box::new(
+            Format::Cloudevents => FormatReader::CloudEvents(Box::new(
                 cloudevents::EventRows::new(opened.reader, settings, opened.notes)
                     .map_err(OpenError::Mapping)?,
             )),
-            Format::Xes => {
-                Rows::Log(Box::new(logs::LogRows::xes(opened.reader, settings, opened.notes)?))
-            }
+            Format::Xes => FormatReader::Log(Box::new(logs::LogRows::open_xes(
+                opened.reader,
+                settings,
+                opened.notes,
+            )?)),
             Format::Ocel => {
-                let (rows, again) = logs::LogRows::ocel(opened, reopen, settings)?;
+                let (rows, again) = logs::LogRows::open_ocel(opened, reopen, settings)?;
                 read = again.read;
                 size = again.size;
                 notes = again.notes;
-                Rows::Log(Box::new(rows))
+                FormatReader::Log(Box::new(rows))
             }
         };
 
-        let placeholders = placeholders::Placeholders::new(&settings.missing);
+        let placeholders = placeholders::PlaceholderIdFilter::new(&settings.missing);
         Ok(Reader {
             rows,
             read,
@@ -253,19 +255,17 @@ impl Reader {
     /// Reading cannot continue, for example after an I/O error or in a truncated gzip file.
     pub fn next_row(&mut self) -> Result<Option<Row>, String> {
         let row = match &mut self.rows {
-            Rows::Csv(rows) => rows.next_row(),
-            Rows::CloudEvents(rows) => rows.next_row(),
-            Rows::Records(rows) => rows.next_row(),
-            Rows::Log(rows) => rows.next_row(),
+            FormatReader::Csv(rows) => rows.next_row(),
+            FormatReader::CloudEvents(rows) => rows.next_row(),
+            FormatReader::Records(rows) => rows.next_row(),
+            FormatReader::Log(rows) => rows.next_row(),
         }?;
 
-        if !matches!(self.rows, Rows::Csv(_))
+        if !matches!(self.rows, FormatReader::Csv(_))
             && let Some(Row { signal: Ok(signal), .. }) = &row
-            && signal
-                .wire
-                .identifiers
-                .iter()
-                .any(|i| i.value.ends_with(".0") && whole_numbers::whole_number(&i.value).is_some())
+            && signal.wire.identifiers.iter().any(|i| {
+                i.value.ends_with(".0") && whole_numbers::float_to_integer_text(&i.value).is_some()
+            })
         {
             self.notes.add(
                 "some identifiers are strings that end in .0, and a customer such as 1001.0 is different from 1001; if \
@@ -277,7 +277,9 @@ impl Reader {
         }
 
         Ok(row.map(|row| Row {
-            signal: row.signal.and_then(|signal| self.placeholders.check(signal)),
+            signal: row
+                .signal
+                .and_then(|signal| self.placeholders.drop_missing_identifiers(signal)),
             ..row
         }))
     }
@@ -289,10 +291,10 @@ impl Reader {
     pub fn skip_rows(&mut self, count: u64) -> Result<u64, String> {
         for done in 0..count {
             let more = match &mut self.rows {
-                Rows::Csv(rows) => rows.skip_row()?,
-                Rows::CloudEvents(rows) => rows.skip_row()?,
-                Rows::Records(rows) => rows.next_row()?.is_some(),
-                Rows::Log(rows) => rows.skip_row()?,
+                FormatReader::Csv(rows) => rows.skip_row()?,
+                FormatReader::CloudEvents(rows) => rows.skip_row()?,
+                FormatReader::Records(rows) => rows.next_row()?.is_some(),
+                FormatReader::Log(rows) => rows.skip_row()?,
             };
             if !more {
                 return Ok(done);
@@ -311,11 +313,11 @@ impl Reader {
         let mut notes = self.notes.all();
         notes.extend(self.placeholders.note());
         let orders = match &self.rows {
-            Rows::Csv(rows) => rows.order_items(),
-            Rows::Records(rows) => rows.orders.as_ref(),
-            Rows::CloudEvents(_) | Rows::Log(_) => None,
+            FormatReader::Csv(rows) => rows.order_items(),
+            FormatReader::Records(rows) => rows.orders.as_ref(),
+            FormatReader::CloudEvents(_) | FormatReader::Log(_) => None,
         };
-        notes.extend(orders.and_then(order_items::OrderItems::note));
+        notes.extend(orders.and_then(order_items::RepeatedOrderDetector::note));
         notes
     }
 
@@ -323,10 +325,10 @@ impl Reader {
     /// (`Create_Fine`, `Create Fine`).
     pub fn titles(&self) -> impl Iterator<Item = (&str, &str)> {
         let types = match &self.rows {
-            Rows::Csv(rows) => &rows.types,
-            Rows::CloudEvents(rows) => &rows.types,
-            Rows::Records(rows) => &rows.types,
-            Rows::Log(rows) => &rows.types,
+            FormatReader::Csv(rows) => &rows.types,
+            FormatReader::CloudEvents(rows) => &rows.types,
+            FormatReader::Records(rows) => &rows.types,
+            FormatReader::Log(rows) => &rows.types,
         };
         types.titles()
     }
@@ -338,16 +340,16 @@ impl Reader {
 
     /// Whether the file is a table or JSON records, whose columns can hold consent.
     fn has_columns(&self) -> bool {
-        matches!(self.rows, Rows::Csv(_) | Rows::Records(_))
+        matches!(self.rows, FormatReader::Csv(_) | FormatReader::Records(_))
     }
 
     /// Whether rows have neither an ID nor a time, so that a repeat in another file cannot be told
     /// from a new event.
     pub fn are_rows_alike(&self) -> bool {
         match &self.rows {
-            Rows::Csv(rows) => rows.lacks_ids_and_times(),
-            Rows::Records(rows) => rows.lacks_ids_and_times(),
-            Rows::CloudEvents(_) | Rows::Log(_) => false,
+            FormatReader::Csv(rows) => rows.lacks_ids_and_times(),
+            FormatReader::Records(rows) => rows.lacks_ids_and_times(),
+            FormatReader::CloudEvents(_) | FormatReader::Log(_) => false,
         }
     }
 
@@ -356,9 +358,9 @@ impl Reader {
     #[doc(hidden)]
     pub fn is_time_field(&self, name: &str) -> bool {
         match &self.rows {
-            Rows::Csv(rows) => rows.is_time_field(name),
-            Rows::Log(rows) => rows.time_fields.contains(name),
-            Rows::CloudEvents(_) | Rows::Records(_) => false,
+            FormatReader::Csv(rows) => rows.is_time_field(name),
+            FormatReader::Log(rows) => rows.time_fields.contains(name),
+            FormatReader::CloudEvents(_) | FormatReader::Records(_) => false,
         }
     }
 

@@ -4,7 +4,7 @@
 mod fields;
 mod objects;
 
-use super::ids::RowIds;
+use super::ids::RowIdGenerator;
 use super::names::{self, FileTypeNames};
 use super::notes::Notes;
 use super::open::OpenedFile;
@@ -31,7 +31,7 @@ pub(super) struct LogRows {
     attributes: FieldSelection,
     pub(super) types: FileTypeNames,
     /// Generates event IDs if the mapping has no ID attribute.
-    ids: Option<RowIds>,
+    ids: Option<RowIdGenerator>,
     number: u64,
     notes: Notes,
     /// The attributes that held times so far, if case attributes are kept.
@@ -66,7 +66,7 @@ impl LogReader {
 }
 
 impl LogRows {
-    pub fn xes(
+    pub fn open_xes(
         reader: Box<dyn BufRead + Send>,
         mapping: &ReadSettings,
         notes: Notes,
@@ -77,7 +77,7 @@ impl LogRows {
     /// Reads the log's objects, and starts a second pass for its events, using `reopen` if
     /// available. The returned [`OpenedFile`] has the byte counter, size and notes of the second
     /// pass.
-    pub fn ocel(
+    pub fn open_ocel(
         opened: OpenedFile,
         reopen: Option<&dyn Fn() -> io::Result<OpenedFile>>,
         mapping: &ReadSettings,
@@ -125,7 +125,7 @@ impl LogRows {
             data: FieldSelection::data(&mapping),
             attributes: FieldSelection::attributes(&mapping),
             types: FileTypeNames::new(notes.clone(), &mapping),
-            ids: ids.then(|| RowIds::new(&[])),
+            ids: ids.then(|| RowIdGenerator::new(&[])),
             mapping,
             number: 0,
             time_fields: HashSet::new(),
@@ -168,10 +168,14 @@ impl LogRows {
         let Some((event, id)) = self.advance()? else {
             return Ok(None);
         };
-        Ok(Some(Row { number: self.number, line: event.line, signal: self.signal(&event, id) }))
+        Ok(Some(Row {
+            number: self.number,
+            line: event.line,
+            signal: self.event_to_signal(&event, id),
+        }))
     }
 
-    fn signal(&mut self, event: &Event, made: String) -> Result<Signal, RowError> {
+    fn event_to_signal(&mut self, event: &Event, made: String) -> Result<Signal, RowError> {
         let mapping = &self.mapping;
         // Path reports set `keep_types` and compare names verbatim, so their names are not trimmed
         // or normalised.
@@ -227,7 +231,7 @@ impl LogRows {
         if let Some(key) = &mapping.time_of_day {
             time = Cow::Owned(format!("{time} {}", normalised_text(event, key)?));
         }
-        signal = signal.time(mapping.time(key, &time)?);
+        signal = signal.time(mapping.parse_time(key, &time)?);
 
         if let Some(data) = self.data.json_object(event, mapping)? {
             signal = signal.data_bytes(data);

@@ -174,7 +174,7 @@ impl Mapping {
         let zone = file
             .time_zone
             .map(|name| {
-                reading::zone(&name).map_err(|_| {
+                reading::parse_zone_name(&name).map_err(|_| {
                     format!("unknown time-zone {name:?}; use a name such as Europe/Paris")
                 })
             })
@@ -194,7 +194,7 @@ impl Mapping {
             Some([one]) if one.is_ascii_punctuation() && *one != b'"' => Some(*one),
             Some(_) => return Err("escape must be a single character, such as \\".to_owned()),
         };
-        let encoding = file.encoding.as_deref().map(encoding).transpose()?;
+        let encoding = file.encoding.as_deref().map(parse_encoding).transpose()?;
 
         Ok(Mapping {
             format: file.format,
@@ -232,20 +232,20 @@ impl Mapping {
     }
 
     /// Parses a time, using the mapping's zone and date order if necessary.
-    pub(super) fn time(&self, column: &str, text: &str) -> Result<Timestamp, RowError> {
+    pub(super) fn parse_time(&self, column: &str, text: &str) -> Result<Timestamp, RowError> {
         if let Ok(time) = text.parse::<Timestamp>() {
             return Ok(time);
         }
-        self.local_time(text).map_err(|why| RowError::new(column, format!("{text:?} {why}")))
+        self.parse_local_time(text).map_err(|why| RowError::new(column, format!("{text:?} {why}")))
     }
 
     /// Parses a time in any supported format other than ISO 8601 with an offset.
-    fn local_time(&self, text: &str) -> Result<Timestamp, String> {
+    fn parse_local_time(&self, text: &str) -> Result<Timestamp, String> {
         if let Ok(zoned) = text.parse::<Zoned>() {
             return Ok(zoned.timestamp());
         }
         let wrong = match text.parse::<DateTime>() {
-            Ok(local) => return self.in_zone(local, None),
+            Ok(local) => return self.resolve_in_zone(local, None),
             Err(wrong) => wrong,
         };
         let none = || {
@@ -258,7 +258,7 @@ impl Mapping {
             Ok(time) => Ok(time),
             Err(_) => {
                 let local = usual.text.parse().map_err(|_| none())?;
-                self.in_zone(local, usual.zone.as_deref())
+                self.resolve_in_zone(local, usual.zone.as_deref())
             }
         }
     }
@@ -266,7 +266,7 @@ impl Mapping {
     /// Resolves a local time in the mapping's zone. `letters` is an abbreviation such as `PST` that
     /// followed the time. It must match the zone, and disambiguates the hour that repeats when
     /// clocks go back.
-    fn in_zone(&self, local: DateTime, letters: Option<&str>) -> Result<Timestamp, String> {
+    fn resolve_in_zone(&self, local: DateTime, letters: Option<&str>) -> Result<Timestamp, String> {
         let Some(zone) = &self.zone else {
             return Err(match letters {
                 Some(letters) => format!(
@@ -364,7 +364,7 @@ pub fn separator(text: &str) -> Result<u8, String> {
     }
 }
 
-pub(super) fn encoding(name: &str) -> Result<&'static encoding_rs::Encoding, String> {
+pub(super) fn parse_encoding(name: &str) -> Result<&'static encoding_rs::Encoding, String> {
     encoding_rs::Encoding::for_label_no_replacement(name.as_bytes()).ok_or_else(|| {
         format!(
             "unknown encoding {name:?}, expected one such as utf-8, utf-16le, windows-1252, windows-1250 or shift_jis"

@@ -4,7 +4,7 @@
 use crate::audience::snake_case;
 use crate::header::Field;
 use crate::numbers;
-use crate::values::{excerpt_for_error, is_unknown_number};
+use crate::values::{excerpt_for_error, is_missing_number_placeholder};
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -29,14 +29,14 @@ const MEASURE_WORDS: [&str; 54] = [
 ];
 
 /// Whether a heading in snake case names a code, such as an ID, a postcode or a phone number.
-pub(crate) fn is_code(name: &str) -> bool {
+pub(crate) fn is_code_heading(name: &str) -> bool {
     let is_code_word = |word: &str| {
         let has_ending = CODE_ENDINGS.iter().any(|ending| word.ends_with(ending));
         CODE_WORDS.contains(&word) || (has_ending && word != "conversion")
     };
     // `reference_price` is an amount, but `revenue_code` and `phone_value` are not.
     match name.rsplit('_').next() {
-        Some(last) if !["value", "wert", "valor"].contains(&last) && is_measure(name) => {
+        Some(last) if !["value", "wert", "valor"].contains(&last) && is_measure_heading(name) => {
             is_code_word(last)
         }
         _ => name.split('_').any(is_code_word),
@@ -44,7 +44,7 @@ pub(crate) fn is_code(name: &str) -> bool {
 }
 
 /// `unit_price`, `amount_eur` and `cost_per_click` are measures, but `sales_order` is not.
-fn is_measure(name: &str) -> bool {
+fn is_measure_heading(name: &str) -> bool {
     let name = name.split_once("_per_").map_or(name, |(measure, _)| measure);
     let first = name.split('_').next();
     let last = name.rsplit('_').next();
@@ -61,7 +61,7 @@ fn has_irregular_digit_groups(cell: &str) -> bool {
 }
 
 /// Spreadsheets show a number of twelve or more digits, such as an ID, as 1.23457E+11.
-fn is_rounded(cell: &str) -> bool {
+fn is_rounded_number(cell: &str) -> bool {
     let is_large = |number: f64| number >= 1e11;
     cell.contains('+') && cell.replace(',', ".").parse().is_ok_and(is_large)
 }
@@ -105,14 +105,14 @@ pub(crate) struct CandidateColumn {
     /// The values that are numbers in some notation, perhaps with a currency symbol.
     numeric: u64,
     /// The first value that is not a number with a decimal point, and the same for a decimal comma.
-    misfits: [Option<Example>; 2],
+    misfits: [Option<ExampleCell>; 2],
     /// The first value whose meaning depends on the decimal separator, such as `1,250`.
-    ambiguous: Option<Example>,
+    ambiguous: Option<ExampleCell>,
     has_separators: bool,
 }
 
 /// A line and its value.
-type Example = (u64, String);
+type ExampleCell = (u64, String);
 
 impl CandidateColumn {
     /// `None` for a column whose heading names a code and no amount.
@@ -121,14 +121,14 @@ impl CandidateColumn {
         let is_id = name.ends_with("id")
             && !name.ends_with("paid")
             && name.rsplit('_').next() != Some("bid");
-        let names_code = is_id || is_code(&name) || heading.contains('#');
-        if name.is_empty() || (names_code && !is_measure(&name)) {
+        let names_code = is_id || is_code_heading(&name) || heading.contains('#');
+        if name.is_empty() || (names_code && !is_measure_heading(&name)) {
             return None;
         }
         Some(CandidateColumn {
             index: field.column,
             name: heading.to_owned(),
-            is_measure: is_measure(&name) && !names_code,
+            is_measure: is_measure_heading(&name) && !names_code,
             values: 0,
             numeric: 0,
             misfits: [None, None],
@@ -138,7 +138,7 @@ impl CandidateColumn {
     }
 
     pub fn observe(&mut self, cell: &str, line: u64) {
-        if cell.is_empty() || is_unknown_number(cell) {
+        if cell.is_empty() || is_missing_number_placeholder(cell) {
             return;
         }
         self.values += 1;
@@ -148,7 +148,7 @@ impl CandidateColumn {
             || !bare.ends_with(|c: char| c.is_ascii_digit())
             || (bare.contains(['e', 'E']) && !bare.contains(['.', ',', '-']))
             || has_irregular_digit_groups(bare)
-            || is_rounded(bare);
+            || is_rounded_number(bare);
         let mut fits = [false, true]
             .map(|comma| !is_code && numbers::to_json(bare, Some(comma), false).is_ok());
         if fits == [true, true] {
@@ -178,7 +178,11 @@ impl CandidateColumn {
 
     /// Returns `true` if the column uses a decimal comma and `false` for a point. The error is an
     /// invalid or ambiguous value.
-    fn uses_decimal_comma(&self, given: Option<bool>, is_workbook: bool) -> Result<bool, &Example> {
+    fn uses_decimal_comma(
+        &self,
+        given: Option<bool>,
+        is_workbook: bool,
+    ) -> Result<bool, &ExampleCell> {
         match (given, &self.misfits, &self.ambiguous) {
             (Some(comma), misfits, _) => {
                 misfits[usize::from(comma)].as_ref().map_or(Ok(comma), Err)
@@ -194,7 +198,7 @@ impl CandidateColumn {
 }
 
 /// Chooses among columns whose values have all been seen. `decimal_comma` is the user's choice.
-pub(crate) fn choose(
+pub(crate) fn choose_number_columns(
     candidates: &[CandidateColumn],
     decimal_comma: Option<bool>,
     is_workbook: bool,

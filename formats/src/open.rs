@@ -72,7 +72,7 @@ pub(super) fn from_seekable(
 ) -> io::Result<OpenedFile> {
     let read = Arc::new(AtomicU64::new(0));
     let source = SeekableSource::new(raw, size, read.clone());
-    decode(source.clone(), Some(source), read, encoding, options)
+    unpack_and_decode(source.clone(), Some(source), read, encoding, options)
 }
 
 fn from_stream(
@@ -82,10 +82,10 @@ fn from_stream(
 ) -> io::Result<OpenedFile> {
     let read = Arc::new(AtomicU64::new(0));
     let counted = CountingReader { raw, read: read.clone() };
-    decode(counted, None, read, encoding, options)
+    unpack_and_decode(counted, None, read, encoding, options)
 }
 
-fn decode(
+fn unpack_and_decode(
     raw: impl Read + Send + 'static,
     source: Option<SeekableSource>,
     read: Arc<AtomicU64>,

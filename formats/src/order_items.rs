@@ -33,7 +33,7 @@ pub(crate) fn order_column(headings: &[String], is_free: impl Fn(usize) -> bool)
     find(&is_order).or_else(|| find(&|name| has_items && matches!(name, "name" | "id")))
 }
 
-pub(crate) struct OrderItems {
+pub(crate) struct RepeatedOrderDetector {
     column: String,
     orders: HashSet<u64>,
     /// Hashes of the distinct combinations of order, signal type and time.
@@ -42,9 +42,9 @@ pub(crate) struct OrderItems {
     first_line: u64,
 }
 
-impl OrderItems {
-    pub fn new(column: &str) -> OrderItems {
-        OrderItems {
+impl RepeatedOrderDetector {
+    pub fn new(column: &str) -> RepeatedOrderDetector {
+        RepeatedOrderDetector {
             column: column.to_owned(),
             orders: HashSet::new(),
             events: HashSet::new(),

@@ -25,7 +25,7 @@ struct UnionFindNode {
     size: u64,
 }
 
-fn hash(identifier: &Identifier) -> u64 {
+fn hash_identifier(identifier: &Identifier) -> u64 {
     customer_hash("", identifier)
 }
 
@@ -56,7 +56,7 @@ impl People {
 
     /// Whether the identifier belongs to a group, even as its only member.
     pub fn knows(&self, identifier: &Identifier) -> bool {
-        self.nodes.contains_key(&hash(identifier))
+        self.nodes.contains_key(&hash_identifier(identifier))
     }
 
     /// Puts two identifiers in one group.
@@ -77,7 +77,7 @@ impl People {
 
     /// The group of an identifier, which may change when it is connected to another.
     pub fn group_of(&self, identifier: &Identifier) -> u64 {
-        let mut at = hash(identifier);
+        let mut at = hash_identifier(identifier);
         while let Some(node) = self.nodes.get(&at).filter(|node| node.parent != at) {
             at = node.parent;
         }

@@ -27,21 +27,21 @@ pub(super) fn is_placeholder(value: &str) -> bool {
     PLACEHOLDERS.iter().any(|word| word.eq_ignore_ascii_case(value))
 }
 
-pub(super) struct Placeholders {
+pub(super) struct PlaceholderIdFilter {
     /// The values that the user has declared missing.
     missing: Vec<String>,
     /// The rows that have each undeclared placeholder.
     rows: BTreeMap<String, u64>,
 }
 
-impl Placeholders {
-    pub fn new(missing: &[String]) -> Placeholders {
-        Placeholders { missing: missing.to_vec(), rows: BTreeMap::new() }
+impl PlaceholderIdFilter {
+    pub fn new(missing: &[String]) -> PlaceholderIdFilter {
+        PlaceholderIdFilter { missing: missing.to_vec(), rows: BTreeMap::new() }
     }
 
     /// Drops the identifiers that were declared missing, and counts those that look as if they
     /// should be.
-    pub fn check(&mut self, mut signal: Signal) -> Result<Signal, RowError> {
+    pub fn drop_missing_identifiers(&mut self, mut signal: Signal) -> Result<Signal, RowError> {
         let identifiers = &mut signal.wire.identifiers;
         let had_any = !identifiers.is_empty();
         identifiers.retain(|identifier| {

@@ -37,7 +37,7 @@ const BARE_PHONE_RULE: &str = r#"phone: >-
 const FILE_NAMES: [&str; 4] = ["preset.yaml", "endpoint.yaml", "hook.yaml", "signals.yaml"];
 
 /// Each preset's name and files, in the order of [`FILE_NAMES`].
-const BUILT_IN: &[(&str, [&str; 4])] = include!(concat!(env!("OUT_DIR"), "/presets.rs"));
+const BUILT_IN_PRESETS: &[(&str, [&str; 4])] = include!(concat!(env!("OUT_DIR"), "/presets.rs"));
 
 /// The contents of a preset's files. Only `preset` is required; a missing file is empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -136,7 +136,7 @@ impl From<[String; 4]> for Files {
 impl Files {
     /// The built-in presets, by name.
     pub fn built_in() -> impl Iterator<Item = (&'static str, Files)> {
-        BUILT_IN.iter().map(|(name, files)| (*name, Files::from(files.map(str::to_owned))))
+        BUILT_IN_PRESETS.iter().map(|(name, files)| (*name, Files::from(files.map(str::to_owned))))
     }
 
     /// Keeps the installed version's rule for identifying customers when a built-in preset is
@@ -244,9 +244,9 @@ impl Preset {
                     ),
                 });
             }
-            check_value(name, value)?;
+            validate_setting_value(name, value)?;
         }
-        check_value(URL_PLACEHOLDER, url)?;
+        validate_setting_value(URL_PLACEHOLDER, url)?;
 
         let mut values = Values::default();
         for Setting { name, description, default, .. } in settings {
@@ -304,7 +304,7 @@ impl Preset {
 
 /// Values are inserted into YAML and expressions as text, so they may contain nothing that has a
 /// meaning there.
-fn check_value(name: &str, value: &str) -> Result<(), String> {
+fn validate_setting_value(name: &str, value: &str) -> Result<(), String> {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "._-:/@+=".contains(c);
     if value.len() > MAX_VALUE_BYTES || !value.chars().all(is_allowed) {
         return Err(format!(

@@ -8,10 +8,10 @@ use super::cells::MIN_LOSSY_DOUBLE;
 use super::consent::{FileConsent, OptOutMark};
 use super::events::JsonValueReader;
 use super::header::{CellType, TYPE_SUFFIXES};
-use super::ids::RowIds;
+use super::ids::RowIdGenerator;
 use super::names::{self, FileTypeNames};
 use super::notes::Notes;
-use super::order_items::{OrderItems, order_column};
+use super::order_items::{RepeatedOrderDetector, order_column};
 use super::unpack::{Stream, format_names};
 use super::values::{self, to_nfc};
 use super::{OpenError, ReadSettings, Row, RowError, cloudevents, json};
@@ -34,16 +34,16 @@ type Record = Result<Value, String>;
 
 /// The objects of a file. An object that only wraps a list of records, as API responses do, yields
 /// those records.
-pub(super) struct Records {
+pub(super) struct JsonRecordReader {
     events: JsonValueReader,
     /// A field that every record has, if one is known.
     field: Option<String>,
     unwrapped: VecDeque<Box<RawValue>>,
 }
 
-impl Records {
-    pub fn new(reader: Stream, field: Option<String>) -> Records {
-        Records { events: JsonValueReader::new(reader), field, unwrapped: VecDeque::new() }
+impl JsonRecordReader {
+    pub fn new(reader: Stream, field: Option<String>) -> JsonRecordReader {
+        JsonRecordReader { events: JsonValueReader::new(reader), field, unwrapped: VecDeque::new() }
     }
 
     pub fn next_record(&mut self) -> Result<Option<Record>, String> {
@@ -105,16 +105,16 @@ pub(super) fn is_cloud_event(record: &Record) -> bool {
 }
 
 pub(super) struct RecordRows {
-    records: Records,
+    records: JsonRecordReader,
     /// Read in advance, to check that the file does not hold CloudEvents.
     first: Option<Record>,
     settings: ReadSettings,
     pub(super) types: FileTypeNames,
     /// Used if no field has the ID.
-    ids: Option<RowIds>,
+    ids: Option<RowIdGenerator>,
     number: u64,
     consent: Option<FileConsent>,
-    pub(super) orders: Option<OrderItems>,
+    pub(super) orders: Option<RepeatedOrderDetector>,
 }
 
 impl RecordRows {
@@ -125,7 +125,7 @@ impl RecordRows {
         name: &str,
     ) -> Result<RecordRows, OpenError> {
         let customer = settings.customer.first().map(|identifier| identifier.value.clone());
-        let mut records = Records::new(reader, settings.kind.clone().or(customer));
+        let mut records = JsonRecordReader::new(reader, settings.kind.clone().or(customer));
         let first = records.next_record().map_err(OpenError::File)?;
         if first.as_ref().is_some_and(is_cloud_event) {
             cloudevents::check_mapping(settings).map_err(OpenError::Mapping)?;
@@ -160,11 +160,11 @@ impl RecordRows {
         let is_free =
             |n: usize| settings.id.is_none() && settings.columns().all(|used| used != fields[n]);
         Ok(RecordRows {
-            orders: order_column(&fields, is_free).map(|n| OrderItems::new(&fields[n])),
+            orders: order_column(&fields, is_free).map(|n| RepeatedOrderDetector::new(&fields[n])),
             records,
             first,
             types: FileTypeNames::new(notes, settings),
-            ids: (settings.id.is_none() && !settings.without_ids).then(|| RowIds::new(&[])),
+            ids: (settings.id.is_none() && !settings.without_ids).then(|| RowIdGenerator::new(&[])),
             settings: settings.clone(),
             number: 0,
             consent: FileConsent::for_file(settings, name),
@@ -196,7 +196,7 @@ impl RecordRows {
             .as_ref()
             .zip(record.as_ref().ok())
             .and_then(|(orders, record)| scalar_text(path::get(record, orders.column())?));
-        let signal = record.and_then(|record| Ok(mark.apply(self.signal(record)?)));
+        let signal = record.and_then(|record| Ok(mark.apply(self.record_to_signal(record)?)));
         let line = self.records.events.line();
         if let Some(orders) = &mut self.orders
             && let Some(order) = order
@@ -212,7 +212,7 @@ impl RecordRows {
             return Ok(OptOutMark::Unchanged);
         };
         let settings = &self.settings;
-        let fields = table::fields(record);
+        let fields = table::flatten_record(record);
         let named = fields.iter().map(|(name, text)| {
             (name.as_str(), if settings.is_missing(text) { "" } else { text.as_str() })
         });
@@ -220,21 +220,21 @@ impl RecordRows {
             id: settings
                 .id
                 .as_ref()
-                .and_then(|field| text(settings, record, field).ok())
+                .and_then(|field| required_field_text(settings, record, field).ok())
                 .unwrap_or_else(|| record.to_string()),
             source: settings.source.as_deref().unwrap_or(DEFAULT_SOURCE).to_owned(),
-            identifiers: identifiers(settings, record).unwrap_or_default(),
-            time: time(settings, record).ok().flatten().map(|time| time.as_microsecond()),
+            identifiers: extract_identifiers(settings, record).unwrap_or_default(),
+            time: extract_time(settings, record).ok().flatten().map(|time| time.as_microsecond()),
             ..v1::Signal::default()
         })
     }
 
-    fn signal(&mut self, record: Value) -> Result<Signal, RowError> {
+    fn record_to_signal(&mut self, record: Value) -> Result<Signal, RowError> {
         let settings = &self.settings;
-        let text = |field: &str| text(settings, &record, field);
+        let text = |field: &str| required_field_text(settings, &record, field);
 
         let id = match (&settings.id, &mut self.ids) {
-            (Some(field), _) => names::signal_id(text(field)?),
+            (Some(field), _) => names::shorten_signal_id(text(field)?),
             (None, Some(ids)) => ids.next(std::iter::once(record.to_string().as_bytes())),
             (None, None) => String::new(),
         };
@@ -248,16 +248,16 @@ impl RecordRows {
             return Ok(signal);
         }
 
-        signal.wire.identifiers = identifiers(settings, &record)?;
-        if let Some(time) = time(settings, &record)? {
+        signal.wire.identifiers = extract_identifiers(settings, &record)?;
+        if let Some(time) = extract_time(settings, &record)? {
             signal = signal.time(time);
         }
 
-        let attributes = attributes(settings, &record)?;
+        let attributes = extract_attributes(settings, &record)?;
         if !attributes.is_empty() {
             signal.wire.attributes = Value::Object(attributes).to_string().into();
         }
-        let data = data(settings, record)?;
+        let data = extract_data(settings, record)?;
         if !data.is_empty() {
             signal = signal.data_bytes(Value::Object(data).to_string());
         }
@@ -265,7 +265,10 @@ impl RecordRows {
     }
 }
 
-fn identifiers(settings: &ReadSettings, record: &Value) -> Result<Vec<v1::Identifier>, RowError> {
+fn extract_identifiers(
+    settings: &ReadSettings,
+    record: &Value,
+) -> Result<Vec<v1::Identifier>, RowError> {
     crate::identifiers::read_non_blank(
         settings.customer.iter().map(|i| (i.name.as_str(), i.value.as_str())),
         |field| non_missing_value(settings, record, field).is_none(),
@@ -279,20 +282,20 @@ fn identifiers(settings: &ReadSettings, record: &Value) -> Result<Vec<v1::Identi
                     "it is a floating-point number that has lost digits; export it as text",
                 ))
             }
-            _ => text(settings, record, field),
+            _ => required_field_text(settings, record, field),
         },
     )
 }
 
-fn time(settings: &ReadSettings, record: &Value) -> Result<Option<Timestamp>, RowError> {
+fn extract_time(settings: &ReadSettings, record: &Value) -> Result<Option<Timestamp>, RowError> {
     let Some(field) = &settings.time else {
         return Ok(None);
     };
-    let mut time = text(settings, record, field)?;
+    let mut time = required_field_text(settings, record, field)?;
     if let Some(field) = &settings.time_of_day {
-        time = format!("{time} {}", text(settings, record, field)?);
+        time = format!("{time} {}", required_field_text(settings, record, field)?);
     }
-    settings.time(field, &time).map(Some)
+    settings.parse_time(field, &time).map(Some)
 }
 
 /// A field's value, unless it is null, blank or one of the missing values.
@@ -316,7 +319,11 @@ pub(super) fn scalar_text(value: &Value) -> Option<String> {
     }
 }
 
-fn text(settings: &ReadSettings, record: &Value, field: &str) -> Result<String, RowError> {
+fn required_field_text(
+    settings: &ReadSettings,
+    record: &Value,
+    field: &str,
+) -> Result<String, RowError> {
     let value = non_missing_value(settings, record, field)
         .ok_or_else(|| RowError::new(field, "it is missing or empty"))?;
     scalar_text(value).ok_or_else(|| {
@@ -352,11 +359,14 @@ fn convert_field(
 }
 
 /// Attributes are named after the last part of their paths.
-fn attributes(settings: &ReadSettings, record: &Value) -> Result<Map<String, Value>, RowError> {
+fn extract_attributes(
+    settings: &ReadSettings,
+    record: &Value,
+) -> Result<Map<String, Value>, RowError> {
     let mut attributes = Map::new();
     for (field, form) in settings.attributes.iter().map(|name| split_type_suffix(name)) {
         if let Some(value) = convert_field(settings, record, field, form)?
-            && let Some(name) = path::keys(record, field).pop()
+            && let Some(name) = path::signal_data_keys(record, field).pop()
             && attributes.insert(name, value).is_some()
         {
             return Err(RowError::new(
@@ -370,13 +380,16 @@ fn attributes(settings: &ReadSettings, record: &Value) -> Result<Map<String, Val
 
 /// Data keeps the record's nesting. By default, it has every field that is not mapped to something
 /// else.
-fn data(settings: &ReadSettings, mut record: Value) -> Result<Map<String, Value>, RowError> {
+fn extract_data(
+    settings: &ReadSettings,
+    mut record: Value,
+) -> Result<Map<String, Value>, RowError> {
     let listed = settings.data.iter().flatten().filter(|name| !settings.data_json.contains(name));
     let json = settings.data_json.iter().map(|name| (name.as_str(), Some(CellType::Json)));
     let mut chosen = Vec::new();
     for (field, form) in listed.map(|name| split_type_suffix(name)).chain(json) {
         if let Some(value) = convert_field(settings, &record, field, form)? {
-            chosen.push((field, path::keys(&record, field), value));
+            chosen.push((field, path::signal_data_keys(&record, field), value));
         }
     }
 

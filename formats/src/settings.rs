@@ -4,9 +4,9 @@ use super::mapping::{Format, Mapping, MappingFile, format_by_extension};
 use super::names::TypeNames;
 use super::number_columns::{DetectionCache, NumberColumns};
 use super::open::{self, OpenedFile};
-use super::records::{self, Records};
+use super::records::{self, JsonRecordReader};
 use super::unpack::{self, UnpackOptions};
-use super::{OpenError, Reader, Rows, SignalConsent};
+use super::{FormatReader, OpenError, Reader, SignalConsent};
 use bytes::Bytes;
 use sha2::Digest as _;
 use sojourn_types::internal::no_break_space;
@@ -88,7 +88,7 @@ impl std::ops::DerefMut for ReadSettings {
 
 /// The keys of a mapping file that [`MappingFile`] does not have.
 #[derive(serde::Deserialize)]
-struct MoreKeys {
+struct ExtraMappingKeys {
     sheet: Option<String>,
     #[serde(default)]
     stage_columns: Vec<String>,
@@ -111,8 +111,14 @@ impl ReadSettings {
         let wrong = |e: toml::de::Error| {
             no_break_space(text, &e).unwrap_or_else(|| e.to_string().trim_end().to_owned())
         };
-        let MoreKeys { sheet, stage_columns, missing, consent, detect_numbers, text_columns } =
-            toml::from_str(text).map_err(wrong)?;
+        let ExtraMappingKeys {
+            sheet,
+            stage_columns,
+            missing,
+            consent,
+            detect_numbers,
+            text_columns,
+        } = toml::from_str(text).map_err(wrong)?;
 
         let mut table: toml::Table = toml::from_str(text).map_err(wrong)?;
         let keys = table.len();
@@ -178,7 +184,7 @@ impl ReadSettings {
         let mut reader = self.read_sheet(name, can_reopen, open)?;
         if self.detect_numbers
             && !self.activities_only
-            && let Rows::Csv(rows) = &mut reader.rows
+            && let FormatReader::Csv(rows) = &mut reader.rows
         {
             if !can_reopen {
                 let text = "--detect-numbers cannot read a pipe twice; name the columns, as in --data amount:number";
@@ -191,7 +197,7 @@ impl ReadSettings {
             let detect = || -> Result<NumberColumns, OpenError> {
                 let survey = self.for_survey().read_sheet(name, true, open)?;
                 Ok(match survey.rows {
-                    Rows::Csv(mut rows) => rows.find_numbers(&self.text_columns),
+                    FormatReader::Csv(mut rows) => rows.detect_number_columns(&self.text_columns),
                     _ => NumberColumns::default(),
                 })
             };
@@ -199,7 +205,7 @@ impl ReadSettings {
                 Some(_) => self.detected.get_or_detect(&file, detect)?,
                 None => Arc::new(detect()?),
             };
-            rows.use_numbers(&found);
+            rows.apply_number_columns(&found);
         }
 
         Ok(reader)
@@ -215,7 +221,7 @@ impl ReadSettings {
         let mut opened = open(&options).map_err(|e| OpenError::File(e.to_string()))?;
         let format = self
             .detect_format(name, &mut opened)
-            .ok_or_else(|| OpenError::Mapping(UNKNOWN_FORMAT.to_owned()))?;
+            .ok_or_else(|| OpenError::Mapping(UNKNOWN_FORMAT_ERROR.to_owned()))?;
         let sheets = std::mem::take(&mut opened.contents.sheets);
 
         let again = || open(&options);
@@ -252,7 +258,8 @@ impl ReadSettings {
     /// The format cannot be determined.
     pub fn format_of(&self, path: &Path) -> Result<Format, String> {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        let by_name = self.format.or_else(|| format_by_extension(&unpack::bare_name(&name)));
+        let by_name =
+            self.format.or_else(|| format_by_extension(&unpack::name_without_compression(&name)));
         // Anything other than a regular file can be read only once.
         let format =
             match path.is_file().then(|| open::open_with(path, self.encoding, &self.options())) {
@@ -262,7 +269,7 @@ impl ReadSettings {
                 None if by_name.is_none() => check_not_directory(path).map(|()| None)?,
                 None => by_name,
             };
-        format.ok_or_else(|| format!("{}: {UNKNOWN_FORMAT}", path.display()))
+        format.ok_or_else(|| format!("{}: {UNKNOWN_FORMAT_ERROR}", path.display()))
     }
 
     pub(crate) fn detect_format(&self, name: &str, opened: &mut OpenedFile) -> Option<Format> {
@@ -272,7 +279,8 @@ impl ReadSettings {
         if self.format.is_some() {
             return self.format;
         }
-        let name = unpack::bare_name(opened.contents.entry.as_deref().unwrap_or(name));
+        let name =
+            unpack::name_without_compression(opened.contents.entry.as_deref().unwrap_or(name));
         let is_generic = name.ends_with(".json") || name.ends_with(".xml");
         if is_generic && opened.reader.fill_buf().is_ok_and(is_ocel) {
             return Some(Format::Ocel);
@@ -288,7 +296,8 @@ impl ReadSettings {
         let Some(Ok(opened)) = opened else {
             return true;
         };
-        let first = Records::new(opened.reader, Some("specversion".to_owned())).next_record();
+        let first =
+            JsonRecordReader::new(opened.reader, Some("specversion".to_owned())).next_record();
         first.ok().flatten().as_ref().is_none_or(records::is_cloud_event)
     }
 
@@ -381,7 +390,9 @@ fn check_not_directory(path: &Path) -> Result<(), String> {
     let entries = std::fs::read_dir(path).into_iter().flatten().flatten();
     let names =
         Vec::from_iter(entries.take(1_000).map(|e| e.file_name().to_string_lossy().into_owned()));
-    let part = names.iter().filter(|name| format_by_extension(&unpack::bare_name(name)).is_some());
+    let part = names
+        .iter()
+        .filter(|name| format_by_extension(&unpack::name_without_compression(name)).is_some());
     let advice = match part.filter_map(|name| name.rsplit_once('.')).map(|(_, end)| end).min() {
         Some(end) => format!("name the files in it, as in {}", path.join(format!("*.{end}")).display()),
         None if names.iter().any(|name| name.contains('=')) => {
@@ -405,5 +416,5 @@ fn is_ocel(start: &[u8]) -> bool {
         && (text.trim_start().starts_with('<') || OCEL_KEYS.iter().any(|key| text.contains(*key)))
 }
 
-const UNKNOWN_FORMAT: &str =
+const UNKNOWN_FORMAT_ERROR: &str =
     "cannot tell the format from the file name; add --format csv, json, cloudevents, xes or ocel";

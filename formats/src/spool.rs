@@ -126,7 +126,7 @@ impl Spool {
         if let Ok(signal) = &row.signal {
             self.order_stats.see(signal);
             let mut time = signal.wire.time.unwrap_or(self.time);
-            if let Some(id) = self.id_of(signal) {
+            if let Some(id) = self.deduplication_hash(signal) {
                 if self.first_times.contains_key(&id) {
                     order |= REPEATED_ID_BIT;
                 }
@@ -154,11 +154,11 @@ impl Spool {
     /// Whether rows are sorted by time, and an earlier one has this signal's customer, source and
     /// ID.
     pub fn has_id_of(&self, signal: &Signal) -> bool {
-        self.id_of(signal).is_some_and(|id| self.first_times.contains_key(&id))
+        self.deduplication_hash(signal).is_some_and(|id| self.first_times.contains_key(&id))
     }
 
     /// A hash of what identifies a signal, if sorting could put a different row with that ID first.
-    fn id_of(&self, signal: &Signal) -> Option<u64> {
+    fn deduplication_hash(&self, signal: &Signal) -> Option<u64> {
         let id = signal.signal_id();
         if !self.by_time || id.is_empty() || is_derived(id) {
             return None;
@@ -223,7 +223,8 @@ impl Spool {
         let count = self.count;
         if self.spilled_runs.is_empty() {
             self.sort();
-            let rows = Rows::Memory { text: self.text, places: self.places.into_iter() };
+            let rows =
+                SortedRowStorage::Memory { text: self.text, places: self.places.into_iter() };
             return Ok(Spooled { count, rows });
         }
         self.spill_to_file().map_err(temporary_file_error)?;
@@ -237,7 +238,7 @@ impl Spool {
             }
             files.push(part);
         }
-        let rows = Rows::Files { files, next };
+        let rows = SortedRowStorage::Files { files, next };
         Ok(Spooled { count, rows })
     }
 }
@@ -246,10 +247,10 @@ impl Spool {
 #[doc(hidden)]
 pub struct Spooled {
     count: u64,
-    rows: Rows,
+    rows: SortedRowStorage,
 }
 
-enum Rows {
+enum SortedRowStorage {
     Memory {
         text: Vec<u8>,
         places: std::vec::IntoIter<(SortKey, ByteRange)>,
@@ -313,13 +314,13 @@ impl Spooled {
     /// When a temporary file cannot be read.
     pub fn next_row(&mut self) -> io::Result<Option<Next>> {
         let (place, (file, row)) = match &mut self.rows {
-            Rows::Memory { text, places } => {
+            SortedRowStorage::Memory { text, places } => {
                 let Some((place, (begin, end))) = places.next() else {
                     return Ok(None);
                 };
                 (place, decode_row(&text[begin..end])?)
             }
-            Rows::Files { files, next } => {
+            SortedRowStorage::Files { files, next } => {
                 let Some(Reverse((place, at))) = next.pop() else {
                     return Ok(None);
                 };

@@ -1,17 +1,20 @@
 //! Finds the columns of a table that has a date column for each stage, as CRMs export deals.
 
-use super::header::find;
+use super::header::find_column_index;
 
 /// A column of dates, and the activity that happened on them.
-pub(super) struct Stage {
+pub(super) struct StageColumn {
     pub column: usize,
     pub activity: String,
 }
 
 /// Resolves `COLUMN`, `ACTIVITY=COLUMN` and patterns such as `Date entered *`. The first mention of
 /// a column counts.
-pub(super) fn resolve(names: &[String], wanted: &[String]) -> Result<Vec<Stage>, String> {
-    let mut stages: Vec<Stage> = Vec::new();
+pub(super) fn resolve_stage_columns(
+    names: &[String],
+    wanted: &[String],
+) -> Result<Vec<StageColumn>, String> {
+    let mut stages: Vec<StageColumn> = Vec::new();
     for text in wanted {
         for stage in matching_stages(names, text)? {
             if !stages.iter().any(|known| known.column == stage.column) {
@@ -22,11 +25,12 @@ pub(super) fn resolve(names: &[String], wanted: &[String]) -> Result<Vec<Stage>,
     Ok(stages)
 }
 
-fn matching_stages(names: &[String], text: &str) -> Result<Vec<Stage>, String> {
+fn matching_stages(names: &[String], text: &str) -> Result<Vec<StageColumn>, String> {
     const FLAG_NAME: &str = "stage-column";
-    let stage = |column, activity: &str| Stage { column, activity: activity.trim().to_owned() };
+    let stage =
+        |column, activity: &str| StageColumn { column, activity: activity.trim().to_owned() };
 
-    let missing = match find(names, FLAG_NAME, text) {
+    let missing = match find_column_index(names, FLAG_NAME, text) {
         Ok(column) => return Ok(vec![stage(column, text)]),
         Err(missing) => missing,
     };
@@ -34,13 +38,13 @@ fn matching_stages(names: &[String], text: &str) -> Result<Vec<Stage>, String> {
     if let Some((activity, name)) =
         text.split_once('=').filter(|(activity, _)| !activity.trim().is_empty())
     {
-        return Ok(vec![stage(find(names, FLAG_NAME, name)?, activity)]);
+        return Ok(vec![stage(find_column_index(names, FLAG_NAME, name)?, activity)]);
     }
 
     let Some((before, after)) = text.split_once('*') else {
         return Err(missing);
     };
-    let found: Vec<Stage> = names
+    let found: Vec<StageColumn> = names
         .iter()
         .enumerate()
         .filter_map(|(column, name)| Some(stage(column, text_between(name, before, after)?)))

@@ -58,7 +58,7 @@ impl Preamble {
             let ends = row.iter().filter(|byte| matches!(byte, b'\r' | b'\n')).count();
             self.next_line += (ends - row.windows(2).filter(|two| two == b"\r\n").count()) as u64;
             let is_filler = |byte: &u8| byte.is_ascii_whitespace() || SEPARATORS.contains(byte);
-            match named_separator(row).filter(|_| line == 1) {
+            match parse_separator_declaration(row).filter(|_| line == 1) {
                 Some(named) => self.declared_separator = Some(named),
                 None if row.iter().all(is_filler) => {}
                 None => self.rows.push((line, start..self.bytes.len())),
@@ -68,12 +68,12 @@ impl Preamble {
     }
 
     /// The separators to try, once the first row has been read.
-    pub fn separators(&self) -> Vec<u8> {
+    pub fn candidate_separators(&self) -> Vec<u8> {
         self.declared_separator.map_or(SEPARATORS.to_vec(), |named| vec![named])
     }
 
     /// Splits a row that has been read.
-    pub fn split(&self, index: usize, separator: u8) -> Result<ByteRecord, String> {
+    pub fn split_row(&self, index: usize, separator: u8) -> Result<ByteRecord, String> {
         let (line, range) = self.rows[index].clone();
         let mut rows = Rows::new(&self.bytes[range], separator, self.escape, line);
         rows.advance()?;
@@ -84,7 +84,7 @@ impl Preamble {
     /// separator that hides the damage would fit best.
     pub fn sample(&self, separator: u8) -> Vec<ByteRecord> {
         let rows = self.rows.iter().filter_map(|(_, range)| {
-            let reader = reader(&self.bytes[range.clone()], separator, self.escape);
+            let reader = csv_reader(&self.bytes[range.clone()], separator, self.escape);
             let mut record = reader.into_byte_records().next()?.ok()?;
             record.truncate(SAMPLE_CELLS_PER_ROW);
             Some(record)
@@ -148,7 +148,7 @@ impl Preamble {
     }
 }
 
-fn reader<R: Read>(text: R, separator: u8, escape: Option<u8>) -> csv::Reader<R> {
+fn csv_reader<R: Read>(text: R, separator: u8, escape: Option<u8>) -> csv::Reader<R> {
     csv::ReaderBuilder::new()
         .has_headers(false)
         .flexible(true)
@@ -169,7 +169,8 @@ pub(crate) struct Rows<R = Stream> {
 
 impl<R: Read> Rows<R> {
     fn new(text: R, separator: u8, escape: Option<u8>, line: u64) -> Rows<R> {
-        let reader = reader(QuoteChecker::new(text, separator, escape, line), separator, escape);
+        let reader =
+            csv_reader(QuoteChecker::new(text, separator, escape, line), separator, escape);
         Rows { reader, separator, record: ByteRecord::new(), line }
     }
 
@@ -187,7 +188,7 @@ impl<R: Read> Rows<R> {
 }
 
 /// Reads a line such as `sep=;`, which tells spreadsheets the separator.
-fn named_separator(row: &[u8]) -> Option<u8> {
+fn parse_separator_declaration(row: &[u8]) -> Option<u8> {
     let row = row.strip_suffix(b"\n").unwrap_or(row);
     let row = row.strip_suffix(b"\r").unwrap_or(row);
     let row = row.strip_prefix(b"\"").unwrap_or(row);

@@ -85,7 +85,7 @@ pub(super) struct ContentInfo {
     /// Whether the text is CSV that was converted from a workbook or Parquet.
     pub is_table: bool,
     /// Whether it came from a workbook, and so may have [cells without a
-    /// value](crate::cells::is_unavailable).
+    /// value](crate::cells::is_error_or_uncalculated).
     pub is_workbook: bool,
     /// The column types of a Parquet file. They are set before its first byte is returned.
     pub forms: Arc<OnceLock<Vec<CellType>>>,
@@ -176,7 +176,7 @@ impl Unpacker {
             stream = if is_gzip {
                 self.limit.apply(flate2::bufread::MultiGzDecoder::new(stream))
             } else if is_xz {
-                self.limit.apply(pipe::spawn("xz file", move |out| {
+                self.limit.apply(pipe::spawn_decoder("xz file", move |out| {
                     let mut xz =
                         lzma_rust2::XzReader::new_mem_limit(stream, true, MAX_XZ_MEMORY_KIB);
                     io::copy(&mut xz, out).map(drop).map_err(|e| damaged_file("xz file", e))
@@ -207,12 +207,12 @@ impl Unpacker {
 }
 
 /// The sheets of a workbook, or the data files in a ZIP archive. Other files have none.
-pub(super) fn parts(source: SeekableSource, limit: &ExpansionLimit) -> Vec<String> {
-    archive::parts(source, limit).unwrap_or_default()
+pub(super) fn sheet_or_entry_names(source: SeekableSource, limit: &ExpansionLimit) -> Vec<String> {
+    archive::sheet_or_entry_names(source, limit).unwrap_or_default()
 }
 
 /// A file name in lower case, without the extension of its compression.
-pub(super) fn bare_name(name: &str) -> String {
+pub(super) fn name_without_compression(name: &str) -> String {
     let name = name.to_lowercase();
     let bare = [".gz", ".xz", ".zip"].iter().find_map(|end| name.strip_suffix(end));
     bare.unwrap_or(&name).to_owned()

@@ -6,7 +6,7 @@ mod propose;
 
 use super::mapping::{DateOrder, Format, Mapping, MappingFile, format_by_extension};
 use super::unpack::{self, ExpansionLimit, SeekableSource, UnpackOptions};
-use super::{ReadSettings, Reader, Rows, SignalConsent, TypeNames, open};
+use super::{FormatReader, ReadSettings, Reader, SignalConsent, TypeNames, open};
 use bytes::Bytes;
 use columns::Layout;
 use sojourn_proto::v1::{EventLogColumn, EventLogMapping, EventLogPreview};
@@ -47,13 +47,13 @@ impl LogUpload {
             size: Some(size),
             max_bytes: UnpackOptions::upload().max_bytes,
         };
-        preview.sheets = unpack::parts(
+        preview.sheets = unpack::sheet_or_entry_names(
             SeekableSource::new(Cursor::new(self.bytes.clone()), size, Arc::default()),
             &limit,
         );
 
         let mapping = preview.mapping.insert(mapping);
-        let mut layout = self.layout(mapping);
+        let mut layout = self.detect_layout(mapping);
         if propose && mapping.sheet.is_empty() {
             // The first sheet is often a cover or a summary.
             let has_dates =
@@ -63,7 +63,7 @@ impl LogUpload {
                     break;
                 }
                 let other = EventLogMapping { sheet: sheet.clone(), ..mapping.clone() };
-                let found = self.layout(&other);
+                let found = self.detect_layout(&other);
                 if has_dates(&found) {
                     *mapping = other;
                     layout = found;
@@ -73,7 +73,7 @@ impl LogUpload {
 
         let layout = layout?;
         layout.format_name().clone_into(&mut preview.format);
-        let stages = propose::stages(&layout);
+        let stages = propose::stage_column_entries(&layout);
         for (column, stage) in layout.columns.iter().zip(&stages) {
             let samples = column.values.iter().take(SAMPLES_PER_COLUMN);
             preview.columns.push(EventLogColumn {
@@ -85,9 +85,9 @@ impl LogUpload {
         }
 
         if propose {
-            propose::mapping(&layout, &stages, mapping);
+            propose::fill_in_mapping(&layout, &stages, mapping);
         }
-        let mut settings = settings(mapping, &layout)?;
+        let mut settings = build_read_settings(mapping, &layout)?;
         settings.type_names = type_names;
         let open = |settings: &ReadSettings| settings.open_bytes(&self.name, self.bytes.clone());
         let activities = settings.activities_in(open(&settings.for_survey()).into_iter());
@@ -104,20 +104,20 @@ impl LogUpload {
         settings.consent = Some(consent);
         let reader = open(&settings).map_err(|error| error.to_string())?;
 
-        if let Rows::Csv(rows) = &reader.rows {
+        if let FormatReader::Csv(rows) = &reader.rows {
             for column in &mut preview.columns {
-                column.is_number = rows.is_number(&column.name);
+                column.is_number = rows.is_number_column(&column.name);
             }
         }
         Ok(reader)
     }
 
-    fn layout(&self, mapping: &EventLogMapping) -> Result<Layout, String> {
+    fn detect_layout(&self, mapping: &EventLogMapping) -> Result<Layout, String> {
         let settings = base_settings(mapping, MappingFile::default())?;
         let mut opened =
             open::from_bytes(self.bytes.clone(), settings.encoding, &settings.options())
                 .map_err(|error| error.to_string())?;
-        let by_name = || format_by_extension(&unpack::bare_name(&self.name));
+        let by_name = || format_by_extension(&unpack::name_without_compression(&self.name));
         let format = settings.detect_format(&self.name, &mut opened).or_else(by_name);
         Layout::read(opened.reader, format.unwrap_or(Format::Csv))
     }
@@ -144,7 +144,7 @@ fn base_settings(mapping: &EventLogMapping, mut file: MappingFile) -> Result<Rea
     Ok(settings)
 }
 
-fn settings(mapping: &EventLogMapping, layout: &Layout) -> Result<ReadSettings, String> {
+fn build_read_settings(mapping: &EventLogMapping, layout: &Layout) -> Result<ReadSettings, String> {
     let mut file = MappingFile { format: Some(layout.format), ..MappingFile::default() };
     let has_stages = !mapping.stage_columns.is_empty();
     let needs_columns = !has_stages && !layout.is_cloud_events;

@@ -10,7 +10,7 @@ use unicode_normalization::{UnicodeNormalization as _, is_nfc};
 /// Common placeholders for a missing number.
 const MISSING_NUMBER_PLACEHOLDERS: [&str; 6] = ["n/a", "#n/a", "na", "nan", "null", "none"];
 
-pub(super) fn is_unknown_number(text: &str) -> bool {
+pub(super) fn is_missing_number_placeholder(text: &str) -> bool {
     MISSING_NUMBER_PLACEHOLDERS.iter().any(|word| word.eq_ignore_ascii_case(text))
 }
 
@@ -25,11 +25,12 @@ pub(super) fn to_json(
     semicolons: bool,
 ) -> Result<Option<String>, RowError> {
     Ok(Some(match form {
-        CellType::Number if is_unknown_number(text) => return Ok(None),
+        CellType::Number if is_missing_number_placeholder(text) => return Ok(None),
         CellType::Text => json_string(text),
-        CellType::Time => json_string(&mapping.time(name, text)?.to_string()),
+        CellType::Time => json_string(&mapping.parse_time(name, text)?.to_string()),
         CellType::Date => {
-            let date = days::read(mapping, name, text).map_err(|why| RowError::new(name, why))?;
+            let date = days::normalise_date_cell(mapping, name, text)
+                .map_err(|why| RowError::new(name, why))?;
             return Ok(date.as_deref().map(json_string));
         }
         CellType::Number => numbers::to_json(text, mapping.decimal_comma, semicolons)

@@ -25,7 +25,7 @@ fn parse_float(text: &str) -> Option<(f64, bool)> {
 }
 
 /// The whole number that a text such as `1001.0` or `1e+05` stands for.
-pub(crate) fn whole_number(text: &str) -> Option<String> {
+pub(crate) fn float_to_integer_text(text: &str) -> Option<String> {
     let (number, is_exact) = parse_float(text)?;
     is_exact.then(|| number.to_string())
 }
@@ -51,7 +51,7 @@ pub(crate) struct IdColumn {
 impl IdColumn {
     /// Builds an entry for each column index and type suffix in `uses`. If a column is mapped
     /// twice, a suffix on either use applies to both, and conflicting suffixes are an error.
-    pub fn list(
+    pub fn from_mapped_columns(
         uses: &[(usize, Option<CellType>)],
         names: &[String],
     ) -> Result<Vec<IdColumn>, String> {
@@ -75,10 +75,10 @@ impl IdColumn {
         if self.form == Some(CellType::Text) {
             return Ok(text.to_owned());
         }
-        cells::check_digits(text)?;
+        cells::reject_rounded_id(text)?;
         if self.form == Some(CellType::Number) {
             check_precision(text)?;
-            return Ok(whole_number(text).unwrap_or_else(|| text.to_owned()));
+            return Ok(float_to_integer_text(text).unwrap_or_else(|| text.to_owned()));
         }
         if let Some((number, is_exact)) = parse_float(text)
             && !self.warned[usize::from(!is_exact)].replace(true)

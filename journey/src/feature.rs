@@ -277,12 +277,12 @@ pub enum Feature {
 impl Feature {
     /// The lowest cluster level at which the feature may be used.
     pub fn min_level(self) -> u32 {
-        self.describe().0
+        self.level_and_name().0
     }
 
     /// The feature's name in messages.
     pub fn name(self) -> &'static str {
-        self.describe().1
+        self.level_and_name().1
     }
 
     /// Whether a cluster at `level` may use the feature.
@@ -292,7 +292,7 @@ impl Feature {
 
     /// Explains that a cluster at `level` cannot use the feature yet, and how to fix that.
     pub fn unavailable_at(self, level: u32) -> String {
-        let (needed, name) = self.describe();
+        let (needed, name) = self.level_and_name();
         let remedy = if needed > LAST_AUTOMATIC_LEVEL {
             "upgrade every node, then run `sojourn cluster upgrade --finish`"
         } else {
@@ -303,7 +303,7 @@ impl Feature {
         )
     }
 
-    fn describe(self) -> (u32, &'static str) {
+    fn level_and_name(self) -> (u32, &'static str) {
         match self {
             Feature::IncidentClearing => (7, "incident clearing"),
             Feature::Traces => (7, "signal traces"),

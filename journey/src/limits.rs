@@ -16,38 +16,38 @@ pub const MAX_IMPORTED_VISITS: u32 = 5_000;
 pub const MAX_IMPORTED_REPEAT_ROUNDS: u32 = 10_000;
 
 /// The most signals that may wait while an execution is held.
-pub const WAITING_SIGNALS: usize = 1_000;
+pub const MAX_WAITING_SIGNALS: usize = 1_000;
 
 /// The most bytes of signals that may wait while an execution is held, as
 /// [`crate::data::signal::Signal::size`] counts them.
-pub const WAITING_SIGNAL_BYTES: usize = 256 * 1024;
+pub const MAX_WAITING_SIGNAL_BYTES: usize = 256 * 1024;
 
 /// The most bytes in one fact's value, as [`crate::data::value::Value::size`] counts them.
-pub const FACT_BYTES: usize = 4 * 1024;
+pub const MAX_FACT_BYTES: usize = 4 * 1024;
 
 /// The maximum nesting of a fact, variable, kept value or attribute. Stored protobufs are decoded
 /// with a limit of 100 levels, of which a list uses two and a map three, so a deeper value could be
 /// written but never read back. Signal data is stored as JSON, and is limited by
 /// [`crate::data::value::MAX_JSON_DEPTH`] instead.
-pub const VALUE_DEPTH: usize = 16;
+pub const MAX_VALUE_DEPTH: usize = 16;
 
 /// The most bytes in all facts, variables and kept values of one execution, names included, as
 /// [`crate::data::value::Value::size`] counts them.
-pub const EXECUTION_STATE_BYTES: usize = 64 * 1024;
+pub const MAX_EXECUTION_STATE_BYTES: usize = 64 * 1024;
 
 /// The most pending actions per execution.
-pub const PENDING_ACTIONS: usize = 256;
+pub const MAX_PENDING_ACTIONS: usize = 256;
 
 /// The total bytes in the bodies of an execution's pending actions.
-pub const PENDING_ACTION_BYTES: usize = 1024 * 1024;
+pub const MAX_PENDING_ACTION_BYTES: usize = 1024 * 1024;
 
 /// The most failed actions that an execution keeps. Beyond this, the oldest is skipped, and the
 /// timeline records that.
-pub const FAILED_ACTIONS: usize = 64;
+pub const MAX_FAILED_ACTIONS: usize = 64;
 
 /// The total bytes in the bodies of an execution's failed actions. Enforced like
-/// [`FAILED_ACTIONS`].
-pub const FAILED_ACTION_BYTES: usize = 256 * 1024;
+/// [`MAX_FAILED_ACTIONS`].
+pub const MAX_FAILED_ACTION_BYTES: usize = 256 * 1024;
 
 /// An action that failed to render is retried automatically if its missing value arrives within
 /// this time.
@@ -65,40 +65,40 @@ pub const MAX_FREQUENCY_CAP_WAIT: Span = Span::from_seconds(2 * 3_600);
 pub const DEFAULT_MAX_POSTPONEMENT: Span = Span::from_seconds(3 * 86_400);
 /// The most messages that caps keep postponing for one customer on one channel. Beyond that, the
 /// oldest are skipped.
-pub const POSTPONED_MESSAGES: usize = 50;
+pub const MAX_POSTPONED_MESSAGES: usize = 50;
 /// The most topics in a contact policy.
-pub const TOPICS_PER_POLICY: usize = 50;
+pub const MAX_TOPICS_PER_POLICY: usize = 50;
 
 /// Goals and conversions that a customer's record remembers per journey and instance. Beyond this,
 /// the oldest are forgotten.
-pub const MILESTONES_PER_INSTANCE: usize = 8;
+pub const MAX_MILESTONES_PER_INSTANCE: usize = 8;
 
 /// The maximum size of an action's rendered body.
-pub const ACTION_BYTES: usize = 64 * 1024;
+pub const MAX_ACTION_BYTES: usize = 64 * 1024;
 
 /// The most attributes per customer.
-pub const ATTRIBUTES_PER_CUSTOMER: usize = 64;
+pub const MAX_ATTRIBUTES_PER_CUSTOMER: usize = 64;
 
 /// The most bytes in all attributes of one customer, names included.
-pub const ATTRIBUTE_BYTES: usize = 8 * 1024;
+pub const MAX_ATTRIBUTE_BYTES: usize = 8 * 1024;
 
 /// How far back a journey may count facts that came before its entry.
 pub const MAX_LOOKBACK: Span = Span::from_seconds(86_400);
 
 /// The most facts kept per customer for `lookback`. Beyond this, the oldest are dropped.
-pub const EARLY_FACTS: usize = 64;
+pub const MAX_EARLY_FACTS: usize = 64;
 
 /// The maximum total size of the facts kept for `lookback`, including names. Enforced like
-/// [`EARLY_FACTS`].
-pub const EARLY_FACT_BYTES: usize = 8 * 1024;
+/// [`MAX_EARLY_FACTS`].
+pub const MAX_EARLY_FACT_BYTES: usize = 8 * 1024;
 
 /// Opens and clicks that a customer's record remembers, so that each email is counted once. Beyond
 /// this, the oldest are forgotten.
-pub const ENGAGEMENTS_PER_CUSTOMER: usize = 128;
+pub const MAX_ENGAGEMENTS_PER_CUSTOMER: usize = 128;
 
 /// Splits in which a customer's record remembers their group. Beyond this, the oldest assignment is
 /// forgotten.
-pub const SPLIT_ASSIGNMENTS_PER_CUSTOMER: usize = 200;
+pub const MAX_SPLIT_ASSIGNMENTS_PER_CUSTOMER: usize = 200;
 
 /// The highest `at_most` or `per_day` of an entry rule. The catalog stores eight bytes for each
 /// admitted entry.
@@ -112,41 +112,41 @@ pub const DAILY_RESERVATION_RETENTION: Span = Span::from_seconds(2 * 86_400);
 pub const NOTICE_REENTRY_INTERVAL: Span = Span::from_seconds(86_400);
 
 /// The most identifiers per customer.
-pub const CUSTOMER_IDENTIFIERS: usize = 64;
+pub const MAX_CUSTOMER_IDENTIFIERS: usize = 64;
 
 /// The most values that a workspace's identity settings may ignore.
-pub const IGNORED_IDENTIFIERS: usize = 1_000;
+pub const MAX_IGNORED_IDENTIFIERS: usize = 1_000;
 
 /// The most identifiers that one signal may carry.
-pub const SIGNAL_IDENTIFIERS: usize = 16;
+pub const MAX_SIGNAL_IDENTIFIERS: usize = 16;
 
 /// The maximum length of the name of an identifier.
-pub const IDENTIFIER_NAME_BYTES: usize = 64;
+pub const MAX_IDENTIFIER_NAME_BYTES: usize = 64;
 
 /// The maximum length of the value of an identifier, after normalising.
-pub const IDENTIFIER_VALUE_BYTES: usize = 256;
+pub const MAX_IDENTIFIER_VALUE_BYTES: usize = 256;
 
 /// The maximum length of a signal's id.
-pub const SIGNAL_ID_BYTES: usize = 128;
+pub const MAX_SIGNAL_ID_BYTES: usize = 128;
 
 /// The maximum length of a signal's type or source.
-pub const SIGNAL_TYPE_BYTES: usize = 128;
+pub const MAX_SIGNAL_TYPE_BYTES: usize = 128;
 
 /// The maximum size of a signal's data.
-pub const SIGNAL_DATA_BYTES: usize = 256 * 1024;
+pub const MAX_SIGNAL_DATA_BYTES: usize = 256 * 1024;
 
 /// The maximum length of an instance key.
-pub const INSTANCE_KEY_BYTES: usize = 256;
+pub const MAX_INSTANCE_KEY_BYTES: usize = 256;
 
 /// The most active executions per customer.
-pub const ACTIVE_EXECUTIONS: usize = 100;
+pub const MAX_ACTIVE_EXECUTIONS: usize = 100;
 
 /// The most runs in a customer's record. Beyond this, the earliest to end is dropped. Active runs
-/// are never dropped; see [`ACTIVE_EXECUTIONS`].
-pub const RUNS_PER_CUSTOMER: usize = 200;
+/// are never dropped; see [`MAX_ACTIVE_EXECUTIONS`].
+pub const MAX_RUNS_PER_CUSTOMER: usize = 200;
 
 /// The most signals that a pattern remembers in one visit.
-pub const PATTERN_SIGNALS: usize = 64;
+pub const MAX_PATTERN_SIGNALS: usize = 64;
 
 /// How long the id of a signal is remembered unless configured otherwise.
 pub const DEDUP_WINDOW: Span = Span::from_seconds(7 * 86_400);

@@ -22,7 +22,7 @@ use crate::limits;
 use std::collections::BTreeMap;
 
 /// The outcome of an execution that a merge made redundant.
-pub const MERGED: &str = "merged";
+pub const MERGED_OUTCOME: &str = "merged";
 
 /// The part of a customer record that linking maintains. Without identity settings, only `latest`
 /// is used.
@@ -133,7 +133,7 @@ impl Links {
 }
 
 fn keep_newest<T>(list: &mut Vec<T>) {
-    let excess = list.len().saturating_sub(limits::CUSTOMER_IDENTIFIERS);
+    let excess = list.len().saturating_sub(limits::MAX_CUSTOMER_IDENTIFIERS);
     list.drain(..excess);
 }
 

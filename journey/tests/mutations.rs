@@ -109,7 +109,7 @@ proptest! {
                     let customer = customer();
                     let scope = Scope { signal: None, customer: &customer, execution: None, now: Time(0) };
                     let whole = expression.holds(&EvalSettings::default(), &scope);
-                    let parts = expression.parts(&EvalSettings::default(), &scope);
+                    let parts = expression.evaluate_parts(&EvalSettings::default(), &scope);
                     // If a conjunction is true, each of its parts must be true.
                     if whole == Ok(true) && !expression.any_part_is_enough() {
                         prop_assert!(parts.iter().all(|p| p.state == sojourn_journey::language::expr::ConditionResult::Yes), "{source}: {parts:?}");

@@ -10,7 +10,7 @@ const SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; worker-src
     img-src 'self' data:; font-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; \
     frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types default";
 
-const HEADERS: [(HeaderName, &str); 3] = [
+const SECURITY_HEADERS: [(HeaderName, &str); 3] = [
     (header::CONTENT_SECURITY_POLICY, SECURITY_POLICY),
     (header::REFERRER_POLICY, "no-referrer"),
     (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
@@ -23,7 +23,7 @@ pub async fn serve(uri: Uri, headers: HeaderMap) -> Response {
             "This program was built without the web console: {why}.\n\nBuild it on a machine with Node 20.19 or later \
              and npm, and without SOJOURN_CONSOLE=off.\nYou can also use the command line: sojourn --help\n"
         );
-        return (StatusCode::NOT_FOUND, HEADERS, text).into_response();
+        return (StatusCode::NOT_FOUND, SECURITY_HEADERS, text).into_response();
     }
     let path = uri.path();
     if let Some(file) = sojourn_console::file(path) {
@@ -34,7 +34,7 @@ pub async fn serve(uri: Uri, headers: HeaderMap) -> Response {
     match sojourn_console::file("/index.html") {
         // The console renders its own not-found page, while programs see the status code.
         Some(page) if !nothing => file_response(status_for_path(path), page, &headers),
-        _ => (StatusCode::NOT_FOUND, HEADERS, "not found\n").into_response(),
+        _ => (StatusCode::NOT_FOUND, SECURITY_HEADERS, "not found\n").into_response(),
     }
 }
 
@@ -57,11 +57,11 @@ fn file_response(status: StatusCode, file: &File, headers: &HeaderMap) -> Respon
         headers.get(header::ACCEPT_ENCODING).and_then(|v| v.to_str().ok()).unwrap_or_default();
     if accepts_gzip(encodings) {
         let gzip = [(header::CONTENT_ENCODING, "gzip")];
-        return (status, HEADERS, about, gzip, file.gzip).into_response();
+        return (status, SECURITY_HEADERS, about, gzip, file.gzip).into_response();
     }
     let mut plain = Vec::new();
     match flate2::read::GzDecoder::new(file.gzip).read_to_end(&mut plain) {
-        Ok(_) => (status, HEADERS, about, plain).into_response(),
+        Ok(_) => (status, SECURITY_HEADERS, about, plain).into_response(),
         Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, error.to_string()).into_response(),
     }
 }

@@ -2,7 +2,7 @@
 //! the first thread until that thread collects it. Actors start and stop on different threads, so
 //! an idle node would otherwise keep its peak memory.
 
-use sojourn_node_allocator::{collect, open_thread_cache};
+use sojourn_node_allocator::{open_thread_cache, release_thread_memory};
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 
@@ -43,7 +43,7 @@ pub fn release_unused() {
     let collected = postponed.map_or(at, |last| last.collected);
     LAST.set(Some(LastCheck { at, worked, collected }));
     if postponed.is_none() {
-        collect();
+        release_thread_memory();
         // Only workers get here, and they last as long as the process.
         open_thread_cache();
     }

@@ -32,7 +32,7 @@ impl Calendar {
         Calendar {
             unit,
             zone: zone.clone(),
-            offsets: times.map(|time| (time, offset(zone, time))).collect(),
+            offsets: times.map(|time| (time, utc_offset_at(zone, time))).collect(),
         }
     }
 
@@ -41,7 +41,7 @@ impl Calendar {
         let offset = if PRECOMPUTED_OFFSET_RANGE.contains(&time) {
             self.offsets[self.offsets.partition_point(|(from, _)| *from <= time) - 1].1
         } else {
-            offset(&self.zone, time)
+            utc_offset_at(&self.zone, time)
         };
         let local = time.saturating_add(offset);
         match self.unit {
@@ -83,14 +83,14 @@ impl Calendar {
     }
 
     /// When a period that does not recur starts.
-    pub fn start(&self, period: i64) -> i64 {
+    pub fn period_start(&self, period: i64) -> i64 {
         let start = self.first_day(period).and_then(|day| day.to_zoned(self.zone.clone()).ok());
         let beyond = if period < 0 { i64::MIN } else { i64::MAX };
         start.map_or(beyond, |start| start.timestamp().as_microsecond())
     }
 
     /// A period's name in reports, such as `2026-W10`.
-    pub fn key(&self, period: i64) -> String {
+    pub fn period_label(&self, period: i64) -> String {
         let day = self.first_day(period).unwrap_or(Date::MAX);
         match self.unit {
             Unit::Hour => format!("{period:02}"),
@@ -106,7 +106,7 @@ impl Calendar {
         }
     }
 
-    /// The inverse of [`Self::key`].
+    /// The inverse of [`Self::period_label`].
     pub fn parse(&self, key: &str) -> Option<i64> {
         let parts = |separator: &str| -> Option<(i16, i8)> {
             let (year, part) = key.rsplit_once(separator)?;
@@ -133,7 +133,7 @@ impl Calendar {
     }
 }
 
-fn offset(zone: &TimeZone, time: i64) -> i64 {
+fn utc_offset_at(zone: &TimeZone, time: i64) -> i64 {
     let time = Timestamp::from_microsecond(time).unwrap_or_default();
     i64::from(zone.to_offset(time).seconds()) * MICROS_PER_SECOND
 }

@@ -300,12 +300,14 @@ impl Definition {
     /// keep repeats, and cohorts follow customers beyond the end of a path. For reports that need
     /// different views, use [`crate::report::compute_with_definition`].
     pub fn for_query(&self, query: &Query, reports: &str) -> Definition {
-        let mut views =
-            reports.split(',').filter(|name| *name != "warnings").map(|name| query.view(name));
+        let mut views = reports
+            .split(',')
+            .filter(|name| *name != "warnings")
+            .map(|name| query.view_options(name));
         let first = views.next();
         let view = first
             .filter(|first| views.all(|view| view == *first))
-            .unwrap_or_else(|| query.view("cases"));
+            .unwrap_or_else(|| query.view_options("cases"));
         let mut definition = self.clone();
         if view.keeps_repeats {
             definition.repeats = Repeats::Keep;
@@ -378,7 +380,7 @@ touchpoints: desk.*
             log.add(&event).expect("no reserved name");
         }
         let definition = Definition::read(text).expect("a definition");
-        let log = definition.view(&log.build());
+        let log = definition.to_path_log(&log.build());
         let mut paths = Vec::new();
         log.for_each_case(|path| {
             let stages: Vec<&str> = path.activities.iter().map(|a| log.name(*a)).collect();

@@ -108,7 +108,7 @@ impl Draft {
         let mut chosen = SelectedPaths::default();
         let mut followed = BTreeSet::new();
         let mut customers = 0;
-        for (path, count) in report::paths(log) {
+        for (path, count) in report::paths_by_frequency(log) {
             let wanted = match along {
                 PathSelection::Top(most) => followed.len() < *most,
                 PathSelection::Listed(these) => these.iter().any(|one| {
@@ -135,7 +135,7 @@ impl Draft {
             (100 * customers + all / 2) / all.max(1),
         );
 
-        let dfg = report::dfg(log);
+        let dfg = report::directly_follows_graph(log);
         let called = |goal| log.find_activity(goal).map_or(goal, |number| log.name(number));
         let goals: Vec<&str> = goals.iter().map(|goal| called(goal)).collect();
         write_journey(&mut text, &chosen, &names, &dfg, &goals);

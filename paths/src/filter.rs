@@ -7,9 +7,9 @@ mod properties;
 
 use crate::log::{Activity, Case, END, Log};
 use crate::query::{Counts, EventFilter, Query, Where, one_or_many};
-use crate::report::statistics::micros;
+use crate::report::statistics::seconds_to_micros;
 use crate::report::values::EventPredicate;
-use crate::report::{ReportError, Scope, flows, matching_activities, named_activities};
+use crate::report::{QueryScope, ReportError, flows, matching_activity_mask, named_activity_mask};
 use crate::span::Span;
 pub(crate) use cells::ContributionFinder;
 pub use cells::{Cell, CohortCell, Depth, Metric, Selector, Took};
@@ -177,7 +177,7 @@ fn numbers<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<u32>, D::Error> {
 
 impl Range {
     fn micros(self) -> ops::RangeInclusive<i64> {
-        self.min.map_or(i64::MIN, micros)..=self.max.map_or(i64::MAX, micros)
+        self.min.map_or(i64::MIN, seconds_to_micros)..=self.max.map_or(i64::MAX, seconds_to_micros)
     }
 
     fn contains_count(self, number: usize) -> bool {
@@ -193,21 +193,21 @@ pub(crate) type Condition = Box<dyn Fn(&Case<'_>) -> bool>;
 ///
 /// # Errors
 /// A condition is not valid.
-pub(crate) fn conditions(
-    scope: Scope<'_>,
+pub(crate) fn compile_filters(
+    scope: QueryScope<'_>,
     filters: &[Filter],
 ) -> Result<Vec<Condition>, ReportError> {
-    check_size(filters)?;
+    check_condition_count(filters)?;
     let mut conditions = Vec::new();
     for filter in filters {
-        conditions.extend(filter.conditions(scope, 0)?);
+        conditions.extend(filter.compile_conditions(scope, 0)?);
     }
     Ok(conditions)
 }
 
 /// # Errors
 /// There are too many conditions.
-pub(crate) fn check_size(filters: &[Filter]) -> Result<(), ReportError> {
+pub(crate) fn check_condition_count(filters: &[Filter]) -> Result<(), ReportError> {
     if filters.iter().flat_map(Filter::with_nested).count() > MAX_CONDITIONS_PER_QUERY {
         Err(ReportError::Filter("there are more than 1,000 conditions"))
     } else {
@@ -222,7 +222,7 @@ pub(crate) fn visible_activities(log: &Log, query: &Query) -> Vec<bool> {
     for number in modelled.filter_map(|name| log.find_activity(name)) {
         visible[number as usize] = true;
     }
-    for (visible, hidden) in visible.iter_mut().zip(matching_activities(log, &query.hide)) {
+    for (visible, hidden) in visible.iter_mut().zip(matching_activity_mask(log, &query.hide)) {
         *visible &= !hidden;
     }
     visible
@@ -273,7 +273,11 @@ impl Filter {
         })
     }
 
-    fn conditions(&self, scope: Scope<'_>, depth: usize) -> Result<Vec<Condition>, ReportError> {
+    fn compile_conditions(
+        &self,
+        scope: QueryScope<'_>,
+        depth: usize,
+    ) -> Result<Vec<Condition>, ReportError> {
         let log = scope.log;
         let zone = scope.query.zone();
         let mut all: Vec<Condition> = Vec::new();
@@ -297,13 +301,13 @@ impl Filter {
             let ways: Vec<Vec<Condition>> = self
                 .any
                 .iter()
-                .map(|f| f.conditions(scope, depth + 1))
+                .map(|f| f.compile_conditions(scope, depth + 1))
                 .collect::<Result<_, _>>()?;
             all.push(Box::new(move |case| ways.iter().any(|way| way.iter().all(|c| c(case)))));
         }
 
         if let Some(not) = &self.not {
-            let not = not.conditions(scope, depth + 1)?;
+            let not = not.compile_conditions(scope, depth + 1)?;
             all.push(Box::new(move |case| !not.iter().all(|c| c(case))));
         }
         Ok(all)
@@ -311,18 +315,18 @@ impl Filter {
 
     fn add_activity_conditions(&self, log: &Log, all: &mut Vec<Condition>) {
         if !self.has.is_empty() {
-            let has = named_activities(log, &self.has);
+            let has = named_activity_mask(log, &self.has);
             all.push(Box::new(move |case| case.activities.iter().any(|a| has[*a as usize])));
         }
 
         if !self.lacks.is_empty() {
-            let lacks = named_activities(log, &self.lacks);
+            let lacks = named_activity_mask(log, &self.lacks);
             all.push(Box::new(move |case| !case.activities.iter().any(|a| lacks[*a as usize])));
         }
 
         if !self.repeats.is_empty() {
             let repeated: Vec<Activity> = (0..)
-                .zip(named_activities(log, &self.repeats))
+                .zip(named_activity_mask(log, &self.repeats))
                 .filter(|(_, is_chosen)| *is_chosen)
                 .map(|(activity, _)| activity)
                 .collect();
@@ -335,14 +339,14 @@ impl Filter {
         }
 
         if !self.begins.is_empty() {
-            let begins = named_activities(log, &self.begins);
+            let begins = named_activity_mask(log, &self.begins);
             all.push(Box::new(move |case| {
                 case.activities.first().is_some_and(|a| begins[*a as usize])
             }));
         }
 
         if !self.ends.is_empty() {
-            let ends = named_activities(log, &self.ends);
+            let ends = named_activity_mask(log, &self.ends);
             all.push(Box::new(move |case| {
                 case.activities.last().is_some_and(|a| ends[*a as usize])
             }));
@@ -362,10 +366,10 @@ impl Filter {
             return;
         };
         let test = EventPredicate::All(EventPredicate::for_conditions(log, where_, Counts::Events));
-        let any = |names: &[String]| (!names.is_empty()).then(|| named_activities(log, names));
+        let any = |names: &[String]| (!names.is_empty()).then(|| named_activity_mask(log, names));
         let is = any(is);
         let next = any(next);
-        let at = at.resolve(zone);
+        let at = at.to_micros_range(zone);
         let end = log.end_marker();
         all.push(Box::new(move |case| {
             (0..case.activities.len()).any(|place| {
@@ -384,8 +388,8 @@ impl Filter {
     fn add_step_conditions(&self, log: &Log, all: &mut Vec<Condition>) -> Result<(), ReportError> {
         let wait = self.wait_s.micros();
         if let Some(Pair(from, to)) = &self.directly {
-            let from = named_activities(log, from);
-            let to = named_activities(log, to);
+            let from = named_activity_mask(log, from);
+            let to = named_activity_mask(log, to);
             let wait = wait.clone();
             all.push(Box::new(move |case| {
                 case.activities.windows(2).zip(case.times.windows(2)).any(|(two, times)| {
@@ -397,8 +401,8 @@ impl Filter {
         }
 
         if let Some(Pair(from, to)) = &self.later {
-            let from = named_activities(log, from);
-            let to = named_activities(log, to);
+            let from = named_activity_mask(log, from);
+            let to = named_activity_mask(log, to);
             all.push(Box::new(move |case| follows_within(case, &from, &to, &wait)));
         } else if self.directly.is_none() && self.wait_s != Range::default() {
             return Err(ReportError::Filter("`wait_s` needs `directly` or `later`"));
@@ -421,13 +425,13 @@ impl Filter {
             all.push(Box::new(move |case| versions.contains(&case.id.version)));
         }
         if self.touching.is_bounded() {
-            let touching = self.touching.resolve(zone);
+            let touching = self.touching.to_micros_range(zone);
             all.push(Box::new(move |case| case.times.iter().any(|time| touching.contains(time))));
         }
         let events = self.events;
         let duration = self.duration_s.micros();
         let [begun, ended, inside] =
-            [self.begun, self.ended, self.inside].map(|span| span.resolve(zone));
+            [self.begun, self.ended, self.inside].map(|span| span.to_micros_range(zone));
         all.push(Box::new(move |case| {
             let (Some(first), Some(last)) = (case.times.first(), case.times.last()) else {
                 return false;

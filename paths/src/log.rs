@@ -9,7 +9,7 @@ pub use builder::LogBuilder;
 pub use rows::{CaseRows, EventValue};
 
 use cases::{CaseColumns, Row};
-use names::{Activities, ValueInterner};
+use names::{ActivityInterner, ValueInterner};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ pub const START: &str = "__START__";
 pub const END: &str = "__END__";
 /// The variable that identifies a signal which moved several executions, so that sums can count its
 /// amount once.
-pub const SHARED_SIGNAL: &str = "__SIGNAL__";
+pub const SHARED_SIGNAL_VARIABLE: &str = "__SIGNAL__";
 
 /// How an execution has ended. Stage names cannot tell, because a stage may be an end in only some
 /// versions.
@@ -69,7 +69,7 @@ pub struct Log {
     aliases: BTreeMap<Box<str>, Activity>,
     /// The index in `names` of each activity number in `cases`.
     numbers: Vec<Activity>,
-    activities: Activities,
+    activities: ActivityInterner,
     /// Each variable's name and its index in [`CaseId::values`].
     variables: Vec<(String, usize)>,
     values: Arc<ValueInterner>,
@@ -158,7 +158,7 @@ impl Case<'_> {
 
 impl Log {
     fn new(
-        activities: Activities,
+        activities: ActivityInterner,
         variables: Vec<(String, usize)>,
         values: Arc<ValueInterner>,
         cases: Arc<CaseColumns>,
@@ -207,7 +207,7 @@ impl Log {
         let mut activities = self.activities.clone();
         activities.add_titles(titles);
         if show {
-            activities.show_aliases();
+            activities.swap_names_with_aliases();
         }
         let variables = self.variables.clone();
         let values = self.values.clone();
@@ -295,7 +295,7 @@ impl Log {
     ) -> impl Iterator<Item = (&'a str, &'a str)> {
         self.variables.iter().filter_map(move |(name, variable)| {
             let at = (*id.values.get(*variable)? as usize).checked_sub(1)?;
-            (name != SHARED_SIGNAL).then(|| (name.as_str(), &*self.values.texts[at]))
+            (name != SHARED_SIGNAL_VARIABLE).then(|| (name.as_str(), &*self.values.texts[at]))
         })
     }
 

@@ -44,11 +44,11 @@ mod warnings;
 use crate::definition::{Definition, matches_pattern};
 use crate::log::{Activity, Log};
 use crate::query::Query;
-pub(crate) use edges::dfg;
+pub(crate) use edges::directly_follows_graph;
 use parts::FilteredLogs;
 pub use parts::{apply_exclusions, apply_filters};
 use scope::Goals;
-pub(crate) use scope::Scope;
+pub(crate) use scope::QueryScope;
 use serde_json::{Map, Value};
 use std::borrow::Borrow;
 pub use warnings::{Warning, warnings};
@@ -130,7 +130,7 @@ pub fn validate_names(names: &str) -> Result<(), ReportError> {
 /// # Errors
 /// When there is no such report, or the query lacks what it needs or has a wrong expression.
 pub fn compute(names: &str, log: &Log, query: &Query) -> Result<Value, ReportError> {
-    let request = Request::new(names, query)?;
+    let request = RequestedReports::new(names, query)?;
     let reports = request.compute(&request.names, log, query)?;
     Ok(request.to_response(reports))
 }
@@ -146,11 +146,11 @@ pub fn compute_with_definition<L: Borrow<Log>>(
     query: &Query,
     mut view: impl FnMut(&Definition) -> L,
 ) -> Result<Value, ReportError> {
-    const WARNINGS: &str = key::WARNINGS.name();
-    let request = Request::new(names, query)?;
+    const WARNINGS_REPORT: &str = key::WARNINGS.name();
+    let request = RequestedReports::new(names, query)?;
 
     let mut groups: Vec<(Definition, Vec<&str>)> = Vec::new();
-    for name in request.names.iter().copied().filter(|name| *name != WARNINGS) {
+    for name in request.names.iter().copied().filter(|name| *name != WARNINGS_REPORT) {
         let needed = definition.for_query(query, name);
         match groups.iter_mut().find(|(known, _)| *known == needed) {
             Some((_, names)) => names.push(name),
@@ -161,27 +161,27 @@ pub fn compute_with_definition<L: Borrow<Log>>(
         groups.push((definition.for_query(query, names), Vec::new()));
     }
 
-    let has_warnings = request.names.contains(&WARNINGS);
+    let has_warnings = request.names.contains(&WARNINGS_REPORT);
     let mut reports = Map::new();
     let mut warnings = Vec::new();
     for (definition, mut names) in groups {
-        names.extend(has_warnings.then_some(WARNINGS));
+        names.extend(has_warnings.then_some(WARNINGS_REPORT));
         let log = view(&definition);
         reports.extend(request.compute(&names, log.borrow(), query)?);
-        if let Some(Value::Array(mut found)) = reports.remove(WARNINGS) {
+        if let Some(Value::Array(mut found)) = reports.remove(WARNINGS_REPORT) {
             found.retain(|warning| !warnings.contains(warning));
             warnings.extend(found);
         }
     }
 
     if has_warnings {
-        reports.insert(WARNINGS.to_owned(), Value::Array(warnings));
+        reports.insert(WARNINGS_REPORT.to_owned(), Value::Array(warnings));
     }
     Ok(request.to_response(reports))
 }
 
 /// The reports that were requested.
-struct Request {
+struct RequestedReports {
     names: Vec<&'static str>,
     /// Whether `all` was among them, which skips the reports that the query doesn't support.
     all: bool,
@@ -189,15 +189,15 @@ struct Request {
     is_single: bool,
 }
 
-impl Request {
-    fn new(names: &str, query: &Query) -> Result<Request, ReportError> {
+impl RequestedReports {
+    fn new(names: &str, query: &Query) -> Result<RequestedReports, ReportError> {
         validate_names(names)?;
         let named: Vec<&str> = names.split(',').collect();
         let all = named.contains(&"all");
         let is_wanted = |name: &&str| {
             *name != "all" && (named.contains(name) || all && is_included_in_all(name, query))
         };
-        Ok(Request {
+        Ok(RequestedReports {
             names: NAMES.into_iter().filter(is_wanted).collect(),
             all,
             is_single: named.len() == 1 && !all,
@@ -249,13 +249,13 @@ fn is_included_in_all(name: &str, query: &Query) -> bool {
 }
 
 /// All paths, the most frequent first, and how many cases took each.
-pub(crate) fn paths(log: &Log) -> Vec<(Vec<Activity>, u64)> {
+pub(crate) fn paths_by_frequency(log: &Log) -> Vec<(Vec<Activity>, u64)> {
     variants::Variants::new(log).all.into_iter().map(|v| (v.path.into_vec(), v.cases)).collect()
 }
 
 /// Computes one report, or returns `None` if the query lacks what it needs.
-fn compute_report(name: &str, scope: Scope<'_>) -> Result<Option<Value>, ReportError> {
-    let Scope { log, query, .. } = scope;
+fn compute_report(name: &str, scope: QueryScope<'_>) -> Result<Option<Value>, ReportError> {
+    let QueryScope { log, query, .. } = scope;
 
     // Going through the key checks that each report has the type that its readers expect.
     macro_rules! by_key {
@@ -271,7 +271,7 @@ fn compute_report(name: &str, scope: Scope<'_>) -> Result<Option<Value>, ReportE
         ACTIVITIES => Some(counts::activities(log)),
         START_ACTIVITIES => Some(counts::cases_by_boundary_activity(log, <[Activity]>::first)),
         END_ACTIVITIES => Some(counts::cases_by_boundary_activity(log, <[Activity]>::last)),
-        DFG => Some(dfg(log)),
+        DFG => Some(directly_follows_graph(log)),
         VARIANTS => Some(variants::report(log, query.variants_top)),
         THROUGHPUT => Some(counts::throughput(log)),
         SANKEY => Some(flows::sankey(log)),
@@ -286,8 +286,8 @@ fn compute_report(name: &str, scope: Scope<'_>) -> Result<Option<Value>, ReportE
         REWORK => Some(counts::rework(log)),
         BOTTLENECKS => Some(edges::bottlenecks(log)),
         EVENTUALLY_FOLLOWS_CASES => counts::eventually_follows(log),
-        COHORTS => Some(cohorts::Table::new(scope)?.rows(cohorts::shows_progress(scope))),
-        RETENTION => Some(cohorts::Table::new(scope)?.retention()),
+        COHORTS => Some(cohorts::CohortTable::new(scope)?.rows(cohorts::shows_progress(scope))),
+        RETENTION => Some(cohorts::CohortTable::new(scope)?.retention()),
         INCOMPLETE => Some(warnings::incomplete_report(scope)?),
         STAGES => query.stages.as_ref().map(|rules| stages::report(log, rules)).transpose()?,
         SESSIONIZE => query.session_gap_s.map(|gap| sessions::report(log, gap)),
@@ -325,10 +325,10 @@ fn required_query_keys(report: &str) -> &'static str {
 
 /// For each activity, whether it has one of these names. A name that no activity has may be a
 /// pattern, such as `shop.*`.
-pub(crate) fn named_activities(log: &Log, names: &[String]) -> Vec<bool> {
+pub(crate) fn named_activity_mask(log: &Log, names: &[String]) -> Vec<bool> {
     let patterns =
         names.iter().filter(|name| name.ends_with('*') && log.find_activity(name).is_none());
-    let mut chosen = matching_activities(log, &Vec::from_iter(patterns.cloned()));
+    let mut chosen = matching_activity_mask(log, &Vec::from_iter(patterns.cloned()));
     for number in names.iter().filter_map(|name| log.find_activity(name)) {
         chosen[number as usize] = true;
     }
@@ -336,7 +336,7 @@ pub(crate) fn named_activities(log: &Log, names: &[String]) -> Vec<bool> {
 }
 
 /// For each activity, whether one of its names matches one of these patterns.
-pub(crate) fn matching_activities(log: &Log, patterns: &[String]) -> Vec<bool> {
+pub(crate) fn matching_activity_mask(log: &Log, patterns: &[String]) -> Vec<bool> {
     let mut matching = vec![false; log.names().len()];
     let names = log.names().iter().map(|name| &**name).zip(0..);
     for (name, number) in names.chain(log.aliases()) {
@@ -345,10 +345,10 @@ pub(crate) fn matching_activities(log: &Log, patterns: &[String]) -> Vec<bool> {
     matching
 }
 
-/// Like [`matching_activities`], but an empty list matches every activity.
-pub(crate) fn matching_or_all(log: &Log, patterns: &[String]) -> Vec<bool> {
+/// Like [`matching_activity_mask`], but an empty list matches every activity.
+pub(crate) fn activity_mask_or_all(log: &Log, patterns: &[String]) -> Vec<bool> {
     match patterns {
         [] => vec![true; log.names().len()],
-        patterns => matching_activities(log, patterns),
+        patterns => matching_activity_mask(log, patterns),
     }
 }

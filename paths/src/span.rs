@@ -28,7 +28,7 @@ impl TryFrom<String> for Moment {
 
 impl Moment {
     /// Microseconds since 1970.
-    pub fn resolve(self, zone: &TimeZone) -> i64 {
+    pub fn to_epoch_micros(self, zone: &TimeZone) -> i64 {
         let time = match self {
             Moment::Exact(time) => time,
             Moment::Local(local) => zone.to_timestamp(local).unwrap_or(if local.year() < 0 {
@@ -53,9 +53,9 @@ pub struct Span {
 
 impl Span {
     /// The range in microseconds since 1970.
-    pub fn resolve(self, zone: &TimeZone) -> Range<i64> {
-        let from = self.from.map_or(i64::MIN, |from| from.resolve(zone));
-        from..self.to.map_or(i64::MAX, |to| to.resolve(zone))
+    pub fn to_micros_range(self, zone: &TimeZone) -> Range<i64> {
+        let from = self.from.map_or(i64::MIN, |from| from.to_epoch_micros(zone));
+        from..self.to.map_or(i64::MAX, |to| to.to_epoch_micros(zone))
     }
 
     /// Whether it has a start or an end.

@@ -58,7 +58,7 @@ impl Trace {
     pub fn insert(&mut self, activity: Activity, time: i64, limit: usize) -> usize {
         let new = Step { activity, time, start: time };
         if self.events < limit && (self.events == 0 || time >= self.last) {
-            write(&mut self.bytes, new, self.last, false);
+            encode_step(&mut self.bytes, new, self.last, false);
             self.last = time;
             self.events += 1;
             return 0;
@@ -67,7 +67,7 @@ impl Trace {
         let dropped = insert_in_time_order(&mut all, new, limit);
         *self = Trace::default();
         for step in all {
-            write(&mut self.bytes, step, self.last, false);
+            encode_step(&mut self.bytes, step, self.last, false);
             self.last = step.time;
             self.events += 1;
         }
@@ -90,7 +90,7 @@ pub fn encode_steps(steps: impl IntoIterator<Item = Step>, with_start: bool) -> 
     let mut bytes = Vec::new();
     let mut before = 0;
     for step in steps {
-        write(&mut bytes, step, before, with_start);
+        encode_step(&mut bytes, step, before, with_start);
         before = step.time;
     }
     bytes
@@ -106,7 +106,7 @@ pub fn insert_in_time_order(all: &mut Vec<Step>, new: Step, limit: usize) -> usi
 }
 
 /// Encodes one event. `before` is the previous event's time.
-pub(crate) fn write(bytes: &mut Vec<u8>, step: Step, before: i64, with_start: bool) {
+pub(crate) fn encode_step(bytes: &mut Vec<u8>, step: Step, before: i64, with_start: bool) {
     write_varint(bytes, u64::from(step.activity));
     write_varint(bytes, zigzag_encode(step.time.wrapping_sub(before)));
     if with_start {
@@ -213,7 +213,7 @@ mod tests {
                 let activity = [0, 127, 128, u32::MAX][at % 4];
                 let start = if with_start { 7 } else { time };
                 let step = Step { activity, time, start };
-                write(&mut bytes, step, before, with_start);
+                encode_step(&mut bytes, step, before, with_start);
                 before = time;
             }
             let steps = Steps { bytes: &bytes, before: 0, with_start };

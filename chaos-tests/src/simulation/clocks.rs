@@ -6,7 +6,8 @@ use super::{STEP_MICROS, Simulation};
 use parking_lot::Mutex;
 use sojourn_cluster::sim::Dice;
 use sojourn_engine::clock::trust::{
-    ClockReading, ClockTrust, LastConfirmedTime, NEGLIGIBLE_DRIFT, Quorum, Sample, TOLERANCE,
+    ClockReading, ClockTrust, LastConfirmedTime, NEGLIGIBLE_DRIFT, PeerClockSample, Quorum,
+    TOLERANCE,
 };
 use sojourn_journey::data::time::{Span, Time};
 use tokio::sync::watch;
@@ -78,10 +79,15 @@ impl NodeClock {
         self.publish(now);
     }
 
-    fn sample(&self, now: u64) -> Sample {
+    fn sample(&self, now: u64) -> PeerClockSample {
         let ClockReading { system, steady } = self.read(now);
         let (time, is_confirmed) = self.time(now);
-        Sample { system, confirmed: is_confirmed.then_some(time), asked: steady, answered: steady }
+        PeerClockSample {
+            system,
+            confirmed: is_confirmed.then_some(time),
+            asked: steady,
+            answered: steady,
+        }
     }
 
     fn publish(&self, now: u64) {
@@ -128,13 +134,13 @@ impl Simulation {
         let running =
             self.nodes.values().filter(|node| node.is_running() && node.paused_until.is_none());
         for node in running.clone() {
-            let samples: Vec<Sample> = running
+            let samples: Vec<PeerClockSample> = running
                 .clone()
                 .filter(|peer| peer.id != node.id && self.net.are_connected(node.id, peer.id))
                 .map(|peer| peer.clocks.sample(now))
                 .collect();
             let clocks = &node.clocks;
-            clocks.trust.lock().compare(clocks.read(now), &samples, quorum);
+            clocks.trust.lock().compare_with_peers(clocks.read(now), &samples, quorum);
             clocks.publish(now);
             let (time, is_confirmed) = clocks.time(now);
             let error = time.0 - EPOCH - now.cast_signed();

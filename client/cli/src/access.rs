@@ -88,7 +88,7 @@ pub(super) async fn run(
         print_report(&response.report.unwrap_or_default(), output);
     }
     output.talk("access control is enabled: every request now needs credentials");
-    warn_unconfirmed(&client, &response.unconfirmed_nodes, output).await;
+    warn_unconfirmed_nodes(&client, &response.unconfirmed_nodes, output).await;
     Ok(Exit::Done)
 }
 
@@ -100,7 +100,7 @@ fn print_report(report: &AccessReport, output: &mut Output) {
                 "program": caller.program,
                 "workspace": caller.workspace,
                 "calls": caller.calls,
-                "last_at": json::time(Some(caller.last_at)),
+                "last_at": json::time_to_json(Some(caller.last_at)),
             })
         });
         return output.value(&json!({
@@ -173,7 +173,7 @@ pub(super) async fn who_am_i(global: &GlobalOpts, output: &mut Output) -> Result
             "id": me.principal,
             "name": me.name,
             "credential": me.credential,
-            "expires_at": json::time(me.expires_at),
+            "expires_at": json::time_to_json(me.expires_at),
             "sources": me.sources,
             "workspaces": workspaces.collect::<Value>(),
         }));
@@ -224,7 +224,7 @@ fn time_or_never(time: Option<i64>) -> String {
     time.map_or_else(|| "never".to_owned(), |_| show::time(time))
 }
 
-async fn warn_unconfirmed(client: &Client, nodes: &[u64], output: &mut Output) {
+async fn warn_unconfirmed_nodes(client: &Client, nodes: &[u64], output: &mut Output) {
     if nodes.is_empty() {
         return;
     }

@@ -28,9 +28,9 @@ use crate::{ActorArgs, GlobalOpts, Output};
 use drift::OnDrift;
 use futures_util::future::BoxFuture;
 use local::Objects;
-use object::{File, Kind, Problem};
+use object::{DefinitionFile, Kind, Problem};
 use plan::{Action, Change, Plan};
-use report::Status;
+use report::ChangeStatus;
 use sojourn_sdk::{Client, Code, DEADLINE_MAX, Error};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -77,7 +77,7 @@ pub(super) async fn run(
         }
     });
     let (client, mut plan) = tokio::select! {
-        checked = prepare(args, global, output) => checked?,
+        checked = prepare_plan(args, global, output) => checked?,
         () = &mut interrupt => return Err(CliError::new(Exit::Interrupted, "interrupted; nothing was changed")),
     };
     report::print_file_problems(root, &plan.problems, output);
@@ -90,7 +90,7 @@ pub(super) async fn run(
         failure = Some(CliError::failure(text));
     } else if let Some(client) = client.filter(|_| !args.dry_run) {
         let reported = plan.problems.len();
-        (statuses, failure) = execute(&client, &mut plan, interrupt).await;
+        (statuses, failure) = execute_plan(&client, &mut plan, interrupt).await;
         if let Err(error) = record_fingerprints(&client, &mut plan, &statuses, args.by.name()).await
         {
             let why = format!(
@@ -127,7 +127,7 @@ pub(super) async fn run(
 }
 
 /// Plans the changes and, in a terminal, asks what to do about drift.
-async fn prepare(
+async fn prepare_plan(
     args: &ApplyArgs,
     global: &GlobalOpts,
     output: &mut Output,
@@ -156,7 +156,7 @@ async fn check_directory(
     global: &GlobalOpts,
 ) -> Result<(Option<Client>, Plan), CliError> {
     let mut unread = Plan::default();
-    let files = directory::read(&args.directory, &mut unread.problems)?;
+    let files = directory::read_definition_files(&args.directory, &mut unread.problems)?;
     let objects = local::parse(
         &files,
         args.values_for.as_ref().unwrap_or(&global.workspace),
@@ -220,18 +220,18 @@ async fn plan_and_rehearse(
     }
     let remote = remote::read(client, &kinds).await?;
 
-    let mut plan = plan::compare(&objects, &remote, steps, args.prune);
+    let mut plan = plan::plan_changes(&objects, &remote, steps, args.prune);
     plan.rehearse(client, &remote).await?;
 
-    if let Some(records) = drift::fetch_records(client).await? {
+    if let Some(records) = drift::fetch_applied_records(client).await? {
         let (found, mut unrecorded) = drift::find(&objects, &remote, &plan, &records, args.prune);
         if on_drift == Some(OnDrift::Keep) && !found.is_empty() {
             objects = drift::keep_server_versions(&found, &objects, &remote, &mut unrecorded);
-            plan = plan::compare(&objects, &remote, steps, args.prune);
+            plan = plan::plan_changes(&objects, &remote, steps, args.prune);
             plan.rehearse(client, &remote).await?;
             drift::check_kept_emails(client, &found, &mut plan).await?;
         }
-        plan.problems.extend(drift::problems(&found, on_drift));
+        plan.problems.extend(drift::to_problems(&found, on_drift));
         plan.drift = found;
         plan.unrecorded = unrecorded;
     } else if matches!(on_drift, Some(OnDrift::Stop | OnDrift::Keep)) {
@@ -239,28 +239,28 @@ async fn plan_and_rehearse(
         plan.problems.push(Problem::error("", why));
     }
 
-    let cautions = cautions::find(&plan, &objects, &remote, args.enable_endpoints);
+    let cautions = cautions::find_plan_warnings(&plan, &objects, &remote, args.enable_endpoints);
     plan.problems.extend(cautions);
     Ok(plan)
 }
 
 /// Makes the changes in order, and stops at the first that fails. Returns the status of each, and
 /// why it stopped.
-async fn execute(
+async fn execute_plan(
     client: &Client,
     plan: &mut Plan,
     mut interrupt: BoxFuture<'static, ()>,
-) -> (Vec<Status>, Option<CliError>) {
+) -> (Vec<ChangeStatus>, Option<CliError>) {
     let mut statuses = Vec::new();
     let mut failure = None;
     for change in &plan.changes {
         let sent = tokio::select! {
-            sent = send(client, change) => sent.map_err(CliError::from),
+            sent = send_change(client, change) => sent.map_err(CliError::from),
             () = &mut interrupt => Err(CliError::new(Exit::Interrupted, "interrupted")),
         };
         match sent {
             Ok(warnings) => {
-                statuses.push(Status::Applied);
+                statuses.push(ChangeStatus::Applied);
                 let is_reported = |new: &Problem| {
                     plan.problems.iter().any(|old| old.path == new.path && old.detail == new.detail)
                 };
@@ -268,7 +268,7 @@ async fn execute(
                 plan.problems.extend(news);
             }
             Err(error) => {
-                plan.problems.push(change.failure(&error.text));
+                plan.problems.push(change.failure_problem(&error.text));
                 // The server saves an integration in several steps, so a failure may leave it
                 // partly saved.
                 let exit = match error.exit {
@@ -277,19 +277,19 @@ async fn execute(
                 };
                 failure = Some(stopped_run_error(exit, statuses.len(), plan.changes.len()));
                 statuses.push(match exit {
-                    Exit::Unknown | Exit::Interrupted => Status::Unknown,
-                    _ => Status::Failed,
+                    Exit::Unknown | Exit::Interrupted => ChangeStatus::Unknown,
+                    _ => ChangeStatus::Failed,
                 });
                 break;
             }
         }
     }
 
-    statuses.resize(plan.changes.len(), Status::NotApplied);
+    statuses.resize(plan.changes.len(), ChangeStatus::NotApplied);
 
     for (change, pair) in plan.changes.iter().skip(1).zip(statuses.windows(2)) {
-        let may_be_active =
-            matches!(pair[0], Status::Applied | Status::Unknown) && pair[1] != Status::Applied;
+        let may_be_active = matches!(pair[0], ChangeStatus::Applied | ChangeStatus::Unknown)
+            && pair[1] != ChangeStatus::Applied;
         if change.action == Some(Action::Deactivate) && may_be_active {
             let name = &change.name;
             let why = format!("it may be active now; run `sojourn path deactivate {name}`");
@@ -304,18 +304,20 @@ async fn execute(
 async fn record_fingerprints(
     client: &Client,
     plan: &mut Plan,
-    statuses: &[Status],
+    statuses: &[ChangeStatus],
     actor: &str,
 ) -> Result<(), Error> {
     let pending: BTreeSet<_> = plan
         .changes
         .iter()
         .zip(statuses)
-        .filter(|(_, status)| **status != Status::Applied)
+        .filter(|(_, status)| **status != ChangeStatus::Applied)
         .map(|(change, _)| change.key.clone())
         .collect();
     let mut done = std::mem::take(&mut plan.unrecorded);
-    done.retain(|id, _| fingerprints::locate(id).is_some_and(|(key, _)| !pending.contains(&key)));
+    done.retain(|id, _| {
+        fingerprints::parse_part_id(id).is_some_and(|(key, _)| !pending.contains(&key))
+    });
     if done.is_empty() {
         return Ok(());
     }
@@ -323,7 +325,7 @@ async fn record_fingerprints(
 }
 
 /// Sends one change, and returns its warnings.
-async fn send(client: &Client, change: &Change) -> Result<Vec<Problem>, Error> {
+async fn send_change(client: &Client, change: &Change) -> Result<Vec<Problem>, Error> {
     let client = match change.action {
         // Deleting can be slow, because the server first searches for anything that still uses the
         // object.
@@ -376,7 +378,8 @@ pub fn apply_files<'a>(
     };
 
     Box::pin(async move {
-        let files = Vec::from_iter(files.into_iter().map(|(path, text)| File { path, text }));
+        let files =
+            Vec::from_iter(files.into_iter().map(|(path, text)| DefinitionFile { path, text }));
         let mut problems = Vec::new();
         let objects = local::parse(&files, client.workspace(), &mut problems);
         first_error(&problems)?;
@@ -384,11 +387,11 @@ pub fn apply_files<'a>(
         let workspace = client.workspace();
         let steps = StepBuilder { workspace, actor, note };
         let remote = remote::read(client, &kinds_of(&objects)).await?;
-        let mut plan = plan::compare(&objects, &remote, &steps, false);
+        let mut plan = plan::plan_changes(&objects, &remote, &steps, false);
         plan.changes.retain(|change| change.action.is_some());
         first_error(&plan.problems)?;
 
-        execute(client, &mut plan, Box::pin(std::future::pending())).await;
+        execute_plan(client, &mut plan, Box::pin(std::future::pending())).await;
         first_error(&plan.problems)
     })
 }

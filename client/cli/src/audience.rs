@@ -143,7 +143,7 @@ fn report_problems(
 }
 
 fn problems_json(problems: &[v1::Problem]) -> Value {
-    problems.iter().map(json::problem).collect()
+    problems.iter().map(json::problem_to_json).collect()
 }
 
 async fn put(client: &Client, args: &PutArgs, output: &mut Output) -> Result<(), CliError> {

@@ -92,8 +92,8 @@ impl FilterArgs {
     /// The request's workspace and filter.
     fn into_request(self) -> (String, Option<v1::AuditFilter>) {
         let filter = v1::AuditFilter {
-            since: self.since.map(|time| time.micros(&TimeZone::UTC)),
-            until: self.until.map(|time| time.micros(&TimeZone::UTC)),
+            since: self.since.map(|time| time.resolve_micros(&TimeZone::UTC)),
+            until: self.until.map(|time| time.resolve_micros(&TimeZone::UTC)),
             actor: self.actor.unwrap_or_default(),
             operation: self.operation.unwrap_or_default(),
             object: self.object.unwrap_or_default(),

@@ -211,7 +211,7 @@ pub(super) async fn run(
             let (operation, StartArgs { filter, run }) = command.into_parts();
             let filter = filter.into_proto();
             if run.yes {
-                return start(&client, operation, filter, &run, output).await;
+                return start_batch(&client, operation, filter, &run, output).await;
             }
 
             let spec = BatchSpec::new(operation, filter);
@@ -225,7 +225,9 @@ pub(super) async fn run(
             return Ok(Exit::Done);
         }
         BatchCommand::Results(args) => return list_results(&client, &args, output).await,
-        BatchCommand::Show(args) if args.wait => return wait(&client, args.number, output).await,
+        BatchCommand::Show(args) if args.wait => {
+            return wait_for_batch(&client, args.number, output).await;
+        }
         BatchCommand::Show(args) => {
             client.batch(args.number).await.map_err(CliError::from_query)?
         }
@@ -243,7 +245,7 @@ pub(super) async fn run(
 }
 
 /// Starts a batch, waits for it if `--wait` was given, and prints it.
-pub(crate) async fn start(
+pub(crate) async fn start_batch(
     client: &Client,
     operation: Operation,
     filter: v1::ExecutionFilter,
@@ -285,7 +287,7 @@ pub(crate) async fn report_started(
         format!("started batch {number}")
     });
     if should_wait {
-        return wait(client, number, output).await;
+        return wait_for_batch(client, number, output).await;
     }
     print::batch(batch, output);
     Ok(Exit::Done)
@@ -300,7 +302,11 @@ pub(crate) fn progress_bar(output: &Output) -> ProgressBar {
     bar
 }
 
-async fn wait(client: &Client, number: u64, output: &mut Output) -> Result<Exit, CliError> {
+async fn wait_for_batch(
+    client: &Client,
+    number: u64,
+    output: &mut Output,
+) -> Result<Exit, CliError> {
     let bar = progress_bar(output);
     let ended = client.follow_batch(number, |batch| {
         bar.set_length(batch.total());

@@ -140,7 +140,7 @@ pub(super) async fn run(
             return Ok(Exit::Done);
         }
         BroadcastCommand::Show(args) if args.wait => {
-            return wait(&client, &args.name, output).await;
+            return wait_for_broadcast(&client, &args.name, output).await;
         }
         BroadcastCommand::Show(args) => {
             client.broadcast(&args.name).await.map_err(CliError::from_query)?
@@ -208,7 +208,7 @@ async fn send(client: &Client, args: SendArgs, output: &mut Output) -> Result<Ex
         if !sent.duplicate && !broadcast.note.is_empty() {
             output.talk(format_args!("warning: {}", broadcast.note));
         }
-        return wait(client, &args.name, output).await;
+        return wait_for_broadcast(client, &args.name, output).await;
     }
     print::broadcast(&broadcast, output);
     Ok(match broadcast.state() {
@@ -232,14 +232,14 @@ async fn preview(
 
     if output.json() {
         let mut value = reach::to_json(&counts);
-        value["starts_at"] = json::time(Some(preview.starts_at));
+        value["starts_at"] = json::time_to_json(Some(preview.starts_at));
         value["time_zone"] = preview.time_zone.into();
         value["warnings"] = preview.warnings.into();
         output.value(&value);
         return Ok(Exit::Done);
     }
 
-    output.data(reach::table(&counts, "would be contacted"));
+    output.data(reach::reach_table(&counts, "would be contacted"));
     if !content.at.is_empty() {
         output.talk(format_args!("sending would start at {}", show::time(Some(preview.starts_at))));
     }
@@ -248,7 +248,11 @@ async fn preview(
     Ok(Exit::Done)
 }
 
-async fn wait(client: &Client, name: &str, output: &mut Output) -> Result<Exit, CliError> {
+async fn wait_for_broadcast(
+    client: &Client,
+    name: &str,
+    output: &mut Output,
+) -> Result<Exit, CliError> {
     let bar = batch::progress_bar(output);
     let ended = client.follow_broadcast(name, |broadcast| {
         let waiting = broadcast.counts.unwrap_or_default().waiting;

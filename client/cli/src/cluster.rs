@@ -92,7 +92,7 @@ pub struct PlanArgs {
     force: bool,
 }
 
-fn removal(node: u64, force: bool) -> ClusterChange {
+fn node_removal_change(node: u64, force: bool) -> ClusterChange {
     if force { ClusterChange::Remove(node) } else { ClusterChange::RemoveUnused(node) }
 }
 
@@ -100,13 +100,13 @@ impl PlanArgs {
     async fn requested_changes(&self, client: &Client) -> Result<Vec<ClusterChange>, CliError> {
         let mut wishes = Vec::new();
         for node in &self.drain {
-            wishes.push(ClusterChange::Drain(node.id(client).await?));
+            wishes.push(ClusterChange::Drain(node.resolve_id(client).await?));
         }
         for node in &self.remove {
-            wishes.push(removal(node.id(client).await?, self.force));
+            wishes.push(node_removal_change(node.resolve_id(client).await?, self.force));
         }
         for node in &self.activate {
-            wishes.push(ClusterChange::Activate(node.id(client).await?));
+            wishes.push(ClusterChange::Activate(node.resolve_id(client).await?));
         }
         Ok(wishes)
     }
@@ -199,14 +199,16 @@ pub(super) async fn run(
         ClusterCommand::Init { secure } => create_cluster(&client, secure, output).await?,
         ClusterCommand::BeginRestored(args) => restored::begin(args, &client, output).await?,
         ClusterCommand::Restored => restored::describe(&client, output).await?,
-        ClusterCommand::AcceptRestored(args) => changed::accept(&args, &client, output).await?,
+        ClusterCommand::AcceptRestored(args) => {
+            changed::accept_restored_definitions(&args, &client, output).await?
+        }
         ClusterCommand::Release(args) => restored::release(&args, &client, output).await?,
         ClusterCommand::Status => {
             let status = client.cluster_status().await.map_err(CliError::from_query)?;
             if output.json() {
-                output.value(&json::status(&status));
+                output.value(&json::status_to_json(&status));
             } else {
-                output.data(text::status(&status));
+                output.data(text::format_status(&status));
             }
             if !health::is_healthy(&status) {
                 return Ok(Exit::No);
@@ -215,19 +217,21 @@ pub(super) async fn run(
         ClusterCommand::Nodes => {
             let status = client.cluster_status().await.map_err(CliError::from_query)?;
             if output.json() {
-                output.value(&status.nodes.iter().map(json::node).collect());
+                output.value(&status.nodes.iter().map(json::node_to_json).collect());
             } else {
-                output.data(text::nodes(&status, true));
-                output.talk(text::status_source(&status));
+                output.data(text::nodes_table(&status, true));
+                output.talk(text::describe_status_source(&status));
             }
         }
         ClusterCommand::Shards => {
             let status = client.cluster_status().await.map_err(CliError::from_query)?;
             if output.json() {
-                output.value(&status.shards.iter().map(|s| json::shard(&status, s)).collect());
+                output.value(
+                    &status.shards.iter().map(|s| json::shard_to_json(&status, s)).collect(),
+                );
             } else {
-                output.data(text::shards(&status));
-                output.talk(text::status_source(&status));
+                output.data(text::replicas_table(&status));
+                output.talk(text::describe_status_source(&status));
             }
         }
         ClusterCommand::Locate(args) => locate::run(&client, &args, output).await?,
@@ -237,13 +241,13 @@ pub(super) async fn run(
                 .await
                 .map_err(CliError::from_query)?;
             if output.json() {
-                output.value(&json::plan(&plan));
+                output.value(&json::plan_to_json(&plan));
             } else {
-                output.data(text::plan(&plan, &node_names(&client).await));
+                output.data(text::describe_plan(&plan, &node_names(&client).await));
             }
         }
         ClusterCommand::Apply(args) => {
-            return apply(
+            return apply_layout_change(
                 &client,
                 &args.wishes.requested_changes(&client).await?,
                 &args.how,
@@ -252,26 +256,26 @@ pub(super) async fn run(
             .await;
         }
         ClusterCommand::Drain(args) => {
-            let change = ClusterChange::Drain(args.node.id(&client).await?);
-            return apply(&client, &[change], &args.how, output).await;
+            let change = ClusterChange::Drain(args.node.resolve_id(&client).await?);
+            return apply_layout_change(&client, &[change], &args.how, output).await;
         }
         ClusterCommand::Remove(args) => {
-            let change = removal(args.node.node.id(&client).await?, args.force);
-            return apply(&client, &[change], &args.node.how, output).await;
+            let change = node_removal_change(args.node.node.resolve_id(&client).await?, args.force);
+            return apply_layout_change(&client, &[change], &args.node.how, output).await;
         }
         ClusterCommand::Activate(args) => {
-            let change = ClusterChange::Activate(args.node.id(&client).await?);
-            return apply(&client, &[change], &args.how, output).await;
+            let change = ClusterChange::Activate(args.node.resolve_id(&client).await?);
+            return apply_layout_change(&client, &[change], &args.how, output).await;
         }
         ClusterCommand::RepairTime(args) => repair_time::run(&client, &args, output).await?,
         ClusterCommand::Upgrade(args) => return upgrade::run(&client, &args, output).await,
-        ClusterCommand::Watch => return follow::watch(&client, output).await,
+        ClusterCommand::Watch => return follow::watch_status(&client, output).await,
         ClusterCommand::Transfer(args) => {
             // Allow a long deadline, because the current owner first waits for its running delivery
             // attempts.
             let response = client
                 .with_deadline(sojourn_sdk::DEADLINE_MAX)
-                .cluster_transfer(args.shard, args.to.id(&client).await?, args.by.name())
+                .cluster_transfer(args.shard, args.to.resolve_id(&client).await?, args.by.name())
                 .await?;
             if output.json() {
                 output.value(
@@ -279,7 +283,7 @@ pub(super) async fn run(
                 );
             } else {
                 let names = node_names(&client).await;
-                output.talk(text::transfer(args.shard, &response, &names));
+                output.talk(text::describe_transfer(args.shard, &response, &names));
             }
         }
         ClusterCommand::Pause(args) => {
@@ -295,7 +299,7 @@ pub(super) async fn run(
             let response =
                 client.cluster_verify(&args.shard).await.map_err(CliError::from_query)?;
             if output.json() {
-                output.value(&json::verification(&response));
+                output.value(&json::verification_to_json(&response));
             } else {
                 output.data(text::replica_hash_table(&response, &node_names(&client).await));
                 output.talk(text::verification_summary(&response));
@@ -340,7 +344,7 @@ pub(crate) async fn node_names(client: &Client) -> NodeNames {
     status.as_ref().map(NodeNames::from_status).unwrap_or_default()
 }
 
-async fn apply(
+async fn apply_layout_change(
     client: &Client,
     wishes: &[ClusterChange],
     how: &HowArgs,
@@ -360,10 +364,10 @@ async fn apply(
         return follow::wait_for_change(client, change, output).await;
     }
     if output.json() {
-        output.value(&serde_json::json!({ "change": json::change(&change) }));
+        output.value(&serde_json::json!({ "change": json::layout_change_to_json(&change) }));
     } else {
         output.data(&change.id);
-        output.talk(text::change(&change));
+        output.talk(text::describe_layout_change(&change));
     }
     Ok(Exit::Done)
 }
@@ -376,9 +380,9 @@ async fn control_change(
 ) -> Result<Exit, CliError> {
     let change = client.cluster_control(&args.id, control, args.by.name(), &args.reason).await?;
     if output.json() {
-        output.value(&serde_json::json!({ "change": json::change(&change) }));
+        output.value(&serde_json::json!({ "change": json::layout_change_to_json(&change) }));
     } else {
-        output.talk(text::change(&change));
+        output.talk(text::describe_layout_change(&change));
     }
     Ok(Exit::Done)
 }

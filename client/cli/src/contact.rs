@@ -56,7 +56,7 @@ pub(super) async fn run(
                 let shown = policy.map(|policy| {
                     serde_json::json!({
                         "text": policy.text, "revision": policy.revision, "actor": policy.actor,
-                        "saved_at": json::time(Some(policy.saved_at)),
+                        "saved_at": json::time_to_json(Some(policy.saved_at)),
                     })
                 });
                 output.value(&shown.unwrap_or(Value::Null));

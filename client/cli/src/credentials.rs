@@ -42,7 +42,7 @@ pub(super) fn to_json(credentials: &[v1::EndpointCredential]) -> Value {
 }
 
 /// The file, or `$VARIABLE`.
-pub(super) fn location(credential: &v1::EndpointCredential) -> String {
+pub(super) fn file_or_variable_text(credential: &v1::EndpointCredential) -> String {
     match credential.env.as_str() {
         "" => credential.file.clone(),
         env => format!("${env}"),

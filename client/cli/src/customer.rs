@@ -150,7 +150,7 @@ pub(super) async fn run(
                 .await
                 .map_err(CliError::from_query)?;
             if output.json() {
-                output.value(&json::customer(&customer));
+                output.value(&json::customer_to_json(&customer));
             } else {
                 output.data(customer_text(&customer));
             }
@@ -164,8 +164,8 @@ pub(super) async fn run(
         CustomerCommand::Unlink(args) => linking::unlink(&client, &args, output).await?,
         CustomerCommand::Export(args) => privacy::export(&client, &args, output).await?,
         CustomerCommand::Erase(args) => privacy::erase(&client, &args, output).await?,
-        CustomerCommand::Erasure(args) => privacy::show(&client, &args, output).await?,
-        CustomerCommand::Erasures(args) => privacy::list(&client, &args, output).await?,
+        CustomerCommand::Erasure(args) => privacy::show_erasure(&client, &args, output).await?,
+        CustomerCommand::Erasures(args) => privacy::list_erasures(&client, &args, output).await?,
         CustomerCommand::Retention(command) => {
             retention::run(&client, retention::RetentionTarget::Customers, command, output).await?
         }
@@ -194,7 +194,7 @@ async fn set_consent(
     }
     let entries = client.set_consent(&args.customer, subscribed, args.actor.name()).await?;
     if output.json() {
-        let entries: Vec<_> = entries.iter().map(json::suppression).collect();
+        let entries: Vec<_> = entries.iter().map(json::suppression_to_json).collect();
         output.value(&serde_json::json!({ "subscribed": subscribed, "suppressions": entries }));
         return Ok(());
     }
@@ -212,7 +212,7 @@ fn identifiers_text(identifiers: &[v1::Identifier]) -> String {
 fn print_search_results(found: &v1::FindCustomersResponse, output: &mut Output) {
     if output.json() {
         for customer in &found.customers {
-            output.line(&json::found_customer(customer));
+            output.line(&json::found_customer_to_json(customer));
         }
     } else if found.customers.is_empty() {
         output.talk("no customers");
@@ -288,7 +288,7 @@ fn customer_text(customer: &v1::GetCustomerResponse) -> String {
             run.journey,
             run.execution,
             run.version,
-            show::status(run.status),
+            show::status_name(run.status),
             outcome.map_or_else(String::new, |o| format!(" ({o})"))
         ));
     }
@@ -313,6 +313,6 @@ mod tests {
         assert!(text(None, Some(1)).starts_with("resubscribed since"));
         assert!(text(Some(2), Some(1)).starts_with("unsubscribed since"));
         assert!(consent_text(None).starts_with("consent is unknown"));
-        assert!(json::customer(&Default::default())["consent"].is_null());
+        assert!(json::customer_to_json(&Default::default())["consent"].is_null());
     }
 }

@@ -172,7 +172,7 @@ pub(super) async fn run(
             } else {
                 output.talk(format_args!("dashboard {} saved", dashboard.name))
             }
-            email::warn(&saved.warnings, output);
+            email::print_warnings(&saved.warnings, output);
         }
 
         DashboardCommand::Run(args) => {
@@ -192,7 +192,7 @@ pub(super) async fn run(
                     .and_then(|file| validation_error_in_file(file, &error))
                     .unwrap_or_else(|| CliError::from_query(error))
             })?;
-            print::result(&result, output);
+            print::run_result(&result, output);
 
             let failed = result.cards.iter().filter(|card| !card.error.is_empty()).count();
             let all = result.cards.len();
@@ -231,7 +231,7 @@ pub(super) async fn run(
                 client.schedule_dashboard(&args.name, Some(schedule), args.actor.name()).await?;
             print::schedule(&set.schedule.unwrap_or_default(), output);
             if !set.warning.is_empty() {
-                email::warn(&[set.warning], output);
+                email::print_warnings(&[set.warning], output);
             }
         }
 

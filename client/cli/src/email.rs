@@ -8,7 +8,7 @@ use sojourn_sdk::wire::Email;
 pub(super) fn print(email: &Email, html: bool, output: &mut Output) {
     if html {
         match &email.html {
-            Some(html) => output.data(printable(html.trim_end())),
+            Some(html) => output.data(replace_control_characters(html.trim_end())),
             None => output.talk("this message has no HTML part"),
         }
         return;
@@ -21,16 +21,19 @@ pub(super) fn print(email: &Email, html: bool, output: &mut Output) {
         ("Preheader", &email.preheader),
     ] {
         if !value.is_empty() {
-            output.data(format_args!("{name}: {}", printable(value)));
+            output.data(format_args!("{name}: {}", replace_control_characters(value)));
         }
     }
     let body = email.text.as_deref().or(email.html.as_deref());
-    output.data(format_args!("\n{}", printable(body.unwrap_or_default().trim_end())));
+    output.data(format_args!(
+        "\n{}",
+        replace_control_characters(body.unwrap_or_default().trim_end())
+    ));
 }
 
-pub(super) fn warn(warnings: &[String], output: &mut Output) {
+pub(super) fn print_warnings(warnings: &[String], output: &mut Output) {
     let problems = warnings.iter().map(|text| sojourn_proto::v1::Problem {
-        message: printable(text),
+        message: replace_control_characters(text),
         warning: true,
         ..Default::default()
     });
@@ -53,7 +56,7 @@ pub(super) fn to_json(email: Option<&Email>) -> Value {
 }
 
 /// Replaces control characters, so that customer data cannot inject terminal escape sequences.
-pub(super) fn printable(text: &str) -> String {
+pub(super) fn replace_control_characters(text: &str) -> String {
     let is_unsafe = |c: char| c.is_control() && c != '\n' && c != '\t';
     text.replace("\r\n", "\n").replace(is_unsafe, "\u{fffd}")
 }

@@ -132,7 +132,10 @@ pub(super) async fn run(
                 ..Default::default()
             };
             let uses_new_fields = !matches!(endpoint.definition.trim(), "" | "{}")
-                || endpoint.credentials.iter().any(|c| !credentials::location(c).is_empty());
+                || endpoint
+                    .credentials
+                    .iter()
+                    .any(|c| !credentials::file_or_variable_text(c).is_empty());
 
             let reset = limits::keep_omitted_limits_or_warn(&client, &mut endpoint).await?;
             let saved = client.put_endpoint_with_warnings(endpoint, put.by.name()).await?;
@@ -150,7 +153,7 @@ pub(super) async fn run(
             }
 
             if output.json() {
-                output.value(&json::endpoint(&endpoint));
+                output.value(&json::endpoint_to_json(&endpoint));
             } else {
                 output.talk(format_args!("endpoint {} is at {}", endpoint.name, endpoint.url));
             }
@@ -161,8 +164,9 @@ pub(super) async fn run(
             let endpoints = &response.endpoints;
             let state = |e: &v1::Endpoint| response.states.iter().find(|s| s.name == e.name);
             if output.json() {
-                output
-                    .value(&endpoints.iter().map(|e| json::endpoint_state(e, state(e))).collect());
+                output.value(
+                    &endpoints.iter().map(|e| json::endpoint_state_to_json(e, state(e))).collect(),
+                );
             } else if endpoints.is_empty() {
                 output.talk("no endpoints; create one with `sojourn endpoint put NAME --url URL`");
             } else {
@@ -172,7 +176,7 @@ pub(super) async fn run(
 
         EndpointCommand::Show(args) => {
             let all = client.endpoint_states().await.map_err(CliError::from_query)?;
-            describe(&all, &args, output)?;
+            show_endpoint(&all, &args, output)?;
         }
         EndpointCommand::Try(args) => return trial::run(&client, args, output).await,
         EndpointCommand::Delete(delete) => {
@@ -195,7 +199,7 @@ fn read_definition(path: PathBuf) -> Result<String, CliError> {
     }
 }
 
-fn describe(
+fn show_endpoint(
     all: &v1::ListEndpointsResponse,
     args: &ShowArgs,
     output: &mut Output,
@@ -211,7 +215,7 @@ fn describe(
         all.operations.iter().filter(|op| op.endpoint == *name).cloned().collect();
 
     if output.json() {
-        let mut value = json::endpoint_state(endpoint, state);
+        let mut value = json::endpoint_state_to_json(endpoint, state);
         value["operations"] = operations_json(&operations);
         output.value(&value);
     } else if args.definition {
@@ -222,7 +226,11 @@ fn describe(
             output.data(format_args!("breaker     {}", breaker_text(state)));
         }
         for one in &endpoint.credentials {
-            output.data(format_args!("credential  {} in {}", one.name, credentials::location(one)));
+            output.data(format_args!(
+                "credential  {} in {}",
+                one.name,
+                credentials::file_or_variable_text(one)
+            ));
         }
         if !operations.is_empty() {
             output.data(format_args!("\n{}", operations_table(&operations)));
@@ -370,7 +378,7 @@ fn breaker_text(state: &v1::EndpointState) -> String {
         let error: String = state.error.chars().take(120).collect();
         return format!("disabled since {since}, until you run `endpoint put` again: {error}");
     }
-    let mut text = show::breaker(state).replace('_', "-");
+    let mut text = show::breaker_state_name(state).replace('_', "-");
     if state.open_until.is_some() {
         text.push_str(&format!(" until {}", show::time(state.open_until)));
     }

@@ -283,7 +283,7 @@ pub(super) async fn run(
                 client.get(&args.reference()?, read).await.map_err(CliError::from_query)?;
             let execution = response.execution.unwrap_or_default();
             if output.json() {
-                output.value(&json::execution(&execution));
+                output.value(&json::execution_to_json(&execution));
             } else {
                 output.data(execution_text(&execution));
                 for line in endpoint::describe_blocking_endpoints(&client, &execution).await {
@@ -301,7 +301,7 @@ pub(super) async fn run(
         ExecutionCommand::Why(args) => {
             let why = client.why(&args.reference()?, read).await.map_err(CliError::from_query)?;
             if output.json() {
-                output.value(&json::why(&why));
+                output.value(&json::why_response_to_json(&why));
             } else {
                 output.data(why_text(&why));
             }
@@ -373,7 +373,7 @@ fn report_command_result(
         )));
     }
     if output.json() {
-        output.value(&json::command(&answer));
+        output.value(&json::command_response_to_json(&answer));
         return Ok(());
     }
     let execution = answer.execution.unwrap_or_default();
@@ -381,7 +381,7 @@ fn report_command_result(
     output.data(format_args!(
         "{} is {} in {}, visit {}{again}",
         execution.id,
-        show::status(execution.status),
+        show::status_name(execution.status),
         execution.stage,
         execution.visit
     ));
@@ -455,11 +455,11 @@ async fn list(
         }
         shown += 1;
         if output.json() {
-            output.line(&json::execution(&e));
+            output.line(&json::execution_to_json(&e));
             continue;
         }
 
-        table.row(list_row(&e));
+        table.row(execution_table_row(&e));
     }
 
     if let Some(journey) = filter_args.journey.filter(|_| shown == 0) {
@@ -485,7 +485,7 @@ async fn list(
     Ok(Exit::Done)
 }
 
-fn list_row(execution: &v1::Execution) -> [String; 7] {
+fn execution_table_row(execution: &v1::Execution) -> [String; 7] {
     let stage = match &execution.outcome {
         Some(outcome) => format!("{} ({outcome})", execution.stage),
         None => execution.stage.clone(),
@@ -494,10 +494,10 @@ fn list_row(execution: &v1::Execution) -> [String; 7] {
         execution.id.clone(),
         execution.journey.clone(),
         show::identifier(execution.customer.as_ref()),
-        show::status(execution.status).to_owned(),
+        show::status_name(execution.status).to_owned(),
         stage,
         show::time(Some(execution.entered_occurred)),
-        show::flags(execution),
+        show::execution_flags(execution),
     ]
 }
 
@@ -514,7 +514,7 @@ async fn count(
         output.talk(format_args!("warning: {warning}"));
     }
     if output.json() {
-        output.value(&json::count(&counted));
+        output.value(&json::count_to_json(&counted));
         return Ok(Exit::Done);
     }
 
@@ -585,7 +585,7 @@ async fn watch(
 /// executions.
 fn print_timeline_entry(entry: &v1::TimelineEntry, named: bool, output: &mut Output) {
     if output.json() {
-        output.line(&json::timeline_entry(entry));
+        output.line(&json::timeline_entry_to_json(entry));
     } else {
         output.data(entry_text(entry, named));
     }

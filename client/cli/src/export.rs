@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 
 /// A table that can be exported.
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
-enum Table {
+enum ExportTableArg {
     /// One row per recorded signal
     Signals,
     /// One row per stay in a stage
@@ -35,7 +35,7 @@ enum Table {
 #[derive(Debug, clap::Args)]
 pub struct ExportArgs {
     /// Table to export
-    table: Table,
+    table: ExportTableArg,
     /// Write to this file instead of standard output; repeat the command to resume after an
     /// interruption
     #[arg(long, short, value_name = "FILE")]
@@ -126,7 +126,7 @@ pub(super) async fn run(
 
 impl ExportArgs {
     fn selection(&self) -> Result<v1::ExportSelection, CliError> {
-        let zone = sojourn_journey::data::reading::zone(&self.time_zone).map_err(|_| {
+        let zone = sojourn_journey::data::reading::parse_zone_name(&self.time_zone).map_err(|_| {
             CliError::usage(format!(
                 "--time-zone: {:?} is not a known time zone; expected one such as Europe/Amsterdam",
                 self.time_zone
@@ -134,16 +134,16 @@ impl ExportArgs {
         })?;
         let time = |flag: &str, text: &Option<String>| {
             text.as_deref()
-                .map(|text| text.parse::<TimeArg>().map(|time| time.micros(&zone)))
+                .map(|text| text.parse::<TimeArg>().map(|time| time.resolve_micros(&zone)))
                 .transpose()
                 .map_err(|why| CliError::usage(format!("{flag}: {why}")))
         };
         let table = match self.table {
-            Table::Signals => ExportTable::Signals,
-            Table::Visits => ExportTable::Visits,
-            Table::Executions => ExportTable::Executions,
-            Table::Merges => ExportTable::Merges,
-            Table::Messages => ExportTable::Messages,
+            ExportTableArg::Signals => ExportTable::Signals,
+            ExportTableArg::Visits => ExportTable::Visits,
+            ExportTableArg::Executions => ExportTable::Executions,
+            ExportTableArg::Merges => ExportTable::Merges,
+            ExportTableArg::Messages => ExportTable::Messages,
         };
 
         Ok(v1::ExportSelection {

@@ -103,7 +103,7 @@ pub(super) async fn run(
         HookCommand::Show(args) => {
             let found = client.hook(&args.name).await.map_err(CliError::from_query)?;
             match found.hook.as_ref().filter(|_| args.document) {
-                None => print(&found, output),
+                None => print_hook(&found, output),
                 Some(hook) if hook.document.is_empty() => {
                     return Err(CliError::failure(format!("hook {} has no document", hook.name)));
                 }
@@ -157,8 +157,8 @@ async fn list_hooks(client: &sojourn_sdk::Client, output: &mut Output) -> Result
         let values = hooks.iter().map(|hook| {
             let mut value = to_json(hook);
             let latest = activity(&hook.name);
-            value["last_delivery_at"] = json::time(latest.last_delivery_at);
-            value["last_failure_at"] = json::time(latest.last_failure_at);
+            value["last_delivery_at"] = json::time_to_json(latest.last_delivery_at);
+            value["last_failure_at"] = json::time_to_json(latest.last_failure_at);
             value
         });
         output.value(&values.collect());
@@ -237,7 +237,7 @@ fn counts_json(counts: &[HookCount]) -> Value {
 }
 
 /// Replaces control characters, so that a webhook's sender cannot inject terminal escape sequences.
-fn sanitize(text: &str) -> String {
+fn replace_control_characters(text: &str) -> String {
     text.replace(char::is_control, " ")
 }
 
@@ -254,7 +254,7 @@ fn print_failures(failures: &[Delivery], output: &mut Output) {
         let at = show::time(Some(delivery.at));
         if delivery.events.is_empty() {
             let outcome = delivery.counts.last().map(|c| c.outcome.clone()).unwrap_or_default();
-            let said = sanitize(&delivery.said);
+            let said = replace_control_characters(&delivery.said);
             table.row([at.clone(), String::new(), outcome, String::new(), said]);
         }
         for event in &delivery.events {
@@ -262,8 +262,8 @@ fn print_failures(failures: &[Delivery], output: &mut Output) {
                 at.clone(),
                 event.index.to_string(),
                 event.outcome.clone(),
-                sanitize(&event.customer),
-                sanitize(&event.message),
+                replace_control_characters(&event.customer),
+                replace_control_characters(&event.message),
             ]);
         }
     }
@@ -272,13 +272,13 @@ fn print_failures(failures: &[Delivery], output: &mut Output) {
     output.data(table);
 }
 
-fn print(found: &GetHookResponse, output: &mut Output) {
+fn print_hook(found: &GetHookResponse, output: &mut Output) {
     let hook = found.hook.clone().unwrap_or_default();
     if output.json() {
         let mut value = to_json(&hook);
         value["address"] = found.address.clone().into();
         value["old_address"] = Some(&found.old_address).filter(|a| !a.is_empty()).cloned().into();
-        value["old_until"] = json::time(found.old_until);
+        value["old_until"] = json::time_to_json(found.old_until);
         value["secret"] = Some(&found.secret).filter(|s| !s.is_empty()).cloned().into();
         value["deliveries"] = found.deliveries.iter().map(delivery_json).collect();
         value["failures"] = found.failures.iter().map(delivery_json).collect();
@@ -334,14 +334,16 @@ fn print(found: &GetHookResponse, output: &mut Output) {
         table.row([
             show::time(Some(delivery.at)),
             delivery.status.to_string(),
-            sanitize(&delivery.customer),
+            replace_control_characters(&delivery.customer),
             match delivery
                 .events
                 .iter()
                 .find(|e| matches!(e.outcome.as_str(), "accepted" | "unused"))
             {
-                Some(noted) => sanitize(&format!("{}; {}", delivery.said, noted.message)),
-                None => sanitize(&delivery.said),
+                Some(noted) => {
+                    replace_control_characters(&format!("{}; {}", delivery.said, noted.message))
+                }
+                None => replace_control_characters(&delivery.said),
             },
         ]);
     }
@@ -388,7 +390,7 @@ fn to_json(hook: &Hook) -> Value {
 
 fn delivery_json(delivery: &Delivery) -> Value {
     json!({
-        "at": json::time(Some(delivery.at)),
+        "at": json::time_to_json(Some(delivery.at)),
         "status": delivery.status,
         "said": delivery.said,
         "customer": delivery.customer,

@@ -33,14 +33,14 @@ pub struct PutArgs {
     #[arg(required = true, value_name = "NAME", value_delimiter = ',')]
     names: Vec<String>,
     #[command(flatten)]
-    flags: FlagArgs,
+    flags: IdentifierRuleArgs,
     #[command(flatten)]
     actor: ActorArgs,
 }
 
 /// The flags that refine a list of identifier names.
 #[derive(Debug, clap::Args)]
-pub(crate) struct FlagArgs {
+pub(crate) struct IdentifierRuleArgs {
     /// An identifier that several people may use, such as a browser's visitor ID; can be repeated
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     shared: Vec<String>,
@@ -49,7 +49,7 @@ pub(crate) struct FlagArgs {
     ignore: Vec<Identifier>,
 }
 
-impl FlagArgs {
+impl IdentifierRuleArgs {
     /// The settings that these flags and `names` describe.
     pub(crate) fn settings(&self, names: &[String]) -> v1::IdentitySettings {
         v1::IdentitySettings {
@@ -117,7 +117,7 @@ fn settings_json(settings: &v1::IdentitySettings) -> Value {
     json!({
         "names": settings.names,
         "shared": settings.shared,
-        "ignored": json::identifiers(&settings.ignored),
+        "ignored": json::identifiers_to_json(&settings.ignored),
     })
 }
 
@@ -132,7 +132,7 @@ async fn show_settings(client: &Client, output: &mut Output) -> Result<(), CliEr
         (Some(settings), true) => {
             let mut value = settings_json(&settings);
             value["actor"] = found.actor.into();
-            value["saved_at"] = json::time(Some(found.saved_at));
+            value["saved_at"] = json::time_to_json(Some(found.saved_at));
             output.value(&value);
         }
 
@@ -175,7 +175,7 @@ async fn list_conflicts(client: &Client, output: &mut Output) -> Result<(), CliE
 
     if output.json() {
         for conflict in &all {
-            output.line(&json::conflict(conflict));
+            output.line(&json::conflict_to_json(conflict));
         }
     } else if all.is_empty() {
         output.talk("no conflicts");

@@ -19,13 +19,13 @@ mod titles;
 mod wake;
 
 use super::exit::{CliError, Exit};
-use super::incidents::{AffectedExecutions, Incidents};
+use super::incidents::{AffectedExecutions, IncidentCounts};
 use super::mapping::{ConsentArgs, MappingArgs};
 use super::{GlobalOpts, Output, args, show};
 use consent::OptOutRecorder;
 use linked::IdentifierGroups;
 use old_rows::OldRows;
-use plan::{FileBatch, Order, plan_batches};
+use plan::{FileBatch, RowOrder, plan_batches};
 use progress::Progress;
 use resume::ResumeFile;
 use rows::RowSender;
@@ -36,7 +36,7 @@ use source::RowSource;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use summary::Summary;
-use titles::Titles;
+use titles::SignalTypeTitles;
 use wake::ExecutionsToWake;
 
 /// `sojourn signal import FILE…`.
@@ -64,7 +64,7 @@ pub struct ImportArgs {
     /// Order in which to send rows [default: file order, or time order if a customer's rows go
     /// backwards in time]
     #[arg(long)]
-    order: Option<Order>,
+    order: Option<RowOrder>,
     /// Publish a path definition with this name, so that Path Finder keeps the signals even if no
     /// journey uses them
     #[arg(long, value_name = "NAME")]
@@ -103,7 +103,7 @@ pub(super) async fn run(
             "--resume names a single state file; import the files one at a time, or omit it",
         ));
     }
-    if args.history && args.order == Some(Order::File) {
+    if args.history && args.order == Some(RowOrder::File) {
         return Err(CliError::usage(
             "--history sends each customer's rows in time order; omit --order file",
         ));
@@ -134,7 +134,7 @@ pub(super) async fn run(
         );
     }
 
-    let consent = args.consent.read(&mut mapping, &args.files)?;
+    let consent = args.consent.check_consent_columns(&mut mapping, &args.files)?;
     let result = import_files(args, client, mapping, &consent, output).await;
     if consent.may_be_unrecorded() {
         output.talk(
@@ -157,11 +157,12 @@ async fn import_files(
         output.talk(format_args!("note: {note}"));
     }
 
-    titles::assign_types(&client.with_deadline(args.patience), &mut mapping, &args.files).await?;
+    titles::assign_signal_types(&client.with_deadline(args.patience), &mut mapping, &args.files)
+        .await?;
     let mut total = Summary::default();
     let mut files = Vec::new();
     let mut exit = Exit::Done;
-    let mut titles = Titles::default();
+    let mut titles = SignalTypeTitles::default();
     let mut seen = ImportState {
         opt_outs: OptOutRecorder {
             consent: consent.clone(),
@@ -179,7 +180,7 @@ async fn import_files(
 
     let people = seen.linked.as_ref().map(|linked| &linked.people);
     let batches = plan_batches(args, &mapping, people, &mut titles, &mut seen.old, output)?;
-    seen.old.confirm(&client, output).await?;
+    seen.old.warn_and_confirm(&client, output).await?;
     if let Some(name) = &args.paths {
         paths::publish_definition(&client, name, &args.files, &mapping, output).await?;
     }
@@ -227,9 +228,9 @@ async fn import_files(
     }
 
     let incidents = if exit == Exit::Done {
-        seen.touched.incidents(&client, output).await
+        seen.touched.fetch_incidents(&client, output).await
     } else {
-        Incidents::default()
+        IncidentCounts::default()
     };
     if output.json() {
         let mut value = total.json();
@@ -276,13 +277,15 @@ async fn record_opt_outs_and_wake(
     }
 
     let client = client.with_deadline(args.patience);
-    seen.unwoken.finish(&client, args.wake_at_most, output).await.unwrap_or_else(|error| {
-        output.talk(format_args!(
-            "error: the rows were imported, but not every execution was woken: {}",
-            error.text
-        ));
-        error.exit
-    })
+    seen.unwoken.wake_unless_over_limit(&client, args.wake_at_most, output).await.unwrap_or_else(
+        |error| {
+            output.talk(format_args!(
+                "error: the rows were imported, but not every execution was woken: {}",
+                error.text
+            ));
+            error.exit
+        },
+    )
 }
 
 /// Guesses whether the file is a contact list rather than an event log. All rows must have the same

@@ -47,7 +47,7 @@ pub(super) async fn run(
     let client = global.client().await?;
     match command {
         InboxCommand::List(args) => {
-            let inbox = list(&client, &args.to.unwrap_or_default(), args.limit).await?;
+            let inbox = fetch_inbox(&client, &args.to.unwrap_or_default(), args.limit).await?;
             if inbox.sandbox {
                 output.talk(format_args!(
                     "{} is a sandbox: these actions were captured, not sent",
@@ -59,7 +59,7 @@ pub(super) async fn run(
             } else if inbox.messages.is_empty() {
                 output.talk("no messages");
             } else {
-                output.data(table(inbox.messages));
+                output.data(messages_table(inbox.messages));
             }
             if inbox.more {
                 output.talk("older messages are not shown; raise --limit or use --to");
@@ -70,7 +70,7 @@ pub(super) async fn run(
             let id = match args.id {
                 Some(id) => id,
                 None => {
-                    let mut newest = list(&client, "", 1).await?.messages;
+                    let mut newest = fetch_inbox(&client, "", 1).await?.messages;
                     newest.pop().ok_or_else(|| CliError::failure("the inbox is empty"))?.id
                 }
             };
@@ -80,9 +80,9 @@ pub(super) async fn run(
                 output.value(&to_json(&message));
             } else if let Some(request) = &message.request {
                 let to = &request.to;
-                let summary = summary(request);
+                let summary = request_summary_line(request);
                 let text = format!("To: {to}\nAction: {summary}\n\n{}", request.body);
-                output.data(email::printable(text.trim_end()));
+                output.data(email::replace_control_characters(text.trim_end()));
             } else {
                 email::print(&message.email.unwrap_or_default(), args.html, output);
             }
@@ -91,7 +91,7 @@ pub(super) async fn run(
     Ok(Exit::Done)
 }
 
-async fn list(client: &Client, to: &str, limit: u32) -> Result<ListInboxResponse, CliError> {
+async fn fetch_inbox(client: &Client, to: &str, limit: u32) -> Result<ListInboxResponse, CliError> {
     let inbox = client.inbox(to, limit).await.map_err(CliError::from_query)?;
     if !inbox.enabled {
         return Err(CliError::failure(
@@ -101,7 +101,7 @@ async fn list(client: &Client, to: &str, limit: u32) -> Result<ListInboxResponse
     Ok(inbox)
 }
 
-fn table(messages: Vec<InboxMessage>) -> Table {
+fn messages_table(messages: Vec<InboxMessage>) -> Table {
     let mut table = Table::new(&[
         ("id", Align::Left),
         ("received", Align::Left),
@@ -112,7 +112,7 @@ fn table(messages: Vec<InboxMessage>) -> Table {
     for message in messages {
         let email = message.email.unwrap_or_default();
         let (to, subject) = match &message.request {
-            Some(request) => (request.to.clone(), summary(request)),
+            Some(request) => (request.to.clone(), request_summary_line(request)),
             None => (email.to, email.subject),
         };
         let journey = if message.test { "(test)".to_owned() } else { message.journey };
@@ -123,7 +123,7 @@ fn table(messages: Vec<InboxMessage>) -> Table {
 }
 
 /// A line such as `webhook POST /contacts`.
-fn summary(request: &CapturedRequest) -> String {
+fn request_summary_line(request: &CapturedRequest) -> String {
     let line = format!("{} {} {}", request.kind, request.method, request.path);
     line.trim_end().to_owned()
 }
@@ -138,7 +138,7 @@ fn to_json(message: &InboxMessage) -> Value {
     });
     serde_json::json!({
         "id": message.id,
-        "received_at": json::time(Some(message.received_at)),
+        "received_at": json::time_to_json(Some(message.received_at)),
         "test": message.test,
         "customer": customer.map(|customer| show::identifier(Some(customer))),
         "journey": (!message.test).then_some(&message.journey),

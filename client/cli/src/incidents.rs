@@ -17,12 +17,12 @@ const MAX_EXECUTIONS_FETCHED: usize = 10_000;
 
 /// Incident counts by journey, location in its definition, and message.
 #[derive(Debug, Default)]
-pub(super) struct Incidents {
+pub(super) struct IncidentCounts {
     all: u64,
     kinds: BTreeMap<(String, String, String), u64>,
 }
 
-impl Incidents {
+impl IncidentCounts {
     pub fn add(&mut self, journey: &str, place: &str, message: &str) {
         self.all += 1;
         let kind = (journey.to_owned(), place.to_owned(), message.to_owned());
@@ -67,7 +67,7 @@ pub(super) struct AffectedExecutions {
     executions: HashSet<u64>,
 }
 
-fn hash(execution: &str) -> u64 {
+fn hash_execution_id(execution: &str) -> u64 {
     let mut hash = DefaultHasher::new();
     execution.hash(&mut hash);
     hash.finish()
@@ -79,13 +79,13 @@ impl AffectedExecutions {
             if !self.journeys.contains(&part.journey) {
                 self.journeys.insert(part.journey.clone());
             }
-            self.executions.insert(hash(&part.execution));
+            self.executions.insert(hash_execution_id(&part.execution));
         }
     }
 
     /// The incidents that these executions have now.
-    pub async fn incidents(&self, client: &Client, output: &mut Output) -> Incidents {
-        let mut incidents = Incidents::default();
+    pub async fn fetch_incidents(&self, client: &Client, output: &mut Output) -> IncidentCounts {
+        let mut incidents = IncidentCounts::default();
         if self.executions.is_empty() {
             return incidents;
         }
@@ -104,7 +104,7 @@ impl AffectedExecutions {
         let mut found = std::pin::pin!(client.list_by(request).take(MAX_EXECUTIONS_FETCHED));
         while let Some(execution) = found.next().await {
             match execution {
-                Ok(execution) if self.executions.contains(&hash(&execution.id)) => {
+                Ok(execution) if self.executions.contains(&hash_execution_id(&execution.id)) => {
                     if let Some(incident) = execution.incident {
                         incidents.add(&execution.journey, &incident.place, &incident.message);
                     }
@@ -126,7 +126,7 @@ mod tests {
 
     #[test]
     fn the_most_frequent_incident_cause_is_listed_first() {
-        let mut incidents = Incidents::default();
+        let mut incidents = IncidentCounts::default();
         let (mut output, captured) = Output::captured();
         incidents.print(&mut output);
         assert_eq!(captured.talk(), "");

@@ -113,11 +113,11 @@ pub(super) async fn run(
     Ok(Exit::Done)
 }
 
-fn table(columns: &[&str]) -> Table {
+fn empty_table(columns: &[&str]) -> Table {
     Table::new(&columns.iter().map(|name| (*name, Align::Left)).collect::<Vec<_>>())
 }
 
-fn directions(incoming: bool, outgoing: bool) -> &'static str {
+fn directions_label(incoming: bool, outgoing: bool) -> &'static str {
     match (incoming, outgoing) {
         (true, true) => "incoming and outgoing",
         (true, false) => "incoming",
@@ -152,16 +152,16 @@ async fn list(client: &Client, output: &mut Output) -> Result<(), CliError> {
     }
 
     if !integrations.is_empty() {
-        let mut connected = table(&["integration", "preset", "direction", "url"]);
+        let mut connected = empty_table(&["integration", "preset", "direction", "url"]);
         for one in &integrations {
             let preset = one.preset.as_ref().map_or("", |preset| preset.name.as_str());
-            let direction = directions(one.incoming, one.outgoing);
+            let direction = directions_label(one.incoming, one.outgoing);
             connected.row([one.name.as_str(), preset, direction, one.url.as_str()]);
         }
         output.data(format_args!("{connected}\n"));
     }
 
-    let mut available = table(&["preset", "description"]);
+    let mut available = empty_table(&["preset", "description"]);
     for preset in presets {
         available.row([preset.name, preset.description]);
     }
@@ -179,7 +179,7 @@ async fn show(client: &Client, name: &str, output: &mut Output) -> Result<(), Cl
         if output.json() {
             output.value(&integration_json(&integration))
         } else {
-            describe(&integration, output)
+            print_integration(&integration, output)
         }
         return Ok(());
     }
@@ -193,13 +193,13 @@ async fn show(client: &Client, name: &str, output: &mut Output) -> Result<(), Cl
     if output.json() {
         output.value(&serde_json::json!({ "preset": unconnected.preset.as_ref().map(preset_json) }))
     } else {
-        describe(&unconnected, output)
+        print_integration(&unconnected, output)
     }
     Ok(())
 }
 
 /// Prints an integration, or just its preset if it has no name.
-fn describe(integration: &v1::Integration, output: &mut Output) {
+fn print_integration(integration: &v1::Integration, output: &mut Output) {
     let Some(preset) = &integration.preset else {
         return;
     };
@@ -223,7 +223,7 @@ fn describe(integration: &v1::Integration, output: &mut Output) {
     }
 
     if !preset.settings.is_empty() {
-        let mut settings = table(&["setting", "value", "description"]);
+        let mut settings = empty_table(&["setting", "value", "description"]);
         for setting in &preset.settings {
             let value = integration
                 .settings
@@ -236,17 +236,17 @@ fn describe(integration: &v1::Integration, output: &mut Output) {
     }
 
     if !preset.credentials.is_empty() {
-        let mut secrets = table(&["credential", "location", "description"]);
+        let mut secrets = empty_table(&["credential", "location", "description"]);
         for needed in &preset.credentials {
             let given = integration.credentials.iter().find(|c| c.name == needed.name);
-            let location = given.map_or_else(|| "-".to_owned(), credentials::location);
+            let location = given.map_or_else(|| "-".to_owned(), credentials::file_or_variable_text);
             secrets.row([needed.name.clone(), location, needed.description.clone()]);
         }
         output.data(format_args!("\n{secrets}"));
     }
 
     if !preset.signals.is_empty() {
-        let mut signals = table(&["signal", "identifiers", "title"]);
+        let mut signals = empty_table(&["signal", "identifiers", "title"]);
         for signal in &preset.signals {
             signals.row([
                 signal.r#type.clone(),
@@ -310,7 +310,7 @@ async fn add(client: &Client, args: AddArgs, output: &mut Output) -> Result<(), 
 
     let name = integration.name;
     let preset = integration.preset.unwrap_or_default();
-    let direction = directions(integration.incoming, integration.outgoing);
+    let direction = directions_label(integration.incoming, integration.outgoing);
     output.talk(format_args!(
         "integration {name} saved ({direction}); `sojourn integration show {name}` lists its signals and operations"
     ));
@@ -331,7 +331,7 @@ fn integration_json(one: &v1::Integration) -> Value {
     serde_json::json!({
         "name": one.name, "preset": one.preset.as_ref().map(preset_json), "settings": one.settings, "url": one.url,
         "credentials": credentials::to_json(&one.credentials), "incoming": one.incoming, "outgoing": one.outgoing,
-        "actor": one.actor, "saved_at": json::time(Some(one.saved_at)), "rate": one.rate, "outdated": one.outdated,
+        "actor": one.actor, "saved_at": json::time_to_json(Some(one.saved_at)), "rate": one.rate, "outdated": one.outdated,
     })
 }
 

@@ -200,7 +200,8 @@ pub(super) async fn run(
                 .await
                 .map_err(CliError::from_query)?;
             if output.json() {
-                let mut value = response.journey.as_ref().map_or_else(|| json!({}), json::journey);
+                let mut value =
+                    response.journey.as_ref().map_or_else(|| json!({}), json::journey_to_json);
                 value["version"] = response.version.into();
                 value["text"] = response.text.into();
                 if !response.tests.is_empty() {
@@ -213,7 +214,7 @@ pub(super) async fn run(
                     "{} version {} ({}, {} active, live version {})",
                     info.name,
                     response.version,
-                    state::describe(&info),
+                    state::describe_journey_state(&info),
                     show::count(info.active),
                     publish::live_version_text(&info)
                 ));
@@ -250,7 +251,7 @@ pub(super) async fn run(
 }
 
 /// Compiles a file and prints its problems. Returns `None` if it is invalid.
-pub(super) fn compile(
+pub(super) fn compile_and_print_problems(
     path: &Path,
     output: &mut Output,
 ) -> Result<Option<Arc<CompiledJourney>>, CliError> {
@@ -329,7 +330,7 @@ fn problem_json(p: &Problem) -> Value {
 async fn list(global: &GlobalOpts, output: &mut Output) -> Result<Exit, CliError> {
     let journeys = global.client().await?.journeys().await.map_err(CliError::from_query)?;
     if output.json() {
-        output.value(&journeys.iter().map(json::journey).collect());
+        output.value(&journeys.iter().map(json::journey_to_json).collect());
     } else if journeys.is_empty() {
         output.talk("no journeys; publish one with `sojourn journey publish FILE`");
     } else {
@@ -344,7 +345,7 @@ async fn list(global: &GlobalOpts, output: &mut Output) -> Result<Exit, CliError
             table.row([
                 info.name.clone(),
                 info.title.clone(),
-                state::describe(info),
+                state::describe_journey_state(info),
                 publish::live_version_text(info),
                 show::count(info.active),
             ]);
@@ -362,7 +363,7 @@ async fn graph(
     let path = Path::new(&args.journey);
     // Journey names are slugs, so an argument with a dot or a slash must be a file.
     let compiled = if path.is_file() || args.journey.contains(['.', '/']) {
-        match compile(path, output)? {
+        match compile_and_print_problems(path, output)? {
             Some(compiled) => compiled,
             None => {
                 return Err(CliError::failure(format!(

@@ -8,8 +8,11 @@ mod customers;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use crate::value::{time, value};
-pub(crate) use customers::{conflict, customer, found_customer, membership, suppression};
+pub(crate) use crate::value::{time_to_json, value_to_json};
+pub(crate) use customers::{
+    conflict_to_json, customer_to_json, found_customer_to_json, membership_to_json,
+    suppression_to_json,
+};
 
 use super::show;
 use serde_json::{Map, Value, json};
@@ -24,11 +27,11 @@ fn without_nulls(mut value: Value) -> Value {
     value
 }
 
-pub(super) fn identifier(identifier: Option<&v1::Identifier>) -> Value {
+pub(super) fn identifier_to_json(identifier: Option<&v1::Identifier>) -> Value {
     identifier.map_or(Value::Null, |i| json!({ "name": i.name, "value": i.value }))
 }
 
-fn position(position: Option<&v1::Position>) -> Value {
+fn position_to_json(position: Option<&v1::Position>) -> Value {
     position.map_or(Value::Null, |p| json!({ "shard": p.shard, "index": p.index }))
 }
 
@@ -41,19 +44,19 @@ fn parse_embedded(bytes: &[u8]) -> Value {
         .unwrap_or_else(|_| Value::from(String::from_utf8_lossy(bytes).into_owned()))
 }
 
-pub(super) fn execution(e: &v1::Execution) -> Value {
+pub(super) fn execution_to_json(e: &v1::Execution) -> Value {
     let facts: Map<String, Value> = e
         .facts
         .iter()
         .map(|(k, f)| {
             (
                 k.clone(),
-                json!({ "value": value(f.value.as_ref()), "occurred": time(Some(f.occurred)) }),
+                json!({ "value": value_to_json(f.value.as_ref()), "occurred": time_to_json(Some(f.occurred)) }),
             )
         })
         .collect();
     let values = |map: &std::collections::BTreeMap<String, v1::Value>| -> Map<String, Value> {
-        map.iter().map(|(k, v)| (k.clone(), value(Some(v)))).collect()
+        map.iter().map(|(k, v)| (k.clone(), value_to_json(Some(v)))).collect()
     };
 
     let owed: Vec<Value> = e
@@ -62,9 +65,9 @@ pub(super) fn execution(e: &v1::Execution) -> Value {
         .map(|o| {
             without_nulls(json!({
                 "number": o.number,
-                "action": o.action.as_ref().map(action),
+                "action": o.action.as_ref().map(action_to_json),
                 "attempts": o.attempts,
-                "next": time(o.next),
+                "next": time_to_json(o.next),
                 "claimed_by": Some(o.claimed_by.as_str()).filter(|who| !who.is_empty()),
             }))
         })
@@ -75,10 +78,10 @@ pub(super) fn execution(e: &v1::Execution) -> Value {
         .map(|f| {
             without_nulls(json!({
                 "number": f.number,
-                "action": f.action.as_ref().map(action),
+                "action": f.action.as_ref().map(action_to_json),
                 "attempts": f.attempts,
                 "error": f.error,
-                "at": time(Some(f.at)),
+                "at": time_to_json(Some(f.at)),
             }))
         })
         .collect();
@@ -89,44 +92,44 @@ pub(super) fn execution(e: &v1::Execution) -> Value {
     });
 
     without_nulls(json!({
-        "id": e.id, "journey": e.journey, "version": e.version, "customer": identifier(e.customer.as_ref()),
-        "instance": e.instance, "run": e.run, "status": show::status(e.status), "stage": e.stage, "visit": e.visit,
-        "entered_at": time(Some(e.entered_at)), "entered_occurred": time(Some(e.entered_occurred)),
-        "started_at": time(Some(e.started_at)), "started_occurred": time(Some(e.started_occurred)),
-        "ended_at": time(e.ended_at), "ended_occurred": time(e.ended_occurred.or(e.ended_at)),
+        "id": e.id, "journey": e.journey, "version": e.version, "customer": identifier_to_json(e.customer.as_ref()),
+        "instance": e.instance, "run": e.run, "status": show::status_name(e.status), "stage": e.stage, "visit": e.visit,
+        "entered_at": time_to_json(Some(e.entered_at)), "entered_occurred": time_to_json(Some(e.entered_occurred)),
+        "started_at": time_to_json(Some(e.started_at)), "started_occurred": time_to_json(Some(e.started_occurred)),
+        "ended_at": time_to_json(e.ended_at), "ended_occurred": time_to_json(e.ended_occurred.or(e.ended_at)),
         "outcome": e.outcome, "overdue": e.overdue, "stalled": e.stalled,
         "incident": incident,
-        "goal_at": time(e.goal_at), "goal_in_time": e.goal_in_time,
-        "hold": e.hold.as_ref().map(actor_and_reason), "waiting": e.waiting, "events": e.events,
+        "goal_at": time_to_json(e.goal_at), "goal_in_time": e.goal_in_time,
+        "hold": e.hold.as_ref().map(actor_and_reason_json), "waiting": e.waiting, "events": e.events,
         "facts": facts, "variables": values(&e.variables), "kept": values(&e.kept),
-        "timers": e.timers.iter().map(timer).collect::<Vec<_>>(), "owed": owed,
+        "timers": e.timers.iter().map(timer_to_json).collect::<Vec<_>>(), "owed": owed,
         "journey_state": Some(e.journey_state.as_str()).filter(|s| !s.is_empty()),
         "failed": failed,
     }))
 }
 
-fn split_assignment(a: &v1::event::Assigned) -> Value {
+fn split_assignment_to_json(a: &v1::event::Assigned) -> Value {
     let target = a
         .target
         .as_ref()
-        .map(|t| json!({ "stage": t.stage, "from": time(Some(t.from)), "until": time(t.until) }));
+        .map(|t| json!({ "stage": t.stage, "from": time_to_json(Some(t.from)), "until": time_to_json(t.until) }));
     json!({ "split": a.split, "group": a.group, "version": a.version, "counted": a.counted, "target": target, "credited": a.credited })
 }
 
-fn actor_and_reason(by: &v1::By) -> Value {
+fn actor_and_reason_json(by: &v1::By) -> Value {
     json!({ "actor": by.actor, "reason": by.reason })
 }
 
-fn timer(timer: &v1::Timer) -> Value {
+fn timer_to_json(timer: &v1::Timer) -> Value {
     let kind = v1::TimerKind::try_from(timer.kind)
-        .map_or("other".to_owned(), |k| enum_name(k.as_str_name(), "TIMER_KIND_"));
+        .map_or("other".to_owned(), |k| short_enum_name(k.as_str_name(), "TIMER_KIND_"));
     json!({
-        "visit": timer.visit, "kind": kind, "place": timer.place, "due": time(Some(timer.due)), "round": timer.round,
+        "visit": timer.visit, "kind": kind, "place": timer.place, "due": time_to_json(Some(timer.due)), "round": timer.round,
         "waits": timer.waits,
     })
 }
 
-fn action(action: &v1::Action) -> Value {
+fn action_to_json(action: &v1::Action) -> Value {
     without_nulls(json!({
         "place": action.place, "kind": action.kind, "to": action.to, "body": parse_embedded(&action.body),
         "awaited": action.awaited, "traceparent": Some(&action.traceparent).filter(|t| !t.is_empty()),
@@ -134,15 +137,15 @@ fn action(action: &v1::Action) -> Value {
 }
 
 /// Converts a protobuf enum name such as `CAUSE_KIND_SIGNAL` to `signal`.
-pub(super) fn enum_name(name: &str, prefix: &str) -> String {
+pub(super) fn short_enum_name(name: &str, prefix: &str) -> String {
     name.strip_prefix(prefix).unwrap_or(name).to_lowercase()
 }
 
-pub(super) fn identifiers(identifiers: &[v1::Identifier]) -> Vec<Value> {
-    identifiers.iter().map(|i| identifier(Some(i))).collect()
+pub(super) fn identifiers_to_json(identifiers: &[v1::Identifier]) -> Vec<Value> {
+    identifiers.iter().map(|i| identifier_to_json(Some(i))).collect()
 }
 
-pub(super) fn count(counted: &v1::CountExecutionsResponse) -> Value {
+pub(super) fn count_to_json(counted: &v1::CountExecutionsResponse) -> Value {
     let stages = counted.stages.iter().map(|s| {
         json!({
             "journey": s.journey,
@@ -163,10 +166,10 @@ pub(super) fn count(counted: &v1::CountExecutionsResponse) -> Value {
     })
 }
 
-pub(super) fn timeline_entry(entry: &v1::TimelineEntry) -> Value {
+pub(super) fn timeline_entry_to_json(entry: &v1::TimelineEntry) -> Value {
     use v1::timeline_entry::cause::Cause as C;
     let cause = match entry.cause.as_ref().and_then(|c| c.cause.as_ref()) {
-        Some(C::Signal(s)) => json!({ "signal": signal(s) }),
+        Some(C::Signal(s)) => json!({ "signal": signal_to_json(s) }),
         Some(C::Timer(t)) => {
             json!({ "timer": { "visit": t.visit, "place": t.place, "round": t.round } })
         }
@@ -183,98 +186,102 @@ pub(super) fn timeline_entry(entry: &v1::TimelineEntry) -> Value {
             json!({
                 "execution": part.execution, "journey": part.journey,
                 "fate": part.fate.as_ref().map(|f| sojourn_formats::fate_json(Fate::of_wire(Some(f.clone())).as_ref())),
-                "events": part.events.iter().map(event).collect::<Vec<_>>(),
+                "events": part.events.iter().map(event_to_json).collect::<Vec<_>>(),
             })
         })
         .collect();
 
     without_nulls(json!({
-        "position": position(entry.position.as_ref()), "decision": entry.decision, "at": time(Some(entry.at)),
-        "occurred": time(Some(entry.occurred)), "cause": cause, "parts": parts,
+        "position": position_to_json(entry.position.as_ref()), "decision": entry.decision, "at": time_to_json(Some(entry.at)),
+        "occurred": time_to_json(Some(entry.occurred)), "cause": cause, "parts": parts,
         "identity": entry.cause.as_ref().and_then(|c| c.identity.then_some(true)),
     }))
 }
 
-pub(super) fn signal(s: &v1::Signal) -> Value {
+pub(super) fn signal_to_json(s: &v1::Signal) -> Value {
     without_nulls(json!({
-        "id": s.id, "source": s.source, "type": s.r#type, "time": time(s.time),
-        "identifiers": s.identifiers.iter().map(|i| identifier(Some(i))).collect::<Vec<_>>(),
+        "id": s.id, "source": s.source, "type": s.r#type, "time": time_to_json(s.time),
+        "identifiers": s.identifiers.iter().map(|i| identifier_to_json(Some(i))).collect::<Vec<_>>(),
         "data": parse_embedded(&s.data), "attributes": parse_embedded(&s.attributes),
         "traceparent": Some(&s.traceparent).filter(|t| !t.is_empty()),
     }))
 }
 
-pub(super) fn unmatched(s: &v1::UnmatchedSignal) -> Value {
+pub(super) fn unmatched_signal_to_json(s: &v1::UnmatchedSignal) -> Value {
     without_nulls(json!({
         "fate": "unmatched",
         "type": s.r#type,
         "signal_id": s.signal_id,
         "source": s.source,
-        "customer": identifier(s.customer.as_ref()),
+        "customer": identifier_to_json(s.customer.as_ref()),
         "execution": s.execution,
         "journey": s.journey,
         "version": s.version,
         "stage": s.stage,
-        "at": time(Some(s.at)),
-        "occurred": time(Some(s.occurred)),
-        "position": position(s.position.as_ref()),
-        "signal": s.signal.as_ref().map(signal),
+        "at": time_to_json(Some(s.at)),
+        "occurred": time_to_json(Some(s.occurred)),
+        "position": position_to_json(s.position.as_ref()),
+        "signal": s.signal.as_ref().map(signal_to_json),
     }))
 }
 
 /// A signal that concerned no execution.
-pub(super) fn no_match(s: &v1::NoMatchSample) -> Value {
+pub(super) fn no_match_to_json(s: &v1::NoMatchSample) -> Value {
     without_nulls(json!({
         "fate": "no_match",
-        "at": time(Some(s.at)),
-        "signal": s.signal.as_ref().map(signal),
+        "at": time_to_json(Some(s.at)),
+        "signal": s.signal.as_ref().map(signal_to_json),
     }))
 }
 
 /// An event's protobuf fields, with its kind in `what` and a description in `text`.
-fn event(e: &v1::Event) -> Value {
+fn event_to_json(e: &v1::Event) -> Value {
     use v1::event::What as W;
     let timer_ref =
         |t: &v1::event::TimerRef| json!({ "visit": t.visit, "place": t.place, "round": t.round });
     let (what, detail) = match &e.what {
         Some(W::Started(s)) => (
             "started",
-            json!({ "journey": s.journey, "version": s.version, "customer": identifier(s.customer.as_ref()),
+            json!({ "journey": s.journey, "version": s.version, "customer": identifier_to_json(s.customer.as_ref()),
                     "instance": s.instance, "run": s.run, "stage": s.stage }),
         ),
         Some(W::Fact(f)) => (
             "fact",
-            json!({ "path": f.path, "value": value(f.value.as_ref()), "changed": f.changed }),
+            json!({ "path": f.path, "value": value_to_json(f.value.as_ref()), "changed": f.changed }),
         ),
         Some(W::Variable(v)) => (
             "variable",
-            json!({ "name": v.name, "value": value(v.value.as_ref()), "changed": v.changed }),
+            json!({ "name": v.name, "value": value_to_json(v.value.as_ref()), "changed": v.changed }),
         ),
-        Some(W::Kept(k)) => ("kept", json!({ "name": k.name, "value": value(k.value.as_ref()) })),
+        Some(W::Kept(k)) => {
+            ("kept", json!({ "name": k.name, "value": value_to_json(k.value.as_ref()) }))
+        }
         Some(W::Seen(s)) => ("seen", json!({ "place": s.place, "step": s.step })),
         Some(W::Forgotten(f)) => ("forgotten", json!({ "place": f.place })),
         Some(W::Moved(m)) => {
             let cause = m.cause.as_ref().map(|c| {
                 let kind = v1::CauseKind::try_from(c.kind)
-                    .map_or("other".to_owned(), |k| enum_name(k.as_str_name(), "CAUSE_KIND_"));
-                without_nulls(json!({ "kind": kind, "place": c.place, "by": c.by.as_ref().map(actor_and_reason) }))
+                    .map_or("other".to_owned(), |k| short_enum_name(k.as_str_name(), "CAUSE_KIND_"));
+                without_nulls(json!({ "kind": kind, "place": c.place, "by": c.by.as_ref().map(actor_and_reason_json) }))
             });
             ("moved", json!({ "from": m.from, "to": m.to, "visit": m.visit, "cause": cause }))
         }
         Some(W::Migrated(m)) => (
             "migrated",
             json!({ "from_version": m.from_version, "version": m.version, "from_stage": m.from_stage, "stage": m.stage,
-                "by": m.by.as_ref().map(actor_and_reason), "timers": m.timers.iter().map(timer).collect::<Vec<_>>() }),
+                "by": m.by.as_ref().map(actor_and_reason_json), "timers": m.timers.iter().map(timer_to_json).collect::<Vec<_>>() }),
         ),
-        Some(W::TimerArmed(t)) => ("timer_armed", t.timer.as_ref().map_or(Value::Null, timer)),
+        Some(W::TimerArmed(t)) => {
+            ("timer_armed", t.timer.as_ref().map_or(Value::Null, timer_to_json))
+        }
         Some(W::TimerFired(t)) => ("timer_fired", timer_ref(t)),
         Some(W::TimerCancelled(t)) => ("timer_cancelled", timer_ref(t)),
         Some(W::Acted(a)) => ("acted", json!({ "place": a.place })),
         Some(W::TimerWaits(t)) => ("timer_waits", timer_ref(t)),
-        Some(W::Action(a)) => ("action", action(a)),
+        Some(W::Action(a)) => ("action", action_to_json(a)),
         Some(W::Attempted(a)) => (
             "attempted",
-            json!({ "action": a.action, "attempt": a.attempt, "error": a.error, "next": time(Some(a.next)),
+            json!({ "action": a.action, "attempt": a.attempt, "error": a.error, "next": time_to_json(Some(a.next)),
                 "postponed": a.postponed }),
         ),
         Some(W::Settled(s)) => {
@@ -291,7 +298,7 @@ fn event(e: &v1::Event) -> Value {
             )
         }
         Some(W::Unmatched(u)) => ("unmatched", json!({ "type": u.r#type })),
-        Some(W::Assigned(a)) => ("assigned", split_assignment(a)),
+        Some(W::Assigned(a)) => ("assigned", split_assignment_to_json(a)),
         Some(W::GoalReached(g)) => {
             ("goal_reached", json!({ "within": g.within, "stage": g.stage }))
         }
@@ -305,12 +312,13 @@ fn event(e: &v1::Event) -> Value {
         Some(W::Inherited(i)) => (
             "inherited",
             json!({ "customer": show::identifier(i.customer.as_ref()), "run": i.run,
-                "experiments": i.experiments.iter().map(split_assignment).collect::<Value>(),
+                "experiments": i.experiments.iter().map(split_assignment_to_json).collect::<Value>(),
                 "patterns": i.patterns.iter().map(|p| p.place.as_str()).collect::<Value>() }),
         ),
-        Some(W::Unrendered(u)) => {
-            ("unrendered", json!({ "action": u.action.as_ref().map(action), "error": u.error }))
-        }
+        Some(W::Unrendered(u)) => (
+            "unrendered",
+            json!({ "action": u.action.as_ref().map(action_to_json), "error": u.error }),
+        ),
         Some(W::Overdue(o)) => ("overdue", json!({ "place": o.place })),
         Some(W::Stalled(_)) => ("stalled", json!({})),
         Some(W::Incident(i)) => {
@@ -318,48 +326,49 @@ fn event(e: &v1::Event) -> Value {
         }
         Some(W::IncidentCleared(c)) => (
             "incident_cleared",
-            json!({ "incident": c.incident, "by": c.by.as_ref().map(actor_and_reason) }),
+            json!({ "incident": c.incident, "by": c.by.as_ref().map(actor_and_reason_json) }),
         ),
         Some(W::Retried(r)) => (
             "retried",
-            json!({ "action": r.action, "new_key": r.new_key, "by": r.by.as_ref().map(actor_and_reason) }),
+            json!({ "action": r.action, "new_key": r.new_key, "by": r.by.as_ref().map(actor_and_reason_json) }),
         ),
         Some(W::Claimed(c)) => (
             "claimed",
-            json!({ "action": c.action, "to": c.to, "by": c.by.as_ref().map(actor_and_reason) }),
+            json!({ "action": c.action, "to": c.to, "by": c.by.as_ref().map(actor_and_reason_json) }),
         ),
-        Some(W::Skipped(s)) => {
-            ("skipped", json!({ "action": s.action, "by": s.by.as_ref().map(actor_and_reason) }))
-        }
+        Some(W::Skipped(s)) => (
+            "skipped",
+            json!({ "action": s.action, "by": s.by.as_ref().map(actor_and_reason_json) }),
+        ),
         Some(W::Refused(r)) => ("refused", json!({ "reason": r.reason })),
-        Some(W::Held(b)) => ("held", actor_and_reason(b)),
-        Some(W::Resumed(b)) => ("resumed", actor_and_reason(b)),
-        Some(W::SignalWaits(s)) => ("signal_waits", json!({ "signal": signal(s) })),
+        Some(W::Held(b)) => ("held", actor_and_reason_json(b)),
+        Some(W::Resumed(b)) => ("resumed", actor_and_reason_json(b)),
+        Some(W::SignalWaits(s)) => ("signal_waits", json!({ "signal": signal_to_json(s) })),
         Some(W::SignalTaken(_)) => ("signal_taken", json!({})),
         Some(W::Ended(x)) => (
             "ended",
-            json!({ "status": show::status(x.status), "outcome": x.outcome, "by": x.by.as_ref().map(actor_and_reason), "lapsed": x.lapsed }),
+            json!({ "status": show::status_name(x.status), "outcome": x.outcome, "by": x.by.as_ref().map(actor_and_reason_json), "lapsed": x.lapsed }),
         ),
         None => ("other", json!({})),
     };
 
     let mut value = without_nulls(detail);
     value["number"] = Value::from(e.number);
-    value["at"] = time(Some(e.at));
-    value["occurred"] = time(Some(e.occurred));
+    value["at"] = time_to_json(Some(e.at));
+    value["occurred"] = time_to_json(Some(e.occurred));
     value["what"] = Value::from(what);
-    value["text"] = Value::from(show::event(e));
+    value["text"] = Value::from(show::describe_event(e));
     value
 }
 
-pub(super) fn why(why: &v1::WhyResponse) -> Value {
-    let ways = |ways: &[v1::Way]| -> Vec<Value> { ways.iter().map(transition).collect() };
+pub(super) fn why_response_to_json(why: &v1::WhyResponse) -> Value {
+    let ways = |ways: &[v1::Way]| -> Vec<Value> { ways.iter().map(transition_to_json).collect() };
     without_nulls(json!({
         "summary": why.summary,
         "quota": Some(&why.quota).filter(|text| !text.is_empty()),
         "refused_entry": Some(&why.refused_entry).filter(|text| !text.is_empty()),
-        "execution": why.execution.as_ref().map(execution),
-        "position": position(why.position.as_ref()),
+        "execution": why.execution.as_ref().map(execution_to_json),
+        "position": position_to_json(why.position.as_ref()),
         "ways": ways(&why.ways), "exits": ways(&why.exits), "deadlines": ways(&why.deadlines),
     }))
 }
@@ -370,24 +379,24 @@ fn specified_enum_name(name: &str) -> Option<String> {
     (word != "UNSPECIFIED").then(|| word.to_lowercase())
 }
 
-fn transition(way: &v1::Way) -> Value {
-    let conditions: Vec<Value> = way.conditions.iter().map(condition).collect();
+fn transition_to_json(way: &v1::Way) -> Value {
+    let conditions: Vec<Value> = way.conditions.iter().map(condition_to_json).collect();
     without_nulls(json!({
         "place": way.place, "to": way.to, "text": way.text, "waits_for": way.waits_for, "conditions": conditions,
-        "opens_at": time(way.opens_at), "missing": way.missing, "stays": way.stays.then_some(true),
+        "opens_at": time_to_json(way.opens_at), "missing": way.missing, "stays": way.stays.then_some(true),
         "state": specified_enum_name(way.state().as_str_name()), "absent": way.absent, "too_early": way.too_early,
     }))
 }
 
-pub(super) fn condition(c: &v1::Condition) -> Value {
+pub(super) fn condition_to_json(c: &v1::Condition) -> Value {
     json!({
-        "source": c.source, "state": condition_state(c.state), "missing": c.missing, "error": c.error,
+        "source": c.source, "state": condition_state_name(c.state), "missing": c.missing, "error": c.error,
         "actual": c.actual, "expected": c.expected, "detail": c.detail, "is_alternative": c.is_alternative,
     })
 }
 
 /// A condition's state as a word.
-pub(super) fn condition_state(state: i32) -> &'static str {
+pub(super) fn condition_state_name(state: i32) -> &'static str {
     use v1::condition::State as S;
     match S::try_from(state) {
         Ok(S::Holds) => "holds",
@@ -399,14 +408,14 @@ pub(super) fn condition_state(state: i32) -> &'static str {
     }
 }
 
-pub(super) fn journey(info: &v1::JourneyInfo) -> Value {
+pub(super) fn journey_to_json(info: &v1::JourneyInfo) -> Value {
     let versions: Vec<Value> = info
         .versions
         .iter()
         .map(|v| {
             let note = Some(&v.note).filter(|n| !n.is_empty());
             without_nulls(json!({
-                "version": v.version, "sha256": v.sha256, "published_at": time(Some(v.published_at)), "actor": v.actor,
+                "version": v.version, "sha256": v.sha256, "published_at": time_to_json(Some(v.published_at)), "actor": v.actor,
                 "note": note, "active": v.active,
             }))
         })
@@ -414,23 +423,23 @@ pub(super) fn journey(info: &v1::JourneyInfo) -> Value {
     without_nulls(json!({
         "name": info.name, "title": info.title, "state": show::journey_state(info.state),
         "live_version": info.live_version, "active": info.active, "versions": versions,
-        "rollout": info.rollout.map(rollout), "entries_wait": info.entries_wait,
+        "rollout": info.rollout.map(rollout_to_json), "entries_wait": info.entries_wait,
         "waiting_customers": info.waiting_customers, "refused_entries": info.refused_entries,
     }))
 }
 
-pub(super) fn rollout(rollout: v1::Rollout) -> Value {
+pub(super) fn rollout_to_json(rollout: v1::Rollout) -> Value {
     json!({ "share": rollout.share, "previous_version": rollout.previous_version })
 }
 
-pub(super) fn problem(p: &v1::Problem) -> Value {
+pub(super) fn problem_to_json(p: &v1::Problem) -> Value {
     json!({
         "path": p.path, "line": p.line, "column": p.column, "message": p.message, "help": p.help, "warning": p.warning,
         "code": specified_enum_name(p.code().as_str_name()), "missing_keys": p.missing_keys,
     })
 }
 
-pub(super) fn endpoint(e: &v1::Endpoint) -> Value {
+pub(super) fn endpoint_to_json(e: &v1::Endpoint) -> Value {
     json!({
         "name": e.name, "url": e.url, "secret_env": e.secret_env, "secret_file": e.secret_file,
         "timeout_ms": e.timeout_ms, "attempts": e.attempts, "backoff_first_ms": e.backoff_first_ms,
@@ -440,22 +449,22 @@ pub(super) fn endpoint(e: &v1::Endpoint) -> Value {
     })
 }
 
-pub(super) fn endpoint_state(e: &v1::Endpoint, state: Option<&v1::EndpointState>) -> Value {
-    let mut value = endpoint(e);
+pub(super) fn endpoint_state_to_json(e: &v1::Endpoint, state: Option<&v1::EndpointState>) -> Value {
+    let mut value = endpoint_to_json(e);
     if let Some(s) = state {
         value["state"] = without_nulls(json!({
-            "breaker": show::breaker(s), "failures": s.failures, "running": s.running, "waiting": s.waiting,
-            "open_until": time(s.open_until), "error": Some(&s.error).filter(|e| !e.is_empty()), "done": s.done,
-            "failed": s.failed, "failing_since": time(s.failing_since), "disabled": s.disabled,
-            "last_done_at": time(s.last_done_at),
+            "breaker": show::breaker_state_name(s), "failures": s.failures, "running": s.running, "waiting": s.waiting,
+            "open_until": time_to_json(s.open_until), "error": Some(&s.error).filter(|e| !e.is_empty()), "done": s.done,
+            "failed": s.failed, "failing_since": time_to_json(s.failing_since), "disabled": s.disabled,
+            "last_done_at": time_to_json(s.last_done_at),
         }));
     }
     value
 }
 
-pub(super) fn command(response: &v1::CommandResponse) -> Value {
+pub(super) fn command_response_to_json(response: &v1::CommandResponse) -> Value {
     without_nulls(json!({
-        "execution": response.execution.as_ref().map(execution), "position": position(response.position.as_ref()),
+        "execution": response.execution.as_ref().map(execution_to_json), "position": position_to_json(response.position.as_ref()),
         "duplicate": response.duplicate,
     }))
 }

@@ -25,7 +25,7 @@ impl ConsentArgs {
 
     /// Checks the consent columns of signal files, with these answers added to those of the mapping
     /// file.
-    pub(crate) fn read(
+    pub(crate) fn check_consent_columns(
         &self,
         settings: &mut ReadSettings,
         files: &[PathBuf],

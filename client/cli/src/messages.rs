@@ -18,7 +18,7 @@ pub struct MessagesArgs {
     #[arg(value_name = "NAME=VALUE")]
     customer: Identifier,
     #[command(flatten)]
-    filter: Filter,
+    filter: MessageFilterArgs,
 }
 
 /// `sojourn broadcast recipients`.
@@ -27,11 +27,11 @@ pub struct RecipientsArgs {
     /// Broadcast name
     name: String,
     #[command(flatten)]
-    filter: Filter,
+    filter: MessageFilterArgs,
 }
 
 #[derive(Debug, clap::Args)]
-struct Filter {
+struct MessageFilterArgs {
     /// Only messages with this result
     #[arg(long, value_name = "RESULT", value_parser = ["waiting", "skipped", "sent", "failed", "bounced", "opened", "clicked", "complained", "unsubscribed"])]
     only: Option<String>,
@@ -65,7 +65,7 @@ pub(crate) async fn list_for_broadcast(
 async fn list(
     client: &Client,
     mut request: v1::ListMessagesRequest,
-    filter: &Filter,
+    filter: &MessageFilterArgs,
     output: &mut Output,
 ) -> Result<(), CliError> {
     let only = filter.only.as_deref().unwrap_or_default().to_uppercase();
@@ -120,7 +120,7 @@ async fn list(
 }
 
 fn result_text(message: &MessageRecord) -> String {
-    let mut text = json::enum_name(message.status().as_str_name(), STATUS_ENUM_PREFIX);
+    let mut text = json::short_enum_name(message.status().as_str_name(), STATUS_ENUM_PREFIX);
     for (word, time) in [
         (", opened", message.opened_at),
         (", clicked", message.clicked_at),
@@ -138,7 +138,7 @@ fn result_text(message: &MessageRecord) -> String {
 fn to_json(message: &MessageRecord) -> serde_json::Value {
     serde_json::json!({
         "id": message.id,
-        "customer": json::identifier(message.customer.as_ref()),
+        "customer": json::identifier_to_json(message.customer.as_ref()),
         "execution": message.execution,
         "journey": message.journey,
         "version": message.version,
@@ -150,16 +150,16 @@ fn to_json(message: &MessageRecord) -> serde_json::Value {
         "template_revision": message.template_revision,
         "language": message.language,
         "subject": message.subject,
-        "status": json::enum_name(message.status().as_str_name(), STATUS_ENUM_PREFIX),
+        "status": json::short_enum_name(message.status().as_str_name(), STATUS_ENUM_PREFIX),
         "reason": message.reason,
-        "created_at": json::time(Some(message.created_at)),
-        "skipped_at": json::time(message.skipped_at),
-        "sent_at": json::time(message.sent_at),
-        "failed_at": json::time(message.failed_at),
-        "bounced_at": json::time(message.bounced_at),
-        "opened_at": json::time(message.opened_at),
-        "clicked_at": json::time(message.clicked_at),
-        "complained_at": json::time(message.complained_at),
-        "unsubscribed_at": json::time(message.unsubscribed_at),
+        "created_at": json::time_to_json(Some(message.created_at)),
+        "skipped_at": json::time_to_json(message.skipped_at),
+        "sent_at": json::time_to_json(message.sent_at),
+        "failed_at": json::time_to_json(message.failed_at),
+        "bounced_at": json::time_to_json(message.bounced_at),
+        "opened_at": json::time_to_json(message.opened_at),
+        "clicked_at": json::time_to_json(message.clicked_at),
+        "complained_at": json::time_to_json(message.complained_at),
+        "unsubscribed_at": json::time_to_json(message.unsubscribed_at),
     })
 }

@@ -24,11 +24,11 @@ pub(crate) struct MappingArgs {
     map: Vec<(String, String)>,
     /// What happens to timers
     #[arg(long, default_value = "keep")]
-    timers: Timers,
+    timers: TimerPolicyArg,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-enum Timers {
+enum TimerPolicyArg {
     /// Pending timers keep their due times, and new ones count from the migration
     Keep,
     /// All timers count from their usual start with the new durations, and overdue ones fire at
@@ -69,7 +69,7 @@ impl MappingArgs {
             from_version,
             to_version,
             stages,
-            recompute_timers: self.timers == Timers::Recompute,
+            recompute_timers: self.timers == TimerPolicyArg::Recompute,
             share: 0,
         })
     }

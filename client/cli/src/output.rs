@@ -111,8 +111,8 @@ impl Output {
 /// What was written to a captured [`Output`].
 #[derive(Clone, Default)]
 pub struct Captured {
-    data: Buffer,
-    talk: Buffer,
+    data: CaptureBuffer,
+    talk: CaptureBuffer,
 }
 
 impl Captured {
@@ -128,16 +128,16 @@ impl Captured {
 }
 
 #[derive(Clone, Default)]
-struct Buffer(Arc<Mutex<Vec<u8>>>);
+struct CaptureBuffer(Arc<Mutex<Vec<u8>>>);
 
-impl Buffer {
+impl CaptureBuffer {
     fn text(&self) -> String {
         let bytes = self.0.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
         String::from_utf8_lossy(&bytes).into_owned()
     }
 }
 
-impl Write for Buffer {
+impl Write for CaptureBuffer {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
         self.0.lock().unwrap_or_else(std::sync::PoisonError::into_inner).extend_from_slice(bytes);
         Ok(bytes.len())

@@ -126,8 +126,8 @@ pub(super) async fn run(
                 top: Some(args.top),
                 ..ReportSelection::new(overview::REQUIRED_REPORTS)
             };
-            let found = args.log.reports(wanted, global, output).await?;
-            output.data(overview::text(&found, args.top)?);
+            let found = args.log.run_reports(wanted, global, output).await?;
+            output.data(overview::format_overview(&found, args.top)?);
         }
         PathCommand::Customers(args) => {
             if args.log.log.is_none() {
@@ -142,16 +142,16 @@ pub(super) async fn run(
                 cases: Some(args.top),
                 ..ReportSelection::new(report::key::CASES.name())
             };
-            let found = args.log.reports(wanted, global, output).await?;
+            let found = args.log.run_reports(wanted, global, output).await?;
             customers::show(&found, output)?;
         }
         PathCommand::Signal(args) => return signal::run(&args, global, output).await,
         PathCommand::Graph(args) => {
             let found = args
                 .log
-                .reports(ReportSelection::new(graph::REQUIRED_REPORTS), global, output)
+                .run_reports(ReportSelection::new(graph::REQUIRED_REPORTS), global, output)
                 .await?;
-            let graph = graph::graph(&found, args.edges, args.to)?;
+            let graph = graph::render_graph(&found, args.edges, args.to)?;
             output.data(graph.text);
             if graph.left_out > 0 {
                 output.talk(format_args!(
@@ -162,7 +162,7 @@ pub(super) async fn run(
         }
         PathCommand::Report(args) => {
             let found =
-                args.log.reports(ReportSelection::new(&args.report), global, output).await?;
+                args.log.run_reports(ReportSelection::new(&args.report), global, output).await?;
             output.value(&found.into_json(&args.report));
         }
         PathCommand::Compare(args) => compare::run(&args, global, output).await?,
@@ -171,16 +171,18 @@ pub(super) async fn run(
         PathCommand::Draft(args) => draft::run(&args, global, output).await?,
         PathCommand::Export(args) => export::run(&args, output)?,
         PathCommand::Attribution(args) => return attribution::run(&args, output),
-        PathCommand::Put(args) => put::put(&args, global, output).await?,
+        PathCommand::Put(args) => put::put_draft(&args, global, output).await?,
         PathCommand::Publish(args) => definitions::publish(&args, global, output).await?,
         PathCommand::Merge(args) => definitions::merge(&args, global, output).await?,
         PathCommand::List(args) => definitions::list(&args, global, output).await?,
-        PathCommand::Show(args) => definitions::print(&args, global, output).await?,
+        PathCommand::Show(args) => definitions::show_definition(&args, global, output).await?,
         PathCommand::Activate(args) => {
-            definitions::change(&args, DefinitionChange::Activate, global, output).await?;
+            definitions::change_definition(&args, DefinitionChange::Activate, global, output)
+                .await?;
         }
         PathCommand::Deactivate(args) => {
-            definitions::change(&args, DefinitionChange::Deactivate, global, output).await?;
+            definitions::change_definition(&args, DefinitionChange::Deactivate, global, output)
+                .await?;
         }
         PathCommand::Delete(args) => definitions::delete(&args, global, output).await?,
     }

@@ -24,7 +24,7 @@ impl FromStr for TimeArg {
     type Err = String;
 
     fn from_str(text: &str) -> Result<TimeArg, String> {
-        if let Some(age) = parse_length_micros(text).or((text == "now").then_some(0)) {
+        if let Some(age) = parse_duration_micros(text).or((text == "now").then_some(0)) {
             let time = Timestamp::from_microsecond(now_micros().saturating_sub(age));
             return Ok(TimeArg::Relative(time.unwrap_or(extreme_timestamp(age > 0))));
         }
@@ -64,7 +64,7 @@ impl TimeArg {
     }
 
     /// Like [`TimeArg::resolve`], in microseconds since 1970.
-    pub fn micros(self, zone: &TimeZone) -> i64 {
+    pub fn resolve_micros(self, zone: &TimeZone) -> i64 {
         self.resolve(zone).as_microsecond()
     }
 }
@@ -75,7 +75,7 @@ fn extreme_timestamp(is_past: bool) -> Timestamp {
 }
 
 /// Reads a length of time such as `7d`, in microseconds.
-fn parse_length_micros(text: &str) -> Option<i64> {
+fn parse_duration_micros(text: &str) -> Option<i64> {
     sojourn_journey::language::wait::parse_duration(text).ok().map(|span| span.0)
 }
 
@@ -85,7 +85,7 @@ fn now_micros() -> i64 {
 
 /// Reads `FROM..TO`, a single day, or a length such as `7d`, which ends now.
 pub(crate) fn parse_past_range(text: &str) -> Result<TimeRange, String> {
-    let Some(length) = parse_length_micros(text) else {
+    let Some(length) = parse_duration_micros(text) else {
         return parse_range(text);
     };
     let from = Some(now_micros().saturating_sub(length));
@@ -94,7 +94,7 @@ pub(crate) fn parse_past_range(text: &str) -> Result<TimeRange, String> {
 
 /// Like [`parse_past_range`], but a length reaches into the future.
 pub(crate) fn parse_future_range(text: &str) -> Result<TimeRange, String> {
-    let Some(length) = parse_length_micros(text) else {
+    let Some(length) = parse_duration_micros(text) else {
         return parse_range(text);
     };
     let to = Some(now_micros().saturating_add(length));
@@ -114,7 +114,7 @@ fn parse_range(text: &str) -> Result<TimeRange, String> {
         TimeArg::Day(day) => TimeArg::Day(day.tomorrow().unwrap_or(day)),
         time => time,
     });
-    match [from, to].map(|end| end.map(|time| time.micros(&TimeZone::UTC))) {
+    match [from, to].map(|end| end.map(|time| time.resolve_micros(&TimeZone::UTC))) {
         [Some(from), Some(to)] if to <= from => Err("the period must end after it starts".into()),
         [from, to] => Ok(TimeRange { from, to }),
     }
@@ -132,7 +132,7 @@ mod tests {
     fn a_time_with_a_named_zone_is_rejected_unless_it_has_an_offset() {
         assert!("2026-12-01T10:00[Europe/Paris]".parse::<TimeArg>().is_err());
         let exact: TimeArg = "2026-12-01T10:00+01:00[Europe/Paris]".parse().unwrap();
-        assert_eq!(exact.micros(&TimeZone::UTC), micros("2026-12-01T09:00:00Z"));
+        assert_eq!(exact.resolve_micros(&TimeZone::UTC), micros("2026-12-01T09:00:00Z"));
     }
 
     #[test]
@@ -149,7 +149,7 @@ mod tests {
             ("2026-12-01T10:00:00.5-05:00", "2026-12-01T15:00:00.5Z", false),
         ] {
             let time: TimeArg = text.parse().unwrap();
-            assert_eq!(time.micros(&zone), micros(expected), "{text}");
+            assert_eq!(time.resolve_micros(&zone), micros(expected), "{text}");
             assert_eq!(time.needs_zone(), needs_zone, "{text}");
         }
         let last: TimeArg = "9999-12-31".parse().unwrap();
@@ -160,7 +160,7 @@ mod tests {
     fn relative_times_count_back_from_now() {
         for (text, hours) in [("now", 0), ("7d", 168), ("1d12h", 36), ("-2h", -2)] {
             let before = now_micros();
-            let time = text.parse::<TimeArg>().unwrap().micros(&TimeZone::UTC);
+            let time = text.parse::<TimeArg>().unwrap().resolve_micros(&TimeZone::UTC);
             assert!((before..=now_micros()).contains(&(time + hours * 3_600_000_000)), "{text}");
         }
     }

@@ -41,7 +41,7 @@ pub struct NamedArgs {
     actor: ActorArgs,
 }
 
-pub(crate) fn read(file: &Path) -> io::Result<Vec<u8>> {
+pub(crate) fn read_picture_file(file: &Path) -> io::Result<Vec<u8>> {
     let mut data = Vec::new();
     std::fs::File::open(file)?.take(MAX_PICTURE_BYTES as u64 + 1).read_to_end(&mut data)?;
     if data.len() > MAX_PICTURE_BYTES {
@@ -59,7 +59,7 @@ pub(super) async fn run(
     match command {
         PictureCommand::Put { picture, file, replace } => {
             let NamedArgs { name, actor } = picture;
-            let data = read(&file).map_err(|why| {
+            let data = read_picture_file(&file).map_err(|why| {
                 CliError::failure(format!("cannot read {}: {why}", file.display()))
             })?;
             let saved = client.put_picture(&name, data, replace, actor.name()).await?;
@@ -108,7 +108,7 @@ fn to_json(picture: &Picture) -> Value {
         "name": picture.name,
         "path": picture.path,
         "size": picture.size,
-        "saved_at": json::time(Some(picture.saved_at)),
+        "saved_at": json::time_to_json(Some(picture.saved_at)),
         "actor": picture.actor,
     })
 }

@@ -46,7 +46,7 @@ pub(super) async fn secret(label: &'static str) -> Result<String, CliError> {
 
 /// Reads a secret from a terminal without showing it, or else up to `limit` bytes of standard
 /// input, which may have several lines. A final line break is dropped.
-pub(super) async fn secret_text(label: &'static str, limit: u64) -> Result<String, CliError> {
+pub(super) async fn multiline_secret(label: &'static str, limit: u64) -> Result<String, CliError> {
     if std::io::stdin().is_terminal() {
         let line = secret(label).await?;
         // A prompt reads only the first line of a pasted PEM or JSON file.

@@ -111,7 +111,7 @@ pub(super) async fn run(
                 email_claim: args.email_claim.unwrap_or_default(),
             };
             let saved = client.put_login_provider(provider).await?;
-            describe(&saved, output);
+            print_provider(&saved, output);
         }
 
         ProviderCommand::List => {
@@ -134,7 +134,7 @@ pub(super) async fn run(
         ProviderCommand::Show { name } => {
             let providers = client.login_providers().await.map_err(CliError::from_query)?;
             let found = providers.iter().find(|provider| provider.name == name);
-            describe(found.ok_or_else(|| missing(&name))?, output);
+            print_provider(found.ok_or_else(|| missing(&name))?, output);
         }
         ProviderCommand::Test { name } => return test_login::run(&client, &name, output).await,
 
@@ -152,7 +152,7 @@ pub(super) async fn run(
     Ok(Exit::Done)
 }
 
-fn describe(provider: &LoginProvider, output: &mut Output) {
+fn print_provider(provider: &LoginProvider, output: &mut Output) {
     if output.json() {
         return output.value(&to_json(provider));
     }

@@ -87,7 +87,7 @@ pub(super) async fn run(
                         "there is no key to encrypt the password; run `sojourn secret create-key`";
                     return Err(CliError::failure(why));
                 }
-                password = prompt::secret_text("Password", MAX_STDIN_BYTES).await?;
+                password = prompt::multiline_secret("Password", MAX_STDIN_BYTES).await?;
             }
             client.put_email_setup(new, &password, args.actor.name()).await?
         }
@@ -98,20 +98,23 @@ pub(super) async fn run(
             if output.json() {
                 output.value(&json!({ "reply": reply }));
             }
-            output.talk(format_args!("test email sent: {}", email::printable(&reply)));
+            output.talk(format_args!(
+                "test email sent: {}",
+                email::replace_control_characters(&reply)
+            ));
             return Ok(Exit::Done);
         }
     };
 
-    let warning = email::printable(&status.exposure_warning);
-    print(status, output);
+    let warning = email::replace_control_characters(&status.exposure_warning);
+    print_relay_status(status, output);
     if !warning.is_empty() {
         output.talk(format_args!("warning: {warning}"));
     }
     Ok(Exit::Done)
 }
 
-fn print(status: EmailSetupStatus, output: &mut Output) {
+fn print_relay_status(status: EmailSetupStatus, output: &mut Output) {
     let source = match status.source() {
         Source::Unspecified => "none",
         Source::Saved => "saved",

@@ -5,8 +5,8 @@ mod messages;
 use super::show;
 use super::table::{Align, Table};
 use serde_json::{Value, json};
-use sojourn_journey::executions::split::CONVERTED;
-use sojourn_journey::linking::MERGED;
+use sojourn_journey::executions::split::CONVERTED_OUTCOME;
+use sojourn_journey::linking::MERGED_OUTCOME;
 use sojourn_journey::reports::tally::{Durations, JourneyTally, StageTally};
 use sojourn_proto::v1;
 use sojourn_sdk::{Client, Error};
@@ -201,7 +201,7 @@ impl Report {
                 .outcomes
                 .into_iter()
                 .map(|o| Outcome {
-                    status: show::status(o.status).to_owned(),
+                    status: show::status_name(o.status).to_owned(),
                     outcome: o.outcome,
                     stage: o.stage,
                     count: o.count,
@@ -278,8 +278,8 @@ impl Report {
         let mut dropped = 0;
         for ended in &self.outcomes {
             match (ended.status.as_str(), ended.outcome.as_str()) {
-                (_, CONVERTED) => converted += ended.count,
-                ("stopped", MERGED) => {}
+                (_, CONVERTED_OUTCOME) => converted += ended.count,
+                ("stopped", MERGED_OUTCOME) => {}
                 _ => dropped += ended.count,
             }
         }
@@ -328,7 +328,8 @@ impl Report {
         }
         let mut stages = Table::new(&columns);
         for s in &self.stages {
-            let span = |x: Option<f64>| x.map_or_else(|| "-".to_owned(), show::span);
+            let span =
+                |x: Option<f64>| x.map_or_else(|| "-".to_owned(), show::duration_from_seconds);
             let mut cells = vec![
                 s.stage.clone(),
                 show::count(s.here),
@@ -362,7 +363,7 @@ impl Report {
             }
             text.push_str(&format!("\n\n{outcomes}\n\n{}", self.conversion_summary()));
         }
-        if let Some(messages) = messages::table(&self.messages) {
+        if let Some(messages) = messages::message_results_table(&self.messages) {
             text.push_str(&format!("\n\n{messages}"));
         }
         text

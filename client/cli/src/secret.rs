@@ -82,7 +82,7 @@ pub(super) async fn run(
     let client = global.client().await?;
     match command {
         SecretCommand::Set(NamedArgs { name, owner, actor }) => {
-            let value = prompt::secret_text("Value", MAX_STDIN_BYTES).await?;
+            let value = prompt::multiline_secret("Value", MAX_STDIN_BYTES).await?;
             let saved = client.set_secret(owner.scope(), &name, &value, actor.name()).await?;
             if output.json() {
                 output.value(&to_json(&saved));
@@ -96,7 +96,7 @@ pub(super) async fn run(
 
         SecretCommand::List(owner) => {
             let listed = client.secrets(owner.scope()).await;
-            list(&listed.map_err(CliError::from_query)?, output);
+            print_secrets(&listed.map_err(CliError::from_query)?, output);
         }
 
         SecretCommand::Remove { secret, force } => {
@@ -147,7 +147,7 @@ fn used_by_text(secret: &Secret) -> String {
     Vec::from_iter(secret.used_by.iter().map(|one| format!("{} {}", one.kind, one.name))).join(", ")
 }
 
-fn list(listed: &ListSecretsResponse, output: &mut Output) {
+fn print_secrets(listed: &ListSecretsResponse, output: &mut Output) {
     if output.json() {
         return output.value(&listed.secrets.iter().map(to_json).collect());
     }
@@ -178,7 +178,7 @@ fn to_json(secret: &Secret) -> Value {
     let users = secret.used_by.iter().map(|one| json!({ "kind": one.kind, "name": one.name }));
     json!({
         "name": secret.name,
-        "saved_at": json::time(secret.saved_at),
+        "saved_at": json::time_to_json(secret.saved_at),
         "actor": secret.actor,
         "key_id": secret.key_id,
         "used_by": users.collect::<Value>(),

@@ -90,26 +90,26 @@ pub(super) async fn run(
     match command {
         SendingCommand::Status(scope) => {
             let status = client.sending_status(scope.get(), true).await;
-            print(&status.map_err(CliError::from_query)?, output);
+            print_sending_status(&status.map_err(CliError::from_query)?, output);
         }
         SendingCommand::Pause(args) => {
             let scope = args.change.scope.get();
             let reason = args.reason.unwrap_or_default();
             pause(&client, scope, &reason, args.change.actor.name()).await?;
-            print(&client.sending_status(scope, true).await?, output);
+            print_sending_status(&client.sending_status(scope, true).await?, output);
         }
         SendingCommand::Resume(args) => {
             let scope = args.scope.get();
             client.resume_sending(scope, args.actor.name()).await?;
             let status = client.sending_status(scope, true).await?;
-            print(&status, output);
+            print_sending_status(&status, output);
             if status.pauses.iter().any(|pause| pause.workspace == CLUSTER_SCOPE) {
                 return Err(CliError::failure(
                     "the whole cluster is still paused; run `sojourn sending resume --cluster`",
                 ));
             }
         }
-        SendingCommand::Discard(args) => discard(&client, &args, output).await?,
+        SendingCommand::Discard(args) => discard_waiting_messages(&client, &args, output).await?,
     }
     Ok(Exit::Done)
 }
@@ -132,7 +132,11 @@ pub(crate) async fn pause(
     Err(CliError::new(Exit::Unknown, text))
 }
 
-async fn discard(client: &Client, args: &DiscardArgs, output: &mut Output) -> Result<(), CliError> {
+async fn discard_waiting_messages(
+    client: &Client,
+    args: &DiscardArgs,
+    output: &mut Output,
+) -> Result<(), CliError> {
     let scope = &args.change.scope;
     let journey = args.journey.as_deref();
     let mut before = client.sending_status(scope.get(), !args.yes).await?;
@@ -162,14 +166,14 @@ async fn discard(client: &Client, args: &DiscardArgs, output: &mut Output) -> Re
     }
 
     let after = client.sending_status(scope.get(), true).await?;
-    print_remaining(&after, output);
+    print_status_after_discard(&after, output);
     Ok(())
 }
 
 /// Prints the status after a discard. A partial count is only a warning, because the discard may
 /// have been complete and only the count timed out.
-fn print_remaining(after: &SendingStatus, output: &mut Output) {
-    print(after, output);
+fn print_status_after_discard(after: &SendingStatus, output: &mut Output) {
+    print_sending_status(after, output);
     if after.partial {
         output.talk(format_args!(
             "warning: some customers could not be checked, so their messages may still be waiting"
@@ -188,7 +192,7 @@ pub(crate) fn waiting_text(status: &SendingStatus) -> String {
     format!("{bound}{} waiting message{plural}", show::count(waiting_count(status)))
 }
 
-fn print(status: &SendingStatus, output: &mut Output) {
+fn print_sending_status(status: &SendingStatus, output: &mut Output) {
     if output.json() {
         return output.value(&to_json(status));
     }
@@ -196,7 +200,7 @@ fn print(status: &SendingStatus, output: &mut Output) {
         output.data("sending is not paused");
     }
     for pause in &status.pauses {
-        output.data(describe(pause));
+        output.data(describe_pause(pause));
     }
     output.data(format_args!(
         "{}, {} in flight",
@@ -218,7 +222,7 @@ fn print(status: &SendingStatus, output: &mut Output) {
     output.warn_missing_shards(&status.unconfirmed_shards);
 }
 
-fn describe(pause: &SendingPause) -> String {
+fn describe_pause(pause: &SendingPause) -> String {
     let place = match pause.workspace.as_str() {
         CLUSTER_SCOPE => "the whole cluster".to_owned(),
         workspace => format!("workspace {workspace}"),
@@ -249,7 +253,7 @@ fn to_json(status: &SendingStatus) -> Value {
             json!({ "actor": d.actor, "journey": d.journey, "finished": d.finished, "discarded": d.discarded })
         });
         json!({
-            "workspace": pause.workspace, "since": json::time(Some(pause.since)), "actor": pause.actor,
+            "workspace": pause.workspace, "since": json::time_to_json(Some(pause.since)), "actor": pause.actor,
             "reason": pause.reason, "discard": discard, "holds_timers": pause.holds_timers,
         })
     });
@@ -271,7 +275,7 @@ mod tests {
         for partial in [false, true] {
             let (mut output, captured) = Output::captured();
             let status = SendingStatus { partial, ..SendingStatus::default() };
-            print_remaining(&status, &mut output);
+            print_status_after_discard(&status, &mut output);
             assert_eq!(captured.talk().contains("may still be waiting"), partial);
         }
     }

@@ -57,7 +57,7 @@ pub(super) fn decimal(number: f64, digits: usize) -> String {
 }
 
 /// Formats a duration in its two largest units: `8 d 7 h`, `4 min 12 s`, `0.582 s`.
-pub(super) fn span(seconds: f64) -> String {
+pub(super) fn duration_from_seconds(seconds: f64) -> String {
     if !seconds.is_finite() {
         return "-".to_owned();
     }
@@ -82,14 +82,14 @@ pub(super) fn span(seconds: f64) -> String {
 }
 
 /// A duration as a flag takes it, in its largest whole unit: `500ms`, `90s`, `1h`.
-pub(super) fn milliseconds(ms: u32) -> String {
+pub(super) fn duration_as_flag(ms: u32) -> String {
     let units = [("h", 3_600_000), ("m", 60_000), ("s", 1_000)];
     let whole = units.into_iter().find(|(_, size)| ms.is_multiple_of(*size));
     let (unit, size) = whole.unwrap_or(("ms", 1));
     format!("{}{unit}", ms / size)
 }
 
-pub(super) fn status(status: i32) -> &'static str {
+pub(super) fn status_name(status: i32) -> &'static str {
     use v1::Status as S;
     match v1::Status::try_from(status) {
         Ok(S::Active) => "active",
@@ -103,7 +103,7 @@ pub(super) fn status(status: i32) -> &'static str {
 }
 
 /// The state of the circuit breaker of an endpoint.
-pub(super) fn breaker(state: &v1::EndpointState) -> &'static str {
+pub(super) fn breaker_state_name(state: &v1::EndpointState) -> &'static str {
     use v1::Breaker as B;
     match v1::Breaker::try_from(state.breaker) {
         Ok(B::Closed) => "closed",
@@ -130,11 +130,11 @@ pub(super) fn identifier(identifier: Option<&v1::Identifier>) -> String {
 
 /// Formats a value as JSON, with bytes, times and durations as text.
 pub(super) fn value(value: Option<&v1::Value>) -> String {
-    crate::value::value(value).to_string()
+    crate::value::value_to_json(value).to_string()
 }
 
 /// The flags of an execution: `overdue stalled incident`.
-pub(super) fn flags(execution: &v1::Execution) -> String {
+pub(super) fn execution_flags(execution: &v1::Execution) -> String {
     let mut flags = Vec::new();
     if execution.overdue {
         flags.push("overdue");
@@ -155,12 +155,12 @@ pub(super) fn flags(execution: &v1::Execution) -> String {
     flags.join(" ")
 }
 
-pub(super) fn fate(fate: Option<v1::Fate>) -> String {
+pub(super) fn describe_fate(fate: Option<v1::Fate>) -> String {
     Fate::of_wire(fate).map_or_else(|| "other".to_owned(), |f| f.to_string())
 }
 
 /// A decision's cause: `signal bank.A_SUBMITTED bpic12-0`.
-pub(super) fn cause(cause: Option<&v1::timeline_entry::Cause>) -> String {
+pub(super) fn describe_cause(cause: Option<&v1::timeline_entry::Cause>) -> String {
     use v1::timeline_entry::cause::Cause as C;
     match cause.and_then(|c| c.cause.as_ref()) {
         Some(C::Signal(signal)) => {
@@ -177,7 +177,7 @@ pub(super) fn cause(cause: Option<&v1::timeline_entry::Cause>) -> String {
 }
 
 /// Describes an event in one line.
-pub(super) fn event(event: &v1::Event) -> String {
+pub(super) fn describe_event(event: &v1::Event) -> String {
     use v1::event::What as W;
     let by = |by: Option<&v1::By>| match by {
         Some(by) if by.reason.is_empty() => format!(" by {}", by.actor),
@@ -303,7 +303,7 @@ pub(super) fn event(event: &v1::Event) -> String {
         Some(W::TimerWaits(e)) => format!("timer waits: {}", e.place),
         Some(W::Ended(e)) => {
             let outcome = e.outcome.as_ref().map(|o| format!(" as {o}")).unwrap_or_default();
-            format!("ended {}{outcome}{}", status(e.status), by(e.by.as_ref()))
+            format!("ended {}{outcome}{}", status_name(e.status), by(e.by.as_ref()))
         }
         Some(W::Refused(e)) => format!("refused: {}", e.reason),
         None => "an event that this client does not know".to_owned(),
@@ -345,7 +345,7 @@ mod tests {
             (100_000_000.0, "1,157 d 10 h"),
             (f64::NAN, "-"),
         ] {
-            assert_eq!(span(seconds), text, "{seconds}");
+            assert_eq!(duration_from_seconds(seconds), text, "{seconds}");
         }
     }
 

@@ -66,8 +66,8 @@ pub(super) async fn run(
     match command {
         SignalCommand::Send(args) => send(*args, global, output).await,
         SignalCommand::Import(args) => import::run(&args, global, output).await,
-        SignalCommand::Types(args) => types::types(args, global, output).await,
-        SignalCommand::Tail(args) => types::tail(args, global, output).await,
+        SignalCommand::Types(args) => types::list_signal_types(args, global, output).await,
+        SignalCommand::Tail(args) => types::tail_signals(args, global, output).await,
         SignalCommand::Unmatched(args) => unmatched::run(args, global, output).await,
         SignalCommand::Title(command) => title::run(command, global, output).await,
     }

@@ -5,7 +5,7 @@ mod customers;
 mod types;
 
 use super::exit::{CliError, Exit};
-use super::incidents::Incidents;
+use super::incidents::IncidentCounts;
 use super::mapping::{ConsentArgs, MappingArgs};
 use super::report::Report;
 use super::{GlobalOpts, Output, journey, show};
@@ -55,7 +55,7 @@ pub struct SimulateArgs {
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     identity: Vec<String>,
     #[command(flatten)]
-    identity_flags: super::identity::FlagArgs,
+    identity_flags: super::identity::IdentifierRuleArgs,
 }
 
 pub(super) fn run(
@@ -65,9 +65,9 @@ pub(super) fn run(
 ) -> Result<Exit, CliError> {
     let mapping = args.mapping.settings()?;
     let compiled = compile_journeys(args, &global.workspace, output)?;
-    let audiences = journey::audiences::read_all(&args.audience, output)?;
+    let audiences = journey::audiences::read_audience_files(&args.audience, output)?;
     let tally: RefCell<Tally<Durations>> = RefCell::default();
-    let incidents: RefCell<Incidents> = RefCell::default();
+    let incidents: RefCell<IncidentCounts> = RefCell::default();
     let mut simulation = Simulation::new(compiled.iter().cloned(), &global.workspace);
     for audience in &audiences {
         simulation
@@ -86,7 +86,7 @@ pub(super) fn run(
     let (mut rows, latest) =
         read_rows(args, &mapping, together, identity.clone().map(People::new), output)?;
     let zone = mapping.mapping.zone.clone().unwrap_or(TimeZone::UTC);
-    let until = args.until.map(|until| until.micros(&zone));
+    let until = args.until.map(|until| until.resolve_micros(&zone));
     if until.is_some() && until < latest {
         return Err(CliError::usage("--until is before the time of the last signal"));
     }
@@ -144,7 +144,7 @@ pub(super) fn run(
             value["audiences"][&audience.name]["members"] = members_of(&audience.name).into();
         }
         value["incidents"] = incidents.json();
-        value["clock"] = super::json::time(clock.map(|c| c.0));
+        value["clock"] = super::json::time_to_json(clock.map(|c| c.0));
         output.value(&value);
     } else {
         for report in &reports {
@@ -176,7 +176,7 @@ fn compile_journeys(
     let mut compiled = Vec::new();
     let mut invalid = Vec::new();
     for path in &args.journeys {
-        match journey::compile(path, output)? {
+        match journey::compile_and_print_problems(path, output)? {
             Some(mut journey) => {
                 // Set the workspace, so that splits assign customers to the same groups as on a
                 // server.
@@ -226,7 +226,7 @@ fn read_rows(
     let mut without = 0;
 
     let mut mapping = mapping.clone();
-    let consent = args.consent.read(&mut mapping, &args.input)?;
+    let consent = args.consent.check_consent_columns(&mut mapping, &args.input)?;
     mapping.survey(&args.input);
     for (file, path) in (0..).zip(&args.input) {
         let to_error =

@@ -84,13 +84,13 @@ pub(super) async fn run(
     let (changed, done) = match command {
         StreamCommand::List => {
             let streams = client.event_streams().await.map_err(CliError::from_query)?;
-            list(&streams, output);
+            print_streams(&streams, output);
             return Ok(Exit::Done);
         }
         StreamCommand::Show { name } => {
             let streams = client.event_streams().await.map_err(CliError::from_query)?;
             let found = streams.iter().find(|info| settings(info).name == name);
-            describe(found.ok_or_else(|| stream_not_found(&name))?, output);
+            print_stream(found.ok_or_else(|| stream_not_found(&name))?, output);
             return Ok(Exit::Done);
         }
         StreamCommand::Delete(NameArgs { name, actor }) => {
@@ -121,7 +121,7 @@ pub(super) async fn run(
             (changed, "resumed")
         }
         StreamCommand::Rewind(RewindArgs { to, stream, .. }) => {
-            let to = to.map(|time| time.micros(&TimeZone::UTC));
+            let to = to.map(|time| time.resolve_micros(&TimeZone::UTC));
             let changed = client.rewind_event_stream(&stream.name, to, stream.actor.name());
             (changed.await?, "rewound")
         }
@@ -160,13 +160,13 @@ fn state_name(info: &EventStreamInfo) -> &'static str {
 fn lag_text(info: &EventStreamInfo) -> String {
     match info.lag_ms {
         0 => "none".to_owned(),
-        ms => show::span(ms as f64 / 1e3),
+        ms => show::duration_from_seconds(ms as f64 / 1e3),
     }
 }
 
 /// Describes the stream's last error, and the last period in which events may have expired
 /// undelivered.
-fn problems(info: &EventStreamInfo) -> [Option<String>; 2] {
+fn describe_delivery_problems(info: &EventStreamInfo) -> [Option<String>; 2] {
     let time = |at| show::time(Some(at));
     let error = info.last_error.as_ref();
     [
@@ -179,7 +179,7 @@ fn problems(info: &EventStreamInfo) -> [Option<String>; 2] {
     ]
 }
 
-fn list(streams: &[EventStreamInfo], output: &mut Output) {
+fn print_streams(streams: &[EventStreamInfo], output: &mut Output) {
     if output.json() {
         return output.value(&streams.iter().map(to_json).collect());
     }
@@ -197,7 +197,7 @@ fn list(streams: &[EventStreamInfo], output: &mut Output) {
     ]);
     for info in streams {
         let stream = settings(info);
-        let [error, gap] = problems(info);
+        let [error, gap] = describe_delivery_problems(info);
         let error = error.filter(|_| info.state() == EventStreamState::Failing);
         table.row([
             stream.name,
@@ -211,13 +211,13 @@ fn list(streams: &[EventStreamInfo], output: &mut Output) {
     output.data(table);
 }
 
-fn describe(info: &EventStreamInfo, output: &mut Output) {
+fn print_stream(info: &EventStreamInfo, output: &mut Output) {
     if output.json() {
         return output.value(&to_json(info));
     }
 
     let stream = settings(info);
-    let [error, gap] = problems(info);
+    let [error, gap] = describe_delivery_problems(info);
     let or_all = |names: &[String]| match names {
         [] => "all".to_owned(),
         names => names.join(", "),
@@ -259,7 +259,7 @@ fn describe(info: &EventStreamInfo, output: &mut Output) {
 
 fn to_json(info: &EventStreamInfo) -> Value {
     let stream = settings(info);
-    let time = |at| json::time(Some(at));
+    let time = |at| json::time_to_json(Some(at));
     json!({
         "name": stream.name,
         "endpoint": stream.endpoint,
@@ -272,7 +272,7 @@ fn to_json(info: &EventStreamInfo) -> Value {
         "actor": info.actor,
         "lag_ms": info.lag_ms,
         "delivered": info.delivered,
-        "delivered_at": json::time(info.delivered_at),
+        "delivered_at": json::time_to_json(info.delivered_at),
         "erased": info.erased,
         "last_error": info.last_error.as_ref().map(|error| json!({ "message": error.message, "at": time(error.at) })),
         "last_gap": info.last_gap.map(|gap| json!({ "since": time(gap.since), "until": time(gap.until) })),

@@ -38,7 +38,7 @@ pub enum SuppressionCommand {
 }
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
-enum Reason {
+enum SuppressionReasonArg {
     /// The recipient opted out; required messages are still sent
     Unsubscribed,
     /// The address does not exist
@@ -50,13 +50,13 @@ enum Reason {
     Manual,
 }
 
-impl From<Reason> for SuppressionReason {
-    fn from(reason: Reason) -> Self {
+impl From<SuppressionReasonArg> for SuppressionReason {
+    fn from(reason: SuppressionReasonArg) -> Self {
         match reason {
-            Reason::Unsubscribed => SuppressionReason::Unsubscribed,
-            Reason::HardBounce => SuppressionReason::HardBounce,
-            Reason::Complaint => SuppressionReason::Complaint,
-            Reason::Manual => SuppressionReason::Manual,
+            SuppressionReasonArg::Unsubscribed => SuppressionReason::Unsubscribed,
+            SuppressionReasonArg::HardBounce => SuppressionReason::HardBounce,
+            SuppressionReasonArg::Complaint => SuppressionReason::Complaint,
+            SuppressionReasonArg::Manual => SuppressionReason::Manual,
         }
     }
 }
@@ -69,7 +69,7 @@ pub struct ListArgs {
     search: String,
     /// Show only entries with this reason
     #[arg(long)]
-    reason: Option<Reason>,
+    reason: Option<SuppressionReasonArg>,
     /// Show only opt-outs from this topic
     #[arg(long)]
     topic: Option<String>,
@@ -90,7 +90,7 @@ pub struct AddArgs {
         default_value = "manual",
         default_value_if("topic", clap::builder::ArgPredicate::IsPresent, "unsubscribed")
     )]
-    reason: Reason,
+    reason: SuppressionReasonArg,
     /// Unsubscribe them from this topic only
     #[arg(long, value_parser = clap::builder::NonEmptyStringValueParser::new())]
     topic: Option<String>,
@@ -111,7 +111,7 @@ pub struct RemoveArgs {
     topic: Option<String>,
     /// Remove only the entry with this reason
     #[arg(long)]
-    reason: Option<Reason>,
+    reason: Option<SuppressionReasonArg>,
     #[command(flatten)]
     actor: ActorArgs,
 }
@@ -131,7 +131,7 @@ pub struct ImportArgs {
     consent: ConsentArgs,
     /// Reason to use for rows that have none
     #[arg(long, default_value = "unsubscribed")]
-    reason: Reason,
+    reason: SuppressionReasonArg,
     #[command(flatten)]
     actor: ActorArgs,
 }
@@ -153,7 +153,7 @@ pub(super) async fn run(
                 ..Suppression::default()
             });
             let rows: Vec<_> = (1..).zip(entries).collect();
-            let mut totals = Totals::new(output);
+            let mut totals = AddedEntryTotals::new(output);
             for batch in rows.chunks(MAX_ENTRIES_PER_REQUEST) {
                 totals.add(&client, batch.to_vec(), Vec::new(), args.actor.name()).await?;
             }
@@ -207,7 +207,7 @@ async fn import(client: &Client, args: ImportArgs, output: &mut Output) -> Resul
         file.set_topics(topics.into_iter().map(|choice| choice.topic));
     }
 
-    let mut totals = Totals::new(output);
+    let mut totals = AddedEntryTotals::new(output);
     while let Some(batch) = file.next_batch(MAX_ENTRIES_PER_REQUEST).map_err(unreadable)? {
         let added = totals.add(client, batch.entries, batch.rejected, args.actor.name()).await;
         added.map_err(|mut error| {
@@ -228,7 +228,7 @@ async fn import(client: &Client, args: ImportArgs, output: &mut Output) -> Resul
 }
 
 /// The results of adding entries, each of which has the number of its line or argument.
-struct Totals {
+struct AddedEntryTotals {
     added: u64,
     existing: u64,
     rejected_count: usize,
@@ -236,11 +236,11 @@ struct Totals {
     max_rejected_rows: usize,
 }
 
-impl Totals {
-    fn new(output: &Output) -> Totals {
+impl AddedEntryTotals {
+    fn new(output: &Output) -> AddedEntryTotals {
         let most_kept =
             if output.json() { MAX_REJECTED_ROWS_IN_JSON } else { MAX_REJECTED_ROWS_IN_TEXT };
-        Totals {
+        AddedEntryTotals {
             added: 0,
             existing: 0,
             rejected_count: 0,
@@ -271,7 +271,7 @@ impl Totals {
 
     /// Prints the results. The exit code is 1 if any entry was rejected.
     fn report(self, unit: &str, output: &mut Output) -> Exit {
-        let Totals { added, existing, rejected_count, rejected, .. } = self;
+        let AddedEntryTotals { added, existing, rejected_count, rejected, .. } = self;
         if output.json() {
             if rejected_count > rejected.len() {
                 output.talk(format_args!(
@@ -306,7 +306,7 @@ async fn list(client: &Client, args: ListArgs, output: &mut Output) -> Result<Ex
 
     if output.json() {
         for entry in &page.suppressions {
-            output.line(&json::suppression(entry));
+            output.line(&json::suppression_to_json(entry));
         }
     } else if page.suppressions.is_empty() {
         output.talk("no suppressed addresses found");
@@ -358,9 +358,9 @@ async fn export(client: &Client, output: &mut Output) -> Result<Exit, CliError> 
         }
         lines.extend(page.suppressions.iter().map(|entry| {
             if output.json() {
-                json::suppression(entry).to_string()
+                json::suppression_to_json(entry).to_string()
             } else {
-                let at = json::time(Some(entry.at));
+                let at = json::time_to_json(Some(entry.at));
                 let cells = [
                     &entry.address,
                     show::suppression_reason(entry),

@@ -85,7 +85,7 @@ pub struct CompleteArgs {
 }
 
 /// The caller's email address, if the caller is a person.
-async fn logged_in_as(client: &Client) -> Result<Option<String>, CliError> {
+async fn caller_email(client: &Client) -> Result<Option<String>, CliError> {
     match client.who_am_i().await {
         Ok(caller) => Ok((caller.kind() == CallerKind::Person).then_some(caller.name)),
         // The server predates access control.
@@ -106,7 +106,7 @@ pub(super) async fn run(
                 .tasks(&args.queue, &args.of, args.top)
                 .await
                 .map_err(CliError::from_query)?;
-            list(&found.tasks, output);
+            print_tasks(&found.tasks, output);
             if found.more {
                 output.talk("there are more: raise --top to see them");
             }
@@ -123,7 +123,7 @@ pub(super) async fn run(
             let command = args.task.command();
             let to = match args.to {
                 Some(to) => to,
-                None => logged_in_as(&client).await?.unwrap_or_else(|| command.actor.clone()),
+                None => caller_email(&client).await?.unwrap_or_else(|| command.actor.clone()),
             };
             client.claim_task(&args.task.id, &to, &command).await?;
             format!("the task is assigned to {to}")
@@ -169,7 +169,7 @@ fn show_preview(preview: &PreviewTaskResponse, output: &mut Output) {
         output.value(&serde_json::json!({
             "stage": stage,
             "moves": preview.moves,
-            "status": show::status(preview.status),
+            "status": show::status_name(preview.status),
             "outcome": outcome,
             "outdated": preview.outdated,
         }));
@@ -186,7 +186,7 @@ fn show_preview(preview: &PreviewTaskResponse, output: &mut Output) {
     });
 }
 
-fn list(tasks: &[Task], output: &mut Output) {
+fn print_tasks(tasks: &[Task], output: &mut Output) {
     if output.json() {
         output.value(&tasks.iter().map(to_json).collect());
         return;
@@ -235,8 +235,8 @@ fn to_json(task: &Task) -> Value {
         "customer": show::identifier(task.customer.as_ref()),
         "journey": task.journey,
         "execution": task.execution,
-        "opened": json::time(Some(task.opened)),
-        "due": json::time(task.due),
+        "opened": json::time_to_json(Some(task.opened)),
+        "due": json::time_to_json(task.due),
         "claimed_by": task.claimed_by,
         "outcomes": task.outcomes,
         "stale_reason": task.stale_reason,

@@ -98,7 +98,7 @@ pub struct RenderArgs {
 impl RenderArgs {
     fn request(self) -> Result<PreviewTemplateRequest, CliError> {
         let json = |value: Option<Value>| value.map(|v| v.to_string()).unwrap_or_default();
-        let text = self.file.as_deref().map(read).transpose()?;
+        let text = self.file.as_deref().map(read_template_file).transpose()?;
         Ok(PreviewTemplateRequest {
             workspace: String::new(),
             name: self.name.unwrap_or_default(),
@@ -152,7 +152,7 @@ pub(super) async fn run(
     let missing = |name: &str| CliError::failure(format!("there is no template {name:?}"));
     match command {
         TemplateCommand::Put(args) => {
-            let text = read(&args.file)?;
+            let text = read_template_file(&args.file)?;
             let client = global.client().await?;
             let saved = client.put_template(&args.name, &text, None, args.actor.name()).await?;
             let template = saved.template.unwrap_or_default();
@@ -162,7 +162,7 @@ pub(super) async fn run(
                 let kind = if template.is_layout { "layout" } else { "template" };
                 output.talk(format_args!("{kind} {} is saved", template.name));
             }
-            email::warn(&saved.warnings, output);
+            email::print_warnings(&saved.warnings, output);
         }
 
         TemplateCommand::List => list_templates(global, output).await?,
@@ -201,7 +201,7 @@ pub(super) async fn run(
                 }));
             } else {
                 output.talk(format_args!("sent to {}: {}", args.to, sent.reply));
-                email::warn(&sent.warnings, output);
+                email::print_warnings(&sent.warnings, output);
             }
         }
 
@@ -236,7 +236,7 @@ async fn list_templates(global: &GlobalOpts, output: &mut Output) -> Result<(), 
     let mut table = Table::new(&columns.map(|title| (title, Align::Left)));
     for template in templates {
         if let Some(warning) = template.warnings.first().filter(|_| template.outdated) {
-            email::warn(&[format!("{}: {warning}", template.name)], output);
+            email::print_warnings(&[format!("{}: {warning}", template.name)], output);
         }
         let used_by = journeys_using(&template).join(", ");
         table.row([
@@ -270,7 +270,7 @@ async fn preview(
         }));
     } else if let Some(rendered) = &preview.email {
         email::print(rendered, args.html, output);
-        email::warn(&preview.warnings, output);
+        email::print_warnings(&preview.warnings, output);
     }
     match preview.error.as_str() {
         "" => Ok(Exit::Done),
@@ -278,7 +278,7 @@ async fn preview(
     }
 }
 
-fn read(file: &Path) -> Result<String, CliError> {
+fn read_template_file(file: &Path) -> Result<String, CliError> {
     sojourn_formats::read_text(file)
         .map_err(|e| CliError::failure(format!("{}: {e}", file.display())))
 }
@@ -300,6 +300,6 @@ fn to_json(template: &Template) -> Value {
         "used_by": journeys_using(template),
         "revision": template.revision,
         "actor": template.actor,
-        "saved_at": json::time(Some(template.saved_at)),
+        "saved_at": json::time_to_json(Some(template.saved_at)),
     })
 }

@@ -70,7 +70,7 @@ pub(super) async fn run(
             }
             shown += 1;
             if output.json() {
-                output.line(&json::unmatched(&s));
+                output.line(&json::unmatched_signal_to_json(&s));
                 continue;
             }
             table.row([
@@ -90,7 +90,7 @@ pub(super) async fn run(
 
     if output.json() {
         for sample in &no_match {
-            output.line(&json::no_match(sample));
+            output.line(&json::no_match_to_json(sample));
         }
     } else if table.is_empty() {
         output.talk("no unmatched signals");

@@ -159,11 +159,11 @@ pub(super) async fn run(
 
         UserCommand::List(place) => {
             let people = global.client().await?.people(place.name(global)).await;
-            list(&people.map_err(CliError::from_query)?, output);
+            print_people(&people.map_err(CliError::from_query)?, output);
         }
         UserCommand::Show(PersonArgs { person, place }) => {
             let found = global.client().await?.person(place.name(global), &person).await;
-            describe(&found.map_err(CliError::from_query)?, output);
+            print_person(&found.map_err(CliError::from_query)?, output);
         }
     }
     Ok(Exit::Done)
@@ -229,7 +229,7 @@ fn login_method(person: &Person) -> String {
     }
 }
 
-fn list(people: &[Person], output: &mut Output) {
+fn print_people(people: &[Person], output: &mut Output) {
     if output.json() {
         return output.value(&people.iter().map(to_json).collect());
     }
@@ -251,7 +251,7 @@ fn list(people: &[Person], output: &mut Output) {
     output.data(table);
 }
 
-fn describe(person: &Person, output: &mut Output) {
+fn print_person(person: &Person, output: &mut Output) {
     if output.json() {
         return output.value(&to_json(person));
     }
@@ -298,8 +298,8 @@ pub(super) fn to_json(person: &Person) -> Value {
         "status": person.status,
         "one_time_codes": person.one_time_codes,
         "provider": (!person.provider.is_empty()).then_some(&person.provider),
-        "created_at": json::time(Some(person.created_at)),
-        "last_login_at": json::time(person.last_login_at),
-        "link_expires_at": json::time(person.link_expires_at),
+        "created_at": json::time_to_json(Some(person.created_at)),
+        "last_login_at": json::time_to_json(person.last_login_at),
+        "link_expires_at": json::time_to_json(person.link_expires_at),
     })
 }

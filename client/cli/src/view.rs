@@ -115,6 +115,6 @@ fn to_json(view: &View) -> Value {
         "address": view.address,
         "revision": view.revision,
         "actor": view.actor,
-        "saved_at": json::time(Some(view.saved_at)),
+        "saved_at": json::time_to_json(Some(view.saved_at)),
     })
 }

@@ -14,7 +14,7 @@ use tokio::process::Command;
 /// The maximum number of characters of a failed program's stderr to report.
 const MAX_STDERR_CHARS: usize = 500;
 /// The variable from which OpenTelemetry reads the trace context.
-const TRACEPARENT: &str = "TRACEPARENT";
+const TRACEPARENT_ENV_VAR: &str = "TRACEPARENT";
 
 /// `sojourn worker NAME… -- PROGRAM`.
 #[derive(Debug, clap::Args)]
@@ -67,8 +67,8 @@ async fn run_program(program: Arc<[String]>, call: Call) -> Result<Value, String
         .env("SOJOURN_JOURNEY", &call.journey)
         .env("SOJOURN_EXECUTION", &call.execution)
         // Don't let the program inherit the worker's trace context and mistake it for the call's.
-        .env_remove(TRACEPARENT)
-        .envs((!call.traceparent.is_empty()).then_some((TRACEPARENT, &call.traceparent)))
+        .env_remove(TRACEPARENT_ENV_VAR)
+        .envs((!call.traceparent.is_empty()).then_some((TRACEPARENT_ENV_VAR, &call.traceparent)))
         .env("SOJOURN_CUSTOMER", format!("{}={}", customer.name, customer.value))
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())

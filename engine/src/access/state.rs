@@ -57,7 +57,7 @@ pub enum TokenRejection {
 }
 
 /// When a credential expires: at its fixed expiry or after its idle timeout, whichever comes first.
-pub fn expiry(credential: &Credential) -> Option<i64> {
+pub fn credential_expires_at(credential: &Credential) -> Option<i64> {
     let used = credential.last_used_at.unwrap_or(credential.created_at);
     let idle = credential.idle_timeout.map(|idle| used.saturating_add(idle));
     credential.expires_at.into_iter().chain(idle).min()
@@ -124,7 +124,7 @@ impl AccessState {
     ///
     /// # Errors
     /// The token is malformed, unknown or expired.
-    pub fn verify(&self, secret: &str, now: i64) -> Result<&Arc<Credential>, TokenRejection> {
+    pub fn verify_token(&self, secret: &str, now: i64) -> Result<&Arc<Credential>, TokenRejection> {
         let id = token::parse(secret)?;
         let hash = token::hash(secret);
         let found =
@@ -151,7 +151,7 @@ impl AccessState {
 
     /// The permissions of a profile that can be granted in a workspace: a built-in profile, or a
     /// custom profile of that workspace or of `*`.
-    pub fn profile(&self, workspace: &str, name: &str) -> Option<Permissions> {
+    pub fn profile_permissions(&self, workspace: &str, name: &str) -> Option<Permissions> {
         let custom = |place: &str| Some(self.profiles.get(place)?.get(name)?.0);
         built_in_permissions(name).or_else(|| custom(workspace)).or_else(|| custom(ALL_WORKSPACES))
     }
@@ -161,7 +161,7 @@ impl AccessState {
         let permissions = if grant.profile == EXTERNAL {
             Permissions::from_names(&grant.permissions) & ADMIN
         } else {
-            let profile = self.profile(&grant.workspace, &grant.profile);
+            let profile = self.profile_permissions(&grant.workspace, &grant.profile);
             profile.unwrap_or_default()
         };
         permissions & Permissions::possible_in(&grant.workspace)
@@ -197,7 +197,7 @@ impl AccessState {
         self.principals().filter(move |principal| {
             let is_super = |g: &Grant| g.workspace == ALL_WORKSPACES && g.profile == SUPER_ADMIN;
             let is_usable = |token: &Arc<Credential>| {
-                expiry(token).is_none_or(|at| at > now)
+                credential_expires_at(token).is_none_or(|at| at > now)
                     && self.permissions(principal, Some(token), ALL_WORKSPACES) == Permissions::ALL
             };
             !principal.disabled
@@ -231,7 +231,7 @@ impl AccessState {
 
         for id in change.delete_principals {
             if let Some(at) = change.deleted_at {
-                self.keep_name(id, at);
+                self.record_former_principal(id, at);
             }
             self.remove_principal(id);
             self.credentials.retain(|_, found| found.principal != id);
@@ -271,7 +271,7 @@ impl AccessState {
         }
     }
 
-    fn keep_name(&mut self, id: u64, deleted_at: i64) {
+    fn record_former_principal(&mut self, id: u64, deleted_at: i64) {
         let Some(principal) = self.principals.get(&id) else {
             return;
         };
@@ -341,7 +341,7 @@ fn require_unexpired(
     now: i64,
 ) -> Result<&Arc<Credential>, TokenRejection> {
     let credential = credential.ok_or(TokenRejection::Unknown(id))?;
-    match expiry(credential) {
+    match credential_expires_at(credential) {
         Some(at) if at <= now => Err(TokenRejection::Expired(id, at)),
         _ => Ok(credential),
     }

@@ -111,7 +111,7 @@ pub fn hash(token: &str) -> [u8; 32] {
 ///
 /// # Errors
 /// As for [`parse`].
-pub fn credential(token: &str, principal: u64, now: i64) -> Result<Credential, TokenRejection> {
+pub fn new_credential(token: &str, principal: u64, now: i64) -> Result<Credential, TokenRejection> {
     Ok(Credential {
         id: parse(token)?.to_string(),
         sha256: hash(token).to_vec().into(),

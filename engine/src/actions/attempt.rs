@@ -73,7 +73,7 @@ impl Attempt {
 
     /// Waits until the shard allows the attempt to start. From then on, a handover of the shard
     /// waits for the result instead of cancelling the attempt.
-    pub(super) async fn start(&self) {
+    pub(super) async fn wait_to_start(&self) {
         if let Some(shard) = &self.shard {
             shard.start_attempt(&self.action_id()).await;
         }
@@ -125,7 +125,7 @@ impl Attempt {
     }
 
     /// Who reads the email that this attempt sends.
-    pub fn reader(&self) -> EmailReader {
+    pub fn email_reader(&self) -> EmailReader {
         self.with_definition(|action, customer| {
             EmailReader::infer(action, customer, &self.action.to)
         })
@@ -224,7 +224,7 @@ pub struct ActionContext {
     /// The messages in flight, for frequency caps.
     pub contacts: ContactLimiter,
     /// The templates and layouts that have been parsed.
-    pub parsed_templates: email::template::Cache,
+    pub parsed_templates: email::template::TemplateCache,
     /// Incremented whenever there are new calls for workers.
     pub offered: watch::Sender<u64>,
 }
@@ -287,11 +287,12 @@ impl ActionRunner for ActionContext {
         // `|_| true` assumes that audience memberships are up to date. The attempt checks that
         // itself and is deferred if they are not, and recording the deferral also updates the
         // customer's record.
-        gate::screen(self, view, workspace, who, owed, Some(resumed), &|_| true).send_status
+        gate::screen_pending_action(self, view, workspace, who, owed, Some(resumed), &|_| true)
+            .send_status
     }
 
     fn staff_refusal(&self, workspace: &str, to: &str) -> Option<String> {
-        self.endpoints.catalog_state().check_staff(workspace, to).err()
+        self.endpoints.catalog_state().check_staff_recipient(workspace, to).err()
     }
 
     fn turns(&self) -> Option<Arc<Semaphore>> {
@@ -330,7 +331,7 @@ async fn run(
         *detail = format!("{detail}{NEW_ADDRESS_PREFIX}{}", sent.action.to);
     }
     if !matches!(result, AttemptResult::Done { .. } | AttemptResult::Completed { .. }) {
-        gate::release(context, attempt);
+        gate::release_cap_reservation(context, attempt);
     }
     result
 }
@@ -365,7 +366,7 @@ async fn run_action(
 
 /// Schedules a retry after a failed attempt, or gives up. `rest` is the delay that the receiver
 /// asked for.
-pub(super) fn retry(
+pub(super) fn retry_or_give_up(
     attempt: &Attempt,
     error: String,
     backoff: &Backoff,
@@ -391,7 +392,7 @@ pub fn retry_after(
 
 /// Defers an action whose receiver reports that it is unavailable, without using up an attempt.
 /// `away` is the length of the outage so far.
-pub(super) fn defer(
+pub(super) fn defer_during_outage(
     attempt: &Attempt,
     error: String,
     backoff: &Backoff,

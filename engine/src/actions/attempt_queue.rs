@@ -35,7 +35,7 @@ pub fn queue_of(who: &CustomerKey, action: &Action, priority: Priority) -> Queue
 pub enum QueuePlacement {
     /// The attempt starts now.
     Begins,
-    /// The caller must pass the attempt to [`AttemptQueues::wait`].
+    /// The caller must pass the attempt to [`AttemptQueues::push_waiting`].
     Waits,
     /// The attempt does not fit, so only the customer's hash is queued.
     /// [`AttemptQueues::next_parked`] returns it once there is room.
@@ -73,7 +73,7 @@ impl AttemptQueue {
 impl AttemptQueues {
     /// Decides whether a due attempt starts, waits or is parked. `behind` adds a parked attempt to
     /// the endpoint's backlog count.
-    pub fn enter(
+    pub fn place_attempt(
         &mut self,
         key: &QueueKey,
         hash: u64,
@@ -96,7 +96,7 @@ impl AttemptQueues {
     }
 
     /// Queues an attempt. `behind` keeps it in the endpoint's backlog count while it waits.
-    pub fn wait(&mut self, key: &QueueKey, attempt: Attempt, behind: Option<BacklogGuard>) {
+    pub fn push_waiting(&mut self, key: &QueueKey, attempt: Attempt, behind: Option<BacklogGuard>) {
         let queue = self.queues.entry(key.clone()).or_default();
         queue.waiting.push_back((attempt, behind));
     }
@@ -180,9 +180,9 @@ mod tests {
 
     /// Submits an attempt, and returns its hash if it starts.
     fn submit_attempt(queues: &mut AttemptQueues, hash: u64) -> Option<u64> {
-        match queues.enter(&queue(), hash, || None) {
+        match queues.place_attempt(&queue(), hash, || None) {
             QueuePlacement::Begins => return Some(hash),
-            QueuePlacement::Waits => queues.wait(&queue(), attempt(hash), None),
+            QueuePlacement::Waits => queues.push_waiting(&queue(), attempt(hash), None),
             QueuePlacement::Parked => {}
         }
         None

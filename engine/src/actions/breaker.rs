@@ -103,7 +103,7 @@ impl Breaker {
     }
 
     /// Records the start of a permitted attempt, and returns whether it is the trial.
-    pub fn begin(&mut self) -> bool {
+    pub fn begin_attempt(&mut self) -> bool {
         let trial = matches!(self.state, BreakerState::Open { .. });
         if trial {
             self.state = BreakerState::HalfOpen;
@@ -247,7 +247,7 @@ mod tests {
         assert_eq!(breaker.state(), BreakerState::Open { until });
 
         assert_eq!(breaker.may_start(until), BreakerDecision::Now);
-        assert!(breaker.begin(), "the first is the trial");
+        assert!(breaker.begin_attempt(), "the first is the trial");
         assert_eq!(breaker.may_start(until), BreakerDecision::Wait, "and it is the only one");
         breaker.record_result(new_webhook(false), failing(), 3, PAUSE, until);
         assert_eq!(breaker.state(), BreakerState::HalfOpen, "only the trial decides");
@@ -255,10 +255,10 @@ mod tests {
         assert_eq!(breaker.may_start(until), BreakerDecision::At(until + PAUSE));
 
         let later = until + PAUSE;
-        assert!(breaker.begin());
+        assert!(breaker.begin_attempt());
         breaker.record_result(new_webhook(true), EndpointHealth::Done, 3, PAUSE, later);
         assert_eq!((breaker.may_start(later), breaker.failures()), (BreakerDecision::Now, 0));
-        assert!(!breaker.begin());
+        assert!(!breaker.begin_attempt());
     }
 
     #[test]
@@ -286,11 +286,11 @@ mod tests {
         assert_eq!(breaker.may_start(start), BreakerDecision::At(after(300)));
         breaker.record_result(new_webhook(false), asks_for_pause(400), 3, PAUSE, start);
         assert_eq!(breaker.may_start(start), BreakerDecision::At(after(400)));
-        assert!(breaker.begin());
+        assert!(breaker.begin_attempt());
         breaker.record_result(new_webhook(true), asks_for_pause(1), 3, PAUSE, after(400));
         assert_eq!(breaker.may_start(after(400)), BreakerDecision::At(after(401)));
         assert_eq!(breaker.outage_duration(after(401)), Duration::from_secs(401));
-        assert!(breaker.begin());
+        assert!(breaker.begin_attempt());
         breaker.record_result(new_webhook(true), EndpointHealth::Done, 3, PAUSE, after(401));
         assert_eq!(breaker.outage_duration(after(500)), Duration::ZERO);
     }
@@ -313,10 +313,10 @@ mod tests {
         let mut breaker = Breaker::default();
         breaker.record_result(new_webhook(false), failing(), 1, PAUSE, start);
         let then = start + PAUSE;
-        assert!(breaker.begin());
+        assert!(breaker.begin_attempt());
         breaker.record_result(new_webhook(true), EndpointHealth::Unsent, 1, PAUSE, then);
         assert_eq!(breaker.may_start(then), BreakerDecision::Now);
-        assert!(breaker.begin());
+        assert!(breaker.begin_attempt());
     }
 
     /// How many attempts the bucket allows within `span` under constant demand.

@@ -6,7 +6,7 @@
 
 use super::attempt::{ActionContext, Attempt};
 use crate::catalog::TextKind;
-use crate::catalog::broadcasts::{deadline, schedule};
+use crate::catalog::broadcasts::{schedule, send_deadline};
 pub use crate::catalog::consent::CONTACT_POLICY_NAME;
 use crate::convert::linking::unpack_merged;
 use crate::request::CustomerKey;
@@ -79,7 +79,7 @@ impl ContactLimiter {
     }
 
     /// The customer's earlier messages that can count towards a cap on this attempt's message.
-    pub(super) async fn history(
+    pub(super) async fn earlier_messages(
         &self,
         context: &ActionContext,
         attempt: &Attempt,
@@ -142,7 +142,7 @@ impl ContactLimiter {
         let Some(name) = channel(&attempt.action) else { return Ok(()) };
         let Some(shard) = &attempt.shard else { return Ok(()) };
 
-        let position = position(shard, attempt).unwrap_or_default();
+        let position = position_among_pending(shard, attempt).unwrap_or_default();
         let policy = match self.policy(context, &attempt.customer.workspace) {
             Some(policy) => policy,
             // Postponed messages keep their order even if the policy has been removed.
@@ -158,7 +158,7 @@ impl ContactLimiter {
         let deadline = broadcast_of_journey(&attempt.key.journey).and_then(|name| {
             let view = shard.view();
             let broadcast = view.workspace(&attempt.customer.workspace)?.broadcasts.get(name)?;
-            Some(deadline(broadcast, schedule(broadcast).due(customer?)))
+            Some(send_deadline(broadcast, schedule(broadcast).due(customer?)))
         });
 
         let mut reservations = self.reservations.lock();
@@ -232,7 +232,7 @@ fn counted_channels<'a>(
 }
 
 /// A message's position among the customer's pending messages.
-fn position(shard: &ShardContext, attempt: &Attempt) -> Option<QueuePosition> {
+fn position_among_pending(shard: &ShardContext, attempt: &Attempt) -> Option<QueuePosition> {
     let who = &attempt.customer;
     let key = &attempt.key;
     let found = shard.state.lock().customer(who.hash, &who.workspace, &who.key);
@@ -257,7 +257,7 @@ fn logged_sends(
 
 /// The most recent messages that a customer was sent, which count towards the caps of the customer
 /// they are merged into.
-pub(super) async fn sent_so_far(
+pub(super) async fn sent_messages_for_merge(
     shard: &Arc<ShardContext>,
     who: &CustomerKey,
 ) -> Result<Vec<stored::SentMessage>, String> {

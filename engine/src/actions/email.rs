@@ -21,7 +21,7 @@ pub use compose::message_id;
 pub use inbox::Inbox;
 pub use relay::{PASSWORD_SECRET, Password, Relay, RelayConfig, Relays, is_host_name};
 
-use super::attempt::{ActionContext, Attempt, retry};
+use super::attempt::{ActionContext, Attempt, retry_or_give_up};
 use super::backoff::Backoff;
 use super::gate::{self, RecipientKind, Refusal};
 use super::signal;
@@ -33,7 +33,7 @@ use crate::messages::{OTHER_RECIPIENT_CLASS, SENT_SIGNAL};
 use compose::EmailAction;
 use lettre::Message;
 use links::LinkBuilder;
-use reply::Fault;
+use reply::SmtpFault;
 use smtp::SendError;
 use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::customers::contact::reader::EmailReader;
@@ -48,7 +48,7 @@ use sojourn_proto::v1::{Email, InboxMessage, Suppression, SuppressionReason};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use template::{Library, Recipient, stored_name};
+use template::{Library, Recipient, normalise_template_name};
 
 /// How long a message waits for the key that signs its links.
 const SIGNING_KEY_RETRY_DELAY: Span = Span::from_seconds(1);
@@ -86,19 +86,19 @@ impl ActionContext {
 
 /// The bare address that an email is sent to, if it has a valid one.
 pub(super) fn recipient(action: &Action) -> Option<String> {
-    let mailbox = compose::mailbox("to", &action.to).ok()?;
+    let mailbox = compose::parse_mailbox("to", &action.to).ok()?;
     Some(mailbox.email.to_string())
 }
 
 /// The address in a `From` header, read as it is when the message is encoded.
 pub(super) fn sender_address(from: &str) -> Result<lettre::Address, String> {
-    compose::mailbox("from", from).map(|mailbox| mailbox.email)
+    compose::parse_mailbox("from", from).map(|mailbox| mailbox.email)
 }
 
 /// Whether an action is an email that names this saved template.
 pub(crate) fn uses_template(action: &Action, name: &str) -> bool {
     action.kind.goes_to(Destination::Relay)
-        && template_of(action).is_some_and(|own| stored_name(&own.to_text()) == name)
+        && template_of(action).is_some_and(|own| normalise_template_name(&own.to_text()) == name)
 }
 
 /// Whether an email that failed with this error bounced, as opposed to failing because of the relay
@@ -106,7 +106,7 @@ pub(crate) fn uses_template(action: &Action, name: &str) -> bool {
 pub(crate) fn is_bounce(action: &Action, error: &str) -> bool {
     recipient(action).is_none_or(|to| {
         let fault = smtp::recorded_fault(error, &to);
-        matches!(fault, Some(Fault::HardBounce | Fault::SoftBounce))
+        matches!(fault, Some(SmtpFault::HardBounce | SmtpFault::SoftBounce))
     })
 }
 
@@ -153,21 +153,25 @@ pub(super) async fn run(
             // Save the result first, because the leadership may end while the `email.sent` signal
             // is being committed.
             attempt.save_result(result(delivery.clone(), detail.clone()));
-            delivery.signalled = notify(context, attempt, SENT_SIGNAL, BTreeMap::new()).await;
+            delivery.signalled =
+                notify_journeys(context, attempt, SENT_SIGNAL, BTreeMap::new()).await;
             result(delivery, detail)
         }
         Ok(Err(not_sent)) => not_sent,
         Err(refusal) => {
             let error = relay.record_failure(turn, &refusal, attempt.counted_attempt);
             match refusal.fault {
-                Fault::HardBounce => {
-                    suppress(context, attempt, &refusal.text).await;
+                SmtpFault::HardBounce => {
+                    suppress_bounced_address(context, attempt, &refusal.text).await;
                     report_bounce(context, attempt, error, true).await
                 }
-                Fault::SoftBounce => report_bounce(context, attempt, error, false).await,
-                Fault::Message => AttemptResult::Failed { error },
-                Fault::RecipientBusy | Fault::Throttled | Fault::Relay | Fault::RelayDown => {
-                    retry(attempt, error, &relay.backoff(), Duration::ZERO)
+                SmtpFault::SoftBounce => report_bounce(context, attempt, error, false).await,
+                SmtpFault::Message => AttemptResult::Failed { error },
+                SmtpFault::RecipientBusy
+                | SmtpFault::Throttled
+                | SmtpFault::Relay
+                | SmtpFault::RelayDown => {
+                    retry_or_give_up(attempt, error, &relay.backoff(), Duration::ZERO)
                 }
             }
         }
@@ -198,12 +202,13 @@ async fn deliver(
 
     // Connect before the final consent check, because connecting can be slow and the check must be
     // fresh.
-    let connection = relay.connection().await?;
+    let connection = relay.reuse_or_connect().await?;
     match prepare.await {
         Ok(message) => {
-            let proceed = gate::confirm(context, attempt);
-            let reply =
-                relay.transfer(connection, &message.mime, attempt.counted_attempt, proceed).await?;
+            let proceed = gate::confirm_admission(context, attempt);
+            let reply = relay
+                .transfer_message(connection, &message.mime, attempt.counted_attempt, proceed)
+                .await?;
             Ok(reply.map(|reply| message.into_delivery(reply)))
         }
         Err(not_sent) => {
@@ -243,11 +248,11 @@ fn compose(
     });
     let to = known.as_ref().zip(journey.as_ref()).map(|(known, journey)| {
         Recipient::new(&known.customer, &known.execution, &journey.base, clock::wall())
-            .staff(audience == RecipientKind::Staff)
+            .with_staff_reader(audience == RecipientKind::Staff)
     });
 
     let hooks = context.endpoints.hooks();
-    let reader = attempt.reader();
+    let reader = attempt.email_reader();
     let links = match (relay.public_url(), hooks.key()) {
         _ if audience == RecipientKind::Staff => None,
         (None, _) => None,
@@ -263,7 +268,7 @@ fn compose(
             url,
             cluster_key,
             tracking: relay.is_tracking_enabled() && reader != EmailReader::Other,
-            link: links::link_of(attempt, reader, signal_data(attempt)),
+            link: links::link_for_attempt(attempt, reader, signal_data(attempt)),
         }),
     };
 
@@ -278,7 +283,7 @@ fn compose(
     });
 
     action
-        .message(relay, &templates, to, links.as_ref())
+        .build_message(relay, &templates, to, links.as_ref())
         .and_then(|(email, omitted, rendered)| {
             let senders = context.senders(&attempt.customer.workspace);
             senders.check(&email.from)?;
@@ -290,7 +295,7 @@ fn compose(
                     subject: email.subject.clone(),
                     ..rendered
                 },
-                mime: compose::encode(email.clone(), &id, &relay.from().email)?,
+                mime: compose::encode_mime(email.clone(), &id, &relay.from().email)?,
                 email,
                 id,
                 omitted,
@@ -299,7 +304,7 @@ fn compose(
         .map_err(|error| {
             // Someone has to fix the template or the data, so this fails within minutes rather than
             // days.
-            retry(attempt, error, &Backoff::new(8, 1_000, 600_000), Duration::ZERO)
+            retry_or_give_up(attempt, error, &Backoff::new(8, 1_000, 600_000), Duration::ZERO)
         })
 }
 
@@ -313,11 +318,11 @@ pub(super) fn dry_run<'a>(
 ) -> Result<(), Refusal> {
     let templates = context.templates(workspace);
     EmailAction::read(action)
-        .and_then(|email| email.message(relay, &templates, Some(to()), None))
+        .and_then(|email| email.build_message(relay, &templates, Some(to()), None))
         .and_then(|(email, ..)| context.senders(workspace).check(&email.from))
         .map_err(|error| {
             let email = EmailAction::read(action).ok();
-            match email.and_then(|email| email.first_missing(&templates, to())) {
+            match email.and_then(|email| email.first_missing_value(&templates, to())) {
                 Some(name) => Refusal::new("missing_value", format!("missing value: {name}")),
                 None => Refusal::unrenderable(&error),
             }
@@ -326,7 +331,7 @@ pub(super) fn dry_run<'a>(
 
 /// Puts an address that does not exist on the suppression list. If that fails, its next bounce
 /// tries again.
-async fn suppress(context: &ActionContext, attempt: &Attempt, reply: &str) {
+async fn suppress_bounced_address(context: &ActionContext, attempt: &Attempt, reply: &str) {
     let entry = Suppression {
         address: recipient(&attempt.action).unwrap_or_default(),
         reason: SuppressionReason::HardBounce.into(),
@@ -352,20 +357,20 @@ async fn report_bounce(
         ("error".to_owned(), Value::String(error.clone())),
         ("hard".to_owned(), Value::Bool(hard)),
     ]);
-    notify(context, attempt, "email.bounced", data).await;
+    notify_journeys(context, attempt, "email.bounced", data).await;
     AttemptResult::Failed { error }
 }
 
 /// Tells the customer's journeys what became of an email, unless none listens or the email went to
 /// staff. Returns whether the signal was delivered.
-async fn notify(
+async fn notify_journeys(
     context: &ActionContext,
     attempt: &Attempt,
     kind: &str,
     mut data: BTreeMap<String, Value>,
 ) -> bool {
     if !context.signals.is_wanted(&attempt.customer.workspace, kind)
-        || gate::audience(context, attempt) == Some(RecipientKind::Staff)
+        || gate::attempt_recipient_kind(context, attempt) == Some(RecipientKind::Staff)
     {
         return false;
     }

@@ -22,7 +22,7 @@ pub mod defaults {
     /// The maximum number of concurrent attempts.
     pub const DEFAULT_MAX_CONCURRENT_ATTEMPTS: u32 = 16;
     /// The number of consecutive failures that opens the breaker.
-    pub const BREAKER_FAILURES: u32 = 10;
+    pub const BREAKER_FAILURE_THRESHOLD: u32 = 10;
     /// How long the breaker stays open before a trial.
     pub const BREAKER_PAUSE_MS: u32 = 30_000;
 }
@@ -35,14 +35,14 @@ pub fn nonzero_or(value: u32, default: u32) -> u32 {
 /// The queue of one endpoint, on this node.
 #[derive(Default)]
 pub struct EndpointLimiter {
-    inner: Mutex<Inner>,
+    inner: Mutex<LimiterState>,
     /// The number of attempts still waiting in their shards' own queues, which have not joined this
     /// queue yet.
     queued_in_shards: AtomicU64,
 }
 
 #[derive(Default)]
-struct Inner {
+struct LimiterState {
     queue: PriorityLanes<(u64, Arc<Notify>)>,
     counter: u64,
     running: u32,
@@ -60,7 +60,7 @@ struct Inner {
     failed: u64,
 }
 
-impl Inner {
+impl LimiterState {
     fn wake_first(&self) {
         if let Some((_, woken)) = self.queue.front() {
             woken.notify_one();
@@ -225,7 +225,7 @@ impl QueueTicket {
             // Subscribe before reading, so that no change is missed.
             let changed = changed();
             let endpoint = read()?;
-            match self.begin(&endpoint) {
+            match self.try_acquire_permit(&endpoint) {
                 Ok(turn) => return Some(turn),
                 // This ticket is not at the front, so wait for the queue to advance.
                 Err(None) => self.woken.notified().await,
@@ -244,7 +244,10 @@ impl QueueTicket {
 
     /// Starts the turn if this ticket is at the front and the limits allow it. `Err(None)` means
     /// that it is not at the front.
-    fn begin(&self, endpoint: &v1::Endpoint) -> Result<AttemptPermit, Option<BreakerDecision>> {
+    fn try_acquire_permit(
+        &self,
+        endpoint: &v1::Endpoint,
+    ) -> Result<AttemptPermit, Option<BreakerDecision>> {
         let now = Instant::now();
         let mut inner = self.limiter.inner.lock();
         if inner.queue.front().is_none_or(|(n, _)| *n != self.number) {
@@ -261,7 +264,7 @@ impl QueueTicket {
         if endpoint.rate > 0.0 {
             inner.bucket.take(endpoint.rate, now);
         }
-        let trial = inner.breaker.begin();
+        let trial = inner.breaker.begin_attempt();
         inner.wake_first();
         Ok(AttemptPermit {
             limiter: self.limiter.clone(),
@@ -330,7 +333,7 @@ impl Drop for AttemptPermit {
         }
 
         let endpoint = &self.endpoint;
-        let limit = nonzero_or(endpoint.breaker_failures, defaults::BREAKER_FAILURES);
+        let limit = nonzero_or(endpoint.breaker_failures, defaults::BREAKER_FAILURE_THRESHOLD);
         let pause = nonzero_or(endpoint.breaker_pause_ms, defaults::BREAKER_PAUSE_MS);
         let pause = Duration::from_millis(pause.into());
         // Ignore the result if the endpoint has been saved again since.

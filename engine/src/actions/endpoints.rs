@@ -6,7 +6,7 @@ use super::outgoing;
 use super::restrictions::Destinations;
 use super::signature;
 use super::tokens::{TokenCache, Tokens};
-use crate::catalog::{Catalog, Hooks, TextKind, Texts, View};
+use crate::catalog::{Catalog, Hooks, SavedTexts, TextKind, View};
 use crate::clock;
 use crate::secrets::{SecretReader, is_special_file};
 use parking_lot::Mutex;
@@ -93,7 +93,7 @@ impl Endpoints {
         self.catalog.hooks()
     }
 
-    pub(super) fn texts(&self, kind: TextKind) -> Texts {
+    pub(super) fn texts(&self, kind: TextKind) -> SavedTexts {
         self.catalog.texts(kind)
     }
 
@@ -151,7 +151,7 @@ impl Endpoints {
         workspace: &str,
         url: &reqwest::Url,
     ) -> Result<Option<Destinations>, String> {
-        outgoing::check(url.as_str())?;
+        outgoing::check_literal_address(url.as_str())?;
         let state = self.catalog.state();
         let record = state.workspaces.get(workspace);
         record.map_or(Ok(None), |record| Destinations::check(record, url))
@@ -253,7 +253,7 @@ impl EndpointSender<'_> {
     /// # Errors
     /// A secret is configured but cannot be read.
     pub fn secret(&self) -> Result<Option<String>, String> {
-        let secrets = self.all.catalog.secrets(self.workspace);
+        let secrets = self.all.catalog.secret_reader(self.workspace);
         secrets.read(&self.endpoint.secret_env, &self.endpoint.secret_file)
     }
 
@@ -291,7 +291,7 @@ impl EndpointSender<'_> {
             .iter()
             .find(|c| c.name == name)
             .ok_or_else(|| format!("the endpoint has no credential `{name}`"))?;
-        self.all.catalog.secrets(self.workspace).credential(found)
+        self.all.catalog.secret_reader(self.workspace).credential(found)
     }
 
     pub(super) fn tokens(&self) -> Arc<tokio::sync::Mutex<TokenCache>> {
@@ -310,5 +310,5 @@ pub fn secret_problem(secrets: &SecretReader, endpoint: &v1::Endpoint) -> Option
         return None;
     }
     let secret = secrets.read(&endpoint.secret_env, &endpoint.secret_file);
-    signature::keys(&secret.ok()??).err()
+    signature::derive_signing_keys(&secret.ok()??).err()
 }

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 /// Whether an erased customer had this address.
 pub(super) fn has_address(context: &ActionContext, workspace: &str, address: &str) -> bool {
     let catalog = context.endpoints.catalog_state();
-    let listed = catalog.listed_form(workspace, address);
+    let listed = catalog.normalize_for_suppression(workspace, address);
     listed.is_ok_and(|listed| catalog.is_erased_address(workspace, &listed))
 }
 
@@ -30,8 +30,12 @@ pub(super) async fn opt_out(
     }
     let workspace = &*customer.workspace;
     let record = RecordId::from_key(workspace, &customer.key);
-    let lasting =
-        context.endpoints.catalog_state().lasting_entry(workspace, record, REASON_LEFT, at);
+    let lasting = context.endpoints.catalog_state().entry_outlasting_erasure(
+        workspace,
+        record,
+        REASON_LEFT,
+        at,
+    );
     let mut entries = Vec::from_iter(lasting);
     entries.extend(addresses.into_iter().map(|address| Suppression {
         address,
@@ -54,12 +58,12 @@ fn hashed_addresses(
     let workspace = &*customer.workspace;
     let mut hashed: BTreeSet<String> = late::addresses(signal)
         .into_iter()
-        .filter_map(|address| catalog.listed_form(workspace, &address).ok())
+        .filter_map(|address| catalog.normalize_for_suppression(workspace, &address).ok())
         .map(|a| hashed_address(workspace, &a))
         .collect();
     if hashed.is_empty() {
         let record = RecordId::from_key(workspace, &customer.key).to_string();
-        hashed.extend(catalog.erasures.addresses_of(&record));
+        hashed.extend(catalog.erasures.address_hashes_of(&record));
     }
     hashed
 }

@@ -16,12 +16,12 @@ use super::recipients;
 use crate::batch::recipients::Recipients;
 use crate::catalog::View;
 use crate::catalog::broadcasts::withdrawal_reason;
-use crate::catalog::consent::{ConsentQuery, Objection};
+use crate::catalog::consent::{ConsentObjection, ConsentQuery};
 use crate::catalog::topics::Subscriber;
 use crate::clock;
 use futures::future::BoxFuture;
 use sojourn_journey::customers::broadcast;
-use sojourn_journey::customers::contact::EMAIL;
+use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::contact::message::SendStatus;
 use sojourn_journey::customers::contact::reader::{EmailReader, is_own_address};
 pub use sojourn_journey::customers::contact::screen::RecipientKind;
@@ -76,7 +76,7 @@ pub trait Authority: Send + Sync {
 /// Checks a pending action using only this node's memory. Returns whom it is for, whether it may be
 /// sent, and any new address. Given a fingerprint of the audience definitions, `is_swept` says
 /// whether the shard has finished recomputing memberships for them.
-pub fn screen(
+pub fn screen_pending_action(
     context: &ActionContext,
     view: &View,
     workspace: &str,
@@ -217,11 +217,13 @@ fn consent_inquiry_for_action<'a>(
         if action.kind.goes_to(Destination::Relay) {
             reader == EmailReader::Other
         } else {
-            to.contains('@') && customer.address(EMAIL).is_some() && !is_own_address(to, customer)
+            to.contains('@')
+                && customer.address(EMAIL_CHANNEL).is_some()
+                && !is_own_address(to, customer)
         }
     };
     for to in recipients.iter().filter(is_someone_else) {
-        context.endpoints.catalog_state().check_staff(workspace, to)?;
+        context.endpoints.catalog_state().check_staff_recipient(workspace, to)?;
     }
 
     Ok(ConsentQuery {
@@ -238,7 +240,7 @@ async fn admit_with(
     attempt: &Attempt,
     must_confirm: impl FnOnce(&Customer, RecipientKind) -> bool,
 ) -> Result<RecipientKind, AttemptResult> {
-    attempt.start().await;
+    attempt.wait_to_start().await;
     let (audience, customer) = screen_attempt(context, attempt)?;
     if audience == RecipientKind::System {
         return Ok(audience);
@@ -246,13 +248,13 @@ async fn admit_with(
     let limited = matches!(audience, RecipientKind::Customer | RecipientKind::Record);
     // Reading history is the slow part, so it comes before the checks that must be fresh.
     let sent = if limited {
-        context.contacts.history(context, attempt).await.map_err(|why| postpone(&why))?
+        context.contacts.earlier_messages(context, attempt).await.map_err(|why| postpone(&why))?
     } else {
         Default::default()
     };
     check_resend(attempt, &customer).await?;
     if must_confirm(&customer, audience) {
-        confirm(context, attempt).await?;
+        confirm_admission(context, attempt).await?;
     }
     if limited {
         context.contacts.reserve(context, attempt, sent)?;
@@ -285,7 +287,10 @@ async fn check_resend(attempt: &Attempt, customer: &Customer) -> Result<(), Atte
 ///
 /// # Errors
 /// The result to record instead of sending.
-pub async fn confirm(context: &ActionContext, attempt: &Attempt) -> Result<(), AttemptResult> {
+pub async fn confirm_admission(
+    context: &ActionContext,
+    attempt: &Attempt,
+) -> Result<(), AttemptResult> {
     let (audience, customer) = screen_attempt(context, attempt)?;
     let Some(shard) = &attempt.shard else {
         return Ok(());
@@ -310,7 +315,8 @@ pub async fn confirm(context: &ActionContext, attempt: &Attempt) -> Result<(), A
     // Errors in these list updates are ignored, because the check for the next message repeats
     // them.
     if !listing.inherited.is_empty() {
-        let entries = context.endpoints.catalog_state().lasting_consent(workspace, &customer);
+        let entries =
+            context.endpoints.catalog_state().consent_outlasting_erasure(workspace, &customer);
         for entry in entries {
             let _ = authority.suppress(workspace, entry).await;
         }
@@ -329,12 +335,15 @@ pub async fn confirm(context: &ActionContext, attempt: &Attempt) -> Result<(), A
 }
 
 /// Stops counting an admitted message towards caps, because it was not sent.
-pub fn release(context: &ActionContext, attempt: &Attempt) {
+pub fn release_cap_reservation(context: &ActionContext, attempt: &Attempt) {
     context.contacts.release(attempt);
 }
 
 /// Whom an attempt is for, such as the customer or staff; `None` if its execution no longer exists.
-pub(super) fn audience(context: &ActionContext, attempt: &Attempt) -> Option<RecipientKind> {
+pub(super) fn attempt_recipient_kind(
+    context: &ActionContext,
+    attempt: &Attempt,
+) -> Option<RecipientKind> {
     Some(screen_snapshot(context, attempt, &attempt.snapshot()?)?.audience)
 }
 
@@ -358,7 +367,7 @@ fn screen_snapshot(
             SendStatus::Withdrawn("withdrawn: the action is no longer pending".to_owned());
         return Some(ScreeningResult::new(RecipientKind::Customer, settled));
     };
-    let mut screened = screen(context, &view, workspace, who, owed, None, &is_swept);
+    let mut screened = screen_pending_action(context, &view, workspace, who, owed, None, &is_swept);
     let to = screened.readdressed.as_ref().unwrap_or(&owed.action.to);
     screened.readdressed = (*to != attempt.action.to).then(|| to.clone());
     Some(screened)
@@ -396,11 +405,13 @@ fn screen_attempt(
     }
 }
 
-fn refusal_result(objection: &Objection, audience: RecipientKind) -> AttemptResult {
+fn refusal_result(objection: &ConsentObjection, audience: RecipientKind) -> AttemptResult {
     let reason = match objection {
-        Objection::Unsubscribed => "the customer has unsubscribed".to_owned(),
-        Objection::Topic(choice) => skip_reason(&choice.topic, choice.unsubscribed_at.is_some()),
-        Objection::Listed(entry) => {
+        ConsentObjection::Unsubscribed => "the customer has unsubscribed".to_owned(),
+        ConsentObjection::Topic(choice) => {
+            skip_reason(&choice.topic, choice.unsubscribed_at.is_some())
+        }
+        ConsentObjection::Listed(entry) => {
             let why = match entry.reason() {
                 SuppressionReason::Unsubscribed => "unsubscribed",
                 SuppressionReason::HardBounce => "hard bounce",

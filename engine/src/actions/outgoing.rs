@@ -138,7 +138,7 @@ fn forbidden_address_error(host: &str, address: IpAddr) -> String {
 ///
 /// # Errors
 /// The address is forbidden.
-pub fn check(url: &str) -> Result<(), String> {
+pub fn check_literal_address(url: &str) -> Result<(), String> {
     let Ok(url) = reqwest::Url::parse(url) else {
         return Ok(());
     };
@@ -231,11 +231,11 @@ mod tests {
             "http://[fe80::1]:80/",
             "http://[::ffff:a9fe:a9fe]/",
         ] {
-            let why = check(url).expect_err(url);
+            let why = check_literal_address(url).expect_err(url);
             assert!(why.contains("is not allowed"), "{why}");
         }
         for url in ["http://127.0.0.1:8080/", "https://example.org/", "http://[::1]/", "no url"] {
-            assert_eq!(check(url), Ok(()), "{url}");
+            assert_eq!(check_literal_address(url), Ok(()), "{url}");
         }
     }
 }

@@ -39,7 +39,7 @@ pub(crate) fn declared_recipient(view: &View, workspace: &str, action: &Action) 
     if !action.kind.has_endpoint() || !definition.has_messages() {
         return None;
     }
-    definition.call(action).ok()?.recipient()
+    definition.prepare_call(action).ok()?.recipient()
 }
 
 /// The normalised addresses that a message may reach.

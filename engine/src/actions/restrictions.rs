@@ -11,18 +11,18 @@ mod senders;
 mod tests;
 
 pub use destinations::{Destination, Destinations, destination_covers};
-pub use senders::{AllowedSenders, sender_covers, sender_entry};
+pub use senders::{AllowedSenders, parse_sender_entry, sender_covers};
 
 /// The name of the privacy setting that exists while a workspace restricts downloads.
 pub const DOWNLOADS_SETTING: &str = "downloads";
 
 /// A domain, or all of its subdomains.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Domains(String);
+struct DomainPattern(String);
 
-impl Domains {
+impl DomainPattern {
     /// Parses `example.org` or `*.example.org`, and converts it to lower-case ASCII.
-    fn parse(text: &str) -> Option<Domains> {
+    fn parse(text: &str) -> Option<DomainPattern> {
         let (wildcard, name) = text.strip_prefix("*.").map_or(("", text), |name| ("*.", name));
         let url::Host::Domain(name) = url::Host::parse(name.trim_end_matches('.')).ok()? else {
             return None;
@@ -30,7 +30,7 @@ impl Domains {
         let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
         let is_label = |label: &str| !label.is_empty() && label.bytes().all(is_plain);
         (name.len() <= 253 && name.split('.').all(is_label))
-            .then(|| Domains(format!("{wildcard}{name}")))
+            .then(|| DomainPattern(format!("{wildcard}{name}")))
     }
 
     fn contains(&self, name: &str) -> bool {

@@ -33,7 +33,7 @@ impl ActionContext {
     /// Captures a request that a sandbox would have made outside any execution. `key` identifies
     /// the request.
     pub fn capture(&self, workspace: &str, key: &str, request: CapturedRequest) {
-        self.add_to_inbox(workspace, message(key, request));
+        self.add_to_inbox(workspace, request_to_inbox_message(key, request));
     }
 
     /// Adds a message to the inbox, and returns the timeline's text for it.
@@ -77,7 +77,7 @@ pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> Option<At
             customer: Some(identifier_to_proto(&attempt.customer.key)),
             journey: attempt.key.journey.clone(),
             execution: attempt.execution().to_string(),
-            ..message(&attempt.idempotency_key(), request)
+            ..request_to_inbox_message(&attempt.idempotency_key(), request)
         };
         let detail = context.add_to_inbox(&attempt.customer.workspace, message);
         Ok::<_, AttemptResult>(AttemptResult::Done { detail })
@@ -85,7 +85,7 @@ pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> Option<At
     Some(captured.await.unwrap_or_else(|not_sent| not_sent))
 }
 
-fn message(key: &str, request: CapturedRequest) -> InboxMessage {
+fn request_to_inbox_message(key: &str, request: CapturedRequest) -> InboxMessage {
     InboxMessage {
         id: format!("{:012x}", xxh3_64(key.as_bytes()) >> 16),
         received_at: crate::clock::wall().0,
@@ -105,19 +105,19 @@ fn build_endpoint_request(
     let name = &attempt.action.to;
     let space = view.workspace(&attempt.customer.workspace);
     let Some(space) = space.filter(|space| space.endpoints.contains_key(name)) else {
-        return Err(super::webhook::no_endpoint(attempt));
+        return Err(super::webhook::missing_endpoint_result(attempt));
     };
     let plain = Definition::default();
     let definition = space.definitions.get(name).map_or(&plain, |known| &**known);
-    let call = definition.call(&attempt.action);
+    let call = definition.prepare_call(&attempt.action);
     call.and_then(|call| call.request(&attempt.idempotency_key(), body))
-        .map(describe)
+        .map(to_captured_request)
         .map_err(|error| AttemptResult::Failed { error })
 }
 
 /// The parts of a request that anyone who can read executions may see. The endpoint's URL and
 /// headers are left out.
-pub(super) fn describe(request: Request) -> CapturedRequest {
+pub(super) fn to_captured_request(request: Request) -> CapturedRequest {
     let encode = |fields: &[(String, String)]| {
         fields
             .iter()

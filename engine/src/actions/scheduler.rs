@@ -203,7 +203,7 @@ pub async fn run(
         scheduler.resubmit(action);
     }
     if !bugs::has(bugs::Bug::ForgottenTimers) {
-        scheduler.scan();
+        scheduler.build_schedule();
     }
 
     let mut batch = Vec::new();
@@ -216,7 +216,7 @@ pub async fn run(
     let mut turn = std::pin::pin!(Fuse::terminated());
 
     loop {
-        let next_claim = scheduler.check_claims();
+        let next_claim = scheduler.take_over_expired_claims();
         let has_more = scheduler.start_due_work();
         scheduler.lag.publish(&scheduler.due, &scheduler.context);
         let sleep = if has_more {
@@ -280,7 +280,7 @@ pub async fn run(
 
 impl Scheduler {
     /// Builds the schedule from the shard's state.
-    fn scan(&mut self) {
+    fn build_schedule(&mut self) {
         let mut from = Bound::Unbounded;
         loop {
             let found: Vec<(u64, Option<Time>)> = {
@@ -345,7 +345,7 @@ impl Scheduler {
         let now = self.context.env.clock.now();
         if self.is_held && !self.context.view().sending.holds_timers() {
             self.is_held = false;
-            self.scan();
+            self.build_schedule();
         }
 
         self.unpark(now);
@@ -363,7 +363,7 @@ impl Scheduler {
             if let Some(next) = self.next_event_number(&ours).filter(|_| !self.busy.contains(&ours))
             {
                 let input = CustomerInput::Release { execution: ours.1.clone() };
-                self.start(ours.0, ours.1, next, input, true);
+                self.start_input(ours.0, ours.1, next, input, true);
             }
         }
 
@@ -376,7 +376,7 @@ impl Scheduler {
                 break;
             }
             self.set_due(hash, None);
-            let next = self.examine(hash, now);
+            let next = self.examine_bucket(hash, now);
             self.set_due(hash, next);
             budget -= 1;
         }
@@ -393,13 +393,13 @@ impl Scheduler {
             {
                 *budget -= 1;
                 self.set_due(hash, None);
-                let next = self.examine(hash, now);
+                let next = self.examine_bucket(hash, now);
                 self.set_due(hash, next);
             }
         }
     }
 
-    fn start(
+    fn start_input(
         &mut self,
         customer: CustomerKey,
         key: ExecutionKey,
@@ -410,10 +410,10 @@ impl Scheduler {
         self.busy.insert((customer.clone(), key.clone()));
         let sent = InputInFlight { customer, key, next, result_of: None, forward: None, once };
         let share = self.turns.count_input();
-        self.send(sent, input, share);
+        self.send_input(sent, input, share);
     }
 
-    fn send(
+    fn send_input(
         &mut self,
         sent: InputInFlight,
         input: CustomerInput,
@@ -447,7 +447,7 @@ impl Scheduler {
         if let Some(result) = sent.forward
             && let Reply::Link(_) | Reply::NotFound(_) = reply
         {
-            return self.forward(ours, result);
+            return self.forward_result_after_merge(ours, result);
         }
 
         // A receipt with a log position proves that the execution changed, so the customer need not
@@ -460,7 +460,7 @@ impl Scheduler {
                 if self.resubmit_later(&action, reply) {
                     return;
                 }
-                self.finish(&action);
+                self.finish_action_attempt(&action);
             }
             None => {
                 self.busy.remove(&ours);

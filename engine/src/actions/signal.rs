@@ -1,7 +1,7 @@
 //! Sends the signals of `signal` actions, and Sojourn's own notifications. Their IDs derive from
 //! the action, so repeats are deduplicated.
 
-use super::attempt::{ActionContext, Attempt, defer};
+use super::attempt::{ActionContext, Attempt, defer_during_outage};
 use super::backoff::Backoff;
 use crate::convert::signal::Violation;
 use crate::erasure::late::is_customer_erased;
@@ -61,7 +61,7 @@ pub(crate) fn from_attempt(attempt: &Attempt, known_since: Time) -> Result<v1::S
 pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> AttemptResult {
     let postpone = |error: String| {
         let soon = Backoff::new(1, 500, 60_000);
-        defer(attempt, error, &soon, Duration::ZERO, Duration::ZERO)
+        defer_during_outage(attempt, error, &soon, Duration::ZERO, Duration::ZERO)
     };
     let Some(sender) = attempt.snapshot() else {
         return postpone("the customer has just been merged or erased".to_owned());
@@ -107,7 +107,11 @@ async fn send(context: &ActionContext, attempt: &Attempt, known_since: Time) -> 
 /// occurred.
 async fn triggering_signal_time(attempt: &Attempt) -> Result<Option<Time>, String> {
     let reads_signal = attempt.with_definition(|action, _| {
-        action.to.iter().flat_map(|to| to.expressions()).any(|expression| expression.uses("signal"))
+        action
+            .to
+            .iter()
+            .flat_map(|to| to.expressions())
+            .any(|expression| expression.reads_builtin("signal"))
     });
     if reads_signal != Some(true) {
         return Ok(None);

@@ -26,7 +26,7 @@ const MAX_SECRETS: usize = 4;
 ///
 /// # Errors
 /// A secret is empty or invalid. The message never quotes it.
-pub fn keys(secret: &str) -> Result<Vec<Vec<u8>>, String> {
+pub fn derive_signing_keys(secret: &str) -> Result<Vec<Vec<u8>>, String> {
     let secret = secret.trim();
     let standard = secret.split_whitespace().any(|s| s.starts_with("whsec_"));
     let several: Vec<&str> = if standard {
@@ -90,7 +90,7 @@ fn keys_of_single_secret(secret: &str) -> Result<Vec<Vec<u8>>, String> {
 /// As [`keys`].
 pub fn sign(secret: &str, id: &str, timestamp: i64, body: &[u8]) -> Result<String, String> {
     let mut signatures = Vec::new();
-    for key in keys(secret)? {
+    for key in derive_signing_keys(secret)? {
         let mut mac = Hmac::<sha2::Sha256>::new_from_slice(&key).map_err(|e| e.to_string())?;
         mac.update(format!("{id}.{timestamp}.").as_bytes());
         mac.update(body);
@@ -103,7 +103,7 @@ pub fn sign(secret: &str, id: &str, timestamp: i64, body: &[u8]) -> Result<Strin
 ///
 /// # Errors
 /// As [`keys`].
-pub fn is_signed(
+pub fn has_valid_signature(
     secret: &str,
     id: &str,
     timestamp: i64,
@@ -116,7 +116,7 @@ pub fn is_signed(
         .filter_map(|one| LENIENT_BASE64.decode(one).ok())
         .collect();
     let before = format!("{id}.{timestamp}.");
-    Ok(matches(&accepted_keys(secret)?, &[before.as_bytes(), body], &given))
+    Ok(any_signature_matches(&accepted_keys(secret)?, &[before.as_bytes(), body], &given))
 }
 
 /// The keys for verifying incoming webhooks. Unlike [`keys`], this leaves out labels and comments
@@ -130,15 +130,15 @@ fn accepted_keys(secret: &str) -> Result<Vec<Vec<u8>>, String> {
                 move |word: &str| word.len() < 16 && is_standard(line) && !is_standard(word);
             line.split_whitespace().filter(move |word| !is_label(word))
         });
-        return keys(&words.collect::<Vec<_>>().join(" "));
+        return derive_signing_keys(&words.collect::<Vec<_>>().join(" "));
     }
-    let all = keys(secret)?;
+    let all = derive_signing_keys(secret)?;
     // A single secret yields at most two keys, both derived from the whole text, so nothing needs
     // filtering out.
     if all.len() <= 2 {
         return Ok(all);
     }
-    let mut accepted = keys(&lines.join("\n"))?;
+    let mut accepted = derive_signing_keys(&lines.join("\n"))?;
     accepted.push(secret.trim().as_bytes().to_vec());
     Ok(accepted)
 }
@@ -157,18 +157,18 @@ pub fn secret_lines(secret: &str) -> Vec<&str> {
 
 /// Whether a header holds the body's HMAC-SHA256 in hexadecimal or base64, optionally after
 /// `sha256=`. The secret is used as text.
-pub fn is_hmac(secret: &str, body: &[u8], header: &str) -> bool {
+pub fn has_valid_hmac(secret: &str, body: &[u8], header: &str) -> bool {
     let header = header.trim();
     let given = header.strip_prefix("sha256=").unwrap_or(header);
     let given: Vec<Vec<u8>> =
         hex::decode(given).into_iter().chain(LENIENT_BASE64.decode(given)).collect();
     let secret = secret.trim_end_matches(['\r', '\n']);
-    !secret.is_empty() && matches(&[secret.as_bytes().to_vec()], &[body], &given)
+    !secret.is_empty() && any_signature_matches(&[secret.as_bytes().to_vec()], &[body], &given)
 }
 
 /// Whether any `given` signature is the HMAC of `parts` under any of `keys`. The comparisons take
 /// constant time.
-fn matches(keys: &[Vec<u8>], parts: &[&[u8]], given: &[Vec<u8>]) -> bool {
+fn any_signature_matches(keys: &[Vec<u8>], parts: &[&[u8]], given: &[Vec<u8>]) -> bool {
     let mut found = false;
     for key in keys {
         let Ok(mut mac) = Hmac::<sha2::Sha256>::new_from_slice(key) else {
@@ -184,14 +184,15 @@ fn matches(keys: &[Vec<u8>], parts: &[&[u8]], given: &[Vec<u8>]) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{is_hmac, is_signed, keys, sign};
+    use super::{derive_signing_keys, has_valid_hmac, has_valid_signature, sign};
 
     #[test]
     fn only_valid_signatures_are_accepted() {
         let secret = format!("whsec_{BASE64_SECRET}");
         let signed = sign(&secret, "a", 5, b"{}").expect("a signature");
-        let is =
-            |id: &str, at: i64, body: &[u8], header: &str| is_signed(&secret, id, at, body, header);
+        let is = |id: &str, at: i64, body: &[u8], header: &str| {
+            has_valid_signature(&secret, id, at, body, header)
+        };
         assert_eq!(is("a", 5, b"{}", &format!("v1a,x {signed}")), Ok(true));
         for (id, at, body, header) in [
             ("b", 5, "{}", signed.as_str()),
@@ -207,10 +208,12 @@ mod tests {
         let hex = "5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843";
         let base64 = "W9zBRr9gdU5qBCQmCJV1x1oAPwidJzmDnexYuWTsOEM=";
         for header in [hex, base64, &format!("sha256={hex}"), &hex.to_uppercase()] {
-            assert!(is_hmac("Jefe\n", body, header), "{header}");
+            assert!(has_valid_hmac("Jefe\n", body, header), "{header}");
         }
         assert!(
-            !is_hmac("Jefe", b"what", hex) && !is_hmac("jefe", body, hex) && !is_hmac("", body, "")
+            !has_valid_hmac("Jefe", b"what", hex)
+                && !has_valid_hmac("jefe", body, hex)
+                && !has_valid_hmac("", body, "")
         );
     }
 
@@ -230,7 +233,8 @@ mod tests {
                 BASE64_SECRET,
             ),
         ] {
-            let accepts = |key| is_signed(&file, "a", 5, b"{}", &sign(key, "a", 5, b"{}")?);
+            let accepts =
+                |key| has_valid_signature(&file, "a", 5, b"{}", &sign(key, "a", 5, b"{}")?);
             assert_eq!((accepts(label), accepts(real)), (Ok(false), Ok(true)), "{file}");
         }
     }
@@ -255,11 +259,14 @@ mod tests {
     fn an_unprefixed_secret_signs_both_as_base64_and_as_text() {
         let both = signatures_for(BASE64_SECRET);
         assert_eq!((both.len(), both[0].as_str()), (2, SPEC_SIGNATURE));
-        assert_eq!(keys("c2VjcmV0"), Ok(vec![b"secret".to_vec(), b"c2VjcmV0".to_vec()]));
+        assert_eq!(
+            derive_signing_keys("c2VjcmV0"),
+            Ok(vec![b"secret".to_vec(), b"c2VjcmV0".to_vec()])
+        );
         // Padding is optional.
-        assert_eq!(keys("whsec_c2VjcmV0cw"), Ok(vec![b"secrets".to_vec()]));
+        assert_eq!(derive_signing_keys("whsec_c2VjcmV0cw"), Ok(vec![b"secrets".to_vec()]));
         // A secret that is not base64 is used only as text, including its inner spaces.
-        assert_eq!(keys(" my secret! "), Ok(vec![b"my secret!".to_vec()]));
+        assert_eq!(derive_signing_keys(" my secret! "), Ok(vec![b"my secret!".to_vec()]));
     }
 
     #[test]
@@ -277,7 +284,7 @@ mod tests {
     #[test]
     fn a_multiline_secret_also_signs_as_a_whole() {
         for text in ["one\ntwo", "a\nb\nc\nd\ne\nf"] {
-            let keys = keys(text).expect("keys");
+            let keys = derive_signing_keys(text).expect("keys");
             assert!(keys.contains(&text.as_bytes().to_vec()), "{text:?}");
         }
     }
@@ -292,7 +299,7 @@ mod tests {
             ("whsk_c2VjcmV0", "ed25519"),
             ("whsec_YQ whsec_YQ whsec_YQ whsec_YQ whsec_YQ", "5 secrets"),
         ] {
-            let error = keys(secret).unwrap_err();
+            let error = derive_signing_keys(secret).unwrap_err();
             assert!(error.contains(word), "{secret:?}: {error}");
             assert!(!error.contains("***") && !error.contains("c2Vj"), "{error}");
         }

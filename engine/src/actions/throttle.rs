@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// The period over which accepted messages are counted, and the pause after a refusal.
-const SECOND: Duration = Duration::from_secs(1);
+const RATE_WINDOW: Duration = Duration::from_secs(1);
 /// The share of the accepted rate at which sending resumes.
 const RESUME_RATE_FACTOR: f64 = 0.9;
 /// The lowest rate, per second.
@@ -103,13 +103,13 @@ impl Throttle {
         self.limit = Some(Limit {
             refused_rate: refused,
             accepted,
-            resumes: now + SECOND,
-            next: now + SECOND,
+            resumes: now + RATE_WINDOW,
+            next: now + RATE_WINDOW,
         });
     }
 
     fn forget_old(&mut self, now: Instant) {
-        let old = self.accepted.partition_point(|at| *at + SECOND <= now);
+        let old = self.accepted.partition_point(|at| *at + RATE_WINDOW <= now);
         self.accepted.drain(..old);
     }
 }

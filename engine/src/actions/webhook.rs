@@ -13,7 +13,7 @@ mod trial;
 pub use notice::{Notice, NoticeError};
 pub use trial::EndpointTestCall;
 
-use super::attempt::{ActionContext, Attempt, defer, retry};
+use super::attempt::{ActionContext, Attempt, defer_during_outage, retry_or_give_up};
 use super::backoff::{Backoff, DEFAULT_RETRY_PERIOD};
 use super::breaker::EndpointHealth;
 use super::endpoint_limiter::QueueTicket;
@@ -64,12 +64,12 @@ fn permanent_failure(error: String, seen: EndpointHealth) -> AttemptFailure {
 
 /// The result of an attempt whose endpoint does not exist. Only a person can fix that, so the
 /// retries end after minutes rather than days.
-pub(super) fn no_endpoint(attempt: &Attempt) -> AttemptResult {
+pub(super) fn missing_endpoint_result(attempt: &Attempt) -> AttemptResult {
     let name = &attempt.action.to;
     let error =
         format!("endpoint `{name}` does not exist: create it with `sojourn endpoint put {name}`");
     let soon = Backoff::new(8, 1_000, 600_000);
-    retry(attempt, error, &soon, Duration::ZERO)
+    retry_or_give_up(attempt, error, &soon, Duration::ZERO)
 }
 
 /// Sends the webhook. `ticket` is `None` if its endpoint does not exist.
@@ -87,7 +87,7 @@ pub(super) async fn run(
         None => None,
     };
     let Some(mut turn) = turn else {
-        return no_endpoint(attempt);
+        return missing_endpoint_result(attempt);
     };
     if let Err(not_sent) = gate::admit(context, attempt).await {
         return not_sent;
@@ -125,9 +125,9 @@ pub(super) async fn run(
             } else if gone || is_final {
                 AttemptResult::Failed { error }
             } else if counts {
-                retry(attempt, error, &backoff, rest)
+                retry_or_give_up(attempt, error, &backoff, rest)
             } else {
-                defer(attempt, error, &backoff, rest, away)
+                defer_during_outage(attempt, error, &backoff, rest, away)
             }
         }
     }
@@ -142,7 +142,7 @@ async fn send(
     let id = attempt.idempotency_key();
     let definition = sender.definition().map_err(unsent_failure)?;
     let invalid = |why: String| permanent_failure(why, EndpointHealth::Unsent);
-    let call = definition.call(&attempt.action).map_err(invalid)?;
+    let call = definition.prepare_call(&attempt.action).map_err(invalid)?;
     let mut request = call.request(&id, body).map_err(invalid)?;
     if let Some(trace) = &attempt.action.trace {
         // The trace header goes first, so that a header in the endpoint's definition replaces it.
@@ -214,7 +214,7 @@ fn classify_response(
 
 /// Parses `Retry-After` as seconds or a date (RFC 9110), capped at three days. Returns zero if it
 /// is invalid.
-fn retry_after(value: &str, now: Time) -> Duration {
+fn parse_retry_after(value: &str, now: Time) -> Duration {
     let value = value.trim();
     // Some APIs send fractions of a second.
     let is_number = !value.is_empty() && value.bytes().all(|b| b.is_ascii_digit() || b == b'.');
@@ -253,7 +253,7 @@ mod tests {
             ("31536000", 259_200),
             ("99999999999999999999999", 259_200),
         ] {
-            assert_eq!(retry_after(value, now), Duration::from_secs(seconds), "{value}");
+            assert_eq!(parse_retry_after(value, now), Duration::from_secs(seconds), "{value}");
         }
     }
 

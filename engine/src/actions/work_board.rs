@@ -96,7 +96,7 @@ impl WorkItem {
 type CallQueue = (Arc<str>, String);
 
 #[derive(Default)]
-struct Inner {
+struct BoardState {
     items: BTreeMap<u64, WorkItem>,
     /// The keys in `items` that belong to each customer hash.
     by_customer: HashMap<u64, Vec<u64>>,
@@ -113,13 +113,13 @@ struct Inner {
 /// The open work of a shard.
 #[derive(Default)]
 pub struct WorkBoard {
-    inner: Mutex<Inner>,
+    inner: Mutex<BoardState>,
     /// The number of customers with open work. Most shards have none, and can skip the lock.
     customers: AtomicUsize,
     lease_changed: Notify,
 }
 
-impl Inner {
+impl BoardState {
     fn queue(item: &WorkItem) -> CallQueue {
         (item.customer.workspace.clone(), item.to.clone())
     }
@@ -166,7 +166,7 @@ impl Inner {
 
 impl WorkBoard {
     /// Replaces the open work of a customer hash. Returns whether there are new calls for workers.
-    pub(super) fn sync(&self, hash: u64, now: Vec<WorkItem>) -> bool {
+    pub(super) fn replace_customer_work(&self, hash: u64, now: Vec<WorkItem>) -> bool {
         if now.is_empty() && !self.has_work_for(hash) {
             return false;
         }
@@ -199,7 +199,7 @@ impl WorkBoard {
     }
 
     pub(crate) fn clear(&self) {
-        *self.inner.lock() = Inner::default();
+        *self.inner.lock() = BoardState::default();
         self.customers.store(0, Ordering::Relaxed);
     }
 
@@ -325,7 +325,7 @@ impl WorkBoard {
             .into_iter()
             .flatten()
             .find(|number| inner.items.get(number) == Some(item));
-        let free = inner.free.get(&Inner::queue(item));
+        let free = inner.free.get(&BoardState::queue(item));
         number.is_some_and(|number| free.is_none_or(|free| !free.contains(number)))
     }
 
@@ -389,7 +389,7 @@ mod tests {
     fn sync(board: &WorkBoard, who: u64, attempt: Option<u32>) -> bool {
         let hash = item(who, 1, ActionKind::Call).customer.hash;
         let now = attempt.map(|attempt| item(who, attempt, ActionKind::Call));
-        board.sync(hash, now.into_iter().collect())
+        board.replace_customer_work(hash, now.into_iter().collect())
     }
 
     fn extend(board: &WorkBoard, who: u64, attempt: u32) -> bool {
@@ -448,7 +448,7 @@ mod tests {
     fn tasks_are_listed_but_never_leased_to_workers() {
         let board = WorkBoard::default();
         let task = item(7, 1, ActionKind::Task);
-        assert!(!board.sync(task.customer.hash, vec![task]));
+        assert!(!board.replace_customer_work(task.customer.hash, vec![task]));
         assert!(take(&board, 9, 9).is_empty());
         assert_eq!(board.tasks("default").len(), 1);
         assert!(board.tasks("other").is_empty());

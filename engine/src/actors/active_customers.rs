@@ -69,7 +69,8 @@ struct CustomerTable {
     arrivals: ArrivalTracker,
     /// The turns that the decision loop has not started yet.
     ready: Vec<ReadyTurn>,
-    /// The customers whose current turn [`ActiveCustomers::finish_decisions`] is waiting for.
+    /// The customers whose current turn [`ActiveCustomers::await_running_decisions`] is waiting
+    /// for.
     awaited: Vec<CustomerKey>,
     /// Set while the decision loop waits for turns.
     waker: Option<Waker>,
@@ -333,7 +334,7 @@ impl ActiveCustomers {
 
     /// Waits until the turns that are running now have ended, and their decisions have been applied
     /// or ignored.
-    pub async fn finish_decisions(&self) {
+    pub async fn await_running_decisions(&self) {
         let is_busy = |row: &AwakeEntry| !matches!(row.state, TurnState::Idle(_));
         {
             let inner = &mut *self.inner.lock();
@@ -360,7 +361,7 @@ impl ActiveCustomers {
 
     /// After the decision `decided` failed to apply, discards the pending state of the customers
     /// with this hash. Customers that were loaded after the decision was made are unaffected.
-    pub fn invalidate(&self, hash: u64, decided: DecisionId) {
+    pub fn discard_pending_state(&self, hash: u64, decided: DecisionId) {
         let mut inner = self.inner.lock();
         let session = inner.session.as_ref();
         if session.is_none_or(|s| s.epoch != decided.epoch) {
@@ -381,7 +382,7 @@ impl ActiveCustomers {
 
     /// Passivates idle customers once the shard is 25% over its limit of `keep`. During a burst of
     /// new customers, also passivates those that had only one signal (see [`super::arrivals`]).
-    pub(super) fn make_room(&self, keep: usize) {
+    pub(super) fn passivate_excess(&self, keep: usize) {
         let mut guard = self.inner.lock();
         let inner = &mut *guard;
         if inner.customers.len() > keep + keep / 4 {
@@ -442,7 +443,7 @@ impl ActiveCustomers {
     }
 
     /// The in-flight counters that this customer's requests count towards.
-    pub fn all_in_flight(&self, customer: &CustomerKey) -> Vec<Arc<InFlightCounter>> {
+    pub fn in_flight_counters(&self, customer: &CustomerKey) -> Vec<Arc<InFlightCounter>> {
         let inner = self.inner.lock();
         let own = inner.customers.get(customer).map(|e| e.in_flight.clone());
         let shared = [self.node_in_flight.clone(), self.shard_in_flight.clone()];

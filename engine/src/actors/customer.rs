@@ -42,7 +42,7 @@ use sojourn_proto::v1;
 use std::sync::Arc;
 
 /// An error after which the pending state must be discarded.
-type Fault = Box<dyn std::error::Error + Send + Sync>;
+type FatalTurnError = Box<dyn std::error::Error + Send + Sync>;
 
 /// The pending state of a customer and of its executions.
 pub(super) struct AwakeCustomer {
@@ -77,20 +77,20 @@ impl AwakeCustomer {
     ///
     /// A future is as large as its largest branch and is copied several times, so the rarer
     /// branches are boxed throughout.
-    pub(super) async fn handle(&mut self, mut request: Request) -> Result<(), Fault> {
+    pub(super) async fn handle(&mut self, mut request: Request) -> Result<(), FatalTurnError> {
         match self.state.load().await {
             Ok(true) => self.rows = Default::default(),
             Ok(false) => {}
-            Err(error) => return self.respond(request, Err(error)).map(drop),
+            Err(error) => return self.propose_or_reply(request, Err(error)).map(drop),
         }
 
         // If the signal comes with an offer to merge in a new identifier, decide the offer first,
         // so that both decisions usually share a log entry. If the merge fails, the router offers
         // it again.
-        if let Some(offer) = routed::attached_offer(&self.state, &request.input)
+        if let Some(offer) = routed::attached_merge_offer(&self.state, &request.input)
             && let Err(error) = Box::pin(self.decide_request(self.internal_request(offer).0)).await
         {
-            return self.respond(request, Err(Reply::internal(error))).map(drop);
+            return self.propose_or_reply(request, Err(Reply::internal(error))).map(drop);
         }
 
         let erasure_guard = ErasureGuard::new(&self.state);
@@ -119,7 +119,7 @@ impl AwakeCustomer {
 
     /// Decides an action's result. If the action sent an email whose `email.sent` signal has not
     /// been recorded yet, decides that signal first.
-    async fn decide_action_result(&mut self, request: Request) -> Result<(), Fault> {
+    async fn decide_action_result(&mut self, request: Request) -> Result<(), FatalTurnError> {
         let missed = self.state.record.as_ref().and_then(|known| {
             let view = self.state.context.view();
             missed_signal(
@@ -131,13 +131,13 @@ impl AwakeCustomer {
         if let Some(signal) = missed
             && let Err(error) = self.decide_request(self.internal_request(Arc::new(signal)).0).await
         {
-            return self.respond(request, Err(Reply::internal(error))).map(drop);
+            return self.propose_or_reply(request, Err(Reply::internal(error))).map(drop);
         }
         self.decide_request(request).await.map(drop)
     }
 
     /// Decides a request, unless it repeats an earlier one. Returns whether it was accepted.
-    async fn decide_request(&mut self, request: Request) -> Result<bool, Fault> {
+    async fn decide_request(&mut self, request: Request) -> Result<bool, FatalTurnError> {
         // The node's clock is frozen while it waits to be checked against its peers again. Wait
         // too, because a timer set from the frozen time would fire early.
         if self.state.context.env.clock.has_lapsed() {
@@ -155,25 +155,25 @@ impl AwakeCustomer {
                     .transpose()
         {
             let response = first.map(|first| Response::Reply(Reply::Receipt(first)));
-            return self.respond(request, response);
+            return self.propose_or_reply(request, response);
         }
 
-        let response = match sent.for_turn() {
+        let response = match sent.to_turn_input() {
             _ if matches!(**sent, CustomerInput::Audiences) => {
                 Box::pin(self.refresh_audiences(sent)).await
             }
             Some(input) => self.take_turn(sent, input).await,
             None => Box::pin(self.decide_record_request(sent)).await,
         };
-        self.respond(request, response)
+        self.propose_or_reply(request, response)
     }
 
     /// Proposes a decision or sends a reply. Returns whether the request was accepted.
-    fn respond(
+    fn propose_or_reply(
         &mut self,
         request: Request,
         response: Result<Response, Reply>,
-    ) -> Result<bool, Fault> {
+    ) -> Result<bool, FatalTurnError> {
         let is_accepted = response.is_ok();
         match response {
             Ok(Response::Decision(draft)) => self.propose(request, draft)?,
@@ -212,7 +212,7 @@ impl AwakeCustomer {
 
     /// Replies to a duplicate request with its original receipt. Returns the request if it is not a
     /// duplicate.
-    fn deduplicate(&mut self, request: Request) -> Result<Option<Request>, Fault> {
+    fn deduplicate(&mut self, request: Request) -> Result<Option<Request>, FatalTurnError> {
         let Some(id) = self.state.deduplication_key(&request.input) else {
             return Ok(Some(request));
         };
@@ -220,17 +220,17 @@ impl AwakeCustomer {
             return Ok(None);
         };
 
-        match self.state.first_receipt(id, request.content_hash()) {
+        match self.state.original_receipt(id, request.content_hash()) {
             Ok(None) => return Ok(Some(request)),
             Ok(Some(receipt)) => request.reply(Reply::Receipt(receipt)),
-            Err(error) => _ = self.respond(request, Err(Reply::internal(error)))?,
+            Err(error) => _ = self.propose_or_reply(request, Err(Reply::internal(error)))?,
         }
         Ok(None)
     }
 
     /// Sends the reply from [`routed::redirection`], unless the request is a duplicate and gets its
     /// original receipt.
-    fn redirect(&mut self, request: Request, reply: Reply) -> Result<(), Fault> {
+    fn redirect(&mut self, request: Request, reply: Reply) -> Result<(), FatalTurnError> {
         match (self.deduplicate(request)?, &reply) {
             // Skip the leadership check. Even if a newer owner has created the record, a stale
             // reply is harmless: that owner validates the merge offer and the signal that follow.

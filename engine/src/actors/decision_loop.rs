@@ -3,7 +3,7 @@
 
 use super::active_customers::{ActiveCustomers, ReadyTurn};
 use super::customer::AwakeCustomer;
-use super::node::Failures;
+use super::node::FailureCounts;
 use crate::bugs;
 use crate::shard::replica::apply::panic_text;
 use futures::stream::FuturesUnordered;
@@ -12,7 +12,7 @@ use std::panic::AssertUnwindSafe;
 use std::task::Poll;
 
 /// Runs until it is dropped at the end of the leadership. About `keep` customers stay awake.
-pub async fn run(shard: u16, customers: &ActiveCustomers, keep: usize, failures: &Failures) {
+pub async fn run(shard: u16, customers: &ActiveCustomers, keep: usize, failures: &FailureCounts) {
     let mut ready = Vec::new();
     let mut running = FuturesUnordered::new();
     std::future::poll_fn(|cx| {
@@ -33,7 +33,7 @@ pub async fn run(shard: u16, customers: &ActiveCustomers, keep: usize, failures:
 
         if has_started {
             bugs::panic_point("leadership");
-            customers.make_room(keep);
+            customers.passivate_excess(keep);
         }
         Poll::Pending
     })
@@ -42,7 +42,7 @@ pub async fn run(shard: u16, customers: &ActiveCustomers, keep: usize, failures:
 
 async fn handle_catching_panics(
     mut turn: ReadyTurn,
-    failures: &Failures,
+    failures: &FailureCounts,
 ) -> (Box<AwakeCustomer>, Result<(), String>) {
     let _share = turn.request.responder.share.take();
     let handled = {

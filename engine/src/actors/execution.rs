@@ -8,7 +8,7 @@ mod recovery;
 mod spares;
 
 pub(super) use recovery::Crash;
-pub use recovery::Recovery;
+pub use recovery::RecoveryMode;
 pub use sojourn_journey::customers::turn::{ExecutionAnswer, MigrationTarget};
 pub use spares::ExecutionActors;
 
@@ -47,7 +47,7 @@ pub struct ExecutionRequest {
     /// customer.
     pub touched: bool,
     /// How to handle this input, given the panics that it has already caused.
-    pub recovery: Recovery,
+    pub recovery: RecoveryMode,
     /// Receives the part, or `None` if the supervisor gives up. It is dropped only if the
     /// supervisor stops.
     pub reply: oneshot::Sender<Option<Result<ExecutionAnswer, Refusal>>>,
@@ -100,7 +100,7 @@ impl ExecutionRequest {
     fn run_rules(&self, state: Option<&Arc<Execution>>) -> Result<ExecutionAnswer, Refusal> {
         let compiled = &*self.compiled;
         let customer = &*self.customer;
-        let input = self.input.for_turn().filter(|_| !self.touched);
+        let input = self.input.to_turn_input().filter(|_| !self.touched);
         let start = self.start.clone();
         let target = self.target.as_deref();
         turn::answer_question(compiled, state, customer, input, start, target, self.moment)
@@ -111,7 +111,7 @@ impl ExecutionRequest {
         if self.touched {
             Some(decide::ExecutionInput::Customer)
         } else {
-            self.input.for_turn().map(turn::TurnInput::for_execution)
+            self.input.to_turn_input().map(turn::TurnInput::for_execution)
         }
     }
 }

@@ -23,7 +23,7 @@ impl FailureCount {
 
 /// The failures that a node's supervisors have handled, for its status and metrics.
 #[derive(Default)]
-pub struct Failures {
+pub struct FailureCounts {
     pub(crate) execution: FailureCount,
     pub(crate) customer: FailureCount,
     pub(crate) shard: FailureCount,
@@ -31,7 +31,7 @@ pub struct Failures {
     pub set_aside: FailureCount,
 }
 
-impl Failures {
+impl FailureCounts {
     /// The panic count of each level of the supervision tree, with its label in the status and
     /// metrics.
     pub fn panics(&self) -> [(&'static str, &FailureCount); 3] {
@@ -45,13 +45,13 @@ pub struct Supervisor {
     /// The parent of the shards' actors.
     pub actor: ActorCell,
     /// The failures in the supervision tree.
-    pub failures: Arc<Failures>,
+    pub failures: Arc<FailureCounts>,
 }
 
 impl Supervisor {
     /// Starts a node's supervision tree.
     pub async fn start() -> Result<Supervisor, SpawnErr> {
-        let failures = Arc::<Failures>::default();
+        let failures = Arc::<FailureCounts>::default();
         let (actor, _) = Actor::spawn(None, NodeActor, failures.clone()).await?;
         let actor = actor.get_cell();
         Ok(Supervisor { actor, failures })
@@ -65,14 +65,14 @@ pub struct NodeActor;
 
 impl Actor for NodeActor {
     type Msg = ();
-    type State = Arc<Failures>;
-    type Arguments = Arc<Failures>;
+    type State = Arc<FailureCounts>;
+    type Arguments = Arc<FailureCounts>;
 
     async fn pre_start(
         &self,
         _myself: ActorRef<()>,
-        failures: Arc<Failures>,
-    ) -> Result<Arc<Failures>, ActorProcessingErr> {
+        failures: Arc<FailureCounts>,
+    ) -> Result<Arc<FailureCounts>, ActorProcessingErr> {
         Ok(failures)
     }
 
@@ -80,7 +80,7 @@ impl Actor for NodeActor {
         &self,
         _myself: ActorRef<()>,
         event: SupervisionEvent,
-        failures: &mut Arc<Failures>,
+        failures: &mut Arc<FailureCounts>,
     ) -> Result<(), ActorProcessingErr> {
         if let SupervisionEvent::ActorFailed(_, error) = event {
             tracing::error!(%error, "a shard's actor panicked");

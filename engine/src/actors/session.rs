@@ -100,7 +100,7 @@ impl LeaderSession {
     }
 
     /// Moves this leadership's clock back to the node's time.
-    pub fn rewind(&self) {
+    pub fn rewind_clock(&self) {
         let now = self.context.env.clock.now();
         self.clock.store(now.0, Ordering::Release);
     }

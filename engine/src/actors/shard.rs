@@ -2,8 +2,8 @@
 //! is one per leadership.
 
 use super::active_customers::ActiveCustomers;
-use super::execution::{Crash, ExecutionActor, Recovery};
-use super::node::Failures;
+use super::execution::{Crash, ExecutionActor, RecoveryMode};
+use super::node::FailureCounts;
 use crate::request::{CustomerInput, CustomerKey, Responder};
 use crate::shard::leader::context::ShardContext;
 use crate::shard::replica::customer::Slot;
@@ -27,13 +27,13 @@ const MAX_ATTEMPTS_PER_INPUT: u8 = 3;
 pub struct ShardActor;
 
 /// Tells the actor to look for idle customers.
-pub struct Tick;
+pub struct PassivationTick;
 
 pub struct ShardArgs {
     /// The awake customers.
     pub customers: Arc<ActiveCustomers>,
     pub context: Arc<ShardContext>,
-    pub failures: Arc<Failures>,
+    pub failures: Arc<FailureCounts>,
     /// How many customers may stay awake.
     pub max_awake: usize,
     /// The cursor of the scan for customers to evict.
@@ -43,9 +43,9 @@ pub struct ShardArgs {
 impl ShardArgs {
     /// Records an execution's panic and retries its input on a new actor. After
     /// [`MAX_ATTEMPTS_PER_INPUT`] panics, the execution is put on hold instead.
-    async fn restart(
+    async fn restart_crashed_execution(
         &self,
-        myself: ActorRef<Tick>,
+        myself: ActorRef<PassivationTick>,
         crash: Crash,
     ) -> Result<(), ActorProcessingErr> {
         let Crash { mut message, state, error } = crash;
@@ -57,15 +57,15 @@ impl ShardArgs {
         let status = state.as_ref().map(|execution| execution.status);
         let is_command = matches!(*message.input, CustomerInput::Command { .. });
         message.recovery = match message.recovery {
-            Recovery::Attempt(n) if n < MAX_ATTEMPTS_PER_INPUT => Recovery::Attempt(n + 1),
-            Recovery::Attempt(_) if status.is_some() && !is_command => {
+            RecoveryMode::Attempt(n) if n < MAX_ATTEMPTS_PER_INPUT => RecoveryMode::Attempt(n + 1),
+            RecoveryMode::Attempt(_) if status.is_some() && !is_command => {
                 if status == Some(Status::Active) {
                     self.failures.set_aside.record();
                 }
-                Recovery::Hold
+                RecoveryMode::Hold
             }
-            Recovery::Hold => Recovery::RecordOnly,
-            Recovery::Attempt(_) | Recovery::RecordOnly => {
+            RecoveryMode::Hold => RecoveryMode::RecordOnly,
+            RecoveryMode::Attempt(_) | RecoveryMode::RecordOnly => {
                 let _ = message.reply.send(None);
                 return Ok(());
             }
@@ -134,27 +134,27 @@ impl ShardArgs {
 }
 
 impl Actor for ShardActor {
-    type Msg = Tick;
+    type Msg = PassivationTick;
     type State = ShardArgs;
     type Arguments = ShardArgs;
 
     async fn pre_start(
         &self,
-        myself: ActorRef<Tick>,
+        myself: ActorRef<PassivationTick>,
         args: ShardArgs,
     ) -> Result<ShardArgs, ActorProcessingErr> {
         // Vary the interval by shard. Otherwise, shards that started together would tick together
         // and delay signals on every core at once.
         let every =
             PASSIVATION_INTERVAL - Duration::from_millis(20) * u32::from(args.context.shard % 16);
-        myself.send_interval(every, || Tick);
+        myself.send_interval(every, || PassivationTick);
         Ok(args)
     }
 
     async fn handle(
         &self,
-        _myself: ActorRef<Tick>,
-        _: Tick,
+        _myself: ActorRef<PassivationTick>,
+        _: PassivationTick,
         state: &mut ShardArgs,
     ) -> Result<(), ActorProcessingErr> {
         let idle = idle_before(Instant::now());
@@ -174,7 +174,7 @@ impl Actor for ShardActor {
 
     async fn handle_supervisor_evt(
         &self,
-        myself: ActorRef<Tick>,
+        myself: ActorRef<PassivationTick>,
         event: SupervisionEvent,
         state: &mut ShardArgs,
     ) -> Result<(), ActorProcessingErr> {
@@ -183,7 +183,7 @@ impl Actor for ShardActor {
             // Only a `Crash` carries the input needed for a retry. Any other error fails this actor
             // too, which restarts the whole shard.
             SupervisionEvent::ActorFailed(_, error) => {
-                state.restart(myself, *error.downcast::<Crash>()?).await
+                state.restart_crashed_execution(myself, *error.downcast::<Crash>()?).await
             }
             _ => Ok(()),
         }

@@ -1,9 +1,9 @@
 //! Describes changes to people, service accounts, tokens and profiles as audit rows.
 
-use super::USER;
+use super::USER_OBJECT_TYPE;
 use super::catalog::Row;
 use crate::access::token::TokenKind;
-use crate::access::{ALL_WORKSPACES, AccessState, expiry};
+use crate::access::{ALL_WORKSPACES, AccessState, credential_expires_at};
 use sojourn_proto::stored::{AccessChange, Credential, Principal};
 use sojourn_proto::v1::{AuditRow, Profile};
 use std::collections::BTreeSet;
@@ -13,13 +13,13 @@ const MAX_ROWS_PER_CHANGE: usize = 500;
 
 /// One row for each thing that a change creates, updates or deletes. Routine upkeep produces no
 /// rows.
-pub(super) fn rows(
+pub(super) fn rows_for_access_change(
     mut start: AuditRow,
     state: &AccessState,
     change: &AccessChange,
 ) -> Vec<AuditRow> {
     let is_new_session =
-        |c: &&Credential| kind(c) == "session" && state.credential(&c.id).is_none();
+        |c: &&Credential| credential_kind_name(c) == "session" && state.credential(&c.id).is_none();
     if start.principal == 0
         && let Some(session) = change.put_credentials.iter().find(is_new_session)
     {
@@ -31,36 +31,37 @@ pub(super) fn rows(
 
     let mut rows = Rows { start, rows: Vec::new() };
     if change.guard {
-        rows.add("", "cluster", "").detail("access control enabled");
+        rows.add("", "cluster", "").set_detail("access control enabled");
     }
 
     let principal = |id: u64| state.principal(id).map(|found| &**found);
     for new in &change.put_principals {
-        rows.principal(principal(new.id), Some(new));
+        rows.add_principal_change(principal(new.id), Some(new));
     }
     for id in &change.delete_principals {
-        rows.principal(principal(*id), None);
+        rows.add_principal_change(principal(*id), None);
     }
 
     let holder = |id: u64| change.put_principals.iter().find(|p| p.id == id).or(principal(id));
     for new in &change.put_credentials {
         let old = state.credential(&new.id).map(|found| &**found);
-        rows.credential(old, Some(new), holder(new.principal));
+        rows.add_credential_change(old, Some(new), holder(new.principal));
     }
     let now = crate::clock::wall().0;
     let deleted = change.delete_credentials.iter().filter_map(|id| state.credential(id));
-    for old in deleted.filter(|old| expiry(old).is_none_or(|at| at > now)) {
-        rows.credential(Some(old), None, holder(old.principal));
+    for old in deleted.filter(|old| credential_expires_at(old).is_none_or(|at| at > now)) {
+        rows.add_credential_change(Some(old), None, holder(old.principal));
     }
 
     for new in &change.put_profiles {
         let is_same = |p: &&Profile| p.workspace == new.workspace && p.name == new.name;
         let old = state.custom_profiles().map(|found| &**found).find(is_same);
-        let row = rows.add(&new.workspace, "profile", &new.name).compare(old, Some(new));
+        let row =
+            rows.add(&new.workspace, "profile", &new.name).describe_difference(old, Some(new));
         row.0.detail += &format!(": {}", new.permissions.join(", "));
     }
     for old in &change.delete_profiles {
-        rows.add(&old.workspace, "profile", &old.name).detail("deleted");
+        rows.add(&old.workspace, "profile", &old.name).set_detail("deleted");
     }
 
     if let Some(logins) = &change.logins {
@@ -74,8 +75,8 @@ pub(super) fn rows(
                 new.idle_seconds
             );
             rows.add("", "login policy", "")
-                .compare(Some(&state.login_policy()), Some(&new))
-                .detail(detail);
+                .describe_difference(Some(&state.login_policy()), Some(&new))
+                .set_detail(detail);
         }
 
         let old = &state.logins.providers;
@@ -84,7 +85,7 @@ pub(super) fn rows(
         for name in names {
             let [old, new] = [old, new].map(|all| all.iter().find(|p| p.name == name));
             if old != new {
-                rows.add("", "login provider", name).compare(old, new);
+                rows.add("", "login provider", name).describe_difference(old, new);
             }
         }
     }
@@ -97,7 +98,7 @@ pub(super) fn rows(
     rows
 }
 
-fn kind(credential: &Credential) -> &'static str {
+fn credential_kind_name(credential: &Credential) -> &'static str {
     match TokenKind::of(&credential.id) {
         Some(TokenKind::Service) => "token",
         Some(TokenKind::Invitation) => "invitation",
@@ -115,7 +116,7 @@ impl Rows {
         let index = self.rows.len();
         self.rows.push(Row(self.start.clone()));
         let workspace = if place == ALL_WORKSPACES { "" } else { place };
-        self.rows[index].object(workspace, kind, name)
+        self.rows[index].set_object(workspace, kind, name)
     }
 
     /// Adds a row about a principal. If `place` is `None`, the row belongs to the service account's
@@ -126,15 +127,17 @@ impl Rows {
             Some(account) => {
                 self.add(place.unwrap_or(&account.workspace), "account", &principal.name)
             }
-            None => self.add(place.unwrap_or(&requested), USER, &principal.id.to_string()),
+            None => {
+                self.add(place.unwrap_or(&requested), USER_OBJECT_TYPE, &principal.id.to_string())
+            }
         }
     }
 
-    fn principal(&mut self, old: Option<&Principal>, new: Option<&Principal>) {
+    fn add_principal_change(&mut self, old: Option<&Principal>, new: Option<&Principal>) {
         let Some(principal) = new.or(old) else { return };
         match old.zip(new).map(|(old, new)| changed_fields(old, new)) {
             None => {
-                self.add_for_principal(principal, None).compare(old, new);
+                self.add_for_principal(principal, None).describe_difference(old, new);
             }
             Some(fields) if fields.is_empty() => {}
             Some(fields) => {
@@ -143,7 +146,7 @@ impl Rows {
                     (true, false) => "switched on",
                     (false, _) => "updated",
                 };
-                self.add_for_principal(principal, None).detail(detail).0.fields = fields;
+                self.add_for_principal(principal, None).set_detail(detail).0.fields = fields;
             }
         }
 
@@ -152,17 +155,17 @@ impl Rows {
         let grants = old.into_iter().chain(new).flat_map(|p| &p.grants);
         let places: BTreeSet<&str> = grants.map(|grant| grant.workspace.as_str()).collect();
         for place in places {
-            let [before, after] = [old, new].map(|principal| profiles(principal, place));
+            let [before, after] = [old, new].map(|principal| describe_profiles(principal, place));
             if before != after {
                 let scope = if place == ALL_WORKSPACES { " on *" } else { "" };
                 let row = self.add_for_principal(principal, Some(place));
-                row.detail(format!("profile{scope}: {after} (was {before})")).0.fields =
+                row.set_detail(format!("profile{scope}: {after} (was {before})")).0.fields =
                     vec!["grants".to_owned()];
             }
         }
     }
 
-    fn credential(
+    fn add_credential_change(
         &mut self,
         old: Option<&Credential>,
         new: Option<&Credential>,
@@ -177,13 +180,13 @@ impl Rows {
             (Some(old), Some(new)) if old == new => return,
             (Some(_), Some(_)) => "updated",
         };
-        let kind = kind(credential);
+        let kind = credential_kind_name(credential);
         let id = &credential.id;
         let row = match &holder.account {
             Some(account) => self.add(&account.workspace, kind, id),
             None => self.add_for_principal(holder, None),
         };
-        row.compare(old, new).detail(match holder.account {
+        row.describe_difference(old, new).set_detail(match holder.account {
             Some(_) => format!("{verb} for {}", holder.name),
             None => format!("{kind} {id} {verb}"),
         });
@@ -209,7 +212,7 @@ fn changed_fields(old: &Principal, new: &Principal) -> Vec<String> {
 }
 
 /// A principal's profiles in one workspace, as text.
-fn profiles(principal: Option<&Principal>, place: &str) -> String {
+fn describe_profiles(principal: Option<&Principal>, place: &str) -> String {
     let each =
         principal.into_iter().flat_map(|p| &p.grants).filter(|grant| grant.workspace == place).map(
             |grant| {

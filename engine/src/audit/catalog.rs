@@ -15,10 +15,10 @@ use sojourn_proto::stored::{self, catalog_change::Change, paths_change};
 use sojourn_proto::v1::{self, AuditRow};
 
 /// The value of `via` for changes that the cluster makes by itself, without a request.
-const SYSTEM: &str = "system";
+const VIA_SYSTEM: &str = "system";
 
 /// The rows for a change that is about to be applied to `state`.
-pub(crate) fn rows(
+pub(crate) fn rows_for_change(
     operation: Option<&Operation>,
     state: &CatalogState,
     change: &Change,
@@ -29,17 +29,17 @@ pub(crate) fn rows(
         }
         (Some(operation), _) => operation.row.clone(),
         (None, Some(name)) => AuditRow {
-            via: SYSTEM.to_owned(),
+            via: VIA_SYSTEM.to_owned(),
             operation: format!("System.{name}"),
             ..Default::default()
         },
         (None, None) => return Vec::new(),
     };
     if let Change::Access(change) = change {
-        return super::access::rows(start, &state.access, change);
+        return super::access::rows_for_access_change(start, &state.access, change);
     }
     let mut row = Row(start);
-    describe(&mut row, state, change);
+    describe_catalog_change(&mut row, state, change);
     vec![row.0]
 }
 
@@ -80,45 +80,49 @@ fn automatic_operation_name(change: &Change) -> Option<&'static str> {
 pub(super) struct Row(pub(super) AuditRow);
 
 impl Row {
-    pub(super) fn object(&mut self, workspace: &str, kind: &str, name: &str) -> &mut Row {
+    pub(super) fn set_object(&mut self, workspace: &str, kind: &str, name: &str) -> &mut Row {
         workspace.clone_into(&mut self.0.workspace);
         kind.clone_into(&mut self.0.object_type);
         name.clone_into(&mut self.0.object);
         self
     }
 
-    pub(super) fn detail(&mut self, detail: impl Into<String>) -> &mut Row {
+    pub(super) fn set_detail(&mut self, detail: impl Into<String>) -> &mut Row {
         self.0.detail = detail.into();
         self
     }
 
     /// Says whether the object is created, updated or deleted, and which fields an update changes.
-    pub(super) fn compare<M: Name>(&mut self, old: Option<&M>, new: Option<&M>) -> &mut Row {
+    pub(super) fn describe_difference<M: Name>(
+        &mut self,
+        old: Option<&M>,
+        new: Option<&M>,
+    ) -> &mut Row {
         match (old, new) {
-            (_, None) => self.detail("deleted"),
-            (None, Some(_)) => self.detail("created"),
+            (_, None) => self.set_detail("deleted"),
+            (None, Some(_)) => self.set_detail("created"),
             (Some(old), Some(new)) => {
                 self.0.fields = changed_fields(old, new);
-                self.detail("updated")
+                self.set_detail("updated")
             }
         }
     }
 
     fn saved_or_deleted(&mut self, is_saved: bool) -> &mut Row {
-        self.detail(if is_saved { "saved" } else { "deleted" })
+        self.set_detail(if is_saved { "saved" } else { "deleted" })
     }
 
-    fn text(&mut self, kind: &str, change: &stored::DraftChange) -> &mut Row {
-        let row = self.object(&change.workspace, kind, &change.journey);
+    fn describe_text_change(&mut self, kind: &str, change: &stored::DraftChange) -> &mut Row {
+        let row = self.set_object(&change.workspace, kind, &change.journey);
         row.saved_or_deleted(change.save.is_some())
     }
 }
 
-fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
+fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change) {
     match change {
         Change::Publish(version) => row
-            .object(&version.workspace, "journey", &version.journey)
-            .detail(match version.rollout {
+            .set_object(&version.workspace, "journey", &version.journey)
+            .set_detail(match version.rollout {
                 Some(rollout) => format!("version {} for {}%", version.version, rollout.share),
                 None => format!("version {}", version.version),
             }),
@@ -129,26 +133,27 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
                 (true, version) => format!("deleted version {version}"),
                 (false, _) => last_word(state.as_str_name()),
             };
-            row.object(&new.workspace, "journey", &new.journey).detail(detail)
+            row.set_object(&new.workspace, "journey", &new.journey).set_detail(detail)
         }
         Change::PutEndpoint(new) => {
             let key = (new.workspace.clone(), new.name.clone());
             let decode = |e: &stored::PutEndpoint| decode_or_default::<v1::Endpoint>(&e.endpoint);
             let old = state.endpoints.get(&key).map(decode);
-            row.object(&new.workspace, "endpoint", &new.name)
-                .compare(old.as_ref(), Some(&decode(new)))
+            row.set_object(&new.workspace, "endpoint", &new.name)
+                .describe_difference(old.as_ref(), Some(&decode(new)))
         }
         Change::DeleteEndpoint(old) => {
-            row.object(&old.workspace, "endpoint", &old.name).saved_or_deleted(false)
+            row.set_object(&old.workspace, "endpoint", &old.name).saved_or_deleted(false)
         }
         Change::Hook(hook) => {
             let decode = |h: &stored::CatalogHook| decode_or_default::<v1::Hook>(&h.hook);
             let old = state.hooks.get(&hook.workspace, &hook.name).map(|old| decode(old));
             let new = hook.save.as_ref().map(decode);
-            row.object(&hook.workspace, "hook", &hook.name).compare(old.as_ref(), new.as_ref())
+            row.set_object(&hook.workspace, "hook", &hook.name)
+                .describe_difference(old.as_ref(), new.as_ref())
         }
         Change::HookData(all) => match all.changes.first() {
-            Some(change) => row.object(&change.workspace, "hook", &change.hook),
+            Some(change) => row.set_object(&change.workspace, "hook", &change.hook),
             None => row,
         },
         Change::Sending(change) => {
@@ -165,37 +170,38 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
                 crate::access::ALL_WORKSPACES => "",
                 workspace => workspace,
             };
-            row.object(workspace, "outgoing messages", journey).detail(detail)
+            row.set_object(workspace, "outgoing messages", journey).set_detail(detail)
         }
         Change::Secret(change) => describe_secret_change(row, state, change),
-        Change::Draft(text) => row.text("journey draft", text),
-        Change::PathsDraft(text) => row.text("path draft", text),
-        Change::Dashboard(text) => row.text("dashboard", text),
-        Change::DashboardTypes(new) => row.object(&new.workspace, "dashboard", &new.journey),
-        Change::DashboardSchedule(text) => row.text("dashboard schedule", text),
-        Change::Applied(new) => row.object(&new.workspace, "workspace", &new.workspace),
-        Change::Picture(picture) => row.text("picture", picture),
+        Change::Draft(text) => row.describe_text_change("journey draft", text),
+        Change::PathsDraft(text) => row.describe_text_change("path draft", text),
+        Change::Dashboard(text) => row.describe_text_change("dashboard", text),
+        Change::DashboardTypes(new) => row.set_object(&new.workspace, "dashboard", &new.journey),
+        Change::DashboardSchedule(text) => row.describe_text_change("dashboard schedule", text),
+        Change::Applied(new) => row.set_object(&new.workspace, "workspace", &new.workspace),
+        Change::Picture(picture) => row.describe_text_change("picture", picture),
         Change::EmailSettings(new) => row
-            .object("", "email settings", "")
-            .compare(state.email_settings.as_ref(), new.settings.as_ref()),
-        Change::Template(text) => row.text("template", text),
-        Change::ContactPolicy(text) => row.text("contact policy", text),
-        Change::Integration(text) => row.text("integration", text),
+            .set_object("", "email settings", "")
+            .describe_difference(state.email_settings.as_ref(), new.settings.as_ref()),
+        Change::Template(text) => row.describe_text_change("template", text),
+        Change::ContactPolicy(text) => row.describe_text_change("contact policy", text),
+        Change::Integration(text) => row.describe_text_change("integration", text),
         Change::PrivacySetting(text) => row
-            .object(&text.workspace, "privacy setting", &text.journey)
-            .detail(text.save.as_ref().map_or("off", |saved| saved.text.as_str())),
-        Change::Audience(text) => row.text("audience", text),
+            .set_object(&text.workspace, "privacy setting", &text.journey)
+            .set_detail(text.save.as_ref().map_or("off", |saved| saved.text.as_str())),
+        Change::Audience(text) => row.describe_text_change("audience", text),
         Change::EventStream(change) => {
             let old = state
                 .event_streams
                 .get(&change.workspace, &change.name)
                 .and_then(|old| old.settings.as_ref());
             let new = change.save.as_ref().and_then(|new| new.settings.as_ref());
-            row.object(&change.workspace, "event stream", &change.name).compare(old, new)
+            row.set_object(&change.workspace, "event stream", &change.name)
+                .describe_difference(old, new)
         }
-        Change::View(view) => {
-            row.object(&view.workspace, "view", &view.name).saved_or_deleted(view.save.is_some())
-        }
+        Change::View(view) => row
+            .set_object(&view.workspace, "view", &view.name)
+            .saved_or_deleted(view.save.is_some()),
         Change::Paths(paths) => {
             let detail = match paths.change {
                 Some(paths_change::Change::Active(true)) => "activated",
@@ -203,21 +209,22 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
                 Some(paths_change::Change::Delete(_)) => "deleted",
                 Some(paths_change::Change::Publish(_)) | None => "published",
             };
-            row.object(&paths.workspace, "path definition", &paths.name).detail(detail)
+            row.set_object(&paths.workspace, "path definition", &paths.name).set_detail(detail)
         }
         Change::Titles(change) => {
             let types: Vec<_> = change.titles.iter().map(|t| t.r#type.as_str()).collect();
             let workspace = change.titles.first().map_or("", |t| t.workspace.as_str());
-            row.object(workspace, "signal type", &types.join(", "))
+            row.set_object(workspace, "signal type", &types.join(", "))
         }
         Change::Alerts(change) => {
             let old = state.alerts.for_workspace(&change.workspace).settings.clone();
-            row.object(&change.workspace, "alert settings", "")
-                .compare(Some(&old.unwrap_or_default()), change.settings.as_ref())
+            row.set_object(&change.workspace, "alert settings", "")
+                .describe_difference(Some(&old.unwrap_or_default()), change.settings.as_ref())
         }
         Change::Identity(new) => {
             let old = state.identities.get(&new.workspace).and_then(|old| old.settings.as_ref());
-            row.object(&new.workspace, "identity settings", "").compare(old, new.settings.as_ref())
+            row.set_object(&new.workspace, "identity settings", "")
+                .describe_difference(old, new.settings.as_ref())
         }
         Change::Workspace(change) => {
             let new = change.workspace.clone().unwrap_or_default();
@@ -226,68 +233,70 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
                 .get(&new.name)
                 .cloned()
                 .unwrap_or_else(|| workspaces::with_defaults(&new.name));
-            row.object(&new.name, "workspace", &new.name).compare(Some(&old), Some(&new)).detail("")
+            row.set_object(&new.name, "workspace", &new.name)
+                .describe_difference(Some(&old), Some(&new))
+                .set_detail("")
         }
         Change::Suppressions(change) => describe_suppression_change(row, state, change),
-        Change::AddNode(node) => row.object("", "node", &node.name).detail(&node.peer),
+        Change::AddNode(node) => row.set_object("", "node", &node.name).set_detail(&node.peer),
         Change::UpdateNode(node) => row
-            .object("", "node", &node.name)
-            .compare(state.cluster.nodes.get(&node.id), Some(node))
-            .detail(last_word(state_of(node).as_str_name())),
+            .set_object("", "node", &node.name)
+            .describe_difference(state.cluster.nodes.get(&node.id), Some(node))
+            .set_detail(last_word(state_of(node).as_str_name())),
         Change::BeginChange(begin) => {
             let id = begin.change.as_ref().map_or("", |c| c.id.as_str());
             let nodes = begin.nodes.iter().map(|change| {
                 let state = v1::NodeState::try_from(change.state as i32).unwrap_or_default();
                 format!("node {} {}", change.node, last_word(state.as_str_name()))
             });
-            row.object("", "layout change", id).detail(nodes.collect::<Vec<_>>().join(", "))
+            row.set_object("", "layout change", id).set_detail(nodes.collect::<Vec<_>>().join(", "))
         }
         Change::ChangeProgress(progress) => {
             if let Some(stored::change_progress::Progress::State(state)) = progress.progress {
                 let state = v1::ChangeState::try_from(state as i32).unwrap_or_default();
-                row.detail(last_word(state.as_str_name()));
+                row.set_detail(last_word(state.as_str_name()));
             }
-            row.object("", "layout change", &progress.id)
+            row.set_object("", "layout change", &progress.id)
         }
         Change::Erasure(change) => match change.request.as_ref().or(change.confirm.as_ref()) {
             Some(erasure) if erasure.inactive_before.is_some() => {
                 let count = erasure.candidates.len() + erasure.record_counts.len();
-                row.object(&erasure.workspace, "erasure", &erasure.id)
-                    .detail(format!("batch of {count}"))
+                row.set_object(&erasure.workspace, "erasure", &erasure.id)
+                    .set_detail(format!("batch of {count}"))
             }
             Some(erasure) => {
                 row.0.customer.clone_from(&erasure.pseudonym);
-                row.object(&erasure.workspace, "erasure", &erasure.id)
+                row.set_object(&erasure.workspace, "erasure", &erasure.id)
             }
             None => row,
         },
         Change::Batch(batch) => row
-            .object(&batch.workspace, "batch", &batch.number.to_string())
-            .detail(crate::catalog::batches::operation_name(batch)),
+            .set_object(&batch.workspace, "batch", &batch.number.to_string())
+            .set_detail(crate::catalog::batches::operation_name(batch)),
         Change::Broadcast(change) => match &change.broadcast {
             Some(new) => {
                 let state = last_word(new.state().as_str_name());
                 let content = new.content.clone().unwrap_or_default();
                 let audience =
                     if content.everyone { "the workspace" } else { content.audience.as_str() };
-                row.object(&new.workspace, "broadcast", &new.name).detail(format!(
+                row.set_object(&new.workspace, "broadcast", &new.name).set_detail(format!(
                     "{state}: template {} to at most {} members of {audience}",
                     content.template, new.at_most
                 ))
             }
             None => row,
         },
-        Change::Backup(backup) => row.object("", "backup", &backup.id),
-        Change::BeginRestored(_) => row.object("", "cluster", ""),
+        Change::Backup(backup) => row.set_object("", "backup", &backup.id),
+        Change::BeginRestored(_) => row.set_object("", "cluster", ""),
         Change::AcceptRestored(accepted) => {
             let names = accepted
                 .definitions
                 .iter()
                 .map(|one| format!("{} {}/{}", one.kind, one.workspace, one.name));
-            row.object("", "cluster", "").detail(names.collect::<Vec<_>>().join(", "))
+            row.set_object("", "cluster", "").set_detail(names.collect::<Vec<_>>().join(", "))
         }
         Change::Level(level) => {
-            row.object("", "cluster", "").detail(format!("feature level {level}"))
+            row.set_object("", "cluster", "").set_detail(format!("feature level {level}"))
         }
         _ => row,
     };
@@ -312,7 +321,7 @@ fn describe_secret_change<'a>(
         crate::access::ALL_WORKSPACES => "",
         workspace => workspace,
     };
-    row.object(workspace, "secret", name).detail(detail)
+    row.set_object(workspace, "secret", name).set_detail(detail)
 }
 
 /// Describes a change to the suppression list. If it concerns a single address, the row carries
@@ -326,7 +335,7 @@ fn describe_suppression_change<'a>(
         .add
         .iter()
         .chain(&change.remove)
-        .filter(|s| !crate::catalog::topics::is_choice(s.reason))
+        .filter(|s| !crate::catalog::topics::is_customer_choice(s.reason))
         .map(|s| &s.address);
     if let Some(first) = addresses.next()
         && addresses.all(|other| other == first)
@@ -337,8 +346,8 @@ fn describe_suppression_change<'a>(
     }
     let added = change.add.len();
     let removed = change.remove.len();
-    row.object(&change.workspace, "suppression list", "")
-        .detail(format!("{added} added, {removed} removed"))
+    row.set_object(&change.workspace, "suppression list", "")
+        .set_detail(format!("{added} added, {removed} removed"))
 }
 
 fn decode_or_default<M: Name + Default>(bytes: &[u8]) -> M {

@@ -63,7 +63,7 @@ fn matches(filter: &AuditFilter, operation: &str, row: &AuditRow) -> bool {
         && (operation.is_empty() || row.operation.to_lowercase().contains(operation))
         && (filter.object.is_empty()
             || [&row.object, &row.object_type].contains(&&filter.object)
-            || (row.object_type == super::USER && lists(&filter.object, &row.object)))
+            || (row.object_type == super::USER_OBJECT_TYPE && lists(&filter.object, &row.object)))
         && (filter.outcome.is_empty() || filter.outcome == row.outcome)
         && (pseudonym.is_empty() || row.customer == pseudonym || row.detail.ends_with(pseudonym))
 }

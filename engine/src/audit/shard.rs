@@ -1,6 +1,6 @@
 //! Describes a shard's decisions as audit rows.
 
-use super::{Operation, pseudonym_text, stamp};
+use super::{Operation, finalise_row, pseudonym_text};
 use crate::convert::value::identifier_from_proto;
 use crate::history::Store;
 use crate::shard::decision::Decision;
@@ -12,7 +12,7 @@ use sojourn_proto::v1::AuditRow;
 ///
 /// Execution IDs contain an unkeyed hash of the customer's identifier, so rows name the journey and
 /// run instead.
-pub(crate) fn row(
+pub(crate) fn row_for_decision(
     operation: &Operation,
     decision: &Decision,
     history: &Store,
@@ -54,6 +54,6 @@ pub(crate) fn row(
         _ => {}
     }
 
-    stamp(&mut row, decision.at.0, history);
+    finalise_row(&mut row, decision.at.0, history);
     Some(Box::new(row))
 }

@@ -69,7 +69,7 @@ pub(crate) fn original_time(
 
 /// Drops the original times of consent signals [`SIGNAL_TIME_RETENTION`] after the restore, when no
 /// more resends are expected.
-pub(crate) fn expire_signals(restored: &mut Arc<RestoredConsent>, now: Time) {
+pub(crate) fn expire_original_signal_times(restored: &mut Arc<RestoredConsent>, now: Time) {
     if !restored.signals.is_empty() && now.since(Time(restored.at)) > SIGNAL_TIME_RETENTION {
         Arc::make_mut(restored).signals.clear();
     }

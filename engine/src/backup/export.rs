@@ -2,7 +2,7 @@
 //! history up to the last checkpoint, that checkpoint, and the log from there to the mark. The
 //! shard keeps applying entries during the export.
 
-use super::{hash_text, push_part};
+use super::{format_hash, push_part};
 use crate::catalog::Catalog;
 use crate::clock;
 use crate::history::send::OutgoingHistory;
@@ -60,7 +60,7 @@ pub async fn mark_shard(
         merge_steps: 0,
         node: mark.at.node,
         position: mark.at.index,
-        hash: hash_text(u128::from_be_bytes(hash)),
+        hash: format_hash(u128::from_be_bytes(hash)),
         at,
         history_up_to: history.up_to(),
     };
@@ -101,7 +101,7 @@ pub async fn mark_catalog(
         merge_steps: 0,
         node: confirmed.node,
         position: applied.unwrap_or(confirmed.index),
-        hash: hash_text(hash),
+        hash: format_hash(hash),
         at,
         history_up_to: 0,
     };

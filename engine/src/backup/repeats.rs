@@ -27,13 +27,17 @@ pub fn sent_since(machine: &ShardMachine, since: Time) -> Result<Vec<RepeatedSig
         if bucket.is_some_and(|bucket| bucket.iter().any(|customer| customer.last_at >= since)) {
             let records =
                 machine.history.records(machine.shard, *hash, 0).map_err(|e| e.to_string())?;
-            collect(&records, since, &mut sent)?;
+            collect_sent_signals(&records, since, &mut sent)?;
         }
     }
     Ok(sent)
 }
 
-fn collect(records: &[Record], since: Time, sent: &mut Vec<RepeatedSignal>) -> Result<(), String> {
+fn collect_sent_signals(
+    records: &[Record],
+    since: Time,
+    sent: &mut Vec<RepeatedSignal>,
+) -> Result<(), String> {
     let mut owed = HashMap::new();
     for record in records {
         let decision = Decision::decode(&record.bytes).map_err(|e| e.to_string())?;
@@ -90,6 +94,6 @@ pub fn has_arrived(history: &Store, shards: u16, sent: &RepeatedSignal) -> bool 
     let signal = sent.signal.clone().unwrap_or_default();
     CustomerInput::signal(&sent.workspace, signal.clone()).is_ok_and(|(to, _)| {
         let id = id_hash(to.hash, &signal.source, &signal.id);
-        matches!(history.receipt(shard_of(to.hash, shards).0, id), Ok(Some(_)))
+        matches!(history.receipt_position(shard_of(to.hash, shards).0, id), Ok(Some(_)))
     })
 }

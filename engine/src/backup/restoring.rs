@@ -28,8 +28,11 @@ impl<'a> Restore<'a> {
     }
 
     /// Reads a record or tombstone. If it has been evicted from memory, also returns its bucket's
-    /// encoded bytes, which [`Self::decide`] needs as `returned`.
-    pub fn record(&self, id: RecordId) -> Result<(Option<CustomerState>, Option<Bytes>), String> {
+    /// encoded bytes, which [`Self::apply_as_decision`] needs as `returned`.
+    pub fn read_record(
+        &self,
+        id: RecordId,
+    ) -> Result<(Option<CustomerState>, Option<Bytes>), String> {
         let (bucket, packed) =
             read::bucket(&*self.shard(id).0, id.hash).map_err(|e| e.to_string())?;
         let record = tombstone::find(&bucket, id).map(CustomerState::without_trace);
@@ -38,7 +41,7 @@ impl<'a> Restore<'a> {
 
     /// Changes a record with a decision, so that rebuilding the shard from its history gives the
     /// same state.
-    pub fn decide(
+    pub fn apply_as_decision(
         &mut self,
         (workspace, key): (&str, Identifier),
         previous: Option<DecisionId>,

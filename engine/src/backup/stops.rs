@@ -12,7 +12,7 @@ mod restrictions;
 
 pub use definitions::keep_undecided;
 
-use crate::catalog::sending::describe;
+use crate::catalog::sending::describe_scope;
 use crate::catalog::view::journey_state_from_proto;
 use crate::catalog::{CatalogParts, CatalogState};
 use sojourn_journey::customers::plan::JourneyState;
@@ -88,11 +88,11 @@ pub fn snapshot(state: &CatalogState) -> Stops {
 /// Applies pauses, revocations and other stops that are newer than the backup to its catalog, and
 /// describes the changes in `info`.
 pub fn apply(catalog: &mut Catalog, stops: Stops, info: &mut RestoreInfo) {
-    pause(catalog, &stops, &mut info.carried);
+    reapply_pauses(catalog, &stops, &mut info.carried);
     let backup = state_of(catalog);
     restrictions::apply(catalog, &backup.workspace_names(), &stops, &mut info.carried);
     for later in stops.broadcasts {
-        info.carried.extend(keep_broadcast(&mut catalog.broadcasts, later));
+        info.carried.extend(upsert_broadcast(&mut catalog.broadcasts, later));
     }
     for hook in &mut catalog.hooks {
         let subject = format!("hook {} in workspace {}", hook.name, hook.workspace);
@@ -133,7 +133,7 @@ fn state_of(catalog: &Catalog) -> CatalogState {
     CatalogState::from_parts(CatalogParts { rest: catalog.clone(), ..Default::default() })
 }
 
-fn pause(catalog: &mut Catalog, stops: &Stops, carried: &mut Vec<String>) {
+fn reapply_pauses(catalog: &mut Catalog, stops: &Stops, carried: &mut Vec<String>) {
     for later in &stops.pauses {
         let is_closed =
             |w: &v1::Workspace| w.name == later.workspace && w.state() != WorkspaceState::Active;
@@ -143,7 +143,7 @@ fn pause(catalog: &mut Catalog, stops: &Stops, carried: &mut Vec<String>) {
             && !catalog.workspaces.iter().any(is_closed)
         {
             pauses.push(SendingPause { revision: catalog.position, ..later.clone() });
-            carried.push(format!("sending was paused in {}", describe(&later.workspace)));
+            carried.push(format!("sending was paused in {}", describe_scope(&later.workspace)));
         }
     }
 
@@ -193,7 +193,7 @@ fn pause(catalog: &mut Catalog, stops: &Stops, carried: &mut Vec<String>) {
 
 /// Updates or adds the record of a broadcast. The restore then closes it if it has ended, and
 /// pauses it otherwise.
-fn keep_broadcast(all: &mut Vec<CatalogBroadcast>, later: CatalogBroadcast) -> Option<String> {
+fn upsert_broadcast(all: &mut Vec<CatalogBroadcast>, later: CatalogBroadcast) -> Option<String> {
     let known = all.iter().position(|b| b.workspace == later.workspace && b.name == later.name);
     if known.is_some_and(|place| all[place].ended_at.is_some()) {
         return None;

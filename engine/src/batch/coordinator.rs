@@ -5,7 +5,7 @@
 use super::recipients::Recipients;
 use crate::bugs::{self, Bug};
 use crate::catalog::CatalogState;
-use crate::catalog::batches::{end, enrolment};
+use crate::catalog::batches::{end_batch, enrolment};
 use crate::limits;
 use futures::future::{BoxFuture, join_all};
 use sojourn_journey::data::time::Time;
@@ -25,7 +25,7 @@ const MAX_CHOICES_PER_REQUEST: usize = 16_384;
 
 /// Computes a batch's updated record from the committed catalog, or returns `None` to leave it
 /// unchanged.
-pub type Update<'a> = &'a (dyn Fn(&CatalogState) -> Option<CatalogBatch> + Sync);
+pub type BatchUpdateFn<'a> = &'a (dyn Fn(&CatalogState) -> Option<CatalogBatch> + Sync);
 
 /// The cluster, as the coordinator sees it.
 pub trait Cluster: Sync {
@@ -48,11 +48,11 @@ pub trait Cluster: Sync {
         Box::pin(async { Ok(Vec::new()) })
     }
     /// Commits an update, and returns whether it changed anything.
-    fn update<'a>(&'a self, update: Update<'a>) -> BoxFuture<'a, Result<bool, String>>;
+    fn update<'a>(&'a self, update: BatchUpdateFn<'a>) -> BoxFuture<'a, Result<bool, String>>;
 }
 
 /// Sends a request to every shard at once, and returns their answers in order.
-pub async fn ask_each(
+pub async fn ask_each_shard(
     cluster: &dyn Cluster,
     batch: u64,
     step: Step,
@@ -66,13 +66,13 @@ pub async fn ask_each(
     join_all(requests.map(|request| cluster.ask(request, within))).await
 }
 
-async fn ask_all(
+async fn ask_all_shards(
     cluster: &dyn Cluster,
     batch: u64,
     step: Step,
     within: Duration,
 ) -> Result<Vec<BatchAnswer>, String> {
-    ask_each(cluster, batch, step, within)
+    ask_each_shard(cluster, batch, step, within)
         .await
         .into_iter()
         .enumerate()
@@ -131,7 +131,7 @@ async fn list_and_start(
 ) -> Result<(), String> {
     let turn = turns.lock().await;
     let number = batch.number;
-    ask_all(cluster, number, Step::Ready(true), limits::DEFAULT_REQUEST_DEADLINE).await?;
+    ask_all_shards(cluster, number, Step::Ready(true), limits::DEFAULT_REQUEST_DEADLINE).await?;
     if !update_batch(cluster, batch, |batch, _| batch.attempt += 1).await? {
         return Ok(());
     }
@@ -146,9 +146,9 @@ async fn list_and_start(
     let paused = may_merge(&cluster.catalog());
     let mut before = Vec::new();
     if paused {
-        let answers = ask_all(cluster, number, Step::Pause(true), MERGE_PAUSE_TIMEOUT).await;
+        let answers = ask_all_shards(cluster, number, Step::Pause(true), MERGE_PAUSE_TIMEOUT).await;
         if answers.is_err() {
-            ask_each(cluster, number, Step::Resume(true), MERGE_PAUSE_TIMEOUT).await;
+            ask_each_shard(cluster, number, Step::Resume(true), MERGE_PAUSE_TIMEOUT).await;
         }
         before = answers?;
     }
@@ -158,7 +158,7 @@ async fn list_and_start(
         paused,
         moving: before.iter().flat_map(|a| a.moving.clone()).collect(),
     });
-    let lists = ask_all(cluster, number, list, limits::MAX_REQUEST_DEADLINE).await?;
+    let lists = ask_all_shards(cluster, number, list, limits::MAX_REQUEST_DEADLINE).await?;
     let mut compared = before.iter().zip(&lists);
     if compared.any(|(before, list)| !list.too_many && before.merge_steps != list.merge_steps) {
         return Err("customers were merged during the listing, so it is being repeated".into());
@@ -180,7 +180,7 @@ async fn list_and_start(
     // batches can be listed meanwhile.
     drop(turn);
     if failure.is_none() && enrolment_failure(batch, &cluster.catalog(), total).is_none() {
-        send_duplicates(cluster, batch).await?;
+        send_address_assignments(cluster, batch).await?;
     }
 
     let now = cluster.now();
@@ -188,7 +188,7 @@ async fn list_and_start(
         let failure = enrolment_failure(batch, state, total).or_else(|| failure.clone());
         match failure {
             Some(why) => {
-                end(batch, BatchState::Failed, now);
+                end_batch(batch, BatchState::Failed, now);
                 batch.note = why;
             }
             // Identity linking was turned on during this attempt, which did not pause merges. Leave
@@ -205,7 +205,10 @@ async fn list_and_start(
 }
 
 /// Deduplicates the batch's addresses, and sends each shard its part of the result in pages.
-async fn send_duplicates(cluster: &dyn Cluster, batch: &CatalogBatch) -> Result<(), String> {
+async fn send_address_assignments(
+    cluster: &dyn Cluster,
+    batch: &CatalogBatch,
+) -> Result<(), String> {
     for (shard, choices) in (0..).zip(cluster.choices(batch).await?) {
         for page in choices.chunks(MAX_CHOICES_PER_REQUEST) {
             let duplicates = BatchDuplicates { attempt: batch.attempt, records: page.to_vec() };
@@ -248,7 +251,7 @@ pub fn member_limit_error(list: &str, members: u64, at_most: u64, level: u32) ->
 
 /// Ends each batch that has a result for every listed execution on every shard. Returns whether any
 /// batch was running or being cancelled.
-pub async fn finish(cluster: &dyn Cluster) -> bool {
+pub async fn finish_completed_batches(cluster: &dyn Cluster) -> bool {
     let batches = cluster.catalog().batches.clone();
     let running = batches.in_state(BatchState::Running);
     let mut finished: Vec<_> = running
@@ -284,7 +287,7 @@ pub async fn finish(cluster: &dyn Cluster) -> bool {
                 BatchState::Cancelling => BatchState::Cancelled,
                 _ => BatchState::Completed,
             };
-            end(batch, state, now);
+            end_batch(batch, state, now);
             batch.counts = Some(counts);
             batch.reasons.clone_from(&reasons);
         };
@@ -326,7 +329,7 @@ mod tests {
                 Ok(Vec::new())
             })
         }
-        fn update<'a>(&'a self, _: Update<'a>) -> BoxFuture<'a, Result<bool, String>> {
+        fn update<'a>(&'a self, _: BatchUpdateFn<'a>) -> BoxFuture<'a, Result<bool, String>> {
             Box::pin(async { Ok(true) })
         }
     }

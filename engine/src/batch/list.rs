@@ -41,7 +41,7 @@ fn entry_bytes(head: &BatchListHead) -> usize {
 }
 
 /// The size of a list's entries and results.
-pub(super) fn size(head: &BatchListHead) -> usize {
+pub(super) fn list_size_bytes(head: &BatchListHead) -> usize {
     head.total as usize * (entry_bytes(head) + 1)
 }
 
@@ -100,13 +100,13 @@ impl List {
     }
 
     /// The index of the first entry without a result.
-    pub fn position(&self) -> usize {
+    pub fn first_pending_index(&self) -> usize {
         self.results.len()
     }
 
     /// The number of entries without a result.
-    pub fn pending(&self) -> usize {
-        self.total().saturating_sub(self.position())
+    pub fn pending_count(&self) -> usize {
+        self.total().saturating_sub(self.first_pending_index())
     }
 
     /// The entries, starting at an index.
@@ -175,18 +175,18 @@ impl List {
     }
 
     fn add_results(&mut self, new: stored::BatchResults) {
-        if new.attempt != self.head.attempt || new.from != self.position() as u64 {
+        if new.attempt != self.head.attempt || new.from != self.first_pending_index() as u64 {
             return;
         }
         let mut results = self.results.to_vec();
-        for verdict in new.verdicts.into_iter().take(self.pending()) {
-            results.push(self.count(verdict, 1));
+        for verdict in new.verdicts.into_iter().take(self.pending_count()) {
+            results.push(self.add_to_verdict_count(verdict, 1));
         }
         let rest = self.total().saturating_sub(results.len());
         if new.cancel_rest && rest > 0 {
             let cancelled =
                 BatchVerdict { outcome: BatchOutcome::Cancelled.into(), reason: String::new() };
-            let number = self.count(cancelled, rest as u64);
+            let number = self.add_to_verdict_count(cancelled, rest as u64);
             results.resize(self.total(), number);
         }
         self.results = results.into();
@@ -194,7 +194,7 @@ impl List {
 
     /// Adds `count` results to the total for a verdict, and returns the verdict's index in
     /// `reasons`.
-    fn count(&mut self, mut verdict: BatchVerdict, count: u64) -> u8 {
+    fn add_to_verdict_count(&mut self, mut verdict: BatchVerdict, count: u64) -> u8 {
         let find = |reasons: &[BatchReason], verdict: &BatchVerdict| {
             reasons.iter().position(|r| r.outcome == verdict.outcome && r.reason == verdict.reason)
         };
@@ -235,7 +235,7 @@ impl BatchLists {
             .map(|(batch, list)| stored::BatchProgress {
                 batch,
                 attempt: list.head.attempt,
-                pending: list.pending() as u64,
+                pending: list.pending_count() as u64,
                 reasons: list.reasons.clone(),
             })
             .collect()
@@ -363,7 +363,7 @@ mod tests {
     fn a_compact_list_holds_millions_of_members_and_its_choices() {
         let head =
             BatchListHead { attempt: 2, total: 2_500_000, compact: true, ..Default::default() };
-        assert!(size(&head) <= crate::limits::MAX_BATCH_LIST_BYTES_PER_SHARD);
+        assert!(list_size_bytes(&head) <= crate::limits::MAX_BATCH_LIST_BYTES_PER_SHARD);
         let members = Vec::from_iter((0..head.total).map(|n| Entry::member(2 * n)));
         let mut lists = BatchLists::default();
         for (number, page) in (0..).zip(members.chunks(PAGE_ENTRIES)) {

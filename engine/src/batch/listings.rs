@@ -14,10 +14,10 @@ const STALE_AFTER: Duration = Duration::from_secs(300);
 
 /// The scans of the batches that are being listed, by batch number.
 #[derive(Default)]
-pub struct Listings(Mutex<BTreeMap<u64, Slot>>);
+pub struct Listings(Mutex<BTreeMap<u64, SharedListing>>);
 
 /// One batch's scan. It has its own lock, which is held while scanning.
-type Slot = Arc<Mutex<Option<Listing>>>;
+type SharedListing = Arc<Mutex<Option<Listing>>>;
 
 struct Listing {
     /// The revision of the audience.

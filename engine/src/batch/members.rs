@@ -6,14 +6,14 @@
 
 use super::list::Entry;
 use super::recipients::{RecipientVerdict, Recipients};
-use super::selection::SOURCE;
+use super::selection::BATCH_SIGNAL_SOURCE;
 use crate::audience;
 use crate::convert::value::identifier_to_proto;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::audience::AudienceKey;
-use sojourn_journey::customers::broadcast::ENROLLED;
+use sojourn_journey::customers::broadcast::ENROLLED_SIGNAL_TYPE;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_proto::v1;
@@ -60,7 +60,7 @@ pub(crate) fn ready_revision(
 ///
 /// # Errors
 /// A record cannot be read.
-pub fn visit(
+pub fn visit_customers(
     context: &ShardContext,
     (workspace, recipients): (&str, Recipients<'_>),
     mut from: u64,
@@ -70,9 +70,15 @@ pub fn visit(
     let page = if recipients.is_resend() { RESEND_CUSTOMERS_PER_PAGE } else { CUSTOMERS_PER_PAGE };
     loop {
         let now = context.env.clock.now();
-        let scanned = audience::scan(context, workspace, from, page, &mut |hash, record| {
-            visit(hash, record, recipients.choose(context, hash, record, now)?)
-        });
+        let scanned = audience::scan_workspace_customers(
+            context,
+            workspace,
+            from,
+            page,
+            &mut |hash, record| {
+                visit(hash, record, recipients.evaluate_customer(context, hash, record, now)?)
+            },
+        );
         match scanned.map_err(|error| error.to_string())? {
             Some(next) if Instant::now() < until => from = next,
             next => return Ok(next),
@@ -96,7 +102,7 @@ pub(super) fn list(
             found.extend(choice.is_listed.then_some(record));
             Ok(())
         };
-        visit(context, (workspace, recipients), from, until, add)
+        visit_customers(context, (workspace, recipients), from, until, add)
     };
     let records = context
         .listings
@@ -117,8 +123,8 @@ pub fn entry_signal(batch: u64, audience: &str, key: &Identifier, due: Option<Ti
     }
     v1::Signal {
         id: format!("batch/{batch}"),
-        source: SOURCE.to_owned(),
-        r#type: ENROLLED.to_owned(),
+        source: BATCH_SIGNAL_SOURCE.to_owned(),
+        r#type: ENROLLED_SIGNAL_TYPE.to_owned(),
         identifiers: vec![identifier_to_proto(key)],
         data: data.to_string().into(),
         ..v1::Signal::default()

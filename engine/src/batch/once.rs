@@ -7,7 +7,7 @@ use crate::actions::gate::email_address;
 use crate::catalog::WorkspaceView;
 use crate::catalog::address::normalize;
 use sojourn_journey::customers::broadcast::{
-    CHANGED_RECIPIENT, SHARED_ADDRESS, broadcast_of_journey, journey_name,
+    CHANGED_RECIPIENT_REASON, SHARED_ADDRESS_REASON, broadcast_of_journey, journey_name,
 };
 use sojourn_journey::customers::contact::reader::strip_display_name;
 use sojourn_journey::customers::customer::Customer;
@@ -35,7 +35,10 @@ pub fn address_hash(customer: &Customer) -> Option<u64> {
 
 /// The [`MarkSubject`] of the batch mark for a customer's current address, if the broadcast goes to
 /// each address once. The member who gets the email has it marked as done.
-pub(crate) fn subject(broadcast: &CatalogBroadcast, customer: &Customer) -> Option<MarkSubject> {
+pub(crate) fn address_mark_subject(
+    broadcast: &CatalogBroadcast,
+    customer: &Customer,
+) -> Option<MarkSubject> {
     let address = is_once_per_address(broadcast).then(|| address_hash(customer))??;
     Some(MarkSubject::from_hash(broadcast.batch, address))
 }
@@ -50,7 +53,7 @@ pub(crate) fn has_unassigned_address(
     execution: &Execution,
 ) -> bool {
     let is_marked = |subject: MarkSubject| subject.outcome(customer) == Some(BatchOutcome::Done);
-    if subject(broadcast, customer).is_none_or(is_marked) {
+    if address_mark_subject(broadcast, customer).is_none_or(is_marked) {
         return false;
     }
     let entered = execution.entry_address();
@@ -89,7 +92,7 @@ pub(super) fn fails_follow_up_condition(
 
 /// Encodes the assignment of an address to a record. The result never equals the record's hash, and
 /// keeps only 31 bits of the address's hash.
-fn claim(record: u64, address: u64) -> u64 {
+fn encode_address_claim(record: u64, address: u64) -> u64 {
     record ^ ((address >> 32) | 1)
 }
 
@@ -109,7 +112,11 @@ pub fn assign_addresses(reviews: Vec<BatchAnswer>) -> Vec<Vec<u64>> {
         for &(address, record, shard) in
             sharing.iter().filter(|one| one.0 & BARRED_ADDRESS_FLAGS != BARRED_ADDRESS_FLAGS)
         {
-            choices[shard].push(if is_taken { record } else { claim(record, address) });
+            choices[shard].push(if is_taken {
+                record
+            } else {
+                encode_address_claim(record, address)
+            });
             is_taken = true;
         }
     }
@@ -130,15 +137,16 @@ pub fn count_duplicates(mut addresses: Vec<u64>) -> usize {
 
 /// Why a record must not enter the broadcast: another record was chosen for its address, or its
 /// address has changed since.
-pub(crate) fn exclusion(
+pub(crate) fn address_exclusion_reason(
     choices: &BTreeSet<u64>,
     record: u64,
     address: u64,
 ) -> Option<&'static str> {
     if choices.contains(&record) {
-        Some(SHARED_ADDRESS)
+        Some(SHARED_ADDRESS_REASON)
     } else {
-        (!choices.contains(&claim(record, address))).then_some(CHANGED_RECIPIENT)
+        (!choices.contains(&encode_address_claim(record, address)))
+            .then_some(CHANGED_RECIPIENT_REASON)
     }
 }
 
@@ -162,13 +170,13 @@ mod tests {
         for (shard, record, address, expected) in [
             (1usize, chosen, x, None),
             (0, other, y, None),
-            (0, excluded, x, Some(SHARED_ADDRESS)),
-            (0, other, x, Some(CHANGED_RECIPIENT)),
-            (0, other, new, Some(CHANGED_RECIPIENT)),
-            (1, unlisted, x, Some(CHANGED_RECIPIENT)),
+            (0, excluded, x, Some(SHARED_ADDRESS_REASON)),
+            (0, other, x, Some(CHANGED_RECIPIENT_REASON)),
+            (0, other, new, Some(CHANGED_RECIPIENT_REASON)),
+            (1, unlisted, x, Some(CHANGED_RECIPIENT_REASON)),
         ] {
             let choices = BTreeSet::from_iter(shards[shard].iter().copied());
-            assert_eq!(exclusion(&choices, record, address), expected);
+            assert_eq!(address_exclusion_reason(&choices, record, address), expected);
         }
     }
 }

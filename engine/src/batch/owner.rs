@@ -68,7 +68,7 @@ pub async fn answer(
             let reader = context.clone();
             let wanted = *wanted;
             let executor = &context.env.executor;
-            return executor.blocking(move || results(&reader, batch, wanted)).await?;
+            return executor.blocking(move || read_results_page(&reader, batch, wanted)).await?;
         }
     }
     Ok(answer)
@@ -114,14 +114,14 @@ fn executions_being_merged(
 
 /// The size of a list in bytes, including the address assignments that are added later if its
 /// broadcast goes to each address once.
-fn full_size(view: &View, batch: u64, head: &stored::BatchListHead) -> usize {
+fn projected_list_bytes(view: &View, batch: u64, head: &stored::BatchListHead) -> usize {
     let is_once = view.batches.get(batch).and_then(|batch| {
         let space = view.workspace(&batch.workspace)?;
         let broadcast = space.broadcasts.get(&enrolment(batch)?.broadcast)?;
         Some(once::is_once_per_address(broadcast))
     });
     let choices = if is_once == Some(true) { head.total as usize } else { 0 };
-    list::size(head) + choices * size_of::<u64>()
+    list::list_size_bytes(head) + choices * size_of::<u64>()
 }
 
 async fn make_list(
@@ -139,7 +139,7 @@ async fn make_list(
             .batches
             .iter()
             .filter(|(other, _)| *other != batch)
-            .map(|(other, list)| full_size(&view, other, &list.head))
+            .map(|(other, list)| projected_list_bytes(&view, other, &list.head))
             .sum();
         (Snapshot::capture(&state), state.merge_steps, others)
     };
@@ -149,7 +149,7 @@ async fn make_list(
 
     let entries = {
         let _turn = scans.acquire().await;
-        select(shard, batch, snapshot, &wanted.moving, until).await?
+        select_entries(shard, batch, snapshot, &wanted.moving, until).await?
     };
 
     let is_enrolment = context.view().batches.get(batch).and_then(enrolment).is_some();
@@ -160,7 +160,7 @@ async fn make_list(
         compact: is_enrolment && context.has(Feature::CompactBroadcasts),
         total: entries.len() as u64,
     };
-    if full_size(&view, batch, &head) + others > limits::MAX_BATCH_LIST_BYTES_PER_SHARD {
+    if projected_list_bytes(&view, batch, &head) + others > limits::MAX_BATCH_LIST_BYTES_PER_SHARD {
         return Ok(BatchAnswer {
             too_many: true,
             total: entries.len() as u64,
@@ -192,7 +192,7 @@ async fn make_list(
     }
 }
 
-async fn select(
+async fn select_entries(
     shard: &Shard,
     batch: u64,
     snapshot: Snapshot,
@@ -237,7 +237,7 @@ async fn select(
 
 /// Reads a page of results. Lists hold no identifiers, so each customer's key comes from their
 /// record. This blocks.
-fn results(
+fn read_results_page(
     context: &ShardContext,
     number: u64,
     wanted: stored::ReadBatchResults,

@@ -3,14 +3,14 @@
 
 use super::once;
 use crate::catalog::WorkspaceView;
-use crate::messages::{all_events, fold};
+use crate::messages::{all_events, fold_into_records};
 use crate::past::page;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::audience::AudienceKey;
 use sojourn_journey::customers::broadcast::{broadcast_of_journey, journey_name};
-use sojourn_journey::customers::contact::EMAIL;
+use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::Time;
 use sojourn_proto::stored::{CatalogBroadcast, PastRequest};
@@ -87,7 +87,7 @@ impl<'a> Recipients<'a> {
         if self.everyone {
             // "Everyone" requires an email address, because anonymous visitors can far outnumber
             // reachable customers.
-            customer.address(EMAIL).is_some()
+            customer.address(EMAIL_CHANNEL).is_some()
         } else {
             customer.audiences.is_member(AudienceKey::from_name(self.audience), now)
         }
@@ -107,7 +107,7 @@ impl<'a> Recipients<'a> {
     }
 
     /// Decides whether one customer is a recipient. Blocks.
-    pub(super) fn choose(
+    pub(super) fn evaluate_customer(
         self,
         shard: &ShardContext,
         hash: u64,
@@ -156,7 +156,7 @@ impl<'a> Recipients<'a> {
         space: &WorkspaceView,
         events: Vec<MessageEvent>,
     ) -> RecipientVerdict {
-        let messages = fold(events);
+        let messages = fold_into_records(events);
         let original = journey_name(self.resend_of);
         let first = original_broadcast(space, self.resend_of);
         let was_read = |message: &MessageRecord| {

@@ -6,10 +6,13 @@ use crate::catalog::batches::has_ended;
 use sojourn_proto::stored::{CatalogBatch, CatalogBatches};
 use sojourn_proto::v1::BatchState;
 
-const NOTE: &str = "the batch was paused because the cluster was restored";
+const PAUSED_BY_RESTORE_NOTE: &str = "the batch was paused because the cluster was restored";
 
 /// Returns the batches of the restored catalog, given the lists of all restored shards.
-pub fn pause(stored: Option<CatalogBatches>, shards: &[BatchLists]) -> Option<CatalogBatches> {
+pub fn pause_restored_batches(
+    stored: Option<CatalogBatches>,
+    shards: &[BatchLists],
+) -> Option<CatalogBatches> {
     let mut stored = stored.unwrap_or_default();
     // A shard may know a batch that the restored catalog lacks. Never reuse its number, or the
     // customers that it processed would look as if the new batch had processed them too.
@@ -17,7 +20,7 @@ pub fn pause(stored: Option<CatalogBatches>, shards: &[BatchLists]) -> Option<Ca
     stored.last = listed.map(|(batch, _)| batch).fold(stored.last, u64::max);
 
     for batch in stored.batches.iter_mut().filter(|b| !b.results_dropped) {
-        let pending = pending(batch, shards);
+        let pending = count_pending_executions(batch, shards);
         if has_ended(batch) && pending == Some(0) {
             continue;
         }
@@ -38,18 +41,18 @@ pub fn pause(stored: Option<CatalogBatches>, shards: &[BatchLists]) -> Option<Ca
         } else {
             batch.set_state(BatchState::Paused);
             batch.total = batch.total.filter(|_| pending.is_some());
-            NOTE.clone_into(&mut batch.note);
+            PAUSED_BY_RESTORE_NOTE.clone_into(&mut batch.note);
         }
     }
     (stored.last > 0).then_some(stored)
 }
 
 /// The number of executions without a result; `None` unless every shard has the batch's list.
-fn pending(batch: &CatalogBatch, shards: &[BatchLists]) -> Option<usize> {
+fn count_pending_executions(batch: &CatalogBatch, shards: &[BatchLists]) -> Option<usize> {
     let lists = shards.iter().map(|lists| {
         let list = lists.get(batch.number)?;
         let counts = batch.total.is_some() && list.head.attempt == batch.attempt;
-        (counts && list.is_complete()).then(|| list.pending())
+        (counts && list.is_complete()).then(|| list.pending_count())
     });
     lists.sum()
 }

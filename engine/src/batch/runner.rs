@@ -35,21 +35,21 @@ const MAX_CATCH_UP_TIME: Duration = Duration::from_millis(500);
 const MAX_RETRY_DELAY: Duration = Duration::from_millis(500);
 
 /// The next step for one batch's list: send more commands, or delete the list.
-enum Task<'a> {
+enum ListTask<'a> {
     Send(&'a CatalogBatch),
     Drop,
 }
 
-fn task<'a>(view: &'a View, number: u64, list: &List) -> Option<Task<'a>> {
+fn next_list_task<'a>(view: &'a View, number: u64, list: &List) -> Option<ListTask<'a>> {
     let Some(batch) = view.batches.get(number) else {
-        return (number <= view.batches.last_number()).then_some(Task::Drop);
+        return (number <= view.batches.last_number()).then_some(ListTask::Drop);
     };
     match batch.state() {
-        _ if batch.results_dropped => Some(Task::Drop),
+        _ if batch.results_dropped => Some(ListTask::Drop),
         BatchState::Running | BatchState::Cancelling
-            if list.head.attempt == batch.attempt && list.pending() > 0 =>
+            if list.head.attempt == batch.attempt && list.pending_count() > 0 =>
         {
-            Some(Task::Send(batch))
+            Some(ListTask::Send(batch))
         }
         _ => None,
     }
@@ -70,7 +70,7 @@ pub(crate) async fn run(shard: &Shard) {
             batch.is_some_and(|batch| batch.state() == BatchState::Listing)
         });
         for (number, list) in shard.context.state.lock().batches.iter() {
-            if task(&view, number, list).is_some() && busy.insert(number) {
+            if next_list_task(&view, number, list).is_some() && busy.insert(number) {
                 working.push(process_list(shard, number).map(move |()| number));
             }
         }
@@ -94,10 +94,10 @@ async fn process_list(shard: &Shard, number: u64) {
         let Some(list) = shard.context.state.lock().batches.get(number).cloned() else {
             return;
         };
-        let step = match task(&view, number, &list) {
+        let step = match next_list_task(&view, number, &list) {
             None => return,
-            Some(Task::Drop) => batch_step::Step::Drop(true),
-            Some(Task::Send(batch)) => {
+            Some(ListTask::Drop) => batch_step::Step::Drop(true),
+            Some(ListTask::Send(batch)) => {
                 schedule.take_if(|schedule| schedule.rate != batch.rate);
                 let new = || Schedule::new(shard.number, batch, &list);
                 let schedule = schedule.get_or_insert_with(new);
@@ -139,12 +139,12 @@ impl Schedule {
     }
 
     /// How many commands are due within a time, but at least one.
-    fn count(&self, time: Duration) -> u32 {
+    fn commands_due_within(&self, time: Duration) -> u32 {
         (time.div_duration_f64(self.interval) as u32).max(1)
     }
 
     fn group_size(&self) -> u32 {
-        self.count(GROUPING_WINDOW).min(MAX_COMMANDS_PER_GROUP)
+        self.commands_due_within(GROUPING_WINDOW).min(MAX_COMMANDS_PER_GROUP)
     }
 
     /// The times at which to send the commands of the next page, which consists of whole groups.
@@ -152,7 +152,9 @@ impl Schedule {
         let late = self.next.elapsed().saturating_sub(MAX_CATCH_UP_TIME);
         let start = self.next + late;
         let group = self.group_size();
-        let size = self.count(COMMIT_INTERVAL).min(MAX_COMMANDS_PER_PAGE as u32) / group * group;
+        let size = self.commands_due_within(COMMIT_INTERVAL).min(MAX_COMMANDS_PER_PAGE as u32)
+            / group
+            * group;
         self.next = start + self.interval * size;
         (0..size).map(|n| start + self.interval * (n - n % group)).collect()
     }
@@ -175,10 +177,10 @@ async fn send_page(
     } else {
         schedule.next_page()
     };
-    let page: Vec<(Entry, Instant)> = list.entries(list.position()).zip(times).collect();
+    let page: Vec<(Entry, Instant)> = list.entries(list.first_pending_index()).zip(times).collect();
     let size = page.len();
     let mut sent = futures::stream::iter(page)
-        .map(|(entry, at)| send(shard, batch, entry, at))
+        .map(|(entry, at)| send_command_with_retries(shard, batch, entry, at))
         .buffered(MAX_COMMANDS_IN_FLIGHT);
     let mut verdicts = Vec::with_capacity(size);
     while let Some(Some(verdict)) = sent.next().await {
@@ -186,7 +188,7 @@ async fn send_page(
     }
     stored::BatchResults {
         attempt: batch.attempt,
-        from: list.position() as u64,
+        from: list.first_pending_index() as u64,
         cancel_rest: is_cancelled && verdicts.len() == size,
         verdicts,
     }
@@ -210,7 +212,7 @@ async fn wait_unless_changed(shard: &Shard, batch: &CatalogBatch, until: Instant
 }
 
 fn verdict(outcome: BatchOutcome, mut reason: String) -> Option<BatchVerdict> {
-    while reason.len() > limits::BATCH_REASON_BYTES {
+    while reason.len() > limits::MAX_BATCH_REASON_BYTES {
         reason.pop();
     }
     let outcome = outcome.into();
@@ -219,7 +221,7 @@ fn verdict(outcome: BatchOutcome, mut reason: String) -> Option<BatchVerdict> {
 
 /// Sends one command until it has a result, following its execution through merges. `None` if the
 /// batch changes first.
-async fn send(
+async fn send_command_with_retries(
     shard: &Shard,
     batch: &CatalogBatch,
     entry: Entry,
@@ -267,7 +269,7 @@ async fn ask_listed_record(
     hash: u64,
     item: &Arc<CustomerInput>,
 ) -> Reply {
-    if shard.history_full() {
+    if shard.is_history_buffer_full() {
         return Reply::Link(Answer::Busy);
     }
 

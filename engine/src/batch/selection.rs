@@ -22,7 +22,7 @@ use sojourn_proto::v1::{self, batch_operation};
 use std::collections::BTreeSet;
 
 /// The source of the signals that batches send.
-pub const SOURCE: &str = "batch";
+pub const BATCH_SIGNAL_SOURCE: &str = "batch";
 
 /// What a batch does to each execution.
 #[derive(Debug)]
@@ -61,7 +61,7 @@ impl Operation {
 pub fn signal(batch: u64, signal: &batch_operation::Signal, to: v1::Identifier) -> v1::Signal {
     v1::Signal {
         id: format!("batch/{batch}"),
-        source: SOURCE.to_owned(),
+        source: BATCH_SIGNAL_SOURCE.to_owned(),
         r#type: signal.r#type.clone(),
         identifiers: vec![to],
         data: signal.data.clone().into(),
@@ -185,7 +185,7 @@ impl Selection {
             for known in bucket.iter().filter(|c| c.workspace == self.workspace) {
                 for e in &known.executions {
                     if self.exclusion_reason(&view, &known.customer, e, now).is_none()
-                        && self.matches_past(context, (record, &known.customer), e)?
+                        && self.matches_history_filters(context, (record, &known.customer), e)?
                     {
                         let execution = e.id(&self.workspace);
                         visit(Entry { record, execution }, e);
@@ -196,7 +196,7 @@ impl Selection {
         Ok(true)
     }
 
-    /// Whether [`Selection::matches_past`] has anything to check.
+    /// Whether [`Selection::matches_history_filters`] has anything to check.
     pub fn has_history_filters(&self) -> bool {
         self.criteria.needs_stages() || !self.criteria.wire.batches.is_empty()
     }
@@ -206,7 +206,7 @@ impl Selection {
     ///
     /// # Errors
     /// The execution's history cannot be read.
-    pub fn matches_past(
+    pub fn matches_history_filters(
         &self,
         context: &ShardContext,
         (record, customer): (u64, &Customer),

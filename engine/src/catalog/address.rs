@@ -56,7 +56,7 @@ impl Recipients {
                 .or_else(|| part.strip_prefix("sip:")?.split('@').next());
             if id.is_some() || !part.contains('@') {
                 let phones = Phone::find_all(id.unwrap_or(part));
-                found.is_damaged |= phones.is_empty() && Phone::is_intended(part);
+                found.is_damaged |= phones.is_empty() && Phone::looks_like_phone_number(part);
                 found.addresses.extend(phones.iter().map(Phone::to_string));
             }
         }

@@ -22,7 +22,7 @@ impl Alerts {
         self.0.values().map(|record| &**record)
     }
 
-    pub(super) fn change(&mut self, index: u64, change: AlertsChange) -> Result<(), String> {
+    pub(super) fn apply_change(&mut self, index: u64, change: AlertsChange) -> Result<(), String> {
         if self.for_workspace(&change.workspace).revision != change.expected {
             return Err("the alerts were changed at the same time; try again".to_owned());
         }

@@ -65,7 +65,7 @@ pub(crate) fn operation_name(batch: &CatalogBatch) -> &'static str {
 }
 
 /// Ends a batch. If the shards have not finished selecting its executions, it has no results.
-pub(crate) fn end(batch: &mut CatalogBatch, state: BatchState, at: Time) {
+pub(crate) fn end_batch(batch: &mut CatalogBatch, state: BatchState, at: Time) {
     batch.set_state(state);
     batch.ended_at = Some(at.0);
     batch.results_dropped = batch.total.is_none();
@@ -104,7 +104,7 @@ impl BatchControl {
                 batch.rate = if rate > 0 { rate } else { old.rate };
             }
             (BatchControl::Cancel, _) if is_listed => batch.set_state(Cancelling),
-            (BatchControl::Cancel, _) => end(&mut batch, Cancelled, now),
+            (BatchControl::Cancel, _) => end_batch(&mut batch, Cancelled, now),
         }
         if batch.state != old.state {
             batch.note.clear();
@@ -145,7 +145,12 @@ impl Batches {
     ///
     /// # Errors
     /// An unfinished batch uses the version or journey.
-    pub fn may_delete(&self, workspace: &str, journey: &str, version: u32) -> Result<(), String> {
+    pub fn check_version_deletable(
+        &self,
+        workspace: &str,
+        journey: &str,
+        version: u32,
+    ) -> Result<(), String> {
         let names = |batch: &&CatalogBatch| {
             let migrates = matches!(operation(batch), Some(Operation::Migrate(migration))
                 if [migration.from_version, migration.to_version].contains(&version));
@@ -177,7 +182,9 @@ impl Batches {
         let mut by_workspace: HashMap<&str, usize> = HashMap::new();
         for batch in ended.iter().rev() {
             let in_workspace = by_workspace.entry(&batch.workspace).or_default();
-            if *in_workspace == limits::BATCHES_KEPT || kept == limits::BATCHES_KEPT_IN_CLUSTER {
+            if *in_workspace == limits::BATCHES_KEPT_PER_WORKSPACE
+                || kept == limits::BATCHES_KEPT_IN_CLUSTER
+            {
                 all.remove(&batch.number);
                 continue;
             }
@@ -255,7 +262,7 @@ mod tests {
 
         let batches = Batches::from_stored(batches.to_stored());
 
-        assert_eq!(batches.in_workspace("shop").count(), limits::BATCHES_KEPT + 1);
+        assert_eq!(batches.in_workspace("shop").count(), limits::BATCHES_KEPT_PER_WORKSPACE + 1);
         assert_eq!(batches.in_workspace("bank").count(), 1);
         let numbers: Vec<u64> = batches
             .all()

@@ -154,11 +154,11 @@ pub fn schedule(broadcast: &CatalogBroadcast) -> Schedule {
 /// Whether an email that was due at `due` has missed its deadline. Resuming a broadcast restarts
 /// the allowed delay.
 pub fn is_late(broadcast: &CatalogBroadcast, due: Time, now: Time) -> bool {
-    now > deadline(broadcast, due)
+    now > send_deadline(broadcast, due)
 }
 
 /// The last time at which an email that is due at `due` may be sent.
-pub fn deadline(broadcast: &CatalogBroadcast, due: Time) -> Time {
+pub fn send_deadline(broadcast: &CatalogBroadcast, due: Time) -> Time {
     due.max(Time(broadcast.resumed_at)).plus(MAX_SEND_DELAY)
 }
 
@@ -243,7 +243,7 @@ impl BroadcastStep {
         let batch = match self {
             BroadcastStep::Start if old.state() == BroadcastState::Sending && is_due(old, now) => {
                 new.batch = batches.last_number() + 1;
-                Some(batch_of(&new, now))
+                Some(new_broadcast_batch(&new, now))
             }
             BroadcastStep::Start => None,
             BroadcastStep::Pause => {
@@ -262,8 +262,10 @@ impl BroadcastStep {
                     ));
                 }
                 let batch = control(BatchControl::Resume(0))?.or_else(|| running.cloned());
-                batch
-                    .map(|batch| CatalogBatch { operation: batch_of(&new, now).operation, ..batch })
+                batch.map(|batch| CatalogBatch {
+                    operation: new_broadcast_batch(&new, now).operation,
+                    ..batch
+                })
             }
             BroadcastStep::Cancel => {
                 enter(BroadcastState::Cancelled);
@@ -296,7 +298,7 @@ pub fn is_due(broadcast: &CatalogBroadcast, now: Time) -> bool {
     broadcast.batch == 0 && broadcast.starts_at <= now.0
 }
 
-fn batch_of(broadcast: &CatalogBroadcast, now: Time) -> CatalogBatch {
+fn new_broadcast_batch(broadcast: &CatalogBroadcast, now: Time) -> CatalogBatch {
     let content = broadcast.content.clone().unwrap_or_default();
     let enrol = Enrol {
         audience: content.audience,
@@ -319,7 +321,7 @@ fn batch_of(broadcast: &CatalogBroadcast, now: Time) -> CatalogBatch {
 /// A backup's shards are older than its catalog, so they may still have members or emails of a
 /// broadcast that has ended. The original cluster has already handled those, so such a broadcast is
 /// closed and its batch is cancelled.
-pub fn restore(
+pub fn pause_after_restore(
     broadcasts: &mut [CatalogBroadcast],
     batches: &mut Option<CatalogBatches>,
     now: Time,

@@ -10,13 +10,13 @@ mod list;
 pub mod rehearsal;
 mod turns;
 
-pub use list::ListRequest;
+pub use list::SuppressionRequest;
 
 use super::cluster::ClusterState;
 use super::hooks::Hooks;
 use super::machine::{CatalogMachine, CatalogState};
 use super::path_definitions::PathDefinitions;
-use super::revised::{TextKind, Texts, Views};
+use super::revised::{SavedTexts, SavedViews, TextKind};
 use super::titles::Titles;
 use super::view::View;
 use crate::access::AccessState;
@@ -129,7 +129,7 @@ impl Catalog {
         let until = Instant::now() + crate::limits::DEFAULT_REQUEST_DEADLINE;
         let body = message.encode_to_vec().into();
         let proposed = self.group.propose(EntryKind::Decisions, body, until).await;
-        proposed.map(|_| ()).map_err(not_owner)
+        proposed.map(|_| ()).map_err(not_owner_error)
     }
 
     /// Makes later changes wait until the cluster has confirmed this node's clock, because they are
@@ -178,7 +178,7 @@ impl Catalog {
         until: Instant,
         future: F,
     ) -> Result<F::Output, ChangeError> {
-        self.group.read_index(until).await.map_err(not_owner)?;
+        self.group.read_index(until).await.map_err(not_owner_error)?;
         // The view is read first, so that it is never ahead of the state.
         let view = self.newest_view();
         Rehearsal::run(self.state(), view, future).await
@@ -186,7 +186,7 @@ impl Catalog {
 
     /// This replica's latest changes to the suppression list. Holding the guard blocks the replica
     /// from applying log entries.
-    pub fn list_journal(&self) -> parking_lot::MutexGuard<'_, ListJournal> {
+    pub fn suppression_journal(&self) -> parking_lot::MutexGuard<'_, ListJournal> {
         self.machine.list_journal.lock()
     }
 
@@ -210,7 +210,7 @@ impl Catalog {
     }
 
     /// Watches the nodes, the layout and the membership change in progress.
-    pub fn cluster(&self) -> watch::Receiver<Arc<ClusterState>> {
+    pub fn watch_cluster(&self) -> watch::Receiver<Arc<ClusterState>> {
         self.machine.cluster.subscribe()
     }
 
@@ -273,8 +273,8 @@ impl Catalog {
         kind: TextKind,
         actor: &str,
         deadline: Duration,
-        prepare: impl FnOnce(&Texts) -> Result<Option<stored::DraftChange>, String>,
-    ) -> Result<Texts, ChangeError> {
+        prepare: impl FnOnce(&SavedTexts) -> Result<Option<stored::DraftChange>, String>,
+    ) -> Result<SavedTexts, ChangeError> {
         let prepare = |state: &CatalogState| {
             let change = prepare(state.texts(kind))?;
             Ok(change.map(|change| kind.change(change)))
@@ -284,7 +284,7 @@ impl Catalog {
     }
 
     /// All texts of a kind, as this node has them.
-    pub fn texts(&self, kind: TextKind) -> Texts {
+    pub fn texts(&self, kind: TextKind) -> SavedTexts {
         self.state().texts(kind).clone()
     }
 
@@ -317,7 +317,7 @@ impl Catalog {
     ) -> bytes::Bytes {
         let at = clock::wall().0;
         for row in &mut rows {
-            audit::stamp(row, at, self.history());
+            audit::finalise_row(row, at, self.history());
         }
         let message = stored::CatalogChange {
             change: Some(change),
@@ -341,7 +341,7 @@ impl Catalog {
 
     /// A reader for a workspace's secrets. Pass `*` for cluster-wide secrets, such as those of
     /// login providers.
-    pub fn secrets(&self, workspace: &str) -> SecretReader {
+    pub fn secret_reader(&self, workspace: &str) -> SecretReader {
         let stored = self.state().secrets.clone();
         SecretReader::new(workspace, stored, self.secret_keys().clone())
     }
@@ -357,7 +357,7 @@ impl Catalog {
     }
 
     /// All saved views, as this node has them.
-    pub fn views(&self) -> Views {
+    pub fn views(&self) -> SavedViews {
         self.state().views.clone()
     }
 
@@ -392,7 +392,7 @@ impl Catalog {
         self.await_confirmed_time(until).await?;
 
         // Prepare the change from everything that is committed.
-        self.group.read_index(until).await.map_err(not_owner)?;
+        self.group.read_index(until).await.map_err(not_owner_error)?;
         let Some(change) = prepare(&self.machine.state()).map_err(ChangeError::Refused)? else {
             return Ok(None);
         };
@@ -427,7 +427,7 @@ impl Catalog {
     ) -> Vec<v1::AuditRow> {
         let raises_level = matches!(change, stored::catalog_change::Change::Level(_));
         if self.level.has(Feature::Audit) || raises_level {
-            audit::catalog::rows(audit::current_operation().as_deref(), state, change)
+            audit::catalog::rows_for_change(audit::current_operation().as_deref(), state, change)
         } else {
             Vec::new()
         }
@@ -460,7 +460,7 @@ impl Catalog {
             };
             drop(turn);
 
-            let proposed = proposed.map_err(not_owner)?;
+            let proposed = proposed.map_err(not_owner_error)?;
             if let Some(history) = history {
                 log_audit(&history, proposed.at.index);
             }
@@ -481,7 +481,7 @@ fn log_audit(history: &Store, index: u64) {
     }
 }
 
-fn not_owner(error: ProposeError) -> ChangeError {
+fn not_owner_error(error: ProposeError) -> ChangeError {
     match error {
         ProposeError::Unknown { why } => ChangeError::Unknown(why),
         error @ (ProposeError::NotOwner { .. } | ProposeError::Closed { .. }) => {

@@ -60,7 +60,7 @@ impl ClusterState {
     /// The membership change that is running or paused, if any.
     pub fn change_in_progress(&self) -> Option<&stored::ClusterChange> {
         let open = |c: &&stored::ClusterChange| {
-            matches!(change_state(c), v1::ChangeState::Running | v1::ChangeState::Paused)
+            matches!(state_of_change(c), v1::ChangeState::Running | v1::ChangeState::Paused)
         };
         self.change.as_ref().filter(open)
     }
@@ -234,7 +234,7 @@ impl ClusterState {
             Some(Progress::State(state)) => {
                 change.state = state;
                 if !matches!(
-                    change_state(change),
+                    state_of_change(change),
                     v1::ChangeState::Running | v1::ChangeState::Paused
                 ) {
                     change.ended_at = at;
@@ -266,7 +266,7 @@ impl ClusterState {
     }
 }
 
-pub fn change_state(change: &stored::ClusterChange) -> v1::ChangeState {
+pub fn state_of_change(change: &stored::ClusterChange) -> v1::ChangeState {
     v1::ChangeState::try_from(change.state as i32).unwrap_or(v1::ChangeState::Unspecified)
 }
 

@@ -4,7 +4,7 @@ mod inherited;
 mod lookup;
 
 pub use inherited::{InheritedOptOuts, outlasts_erasure};
-pub use lookup::{ConsentQuery, Objection};
+pub use lookup::{ConsentObjection, ConsentQuery};
 
 use super::CatalogState;
 use super::address::dialling::{self, Country};
@@ -12,7 +12,7 @@ use super::address::{Recipients, normalize};
 use crate::clock;
 use crate::erasure::hashed_address;
 use sojourn_journey::customers::contact::reader::is_own_address;
-use sojourn_journey::customers::contact::{ContactPolicy, EMAIL, consent};
+use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL, consent};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::phone::Phone;
 use sojourn_journey::data::time::Time;
@@ -25,7 +25,7 @@ pub const CONTACT_POLICY_NAME: &str = "contact";
 /// Whether a suppression applies to a customer. `entry` must have its plain address, not the hashed
 /// form. Explicit consent overrides an older opt-out of the address that it was given for, but
 /// never a bounce, complaint or manual entry.
-pub fn is_in_force(entry: &Suppression, customer: &Customer) -> bool {
+pub fn suppression_applies(entry: &Suppression, customer: &Customer) -> bool {
     entry.reason() != SuppressionReason::Unsubscribed
         || !(has_consented_since(customer, entry.at) && consent_covers(customer, &entry.address))
 }
@@ -35,7 +35,7 @@ pub fn is_in_force(entry: &Suppression, customer: &Customer) -> bool {
 pub fn consented_at(customer: &Customer) -> Option<i64> {
     let at = consent::resubscribed_at(customer)?;
     let stands = consent::unsubscribed_at(customer).is_none()
-        && has_consented_since(customer, consent::UNKNOWN_TIME.0);
+        && has_consented_since(customer, consent::UNKNOWN_CONSENT_TIME.0);
     stands.then_some(at.0)
 }
 
@@ -53,14 +53,14 @@ fn has_consented_since(customer: &Customer, time: i64) -> bool {
     let mut later = customer.links.linked.iter().filter(|link| link.at > at);
     !later.any(|link| {
         let name = &link.identifier.name;
-        (*name == customer.key.name || name == EMAIL) && is_repeated(name)
+        (*name == customer.key.name || name == EMAIL_CHANNEL) && is_repeated(name)
     })
 }
 
 /// Whether the customer's consent applies to an address. Consent to email overrides neither a STOP
 /// reply by text message nor the opt-out of another person's address.
 fn consent_covers(customer: &Customer, address: &str) -> bool {
-    let own = addresses_of(customer, EMAIL);
+    let own = addresses_of(customer, EMAIL_CHANNEL);
     let is_own =
         own.contains(address) || (address.contains('@') && is_own_address(address, customer));
     is_own || (own.is_empty() && !has_other_number(customer, address))
@@ -88,7 +88,7 @@ impl CatalogState {
     ///
     /// # Errors
     /// The text is not exactly one email address or phone number.
-    pub fn listed_form(&self, workspace: &str, text: &str) -> Result<String, String> {
+    pub fn normalize_for_suppression(&self, workspace: &str, text: &str) -> Result<String, String> {
         match self.read_phone(workspace, text) {
             Some((phone, home)) => Ok(dialling::to_international(phone, home).to_string()),
             None => normalize(text),
@@ -96,14 +96,15 @@ impl CatalogState {
     }
 
     /// Every normalised form that may stand for the same address as `text`.
-    pub fn matching_forms(&self, workspace: &str, text: &str) -> BTreeSet<String> {
+    pub fn equivalent_address_forms(&self, workspace: &str, text: &str) -> BTreeSet<String> {
         match self.read_phone(workspace, text) {
             Some((phone, home)) => dialling::equivalent_forms(&phone, home),
             None => normalize(text).into_iter().collect(),
         }
     }
 
-    /// Whether an erased customer had an address, given in its [listed form](Self::listed_form).
+    /// Whether an erased customer had an address, given in its [listed
+    /// form](Self::normalize_for_suppression).
     pub fn is_erased_address(&self, workspace: &str, listed: &str) -> bool {
         if self.erasures.count() == 0 {
             return false;
@@ -125,7 +126,7 @@ impl CatalogState {
     pub fn suppressions_of(&self, workspace: &str, text: &str) -> Vec<Suppression> {
         let mut entries = Vec::new();
         if self.suppressions.count(workspace) > 0 {
-            for form in self.matching_forms(workspace, text) {
+            for form in self.equivalent_address_forms(workspace, text) {
                 entries.extend(self.suppressions.for_address(workspace, &form));
             }
         }
@@ -170,7 +171,7 @@ mod tests {
             ..Default::default()
         };
         let mut catalog = CatalogState::default();
-        catalog.suppressions.change(SuppressionChange {
+        catalog.suppressions.apply_change(SuppressionChange {
             workspace: "shop".into(),
             add: vec![entry(SuppressionReason::Unsubscribed), entry(SuppressionReason::HardBounce)],
             remove: Vec::new(),
@@ -205,8 +206,14 @@ mod tests {
                 resubscribed_at,
                 blocks: vec![entry(SuppressionReason::HardBounce)],
             };
-            assert_eq!(catalog.consent("shop", &customer(opt_out, resubscribed_at)), expected);
+            assert_eq!(
+                catalog.describe_consent("shop", &customer(opt_out, resubscribed_at)),
+                expected
+            );
         }
-        assert_eq!(catalog.consent("other", &customer(None, None)), CustomerConsent::default());
+        assert_eq!(
+            catalog.describe_consent("other", &customer(None, None)),
+            CustomerConsent::default()
+        );
     }
 }

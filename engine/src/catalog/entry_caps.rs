@@ -12,11 +12,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// (workspace, journey, the name of an entry rule's counter).
-type Key = (String, String, String);
+type CounterKey = (String, String, String);
 
 /// The places taken under every entry rule that has a cap.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct EntryCaps(BTreeMap<Key, Counter>);
+pub struct EntryCaps(BTreeMap<CounterKey, Counter>);
 
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Counter {

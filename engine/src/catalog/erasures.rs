@@ -7,7 +7,7 @@ mod open;
 use super::packed::{PackedMap, unpack};
 use super::suppressions::Suppressions;
 use super::wire::{self, EncodedPieces};
-use index::{AFTER_ALL_IDS, Index, Term};
+use index::{AFTER_ALL_IDS, Index, IndexTerm};
 use open::OpenErasures;
 use prost::Message;
 use sojourn_proto::stored::{self, Erasure};
@@ -36,7 +36,7 @@ pub struct Erasures {
 }
 
 /// Whether every backup location has an erasure, or an operator has confirmed it.
-pub fn is_recorded(erasure: &Erasure) -> bool {
+pub fn is_recorded_in_backups(erasure: &Erasure) -> bool {
     erasure.confirmed_at > 0 || erasure.locations.iter().all(|l| l.recorded_at > 0)
 }
 
@@ -77,7 +77,7 @@ impl Erasures {
     /// Decodes all erasures, oldest first. There may be millions, so requests use the lookups below
     /// instead.
     pub fn all(&self) -> impl Iterator<Item = Erasure> + use<> {
-        self.all.snapshot(|(_, erasure)| unpack(erasure))
+        self.all.iter_snapshot(|(_, erasure)| unpack(erasure))
     }
 
     /// The newest erasure.
@@ -91,7 +91,7 @@ impl Erasures {
         self.open.iter()
     }
 
-    fn find(&self, term: Term<'_>, newest: &[u8]) -> impl Iterator<Item = Erasure> {
+    fn find(&self, term: IndexTerm<'_>, newest: &[u8]) -> impl Iterator<Item = Erasure> {
         let ids = self.index.find(term, newest);
         ids.filter_map(|id| self.all.get(id).map(unpack))
     }
@@ -99,32 +99,33 @@ impl Erasures {
     /// A workspace's erasures, newest first, starting at the ID `from`.
     pub fn of_workspace(&self, name: &str, from: Option<&str>) -> impl Iterator<Item = Erasure> {
         let newest = from.map_or(AFTER_ALL_IDS, str::as_bytes);
-        self.find(Term::Workspace(name), newest).filter(move |erasure| erasure.workspace == name)
+        self.find(IndexTerm::Workspace(name), newest)
+            .filter(move |erasure| erasure.workspace == name)
     }
 
     /// The erasure that a request started.
     pub fn of_request(&self, workspace: &str, request_id: &str) -> Option<Erasure> {
-        self.find(Term::Request(request_id), AFTER_ALL_IDS)
+        self.find(IndexTerm::Request(request_id), AFTER_ALL_IDS)
             .find(|erasure| erasure.workspace == workspace && erasure.request_id == request_id)
     }
 
     /// The erasures of a record, newest first. A batch erasure is narrowed to the records and
     /// addresses of that record's customer.
     pub fn of_record(&self, id: &str) -> impl Iterator<Item = Erasure> {
-        self.find(Term::Record(id), AFTER_ALL_IDS).filter_map(move |erasure| {
+        self.find(IndexTerm::Record(id), AFTER_ALL_IDS).filter_map(move |erasure| {
             let place = erasure.records.iter().position(|record| record == id)?;
             Some(narrow_to_customer(erasure, place))
         })
     }
 
     /// The hashed addresses that a record's customer had when they were erased.
-    pub fn addresses_of(&self, id: &str) -> Vec<String> {
+    pub fn address_hashes_of(&self, id: &str) -> Vec<String> {
         self.involving_record(id).flat_map(|erasure| erasure.addresses).collect()
     }
 
     /// The hashes of an erased customer's own email addresses. Receipts from before feature level
     /// 10 don't distinguish these, so all of their addresses are returned.
-    pub fn emails_of(&self, id: &str) -> Vec<String> {
+    pub fn email_hashes_of(&self, id: &str) -> Vec<String> {
         let each = self.involving_record(id).flat_map(|erasure| {
             let own = erasure.emails.into_iter().find(|emails| emails.record == id);
             own.map_or(erasure.addresses, |own| own.hashes)
@@ -134,7 +135,7 @@ impl Erasures {
 
     /// The erasures of a record, including those whose batch has not finished.
     fn involving_record(&self, id: &str) -> impl Iterator<Item = Erasure> {
-        let batches = self.find(Term::Candidate(id), AFTER_ALL_IDS);
+        let batches = self.find(IndexTerm::Candidate(id), AFTER_ALL_IDS);
         let candidates = batches
             .flat_map(|batch| batch.candidates)
             .filter(move |candidate| candidate.records.iter().any(|record| record == id));
@@ -143,7 +144,7 @@ impl Erasures {
 
     /// The erasures of a hashed address, newest first.
     pub fn of_address(&self, hashed: &str) -> impl Iterator<Item = Erasure> {
-        self.find(Term::Address(hashed), AFTER_ALL_IDS)
+        self.find(IndexTerm::Address(hashed), AFTER_ALL_IDS)
             .filter(move |erasure| erasure.addresses.iter().any(|address| address == hashed))
     }
 
@@ -164,14 +165,14 @@ impl Erasures {
         let times = Arc::make_mut(&mut self.erased_until);
         let until = times.entry(erasure.workspace.clone()).or_default();
         *until = erasure.removed_at.max(erasure.erased_at).max(*until);
-        if erasure.settled_at > 0 && is_recorded(&erasure) {
+        if erasure.settled_at > 0 && is_recorded_in_backups(&erasure) {
             self.open.remove(&erasure.id);
         } else {
             self.open.insert(erasure);
         }
     }
 
-    pub(super) fn change(&mut self, change: stored::ErasureChange, list: &mut Suppressions) {
+    pub(super) fn apply_change(&mut self, change: stored::ErasureChange, list: &mut Suppressions) {
         let erasures = change.request.into_iter().chain(change.confirm);
         for erasure in erasures.chain(change.updates) {
             self.put(erasure);
@@ -181,7 +182,7 @@ impl Erasures {
         if change.lift_all {
             list.clear(&change.workspace);
         } else if !change.suppress.is_empty() || !change.lift.is_empty() {
-            list.change(stored::SuppressionChange {
+            list.apply_change(stored::SuppressionChange {
                 workspace: change.workspace,
                 add: change.suppress,
                 remove: change.lift,
@@ -227,8 +228,8 @@ impl Erasures {
             origin: self.origin.clone(),
         };
         let length = self.stored_bytes + rest.encoded_len();
-        let header = (length > 0).then(|| wire::header(wire::ERASURES_FIELD, length));
-        let erasures = self.all.snapshot(|(_, e)| wire::field(wire::ERASURE_FIELD, e));
+        let header = (length > 0).then(|| wire::encode_header(wire::ERASURES_FIELD, length));
+        let erasures = self.all.iter_snapshot(|(_, e)| wire::encode_field(wire::ERASURE_FIELD, e));
         let pieces = header.into_iter().chain(erasures);
         Box::new(pieces.chain([rest.encode_to_vec()]))
     }
@@ -247,7 +248,7 @@ impl Erasures {
 
 /// Finds the unhashed suppressions whose address hashes to one of `addresses`. Each is paired with
 /// the anonymised entry that should replace it.
-pub fn readable_entries(
+pub fn find_unhashed_suppressions(
     workspace: &str,
     list: &Suppressions,
     addresses: &BTreeSet<&str>,

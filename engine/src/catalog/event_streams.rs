@@ -55,7 +55,7 @@ impl EventStreams {
 
 /// Moves cursors back to the last log index of each restored shard. The catalog may have been
 /// backed up later than a shard, and new decisions reuse the indexes in between.
-pub fn restore(streams: &mut [CatalogEventStream], ends: &[u64]) {
+pub fn rewind_cursors_after_restore(streams: &mut [CatalogEventStream], ends: &[u64]) {
     for stream in streams {
         let cursor = stream.progress.as_mut().map(|progress| &mut progress.cursor);
         for positions in cursor.into_iter().chain([&mut stream.origin]) {
@@ -97,7 +97,7 @@ mod tests {
     fn a_restored_cursor_is_never_ahead_of_its_shard() {
         let mut streams =
             [CatalogEventStream { progress: progress(1, [5, 20]), ..Default::default() }];
-        restore(&mut streams, &[10, 10]);
+        rewind_cursors_after_restore(&mut streams, &[10, 10]);
         let cursor: Vec<_> = streams[0]
             .progress
             .iter()

@@ -10,13 +10,13 @@ mod records;
 mod search;
 
 pub use erase::covered_until;
-pub use events::{EventList, events_in};
+pub use events::{EventList, event_count_in};
 pub use search::SearchableEvent;
 
 use super::erasures::Erasures;
 use super::hooks::Hooks;
 use crate::erasure::RecordId;
-use records::Records;
+use records::ExternalRecords;
 use sojourn_proto::stored::{self, KeptEvent, RecordLink};
 use std::collections::BTreeMap;
 
@@ -50,7 +50,7 @@ pub struct HookData(BTreeMap<(String, String), HookState>);
 /// The data of one hook.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct HookState {
-    records: Records,
+    records: ExternalRecords,
     /// Events about an external record, such as an order, that are waiting until its customer is
     /// known.
     pub waiting: EventList,
@@ -72,14 +72,14 @@ impl HookState {
         event
             .records
             .iter()
-            .map(|key| self.records.holders(key, time))
+            .map(|key| self.records.holders_at(key, time))
             .find(|links| !links.is_empty())
             .unwrap_or_default()
     }
 
     /// Whether one of an event's records is shared and has just been linked. Senders report each of
     /// a record's customers in a separate request, so more may be on their way.
-    pub fn is_settling(&self, event: &KeptEvent, now: i64) -> bool {
+    pub fn awaits_more_links(&self, event: &KeptEvent, now: i64) -> bool {
         event
             .records
             .iter()
@@ -87,7 +87,7 @@ impl HookState {
             .any(|time| (now - time).abs() < LINK_SETTLING_MICROS)
     }
 
-    fn change(&mut self, change: stored::HookDataChange, at: i64, erasures: &Erasures) {
+    fn apply_change(&mut self, change: stored::HookDataChange, at: i64, erasures: &Erasures) {
         for mut record in change.links {
             for link in &mut record.links {
                 // Don't store the customer's key if they were erased after the signal that reported
@@ -100,7 +100,7 @@ impl HookState {
             }
             let key = record.key.clone();
             self.records.link(&change.workspace, record, at);
-            self.review_waiting(&key);
+            self.mark_deliverable_events(&key);
         }
 
         for number in change.remove {
@@ -147,8 +147,8 @@ impl HookState {
     }
 
     /// Notes which of a record's waiting events can be delivered, after the record has changed.
-    fn review_waiting(&mut self, key: &[u8]) {
-        for number in self.waiting.numbers_about(key).collect::<Vec<_>>() {
+    fn mark_deliverable_events(&mut self, key: &[u8]) {
+        for number in self.waiting.numbers_for_record(key).collect::<Vec<_>>() {
             let event = self.waiting.get(number);
             let is_ready = event.is_some_and(|event| !self.route(&event).is_empty());
             self.waiting.set_ready(number, is_ready);
@@ -157,7 +157,7 @@ impl HookState {
 
     fn forget_oldest_record(&mut self, workspace: &str) {
         if let Some(key) = self.records.remove_oldest(workspace) {
-            self.review_waiting(&key);
+            self.mark_deliverable_events(&key);
         }
     }
 
@@ -190,8 +190,9 @@ impl HookState {
                 break;
             }
         }
-        let is_full =
-            |list: &EventList| list.entries() > MAX_LIST_ENTRIES || list.bytes() > MAX_LIST_BYTES;
+        let is_full = |list: &EventList| {
+            list.entry_count() > MAX_LIST_ENTRIES || list.bytes() > MAX_LIST_BYTES
+        };
         while is_full(&self.waiting) {
             self.stop_oldest_wait(at);
         }
@@ -233,7 +234,7 @@ impl HookData {
             .sum()
     }
 
-    pub(super) fn change(
+    pub(super) fn apply_changes(
         &mut self,
         changes: stored::HookDataChanges,
         at: i64,
@@ -243,26 +244,26 @@ impl HookData {
         for change in changes.changes {
             if hooks.get(&change.workspace, &change.hook).is_some() {
                 let key = (change.workspace.clone(), change.hook.clone());
-                self.0.entry(key).or_default().change(change, at, erasures);
+                self.0.entry(key).or_default().apply_change(change, at, erasures);
             }
         }
         for ((workspace, _), data) in &mut self.0 {
             data.enforce_limits(workspace, at);
         }
-        self.shrink(MAX_EXTERNAL_RECORDS, HookState::record_count, |workspace, data| {
+        self.evict_to_limit(MAX_EXTERNAL_RECORDS, HookState::record_count, |workspace, data| {
             data.forget_oldest_record(workspace);
         });
         let waiting = |data: &HookState| data.waiting.bytes();
-        self.shrink(MAX_TOTAL_LIST_BYTES, waiting, |_, data| data.stop_oldest_wait(at));
+        self.evict_to_limit(MAX_TOTAL_LIST_BYTES, waiting, |_, data| data.stop_oldest_wait(at));
         let dropped = |data: &HookState| data.dropped.bytes();
-        self.shrink(MAX_TOTAL_LIST_BYTES, dropped, |_, data| {
+        self.evict_to_limit(MAX_TOTAL_LIST_BYTES, dropped, |_, data| {
             data.dropped.remove_oldest();
         });
     }
 
     /// Evicts from the largest hook until the total is within `limit`, so that a busy hook cannot
     /// displace a quiet hook's data.
-    fn shrink(
+    fn evict_to_limit(
         &mut self,
         limit: usize,
         size: impl Fn(&HookState) -> usize,

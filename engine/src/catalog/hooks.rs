@@ -55,7 +55,7 @@ impl Hooks {
     }
 
     /// The last segment of a hook's URL.
-    pub fn token(&self, hook: &CatalogHook, generation: u32) -> String {
+    pub fn url_token(&self, hook: &CatalogHook, generation: u32) -> String {
         let generation = generation.to_string();
         let words = ["hook", &hook.workspace, &hook.name, &generation];
         let letters = keyed_hash(&self.key, &words)
@@ -64,7 +64,7 @@ impl Hooks {
     }
 
     /// The signing secret for a sender that does not supply its own.
-    pub fn secret(&self, hook: &CatalogHook) -> [u8; 32] {
+    pub fn signing_secret(&self, hook: &CatalogHook) -> [u8; 32] {
         keyed_hash(&self.key, &["hook secret", &hook.workspace, &hook.name])
     }
 
@@ -77,11 +77,11 @@ impl Hooks {
             let old = hook.generation.checked_sub(1).filter(|_| hook.old_until > now);
             std::iter::once(hook.generation)
                 .chain(old)
-                .any(|generation| self.token(hook, generation) == token)
+                .any(|generation| self.url_token(hook, generation) == token)
         })
     }
 
-    pub(super) fn change(&mut self, change: HookChange) {
+    pub(super) fn apply_change(&mut self, change: HookChange) {
         let key = (change.workspace, change.name);
         match change.save {
             Some(hook) => drop(self.hooks.insert(key, Arc::new(hook))),
@@ -121,7 +121,7 @@ mod tests {
     fn a_replaced_token_works_until_its_grace_period_ends() {
         let first = hooks(0, 0);
         let pay = first.get("default", "pay").expect("a hook");
-        let token = first.token(pay, 0);
+        let token = first.url_token(pay, 0);
         assert_eq!(token.len(), 36);
         assert_eq!(first.find(&token, 5).map(|h| h.name.as_str()), Some("pay"));
         assert!(first.find("sjw_", 5).is_none() && first.find(&token[..35], 5).is_none());

@@ -19,7 +19,7 @@ use super::hook_data::HookData;
 use super::hooks::Hooks;
 use super::parts::CatalogParts;
 use super::path_definitions::PathDefinitions;
-use super::revised::{TextKind, Texts, Views};
+use super::revised::{SavedTexts, SavedViews, TextKind};
 use super::secrets::StoredSecrets;
 use super::sending::SendingPauses;
 use super::suppression_feed::SuppressionFeed;
@@ -51,31 +51,31 @@ pub struct CatalogState {
     /// Cluster membership. It has its own position, because decisions do not depend on it.
     pub cluster: ClusterState,
     /// Drafts of journeys, which do not affect decisions.
-    pub drafts: Texts,
+    pub drafts: SavedTexts,
     /// The hash and number of the catalog's latest audit row, if it has one. The rows themselves
     /// are in the history store.
     pub audit: Option<stored::AuditChain>,
     /// The console's saved views, which do not affect decisions.
-    pub views: Views,
+    pub views: SavedViews,
     /// Display names for signal types.
     pub titles: Titles,
     pub paths: PathDefinitions,
-    pub paths_drafts: Texts,
-    pub dashboards: Texts,
-    pub dashboard_schedules: Texts,
+    pub paths_drafts: SavedTexts,
+    pub dashboards: SavedTexts,
+    pub dashboard_schedules: SavedTexts,
     /// Email templates.
-    pub templates: Texts,
+    pub templates: SavedTexts,
     /// For each definition, the fingerprint that `sojourn apply` recorded and its last editor.
-    pub applied: Texts,
+    pub applied: SavedTexts,
     /// Pictures for emails.
-    pub pictures: Texts,
+    pub pictures: SavedTexts,
     /// The saved email settings.
     pub email_settings: Option<sojourn_proto::v1::EmailSettings>,
     /// Caps and quiet hours.
-    pub contact_policies: Texts,
+    pub contact_policies: SavedTexts,
     /// Integrations that were set up from presets.
-    pub integrations: Texts,
-    pub audiences: Texts,
+    pub integrations: SavedTexts,
+    pub audiences: SavedTexts,
     /// When the cluster last resumed after a restore.
     pub resumed: Option<stored::Resumed>,
     /// When an upgrade switched the cluster from `ParsingRules::Earlier` to `ParsingRules::Current`
@@ -98,7 +98,7 @@ pub struct CatalogState {
     /// The receipts of erasures.
     pub erasures: Erasures,
     /// Each workspace's retention periods and download restriction.
-    pub privacy_settings: Texts,
+    pub privacy_settings: SavedTexts,
     /// Pauses of outgoing messages.
     pub sending: SendingPauses,
     pub batches: Batches,
@@ -118,7 +118,7 @@ pub struct CatalogState {
 }
 
 impl CatalogState {
-    pub fn texts(&self, kind: TextKind) -> &Texts {
+    pub fn texts(&self, kind: TextKind) -> &SavedTexts {
         match kind {
             TextKind::JourneyDraft => &self.drafts,
             TextKind::PathsDraft => &self.paths_drafts,
@@ -173,11 +173,11 @@ impl CatalogMachine {
     /// A machine that starts with this catalog.
     pub fn from_parts(history: Arc<Store>, catalog: CatalogParts) -> Self {
         let machine = CatalogMachine::new(history);
-        machine.set(CatalogState::from_parts(catalog));
+        machine.replace_state(CatalogState::from_parts(catalog));
         machine
     }
 
-    fn set(&self, restored: CatalogState) {
+    fn replace_state(&self, restored: CatalogState) {
         let position = restored.position;
         let cluster = Arc::new(restored.cluster.clone());
         self.access.send_replace(restored.access.clone());

@@ -9,9 +9,9 @@ use std::fmt;
 use std::sync::Arc;
 
 /// The size at which a leaf is split.
-const LEAF_BYTES: usize = if cfg!(test) { 256 } else { 4 << 10 };
+const LEAF_SPLIT_BYTES: usize = if cfg!(test) { 256 } else { 4 << 10 };
 /// The number of leaves at which a branch is split.
-const BRANCH_LEAVES: usize = if cfg!(test) { 4 } else { 512 };
+const MAX_LEAVES_PER_BRANCH: usize = if cfg!(test) { 4 } else { 512 };
 
 /// A key and its value.
 pub(super) type Entry<'a> = (&'a [u8], &'a [u8]);
@@ -28,23 +28,23 @@ pub(super) struct PackedMap {
 #[derive(Clone)]
 struct Leaf {
     bytes: Box<[u8]>,
-    slots: Box<[Slot]>,
+    slots: Box<[EntryOffsets]>,
 }
 
 /// The offsets of a key and its value. The value ends where the next key starts.
 #[derive(Clone, Copy)]
-struct Slot {
+struct EntryOffsets {
     key: u32,
     value: u32,
 }
 
 impl Leaf {
-    fn start(&self, at: usize) -> usize {
+    fn entry_offset(&self, at: usize) -> usize {
         let slot = self.slots.get(at);
         slot.map_or(self.bytes.len(), |slot| slot.key as usize)
     }
 
-    fn key(&self, slot: Slot) -> &[u8] {
+    fn key(&self, slot: EntryOffsets) -> &[u8] {
         &self.bytes[slot.key as usize..slot.value as usize]
     }
 
@@ -54,7 +54,7 @@ impl Leaf {
 
     fn entry(&self, at: usize) -> Entry<'_> {
         let slot = self.slots[at];
-        let value = &self.bytes[slot.value as usize..self.start(at + 1)];
+        let value = &self.bytes[slot.value as usize..self.entry_offset(at + 1)];
         (self.key(slot), value)
     }
 
@@ -68,10 +68,11 @@ impl Leaf {
 
     /// A copy in which `entry` replaces the entries `from..to`.
     fn spliced(&self, from: usize, to: usize, entry: Option<Entry<'_>>) -> Leaf {
-        let start = self.start(from);
-        let end = self.start(to);
+        let start = self.entry_offset(from);
+        let end = self.entry_offset(to);
         let (key, value) = entry.unwrap_or_default();
-        let slot = entry.map(|_| Slot { key: start as u32, value: (start + key.len()) as u32 });
+        let slot =
+            entry.map(|_| EntryOffsets { key: start as u32, value: (start + key.len()) as u32 });
         let mut slots = [&self.slots[..from], slot.as_slice(), &self.slots[to..]].concat();
         let added = (key.len() + value.len()) as u32;
         let removed = (end - start) as u32;
@@ -115,7 +116,7 @@ impl PackedMap {
 
     fn set(&mut self, key: &[u8], value: Option<&[u8]>) -> Option<Vec<u8>> {
         let Some((b, l)) = self.locate(key) else {
-            let slot = Slot { key: 0, value: key.len() as u32 };
+            let slot = EntryOffsets { key: 0, value: key.len() as u32 };
             let leaf = Leaf { bytes: [key, value?].concat().into(), slots: [slot].into() };
             self.root = Arc::new(vec![Arc::new(vec![Arc::new(leaf)])]);
             self.len = 1;
@@ -139,7 +140,7 @@ impl PackedMap {
         let branch = Arc::make_mut(&mut root[b]);
         match leaf.slots.len() {
             0 => drop(branch.remove(l)),
-            count @ 2.. if leaf.bytes.len() > LEAF_BYTES => {
+            count @ 2.. if leaf.bytes.len() > LEAF_SPLIT_BYTES => {
                 branch[l] = Arc::new(leaf.spliced(count / 2, count, None));
                 branch.insert(l + 1, Arc::new(leaf.spliced(0, count / 2, None)));
             }
@@ -147,8 +148,8 @@ impl PackedMap {
         }
         if branch.is_empty() {
             root.remove(b);
-        } else if branch.len() > BRANCH_LEAVES {
-            let upper = branch.split_off(BRANCH_LEAVES / 2);
+        } else if branch.len() > MAX_LEAVES_PER_BRANCH {
+            let upper = branch.split_off(MAX_LEAVES_PER_BRANCH / 2);
             root.insert(b + 1, Arc::new(upper));
         }
     }
@@ -181,7 +182,10 @@ impl PackedMap {
     }
 
     /// Converts all entries in order. The iterator owns a snapshot of the map.
-    pub fn snapshot<T>(&self, convert: fn(Entry<'_>) -> T) -> impl Iterator<Item = T> + use<T> {
+    pub fn iter_snapshot<T>(
+        &self,
+        convert: fn(Entry<'_>) -> T,
+    ) -> impl Iterator<Item = T> + use<T> {
         Vec::clone(&self.root)
             .into_iter()
             .flat_map(Arc::unwrap_or_clone)
@@ -238,7 +242,7 @@ mod tests {
                 assert!(map.ascending(&key).eq(upwards));
                 let downwards = model.range(..=key.clone()).rev().map(borrowed);
                 assert!(map.descending(&key).eq(downwards));
-                let kept = old_map.snapshot(|(key, value)| (key.to_vec(), value.to_vec()));
+                let kept = old_map.iter_snapshot(|(key, value)| (key.to_vec(), value.to_vec()));
                 assert!(kept.eq(old_model));
                 old_map = map.clone();
                 old_model = model.clone();
@@ -260,6 +264,6 @@ mod tests {
             .filter(|(a, b)| !Arc::ptr_eq(a, b))
             .map(|(leaf, _)| leaf.bytes.len())
             .sum();
-        assert!((1..=LEAF_BYTES).contains(&copied), "{copied}");
+        assert!((1..=LEAF_SPLIT_BYTES).contains(&copied), "{copied}");
     }
 }

@@ -4,7 +4,7 @@
 
 use super::erasures::Erasures;
 use super::suppressions::Suppressions;
-use super::wire::{self, Field};
+use super::wire::{self, FieldExtent};
 use bytes::{Buf, Bytes};
 use prost::Message;
 use sojourn_proto::stored;
@@ -27,8 +27,9 @@ impl CatalogParts {
     /// Encodes the catalog in chunks of `size` bytes, of which the last may be shorter.
     pub fn encode(&self, size: usize) -> impl Iterator<Item = Vec<u8>> + Send + use<> {
         let mut start = self.rest.encode_to_vec();
-        let end = start.split_off(wire::offset_for(wire::ERASURES_FIELD, &start));
-        let middle = start.split_off(wire::offset_for(wire::SUPPRESSIONS_FIELD, &start));
+        let end = start.split_off(wire::field_insertion_offset(wire::ERASURES_FIELD, &start));
+        let middle =
+            start.split_off(wire::field_insertion_offset(wire::SUPPRESSIONS_FIELD, &start));
         let mut pieces = std::iter::once(start)
             .chain(self.suppressions.clone().encode())
             .chain([middle])
@@ -100,7 +101,7 @@ impl CatalogDecoder {
     /// Reads one field or enters a collection, and returns how many bytes that used. Returns `None`
     /// if it needs more.
     fn decode_field(&mut self, bytes: &[u8]) -> Result<Option<usize>, String> {
-        let Some(field) = Field::read(bytes)? else {
+        let Some(field) = FieldExtent::read(bytes)? else {
             return Ok(None);
         };
         if self.inside.is_none()
@@ -131,7 +132,7 @@ impl CatalogDecoder {
             Some(_) => {
                 // A list's workspace is encoded before its entries.
                 self.list.merge(field)?;
-                self.parts.suppressions.change(stored::SuppressionChange {
+                self.parts.suppressions.apply_change(stored::SuppressionChange {
                     workspace: self.list.workspace.clone(),
                     add: std::mem::take(&mut self.list.entries),
                     remove: Vec::new(),

@@ -30,7 +30,7 @@ impl PathDefinitions {
         self.0.values()
     }
 
-    pub(super) fn change(
+    pub(super) fn apply_change(
         &mut self,
         at: i64,
         actor: String,

@@ -7,7 +7,7 @@ pub const CUSTOMERS_SETTING: &str = "retention";
 /// The name of the setting for how long history is kept.
 pub const HISTORY_SETTING: &str = "history retention";
 /// The name of the privacy setting that holds the latest run of the customers' retention, as JSON.
-pub const LATEST_RUN: &str = "retention run";
+pub const LATEST_RUN_SETTING: &str = "retention run";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RetentionPeriod {

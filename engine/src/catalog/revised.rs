@@ -6,12 +6,12 @@ use sojourn_proto::stored::{CatalogDraft, CatalogView, DraftChange};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-type Key = (String, String);
+type WorkspaceAndName = (String, String);
 
 /// Saved texts, by workspace and name.
-pub type Texts = RevisedItems<CatalogDraft>;
+pub type SavedTexts = RevisedItems<CatalogDraft>;
 /// The console's saved views.
-pub type Views = RevisedItems<CatalogView>;
+pub type SavedViews = RevisedItems<CatalogView>;
 
 /// Declares [`TextKind`] together with the list of its variants, so that the list cannot miss one.
 macro_rules! text_kinds {
@@ -70,15 +70,15 @@ impl TextKind {
 /// A stored item with a revision.
 pub trait RevisedItem: Clone {
     /// The item's workspace and name.
-    fn key(&self) -> Key;
+    fn key(&self) -> WorkspaceAndName;
     /// The log index of the item's last save.
     fn revision(&self) -> u64;
     /// Stamps the item with the details of a save, whose log index is its revision.
-    fn saved(self, key: Key, revision: u64, at: i64, actor: String) -> Self;
+    fn saved(self, key: WorkspaceAndName, revision: u64, at: i64, actor: String) -> Self;
 }
 
 impl RevisedItem for CatalogDraft {
-    fn key(&self) -> Key {
+    fn key(&self) -> WorkspaceAndName {
         (self.workspace.clone(), self.journey.clone())
     }
 
@@ -86,13 +86,19 @@ impl RevisedItem for CatalogDraft {
         self.revision
     }
 
-    fn saved(self, (workspace, journey): Key, revision: u64, at: i64, actor: String) -> Self {
+    fn saved(
+        self,
+        (workspace, journey): WorkspaceAndName,
+        revision: u64,
+        at: i64,
+        actor: String,
+    ) -> Self {
         CatalogDraft { workspace, journey, revision, at, actor, ..self }
     }
 }
 
 impl RevisedItem for CatalogView {
-    fn key(&self) -> Key {
+    fn key(&self) -> WorkspaceAndName {
         (self.workspace.clone(), self.name.clone())
     }
 
@@ -100,14 +106,20 @@ impl RevisedItem for CatalogView {
         self.revision
     }
 
-    fn saved(self, (workspace, name): Key, revision: u64, at: i64, actor: String) -> Self {
+    fn saved(
+        self,
+        (workspace, name): WorkspaceAndName,
+        revision: u64,
+        at: i64,
+        actor: String,
+    ) -> Self {
         CatalogView { workspace, name, revision, at, actor, ..self }
     }
 }
 
 /// All items of one kind, by workspace and name. Cloning is cheap.
 #[derive(Clone, Debug, PartialEq)]
-pub struct RevisedItems<T>(Arc<BTreeMap<Key, Arc<T>>>);
+pub struct RevisedItems<T>(Arc<BTreeMap<WorkspaceAndName, Arc<T>>>);
 
 impl<T> Default for RevisedItems<T> {
     fn default() -> Self {
@@ -118,7 +130,7 @@ impl<T> Default for RevisedItems<T> {
 /// A save or deletion that requires the expected revision. Revision 0 means that the item must not
 /// exist.
 pub(super) struct ConditionalSave<T> {
-    pub key: Key,
+    pub key: WorkspaceAndName,
     pub expected: u64,
     pub save: Option<T>,
 }
@@ -154,7 +166,7 @@ impl<T: RevisedItem> RevisedItems<T> {
 
     /// Saves or deletes an item. Fails without changing anything if its revision is not the
     /// expected one.
-    pub(super) fn change(
+    pub(super) fn apply_change(
         &mut self,
         index: u64,
         at: i64,
@@ -186,7 +198,7 @@ impl<T: RevisedItem> RevisedItems<T> {
     }
 
     /// Removes an item, whatever its revision.
-    pub(super) fn remove(&mut self, key: &Key) {
+    pub(super) fn remove(&mut self, key: &WorkspaceAndName) {
         Arc::make_mut(&mut self.0).remove(key);
     }
 
@@ -204,7 +216,7 @@ impl<T: RevisedItem> RevisedItems<T> {
     }
 }
 
-impl Texts {
+impl SavedTexts {
     /// Attaches up to `keep_earlier` previous revisions to the text being saved. They are taken
     /// from the current state, so the log entry need not contain them.
     pub(super) fn with_history(&self, mut change: DraftChange) -> ConditionalSave<CatalogDraft> {

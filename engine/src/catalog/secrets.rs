@@ -27,7 +27,7 @@ impl StoredSecrets {
         self.0.values()
     }
 
-    pub(super) fn change(&mut self, at: i64, actor: String, change: SecretChange) {
+    pub(super) fn apply_change(&mut self, at: i64, actor: String, change: SecretChange) {
         let all = Arc::make_mut(&mut self.0);
         let workspace = change.workspace;
         match change.step {

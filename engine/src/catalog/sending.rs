@@ -21,7 +21,7 @@ pub fn covers(scope: &str, workspace: &str) -> bool {
 }
 
 /// Names a pause's scope for users, as "the cluster" or "workspace NAME".
-pub fn describe(scope: &str) -> String {
+pub fn describe_scope(scope: &str) -> String {
     match scope {
         ALL_WORKSPACES => "the cluster".to_owned(),
         workspace => format!("workspace {workspace}"),
@@ -65,7 +65,7 @@ impl SendingPauses {
     }
 
     /// Applies a change, or returns why it conflicts with an earlier one.
-    pub(super) fn change(
+    pub(super) fn apply_change(
         &mut self,
         index: u64,
         at: i64,
@@ -102,7 +102,7 @@ impl SendingPauses {
             Some(Step::Resume(_) | Step::Discard(_) | Step::Hold(false)) if is_discarding => {
                 return Err(format!(
                     "the waiting messages of {} are being discarded; try again when that has finished",
-                    describe(&scope)
+                    describe_scope(&scope)
                 ));
             }
             Some(Step::Resume(_)) => self.remove(&scope),
@@ -114,7 +114,7 @@ impl SendingPauses {
                 let Some(pause) = self.0.get_mut(&scope) else {
                     return Err(format!(
                         "{} is not paused; pause it before discarding its messages",
-                        describe(&scope)
+                        describe_scope(&scope)
                     ));
                 };
                 pause.revision = index;
@@ -153,7 +153,7 @@ mod tests {
             for step in steps {
                 let change =
                     SendingChange { scope: ALL_WORKSPACES.to_owned(), step: Some(step.clone()) };
-                pauses.change(1, 1, String::new(), change).unwrap();
+                pauses.apply_change(1, 1, String::new(), change).unwrap();
             }
             assert_eq!(
                 (pauses.is_paused("shop"), pauses.holds_timers()),
@@ -181,7 +181,7 @@ mod tests {
             ("*", Step::Resume(true), true, false),
         ] {
             let change = SendingChange { scope: scope.to_owned(), step: Some(step.clone()) };
-            let applied = pauses.change(1, 1, String::new(), change);
+            let applied = pauses.apply_change(1, 1, String::new(), change);
             let found = (applied.is_ok(), pauses.is_paused("shop"));
             assert_eq!(found, (is_applied, is_paused), "{scope}: {step:?}");
         }

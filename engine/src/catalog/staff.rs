@@ -6,7 +6,7 @@ use crate::access::{ALL_WORKSPACES, AccessState};
 use crate::erasure::hashed_address;
 use sojourn_proto::stored::{AccessChange, Departure, Principal};
 
-fn hash(address: &str) -> String {
+fn hash_address(address: &str) -> String {
     hashed_address(ALL_WORKSPACES, normalize(address).as_deref().unwrap_or(address))
 }
 
@@ -18,7 +18,7 @@ pub fn departures(before: &Principal, after: Option<&Principal>) -> Vec<Departur
         .iter()
         .map(|grant| &grant.workspace)
         .filter(|place| !kept.iter().any(|grant| grant.workspace == **place))
-        .map(|place| Departure { person: hash(&before.name), workspace: place.clone() })
+        .map(|place| Departure { person: hash_address(&before.name), workspace: place.clone() })
         .collect()
 }
 
@@ -38,9 +38,10 @@ pub fn add_departures(state: &AccessState, change: &mut AccessChange) {
         let was_colleague = person.last_login_at > 0 || before.disabled;
         if after.is_none() {
             let place = if was_colleague { ALL_WORKSPACES } else { "" };
-            change
-                .departures
-                .push(Departure { person: hash(&before.name), workspace: place.to_owned() });
+            change.departures.push(Departure {
+                person: hash_address(&before.name),
+                workspace: place.to_owned(),
+            });
         } else if was_colleague {
             change.departures.extend(departures(before, after));
         }
@@ -53,7 +54,7 @@ impl CatalogState {
     ///
     /// # Errors
     /// The address belongs to a person who is disabled, or who has left the workspace.
-    pub fn check_staff(&self, workspace: &str, to: &str) -> Result<(), String> {
+    pub fn check_staff_recipient(&self, workspace: &str, to: &str) -> Result<(), String> {
         let Ok(address) = normalize(to) else {
             return Ok(());
         };
@@ -67,7 +68,7 @@ impl CatalogState {
         };
         let covers = |place: &str| place == ALL_WORKSPACES || place == workspace;
         let access = &self.access;
-        let hashed = hash(&address);
+        let hashed = hash_address(&address);
         let own_departures = || access.departures().iter().filter(|one| one.person == hashed);
 
         let mut people = access.principals().filter(|one| one.account.is_none());

@@ -5,9 +5,9 @@ use super::event_streams::EventStreams;
 use super::hook_data::covered_until;
 use super::packed::{PackedMap, unpack};
 use super::suppressions::Suppressions;
-use super::topics::is_choice;
+use super::topics::is_customer_choice;
 use crate::erasure::{hashed_address, is_hashed};
-use crate::event_stream::messages::{suppression, wants_suppression};
+use crate::event_stream::messages::{encode_suppression_event, wants_suppression};
 use crate::limits::STREAM_RETENTION;
 use prost::Message;
 use sojourn_proto::stored::{CatalogEventStream, Erasure, StreamedSuppression, SuppressionChange};
@@ -23,7 +23,7 @@ const MAX_CHANGES_PER_STREAM: u64 = 100_000;
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct SuppressionFeed(PackedMap);
 
-fn prefix(workspace: &str, stream: &str) -> Vec<u8> {
+fn stream_key_prefix(workspace: &str, stream: &str) -> Vec<u8> {
     format!("{workspace}\0{stream}\0").into_bytes()
 }
 
@@ -34,7 +34,7 @@ fn fingerprint(hashed: &str) -> [u8; 8] {
 fn key(change: &StreamedSuppression) -> Vec<u8> {
     let hashed =
         change.entry.as_ref().map(|entry| hashed_address(&change.workspace, &entry.address));
-    let mut key = prefix(&change.workspace, &change.stream);
+    let mut key = stream_key_prefix(&change.workspace, &change.stream);
     key.extend(change.number.to_be_bytes());
     key.extend(fingerprint(&hashed.unwrap_or_default()));
     key
@@ -48,7 +48,7 @@ impl SuppressionFeed {
     }
 
     pub fn to_stored(&self) -> Vec<StreamedSuppression> {
-        self.0.snapshot(|(_, value)| unpack(value)).collect()
+        self.0.iter_snapshot(|(_, value)| unpack(value)).collect()
     }
 
     fn put(&mut self, change: &StreamedSuppression) {
@@ -56,13 +56,13 @@ impl SuppressionFeed {
     }
 
     /// A stream's changes with a sequence number greater than `number`, in order.
-    pub fn after<'a>(
+    pub fn changes_after<'a>(
         &'a self,
         workspace: &str,
         stream: &str,
         number: u64,
     ) -> impl Iterator<Item = StreamedSuppression> + use<'a> {
-        let prefix = prefix(workspace, stream);
+        let prefix = stream_key_prefix(workspace, stream);
         let entries = self.0.ascending(&[&prefix[..], &(number + 1).to_be_bytes()].concat());
         entries.take_while(move |(key, _)| key.starts_with(&prefix)).map(|(_, value)| unpack(value))
     }
@@ -77,7 +77,7 @@ impl SuppressionFeed {
     ) {
         let workspace = change.workspace.as_str();
         let is_new = |entry: &&Suppression| {
-            let mut listed = list.listed_as(workspace, &entry.address);
+            let mut listed = list.for_exact_address(workspace, &entry.address);
             !listed.any(|old| old.reason == entry.reason && old.topic == entry.topic)
         };
 
@@ -92,7 +92,7 @@ impl SuppressionFeed {
                 .filter(is_new)
                 .map(|entry| (entry, false));
             for (entry, removed) in removed.chain(added) {
-                if !is_choice(entry.reason) && !is_hashed(&entry.address) {
+                if !is_customer_choice(entry.reason) && !is_hashed(&entry.address) {
                     self.push(stream, entry, removed, at);
                 }
             }
@@ -115,7 +115,7 @@ impl SuppressionFeed {
     }
 
     fn last(&self, workspace: &str, stream: &str) -> Option<StreamedSuppression> {
-        let prefix = prefix(workspace, stream);
+        let prefix = stream_key_prefix(workspace, stream);
         let (key, value) = self.0.descending(&[&prefix[..], &[0xff]].concat()).next()?;
         key.starts_with(&prefix).then(|| unpack(value))
     }
@@ -149,7 +149,7 @@ impl SuppressionFeed {
         stream: &str,
         is_old: impl Fn(&StreamedSuppression) -> bool,
     ) {
-        for old in Vec::from_iter(self.after(workspace, stream, 0).take_while(is_old)) {
+        for old in Vec::from_iter(self.changes_after(workspace, stream, 0).take_while(is_old)) {
             self.0.remove(&key(&old));
         }
     }
@@ -190,7 +190,7 @@ impl SuppressionFeed {
             ..StreamChange::default()
         };
         let mut page = Vec::new();
-        for change in self.after(&stream.workspace, &stream.name, after).take(limit) {
+        for change in self.changes_after(&stream.workspace, &stream.name, after).take(limit) {
             if page.is_empty() && change.number > after + 1 {
                 let since = stream.progress.as_ref().map_or(0, |p| p.complete_until).min(change.at);
                 page.extend(
@@ -201,7 +201,7 @@ impl SuppressionFeed {
             let is_wanted =
                 stream.settings.as_ref().is_some_and(|s| wants_suppression(s, change.removed));
             page.push(StreamChange {
-                events: Vec::from_iter(suppression(&change).filter(|_| is_wanted)),
+                events: Vec::from_iter(encode_suppression_event(&change).filter(|_| is_wanted)),
                 erased: change.entry.is_none(),
                 ..bare(change.number, change.at)
             });

@@ -1,7 +1,7 @@
 //! The suppression list: addresses that a workspace must not contact.
 
 use super::packed::{Entry, PackedMap, unpack};
-use super::topics::is_choice;
+use super::topics::is_customer_choice;
 use super::wire::{self, EncodedPieces};
 use crate::erasure::{hashed_address, is_hashed};
 use prost::Message;
@@ -25,10 +25,10 @@ pub fn entry_key(entry: &Suppression) -> EntryKey {
 /// The suppression lists of all workspaces. Cloning is cheap. Empty lists are removed, so that the
 /// state is the same after a round trip through a checkpoint.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Suppressions(Arc<BTreeMap<String, List>>);
+pub struct Suppressions(Arc<BTreeMap<String, WorkspaceSuppressions>>);
 
 #[derive(Clone, Debug, Default, PartialEq)]
-struct List {
+struct WorkspaceSuppressions {
     /// Maps an [`EntryKey`] to the entry's other fields.
     entries: PackedMap,
     /// An index of the readable entries: the [`fingerprint`] of the hashed address, then the
@@ -38,13 +38,13 @@ struct List {
     stored_bytes: usize,
     /// The number of entries that are listed under an address and have a topic.
     with_topic: usize,
-    /// The number of [customers' choices](is_choice).
+    /// The number of [customers' choices](is_customer_choice).
     choices: usize,
 }
 
 /// Encodes an [`EntryKey`] as bytes with the same sort order. A zero byte ends the address, so any
 /// zero within it is escaped.
-fn key_of(address: &str, reason: i32, topic: &str) -> Vec<u8> {
+fn encode_entry_key(address: &str, reason: i32, topic: &str) -> Vec<u8> {
     let address = address.replace('\x01', "\x01b").replace('\0', "\x01a");
     [address.as_bytes(), &[0], &reason.to_be_bytes(), topic.as_bytes()].concat()
 }
@@ -59,7 +59,7 @@ fn split_key(key: &[u8]) -> (Cow<'_, str>, i32, &[u8]) {
     (address, reason, &suffix[KEY_SUFFIX_BYTES..])
 }
 
-fn entry_from((key, value): Entry<'_>) -> Suppression {
+fn decode_entry((key, value): Entry<'_>) -> Suppression {
     let (address, reason, topic) = split_key(key);
     Suppression {
         address: address.into_owned(),
@@ -82,30 +82,31 @@ fn stored_len(entry: &Suppression) -> usize {
     wire::field_len(wire::LIST_ENTRY_FIELD, entry.encoded_len())
 }
 
-impl List {
+impl WorkspaceSuppressions {
     fn insert(&mut self, workspace: &str, mut entry: Suppression) {
         self.stored_bytes += stored_len(&entry);
         let address = std::mem::take(&mut entry.address);
         let reason = std::mem::take(&mut entry.reason);
         let topic = std::mem::take(&mut entry.topic);
-        let key = key_of(&address, reason, &topic);
+        let key = encode_entry_key(&address, reason, &topic);
         if let Some(old) = self.entries.insert(&key, &entry.encode_to_vec()) {
-            self.stored_bytes -= stored_len(&entry_from((&key, &old)));
+            self.stored_bytes -= stored_len(&decode_entry((&key, &old)));
             return;
         }
-        self.with_topic += usize::from(!topic.is_empty() && !is_choice(reason));
-        self.choices += usize::from(is_choice(reason));
+        self.with_topic += usize::from(!topic.is_empty() && !is_customer_choice(reason));
+        self.choices += usize::from(is_customer_choice(reason));
         if let Some(indexed) = index_key(workspace, &address, &key) {
             self.by_hash.insert(&indexed, &[]);
         }
     }
 
     fn remove(&mut self, workspace: &str, entry: &Suppression) {
-        let key = key_of(&entry.address, entry.reason, &entry.topic);
+        let key = encode_entry_key(&entry.address, entry.reason, &entry.topic);
         if let Some(old) = self.entries.remove(&key) {
-            self.with_topic -= usize::from(!entry.topic.is_empty() && !is_choice(entry.reason));
-            self.choices -= usize::from(is_choice(entry.reason));
-            self.stored_bytes -= stored_len(&entry_from((&key, &old)));
+            self.with_topic -=
+                usize::from(!entry.topic.is_empty() && !is_customer_choice(entry.reason));
+            self.choices -= usize::from(is_customer_choice(entry.reason));
+            self.stored_bytes -= stored_len(&decode_entry((&key, &old)));
             if let Some(indexed) = index_key(workspace, &entry.address, &key) {
                 self.by_hash.remove(&indexed);
             }
@@ -114,8 +115,9 @@ impl List {
 }
 
 impl Suppressions {
-    fn list(&self, workspace: &str) -> &List {
-        static EMPTY: LazyLock<List> = LazyLock::new(List::default);
+    fn list(&self, workspace: &str) -> &WorkspaceSuppressions {
+        static EMPTY: LazyLock<WorkspaceSuppressions> =
+            LazyLock::new(WorkspaceSuppressions::default);
         self.0.get(workspace).unwrap_or(&EMPTY)
     }
 
@@ -138,26 +140,26 @@ impl Suppressions {
         reason: i32,
         text: &'a str,
     ) -> impl Iterator<Item = Suppression> + use<'a> {
-        let from = key_of(&from.0, from.1.max(0), &from.2);
+        let from = encode_entry_key(&from.0, from.1.max(0), &from.2);
         let entries = self.list(workspace).entries.ascending(&from);
         let matching = entries.filter(move |(key, _)| {
             let (address, listed, _) = split_key(key);
             (reason == 0 || listed == reason) && address.contains(text)
         });
-        matching.map(entry_from)
+        matching.map(decode_entry)
     }
 
     /// The entries that are listed under exactly this text.
-    pub fn listed_as<'a>(
+    pub fn for_exact_address<'a>(
         &'a self,
         workspace: &str,
         form: &str,
     ) -> impl Iterator<Item = Suppression> + use<'a> {
-        let first = key_of(form, 0, "");
+        let first = encode_entry_key(form, 0, "");
         let entries = self.list(workspace).entries.ascending(&first);
         entries
             .take_while(move |(key, _)| key.starts_with(&first[..=first.len() - KEY_SUFFIX_BYTES]))
-            .map(entry_from)
+            .map(decode_entry)
     }
 
     /// The entries of one normalised address, including those that an erasure has hashed.
@@ -166,8 +168,8 @@ impl Suppressions {
         workspace: &str,
         address: &str,
     ) -> impl Iterator<Item = Suppression> + use<'a> {
-        let hashed = self.listed_as(workspace, &hashed_address(workspace, address));
-        self.listed_as(workspace, address).chain(hashed)
+        let hashed = self.for_exact_address(workspace, &hashed_address(workspace, address));
+        self.for_exact_address(workspace, address).chain(hashed)
     }
 
     /// The entries that are stored with a plain address whose [hash](hashed_address) is `hashed`.
@@ -180,7 +182,7 @@ impl Suppressions {
         let prefix = fingerprint(hashed);
         let keys = list.by_hash.ascending(&prefix);
         keys.map_while(move |(key, _)| key.strip_prefix(&prefix))
-            .filter_map(move |key| Some(entry_from((key, list.entries.get(key)?))))
+            .filter_map(move |key| Some(decode_entry((key, list.entries.get(key)?))))
             .filter(move |entry| hashed_address(workspace, &entry.address) == hashed)
     }
 
@@ -189,7 +191,8 @@ impl Suppressions {
         self.list(workspace).entries.len()
     }
 
-    /// The number of entries that are for addresses, and not [customers' choices](is_choice).
+    /// The number of entries that are for addresses, and not [customers'
+    /// choices](is_customer_choice).
     pub fn count_for_addresses(&self, workspace: &str) -> usize {
         self.count(workspace) - self.list(workspace).choices
     }
@@ -215,7 +218,7 @@ impl Suppressions {
     }
 
     /// Removes entries, and then adds or replaces others.
-    pub fn change(&mut self, change: SuppressionChange) {
+    pub fn apply_change(&mut self, change: SuppressionChange) {
         let lists = Arc::make_mut(&mut self.0);
         let workspace = change.workspace;
         let list = lists.entry(workspace.clone()).or_default();
@@ -241,9 +244,10 @@ impl Suppressions {
         Box::new(lists.flat_map(|(workspace, list)| {
             let entries = Vec::new();
             let name = CatalogSuppressions { workspace, entries }.encode_to_vec();
-            let header = wire::header(wire::SUPPRESSIONS_FIELD, name.len() + list.stored_bytes);
-            let entries = list.entries.snapshot(|entry| {
-                wire::field(wire::LIST_ENTRY_FIELD, &entry_from(entry).encode_to_vec())
+            let header =
+                wire::encode_header(wire::SUPPRESSIONS_FIELD, name.len() + list.stored_bytes);
+            let entries = list.entries.iter_snapshot(|entry| {
+                wire::encode_field(wire::LIST_ENTRY_FIELD, &decode_entry(entry).encode_to_vec())
             });
             [header, name].into_iter().chain(entries)
         }))
@@ -271,8 +275,8 @@ mod tests {
         let all = [("a@x", 1), ("ann@x", 1), ("ann@x", 2), ("ann@x.y", 1), ("bo@x", 1)]
             .map(|(address, reason)| entry(address, reason));
         let mut list = Suppressions::default();
-        list.change(change("shop", &all[2..], &[]));
-        list.change(change("shop", &all[..3], &[]));
+        list.apply_change(change("shop", &all[2..], &[]));
+        list.apply_change(change("shop", &all[..3], &[]));
         assert_eq!(list.total(), 5);
         let rest = list.starting_at("shop", ("ann@x".into(), 2, String::new()));
         assert_eq!(Vec::from_iter(rest), all[2..]);
@@ -282,7 +286,7 @@ mod tests {
         assert_eq!(Vec::from_iter(found), all[2..3]);
         let hashed = hashed_address("shop", "ann@x");
         assert_eq!(Vec::from_iter(list.plain_entries_for_hash("shop", &hashed)), all[1..3]);
-        list.change(change("shop", &[entry(&hashed, 1)], &all[1..2]));
+        list.apply_change(change("shop", &[entry(&hashed, 1)], &all[1..2]));
         assert_eq!(Vec::from_iter(list.plain_entries_for_hash("shop", &hashed)), all[2..3]);
         assert_eq!(list.for_address("shop", "ann@x").count(), 2);
     }
@@ -291,7 +295,7 @@ mod tests {
     fn control_characters_neither_reorder_nor_hide_entries() {
         let all = ["+1", "+1\0\0\0\0\0@x", "+1\x01a@x", "+1\x02@x"].map(|text| entry(text, 1));
         let mut list = Suppressions::default();
-        list.change(change("shop", &all, &[]));
+        list.apply_change(change("shop", &all, &[]));
         assert_eq!(Vec::from_iter(list.for_address("shop", "+1")), all[..1]);
         assert!(list.starting_at("shop", EntryKey::default()).eq(all));
     }

@@ -25,7 +25,7 @@ impl Titles {
         self.0.keys().map(String::as_str)
     }
 
-    pub(super) fn change(&mut self, change: TitlesChange) {
+    pub(super) fn apply_change(&mut self, change: TitlesChange) {
         for one in change.titles {
             let titles = self.0.entry(one.workspace).or_default();
             if one.title.is_empty() {
@@ -50,7 +50,7 @@ impl Titles {
 
     pub(super) fn from_stored(titles: Vec<CatalogTitle>) -> Titles {
         let mut all = Titles::default();
-        all.change(TitlesChange { titles });
+        all.apply_change(TitlesChange { titles });
         all
     }
 }

@@ -24,7 +24,7 @@ pub const REASON_LEFT: i32 = 100;
 pub const REASON_JOINED: i32 = 101;
 
 /// Whether entries with this reason belong to a customer rather than to an address.
-pub fn is_choice(reason: i32) -> bool {
+pub fn is_customer_choice(reason: i32) -> bool {
     matches!(reason, REASON_LEFT | REASON_JOINED)
 }
 
@@ -54,7 +54,7 @@ impl Subscriber {
     }
 
     /// The [`choice_key`] of each identifier.
-    pub fn keys(&self, workspace: &str) -> Vec<String> {
+    pub fn choice_keys(&self, workspace: &str) -> Vec<String> {
         let key = |identifier: &Identifier| {
             choice_key(workspace, RecordId::from_key(workspace, identifier))
         };
@@ -62,7 +62,7 @@ impl Subscriber {
     }
 
     /// Builds the API request for this person's topic subscriptions.
-    pub fn request(&self, workspace: &str) -> GetTopicsRequest {
+    pub fn to_topics_request(&self, workspace: &str) -> GetTopicsRequest {
         GetTopicsRequest {
             workspace: workspace.to_owned(),
             customer: None,
@@ -75,9 +75,9 @@ impl Subscriber {
 impl CatalogState {
     /// The entries that are listed under a person's identifiers.
     pub fn own_choices(&self, workspace: &str, who: &Subscriber) -> Vec<Suppression> {
-        who.keys(workspace)
+        who.choice_keys(workspace)
             .into_iter()
-            .flat_map(|key| self.suppressions.listed_as(workspace, &key))
+            .flat_map(|key| self.suppressions.for_exact_address(workspace, &key))
             .collect()
     }
 

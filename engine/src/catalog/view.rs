@@ -66,7 +66,7 @@ impl View {
     pub fn build(state: &CatalogState, old: &View) -> View {
         let mut view = View {
             position: state.position,
-            rules: state.rules(),
+            rules: state.parsing_rules(),
             suspended: state.cluster.is_suspended(),
             restore_gap: state
                 .cluster
@@ -91,8 +91,8 @@ impl View {
         }
 
         view.add_journeys(state, old);
-        broadcasts::add(&mut view, state, old);
-        audiences::add(&mut view, state, old);
+        broadcasts::add_to_view(&mut view, state, old);
+        audiences::add_to_view(&mut view, state, old);
         view.add_path_definitions(state);
 
         for dashboard in state.dashboards.all().filter(|d| !d.signal_types.is_empty()) {

@@ -13,13 +13,13 @@ pub(super) const LIST_ENTRY_FIELD: u32 = 2;
 pub(super) const ERASURE_FIELD: u32 = 1;
 
 /// The longest header: a key and a varint.
-const HEADER_BYTES: usize = 15;
+const MAX_HEADER_BYTES: usize = 15;
 
 /// Consecutive parts of an encoded message.
 pub(super) type EncodedPieces = Box<dyn Iterator<Item = Vec<u8>> + Send>;
 
 /// The bytes that precede a nested message of this length.
-pub(super) fn header(number: u32, length: usize) -> Vec<u8> {
+pub(super) fn encode_header(number: u32, length: usize) -> Vec<u8> {
     let mut bytes = Vec::new();
     encoding::encode_key(number, WireType::LengthDelimited, &mut bytes);
     encoding::encode_varint(length as u64, &mut bytes);
@@ -27,8 +27,8 @@ pub(super) fn header(number: u32, length: usize) -> Vec<u8> {
 }
 
 /// A nested message with its header.
-pub(super) fn field(number: u32, body: &[u8]) -> Vec<u8> {
-    let mut bytes = header(number, body.len());
+pub(super) fn encode_field(number: u32, body: &[u8]) -> Vec<u8> {
+    let mut bytes = encode_header(number, body.len());
     bytes.extend_from_slice(body);
     bytes
 }
@@ -39,7 +39,7 @@ pub(super) fn field_len(number: u32, length: usize) -> usize {
 }
 
 /// The extent of an encoded field.
-pub(super) struct Field {
+pub(super) struct FieldExtent {
     pub number: u32,
     /// The offset at which the field's payload starts.
     pub body: usize,
@@ -47,9 +47,9 @@ pub(super) struct Field {
     pub end: usize,
 }
 
-impl Field {
+impl FieldExtent {
     /// Reads the header at the start of `bytes`. Returns `None` if it may be incomplete.
-    pub fn read(bytes: &[u8]) -> Result<Option<Field>, String> {
+    pub fn read(bytes: &[u8]) -> Result<Option<FieldExtent>, String> {
         let mut rest = bytes;
         let header = encoding::decode_key(&mut rest).and_then(|(number, kind)| {
             let length = match kind {
@@ -65,9 +65,9 @@ impl Field {
             Ok((number, length)) => {
                 let body = bytes.len() - rest.len();
                 let end = body.saturating_add(length);
-                Ok(Some(Field { number, body, end }))
+                Ok(Some(FieldExtent { number, body, end }))
             }
-            Err(_) if bytes.len() < HEADER_BYTES => Ok(None),
+            Err(_) if bytes.len() < MAX_HEADER_BYTES => Ok(None),
             Err(error) => Err(error.to_string()),
         }
     }
@@ -75,9 +75,9 @@ impl Field {
 
 /// The offset at which a field belongs in a message that prost has encoded, which orders fields by
 /// number.
-pub(super) fn offset_for(number: u32, message: &[u8]) -> usize {
+pub(super) fn field_insertion_offset(number: u32, message: &[u8]) -> usize {
     let mut offset = 0;
-    while let Ok(Some(field)) = Field::read(&message[offset..])
+    while let Ok(Some(field)) = FieldExtent::read(&message[offset..])
         && field.number < number
     {
         offset += field.end;

@@ -42,7 +42,7 @@ pub fn is_closed(workspace: &Workspace) -> bool {
     workspace.state() != WorkspaceState::Active
 }
 
-fn allows(workspace: &Workspace, origin: &str) -> bool {
+fn is_origin_allowed(workspace: &Workspace, origin: &str) -> bool {
     let mut allowed = workspace.allowed_origins.iter();
     !is_closed(workspace) && allowed.any(|one| one == "*" || one.eq_ignore_ascii_case(origin))
 }
@@ -59,12 +59,12 @@ impl Workspaces {
 
     /// Whether pages of an origin, given as `scheme://host[:port]`, may send events to a workspace.
     pub fn allows_origin(&self, workspace: &str, origin: &str) -> bool {
-        self.get(workspace).is_some_and(|w| allows(w, origin))
+        self.get(workspace).is_some_and(|w| is_origin_allowed(w, origin))
     }
 
     /// Whether any workspace allows an origin.
     pub fn any_allows_origin(&self, origin: &str) -> bool {
-        self.all().any(|workspace| allows(workspace, origin))
+        self.all().any(|workspace| is_origin_allowed(workspace, origin))
     }
 
     /// Whether the audit trail records who views a workspace's customers.
@@ -77,7 +77,7 @@ impl Workspaces {
         UsageReport { workspaces: self.usage.values().cloned().collect() }
     }
 
-    pub(super) fn change(&mut self, change: WorkspaceChange) {
+    pub(super) fn apply_change(&mut self, change: WorkspaceChange) {
         let Some(workspace) = change.workspace else {
             return;
         };
@@ -95,7 +95,7 @@ impl Workspaces {
 
     /// Applies a node's usage report. A report for a later day replaces the stored day, and one for
     /// an earlier day is ignored.
-    pub(super) fn report(&mut self, report: UsageReport) {
+    pub(super) fn apply_usage_report(&mut self, report: UsageReport) {
         for reported in report.workspaces {
             let usage = self.usage.entry(reported.workspace.clone()).or_default();
             if reported.day > usage.day {
@@ -188,11 +188,11 @@ mod tests {
     fn usage_reports_count_once_and_only_on_their_own_day() {
         let mut workspaces = Workspaces::default();
         for (process, count) in [(1, 5), (2, 3), (1, 7), (1, 7), (1, 6)] {
-            workspaces.report(report(20_260_301, process, count));
+            workspaces.apply_usage_report(report(20_260_301, process, count));
         }
         assert_eq!(moves(&workspaces), 10);
-        workspaces.report(report(20_260_302, 2, 1));
-        workspaces.report(report(20_260_301, 1, 9));
+        workspaces.apply_usage_report(report(20_260_302, 2, 1));
+        workspaces.apply_usage_report(report(20_260_301, 1, 9));
         assert_eq!(moves(&workspaces), 1);
     }
 
@@ -200,11 +200,11 @@ mod tests {
     fn a_usage_report_replaces_usage_dated_in_the_future() {
         for (stored, expected) in [(20_260_302, 5), (20_260_303, 1)] {
             let mut workspaces = Workspaces::default();
-            workspaces.report(report(stored, 1, 5));
+            workspaces.apply_usage_report(report(stored, 1, 5));
             let mut today = report(20_260_301, 1, 1);
             today.workspaces[0].processes[0].at = Time::parse("2026-03-01T12:00:00Z").unwrap().0;
             workspaces.drop_future_usage(&today);
-            workspaces.report(today);
+            workspaces.apply_usage_report(today);
             assert_eq!(moves(&workspaces), expected);
         }
     }
@@ -213,7 +213,7 @@ mod tests {
     fn usage_survives_any_number_of_restarts() {
         let mut workspaces = Workspaces::default();
         for process in 1..=1_000 {
-            workspaces.report(report(20_260_301, process, 2));
+            workspaces.apply_usage_report(report(20_260_301, process, 2));
         }
         assert_eq!(moves(&workspaces), 2_000);
     }

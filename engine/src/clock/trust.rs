@@ -21,7 +21,7 @@ const MAX_PLAUSIBLE_JUMP_BACK: Span = Span::from_seconds(60);
 /// How long a cluster's node may rely on its steady clock between two comparisons. Even that clock
 /// can be wrong: the length of a sleep comes from the hardware clock, and a virtual machine's
 /// counter may leap when it is migrated.
-pub const LEASE: Span = Span::from_seconds(30);
+pub const STEADY_CLOCK_LEASE: Span = Span::from_seconds(30);
 /// The longest downtime that is accepted without suspicion just after a boot, when the system clock
 /// may not be synchronised yet.
 const MAX_REBOOT_DOWNTIME: Span = Span::from_seconds(3_600);
@@ -55,7 +55,7 @@ impl ClockReading {
 
 /// What a peer said about its clocks.
 #[derive(Clone, Copy, Debug)]
-pub struct Sample {
+pub struct PeerClockSample {
     /// The peer's system clock.
     pub system: Time,
     /// The peer's confirmed time, if it has one.
@@ -66,7 +66,7 @@ pub struct Sample {
     pub answered: Span,
 }
 
-impl Sample {
+impl PeerClockSample {
     /// The offset of a peer's clock. The round trip allows a range of offsets, and this picks the
     /// closest to `expected`, so that a slow response never looks like a jump.
     fn offset(&self, time: Time, expected: i64) -> i64 {
@@ -158,7 +158,7 @@ impl ClockTrust {
         self.offset
     }
 
-    /// The steady clock from which the [`LEASE`] is counted, if one applies.
+    /// The steady clock from which the [`STEADY_CLOCK_LEASE`] is counted, if one applies.
     pub fn leased_at(&self) -> Option<Span> {
         self.leased_at
     }
@@ -169,14 +169,19 @@ impl ClockTrust {
     }
 
     /// Compares the node's clocks with one fresh sample from each peer that responded.
-    pub fn compare(&mut self, now: ClockReading, peers: &[Sample], quorum: Quorum) {
-        let is_timely = |peer: &&Sample| {
+    pub fn compare_with_peers(
+        &mut self,
+        now: ClockReading,
+        peers: &[PeerClockSample],
+        quorum: Quorum,
+    ) {
+        let is_timely = |peer: &&PeerClockSample| {
             peer.answered.0 - peer.asked.0 <= TOLERANCE.0
                 && now.steady.0 - peer.asked.0 <= JUMP_SETTLE_TIME.0
         };
-        let peers: Vec<Sample> = peers.iter().filter(is_timely).copied().collect();
+        let peers: Vec<PeerClockSample> = peers.iter().filter(is_timely).copied().collect();
         let gap = self.leased_at.map_or(0, |at| now.steady.0 - at.0);
-        if gap > LEASE.0 {
+        if gap > STEADY_CLOCK_LEASE.0 {
             // The lease has ended, so as after a reboot, the node knows only a lower bound on the
             // time.
             self.offset -= gap;
@@ -192,11 +197,12 @@ impl ClockTrust {
         }
     }
 
-    fn start(&mut self, now: ClockReading, peers: &[Sample], quorum: usize) {
+    fn start(&mut self, now: ClockReading, peers: &[PeerClockSample], quorum: usize) {
         let responding = peers.len() + 1;
         let quorum = quorum.max(responding / 2 + 1);
         let with_own = |own: i64| {
-            let vote = |peer: &Sample| peer.offset(peer.confirmed.unwrap_or(peer.system), own);
+            let vote =
+                |peer: &PeerClockSample| peer.offset(peer.confirmed.unwrap_or(peer.system), own);
             let established = peers.iter().find(|peer| peer.confirmed.is_some());
             agreed_offset(
                 peers.iter().map(vote),
@@ -218,13 +224,13 @@ impl ClockTrust {
             return;
         };
         let is_expected = !self.is_suspicious || is_within(offset, self.offset, TOLERANCE);
-        if quorum > 1 || is_expected || self.observe(now, offset, true) >= JUMP_SETTLE_TIME {
+        if quorum > 1 || is_expected || self.observe_jump(now, offset, true) >= JUMP_SETTLE_TIME {
             self.has_started = true;
             self.adopt(offset);
         }
     }
 
-    fn follow_majority(&mut self, now: ClockReading, peers: &[Sample], quorum: usize) {
+    fn follow_majority(&mut self, now: ClockReading, peers: &[PeerClockSample], quorum: usize) {
         let votes = peers.iter().map(|p| p.offset(p.system, self.offset));
         let Some(offset) = agreed_offset(votes, now.offset(), quorum, self.offset) else {
             // Without a majority, the steady clock carries the confirmed time forward.
@@ -243,14 +249,14 @@ impl ClockTrust {
         let wait = if is_plausible { JUMP_SETTLE_TIME } else { IMPLAUSIBLE_JUMP_SETTLE_TIME };
         if is_within(offset, self.offset, NEGLIGIBLE_DRIFT)
             || has_settled_elsewhere
-            || self.observe(now, offset, is_plausible && size > TOLERANCE) >= wait
+            || self.observe_jump(now, offset, is_plausible && size > TOLERANCE) >= wait
         {
             self.adopt(offset);
         }
     }
 
     /// Notes a jump, and returns how long it has lasted.
-    fn observe(&mut self, now: ClockReading, offset: i64, pauses: bool) -> Span {
+    fn observe_jump(&mut self, now: ClockReading, offset: i64, pauses: bool) -> Span {
         let since = self
             .jump
             .filter(|jump| is_within(jump.offset, offset, TOLERANCE))

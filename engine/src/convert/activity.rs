@@ -1,7 +1,7 @@
 //! Converts the stored form of a customer's activity. Empty activity is omitted, so the encoding of
 //! records without any is unchanged.
 
-use sojourn_journey::customers::activity::{Activity, Occurrences};
+use sojourn_journey::customers::activity::{Activity, OccurrenceRange};
 use sojourn_journey::data::time::Time;
 use sojourn_proto::stored;
 
@@ -25,7 +25,7 @@ pub(crate) fn activity_from_proto(stored: Option<stored::Activity>) -> Activity 
     let signals = stored.signals.into_iter().map(|signal| {
         let first = Time(signal.first);
         let last = Time(signal.last);
-        (signal.r#type, Occurrences { first, last })
+        (signal.r#type, OccurrenceRange { first, last })
     });
     Activity {
         signals: signals.collect(),

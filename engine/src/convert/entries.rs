@@ -8,7 +8,7 @@ use sojourn_journey::data::time::Time;
 use sojourn_proto::stored;
 use sojourn_proto::stored::entry_change::{Ending, Refused};
 
-pub(super) fn waiting_to_proto(all: &[QueuedSignal]) -> Vec<stored::WaitingSignal> {
+pub(super) fn queued_signals_to_proto(all: &[QueuedSignal]) -> Vec<stored::WaitingSignal> {
     let convert = |waiting: &QueuedSignal| stored::WaitingSignal {
         journey: waiting.journey.clone(),
         signal: Some(signal_to_proto(&waiting.signal)),
@@ -19,7 +19,7 @@ pub(super) fn waiting_to_proto(all: &[QueuedSignal]) -> Vec<stored::WaitingSigna
     all.iter().map(convert).collect()
 }
 
-pub(super) fn waiting_from_proto(
+pub(super) fn queued_signals_from_proto(
     all: Vec<stored::WaitingSignal>,
 ) -> Result<Vec<QueuedSignal>, Unreadable> {
     let convert = |waiting: stored::WaitingSignal| {
@@ -46,7 +46,7 @@ pub(super) fn entries_to_proto(change: &EntryChange) -> stored::EntryChange {
         ended_by: time.0,
     });
     stored::EntryChange {
-        added: waiting_to_proto(&change.added),
+        added: queued_signals_to_proto(&change.added),
         taken: change.taken.clone().map(|t| stored::entry_change::Taken {
             journey: t.journey,
             index: t.index,
@@ -65,7 +65,7 @@ pub(super) fn entries_from_proto(
 ) -> Result<Box<EntryChange>, Unreadable> {
     let ending = |e: Ending| (ExecutionKey::new(e.journey, e.instance, e.run), Time(e.ended_by));
     Ok(Box::new(EntryChange {
-        added: waiting_from_proto(change.added)?,
+        added: queued_signals_from_proto(change.added)?,
         taken: change.taken.map(|t| ReleaseStep {
             journey: t.journey,
             index: t.index,

@@ -139,7 +139,9 @@ pub fn conflicts_from_proto(list: Vec<stored::LinkConflict>) -> Result<Vec<Confl
     })
 }
 
-pub fn latest_to_proto(latest: &BTreeMap<String, LatestIdentifier>) -> Vec<stored::LatestValue> {
+pub fn latest_identifiers_to_proto(
+    latest: &BTreeMap<String, LatestIdentifier>,
+) -> Vec<stored::LatestValue> {
     let convert = |(name, latest): (&String, &LatestIdentifier)| stored::LatestValue {
         name: name.clone(),
         value: latest.value.clone(),
@@ -149,7 +151,9 @@ pub fn latest_to_proto(latest: &BTreeMap<String, LatestIdentifier>) -> Vec<store
     latest.iter().map(convert).collect()
 }
 
-pub fn latest_from_proto(list: Vec<stored::LatestValue>) -> BTreeMap<String, LatestIdentifier> {
+pub fn latest_identifiers_from_proto(
+    list: Vec<stored::LatestValue>,
+) -> BTreeMap<String, LatestIdentifier> {
     let convert = |latest: stored::LatestValue| {
         let value = latest.value;
         let occurred = Time(latest.occurred);
@@ -165,7 +169,7 @@ pub fn links_to_proto(links: &Links) -> Option<stored::CustomerLinks> {
         linked: links.linked.iter().map(link_to_proto).collect(),
         conflicts: links.conflicts.iter().map(conflict_to_proto).collect(),
         separated: links.separated.iter().map(identifier_to_proto).collect(),
-        latest: latest_to_proto(&links.latest),
+        latest: latest_identifiers_to_proto(&links.latest),
     })
 }
 
@@ -177,7 +181,7 @@ pub fn links_from_proto(links: Option<stored::CustomerLinks>) -> Result<Links, U
         linked: convert_all(links.linked, link_from_proto)?,
         conflicts: conflicts_from_proto(links.conflicts)?,
         separated: links.separated.into_iter().map(identifier_from_proto).collect(),
-        latest: latest_from_proto(links.latest),
+        latest: latest_identifiers_from_proto(links.latest),
     })
 }
 

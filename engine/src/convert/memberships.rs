@@ -8,10 +8,10 @@ use sojourn_journey::customers::audience::{
 use sojourn_journey::data::time::Time;
 use sojourn_proto::stored;
 
-const MEMBER: u8 = 1;
-const ANNOUNCED: u8 = 2;
+const MEMBER_FLAG: u8 = 1;
+const ANNOUNCED_FLAG: u8 = 2;
 /// A cause is stored as its index in this list, so the order must not change.
-const CAUSES: [ChangeCause; 7] = [
+const STORED_CHANGE_CAUSES: [ChangeCause; 7] = [
     ChangeCause::Live,
     ChangeCause::Unheard,
     ChangeCause::Definition,
@@ -22,11 +22,11 @@ const CAUSES: [ChangeCause; 7] = [
 ];
 
 /// A kind of departure is stored as its index in this list, so the order must not change.
-const KINDS: [DepartureKind; 3] =
+const STORED_DEPARTURE_KINDS: [DepartureKind; 3] =
     [DepartureKind::Settling, DepartureKind::Settled, DepartureKind::Redefined];
 
 fn departure_to_proto(departure: &Departure) -> stored::AudienceDeparture {
-    let kind = KINDS.iter().position(|kind| *kind == departure.kind);
+    let kind = STORED_DEPARTURE_KINDS.iter().position(|kind| *kind == departure.kind);
     stored::AudienceDeparture {
         key: departure.key.0,
         at: departure.at.0,
@@ -38,13 +38,17 @@ fn departure_from_proto(departure: &stored::AudienceDeparture) -> Option<Departu
     Some(Departure {
         key: AudienceKey(departure.key),
         at: Time(departure.at),
-        kind: *KINDS.get(departure.kind as usize)?,
+        kind: *STORED_DEPARTURE_KINDS.get(departure.kind as usize)?,
     })
 }
 
-fn flags(entry: &Membership) -> u8 {
-    let cause = CAUSES.iter().position(|cause| *cause == entry.cause).unwrap_or_default() as u8;
-    (u8::from(entry.member) * MEMBER) | (u8::from(entry.announced) * ANNOUNCED) | (cause << 4)
+fn encode_flags(entry: &Membership) -> u8 {
+    let cause =
+        STORED_CHANGE_CAUSES.iter().position(|cause| *cause == entry.cause).unwrap_or_default()
+            as u8;
+    (u8::from(entry.member) * MEMBER_FLAG)
+        | (u8::from(entry.announced) * ANNOUNCED_FLAG)
+        | (cause << 4)
 }
 
 pub fn memberships_to_proto(memberships: &Memberships) -> stored::Memberships {
@@ -67,7 +71,7 @@ pub fn memberships_to_proto(memberships: &Memberships) -> stored::Memberships {
         at: record.at.0,
         known_since: record.known_since.map(|time| time.0),
         keys: entries().map(|entry| entry.key.0).collect(),
-        flags: entries().map(flags).collect(),
+        flags: entries().map(encode_flags).collect(),
         since: entries().map(|entry| relative(entry.since)).collect(),
         next: next.collect(),
         tallies: record.tallies.iter().map(tally_to_proto).collect(),
@@ -89,11 +93,11 @@ pub fn memberships_from_proto(from: stored::Memberships) -> Result<Memberships, 
         let next = *from.next.get(place)?;
         Some(Membership {
             key: AudienceKey(*key),
-            member: flags & MEMBER != 0,
-            announced: flags & ANNOUNCED != 0,
+            member: flags & MEMBER_FLAG != 0,
+            announced: flags & ANNOUNCED_FLAG != 0,
             since: absolute(*from.since.get(place)?),
             next: (next != 0).then(|| absolute(next - i64::from(next > 0))),
-            cause: *CAUSES.get(usize::from(flags >> 4))?,
+            cause: *STORED_CHANGE_CAUSES.get(usize::from(flags >> 4))?,
         })
     };
     let entries = from.keys.iter().enumerate().map(entry).collect();
@@ -165,7 +169,7 @@ mod tests {
                 .into_iter()
                 .find(|(timed, _)| *timed == n)
                 .map(|(_, offset)| Time(NOW + offset)),
-            cause: CAUSES[n as usize % CAUSES.len()],
+            cause: STORED_CHANGE_CAUSES[n as usize % STORED_CHANGE_CAUSES.len()],
         };
         MembershipRecord {
             definitions: u64::MAX,
@@ -195,7 +199,7 @@ mod tests {
                 schedule: Some(u64::MAX),
             }],
             dropped: 2,
-            departures: KINDS
+            departures: STORED_DEPARTURE_KINDS
                 .map(|kind| Departure { key: AudienceKey(4), at: Time(NOW), kind })
                 .into(),
             ..in_ten_audiences()

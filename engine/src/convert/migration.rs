@@ -100,7 +100,7 @@ pub(super) fn migrated_from_proto(
     })
 }
 
-pub(super) fn carried_to_proto(carried: &ActionOrigin) -> stored::Carried {
+pub(super) fn action_origin_to_proto(carried: &ActionOrigin) -> stored::Carried {
     stored::Carried {
         version: carried.version,
         visit: carried.visit,
@@ -110,7 +110,7 @@ pub(super) fn carried_to_proto(carried: &ActionOrigin) -> stored::Carried {
     }
 }
 
-pub(super) fn carried_from_proto(carried: stored::Carried) -> Box<ActionOrigin> {
+pub(super) fn action_origin_from_proto(carried: stored::Carried) -> Box<ActionOrigin> {
     Box::new(ActionOrigin {
         version: carried.version,
         visit: carried.visit,

@@ -43,11 +43,11 @@ pub fn validate_signal(mut sent: v1::Signal) -> Result<ValidatedSignal, Vec<Viol
     move_json_text(&mut sent, &mut add);
     let identifiers = parse_identifiers(&sent.identifiers, &mut add);
 
-    let data = if sent.data.len() > limits::SIGNAL_DATA_BYTES {
+    let data = if sent.data.len() > limits::MAX_SIGNAL_DATA_BYTES {
         Err(format!(
             "the data has {} bytes: expected at most {}",
             sent.data.len(),
-            limits::SIGNAL_DATA_BYTES
+            limits::MAX_SIGNAL_DATA_BYTES
         ))
     } else {
         parse_json_object(&sent.data)
@@ -56,20 +56,20 @@ pub fn validate_signal(mut sent: v1::Signal) -> Result<ValidatedSignal, Vec<Viol
         add("data", why.clone());
     }
 
-    let attributes = if sent.attributes.len() > limits::ATTRIBUTE_BYTES {
+    let attributes = if sent.attributes.len() > limits::MAX_ATTRIBUTE_BYTES {
         Err(format!(
             "the attributes have {} bytes: expected at most {}",
             sent.attributes.len(),
-            limits::ATTRIBUTE_BYTES
+            limits::MAX_ATTRIBUTE_BYTES
         ))
     } else {
         parse_json_object(&sent.attributes)
     };
     match &attributes {
         Err(why) => add("attributes", why.clone()),
-        Ok(map) if map.len() > limits::ATTRIBUTES_PER_CUSTOMER => add(
+        Ok(map) if map.len() > limits::MAX_ATTRIBUTES_PER_CUSTOMER => add(
             "attributes",
-            format!("{} keys: expected at most {}", map.len(), limits::ATTRIBUTES_PER_CUSTOMER),
+            format!("{} keys: expected at most {}", map.len(), limits::MAX_ATTRIBUTES_PER_CUSTOMER),
         ),
         Ok(_) => {}
     }
@@ -150,18 +150,18 @@ fn parse_identifiers(
     report: &mut impl FnMut(&str, String),
 ) -> Vec<Identifier> {
     let mut identifiers = Vec::with_capacity(sent.len());
-    for (i, identifier) in sent.iter().take(limits::SIGNAL_IDENTIFIERS).enumerate() {
+    for (i, identifier) in sent.iter().take(limits::MAX_SIGNAL_IDENTIFIERS).enumerate() {
         match Identifier::new(&identifier.name, &identifier.value) {
             Ok(identifier) => identifiers.push(identifier),
             Err(why) => report(&format!("identifiers[{i}]"), why),
         }
     }
 
-    if sent.len() > limits::SIGNAL_IDENTIFIERS {
+    if sent.len() > limits::MAX_SIGNAL_IDENTIFIERS {
         let why = format!(
             "{} identifiers: expected 1 to {}, the customer key first",
             sent.len(),
-            limits::SIGNAL_IDENTIFIERS
+            limits::MAX_SIGNAL_IDENTIFIERS
         );
         report("identifiers", why);
     }

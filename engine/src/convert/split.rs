@@ -2,7 +2,7 @@
 
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::split::{
-    Assignment, Assignments, CONVERTED, ExperimentTarget, GroupAssignment,
+    Assignment, Assignments, CONVERTED_OUTCOME, ExperimentTarget, GroupAssignment,
 };
 use sojourn_journey::reports::experiment::{
     Difference, GroupResult, PeriodResults, SuccessMeasure,
@@ -98,7 +98,7 @@ pub(super) fn counter_from_proto(stored: stored::SplitCounter) -> (String, Split
 pub fn period_to_proto(period: PeriodResults) -> v1::ExperimentPeriod {
     let (goal, outcome) = match period.measure {
         SuccessMeasure::Goal { stage, .. } => (stage, ""),
-        SuccessMeasure::Converted => (String::new(), CONVERTED),
+        SuccessMeasure::Converted => (String::new(), CONVERTED_OUTCOME),
         SuccessMeasure::Nothing => (String::new(), ""),
     };
     v1::ExperimentPeriod {

@@ -4,18 +4,21 @@ use super::activity::{activity_from_proto, activity_to_proto};
 use super::archive::{
     archive_from_proto, archive_to_proto, archived_from_proto, archived_to_proto,
 };
-use super::entries::{entries_from_proto, entries_to_proto, waiting_from_proto, waiting_to_proto};
+use super::entries::{
+    entries_from_proto, entries_to_proto, queued_signals_from_proto, queued_signals_to_proto,
+};
 use super::event::{
     action_from_proto, action_to_proto, author_from_proto, author_to_proto, status_from_proto,
     status_to_proto, timer_from_proto, timer_to_proto,
 };
 use super::inherited::{milestone_from_proto, milestone_to_proto};
 use super::linking::{
-    conflict_to_proto, conflicts_from_proto, latest_from_proto, latest_to_proto, links_from_proto,
-    links_to_proto, origin_from_proto, origin_to_proto,
+    conflict_to_proto, conflicts_from_proto, latest_identifiers_from_proto,
+    latest_identifiers_to_proto, links_from_proto, links_to_proto, origin_from_proto,
+    origin_to_proto,
 };
 use super::memberships::{memberships_from_proto, memberships_to_proto};
-use super::migration::{carried_from_proto, carried_to_proto};
+use super::migration::{action_origin_from_proto, action_origin_to_proto};
 use super::signal::{signal_from_stored, signal_to_proto};
 use super::split::{
     assigned_from_proto, assigned_to_proto, assignments_from_proto, assignments_to_proto,
@@ -190,7 +193,7 @@ fn pending_action_to_proto(o: &PendingAction) -> stored::Owed {
         decided: o.decided.map(|t| t.0),
         postponed: o.postponed.map(|t| t.0),
         claimed: o.claimed.clone().unwrap_or_default(),
-        carried: o.carried.as_deref().map(carried_to_proto),
+        carried: o.carried.as_deref().map(action_origin_to_proto),
     }
 }
 
@@ -205,7 +208,7 @@ fn pending_action_from_proto(o: stored::Owed) -> Result<PendingAction, Unreadabl
         decided: o.decided.map(Time),
         postponed: o.postponed.map(Time),
         claimed: Some(o.claimed).filter(|who| !who.is_empty()),
-        carried: o.carried.map(carried_from_proto),
+        carried: o.carried.map(action_origin_from_proto),
     })
 }
 
@@ -221,7 +224,7 @@ fn failed_action_to_proto(f: &FailedAction) -> stored::Failed {
             decided: None,
             postponed: None,
             claimed: String::new(),
-            carried: f.carried.as_deref().map(carried_to_proto),
+            carried: f.carried.as_deref().map(action_origin_to_proto),
         }),
         error: f.error.clone(),
         at: f.at.0,
@@ -296,7 +299,7 @@ pub fn customer_to_proto(customer: &Customer, into: &mut stored::CustomerState) 
     into.assignments = assignments_to_proto(&customer.assignments);
     into.forgotten = customer.forgotten;
     into.broadcasts = customer.broadcasts.as_deref().map(archive_to_proto);
-    into.waiting = waiting_to_proto(&customer.waiting);
+    into.waiting = queued_signals_to_proto(&customer.waiting);
     into.audiences =
         (!customer.audiences.is_empty()).then(|| memberships_to_proto(&customer.audiences));
     into.activity = activity_to_proto(&customer.activity);
@@ -319,7 +322,7 @@ pub fn customer_from_proto(from: &mut stored::CustomerState) -> Result<Customer,
             .collect::<Result<_, _>>()?,
         forgotten: from.forgotten,
         broadcasts: from.broadcasts.take().map(|stored| archive_from_proto(stored).into()),
-        waiting: waiting_from_proto(std::mem::take(&mut from.waiting))?,
+        waiting: queued_signals_from_proto(std::mem::take(&mut from.waiting))?,
         assignments: assignments_from_proto(std::mem::take(&mut from.assignments)),
         activity: activity_from_proto(from.activity.take()),
         audiences: from
@@ -390,7 +393,7 @@ pub fn change_to_proto(change: &CustomerChange) -> Option<stored::CustomerChange
     Some(stored::CustomerChange {
         identifiers: change.identifiers.iter().map(identifier_to_proto).collect(),
         attributes: attributes_to_proto(&change.attributes),
-        latest: latest_to_proto(&change.latest),
+        latest: latest_identifiers_to_proto(&change.latest),
         conflicts: change.conflicts.iter().map(conflict_to_proto).collect(),
         early: change.early.as_ref().map(|early| stored::EarlyFacts {
             facts: early.iter().map(early_fact_to_proto).collect(),
@@ -416,7 +419,7 @@ pub fn change_from_proto(change: stored::CustomerChange) -> Result<CustomerChang
             .transpose()?,
         entries: change.entries.map(entries_from_proto).transpose()?,
         audiences: change.audiences.map(memberships_from_proto).transpose()?,
-        latest: latest_from_proto(change.latest),
+        latest: latest_identifiers_from_proto(change.latest),
         conflicts: conflicts_from_proto(change.conflicts)?,
         early: match change.early {
             Some(early) => {

@@ -117,7 +117,7 @@ impl<'a> AddressBook<'a> {
     }
 
     fn note_holder(&mut self, field: &Field) {
-        let list = match fields::holder(&field.name) {
+        let list = match fields::address_holder_of(&field.name) {
             AddressHolder::Staff => &mut self.colleagues,
             AddressHolder::ThirdParty => &mut self.third_parties,
             AddressHolder::Unknown if fields::is_qualified_phone(&field.name) => {
@@ -134,7 +134,7 @@ impl<'a> AddressBook<'a> {
         let mut own = self
             .held
             .iter()
-            .filter(|(name, _)| fields::holder(name) == AddressHolder::Customer)
+            .filter(|(name, _)| fields::address_holder_of(name) == AddressHolder::Customer)
             .flat_map(|(_, held)| held);
         self.colleagues.contains(address)
             || (self.third_parties.contains(address)
@@ -201,7 +201,7 @@ impl<'a> AddressBook<'a> {
         let mut all: BTreeSet<String> =
             self.recipients.iter().filter(is_own).chain(&self.declared).cloned().collect();
         for (name, held) in &self.held {
-            let holder = fields::holder(name);
+            let holder = fields::address_holder_of(name);
             if holder == AddressHolder::Customer || *name == self.customer.key.name {
                 all.extend(held.iter().cloned());
             } else if holder == AddressHolder::Unclear

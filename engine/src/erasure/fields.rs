@@ -35,7 +35,7 @@ pub(super) enum AddressHolder {
 }
 
 /// The words of a name in snake case, camel case or with spaces.
-fn words(name: &str) -> Vec<String> {
+fn split_into_words(name: &str) -> Vec<String> {
     let mut spaced = String::new();
     let mut was_lower = false;
     for c in name.chars() {
@@ -55,8 +55,8 @@ fn is_among(word: &str, lists: &[&str]) -> bool {
         .any(|one| one == word || Some(one) == word.strip_suffix('s'))
 }
 
-pub(super) fn holder(name: &str) -> AddressHolder {
-    let words = words(name);
+pub(super) fn address_holder_of(name: &str) -> AddressHolder {
+    let words = split_into_words(name);
     let has = |lists: &[&str]| words.iter().any(|word| is_among(word, lists));
     if has(&[STAFF_WORDS]) {
         AddressHolder::Staff
@@ -76,11 +76,11 @@ pub(super) fn holder(name: &str) -> AddressHolder {
     }
 }
 
-/// Like [`holder`], but ignores the objects around a field unless they name someone else, so that
-/// `order.email` is judged as `email`.
+/// Like [`address_holder_of`], but ignores the objects around a field unless they name someone
+/// else, so that `order.email` is judged as `email`.
 pub(super) fn nested_holder(name: &str) -> AddressHolder {
-    match (holder(name), name.rsplit_once('.')) {
-        (AddressHolder::Unknown, Some((_, last))) => holder(last),
+    match (address_holder_of(name), name.rsplit_once('.')) {
+        (AddressHolder::Unknown, Some((_, last))) => address_holder_of(last),
         (whole, _) => whole,
     }
 }
@@ -89,7 +89,7 @@ pub(super) fn nested_holder(name: &str) -> AddressHolder {
 /// `driver_phone`.
 pub(super) fn is_qualified_phone(name: &str) -> bool {
     const OWN_PHONE_WORDS: &str = "to from recipient new old previous preferred verified order client member lead buyer guest";
-    let words = words(name.rsplit('.').next().unwrap_or(name));
+    let words = split_into_words(name.rsplit('.').next().unwrap_or(name));
     words.iter().any(|word| is_among(word, &[PHONE_WORDS]))
         && !words.iter().all(|word| {
             is_among(word, &[PHONE_WORDS, NEUTRAL_WORDS, PURPOSE_WORDS, OWN_PHONE_WORDS])
@@ -98,13 +98,14 @@ pub(super) fn is_qualified_phone(name: &str) -> bool {
 
 /// A field's name without generic words such as `id` or `number`: `member` for `memberId`, and
 /// `None` for `id`.
-pub(super) fn stem(name: &str) -> Option<String> {
-    let mut words = words(name);
+pub(super) fn field_name_stem(name: &str) -> Option<String> {
+    let mut words = split_into_words(name);
     words.retain(|word| !is_among(word, &["id no nr number key ref uuid"]));
     (!words.is_empty()).then(|| words.join(" "))
 }
 
-/// Whether a field with this [`stem`] refers to a person, like `customer` or `requested by`.
+/// Whether a field with this [`field_name_stem`] refers to a person, like `customer` or
+/// `requested by`.
 pub(super) fn is_person(stem: &str) -> bool {
     const PERSON: &str =
         "by who customer user username member contact person client buyer requester subscriber";
@@ -115,7 +116,7 @@ pub(super) fn is_person(stem: &str) -> bool {
 pub(super) fn names_person(name: &str) -> bool {
     const PERSON: &str = "customer user username uid member membership contact person client subscriber profile crm \
                           external patient student employee donor player passenger";
-    let Some(stem) = stem(name) else {
+    let Some(stem) = field_name_stem(name) else {
         return name == "id";
     };
     let last = stem.rsplit(' ').next().unwrap_or_default();
@@ -128,7 +129,7 @@ pub(super) fn names_person(name: &str) -> bool {
 pub(super) fn is_for_bystander(name: &str) -> bool {
     const OWN_ACTION_WORDS: &str = "requested ordered placed booked bought purchased paid submitted created opened sent \
                            initiated returned cancelled canceled";
-    let words = words(name);
+    let words = split_into_words(name);
     let is_own_act = words.iter().any(|word| is_among(word, &[OWN_ACTION_WORDS]));
     words.iter().any(|word| {
         is_among(word, &[STAFF_WORDS, THIRD_PARTY_WORDS]) && !(is_own_act && word == "by")
@@ -140,14 +141,14 @@ pub(super) fn names_object(name: &str) -> bool {
     const OBJECT_WORDS: &str = "order cart basket checkout invoice payment purchase transaction shipment booking reservation \
                          appointment ticket case claim loan application quote deal lead subscription contract policy \
                          visit visitor session device cookie anonymous";
-    words(name).iter().any(|word| is_among(word, &[OBJECT_WORDS]))
+    split_into_words(name).iter().any(|word| is_among(word, &[OBJECT_WORDS]))
 }
 
 /// Which personal detail a field holds, if any.
-pub(super) fn personal_detail(name: &str) -> Option<&'static str> {
+pub(super) fn personal_detail_kind(name: &str) -> Option<&'static str> {
     const NAME_WORDS: &str = "name fullname displayname firstname fname forename givenname lastname lname familyname surname";
     const BIRTH_DATE_WORDS: &str = "birthday birthdate dateofbirth dob";
-    let mut words = words(name);
+    let mut words = split_into_words(name);
     words.retain(|word| !is_among(word, &["customer contact member person profile trait"]));
     let name = words.concat();
     let kinds = [("name", NAME_WORDS), ("date of birth", BIRTH_DATE_WORDS)];
@@ -172,7 +173,7 @@ impl Field {
     /// under a name for a phone number.
     pub fn addresses(&self) -> Vec<String> {
         let is_phone = || {
-            let words = words(&self.name);
+            let words = split_into_words(&self.name);
             words.iter().any(|word| is_among(word, &[PHONE_WORDS]))
                 && words.last().is_some_and(|word| is_among(word, &[PHONE_WORDS, NEUTRAL_WORDS]))
         };
@@ -246,7 +247,7 @@ mod tests {
             ("note,customer_no,landlord_phone", AddressHolder::Unknown),
         ] {
             for name in names.split(',') {
-                assert_eq!(holder(name), expected, "{name}");
+                assert_eq!(address_holder_of(name), expected, "{name}");
             }
         }
     }

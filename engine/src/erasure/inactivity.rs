@@ -28,7 +28,7 @@ pub fn exemption(record: &CustomerState, view: &View) -> Option<Exemption> {
         Some(workspace) => &workspace.audiences,
         None => Audiences::none(),
     };
-    let has_notice = customer.audiences.entries().iter().any(|e| e.is_pending());
+    let has_notice = customer.audiences.entries().iter().any(|e| e.has_pending_notice());
     (has_notice || audiences.has_armed_date(customer)).then_some(Exemption::Awaiting)
 }
 

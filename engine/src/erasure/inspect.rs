@@ -10,7 +10,7 @@ use crate::shard::decision::Decision;
 use crate::shard::queries::read::{self, ReadError, Replica};
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::address::ADDRESS_NAMES;
-use sojourn_journey::customers::contact::EMAIL;
+use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::event::{Action, EventKind};
@@ -103,7 +103,7 @@ pub fn inspect(
     addresses.retain(|current| all.contains(current));
     addresses.extend(all.into_iter().take(MAX_EARLIER_ADDRESSES));
     let hashed = |address: &String| {
-        let listed = definitions.state.listed_form(workspace, address);
+        let listed = definitions.state.normalize_for_suppression(workspace, address);
         hashed_address(workspace, listed.as_ref().unwrap_or(address))
     };
     found.addresses = addresses.iter().map(hashed).collect();
@@ -120,13 +120,13 @@ pub fn inspect(
         found.opted_out_at = at;
     }
     found.consented_at = consented_at(customer);
-    found.emails = addresses_of(customer, EMAIL).iter().map(hashed).collect();
+    found.emails = addresses_of(customer, EMAIL_CHANNEL).iter().map(hashed).collect();
 
     let mut person = PersonMatcher::new(workspace);
     customer.owned_identifiers().for_each(|one| person.add_identifier(one));
     customer.identifiers.iter().for_each(|one| person.add_shared_identifier(one));
     for address in &addresses {
-        let listed = definitions.state.listed_form(workspace, address);
+        let listed = definitions.state.normalize_for_suppression(workspace, address);
         person.add_address(listed.as_ref().unwrap_or(address));
     }
     found.terms = person.terms();

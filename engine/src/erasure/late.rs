@@ -8,7 +8,7 @@ use sojourn_journey::data::reason::Reason;
 use sojourn_journey::data::signal::Signal;
 
 /// The cause with which a signal from before an erasure is refused.
-pub const ERASED: &str = "erased";
+pub const ERASED_REFUSAL_CAUSE: &str = "erased";
 pub use sojourn_journey::data::reason::NOT_RECORDED;
 
 /// Words in a signal's type that name a channel or a provider of messages.
@@ -51,7 +51,7 @@ pub fn addresses(signal: &Signal) -> Vec<String> {
 /// Whether a signal left no record because its customer has been erased.
 pub fn is_customer_erased(reply: &Reply) -> bool {
     match reply {
-        Reply::Error(error) => error.cause == ERASED,
+        Reply::Error(error) => error.cause == ERASED_REFUSAL_CAUSE,
         Reply::Receipt(receipt) => {
             (receipt.notes.iter()).any(|note| Reason::of(note) == Reason::NotRecorded)
         }

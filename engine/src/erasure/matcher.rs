@@ -33,7 +33,7 @@ const MIN_LOOSE_MATCH_BYTES: usize = 4;
 /// The kinds of search term by which a person is recognised. Each number seeds a hash that erasures
 /// store, so the numbers must not change.
 #[derive(Clone, Copy)]
-enum Term {
+enum SearchTermKind {
     /// An identifier's value that is too distinctive to occur by chance, and so matches anywhere.
     Unique = 1,
     /// A value under its name, as in `member_id: 7`.
@@ -52,7 +52,7 @@ enum Term {
     Stem = 7,
 }
 
-impl Term {
+impl SearchTermKind {
     fn hash_parts(self, workspace: &str, parts: &[&str]) -> u64 {
         std::iter::once(&workspace)
             .chain(parts)
@@ -86,8 +86,8 @@ impl MatchStrength {
 #[derive(Clone, Debug, Default)]
 pub struct PersonMatcher {
     workspace: String,
-    /// The hashes of the person's [terms](Term). The terms of other people who share an address are
-    /// stored with their bits inverted.
+    /// The hashes of the person's [terms](SearchTermKind). The terms of other people who share an
+    /// address are stored with their bits inverted.
     terms: BTreeSet<u64>,
     addresses: BTreeSet<String>,
     /// Whether the person shared an address with a customer who was not erased. A match on the
@@ -129,11 +129,15 @@ impl PersonMatcher {
         self.terms.extend(self.terms_of(identifier));
         self.add_shared_identifier(identifier);
         if !fields::names_object(&identifier.name) {
-            self.terms
-                .insert(Term::Stem.hash_parts(&self.workspace, &[&stem_of(&identifier.name)]));
+            self.terms.insert(
+                SearchTermKind::Stem.hash_parts(&self.workspace, &[&stem_of(&identifier.name)]),
+            );
         }
-        if fields::stem(&identifier.name).is_some() && !fields::names_object(&identifier.name) {
-            self.terms.insert(Term::Name.hash_parts(&self.workspace, &[&identifier.name]));
+        if fields::field_name_stem(&identifier.name).is_some()
+            && !fields::names_object(&identifier.name)
+        {
+            self.terms
+                .insert(SearchTermKind::Name.hash_parts(&self.workspace, &[&identifier.name]));
         }
     }
 
@@ -141,14 +145,15 @@ impl PersonMatcher {
     pub fn has_other_value(&self, name: &str, value: &str) -> bool {
         let workspace = &self.workspace;
         let stem = stem_of(name);
-        self.terms.contains(&Term::Stem.hash_parts(workspace, &[&stem]))
-            && !self.terms.contains(&Term::Named.hash_parts(workspace, &[&stem, value]))
+        self.terms.contains(&SearchTermKind::Stem.hash_parts(workspace, &[&stem]))
+            && !self.terms.contains(&SearchTermKind::Named.hash_parts(workspace, &[&stem, value]))
     }
 
     /// Adds an identifier that others may have too, such as a company's.
     pub fn add_shared_identifier(&mut self, identifier: &Identifier) {
         if identifier.value.len() >= MIN_LOOSE_MATCH_BYTES && address_of(identifier).is_none() {
-            self.terms.insert(Term::Loose.hash_parts(&self.workspace, &[&identifier.value]));
+            self.terms
+                .insert(SearchTermKind::Loose.hash_parts(&self.workspace, &[&identifier.value]));
         }
     }
 
@@ -163,8 +168,8 @@ impl PersonMatcher {
     /// Adds a normalised address.
     pub fn add_address(&mut self, address: &str) {
         self.addresses.insert(hashed_address(&self.workspace, address));
-        for form in spellings(address) {
-            self.terms.insert(Term::Phone.hash_parts(&self.workspace, &[&form]));
+        for form in phone_spellings(address) {
+            self.terms.insert(SearchTermKind::Phone.hash_parts(&self.workspace, &[&form]));
         }
     }
 
@@ -172,11 +177,11 @@ impl PersonMatcher {
         let workspace = &self.workspace;
         let value = identifier.value.as_str();
         let stem = stem_of(&identifier.name);
-        let mut terms = vec![Term::Named.hash_parts(workspace, &[&stem, value])];
-        if is_unique(value) {
-            terms.push(Term::Unique.hash_parts(workspace, &[value]));
+        let mut terms = vec![SearchTermKind::Named.hash_parts(workspace, &[&stem, value])];
+        if is_long_enough_for_id(value) {
+            terms.push(SearchTermKind::Unique.hash_parts(workspace, &[value]));
         } else if value.len() >= MIN_LOOSE_MATCH_BYTES && !fields::names_object(&identifier.name) {
-            terms.push(Term::Personal.hash_parts(workspace, &[value]));
+            terms.push(SearchTermKind::Personal.hash_parts(workspace, &[value]));
         }
         terms
     }
@@ -234,11 +239,11 @@ pub fn address_of(identifier: &Identifier) -> Option<String> {
 /// The field name under which events are likely to carry an identifier. Plain `id` becomes
 /// `customer`, because an event's `id` is usually its own.
 fn stem_of(name: &str) -> String {
-    fields::stem(name).unwrap_or_else(|| "customer".to_owned())
+    fields::field_name_stem(name).unwrap_or_else(|| "customer".to_owned())
 }
 
 /// The ways to write an international phone number; none for any other address.
-fn spellings(address: &str) -> BTreeSet<String> {
+fn phone_spellings(address: &str) -> BTreeSet<String> {
     match Phone::read(address) {
         Some(phone @ Phone::International(_)) => dialling::equivalent_forms(&phone, None),
         _ => BTreeSet::new(),
@@ -246,7 +251,7 @@ fn spellings(address: &str) -> BTreeSet<String> {
 }
 
 /// Whether a value is too long to be an amount, a date or a word.
-fn is_unique(value: &str) -> bool {
+fn is_long_enough_for_id(value: &str) -> bool {
     let shortest = match (value.contains(char::is_alphabetic), value.contains(char::is_numeric)) {
         (true, true) => 6,
         (false, true) => 9,

@@ -24,17 +24,17 @@ const REDACTED_NOTE: &str =
 /// The erased records, each with the time of its erasure. A later mention refers to a new customer
 /// with the same key, and is left alone.
 #[derive(Debug, Default)]
-pub struct Mentions(HashMap<RecordId, i64>);
+pub struct ErasedRecords(HashMap<RecordId, i64>);
 
-impl From<&stored::ForgetConflicts> for Mentions {
-    fn from(step: &stored::ForgetConflicts) -> Mentions {
-        let mut mentions = Mentions::default();
+impl From<&stored::ForgetConflicts> for ErasedRecords {
+    fn from(step: &stored::ForgetConflicts) -> ErasedRecords {
+        let mut mentions = ErasedRecords::default();
         mentions.add(&step.records, step.until);
         mentions
     }
 }
 
-impl Mentions {
+impl ErasedRecords {
     /// Adds the records of one erasure.
     pub fn add(&mut self, records: &[String], until: i64) {
         for id in records.iter().filter_map(|id| RecordId::parse(id)) {
@@ -84,7 +84,7 @@ impl Mentions {
             let identifier = RecordId::from_stored_key(workspace, conflict.identifier.as_ref());
             let is_erased = self.has(owner, conflict.at) || self.has(identifier, conflict.at);
             if is_erased && Reason::of(&conflict.reason) != Reason::OwnerErased {
-                conflict.owner = Some(identifier_to_proto(&owner.key()));
+                conflict.owner = Some(identifier_to_proto(&owner.anonymous_key()));
                 OWNER_ERASED.clone_into(&mut conflict.reason);
                 changed = true;
             }
@@ -117,7 +117,7 @@ impl Mentions {
                 if self.concerns(workspace, conflict)
                     && Reason::of(&conflict.reason) != Reason::OwnerErased
                 {
-                    conflict.owner = RecordId::from_key(workspace, &conflict.owner).key();
+                    conflict.owner = RecordId::from_key(workspace, &conflict.owner).anonymous_key();
                     OWNER_ERASED.clone_into(&mut conflict.reason);
                     changed = true;
                 }

@@ -2,7 +2,7 @@
 //! block.
 
 use super::RecordId;
-use super::mentions::Mentions;
+use super::mentions::ErasedRecords;
 use super::tombstone;
 use crate::backup::restoring::Restore;
 use crate::shard::queries::read;
@@ -26,8 +26,10 @@ pub fn erased_until(erasure: &stored::Erasure) -> i64 {
 }
 
 /// The records that history must not mention.
-pub fn mentions<'a>(erasures: impl IntoIterator<Item = &'a stored::Erasure>) -> Mentions {
-    let mut mentions = Mentions::default();
+pub fn collect_erased_records<'a>(
+    erasures: impl IntoIterator<Item = &'a stored::Erasure>,
+) -> ErasedRecords {
+    let mut mentions = ErasedRecords::default();
     for erasure in erasures {
         mentions.add(&erasure.records, erased_until(erasure));
     }
@@ -61,7 +63,7 @@ pub fn reapply_erasures(
         }
         for id in erasure.records.iter().filter_map(|id| RecordId::parse(id)) {
             by_record.entry(id).or_default().push(erasure);
-            let erased_at = restore.record(id)?.0.and_then(|record| record.erased_at);
+            let erased_at = restore.read_record(id)?.0.and_then(|record| record.erased_at);
             if erased_at.is_none_or(|at| at.0 < erasure.at) {
                 let known = due.entry(id).or_insert(erasure);
                 if known.at < erasure.at {
@@ -71,7 +73,7 @@ pub fn reapply_erasures(
         }
     }
 
-    let mentions = mentions(erasures);
+    let mentions = collect_erased_records(erasures);
     let mut pointers: HashMap<RecordId, Vec<RecordId>> = HashMap::new();
     let mut conflicting = Vec::new();
     for (machine, _) in shards {
@@ -126,7 +128,7 @@ pub fn reapply_erasures(
 impl Restore<'_> {
     fn erase(&mut self, id: RecordId, erasure: &stored::Erasure) -> Result<(), String> {
         let workspace = erasure.workspace.as_str();
-        let (record, _) = self.record(id)?;
+        let (record, _) = self.read_record(id)?;
         let request = stored::EraseRecord {
             record: id.to_string(),
             at: erasure.at,
@@ -134,9 +136,9 @@ impl Restore<'_> {
             ..Default::default()
         };
         let is_vacant = record.as_ref().is_some_and(CustomerState::is_tombstone);
-        let step = tombstone::step_for(record.as_ref(), is_vacant, &request);
+        let step = tombstone::erase_step_for(record.as_ref(), is_vacant, &request);
         let previous = record.and_then(|record| record.last);
-        self.take_step((workspace, id.key()), previous, Step::Erase(step), None)
+        self.take_step((workspace, id.anonymous_key()), previous, Step::Erase(step), None)
     }
 
     fn forget_conflicts(&mut self, id: RecordId, erasure: &stored::Erasure) -> Result<(), String> {
@@ -144,10 +146,10 @@ impl Restore<'_> {
             records: erasure.records.clone(),
             until: erased_until(erasure),
         };
-        let (Some(record), packed) = self.record(id)? else {
+        let (Some(record), packed) = self.read_record(id)? else {
             return Ok(());
         };
-        let mentions = Mentions::from(&step);
+        let mentions = ErasedRecords::from(&step);
         let mut conflicts = record.customer.links.conflicts.iter();
         if !conflicts.any(|conflict| mentions.concerns(&record.workspace, conflict)) {
             return Ok(());
@@ -169,7 +171,7 @@ impl Restore<'_> {
             step: Some(step),
         });
         let who = (workspace, key);
-        match self.decide(who, previous, cause, Default::default(), returned)? {
+        match self.apply_as_decision(who, previous, cause, Default::default(), returned)? {
             Verdict::Applied { .. } => Ok(()),
             Verdict::Ignored => Err(format!("record {id} could not be erased")),
         }

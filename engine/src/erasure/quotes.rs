@@ -10,13 +10,13 @@ use std::sync::LazyLock;
 
 /// Matches the end of Sojourn's own text in an error, including the reply's status. The quoted
 /// reply follows it.
-static BEFORE_QUOTE: LazyLock<Option<Regex>> = LazyLock::new(|| {
+static QUOTE_PREFIX_REGEX: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(r" answered 3[0-9]{2}( [A-Z][a-z]+)*| answered [0-9]{3}[^:]*| (was refused|got an unexpected reply): [0-9]{3}| failed: response error").ok()
 });
 
 /// An error message, cut off after the status code so that the quoted reply is dropped.
 pub fn without_quote(error: &str) -> &str {
-    BEFORE_QUOTE
+    QUOTE_PREFIX_REGEX
         .as_ref()
         .and_then(|words| words.find(error))
         .map_or(error, |words| &error[..words.end()])

@@ -24,7 +24,7 @@ use sojourn_proto::stored;
 use std::sync::Arc;
 
 /// The outcome under which reports count the executions that an erasure ended.
-pub const OUTCOME: &str = "erased";
+pub const ERASED_OUTCOME: &str = "erased";
 
 impl CustomerState {
     /// Whether this is all that remains of an erased record.
@@ -133,7 +133,7 @@ pub(crate) fn apply(
                 status: Status::Stopped,
                 lapsed: None,
                 stage: execution.visit.stage.clone(),
-                outcome: Some(OUTCOME.to_owned()),
+                outcome: Some(ERASED_OUTCOME.to_owned()),
                 by: None,
             },
         };
@@ -148,7 +148,7 @@ pub(crate) fn apply(
         state.counters.count_waiting(&decision.workspace, &awaited, &Default::default());
     }
 
-    replace(state, index, decision, step)?;
+    write_unchecked(state, index, decision, step)?;
     state.customers = state.customers.saturating_sub(u64::from(step.was_customer));
     state.audiences.remove(&decision.workspace, step.audiences.iter().copied());
     state.merge_steps += 1;
@@ -174,7 +174,7 @@ pub(crate) fn apply(
 
 /// Writes the tombstone without checking the record's previous decision. A rebuild calls this
 /// directly, because the history before an erasure has been deleted.
-pub(crate) fn replace(
+pub(crate) fn write_unchecked(
     state: &mut ShardState,
     index: u64,
     decision: &Decision,
@@ -185,7 +185,7 @@ pub(crate) fn replace(
         state.put(id.hash, Slot::Packed(crate::shard::replica::customer::pack(&Vec::new()).into()));
     }
 
-    let mut customer = Customer::new(id.key());
+    let mut customer = Customer::new(id.anonymous_key());
     customer.forgotten = step.highest_run;
     let mut tombstone = CustomerState::new(String::new(), customer, index + 1);
     tombstone.last = Some(decision.id);
@@ -209,7 +209,7 @@ pub(crate) fn replace(
 
 /// Adds the record's details to an erase request, so that replicas can build the tombstone and
 /// update their counts even if the record is evicted.
-pub(crate) fn step_for(
+pub(crate) fn erase_step_for(
     record: Option<&CustomerState>,
     is_vacant: bool,
     request: &stored::EraseRecord,

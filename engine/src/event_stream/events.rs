@@ -14,42 +14,43 @@ use sojourn_proto::stored::{cause::Cause, link_step::Step};
 use sojourn_proto::v1;
 use xxhash_rust::xxh3::xxh3_128;
 
-const STARTED: &str = "execution.started";
-const MOVED: &str = "execution.moved";
-const MIGRATED: &str = "execution.migrated";
+const EXECUTION_STARTED: &str = "execution.started";
+const EXECUTION_MOVED: &str = "execution.moved";
+const EXECUTION_MIGRATED: &str = "execution.migrated";
 const GOAL_REACHED: &str = "execution.goal_reached";
-const ENDED: &str = "execution.ended";
+const EXECUTION_ENDED: &str = "execution.ended";
 
 /// The event types that a stream receives by default.
-pub const TYPES: [&str; 5] = [STARTED, MOVED, MIGRATED, GOAL_REACHED, ENDED];
+pub const DEFAULT_EVENT_TYPES: [&str; 5] =
+    [EXECUTION_STARTED, EXECUTION_MOVED, EXECUTION_MIGRATED, GOAL_REACHED, EXECUTION_ENDED];
 
 fn type_of(event: &Event) -> Option<&'static str> {
     match event.what {
-        EventKind::Started { .. } => Some(STARTED),
-        EventKind::Moved { .. } => Some(MOVED),
-        EventKind::Migrated(_) => Some(MIGRATED),
+        EventKind::Started { .. } => Some(EXECUTION_STARTED),
+        EventKind::Moved { .. } => Some(EXECUTION_MOVED),
+        EventKind::Migrated(_) => Some(EXECUTION_MIGRATED),
         EventKind::GoalReached { .. } => Some(GOAL_REACHED),
-        EventKind::Ended { .. } => Some(ENDED),
+        EventKind::Ended { .. } => Some(EXECUTION_ENDED),
         _ => None,
     }
 }
 
 /// The parts of real journeys, as opposed to those that are generated for broadcasts.
-fn parts(decision: &Decision) -> impl Iterator<Item = &DecisionPart> {
+fn non_broadcast_parts(decision: &Decision) -> impl Iterator<Item = &DecisionPart> {
     decision.parts.iter().filter(|part| broadcast::broadcast_of_journey(&part.journey).is_none())
 }
 
 /// Whether any stream could need a decision, either for its events or because it is a merge, across
 /// which the stream must keep events in order.
 pub fn is_relevant(decision: &Decision, workspace: &WorkspaceView) -> bool {
-    let mut events = parts(decision).flat_map(|part| &part.events);
+    let mut events = non_broadcast_parts(decision).flat_map(|part| &part.events);
     events.any(|event| type_of(event).is_some())
-        || merge(decision).is_some()
+        || merged_customer_of(decision).is_some()
         || super::messages::is_relevant(decision, workspace)
 }
 
 /// The customer that a decision merges into the deciding customer, if any.
-pub(super) fn merge(decision: &Decision) -> Option<v1::StreamMerge> {
+pub(super) fn merged_customer_of(decision: &Decision) -> Option<v1::StreamMerge> {
     let Cause::Link(step) = &decision.cause else {
         return None;
     };
@@ -68,7 +69,8 @@ pub(super) fn merge(decision: &Decision) -> Option<v1::StreamMerge> {
 pub(super) fn select_events(stream: &v1::EventStream, decision: &Decision) -> Vec<Bytes> {
     let allows = |names: &[String], name: &str| names.is_empty() || names.iter().any(|n| n == name);
     let mut found = Vec::new();
-    for part in parts(decision).filter(|part| allows(&stream.journeys, &part.journey)) {
+    for part in non_broadcast_parts(decision).filter(|part| allows(&stream.journeys, &part.journey))
+    {
         for event in &part.events {
             if let Some(kind) = type_of(event)
                 && allows(&stream.types, kind)
@@ -110,11 +112,11 @@ fn to_json(kind: &str, decision: &Decision, part: &DecisionPart, event: &Event) 
         "imported": is_imported(decision, event),
         "signal": signal.map(|sent| json!({ "id": sent.id, "source": sent.source, "type": sent.r#type })),
         "traceparent": trace.map(|trace| trace.to_string()),
-        "data": data(&event.what),
+        "data": event_data_json(&event.what),
     })
 }
 
-fn data(what: &EventKind) -> Value {
+fn event_data_json(what: &EventKind) -> Value {
     match what {
         EventKind::Started { version, stage, .. } => json!({ "version": version, "stage": stage }),
         EventKind::Moved { from, to, visit, cause } => {

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use serde_json::{Value, json};
 use sojourn_journey::customers::broadcast;
 use sojourn_journey::customers::contact::consent::{
-    CHANGED_SIGNAL, resubscribed_at, unsubscribed_at,
+    PREFERENCES_CHANGED_SIGNAL, resubscribed_at, unsubscribed_at,
 };
 use sojourn_journey::customers::contact::reader::strip_display_name;
 use sojourn_journey::customers::customer::Customer;
@@ -19,8 +19,8 @@ use xxhash_rust::xxh3::xxh3_128;
 const UNSUBSCRIBED: &str = "consent.unsubscribed";
 const SUBSCRIBED: &str = "consent.subscribed";
 const TOPICS_CHANGED: &str = "consent.topics_changed";
-const ADDED: &str = "suppression.added";
-const REMOVED: &str = "suppression.removed";
+const SUPPRESSION_ADDED: &str = "suppression.added";
+const SUPPRESSION_REMOVED: &str = "suppression.removed";
 
 /// The opt-in event types, which a stream receives only if it lists them.
 pub const MESSAGE_TYPES: [&str; 13] = [
@@ -35,8 +35,8 @@ pub const MESSAGE_TYPES: [&str; 13] = [
     UNSUBSCRIBED,
     SUBSCRIBED,
     TOPICS_CHANGED,
-    ADDED,
-    REMOVED,
+    SUPPRESSION_ADDED,
+    SUPPRESSION_REMOVED,
 ];
 
 fn lists_type(stream: &v1::EventStream, kind: &str) -> bool {
@@ -55,7 +55,7 @@ pub fn has_message_types(stream: &v1::EventStream) -> bool {
 
 /// Whether a stream asks for additions to the suppression list, or for removals.
 pub(crate) fn wants_suppression(stream: &v1::EventStream, removed: bool) -> bool {
-    lists_type(stream, if removed { REMOVED } else { ADDED })
+    lists_type(stream, if removed { SUPPRESSION_REMOVED } else { SUPPRESSION_ADDED })
 }
 
 /// The customer's new consent, if a signal or merge changes it. Repeating an opt-out is not a
@@ -77,12 +77,12 @@ pub(crate) fn consent_change(
 }
 
 /// The type and data of a decision's consent event.
-fn consent(decision: &Decision) -> Option<(&'static str, Value)> {
+fn consent_event_of(decision: &Decision) -> Option<(&'static str, Value)> {
     match (decision.counted.as_ref()?.subscribed, &decision.cause) {
         (Some(true), _) => Some((SUBSCRIBED, json!({}))),
         (Some(false), _) => Some((UNSUBSCRIBED, json!({}))),
         (None, Cause::Signal(sent))
-            if sent.r#type == CHANGED_SIGNAL && sent.source == "sojourn" =>
+            if sent.r#type == PREFERENCES_CHANGED_SIGNAL && sent.source == "sojourn" =>
         {
             Some((TOPICS_CHANGED, serde_json::from_slice(&sent.data).ok()?))
         }
@@ -92,7 +92,7 @@ fn consent(decision: &Decision) -> Option<(&'static str, Value)> {
 
 pub(super) fn is_relevant(decision: &Decision, workspace: &WorkspaceView) -> bool {
     (workspace.streams_messages && messages::may_have_events(decision))
-        || (workspace.streams_consent && consent(decision).is_some())
+        || (workspace.streams_consent && consent_event_of(decision).is_some())
 }
 
 /// The events that a stream selects among a decision's message events and its change of consent.
@@ -126,16 +126,22 @@ pub(super) fn select_events(
         if lists_type(stream, type_of(event))
             && (stream.journeys.is_empty() || stream.journeys.contains(&event.journey))
         {
-            let mut json =
-                envelope(event_id(decision, event), type_of(event), Time(event.time), data(event));
+            let mut json = envelope(
+                event_id(decision, event),
+                type_of(event),
+                Time(event.time),
+                message_data_json(event),
+            );
             json["journey"] = json!(event.journey);
             json["instance"] = json!(event.instance);
-            json["execution"] = json!(optional(execution_of(event)));
+            json["execution"] = json!(none_if_empty(execution_of(event)));
             found.push(json.to_string().into());
         }
     }
 
-    if let Some((kind, data)) = consent(decision).filter(|(kind, _)| lists_type(stream, kind)) {
+    if let Some((kind, data)) =
+        consent_event_of(decision).filter(|(kind, _)| lists_type(stream, kind))
+    {
         let id = id_of(&format!("{}/{kind}", decision.id));
         found.push(envelope(id, kind, decision.occurred, data).to_string().into());
     }
@@ -146,31 +152,35 @@ fn id_of(identity: &str) -> String {
     format!("evt_{:032x}", xxh3_128(identity.as_bytes()))
 }
 
-fn optional(text: &str) -> Option<&str> {
+fn none_if_empty(text: &str) -> Option<&str> {
     (!text.is_empty()).then_some(text)
 }
 
-fn data(event: &v1::MessageEvent) -> Value {
+fn message_data_json(event: &v1::MessageEvent) -> Value {
     json!({
         "message_id": event.id,
         "version": (event.version > 0).then_some(event.version),
-        "place": optional(&event.place),
+        "place": none_if_empty(&event.place),
         "broadcast": broadcast::broadcast_of_journey(&event.journey),
-        "class": optional(&event.class),
+        "class": none_if_empty(&event.class),
         "channel": event.channel,
-        "address": optional(strip_display_name(&event.to)),
-        "template": optional(&event.template),
+        "address": none_if_empty(strip_display_name(&event.to)),
+        "template": none_if_empty(&event.template),
         "template_revision": (event.template_revision > 0).then_some(event.template_revision),
-        "language": optional(&event.language),
-        "subject": optional(&event.subject),
-        "reason": optional(&event.reason),
+        "language": none_if_empty(&event.language),
+        "subject": none_if_empty(&event.subject),
+        "reason": none_if_empty(&event.reason),
     })
 }
 
 /// The event for a change to the suppression list, unless its address has been erased.
-pub(crate) fn suppression(change: &StreamedSuppression) -> Option<Bytes> {
+pub(crate) fn encode_suppression_event(change: &StreamedSuppression) -> Option<Bytes> {
     let entry = change.entry.as_ref()?;
-    let (kind, occurred) = if change.removed { (REMOVED, change.at) } else { (ADDED, entry.at) };
+    let (kind, occurred) = if change.removed {
+        (SUPPRESSION_REMOVED, change.at)
+    } else {
+        (SUPPRESSION_ADDED, entry.at)
+    };
     let reason =
         entry.reason().as_str_name().trim_start_matches("SUPPRESSION_REASON_").to_lowercase();
     let json = json!({
@@ -178,7 +188,7 @@ pub(crate) fn suppression(change: &StreamedSuppression) -> Option<Bytes> {
         "type": kind,
         "occurred_at": Time(occurred).to_string(),
         "recorded_at": Time(change.at).to_string(),
-        "data": { "address": entry.address, "reason": reason, "topic": optional(&entry.topic) },
+        "data": { "address": entry.address, "reason": reason, "topic": none_if_empty(&entry.topic) },
     });
     Some(json.to_string().into())
 }

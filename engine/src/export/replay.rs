@@ -25,7 +25,7 @@ use sojourn_proto::v1::{self, ExportTable};
 use std::collections::BTreeMap;
 
 /// The customer key, journey, instance key and run of an execution.
-type Key = (Identifier, String, Option<String>, u32);
+type ReplayedExecutionKey = (Identifier, String, Option<String>, u32);
 
 /// An execution that has not ended.
 struct LiveExecution {
@@ -61,7 +61,7 @@ enum Ending<'a> {
 /// The live executions of the customers of one hash.
 #[derive(Default)]
 struct Replay {
-    live: BTreeMap<Key, LiveExecution>,
+    live: BTreeMap<ReplayedExecutionKey, LiveExecution>,
     /// Executions that were merged away, or ended after the exported log range, but may still need
     /// a row.
     departed: Vec<LiveExecution>,
@@ -76,7 +76,7 @@ impl Replay {
         if let Cause::Link(link) = &decision.cause
             && let Some(step) = &link.step
         {
-            self.link(decision, step)?;
+            self.apply_link_step(decision, step)?;
         }
 
         for part in &decision.parts {
@@ -111,8 +111,8 @@ impl Replay {
         Ok(())
     }
 
-    fn link(&mut self, decision: &Decision, step: &Step) -> Result<(), Unreadable> {
-        let is_own = |key: &Key| key.0 == decision.customer;
+    fn apply_link_step(&mut self, decision: &Decision, step: &Step) -> Result<(), Unreadable> {
+        let is_own = |key: &ReplayedExecutionKey| key.0 == decision.customer;
         match step {
             Step::Freeze(freeze) => {
                 for (_, live) in self.live.iter_mut().filter(|(key, _)| is_own(key)) {
@@ -171,9 +171,9 @@ pub(super) fn add_rows(
 
     let live_row = |e: &Execution| {
         if is_visits {
-            rows::visit(selection, workspace, e, VisitEnd::Open)
+            rows::visit_row(selection, workspace, e, VisitEnd::Open)
         } else {
-            rows::execution(selection, workspace, e, request.level)
+            rows::execution_row(selection, workspace, e, request.level)
         }
     };
     // Captures the rows of live executions at the end of the exported log range, and returns how
@@ -211,15 +211,15 @@ pub(super) fn add_rows(
             return Ok(true);
         }
 
-        page.begin(record.index, record.sub);
+        page.begin_decision(record.index, record.sub);
         let is_within = is_opened && !is_closed;
         replay.apply(&decision, |ending| {
             let row = match ending {
                 Ending::Visit(e, end) if is_within && is_visits => {
-                    rows::visit(selection, workspace, e, end)
+                    rows::visit_row(selection, workspace, e, end)
                 }
                 Ending::Execution(e) if is_within && !is_visits => {
-                    rows::execution(selection, workspace, e, request.level)
+                    rows::execution_row(selection, workspace, e, request.level)
                 }
                 Ending::Visit(..) | Ending::Execution(_) => None,
             };
@@ -243,7 +243,7 @@ pub(super) fn add_rows(
         let e = &live.execution;
         (e.id(workspace).to_string(), e.run)
     });
-    page.begin(u64::MAX, 0);
+    page.begin_decision(u64::MAX, 0);
     for live in all {
         if let Some((row, visit)) = live.current {
             // If this visit ended before the merge, the other shard cannot export it, so emit it
@@ -259,7 +259,7 @@ pub(super) fn add_rows(
 ///
 /// # Errors
 /// The history cannot be read.
-pub fn adoption(
+pub fn find_adoption(
     replica: &impl Replica,
     workspace: &str,
     handover: &v1::ExecutionHandover,

@@ -34,7 +34,7 @@ const SIGNAL_COLUMNS: &[(&str, Type)] = &[
 ];
 
 /// The first columns of both visits and executions.
-const EXECUTION_KEY: &[(&str, Type)] = &[
+const EXECUTION_KEY_COLUMNS: &[(&str, Type)] = &[
     ("execution_id", Type::Text),
     ("journey", Type::Text),
     ("version", Type::Integer),
@@ -73,7 +73,7 @@ const EXECUTION_COLUMNS: &[(&str, Type)] = &[
     ("experiments", Type::Json),
 ];
 
-const GOAL_TIMING: &[(&str, Type)] = &[("goal_in_time", Type::Bool)];
+const GOAL_TIMING_COLUMNS: &[(&str, Type)] = &[("goal_in_time", Type::Bool)];
 
 const MERGE_COLUMNS: &[(&str, Type)] = &[
     ("row_id", Type::Text),
@@ -113,11 +113,11 @@ pub fn columns(table: ExportTable, level: u32) -> Vec<v1::ExportColumn> {
     let own = match table {
         ExportTable::Unspecified => Vec::new(),
         ExportTable::Signals => SIGNAL_COLUMNS.to_vec(),
-        ExportTable::Visits => [EXECUTION_KEY, VISIT_COLUMNS].concat(),
+        ExportTable::Visits => [EXECUTION_KEY_COLUMNS, VISIT_COLUMNS].concat(),
         ExportTable::Executions if Feature::GoalTiming.is_available_at(level) => {
-            [EXECUTION_KEY, EXECUTION_COLUMNS, GOAL_TIMING].concat()
+            [EXECUTION_KEY_COLUMNS, EXECUTION_COLUMNS, GOAL_TIMING_COLUMNS].concat()
         }
-        ExportTable::Executions => [EXECUTION_KEY, EXECUTION_COLUMNS].concat(),
+        ExportTable::Executions => [EXECUTION_KEY_COLUMNS, EXECUTION_COLUMNS].concat(),
         ExportTable::Merges => MERGE_COLUMNS.to_vec(),
         ExportTable::Messages => MESSAGE_COLUMNS.to_vec(),
     };
@@ -129,28 +129,28 @@ pub fn columns(table: ExportTable, level: u32) -> Vec<v1::ExportColumn> {
 
 const NULL: Kind = Kind::Null(0);
 
-fn text(value: &str) -> Kind {
+fn text_cell(value: &str) -> Kind {
     Kind::String(value.to_owned())
 }
 
-fn optional(value: &str) -> Kind {
-    if value.is_empty() { NULL } else { text(value) }
+fn optional_cell(value: &str) -> Kind {
+    if value.is_empty() { NULL } else { text_cell(value) }
 }
 
-fn time(value: Time) -> Kind {
+fn time_cell(value: Time) -> Kind {
     Kind::Timestamp(value.0)
 }
 
 /// The duration in seconds. As in reports, it is zero if out-of-order signals put the end before
 /// the start.
-fn seconds(start: Time, end: Time) -> Kind {
+fn duration_cell(start: Time, end: Time) -> Kind {
     Kind::Double(end.since(start).0.max(0) as f64 / 1e6)
 }
 
-fn object(json: &[u8]) -> Kind {
+fn json_object_cell(json: &[u8]) -> Kind {
     match json {
-        [] => text("{}"),
-        json => text(&String::from_utf8_lossy(json)),
+        [] => text_cell("{}"),
+        json => text_cell(&String::from_utf8_lossy(json)),
     }
 }
 
@@ -185,16 +185,16 @@ pub(super) fn from_decision(
     use stored::cause::Cause;
     match (selection.table(), &decision.cause) {
         (ExportTable::Signals, Cause::Signal(sent)) => {
-            Ok(signal(selection, id, decision, sent).into_iter().collect())
+            Ok(signal_row(selection, id, decision, sent).into_iter().collect())
         }
         (ExportTable::Merges, Cause::Link(step)) if is_in_period(selection, decision.at) => {
-            merges(id, decision.at, step)
+            merge_rows(id, decision.at, step)
         }
         _ => Ok(Vec::new()),
     }
 }
 
-fn signal(
+fn signal_row(
     selection: &ExportSelection,
     id: &str,
     decision: &Decision,
@@ -212,23 +212,23 @@ fn signal(
         sent.identifiers.iter().map(|i| serde_json::json!({ "name": i.name, "value": i.value }));
     let executions = reached().map(|part| decision.execution_id(part).to_string());
     Some(row([
-        text(id),
-        text(&sent.id),
-        text(&sent.source),
-        text(&sent.r#type),
-        time(decision.occurred),
-        time(decision.at),
-        text(&decision.customer.name),
-        text(&decision.customer.value),
+        text_cell(id),
+        text_cell(&sent.id),
+        text_cell(&sent.source),
+        text_cell(&sent.r#type),
+        time_cell(decision.occurred),
+        time_cell(decision.at),
+        text_cell(&decision.customer.name),
+        text_cell(&decision.customer.value),
         Kind::String(serde_json::Value::from_iter(identifiers).to_string()),
-        object(&sent.data),
-        object(&sent.attributes),
+        json_object_cell(&sent.data),
+        json_object_cell(&sent.attributes),
         Kind::String(serde_json::Value::from_iter(executions).to_string()),
         Kind::Bool(sent.history() != v1::History::Unspecified),
     ]))
 }
 
-fn merges(id: &str, at: Time, step: &stored::LinkStep) -> Result<Vec<ExportRow>, Unreadable> {
+fn merge_rows(id: &str, at: Time, step: &stored::LinkStep) -> Result<Vec<ExportRow>, Unreadable> {
     let (change, link) = match &step.step {
         Some(Step::Adopt(adopt)) => ("linked", adopt.link.as_ref()),
         // The first link is the one that was undone. The others are identifiers that leave along
@@ -238,18 +238,18 @@ fn merges(id: &str, at: Time, step: &stored::LinkStep) -> Result<Vec<ExportRow>,
     };
     let link = link_from_proto(require_field(link.cloned(), "the link of a merge")?)?;
     Ok(vec![row([
-        text(id),
-        text(change),
-        time(at),
-        text(&link.identifier.name),
-        text(&link.identifier.value),
-        text(&link.into.name),
-        text(&link.into.value),
+        text_cell(id),
+        text_cell(change),
+        time_cell(at),
+        text_cell(&link.identifier.name),
+        text_cell(&link.identifier.value),
+        text_cell(&link.into.name),
+        text_cell(&link.into.value),
     ])])
 }
 
 /// The row of a message's event, if it is selected.
-pub(super) fn message(
+pub(super) fn message_row(
     selection: &ExportSelection,
     decision: &Decision,
     event: &v1::MessageEvent,
@@ -268,35 +268,35 @@ pub(super) fn message(
     };
     Some(row([
         Kind::String(messages::event_id(decision, event)),
-        text(&event.id),
-        text(kind),
-        time(occurred),
-        text(&decision.customer.name),
-        text(&decision.customer.value),
-        optional(messages::execution_of(event)),
-        text(&event.journey),
+        text_cell(&event.id),
+        text_cell(kind),
+        time_cell(occurred),
+        text_cell(&decision.customer.name),
+        text_cell(&decision.customer.value),
+        optional_cell(messages::execution_of(event)),
+        text_cell(&event.journey),
         number(event.version.into()),
-        optional(&event.place),
-        broadcast::broadcast_of_journey(&event.journey).map_or(NULL, text),
-        optional(&event.class),
-        text(&event.channel),
-        optional(strip_display_name(&event.to)),
-        optional(&event.template),
+        optional_cell(&event.place),
+        broadcast::broadcast_of_journey(&event.journey).map_or(NULL, text_cell),
+        optional_cell(&event.class),
+        text_cell(&event.channel),
+        optional_cell(strip_display_name(&event.to)),
+        optional_cell(&event.template),
         number(event.template_revision),
-        optional(&event.language),
-        optional(&event.subject),
-        optional(&event.reason),
+        optional_cell(&event.language),
+        optional_cell(&event.subject),
+        optional_cell(&event.reason),
     ]))
 }
 
-fn execution_key(workspace: &str, e: &Execution) -> [Kind; 6] {
+fn execution_key_cells(workspace: &str, e: &Execution) -> [Kind; 6] {
     [
         Kind::String(e.id(workspace).to_string()),
-        text(&e.journey),
+        text_cell(&e.journey),
         Kind::Int64(e.version.into()),
-        text(&e.customer.name),
-        text(&e.customer.value),
-        e.instance.as_deref().map_or(NULL, text),
+        text_cell(&e.customer.name),
+        text_cell(&e.customer.value),
+        e.instance.as_deref().map_or(NULL, text_cell),
     ]
 }
 
@@ -310,7 +310,7 @@ pub(super) enum VisitEnd<'a> {
 }
 
 /// The row of an execution's current visit, if it is selected.
-pub(super) fn visit(
+pub(super) fn visit_row(
     selection: &ExportSelection,
     workspace: &str,
     e: &Execution,
@@ -335,16 +335,16 @@ pub(super) fn visit(
         },
     };
 
-    Some(row(execution_key(workspace, e).into_iter().chain([
+    Some(row(execution_key_cells(workspace, e).into_iter().chain([
         Kind::Int64(e.visit.number.into()),
-        text(&e.visit.stage),
-        text(state),
-        time(entered),
-        left.map_or(NULL, time),
-        left.map_or(NULL, |left| seconds(entered, left)),
-        optional(next),
-        optional(by),
-        optional(place),
+        text_cell(&e.visit.stage),
+        text_cell(state),
+        time_cell(entered),
+        left.map_or(NULL, time_cell),
+        left.map_or(NULL, |left| duration_cell(entered, left)),
+        optional_cell(next),
+        optional_cell(by),
+        optional_cell(place),
     ])))
 }
 
@@ -360,7 +360,7 @@ pub(crate) fn cause_word(cause: &Cause) -> &'static str {
 }
 
 /// The row of an execution, if it is selected.
-pub(super) fn execution(
+pub(super) fn execution_row(
     selection: &ExportSelection,
     workspace: &str,
     e: &Execution,
@@ -379,17 +379,17 @@ pub(super) fn execution(
     let timing =
         Feature::GoalTiming.is_available_at(level).then(|| e.goal_in_time.map_or(NULL, Kind::Bool));
 
-    let cells = execution_key(workspace, e).into_iter().chain([
+    let cells = execution_key_cells(workspace, e).into_iter().chain([
         Kind::Int64(e.public_run().into()),
-        text(e.status.word()),
-        text(&e.visit.stage),
-        e.outcome.as_deref().map_or(NULL, text),
+        text_cell(e.status.word()),
+        text_cell(&e.visit.stage),
+        e.outcome.as_deref().map_or(NULL, text_cell),
         Kind::Int64(e.visit.number.into()),
-        time(started),
-        time(e.visit.began.occurred),
-        ended.map_or(NULL, time),
-        ended.map_or(NULL, |ended| seconds(started, ended)),
-        e.goal.map_or(NULL, time),
+        time_cell(started),
+        time_cell(e.visit.began.occurred),
+        ended.map_or(NULL, time_cell),
+        ended.map_or(NULL, |ended| duration_cell(started, ended)),
+        e.goal.map_or(NULL, time_cell),
         Kind::Bool(e.overdue),
         Kind::Bool(e.stalled),
         Kind::Bool(e.incident.is_some()),

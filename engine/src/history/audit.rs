@@ -18,8 +18,8 @@ use std::ops::Bound;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-const READ_CONTEXT: &str = "reading the audit trail";
-const WRITE_CONTEXT: &str = "writing the audit trail";
+const READ_ERROR_CONTEXT: &str = "reading the audit trail";
+const WRITE_ERROR_CONTEXT: &str = "writing the audit trail";
 /// The maximum number of rows in one chunk of a snapshot or backup.
 const MAX_ROWS_PER_PIECE: usize = 200;
 /// The most rows that one checkpoint deletes.
@@ -87,7 +87,7 @@ impl Store {
         self.ensure_not_corrupt()?;
         let mut batch = self.db.batch();
         self.add_audit(&mut batch, shard, records);
-        self.faults.run_write(WRITE_CONTEXT, || batch.commit())
+        self.faults.run_write(WRITE_ERROR_CONTEXT, || batch.commit())
     }
 
     pub(super) fn add_audit(&self, batch: &mut Batch, shard: Option<u16>, records: &[AuditRecord]) {
@@ -104,7 +104,7 @@ impl Store {
     /// The history cannot be written.
     pub fn sync_audit(&self) -> Result<(), HistoryError> {
         self.write_queued_audit();
-        self.faults.run_write(WRITE_CONTEXT, || self.db.sync())
+        self.faults.run_write(WRITE_ERROR_CONTEXT, || self.db.sync())
     }
 
     /// Visits the rows strictly between two (time, number) positions, until `visit` returns false.
@@ -125,9 +125,9 @@ impl Store {
         }
         self.write_queued_audit();
         let range = (Bound::Excluded(after), Bound::Excluded(before));
-        let mut rows = self.faults.run_read(READ_CONTEXT, || Ok(self.audit.range(range)))?;
+        let mut rows = self.faults.run_read(READ_ERROR_CONTEXT, || Ok(self.audit.range(range)))?;
         loop {
-            let next = self.faults.run_read(READ_CONTEXT, || {
+            let next = self.faults.run_read(READ_ERROR_CONTEXT, || {
                 if oldest_first { rows.next().transpose() } else { rows.next_back().transpose() }
             })?;
             let Some((_, value)) = next else { break };
@@ -167,13 +167,16 @@ impl Store {
         if batch.is_empty() {
             return Ok(());
         }
-        self.faults.run_write(WRITE_CONTEXT, || batch.commit())
+        self.faults.run_write(WRITE_ERROR_CONTEXT, || batch.commit())
     }
 
     /// Reads the next chunk of audit rows for a transfer. Returns an empty list at the end.
-    pub(super) fn next_audit(&self, rows: &mut Rows) -> Result<Vec<AuditRecord>, HistoryError> {
+    pub(super) fn next_audit_chunk(
+        &self,
+        rows: &mut Rows,
+    ) -> Result<Vec<AuditRecord>, HistoryError> {
         let values: Vec<_> =
-            self.faults.run_read(READ_CONTEXT, || rows.take(MAX_ROWS_PER_PIECE).collect())?;
+            self.faults.run_read(READ_ERROR_CONTEXT, || rows.take(MAX_ROWS_PER_PIECE).collect())?;
         values.iter().map(|(_, value)| self.decode(value, 0)).collect()
     }
 
@@ -188,7 +191,7 @@ impl Store {
         self.write_queued_audit();
         let rows = || Ok(self.audit.prefix(prefix(None)));
         Ok(CatalogAudit {
-            rows: self.faults.run_read(READ_CONTEXT, rows)?,
+            rows: self.faults.run_read(READ_ERROR_CONTEXT, rows)?,
             store: self.clone(),
             up_to,
         })
@@ -215,7 +218,7 @@ pub struct CatalogAudit {
 impl HistoryPieces for CatalogAudit {
     fn next_piece(&mut self) -> Result<Option<Vec<u8>>, String> {
         let mut records =
-            self.store.next_audit(&mut self.rows).map_err(|error| error.to_string())?;
+            self.store.next_audit_chunk(&mut self.rows).map_err(|error| error.to_string())?;
         records.retain(|record| record.row.iter().all(|row| row.number <= self.up_to));
         Ok((!records.is_empty()).then(|| AuditRecords { records }.encode_to_vec()))
     }
@@ -224,7 +227,7 @@ impl HistoryPieces for CatalogAudit {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::audit::{append_to_chain, stamp};
+    use crate::audit::{append_to_chain, finalise_row};
     use sojourn_proto::v1::AuditRow;
 
     const DAY: i64 = 86_400_000_000;
@@ -237,7 +240,7 @@ mod tests {
         for (at, days) in [(1, 400), (DAY - 1, 400), (DAY, 400), (2 * DAY, 90)] {
             let mut row = AuditRow::default();
             store.keep_audit_for(days);
-            stamp(&mut row, at, &store);
+            finalise_row(&mut row, at, &store);
             let record = append_to_chain(&mut chain, Some(3), 1, row);
             store.put_audit(Some(3), &[record]).unwrap();
         }

@@ -14,8 +14,8 @@ const GENERATION_KEY: &[u8] = b"generation";
 const PIECE_KEY_PREFIX: &[u8] = b"piece";
 const COMPRESSION_LEVEL: i32 = 1;
 
-const READ_CONTEXT: &str = "reading the catalog";
-const WRITE_CONTEXT: &str = "writing the catalog";
+const READ_ERROR_CONTEXT: &str = "reading the catalog";
+const WRITE_ERROR_CONTEXT: &str = "writing the catalog";
 
 fn piece_key(generation: u64, number: u64) -> Vec<u8> {
     [PIECE_KEY_PREFIX, &generation.to_be_bytes(), &number.to_be_bytes()].concat()
@@ -25,14 +25,14 @@ impl Store {
     /// Replaces the copy of the catalog with a single value, which every release can read.
     ///
     /// # Errors
-    /// As [`Store::write`].
+    /// As [`Store::write_checkpoint`].
     pub fn write_catalog(&self, manifest: &[u8], state: &[u8]) -> Result<(), HistoryError> {
         self.ensure_not_corrupt()?;
         self.write_queued_audit();
         let mut batch = self.db.batch();
         batch.insert(&self.catalog, MANIFEST_KEY, manifest);
         batch.insert(&self.catalog, WHOLE_STATE_KEY, state);
-        self.faults.run_write(WRITE_CONTEXT, || {
+        self.faults.run_write(WRITE_ERROR_CONTEXT, || {
             batch.commit()?;
             self.db.sync()
         })
@@ -41,7 +41,7 @@ impl Store {
     /// Replaces the copy of the catalog, one piece at a time. Needs `Feature::CatalogPieces`.
     ///
     /// # Errors
-    /// As [`Store::write`].
+    /// As [`Store::write_checkpoint`].
     pub fn write_catalog_pieces(
         &self,
         manifest: &[u8],
@@ -54,7 +54,7 @@ impl Store {
         let generation = old + 1;
         let mut count = 0;
         for piece in pieces {
-            self.faults.run_write(WRITE_CONTEXT, || {
+            self.faults.run_write(WRITE_ERROR_CONTEXT, || {
                 let packed = zstd::bulk::compress(&piece, COMPRESSION_LEVEL)?;
                 let mut batch = self.db.batch();
                 batch.insert(&self.catalog, piece_key(generation, count), packed);
@@ -81,14 +81,14 @@ impl Store {
         let current = [generation, count].map(u64::to_be_bytes);
         batch.insert(&self.catalog, GENERATION_KEY, current.concat());
         batch.insert(&self.catalog, MANIFEST_KEY, manifest);
-        self.faults.run_write(WRITE_CONTEXT, || {
+        self.faults.run_write(WRITE_ERROR_CONTEXT, || {
             batch.commit()?;
             self.db.sync()
         })
     }
 
     fn catalog_value(&self, key: &[u8]) -> Result<Option<fjall::UserValue>, HistoryError> {
-        self.faults.run_read(READ_CONTEXT, || self.catalog.get(key))
+        self.faults.run_read(READ_ERROR_CONTEXT, || self.catalog.get(key))
     }
 
     fn catalog_generation(&self) -> Result<Option<(u64, u64)>, HistoryError> {

@@ -87,7 +87,7 @@ impl Db {
     }
 
     /// The names of all keyspaces.
-    pub(super) fn names(&self) -> Vec<String> {
+    pub(super) fn keyspace_names(&self) -> Vec<String> {
         match self {
             Db::Fjall(db) => {
                 let names = in_place(|| db.list_keyspace_names());

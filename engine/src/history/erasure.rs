@@ -6,12 +6,12 @@
 //! from the files.
 
 use super::engine::Batch;
-use super::index::{ended_key, evicted_key, join_unmatched, split_unmatched};
+use super::index::{decode_unmatched_value, encode_unmatched_value, ended_key, evicted_key};
 use super::scrub::{CUSTOMER_SPACES, Matcher};
-use super::store::{be64, pack, record_key, unpack};
+use super::store::{pack, read_u64_be, record_key, unpack};
 use super::{HistoryError, Record, Store};
 use crate::erasure::RecordId;
-use crate::erasure::mentions::Mentions;
+use crate::erasure::mentions::ErasedRecords;
 use prost::Message;
 use sojourn_cluster::ring::shard_of;
 use sojourn_proto::stored;
@@ -65,9 +65,9 @@ impl Store {
                 if let Some(hash) = note.get(3..11)
                     && let Some(check) = note.get(11..)
                 {
-                    let hash = be64(hash);
-                    let check = be64(check);
-                    erased.insert(RecordId { hash, check }, be64(index));
+                    let hash = read_u64_be(hash);
+                    let check = read_u64_be(check);
+                    erased.insert(RecordId { hash, check }, read_u64_be(index));
                 }
                 Ok(())
             },
@@ -76,7 +76,7 @@ impl Store {
             return Ok(());
         }
 
-        let effective = self.mark(shard)?.map_or(0, |mark| mark.up_to);
+        let effective = self.history_mark(shard)?.map_or(0, |mark| mark.up_to);
         erased.retain(|_, index| *index <= effective);
         self.delete_unmatched(shard, &erased)?;
         for (id, index) in erased {
@@ -125,7 +125,7 @@ impl Store {
             || self.unmatched.prefix(shard.to_be_bytes()),
             |key, value| {
                 let (at, mut signals) =
-                    split_unmatched(value).map_err(|why| self.damage_error(why))?;
+                    decode_unmatched_value(value).map_err(|why| self.damage_error(why))?;
                 let count = signals.len();
                 signals.retain(|signal| !is_erased(signal));
                 if signals.len() == count {
@@ -136,7 +136,7 @@ impl Store {
                 if signals.is_empty() {
                     batch.remove(&self.unmatched, key);
                 } else {
-                    batch.insert(&self.unmatched, key, join_unmatched(at, signals));
+                    batch.insert(&self.unmatched, key, encode_unmatched_value(at, signals));
                 }
                 self.faults.run_write(ERROR_CONTEXT, || batch.commit())
             },
@@ -156,7 +156,7 @@ impl Store {
         shards: &[u16],
         shard_count: u16,
         erased: Option<&BTreeSet<RecordId>>,
-        mentions: &Mentions,
+        mentions: &ErasedRecords,
     ) -> Result<(), String> {
         for shard in shards {
             self.delete_erased(*shard).map_err(|e| e.to_string())?;
@@ -179,7 +179,8 @@ impl Store {
             })
         };
         let in_unmatched = |value: &[u8]| {
-            split_unmatched(value).is_ok_and(|(_, signals)| signals.into_iter().any(is_theirs))
+            decode_unmatched_value(value)
+                .is_ok_and(|(_, signals)| signals.into_iter().any(is_theirs))
         };
         let mentions_them = |record: &Record| !matches!(mentions.redact(&record.bytes), Ok(None));
         let in_records =
@@ -199,7 +200,7 @@ impl Store {
 
     /// Rewrites the records of a shard that mention erased customers. It reads all of the shard's
     /// history, one key range at a time, and lets checkpoints through in between.
-    fn redact(&self, shard: u16, mentions: &Mentions) -> Result<(), HistoryError> {
+    fn redact(&self, shard: u16, mentions: &ErasedRecords) -> Result<(), HistoryError> {
         let writer = self.writer(shard);
         let mut from = Bound::Included(record_key(shard, 0, 0).to_vec());
         let to = Bound::Included(record_key(shard, u64::MAX, u64::MAX).to_vec());
@@ -226,7 +227,7 @@ impl Store {
         &self,
         key: &[u8],
         value: &[u8],
-        mentions: &Mentions,
+        mentions: &ErasedRecords,
     ) -> Result<(), HistoryError> {
         let mut records = unpack(value).map_err(|why| self.damage_error(why))?;
         let mut changed = false;

@@ -8,7 +8,7 @@
 
 use super::engine::Batch;
 use super::index::ended_key;
-use super::store::{be64, pack, record_key, unpack};
+use super::store::{pack, read_u64_be, record_key, unpack};
 use super::{HistoryError, Record, Store};
 use crate::expiry::HistoryTrim;
 use prost::Message;
@@ -82,16 +82,16 @@ impl Store {
     pub(crate) fn delete_expired(&self, shard: u16) -> Result<(), HistoryError> {
         let writer = self.writer(shard);
         let _writer = writer.lock();
-        let counts = self.mark(shard)?.map_or(0, |mark| mark.up_to);
+        let counts = self.history_mark(shard)?.map_or(0, |mark| mark.up_to);
         self.each_value(
             || self.marks.prefix(note_prefix(shard)),
             |note, index| {
-                if be64(index) > counts {
+                if read_u64_be(index) > counts {
                     return Ok(());
                 }
                 let mut batch = self.db.batch();
-                let customer = be64(note.get(3..11).unwrap_or_default());
-                let index = be64(index);
+                let customer = read_u64_be(note.get(3..11).unwrap_or_default());
+                let index = read_u64_be(index);
                 if note.len() > 11 {
                     self.trim(&mut batch, shard, customer, index)?;
                 } else {

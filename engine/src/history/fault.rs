@@ -18,11 +18,11 @@ pub struct HistoryError {
     dir: PathBuf,
     doing: String,
     why: String,
-    kind: Kind,
+    kind: FaultKind,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Kind {
+enum FaultKind {
     Damaged,
     Locked,
     Refused,
@@ -48,16 +48,16 @@ impl HistoryError {
     /// Advice for the operator.
     pub fn advice(&self) -> String {
         let advice = match self.kind {
-            Kind::Damaged => {
+            FaultKind::Damaged => {
                 return damage_advice(
                     "run `sojourn repair` to see what is damaged, then restore the data directory from a copy",
                 );
             }
-            Kind::Locked => "another process has it open: stop that one first",
-            Kind::Refused => {
+            FaultKind::Locked => "another process has it open: stop that one first",
+            FaultKind::Refused => {
                 "check the directory's permissions, the disk and the kernel log, then start the node again"
             }
-            Kind::Full => {
+            FaultKind::Full => {
                 "the disk is full: free some space, then start the node again; nothing that was acknowledged is lost"
             }
         };
@@ -66,7 +66,7 @@ impl HistoryError {
 
     /// Whether the files are corrupt, rather than locked or unwritable.
     pub fn is_damage(&self) -> bool {
-        self.kind == Kind::Damaged
+        self.kind == FaultKind::Damaged
     }
 
     /// Describes the operation and its error.
@@ -121,7 +121,7 @@ impl FaultTracker {
             dir: self.dir.clone().unwrap_or_else(|| PathBuf::from("memory")),
             doing: doing.to_owned(),
             why,
-            kind: Kind::Damaged,
+            kind: FaultKind::Damaged,
         }
     }
 
@@ -134,8 +134,10 @@ impl FaultTracker {
         match catch_unwind(AssertUnwindSafe(call)) {
             Ok(Ok(value)) => Ok(value),
             Ok(Err(error)) => {
-                let damaged =
-                    HistoryError { kind: kind(&error), ..self.damage_error(doing, text(&error)) };
+                let damaged = HistoryError {
+                    kind: classify_error(&error),
+                    ..self.damage_error(doing, error_message(&error))
+                };
                 if is_table_damage(&error) {
                     self.record_damage(damaged.description());
                 }
@@ -163,11 +165,11 @@ impl FaultTracker {
             return Err(self.damage_error(doing, failure.what.clone()));
         }
         self.run_read(doing, call).map_err(|mut damaged| {
-            if damaged.kind == Kind::Damaged {
+            if damaged.kind == FaultKind::Damaged {
                 // fjall reports only that an earlier background write failed, and not why.
                 damaged.kind = match self.dir.as_deref().and_then(crate::disk::free_bytes) {
-                    Some(free) if free < NEARLY_FULL_BYTES => Kind::Full,
-                    _ => Kind::Refused,
+                    Some(free) if free < NEARLY_FULL_BYTES => FaultKind::Full,
+                    _ => FaultKind::Refused,
                 };
             }
             let failure = Failure {
@@ -188,7 +190,7 @@ impl FaultTracker {
 const NEARLY_FULL_BYTES: u64 = 1 << 20;
 
 /// An error's message, taken from the underlying I/O error if there is one.
-fn text(error: &fjall::Error) -> String {
+fn error_message(error: &fjall::Error) -> String {
     match error {
         fjall::Error::Io(io) | fjall::Error::Storage(fjall::LsmError::Io(io)) => io.to_string(),
         fjall::Error::Storage(fjall::LsmError::ChecksumMismatch { .. }) => {
@@ -213,17 +215,17 @@ fn is_table_damage(error: &fjall::Error) -> bool {
     }
 }
 
-fn kind(error: &fjall::Error) -> Kind {
+fn classify_error(error: &fjall::Error) -> FaultKind {
     use std::io::ErrorKind as E;
     let io = match error {
-        fjall::Error::Locked => return Kind::Locked,
+        fjall::Error::Locked => return FaultKind::Locked,
         fjall::Error::Io(io) | fjall::Error::Storage(fjall::LsmError::Io(io)) => io,
-        _ => return Kind::Damaged,
+        _ => return FaultKind::Damaged,
     };
     match io.kind() {
-        E::StorageFull | E::QuotaExceeded => Kind::Full,
-        E::InvalidData | E::UnexpectedEof | E::NotFound | E::InvalidInput => Kind::Damaged,
-        _ => Kind::Refused,
+        E::StorageFull | E::QuotaExceeded => FaultKind::Full,
+        E::InvalidData | E::UnexpectedEof | E::NotFound | E::InvalidInput => FaultKind::Damaged,
+        _ => FaultKind::Refused,
     }
 }
 
@@ -302,7 +304,7 @@ pub(super) fn open_checked<T>(
     if marker.exists() && !dir.join(KEYSPACE_LIST_FILE).exists() {
         faults.run_write("creating it", || Ok(std::fs::remove_dir_all(dir)?))?;
     }
-    precheck(dir)?;
+    check_files_before_open(dir)?;
     if !dir.exists() {
         faults.run_write("creating it", || {
             Ok(std::fs::create_dir_all(dir).and_then(|()| std::fs::write(&marker, ""))?)
@@ -317,11 +319,11 @@ pub(super) fn open_checked<T>(
 
 /// Checks the files before fjall opens them, because it treats a missing journal as empty and
 /// deletes unknown tables.
-fn precheck(dir: &Path) -> Result<(), HistoryError> {
+fn check_files_before_open(dir: &Path) -> Result<(), HistoryError> {
     let faults = FaultTracker::new(Some(dir));
     let doing = "inspecting its files";
     let refused = |e: std::io::Error| HistoryError {
-        kind: Kind::Refused,
+        kind: FaultKind::Refused,
         ..faults.damage_error(doing, e.to_string())
     };
     if !dir.exists() {

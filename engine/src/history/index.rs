@@ -9,7 +9,7 @@
 
 use super::engine;
 use super::fault::HistoryError;
-use super::store::{Store, be32, be64};
+use super::store::{Store, read_u32_be, read_u64_be};
 use super::waiting::{Batch, RecordPosition, RunKey};
 use bytes::{Buf, BufMut, Bytes};
 use prost::Message;
@@ -58,7 +58,7 @@ impl Store {
         while let Some(&(first, _)) = rows.peek() {
             let key = unmatched_key(shard, first);
             let some = rows.by_ref().take(UNMATCHED_SIGNALS_PER_VALUE);
-            let value = join_unmatched(at, some.map(|(_, row)| row).collect());
+            let value = encode_unmatched_value(at, some.map(|(_, row)| row).collect());
             batch.insert(&self.unmatched, key, value);
         }
     }
@@ -161,7 +161,7 @@ impl Store {
             let next =
                 self.faults.run_read("reading unmatched signals", || values.next().transpose())?;
             let Some((key, value)) = next else { break };
-            let at = value.get(1..9).map_or(0, |at| be64(at) as i64);
+            let at = value.get(1..9).map_or(0, |at| read_u64_be(at) as i64);
             if at >= oldest {
                 break;
             }
@@ -197,13 +197,15 @@ impl Store {
 
     pub(super) fn customer_of(&self, key: &[u8]) -> Result<u64, HistoryError> {
         key.get(2..10)
-            .map(be64)
+            .map(read_u64_be)
             .ok_or_else(|| self.damage_error(format!("a key of {} bytes", key.len())))
     }
 
     pub(super) fn run_of(&self, key: &[u8]) -> Result<RunKey, HistoryError> {
         match (key.get(2..10), key.get(10..18), key.get(18..22)) {
-            (Some(customer), Some(slot), Some(run)) => Ok((be64(customer), be64(slot), be32(run))),
+            (Some(customer), Some(slot), Some(run)) => {
+                Ok((read_u64_be(customer), read_u64_be(slot), read_u32_be(run)))
+            }
             _ => Err(self.damage_error(format!("a key of {} bytes", key.len()))),
         }
     }
@@ -227,7 +229,7 @@ impl Store {
 
 /// Builds a value from the format byte, the newest signal's time, and the encoded signals as
 /// repeated field 1.
-pub(super) fn join_unmatched(at: i64, signals: Vec<impl Buf>) -> Vec<u8> {
+pub(super) fn encode_unmatched_value(at: i64, signals: Vec<impl Buf>) -> Vec<u8> {
     use prost::encoding::{WireType, encode_key, encode_varint};
     let bytes: usize = signals.iter().map(|s| s.remaining() + 6).sum();
     let mut out = Vec::with_capacity(9 + bytes);
@@ -242,7 +244,7 @@ pub(super) fn join_unmatched(at: i64, signals: Vec<impl Buf>) -> Vec<u8> {
 }
 
 /// Splits a value into its time and its encoded signals.
-pub(super) fn split_unmatched(value: &[u8]) -> Result<(i64, Vec<Bytes>), String> {
+pub(super) fn decode_unmatched_value(value: &[u8]) -> Result<(i64, Vec<Bytes>), String> {
     #[derive(Clone, PartialEq, Message)]
     struct EncodedSignals {
         #[prost(bytes = "bytes", repeated, tag = "1")]
@@ -252,7 +254,7 @@ pub(super) fn split_unmatched(value: &[u8]) -> Result<(i64, Vec<Bytes>), String>
         (Some(&FORMAT), Some(at), Some(rest)) => {
             let all =
                 EncodedSignals::decode(Bytes::copy_from_slice(rest)).map_err(|e| e.to_string())?;
-            Ok((be64(at).cast_signed(), all.signals))
+            Ok((read_u64_be(at).cast_signed(), all.signals))
         }
         (format, ..) => Err(format!(
             "found format {format:?} in {} bytes, this version reads {FORMAT}",

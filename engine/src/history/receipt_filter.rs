@@ -21,7 +21,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 const MIN_LOOKUPS_FOR_FILTER: usize = 1_000;
 /// The number of receipts that a checkpoint scans into the filter per keyspace lookup, so that
 /// building the filter costs about as much as the lookups did.
-const SCANNED_PER_PROBE: usize = 4;
+const RECEIPTS_SCANNED_PER_LOOKUP: usize = 4;
 /// The most receipts that one checkpoint scans.
 const MAX_RECEIPTS_PER_SCAN: usize = 500_000;
 /// A node with more receipts than this builds no filters. They take two bytes per receipt.
@@ -73,13 +73,13 @@ impl Bloom {
 }
 
 /// The day and the hash at which a scan continues.
-type Cursor = (u32, u128);
+type ScanCursor = (u32, u128);
 
 #[derive(Clone)]
 struct Filter {
     bloom: Arc<Bloom>,
     /// `None` once the scan is complete.
-    unscanned: Option<Cursor>,
+    unscanned: Option<ScanCursor>,
 }
 
 impl Filter {
@@ -89,7 +89,7 @@ impl Filter {
 }
 
 #[derive(Default)]
-struct Shard {
+struct ShardFilter {
     /// Lookups since the last checkpoint.
     lookups: usize,
     filter: Option<Filter>,
@@ -97,7 +97,7 @@ struct Shard {
 
 /// The filters of a node's shards.
 #[derive(Default)]
-pub(super) struct ReceiptFilters(Mutex<HashMap<u16, Shard>>);
+pub(super) struct ReceiptFilters(Mutex<HashMap<u16, ShardFilter>>);
 
 impl ReceiptFilters {
     /// Counts a lookup, and returns whether the index certainly lacks the receipt.
@@ -168,9 +168,9 @@ impl Store {
 
         if let Some(from) = filter.unscanned {
             let days = Vec::from(self.day_keyspaces());
-            let budget =
-                MAX_RECEIPTS_PER_SCAN.min(lookups.saturating_mul(days.len() * SCANNED_PER_PROBE));
-            let scan = || scan(&days, shard, from, budget, &filter.bloom);
+            let budget = MAX_RECEIPTS_PER_SCAN
+                .min(lookups.saturating_mul(days.len() * RECEIPTS_SCANNED_PER_LOOKUP));
+            let scan = || scan_into_filter(&days, shard, from, budget, &filter.bloom);
             filter.unscanned = self.faults.run_read("reading receipts", scan)?;
         }
         Ok(Some(filter))
@@ -179,13 +179,13 @@ impl Store {
 
 /// Adds up to `budget` of a shard's receipts to a filter, and returns where to continue if there
 /// are more.
-fn scan(
+fn scan_into_filter(
     days: &[(u32, Space)],
     shard: u16,
-    (first_day, first_hash): Cursor,
+    (first_day, first_hash): ScanCursor,
     mut budget: usize,
     bloom: &Bloom,
-) -> fjall::Result<Option<Cursor>> {
+) -> fjall::Result<Option<ScanCursor>> {
     for (day, keyspace) in days.iter().filter(|(day, _)| *day >= first_day) {
         let low = if *day == first_day { first_hash } else { 0 };
         let mut rows = keyspace.range(receipt_key(shard, low)..=receipt_key(shard, u128::MAX));

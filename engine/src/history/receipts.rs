@@ -4,7 +4,7 @@
 use super::RetentionLimits;
 use super::engine::Space;
 use super::fault::HistoryError;
-use super::store::{DAY_PREFIX, Store, be32, be64, options};
+use super::store::{RECEIPT_KEYSPACE_PREFIX, Store, options, read_u32_be, read_u64_be};
 use super::waiting::{Receipts, RecordPosition};
 use sojourn_cluster::blocking::in_place;
 use sojourn_journey::data::time::Time;
@@ -50,7 +50,7 @@ impl Store {
             return Ok(keyspace);
         }
 
-        let name = day_name(day);
+        let name = day_keyspace_name(day);
         let keyspace = self
             .faults
             .run_write("starting a day of receipts", || self.db.open_keyspace(&name, options))?;
@@ -68,7 +68,7 @@ impl Store {
     /// Deletes the receipts from before the deduplication window, and the oldest days while the
     /// index is too large. Also deletes the shard's expired history and unmatched signals.
     pub fn expire(&self, shard: u16, now: Time, keep: RetentionLimits) -> Result<(), HistoryError> {
-        self.expire_receipts(*keep.days(now).start())?;
+        self.expire_receipts(*keep.retained_receipt_days(now).start())?;
 
         let bytes = self.measure_receipts();
         let oldest = {
@@ -129,7 +129,7 @@ impl Store {
         }
 
         for day in dropped.keys() {
-            names.remove(&day_name(*day));
+            names.remove(&day_keyspace_name(*day));
         }
         self.faults.write_keyspace_list(&names)?;
 
@@ -140,7 +140,11 @@ impl Store {
     }
 
     /// Finds the position of a signal's record, searching the newest day first.
-    pub fn receipt(&self, shard: u16, hash: u128) -> Result<Option<RecordPosition>, HistoryError> {
+    pub fn receipt_position(
+        &self,
+        shard: u16,
+        hash: u128,
+    ) -> Result<Option<RecordPosition>, HistoryError> {
         if self.receipt_filters.rules_out(shard, hash) {
             return Ok(None);
         }
@@ -166,7 +170,7 @@ impl Store {
                 && let Ok(bytes) = <[u8; 12]>::try_from(value.as_ref())
             {
                 let (index, sub) = bytes.split_at(8);
-                return Ok(Some((be64(index), be32(sub))));
+                return Ok(Some((read_u64_be(index), read_u32_be(sub))));
             }
         }
         Ok(None)
@@ -179,8 +183,8 @@ impl Store {
     }
 }
 
-fn day_name(day: u32) -> String {
-    format!("{DAY_PREFIX}{day}")
+fn day_keyspace_name(day: u32) -> String {
+    format!("{RECEIPT_KEYSPACE_PREFIX}{day}")
 }
 
 pub(super) fn receipt_key(shard: u16, hash: u128) -> [u8; 18] {

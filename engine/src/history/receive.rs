@@ -14,10 +14,10 @@ use super::chunk::{self, PieceUnpacker};
 use super::engine::{Batch, Space};
 use super::fault::HistoryError;
 use super::index::{
-    FORMAT, ended_key, evicted_key, join_unmatched, log_position_of, unmatched_key,
+    FORMAT, encode_unmatched_value, ended_key, evicted_key, log_position_of, unmatched_key,
 };
 use super::receipts::receipt_key;
-use super::store::be64;
+use super::store::read_u64_be;
 use super::waiting::RecordPosition;
 use crate::bugs;
 use bytes::Bytes;
@@ -63,7 +63,7 @@ impl ShardWriter {
 
     /// Abandons the incoming transfer because a local checkpoint has been written. The sender must
     /// start again from the checkpoint's position.
-    pub(super) fn interrupt(&mut self) {
+    pub(super) fn abandon_incoming_transfer(&mut self) {
         self.incoming = None;
     }
 }
@@ -74,9 +74,9 @@ struct IncomingHistory {
     mark: Option<Bytes>,
 }
 
-type Receipts = BTreeMap<u32, Vec<(u128, RecordPosition)>>;
+type ReceiptsByDay = BTreeMap<u32, Vec<(u128, RecordPosition)>>;
 
-fn marker(shard: u16, kind: u8) -> [u8; 3] {
+fn marker_key(shard: u16, kind: u8) -> [u8; 3] {
     let [high, low] = shard.to_be_bytes();
     [high, low, kind]
 }
@@ -97,8 +97,8 @@ impl Store {
         }
         let (ahead, forgotten) = self.faults.run_read("reading marks", || {
             Ok((
-                self.marks.get(marker(shard, UNFINISHED_TRANSFER_TAG))?,
-                self.marks.get(marker(shard, UNFINISHED_DELETION_TAG))?,
+                self.marks.get(marker_key(shard, UNFINISHED_TRANSFER_TAG))?,
+                self.marks.get(marker_key(shard, UNFINISHED_DELETION_TAG))?,
             ))
         })?;
         if forgotten.is_some() {
@@ -118,7 +118,7 @@ impl Store {
         let writer_lock = self.writer(shard);
         let mut writer = writer_lock.lock();
         self.prepare_for_writes(shard, &mut writer)?;
-        let mark = self.mark(shard)?.map_or(0, |mark| mark.up_to);
+        let mark = self.history_mark(shard)?.map_or(0, |mark| mark.up_to);
         Ok(mark.max(writer.unfinished_transfer_index))
     }
 
@@ -163,7 +163,7 @@ impl Store {
         }
 
         self.prepare_for_writes(shard, writer).map_err(text)?;
-        let has = self.mark(shard).map_err(text)?.map_or(0, |m| m.up_to);
+        let has = self.history_mark(shard).map_err(text)?.map_or(0, |m| m.up_to);
         let begins = piece.number == 0;
         let mut taking = if begins {
             if piece.after > has {
@@ -188,7 +188,7 @@ impl Store {
         let mut customers = Vec::new();
         let mut unmatched = Vec::new();
         let mut audit = Vec::new();
-        let mut receipts = Receipts::new();
+        let mut receipts = ReceiptsByDay::new();
         for item in taking.pieces.add_piece(piece)? {
             if taking.mark.is_some() {
                 return Err("a history item follows the mark, which must come last".to_owned());
@@ -285,7 +285,8 @@ impl Store {
 
         if let Some((first, _)) = signals.first() {
             let key = unmatched_key(shard, *first);
-            let value = join_unmatched(group.at, signals.iter().map(|(_, s)| &s[..]).collect());
+            let value =
+                encode_unmatched_value(group.at, signals.iter().map(|(_, s)| &s[..]).collect());
             batch.insert(&self.unmatched, key, value);
         }
     }
@@ -305,7 +306,11 @@ impl Store {
         let up_to = writer.unfinished_transfer_index.max(up_to);
         let ahead = stored::HistoryAhead { up_to };
         let mut batch = self.db.batch();
-        batch.insert(&self.marks, marker(shard, UNFINISHED_TRANSFER_TAG), ahead.encode_to_vec());
+        batch.insert(
+            &self.marks,
+            marker_key(shard, UNFINISHED_TRANSFER_TAG),
+            ahead.encode_to_vec(),
+        );
         // The journal keeps writes in order, so this reaches the disk before any of the transfer.
         self.faults.run_write("writing marks", || batch.commit())?;
         writer.unfinished_transfer_index = up_to;
@@ -348,7 +353,7 @@ impl Store {
         &self,
         mut batch: Batch,
         shard: u16,
-        receipts: &Receipts,
+        receipts: &ReceiptsByDay,
     ) -> Result<(), HistoryError> {
         for day in receipts.keys() {
             self.day_keyspace(*day)?;
@@ -385,7 +390,7 @@ impl Store {
         self.prepare_for_writes(shard, &mut writer).map_err(text)?;
 
         let taking = writer.incoming.take();
-        let has = self.mark(shard).map_err(text)?.map(|m| m.up_to);
+        let has = self.history_mark(shard).map_err(text)?.map(|m| m.up_to);
         let Some(taking) = taking else {
             return Err(format!(
                 "no history of shard {shard} is being received: a piece was refused, or a checkpoint has since been written"
@@ -410,7 +415,7 @@ impl Store {
             batch.insert(&self.marks, shard.to_be_bytes(), mark.as_ref());
         }
         if writer.unfinished_transfer_index <= has {
-            batch.remove(&self.marks, marker(shard, UNFINISHED_TRANSFER_TAG));
+            batch.remove(&self.marks, marker_key(shard, UNFINISHED_TRANSFER_TAG));
         }
         self.faults
             .run_write("writing marks", || {
@@ -437,7 +442,7 @@ impl Store {
         if writer.unfinished_transfer_index > 0 {
             self.delete_after(shard, has)?;
             if writer.unfinished_transfer_index <= up_to {
-                batch.remove(&self.marks, marker(shard, UNFINISHED_TRANSFER_TAG));
+                batch.remove(&self.marks, marker_key(shard, UNFINISHED_TRANSFER_TAG));
             }
         }
         Ok(())
@@ -445,7 +450,7 @@ impl Store {
 
     /// Records that the checkpoint after [`Self::discard_unfinished_transfer`] has been written.
     pub(super) fn on_checkpoint_written(&self, writer: &mut ShardWriter, up_to: u64) {
-        writer.interrupt();
+        writer.abandon_incoming_transfer();
         if writer.unfinished_transfer_index <= up_to {
             writer.unfinished_transfer_index = 0;
         }
@@ -455,13 +460,13 @@ impl Store {
     fn delete_after(&self, shard: u16, has: u64) -> Result<(), HistoryError> {
         let prefix = shard.to_be_bytes();
         self.remove(&self.records, &prefix, None, |key| {
-            key.get(10..18).is_some_and(|index| be64(index) > has)
+            key.get(10..18).is_some_and(|index| read_u64_be(index) > has)
         })?;
         self.remove(&self.streamed, &prefix, None, |key| {
-            key.get(10..18).is_some_and(|index| be64(index) > has)
+            key.get(10..18).is_some_and(|index| read_u64_be(index) > has)
         })?;
         self.remove(&self.unmatched, &prefix, None, |key| {
-            key.get(2..10).is_some_and(|index| be64(index) > has)
+            key.get(2..10).is_some_and(|index| read_u64_be(index) > has)
         })
     }
 
@@ -527,9 +532,9 @@ impl Store {
 
     pub(super) fn begin_shard_deletion(&self, shard: u16) -> Result<(), HistoryError> {
         let mut batch = self.db.batch();
-        batch.insert(&self.marks, marker(shard, UNFINISHED_DELETION_TAG), [FORMAT]);
+        batch.insert(&self.marks, marker_key(shard, UNFINISHED_DELETION_TAG), [FORMAT]);
         batch.remove(&self.marks, shard.to_be_bytes());
-        batch.remove(&self.marks, marker(shard, UNFINISHED_TRANSFER_TAG));
+        batch.remove(&self.marks, marker_key(shard, UNFINISHED_TRANSFER_TAG));
         self.faults.run_write("deleting a shard", || {
             batch.commit()?;
             self.db.sync()
@@ -549,7 +554,7 @@ impl Store {
             self.remove(&keyspace, &prefix, Some(day), |_| true)?;
         }
         let mut batch = self.db.batch();
-        batch.remove(&self.marks, marker(shard, UNFINISHED_DELETION_TAG));
+        batch.remove(&self.marks, marker_key(shard, UNFINISHED_DELETION_TAG));
         self.faults.run_write("deleting a shard", || {
             batch.commit()?;
             self.db.sync()

@@ -3,7 +3,7 @@
 
 use super::engine::Rows;
 use super::fault::HistoryError;
-use super::store::{FORMAT, Store, be64, record_key};
+use super::store::{FORMAT, Store, read_u64_be, record_key};
 use crate::convert::Unreadable;
 use crate::wire::fields;
 use fjall::KvPair;
@@ -43,7 +43,7 @@ impl Scan<'_> {
     ///
     /// # Errors
     /// They cannot be read, or `visit` fails.
-    pub fn records<E: From<HistoryError>>(
+    pub fn visit_records<E: From<HistoryError>>(
         &mut self,
         customer: u64,
         mut visit: impl FnMut(ScannedRecord<'_>) -> Result<(), E>,
@@ -90,7 +90,7 @@ impl Scan<'_> {
 }
 
 fn customer_of((key, _): &KvPair) -> u64 {
-    be64(key.get(2..10).unwrap_or_default())
+    read_u64_be(key.get(2..10).unwrap_or_default())
 }
 
 /// Reads a `stored::PackedRecord`.

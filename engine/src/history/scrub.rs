@@ -34,7 +34,7 @@ const REWRITE_TIMEOUT: Duration = Duration::from_secs(600);
 /// How long one attempt to pause fjall's worker takes at most.
 const WORKER_PAUSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The disk space that every step leaves for the journal and for other writes.
-const SPARE_BYTES: u64 = (2 * MAX_PADDING_WRITES * PADDING_BYTES) as u64;
+const RESERVED_DISK_BYTES: u64 = (2 * MAX_PADDING_WRITES * PADDING_BYTES) as u64;
 const IN_USE_ERROR: &str = "a backup or snapshot is still reading the old history";
 const CANNOT_OPEN_ERROR: &str = "the history's keyspaces cannot be opened";
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -52,7 +52,7 @@ fn journals(dir: &Path) -> Result<BTreeSet<PathBuf>, String> {
 }
 
 /// Incompressible bytes, because the journal compresses large values.
-fn padding() -> Vec<u8> {
+fn incompressible_padding() -> Vec<u8> {
     let words = 0..(PADDING_BYTES / 8) as u64;
     let word = |n: u64| xxhash_rust::xxh3::xxh3_64(&n.to_le_bytes()).to_le_bytes();
     words.flat_map(word).collect()
@@ -93,7 +93,7 @@ impl Store {
         scrub.require_room(0)?;
         scrub.repeat_until(IN_USE_ERROR, || {
             scrub.flush(&scrub.marks)?;
-            Ok(scrub.watermark() >= scrub.started)
+            Ok(scrub.compaction_watermark() >= scrub.started)
         })?;
         // Replacing the journal waits for flushes, which queue behind any running compaction. Every
         // compaction after this therefore uses the new watermark, and drops the old rows.
@@ -108,7 +108,7 @@ impl Store {
                 prefixes: customers.clone(),
             };
             for (_, matches) in matchers.iter().filter(|(of, _)| *of == name) {
-                ranges.add_where(*matches)?;
+                ranges.add_matching_ranges(*matches)?;
             }
             ranges.compact()?;
             scrub.delete_replaced(&space)?;
@@ -144,7 +144,7 @@ impl<'a> Scrub<'a> {
     }
 
     /// Compactions drop the old versions of rows below this sequence number.
-    fn watermark(&self) -> u64 {
+    fn compaction_watermark(&self) -> u64 {
         self.db.supervisor.snapshot_tracker.get_seqno_safe_to_gc()
     }
 
@@ -169,7 +169,7 @@ impl<'a> Scrub<'a> {
     /// Checks that the disk can hold a copy of this many bytes, because a failed write would stop
     /// the node.
     fn require_room(&self, bytes: u64) -> Result<(), String> {
-        let needed = bytes + SPARE_BYTES;
+        let needed = bytes + RESERVED_DISK_BYTES;
         match crate::disk::free_bytes(self.dir()) {
             Some(free) if free < needed => Err(format!(
                 "rewriting the history needs {needed} free bytes, but the disk has {free}"
@@ -259,7 +259,7 @@ impl<'a> Scrub<'a> {
     /// tables.
     fn replace_journal(&self, dir: &Path, scratch: &Keyspace) -> Result<(), String> {
         let old = journals(dir)?;
-        let padding = padding();
+        let padding = incompressible_padding();
         for _ in 0..MAX_PADDING_WRITES {
             if !journals(dir)?.is_subset(&old) {
                 break;
@@ -271,7 +271,7 @@ impl<'a> Scrub<'a> {
         // turns out to be necessary.
         let mut is_repeat = false;
         self.repeat_until("the history's old journal was not released", || {
-            for space in self.store.db.names().iter().filter_map(|name| self.space(name)) {
+            for space in self.store.db.keyspace_names().iter().filter_map(|name| self.space(name)) {
                 if is_repeat || !space.tree.active_memtable().is_empty() {
                     self.flush(&space)?;
                 }

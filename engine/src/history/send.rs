@@ -8,9 +8,11 @@ use super::Store;
 use super::chunk::{PIECE_BYTES, PiecePacker};
 use super::engine::{Rows, Snapshot, Space};
 use super::fault::HistoryError;
-use super::index::{ended_key, evicted_key, log_position_of, split_unmatched, unmatched_key};
+use super::index::{
+    decode_unmatched_value, ended_key, evicted_key, log_position_of, unmatched_key,
+};
 use super::receipts::receipt_key;
-use super::store::{be32, be64, unpack};
+use super::store::{read_u32_be, read_u64_be, unpack};
 use bytes::Bytes;
 use fjall::KvPair;
 use prost::Message;
@@ -136,7 +138,7 @@ impl OutgoingHistory {
     }
 
     /// The next key and value.
-    fn read(&self, from: &mut Rows) -> Result<Option<KvPair>, HistoryError> {
+    fn next_row(&self, from: &mut Rows) -> Result<Option<KvPair>, HistoryError> {
         self.store.faults.run_read("reading history to send", || from.next().transpose())
     }
 
@@ -147,10 +149,10 @@ impl OutgoingHistory {
     }
 
     /// Reads the next rows of the current phase.
-    fn step(&mut self) -> Result<(), HistoryError> {
+    fn read_phase_rows(&mut self) -> Result<(), HistoryError> {
         match std::mem::replace(&mut self.next, TransferPhase::Nothing) {
             TransferPhase::Customers(mut records, open) => {
-                let Some((key, value)) = self.read(&mut records)? else {
+                let Some((key, value)) = self.next_row(&mut records)? else {
                     self.finish_customer(open)?;
                     self.next = TransferPhase::Receipts(None, self.store.day_keyspaces());
                     return Ok(());
@@ -187,7 +189,7 @@ impl OutgoingHistory {
             }
 
             TransferPhase::Unmatched(mut values, last) => {
-                let Some((_, value)) = self.read(&mut values)? else {
+                let Some((_, value)) = self.next_row(&mut values)? else {
                     if let Some(last) = last {
                         self.packing.push(Item::Unmatched(last));
                     }
@@ -203,7 +205,7 @@ impl OutgoingHistory {
             }
 
             TransferPhase::Audit(mut rows) => {
-                let mut records = self.store.next_audit(&mut rows)?;
+                let mut records = self.store.next_audit_chunk(&mut rows)?;
                 self.next = if records.is_empty() {
                     TransferPhase::Mark
                 } else {
@@ -276,7 +278,7 @@ impl OutgoingHistory {
         let mut values = self.range(&self.store.ended, &low, &high)?;
         let mut ended = Vec::new();
         let mut bytes = 0;
-        while let Some((key, value)) = self.read(&mut values)? {
+        while let Some((key, value)) = self.next_row(&mut values)? {
             let found: stored::EndedExecution = self.store.decode(&value, 0)?;
             if !self.is_in_range(found.index) {
                 continue;
@@ -319,7 +321,7 @@ impl OutgoingHistory {
         let mut receipts = Vec::new();
         let mut more = true;
         while more && receipts.len() < MAX_RECEIPTS_PER_ITEM {
-            let Some((key, value)) = self.read(from)? else {
+            let Some((key, value)) = self.next_row(from)? else {
                 more = false;
                 break;
             };
@@ -332,12 +334,12 @@ impl OutgoingHistory {
                     value.len()
                 )));
             };
-            let index = be64(index);
+            let index = read_u64_be(index);
             if self.is_in_range(index) {
                 receipts.push(stored::HistoryReceipt {
                     hash: Bytes::copy_from_slice(hash),
                     index,
-                    sub: be32(sub),
+                    sub: read_u32_be(sub),
                 });
             }
         }
@@ -359,7 +361,7 @@ impl OutgoingHistory {
         let damaged = |why: String| self.store.damage_error(why);
         let place =
             |signal: Option<&Bytes>| signal.map(log_position_of).transpose().map_err(damaged);
-        let (at, signals) = split_unmatched(value).map_err(damaged)?;
+        let (at, signals) = decode_unmatched_value(value).map_err(damaged)?;
         let mut given = Vec::with_capacity(signals.len());
         for signal in signals {
             if self.is_in_range(log_position_of(&signal).map_err(damaged)?.0) {
@@ -387,7 +389,7 @@ impl OutgoingHistory {
 impl HistoryPieces for OutgoingHistory {
     fn next_piece(&mut self) -> Result<Option<Vec<u8>>, String> {
         while !self.packing.is_full() && !matches!(self.next, TransferPhase::Nothing) {
-            self.step().map_err(|e| e.to_string())?;
+            self.read_phase_rows().map_err(|e| e.to_string())?;
         }
         Ok(self.packing.next())
     }

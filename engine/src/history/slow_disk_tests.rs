@@ -26,7 +26,7 @@ fn checkpoint(store: &Store, day: u32) -> Result<(), HistoryError> {
     waiting.push(1, record, Some(day.into()));
 
     let mark = HistoryMark { up_to: day.into(), ..HistoryMark::default() };
-    store.write(SHARD, day, &waiting.take_for_checkpoint(), &mark)
+    store.write_checkpoint(SHARD, day, &waiting.take_for_checkpoint(), &mark)
 }
 
 fn store_with_two_days() -> TestResult<(TempDir, Arc<Store>)> {
@@ -68,7 +68,7 @@ fn async_callers_continue_during(change: fn(&Store) -> Result<(), HistoryError>)
         scope.spawn(move || {
             store.queue_audit(Some(SHARD), &[audit_record()]);
             store.receipt_bytes();
-            sender.send(store.receipt(SHARD, TODAY.into()))
+            sender.send(store.receipt_position(SHARD, TODAY.into()))
         });
         let found = receiver.recv_timeout(TEST_TIMEOUT);
         drop(stall);
@@ -116,8 +116,8 @@ fn a_read_that_waits_for_a_flush_does_not_occupy_its_worker() -> TestResult {
 
     let (_dir, store) = store_with_two_days()?;
     let reads: [(Space, Read); 3] = [
-        (store.day_keyspace(TODAY)?, |store| store.receipt(SHARD, 1).map(drop)),
-        (store.marks.clone(), |store| store.mark(SHARD).map(drop)),
+        (store.day_keyspace(TODAY)?, |store| store.receipt_position(SHARD, 1).map(drop)),
+        (store.marks.clone(), |store| store.history_mark(SHARD).map(drop)),
         (store.records.clone(), |store| store.records(SHARD, 1, 0).map(drop)),
     ];
     for (space, read) in reads {

@@ -88,7 +88,7 @@ fn compressed_options() -> KeyspaceCreateOptions {
         ))
 }
 
-pub(super) const DAY_PREFIX: &str = "receipts-";
+pub(super) const RECEIPT_KEYSPACE_PREFIX: &str = "receipts-";
 
 impl Store {
     /// Opens or creates the history in a directory.
@@ -121,7 +121,7 @@ impl Store {
     /// Whether any row of any keyspace has a value that `matches`, to check what is left on a disk.
     pub fn has_value(&self, matches: impl Fn(&[u8]) -> bool) -> Result<bool, HistoryError> {
         self.faults.run_read("searching it", || {
-            for name in self.db.names() {
+            for name in self.db.keyspace_names() {
                 for row in self.db.open_keyspace(&name, options)?.iter() {
                     if matches(&row?.1) {
                         return Ok(true);
@@ -161,7 +161,7 @@ impl Store {
         faults: FaultTracker,
         mut names: BTreeSet<String>,
     ) -> Result<Store, HistoryError> {
-        let found = faults.run_read("opening it", || Ok(db.names()))?;
+        let found = faults.run_read("opening it", || Ok(db.keyspace_names()))?;
         faults.check_keyspaces_exist(&names, found.iter().map(String::as_str))?;
 
         let ([records, marks, catalog, ended, evicted, unmatched, audit], days) =
@@ -169,7 +169,9 @@ impl Store {
                 let open = |name: &str| db.open_keyspace(name, options);
                 let mut days = BTreeMap::new();
                 for name in &found {
-                    if let Some(day) = name.strip_prefix(DAY_PREFIX).and_then(|d| d.parse().ok()) {
+                    if let Some(day) =
+                        name.strip_prefix(RECEIPT_KEYSPACE_PREFIX).and_then(|d| d.parse().ok())
+                    {
                         days.insert(day, open(name)?);
                     }
                 }
@@ -186,7 +188,7 @@ impl Store {
             })?;
         let streamed = faults.run_read("opening it", || db.open_keyspace("streamed", options))?;
 
-        let all = db.names().into_iter().collect();
+        let all = db.keyspace_names().into_iter().collect();
         if names != all {
             faults.write_keyspace_list(&all)?;
             names = all;
@@ -237,7 +239,7 @@ impl Store {
     /// # Errors
     /// A write failed, or the store is marked as corrupt. Its contents are then unknown, and it
     /// refuses further writes.
-    pub fn write(
+    pub fn write_checkpoint(
         &self,
         shard: u16,
         day: u32,
@@ -250,7 +252,7 @@ impl Store {
         let writer_lock = self.writer(shard);
         let mut writer = writer_lock.lock();
         self.prepare_for_writes(shard, &mut writer)?;
-        let last = self.mark(shard)?.map(|m| m.up_to);
+        let last = self.history_mark(shard)?.map(|m| m.up_to);
         if last.is_some_and(|last| last >= mark.up_to) {
             return Ok(());
         }
@@ -390,7 +392,7 @@ impl Store {
     }
 
     /// Reads all receipts and indexes, and verifies the checksum of every table file.
-    pub fn check(&self) -> Result<(), HistoryError> {
+    pub fn check_integrity(&self) -> Result<(), HistoryError> {
         self.check_indexes()?;
         let days: Vec<Space> = self.days.lock().values().cloned().collect();
         for keyspace in days {
@@ -408,7 +410,7 @@ impl Store {
     }
 
     /// A shard's mark, which records the log position up to which its history is stored.
-    pub fn mark(&self, shard: u16) -> Result<Option<stored::HistoryMark>, HistoryError> {
+    pub fn history_mark(&self, shard: u16) -> Result<Option<stored::HistoryMark>, HistoryError> {
         self.raw_mark(shard)?
             .map(|value| {
                 stored::HistoryMark::decode(value)
@@ -417,7 +419,7 @@ impl Store {
             .transpose()
     }
 
-    /// [`Self::mark`], without decoding it.
+    /// [`Self::history_mark`], without decoding it.
     pub(super) fn raw_mark(&self, shard: u16) -> Result<Option<bytes::Bytes>, HistoryError> {
         let found =
             self.faults.run_read("reading marks", || self.marks.get(shard.to_be_bytes()))?;
@@ -479,11 +481,11 @@ pub(super) fn record_key(shard: u16, customer: u64, index: u64) -> [u8; 18] {
     key
 }
 
-pub(super) fn be64(bytes: &[u8]) -> u64 {
+pub(super) fn read_u64_be(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0, |n, b| n << 8 | u64::from(*b))
 }
 
-pub(super) fn be32(bytes: &[u8]) -> u32 {
+pub(super) fn read_u32_be(bytes: &[u8]) -> u32 {
     bytes.iter().fold(0, |n, b| n << 8 | u32::from(*b))
 }
 

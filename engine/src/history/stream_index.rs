@@ -6,13 +6,13 @@
 //! They are dropped after [`STREAM_RETENTION`].
 
 use super::engine::Batch;
-use super::store::be64;
+use super::store::read_u64_be;
 use super::{HistoryError, Record, Store};
 use crate::limits::STREAM_RETENTION;
 use crate::wire::{field, fields};
 use sojourn_journey::data::time::Time;
 
-const READ_CONTEXT: &str = "reading the index of event streams";
+const READ_ERROR_CONTEXT: &str = "reading the index of event streams";
 /// How many expired entries are removed in one write.
 const DELETES_PER_BATCH: usize = 4_096;
 
@@ -34,7 +34,7 @@ fn key(shard: u16, workspace: u64, (index, customer): StreamPosition) -> [u8; 26
 }
 
 fn number_at(key: &[u8], start: usize) -> u64 {
-    be64(key.get(start..start + 8).unwrap_or_default())
+    read_u64_be(key.get(start..start + 8).unwrap_or_default())
 }
 
 /// The workspace hash and time of an encoded `stored::Decision` whose `counted.streamed` is set.
@@ -82,10 +82,10 @@ impl Store {
         let range = key(shard, workspace, from)..=key(shard, workspace, (u64::MAX, u64::MAX));
         let rows: Vec<_> = self
             .faults
-            .run_read(READ_CONTEXT, || self.streamed.range(range).take(limit).collect())?;
+            .run_read(READ_ERROR_CONTEXT, || self.streamed.range(range).take(limit).collect())?;
         let entries = rows.iter().map(|(key, at)| {
             let position = (number_at(key, 10), number_at(key, 18));
-            (position, Time(be64(at) as i64))
+            (position, Time(read_u64_be(at) as i64))
         });
         Ok(entries.collect())
     }
@@ -97,13 +97,13 @@ impl Store {
         let mut next = Some(key(shard, 0, (0, 0)));
         while let Some(first) = next.take() {
             let open = || Ok(self.streamed.range(first..=last));
-            let mut rows = self.faults.run_read(READ_CONTEXT, open)?;
+            let mut rows = self.faults.run_read(READ_ERROR_CONTEXT, open)?;
             let mut batch = self.db.batch();
             while let Some((row, at)) =
-                self.faults.run_read(READ_CONTEXT, || rows.next().transpose())?
+                self.faults.run_read(READ_ERROR_CONTEXT, || rows.next().transpose())?
             {
                 let workspace = number_at(&row, 2);
-                if be64(&at) as i64 >= oldest {
+                if read_u64_be(&at) as i64 >= oldest {
                     next = workspace.checked_add(1).map(|w| key(shard, w, (0, 0)));
                     break;
                 }

@@ -31,7 +31,7 @@ fn write(store: &Store, from: u64) {
             waiting.push(customer, record, Some(u128::from(index)));
         }
         let mark = stored::HistoryMark { up_to: from + CUSTOMERS, ..Default::default() };
-        store.write(shard, DAY, &waiting.take_for_checkpoint(), &mark).expect("writes");
+        store.write_checkpoint(shard, DAY, &waiting.take_for_checkpoint(), &mark).expect("writes");
     }
     store.write_catalog(b"a manifest", b"a catalog").expect("writes");
 }
@@ -49,15 +49,15 @@ fn read(dir: &Path) -> Result<StoreContents, super::HistoryError> {
         receipts: Vec::new(),
         catalog: manifest.map(|manifest| (manifest, state)),
     };
-    store.check()?;
+    store.check_integrity()?;
     for shard in 0..SHARDS {
-        all.marks.push(store.mark(shard)?.map(|m| m.up_to));
+        all.marks.push(store.history_mark(shard)?.map(|m| m.up_to));
         store.each_record(shard, |customer, record| {
             all.records.push((shard, customer, record.index, record.bytes.to_vec()));
             Ok(())
         })?;
         for index in 0..1_000 + CUSTOMERS {
-            all.receipts.push(store.receipt(shard, u128::from(index))?);
+            all.receipts.push(store.receipt_position(shard, u128::from(index))?);
         }
     }
     Ok(all)

@@ -46,7 +46,7 @@ fn checkpoint(store: &Store, shard: u16, indexes: RangeInclusive<u64>) {
 fn write(store: &Store, shard: u16, waiting: &mut HistoryBuffer, up_to: u64) {
     let mark = stored::HistoryMark { up_to, ..stored::HistoryMark::default() };
     let today = day_of(crate::clock::wall());
-    let written = store.write(shard, today, &waiting.take_for_checkpoint(), &mark);
+    let written = store.write_checkpoint(shard, today, &waiting.take_for_checkpoint(), &mark);
     written.expect("it is written");
 }
 
@@ -88,7 +88,7 @@ fn the_next_call_finishes_an_interrupted_deletion() {
         drop(store);
         let store = open(dir.path());
         assert_eq!(store.partly_deleted_shards(), Ok(vec![SHARD]));
-        assert_eq!(store.mark(SHARD), Ok(None));
+        assert_eq!(store.history_mark(SHARD), Ok(None));
         assert_eq!(indexes(&store).len(), 9, "they do not count");
 
         match next {
@@ -113,8 +113,8 @@ fn the_next_call_finishes_an_interrupted_deletion() {
         }
 
         assert_eq!(store.partly_deleted_shards(), Ok(vec![]), "{next}");
-        assert_eq!(store.receipt(SHARD, 9).expect("read").is_some(), next == "take");
-        assert_eq!(store.receipt(SHARD + 1, 9).expect("read").map(|p| p.0), Some(9));
+        assert_eq!(store.receipt_position(SHARD, 9).expect("read").is_some(), next == "take");
+        assert_eq!(store.receipt_position(SHARD + 1, 9).expect("read").map(|p| p.0), Some(9));
         let other = store.records(SHARD + 1, 7, 0).expect("they can be read");
         assert_eq!(other.len(), 9);
     }
@@ -152,7 +152,7 @@ fn history_beyond_the_mark_is_cleared_before_the_next_write() {
     // Restart, and receive from a different sender.
     let store = open(&own);
     assert_eq!(store.highest_possible_index(SHARD), Ok(18));
-    assert_eq!(store.mark(SHARD).map(|m| m.map(|m| m.up_to)), Ok(Some(4)));
+    assert_eq!(store.history_mark(SHARD).map(|m| m.map(|m| m.up_to)), Ok(Some(4)));
     receive_pieces(&store, &pieces(&first, 4, 30));
     assert_eq!(store.highest_possible_index(SHARD), Ok(30));
 
@@ -171,7 +171,7 @@ fn history_beyond_the_mark_is_cleared_before_the_next_write() {
 
     // Buffered records that the transfer has already stored are not written twice.
     checkpoint(&store, SHARD, 10..=20);
-    assert_eq!(store.mark(SHARD).map(|m| m.map(|m| m.up_to)), Ok(Some(30)));
+    assert_eq!(store.history_mark(SHARD).map(|m| m.map(|m| m.up_to)), Ok(Some(30)));
     checkpoint(&store, SHARD, 25..=33);
     found_beside(&store, 33);
 }

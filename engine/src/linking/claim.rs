@@ -6,7 +6,7 @@
 //! the router does not.
 
 use super::route::ResolvedCustomer;
-use super::{Answer, Records, Step, input, owed, send_step};
+use super::{Answer, Records, Step, owed, send_step, step_to_input};
 use crate::convert::linking::{cause_to_proto, merge_to_proto};
 use crate::request::{CustomerKey, Reply};
 use crate::shard::decision::Decision;
@@ -103,7 +103,7 @@ impl Claim {
         signal: &Signal,
         until: Instant,
     ) -> bool {
-        let step = input(Step::Freeze(self.freeze(&customer.key, signal)));
+        let step = step_to_input(Step::Freeze(self.freeze(&customer.key, signal)));
         send_step(records, self.record(customer), &step, until).await == Answer::Done
     }
 
@@ -121,12 +121,14 @@ impl Claim {
             // A new receipt proves the merge, because the customer decides the signal only once it
             // owns the claimed identifier.
             Reply::Receipt(receipt) if !receipt.duplicate && !receipt.decision.is_empty() => {
-                owed::finish(records, &record, CLAIMED_REVISION, true).await;
+                owed::finish_frozen_merge(records, &record, CLAIMED_REVISION, true).await;
             }
             // Leave the merge to the record's owner, so that the sender learns at once that the
             // customer's shard is unavailable.
             Reply::NotOwner | Reply::Unknown(_) => {}
-            _ => owed::offer(records, &record, self.offer(&customer.key, signal)).await,
+            _ => {
+                owed::offer_frozen_record(records, &record, self.offer(&customer.key, signal)).await
+            }
         }
     }
 

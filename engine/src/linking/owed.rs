@@ -2,7 +2,7 @@
 //! Each request is retried until it is answered or the leadership ends. The next owner resumes
 //! unfinished merges and unlinks from the replicated state.
 
-use super::{Answer, JitteredBackoff, Records, Step, input, send_step};
+use super::{Answer, JitteredBackoff, Records, Step, send_step, step_to_input};
 use crate::bugs::{self, Bug};
 use crate::convert::value::identifier_from_proto;
 use crate::limits;
@@ -16,7 +16,7 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(1);
 /// Retries a step with backoff until the answer is not [`Answer::Busy`].
 async fn retry_while_busy(records: &dyn Records, record: &CustomerKey, step: Step) -> Answer {
     let gives_up = bugs::has(Bug::ResumeOnTimeout) && matches!(step, Step::Offer(_));
-    let step = input(step);
+    let step = step_to_input(step);
     let mut pauses = JitteredBackoff::up_to(MAX_RETRY_DELAY);
     loop {
         let until = Instant::now() + limits::DEFAULT_REQUEST_DEADLINE;
@@ -35,7 +35,11 @@ fn record_of(workspace: &str, merge: Option<&stored::MergeId>) -> CustomerKey {
 
 /// Offers a frozen record's state, and finishes the merge according to the answer. The record is
 /// never unfrozen without an answer, because the other record may have adopted the state.
-pub async fn offer(records: &dyn Records, frozen: &CustomerKey, offer: stored::Offer) {
+pub async fn offer_frozen_record(
+    records: &dyn Records,
+    frozen: &CustomerKey,
+    offer: stored::Offer,
+) {
     let into = offer.freeze.as_ref().and_then(|f| f.into.as_ref());
     let into = record_of(&frozen.workspace, into);
     let revision = offer.merge.as_ref().map_or(0, |merge| merge.revision);
@@ -48,11 +52,11 @@ pub async fn offer(records: &dyn Records, frozen: &CustomerKey, offer: stored::O
             _ => {}
         }
     };
-    finish(records, frozen, revision, adopted).await;
+    finish_frozen_merge(records, frozen, revision, adopted).await;
 }
 
 /// Finishes the merge for which a record was frozen at `revision`.
-pub(super) async fn finish(
+pub(super) async fn finish_frozen_merge(
     records: &dyn Records,
     frozen: &CustomerKey,
     revision: u64,
@@ -64,7 +68,7 @@ pub(super) async fn finish(
 
 /// Completes an unlink: makes the identifier's record a customer again, and then tells the customer
 /// that it `left`.
-pub async fn detach(records: &dyn Records, left: &CustomerKey, detach: stored::Detach) {
+pub async fn complete_unlink(records: &dyn Records, left: &CustomerKey, detach: stored::Detach) {
     let merge = detach.merge.clone().unwrap_or_default();
     let unlinked = record_of(&left.workspace, Some(&merge));
     retry_while_busy(records, &unlinked, Step::Detach(detach)).await;
@@ -73,7 +77,11 @@ pub async fn detach(records: &dyn Records, left: &CustomerKey, detach: stored::D
 
 /// Delivers an action attempt's result to the record that now holds its execution, following
 /// merges.
-pub async fn forward(records: &dyn Records, from: &CustomerKey, result: stored::ForwardedResult) {
+pub async fn forward_attempt_result(
+    records: &dyn Records,
+    from: &CustomerKey,
+    result: stored::ForwardedResult,
+) {
     let mut record = from.clone();
     while let Answer::Pointer(to) =
         retry_while_busy(records, &record, Step::Result(result.clone())).await

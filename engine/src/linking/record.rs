@@ -3,7 +3,7 @@
 use crate::bugs::{self, Bug};
 use crate::convert::linking::{merge_from_proto, unpack_merged};
 use crate::convert::{Unreadable, require_field};
-use crate::erasure::mentions::Mentions;
+use crate::erasure::mentions::ErasedRecords;
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::identifier::ExecutionId;
@@ -118,7 +118,7 @@ pub fn apply(
             // This cannot fail, because the owner made the same call on the same state before
             // proposing the step.
             drop(Arc::make_mut(&mut record.customer).unlink(&identifier));
-            Arc::make_mut(&mut record.customer).activity.forget(&step.types);
+            Arc::make_mut(&mut record.customer).activity.forget_signal_types(&step.types);
             record.linking.detaches.push(detach);
         }
         Step::Detach(detach) => {
@@ -141,7 +141,7 @@ pub fn apply(
         }
         Step::Conflicts(_) => return Ok(0),
         Step::ForgetConflicts(step) => {
-            let mentions = Mentions::from(step);
+            let mentions = ErasedRecords::from(step);
             let workspace = &record.workspace;
             let conflicts = &mut Arc::make_mut(&mut record.customer).links.conflicts;
             conflicts.retain(|conflict| !mentions.concerns(workspace, conflict));

@@ -7,7 +7,9 @@
 mod commands;
 
 use super::claim::{self, Claim};
-use super::{Answer, JitteredBackoff, MERGE_IN_PROGRESS, Records, Routing, Step, input, send_step};
+use super::{
+    Answer, JitteredBackoff, MERGE_IN_PROGRESS, Records, Routing, Step, send_step, step_to_input,
+};
 use crate::bugs;
 use crate::convert::linking::merge_to_proto;
 use crate::request::{CustomerInput, CustomerKey, Reply};
@@ -25,7 +27,7 @@ const MAX_RETRY_DELAY: Duration = Duration::from_millis(100);
 /// be unknown.
 const MIN_TIME_BEFORE_DEADLINE: Duration = Duration::from_millis(20);
 /// How long a signal's reply may wait for the merge of its new identifier to finish.
-const COMPLETION_WAIT: Duration = Duration::from_secs(1);
+const MERGE_COMPLETION_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Why a request did not complete.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -60,7 +62,7 @@ pub struct Router<'a> {
 
 /// Prepares a signal for the record of its first identifier. Most signals involve no other record,
 /// and so need no [`Router`].
-pub fn address_to_first(route: &Route, signal: &mut Arc<CustomerInput>) {
+pub fn route_to_first_identifier(route: &Route, signal: &mut Arc<CustomerInput>) {
     set_routing(signal, first_routing(route));
 }
 
@@ -160,7 +162,7 @@ impl<'a> Router<'a> {
             };
 
             if let Some(claim) = routing.claim.take() {
-                self.complete(&claim, &at, &signal, &reply).await;
+                self.complete_claim(&claim, &at, &signal, &reply).await;
                 if matches!(reply, Reply::Link(Answer::Unlinked(_))) {
                     // Send the signal again, because the completed merge has made this reply out of
                     // date.
@@ -184,7 +186,8 @@ impl<'a> Router<'a> {
                 }
                 Reply::Link(Answer::Unlinked(ours)) => {
                     if let Some(ours) = ours.as_ref().filter(|_| !has_linked) {
-                        routing.claim = self.claim(settings, route, ours, &signal).await;
+                        routing.claim =
+                            self.try_claim_identifier(settings, route, ours, &signal).await;
                     }
                     if routing.claim.is_some() {
                         continue;
@@ -214,7 +217,7 @@ impl<'a> Router<'a> {
 
     /// Tries to reserve the signal's next unlinked identifier for its customer. This works only if
     /// the identifier has no record yet.
-    async fn claim(
+    async fn try_claim_identifier(
         &self,
         settings: &Settings,
         route: &Route,
@@ -229,7 +232,7 @@ impl<'a> Router<'a> {
     }
 
     /// Completes the merge of a claim, or leaves that to the record's owner if time runs out.
-    async fn complete(
+    async fn complete_claim(
         &self,
         claim: &Claim,
         customer: &Identifier,
@@ -239,8 +242,8 @@ impl<'a> Router<'a> {
         if let Some(signal) = signal_of(input) {
             let customer = CustomerKey::new(self.workspace, customer.clone());
             let completed = claim.complete(self.records, &customer, signal, reply);
-            let until =
-                (self.until - MIN_TIME_BEFORE_DEADLINE).min(Instant::now() + COMPLETION_WAIT);
+            let until = (self.until - MIN_TIME_BEFORE_DEADLINE)
+                .min(Instant::now() + MERGE_COMPLETION_TIMEOUT);
             let _ = tokio::time::timeout_at(until, completed).await;
         }
     }
@@ -254,12 +257,12 @@ impl<'a> Router<'a> {
         let Some(freeze) = signal_of(input).map(claim::freeze_request) else {
             return Ok(Vec::new());
         };
-        self.connect(settings, &route.identifiers, &freeze).await
+        self.merge_identifiers(settings, &route.identifiers, &freeze).await
     }
 
     /// Merges the customer of each identifier with that of the first, which has the highest
     /// priority. Returns the conflicts that prevented a merge.
-    async fn connect(
+    async fn merge_identifiers(
         &mut self,
         settings: &Settings,
         identifiers: &[Identifier],
@@ -372,7 +375,7 @@ impl<'a> Router<'a> {
 
     async fn send_step(&self, key: &Identifier, step: Step) -> Answer {
         let record = CustomerKey::new(self.workspace, key.clone());
-        send_step(self.records, record, &input(step), self.until).await
+        send_step(self.records, record, &step_to_input(step), self.until).await
     }
 
     async fn back_off(&mut self) -> Result<(), LinkFailure> {

@@ -3,8 +3,8 @@
 
 use super::delivery::{Delivery, MAX_SUBJECT_CHARS, is_on_channel};
 use super::{
-    CHANNEL_DELIVERY_MARKER, OWN_SOURCE, SENT_SIGNAL, all_events, classify, exclusion_event,
-    is_customer_email,
+    CHANNEL_DELIVERY_MARKER, OWN_SIGNAL_SOURCE, SENT_SIGNAL, all_events, exclusion_event,
+    fill_in_class, is_customer_email,
 };
 use crate::actions::attempt::{NEW_ADDRESS_PREFIX, idempotency_key};
 use crate::actions::email::is_bounce;
@@ -19,7 +19,7 @@ use crate::shard::queries::read::{ReadError, records_while};
 use crate::shard::replica::customer::unpack;
 use crate::wire;
 use bytes::Bytes;
-use sojourn_journey::customers::contact::EMAIL;
+use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::contact::consent::UNSUBSCRIBED_SIGNAL;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::identifier::ExecutionId;
@@ -120,12 +120,12 @@ impl<'a> MessageTracker<'a> {
         self.events.retain(|event| !event.channel.is_empty());
         // Ignore messages in expired history that is kept only for a timeline. Their opens and
         // clicks are gone, so they would distort every rate.
-        if decision.is_remainder() {
+        if decision.is_expired_remainder() {
             self.events.clear();
         }
         if let Some(shard) = self.shard {
             for event in &mut self.events {
-                classify(event, shard.view().workspace_or_empty(workspace));
+                fill_in_class(event, shard.view().workspace_or_empty(workspace));
             }
         }
         Ok(std::mem::take(&mut self.events))
@@ -147,7 +147,7 @@ impl<'a> MessageTracker<'a> {
         let owed = execution.owed.iter().map(|o| (o.number, o.key, &o.action));
         let failed = execution.failed.iter().map(|f| (f.number, f.key, &f.action));
         for (number, key, action) in owed.chain(failed) {
-            if let Some(mut message) = self.describe(workspace, action) {
+            if let Some(mut message) = self.describe_action(workspace, action) {
                 set_message_id(&mut message, idempotency_key(id, key, action));
                 message.journey.clone_from(&execution.journey);
                 message.instance.clone_from(&execution.instance);
@@ -160,12 +160,12 @@ impl<'a> MessageTracker<'a> {
     /// Describes a message from its action alone; `None` if the action cannot be a message. A
     /// webhook or call that is not currently a contact channel produces no events, unless its
     /// result shows that it was a channel at the time.
-    fn describe(&self, workspace: &str, action: &Action) -> Option<MessageEvent> {
+    fn describe_action(&self, workspace: &str, action: &Action) -> Option<MessageEvent> {
         let mut message = MessageEvent { place: action.place.clone(), ..MessageEvent::default() };
         if action.kind.goes_to(Destination::Relay) {
             let fields = action.fields();
             let text = |name: &str| fields.get(name).map(Value::to_text).unwrap_or_default();
-            message.channel = EMAIL.to_owned();
+            message.channel = EMAIL_CHANNEL.to_owned();
             message.to = action.to.clone();
             message.template = text("template");
             message.subject = text("subject").chars().take(MAX_SUBJECT_CHARS).collect();
@@ -204,7 +204,7 @@ impl<'a> MessageTracker<'a> {
                 self.versions.insert(id, migrated.version);
             }
             EventKind::Action(action) | EventKind::Unrendered { action, .. } => {
-                let mut message = self.describe(&decision.workspace, action)?;
+                let mut message = self.describe_action(&decision.workspace, action)?;
                 set_message_id(&mut message, idempotency_key(id, event.number, action));
                 message.journey.clone_from(&part.journey);
                 message.instance.clone_from(&part.instance);
@@ -241,7 +241,9 @@ impl<'a> MessageTracker<'a> {
                 let kind = match attempt {
                     0 => Kind::Skipped,
                     _ if is_skipped => Kind::Skipped,
-                    _ if message.channel == EMAIL && is_bounce(action, error) => Kind::Bounced,
+                    _ if message.channel == EMAIL_CHANNEL && is_bounce(action, error) => {
+                        Kind::Bounced
+                    }
                     _ => Kind::Failed,
                 };
                 self.events.push(occurs(message, kind, error));
@@ -258,7 +260,7 @@ impl<'a> MessageTracker<'a> {
             EventKind::Settled { action, outcome: ActionOutcome::Done { detail }, .. } => {
                 let (_, mut message) = self.unsent.remove(&(id, *action))?;
                 if let Cause::Action(cause) = &decision.cause
-                    && message.channel == EMAIL
+                    && message.channel == EMAIL_CHANNEL
                     && let Ok(delivery) = serde_json::from_slice::<Delivery>(&cause.delivery)
                 {
                     self.signalled.extend(delivery.signalled.then_some(message.email));
@@ -267,7 +269,7 @@ impl<'a> MessageTracker<'a> {
                     to.clone_into(&mut message.to);
                 }
                 self.events.push(occurs(&message, Kind::Sent, ""));
-                if message.channel == EMAIL {
+                if message.channel == EMAIL_CHANNEL {
                     self.sent.insert(message.email, message);
                 }
             }
@@ -280,7 +282,7 @@ impl<'a> MessageTracker<'a> {
     /// ID of such a signal starts with the email's idempotency key.
     fn add_signal(&mut self, decision: &Decision, signal: &v1::Signal) {
         let suffix = match signal.r#type.as_str() {
-            kind if kind != FEEDBACK && signal.source != OWN_SOURCE => return,
+            kind if kind != FEEDBACK && signal.source != OWN_SIGNAL_SOURCE => return,
             UNSUBSCRIBED_SIGNAL => ".unsubscribed.",
             FEEDBACK => ".feedback.",
             _ => ".email.",
@@ -323,7 +325,7 @@ impl<'a> MessageTracker<'a> {
                 instance: data["instance"].as_str().map(str::to_owned),
                 version: data["version"].as_u64().unwrap_or_default() as u32,
                 place: text("place"),
-                channel: EMAIL.to_owned(),
+                channel: EMAIL_CHANNEL.to_owned(),
                 to: text("to"),
                 template: text("template"),
                 ..MessageEvent::default()
@@ -357,7 +359,9 @@ pub(crate) fn replay(
         if record.index > *indexes.end() {
             return Ok(false);
         }
-        let Some(decision) = decode(&record.bytes)?.filter(|one| one.workspace == workspace) else {
+        let Some(decision) =
+            decode_if_relevant(&record.bytes)?.filter(|one| one.workspace == workspace)
+        else {
             return Ok(true);
         };
 
@@ -400,14 +404,14 @@ pub(crate) fn may_have_events(decision: &Decision) -> bool {
 /// Decodes a decision, or returns `None` if a cheap scan of its bytes shows that it cannot affect
 /// any message event. The constants below are paths of protobuf field numbers within
 /// `stored.Decision`.
-pub(crate) fn decode(decision: &[u8]) -> Result<Option<Decision>, Unreadable> {
-    const EVENTS: [u32; 2] = [9, 5];
-    const SIGNAL_TYPE: [u32; 3] = [7, 1, 3];
-    const LEFT_EXECUTION: [u32; 3] = [7, 3, 6];
-    const LEFT_OUT: [u32; 3] = [7, 6, 4];
-    const EXPIRY: [u32; 3] = [7, 7, 1];
-    const ADOPTION: [u32; 3] = [7, 8, 3];
-    const ENGAGEMENT: [u32; 2] = [40, 1];
+pub(crate) fn decode_if_relevant(decision: &[u8]) -> Result<Option<Decision>, Unreadable> {
+    const EVENTS_FIELD_PATH: [u32; 2] = [9, 5];
+    const SIGNAL_TYPE_FIELD_PATH: [u32; 3] = [7, 1, 3];
+    const LEFT_EXECUTION_FIELD_PATH: [u32; 3] = [7, 3, 6];
+    const LEFT_OUT_FIELD_PATH: [u32; 3] = [7, 6, 4];
+    const EXPIRY_FIELD_PATH: [u32; 3] = [7, 7, 1];
+    const ADOPTION_FIELD_PATH: [u32; 3] = [7, 8, 3];
+    const ENGAGEMENT_FIELD_PATH: [u32; 2] = [40, 1];
     // These are fields of `v1.Event`: `started`, `action`, `settled`, `retried`, `unrendered` and
     // `migrated`.
     const TRACKED_EVENT_FIELDS: [u32; 6] = [10, 19, 21, 34, 42, 120];
@@ -422,13 +426,13 @@ pub(crate) fn decode(decision: &[u8]) -> Result<Option<Decision>, Unreadable> {
         Ok(false)
     };
 
-    let is_needed = any_field_at(decision, &EVENTS, &is_followed)?
-        || exists(&ENGAGEMENT)?
-        || exists(&ADOPTION)?
-        || exists(&LEFT_EXECUTION)?
-        || exists(&LEFT_OUT)?
-        || exists(&EXPIRY)?
-        || any_field_at(decision, &SIGNAL_TYPE, &|kind| {
+    let is_needed = any_field_at(decision, &EVENTS_FIELD_PATH, &is_followed)?
+        || exists(&ENGAGEMENT_FIELD_PATH)?
+        || exists(&ADOPTION_FIELD_PATH)?
+        || exists(&LEFT_EXECUTION_FIELD_PATH)?
+        || exists(&LEFT_OUT_FIELD_PATH)?
+        || exists(&EXPIRY_FIELD_PATH)?
+        || any_field_at(decision, &SIGNAL_TYPE_FIELD_PATH, &|kind| {
             Ok(kind == UNSUBSCRIBED_SIGNAL.as_bytes() || kind == FEEDBACK.as_bytes())
         })?;
     is_needed.then(|| Decision::decode(&Bytes::copy_from_slice(decision))).transpose()

@@ -67,7 +67,7 @@ async fn wake_due(shard: &Shard) {
         let now = context.env.clock.now();
         if now.plus(RESCAN_MARGIN) >= horizon {
             horizon = now.plus(QUEUE_HORIZON);
-            scan(context, horizon).await;
+            queue_due_buckets(context, horizon).await;
         }
 
         let (hashes, first) = {
@@ -93,7 +93,7 @@ async fn wake_due(shard: &Shard) {
 
 /// Queues every bucket that is due by `horizon`. Buckets that change during the scan are queued as
 /// their decisions are applied.
-async fn scan(context: &ShardContext, horizon: Time) {
+async fn queue_due_buckets(context: &ShardContext, horizon: Time) {
     let mut from = Bound::Unbounded;
     loop {
         {

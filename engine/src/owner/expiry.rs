@@ -45,7 +45,7 @@ pub(super) async fn run(shard: &Shard) {
     let mut known = Vec::new();
     let mut quiet = Time(0)..Time(0);
     loop {
-        let periods = periods(context);
+        let periods = retention_days_by_workspace(context);
         if periods.is_empty() {
             known.clear();
             // This cannot fail, because the context holds the sender.
@@ -66,7 +66,7 @@ pub(super) async fn run(shard: &Shard) {
     }
 }
 
-fn periods(context: &ShardContext) -> Vec<(String, u32)> {
+fn retention_days_by_workspace(context: &ShardContext) -> Vec<(String, u32)> {
     let view = context.view();
     view.workspaces
         .iter()
@@ -111,7 +111,7 @@ fn find_due(context: &ShardContext, from: u64) -> Result<(Vec<DueExpiry>, Option
             return Ok(());
         }
         // Damaged history must not hold up the other records.
-        let boundary = expiry::boundary(context, hash, record, cutoff).inspect_err(|error| {
+        let boundary = expiry::expired_history_end(context, hash, record, cutoff).inspect_err(|error| {
             tracing::error!(shard = context.shard, %error, "cannot read a customer's old history");
         });
         let has_old = matches!(boundary, Ok(Some(_)));

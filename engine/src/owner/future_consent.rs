@@ -6,7 +6,7 @@
 //! shard's time was right after all.
 
 use super::Shard;
-use super::time_repair::decide_all;
+use super::time_repair::submit_to_records_ahead;
 use crate::actors::session::LeaderSession;
 use crate::request::CustomerInput;
 use crate::shard::replica::customer::CustomerState;
@@ -20,7 +20,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(2);
 impl Shard {
     /// Starts to backdate future consent, if this node owns the shard and the shard's time is in
     /// the future. Call this regularly.
-    pub fn check_time(&self) {
+    pub fn start_consent_backdating(&self) {
         if let Some(session) = self.customers.session()
             && self.time_ahead().is_some()
         {
@@ -29,7 +29,8 @@ impl Shard {
     }
 }
 
-/// Backdates future-dated consent whenever [`Shard::check_time`] finds the shard's time ahead.
+/// Backdates future-dated consent whenever [`Shard::start_consent_backdating`] finds the shard's
+/// time ahead.
 pub(super) async fn run(shard: &Shard, session: &LeaderSession) {
     // Scan only once per shard time. That time does not advance while it is ahead, and new consent
     // is dated by the node's clock, so a second scan would find nothing.
@@ -43,7 +44,7 @@ pub(super) async fn run(shard: &Shard, session: &LeaderSession) {
 
         let is_ahead =
             |record: &CustomerState, now: Time| resubscribed_at(&record.customer) > Some(now);
-        match decide_all(shard, CustomerInput::BackdateConsent, is_ahead).await {
+        match submit_to_records_ahead(shard, CustomerInput::BackdateConsent, is_ahead).await {
             Ok(pass) if pass.refused == 0 => {
                 checked = Some(time);
                 continue;

@@ -58,7 +58,7 @@ impl Shard {
             tasks.spawn(async move {
                 let result =
                     result_to_proto(known.execution, action.2, known.attempt, &known.result);
-                owed::forward(&*records, &action.0, result).await;
+                owed::forward_attempt_result(&*records, &action.0, result).await;
                 context.outlet.mark_result_delivered(&action, known.attempt);
             });
         }

@@ -68,11 +68,12 @@ async fn run_repair_pass(shard: &Shard, session: &LeaderSession) -> Result<(), S
     // Decisions dated by the old clock may still be in flight and be missed by this pass. If the
     // clock had to be rewound, another pass must follow.
     let was_ahead = is_ahead();
-    session.rewind();
+    session.rewind_clock();
     proposer::commit(&shard.group, stored::CatalogAt::default()).await?;
-    let pass =
-        decide_all(shard, CustomerInput::RepairTime, |record, now| record.changed_at() > now)
-            .await?;
+    let pass = submit_to_records_ahead(shard, CustomerInput::RepairTime, |record, now| {
+        record.changed_at() > now
+    })
+    .await?;
     let is_clean = !was_ahead && pass.found == 0;
     // Check the clock again: merging in a record from an unrepaired shard pushes it forward.
     if is_clean && !is_ahead() {
@@ -98,7 +99,7 @@ pub(super) struct PassCounts {
 }
 
 /// Submits `input` to every record that `is_ahead` selects, and waits for the replies.
-pub(super) async fn decide_all(
+pub(super) async fn submit_to_records_ahead(
     shard: &Shard,
     input: CustomerInput,
     is_ahead: IsAhead,

@@ -43,7 +43,7 @@ impl Shard {
         let mut from = 0;
         let mut is_complete = true;
         while until.is_none_or(|until| Instant::now() < until) {
-            let (slots, next) = scan::slots(self, from..=u64::MAX, BUCKETS_PER_LOCK);
+            let (slots, next) = scan::copy_slots(self, from..=u64::MAX, BUCKETS_PER_LOCK);
             for (_, slot) in
                 slots.iter().filter(|(_, slot)| slot.next_due().is_some() && wanted(slot))
             {
@@ -216,7 +216,7 @@ impl Shard {
                         let id = message.execution();
                         let result =
                             result_to_proto(id, message.number, message.attempt, &skipped());
-                        owed::forward(&*records, &message.customer, result).await;
+                        owed::forward_attempt_result(&*records, &message.customer, result).await;
                         return true;
                     }
                     Reply::Refused(_) | Reply::Internal(_) | Reply::Error(_) => return false,

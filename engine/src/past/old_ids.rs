@@ -19,12 +19,12 @@ use std::sync::Arc;
 const RELIABLE_INDEX_PERIOD: Span = Span::from_seconds(86_400);
 /// The memory limit of one shard's cache. A list that exceeds it alone is still cached.
 const CACHE_BYTES: usize = 8 << 20;
-/// The approximate size of an empty [`List`], in bytes.
+/// The approximate size of an empty [`CustomerOldIds`], in bytes.
 const EMPTY_LIST_BYTES: usize = 96;
 
 /// One customer's signal IDs that may have expired from the receipt index.
 #[derive(Clone, Default)]
-struct List {
+struct CustomerOldIds {
     /// The low 64 bits of each ID's hash, with its log index. Sorted.
     ids: Vec<(u64, u64)>,
     /// The log index at which the next read starts.
@@ -33,7 +33,7 @@ struct List {
     valid_until: Time,
 }
 
-impl List {
+impl CustomerOldIds {
     fn bytes(&self) -> usize {
         EMPTY_LIST_BYTES + size_of_val(self.ids.as_slice())
     }
@@ -50,12 +50,12 @@ impl List {
 
 /// A shard's cache of old signal IDs, by customer hash.
 #[derive(Default)]
-pub(crate) struct OldIds {
-    lists: BTreeMap<u64, Arc<List>>,
+pub(crate) struct OldSignalIdCache {
+    lists: BTreeMap<u64, Arc<CustomerOldIds>>,
     bytes: usize,
 }
 
-impl OldIds {
+impl OldSignalIdCache {
     /// Whether the customer is known to have no old signal with this ID.
     pub fn rules_out(&self, hash: u64, id: u128, now: Time) -> bool {
         self.lists
@@ -65,7 +65,7 @@ impl OldIds {
 
     /// Caches a list, evicting the lists of the following hashes if necessary. Unlike evicting the
     /// oldest, this still gives some hits when an import cycles through more customers than fit.
-    fn insert(&mut self, hash: u64, list: List) {
+    fn insert(&mut self, hash: u64, list: CustomerOldIds) {
         self.bytes += list.bytes();
         let mut dropped = Some(hash);
         while let Some(next) = dropped {
@@ -79,7 +79,7 @@ impl OldIds {
 
 /// Finds the original decision for a signal ID that the receipt index may have dropped, from log
 /// index `from` on. Returns it with its index. Blocks.
-pub(crate) fn find(
+pub(crate) fn find_original_decision(
     context: &ShardContext,
     hash: u64,
     from: u64,
@@ -90,7 +90,7 @@ pub(crate) fn find(
     let mut indexes = known.indexes(id);
 
     if known.valid_until < now {
-        let mut list = List::clone(&known);
+        let mut list = CustomerOldIds::clone(&known);
         let margin = Span(context.dedup_window.0.min(RELIABLE_INDEX_PERIOD.0) / 2);
         records_while(context, hash, from.max(known.next), |record| {
             let outline = DecisionOutline::read(&record.bytes)?;
@@ -127,11 +127,11 @@ mod tests {
 
     #[test]
     fn the_old_id_cache_stays_within_its_byte_limit_and_keeps_the_newest_list() {
-        let mut cache = OldIds::default();
+        let mut cache = OldSignalIdCache::default();
         for n in 0..100_u64 {
             let hash = n * 7 % 40;
             let ids = vec![(5, 1); 50_000];
-            cache.insert(hash, List { ids, next: 1, valid_until: Time(9) });
+            cache.insert(hash, CustomerOldIds { ids, next: 1, valid_until: Time(9) });
             assert_eq!(cache.bytes, cache.lists.values().map(|list| list.bytes()).sum::<usize>());
             assert!(cache.bytes <= CACHE_BYTES);
             assert!(cache.rules_out(hash, 6, Time(9)));

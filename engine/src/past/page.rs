@@ -167,7 +167,8 @@ fn from_history(
         let mut signal = match decision.cause {
             Cause::Signal(sent)
                 if !decision.traced
-                    && sent.r#type == sojourn_journey::customers::broadcast::ENROLLED =>
+                    && sent.r#type
+                        == sojourn_journey::customers::broadcast::ENROLLED_SIGNAL_TYPE =>
             {
                 None
             }

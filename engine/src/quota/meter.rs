@@ -68,7 +68,7 @@ struct Counts {
 }
 
 impl Counts {
-    fn advance(&mut self, day: u32) -> &mut Counts {
+    fn advance_to_day(&mut self, day: u32) -> &mut Counts {
         if day > self.day {
             self.day = day;
             for used in [&mut self.own, &mut self.reported, &mut self.others] {
@@ -146,7 +146,7 @@ impl Meters {
             }
             let meter = self.for_workspace(&usage.workspace);
             let mut counts = meter.counts.lock();
-            let is_today = counts.advance(usage.day).day == usage.day;
+            let is_today = counts.advance_to_day(usage.day).day == usage.day;
             let mut reported = QuotaUsage::default();
             let mut others = QuotaUsage::default();
             let mut senders = 0;
@@ -176,12 +176,12 @@ impl Meter {
     }
 
     pub(super) fn day(&self, today: u32) -> u32 {
-        self.counts.lock().advance(today).day
+        self.counts.lock().advance_to_day(today).day
     }
 
     pub(super) fn usage(&self, today: u32) -> QuotaUsage {
         let mut counts = self.counts.lock();
-        let Counts { own, others, .. } = counts.advance(today);
+        let Counts { own, others, .. } = counts.advance_to_day(today);
         QuotaUsage {
             moves: own.moves + others.moves,
             actions: own.actions + others.actions,
@@ -189,9 +189,9 @@ impl Meter {
         }
     }
 
-    pub(super) fn count(&self, today: u32, quota: DailyQuota, count: u64) {
+    pub(super) fn record_usage(&self, today: u32, quota: DailyQuota, count: u64) {
         let mut counts = self.counts.lock();
-        let own = &mut counts.advance(today).own;
+        let own = &mut counts.advance_to_day(today).own;
         match quota {
             DailyQuota::Moves => own.moves += count,
             DailyQuota::Actions => own.actions += count,
@@ -200,7 +200,7 @@ impl Meter {
 
     pub(super) fn reserve_move(&self, today: u32, limit: u64) -> bool {
         let mut counts = self.counts.lock();
-        counts.advance(today);
+        counts.advance_to_day(today);
         let taken = counts.own.moves + counts.others.moves + counts.reserved_moves;
         let reserved = self.is_synced() && taken < limit;
         counts.reserved_moves += u64::from(reserved);
@@ -224,7 +224,7 @@ impl Meter {
         const SECOND: i128 = 1_000_000_000;
 
         let mut counts = self.counts.lock();
-        counts.advance(today);
+        counts.advance_to_day(today);
         let previous = std::mem::replace(&mut counts.offered_at, now);
         if counts.rate_limit != limit || previous.since(now) > TOLERANCE {
             counts.rate_limit = limit;

@@ -30,7 +30,7 @@ fn a_day_ends_at_local_midnight_even_when_the_clocks_change() {
     let shop = allowance(&meters, "Europe/Amsterdam");
     let morning = at("2026-03-28T23:00:00Z");
     let midnight = at("2026-03-29T22:00:00Z");
-    shop.count(DailyQuota::Moves, 3, morning);
+    shop.record_usage(DailyQuota::Moves, 3, morning);
     assert_eq!(shop.resets_at(morning), midnight);
     assert!(shop.is_exhausted(DailyQuota::Moves, midnight.plus(Span(-1))));
     assert!(!shop.is_exhausted(DailyQuota::Actions, morning));
@@ -41,7 +41,7 @@ fn a_day_ends_at_local_midnight_even_when_the_clocks_change() {
 fn changing_the_time_zone_does_not_reset_a_daily_quota() {
     let meters = synced_meters();
     let now = at("2026-03-01T20:00:00Z");
-    allowance(&meters, "Asia/Tokyo").count(DailyQuota::Moves, 3, now);
+    allowance(&meters, "Asia/Tokyo").record_usage(DailyQuota::Moves, 3, now);
     for zone in ["UTC", "Asia/Tokyo"] {
         assert!(allowance(&meters, zone).is_exhausted(DailyQuota::Moves, now));
     }
@@ -51,7 +51,7 @@ fn changing_the_time_zone_does_not_reset_a_daily_quota() {
 fn a_restarted_node_waits_for_the_usage_and_adds_its_own() {
     let now = at("2026-03-01T12:00:00Z");
     let before = synced_meters();
-    allowance(&before, "UTC").count(DailyQuota::Moves, 2, now);
+    allowance(&before, "UTC").record_usage(DailyQuota::Moves, 2, now);
     let after = Meters::default();
     let shop = allowance(&after, "UTC");
     assert!(shop.reserve_move(now).is_none());
@@ -95,7 +95,7 @@ fn future_dated_usage_does_not_count_towards_todays_quota() {
     let now = at("2026-03-01T12:00:00Z");
     let meters = synced_meters();
     let shop = allowance(&meters, "UTC");
-    shop.count(DailyQuota::Moves, 3, wrong);
+    shop.record_usage(DailyQuota::Moves, 3, wrong);
     assert_eq!(shop.admit_signals(1, wrong), Ok(()));
     let stored = meters.report(wrong);
     assert_eq!(shop.admit_signals(1, now), Ok(()));

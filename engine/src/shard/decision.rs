@@ -134,7 +134,7 @@ impl Decision {
 
     /// Whether this decision has expired, and is kept only for an execution's timeline. It then
     /// names itself as its predecessor, so a rebuild ignores it.
-    pub fn is_remainder(&self) -> bool {
+    pub fn is_expired_remainder(&self) -> bool {
         self.previous == Some(self.id)
     }
 

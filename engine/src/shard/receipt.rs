@@ -67,7 +67,10 @@ fn with_parts(
 }
 
 /// The signal and the receipt of an encoded decision, unless it is unreadable or has another cause.
-pub fn with_signal(record: &Bytes, position: v1::Position) -> Option<(v1::Signal, v1::Receipt)> {
+pub fn decode_signal_and_receipt(
+    record: &Bytes,
+    position: v1::Position,
+) -> Option<(v1::Signal, v1::Receipt)> {
     let decision = Decision::decode(record).ok()?;
     let receipt = from_decision(&decision, position.shard.try_into().ok()?, position.index);
     match decision.cause {
@@ -105,7 +108,7 @@ fn unnamed_part(decision: &Decision, part: &DecisionPart) -> v1::ReceiptPart {
 }
 
 /// Turns the original receipt into that of a duplicate.
-pub fn duplicate(mut first: v1::Receipt, content_differs: bool) -> v1::Receipt {
+pub fn into_duplicate(mut first: v1::Receipt, content_differs: bool) -> v1::Receipt {
     first.duplicate = true;
     first.content_differs = content_differs;
     first.notes.extend(content_differs.then(|| REUSED_ID_NOTE.to_owned()));

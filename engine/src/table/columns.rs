@@ -42,12 +42,14 @@ impl<'a> Columns<'a> {
                 Some(Kind::Variable(name)) => found.variables.push((index, name)),
                 Some(Kind::Attribute(name)) => found.attributes.push((index, name)),
                 Some(Kind::Split(split)) => found.splits.push((index, split)),
-                None => return Err(invalid("a column is of an unknown kind".to_owned())),
+                None => {
+                    return Err(invalid_column_error("a column is of an unknown kind".to_owned()));
+                }
             }
         }
         found.texts.resize(sources.len(), String::new());
-        found.sources = VariableSources::read(sources).map_err(invalid)?;
-        found.conditions = Conditions::read(conditions).map_err(invalid)?;
+        found.sources = VariableSources::read(sources).map_err(invalid_column_error)?;
+        found.conditions = Conditions::read(conditions).map_err(invalid_column_error)?;
         Ok(found)
     }
 
@@ -92,7 +94,7 @@ impl<'a> Columns<'a> {
 }
 
 /// Appends the value of an attribute or variable.
-pub(super) fn put_stored(to: &mut Vec<u8>, column: usize, value: Value) {
+pub(super) fn put_stored_value(to: &mut Vec<u8>, column: usize, value: Value) {
     let text = match value {
         Value::Timestamp(_) | Value::Duration(_) => value.to_text(),
         value => text_of(value),
@@ -100,6 +102,6 @@ pub(super) fn put_stored(to: &mut Vec<u8>, column: usize, value: Value) {
     put_value(to, column, &text);
 }
 
-fn invalid(why: String) -> Unreadable {
+fn invalid_column_error(why: String) -> Unreadable {
     Unreadable { what: "the columns of a report", why }
 }

@@ -5,7 +5,7 @@ use super::decision::{DecisionOutline, Part};
 use super::rows::{
     AFTER_SPLIT_COLUMN, ENDING_COLUMN, ENDINGS, Row, Rows, SHARED_SIGNAL_COLUMN, Values, put_value,
 };
-use super::state::{decode, put_named};
+use super::state::{decode, put_named_value};
 use crate::convert::Unreadable;
 use crate::convert::value::identifier_from_proto;
 use crate::shard::queries::read_stages::{detail_label, end_label};
@@ -14,33 +14,33 @@ use crate::wire::{Field, field, fields};
 use sojourn_journey::data::identifier::{ExecutionId, slot_hash};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::notes::NoteKey;
-use sojourn_journey::executions::split::{CONVERTED, measurement_start};
-use sojourn_journey::linking::MERGED;
+use sojourn_journey::executions::split::{CONVERTED_OUTCOME, measurement_start};
+use sojourn_journey::linking::MERGED_OUTCOME;
 use sojourn_paths::Ending;
 use sojourn_proto::stored::{self, event_moves::What};
 use sojourn_proto::v1::{self, CauseKind};
 use std::collections::HashMap;
 
 // Protobuf field numbers of the event kinds in `v1::Event`.
-const STARTED: u32 = 10;
-const FACT: u32 = 11;
-const VARIABLE: u32 = 12;
-const MOVED: u32 = 16;
-const SIGNAL_WAITS: u32 = 29;
-const SIGNAL_TAKEN: u32 = 30;
-const ENDED: u32 = 32;
-const REFUSED: u32 = 33;
-const ASSIGNED: u32 = 130;
+const STARTED_FIELD: u32 = 10;
+const FACT_FIELD: u32 = 11;
+const VARIABLE_FIELD: u32 = 12;
+const MOVED_FIELD: u32 = 16;
+const SIGNAL_WAITS_FIELD: u32 = 29;
+const SIGNAL_TAKEN_FIELD: u32 = 30;
+const ENDED_FIELD: u32 = 32;
+const REFUSED_FIELD: u32 = 33;
+const ASSIGNED_FIELD: u32 = 130;
 /// Field numbers of the remaining events that reports use. These are rare, so they are fully
 /// decoded as `stored::EventMoves`.
-const FULLY_DECODED_EVENTS: [u32; 7] = [21, 23, 24, 25, 26, ENDED, 120];
+const FULLY_DECODED_EVENTS: [u32; 7] = [21, 23, 24, 25, 26, ENDED_FIELD, 120];
 /// Field numbers of `Kept`, `Seen`, `Unmatched` and `Acted`. Any of these events proves that the
 /// decision's signal reached the execution.
 const SIGNAL_CAUSED_EVENTS: [u32; 4] = [13, 14, 22, 38];
 
 /// Collects the executions of one customer at a time, reusing its buffers.
 #[derive(Default)]
-pub(super) struct Executions {
+pub(super) struct ExecutionRowCollector {
     /// The executions, in the order in which they started.
     all: Vec<Execution>,
     /// Each execution's index in `all`, keyed by its hash of journey and instance, and its run
@@ -73,7 +73,7 @@ pub(super) struct EncodedDecision<'a> {
 impl EncodedDecision<'_> {
     /// Whether `part` is the decision's first part for `journey`. The instance that a signal is
     /// addressed to comes before those that only see its change to the customer.
-    fn is_first(&self, part: &[u8], journey: &str) -> bool {
+    fn is_first_journey_part(&self, part: &[u8], journey: &str) -> bool {
         let first = fields(self.bytes)
             .flatten()
             .filter(|one| one.number == 9)
@@ -85,7 +85,7 @@ impl EncodedDecision<'_> {
 impl Execution {
     /// Adds an input that only supplies column values. It replaces the previous such input if it
     /// overwrites all of its values, so that an execution that receives many signals stays small.
-    fn add_idle(&mut self, time: i64, values: Values<'_>) {
+    fn add_values_only_input(&mut self, time: i64, values: Values<'_>) {
         let is_overwritten = |start: &usize| match Rows(&self.rows[*start..]).next() {
             Some(Row::Input { time: then, values: mut old }) => {
                 then <= time && old.all(|(column, _)| { values }.any(|(other, _)| other == column))
@@ -99,7 +99,7 @@ impl Execution {
     }
 }
 
-impl Executions {
+impl ExecutionRowCollector {
     pub fn clear(&mut self) {
         self.all.clear();
         self.indexes.clear();
@@ -163,25 +163,27 @@ impl Executions {
                 continue;
             };
             match what.number {
-                STARTED => {
+                STARTED_FIELD => {
                     let version = field(what.bytes, 2)?.value as u32;
                     index = Some(self.start(decided, &part, version, names)?);
                     self.add_visit(names.intern(field(what.bytes, 6)?.text()?), time, true);
                     has_reached = true;
                 }
-                MOVED => {
+                MOVED_FIELD => {
                     let has_signal =
                         decided.outline.signal.is_some() || is_released_signal(current);
                     has_reached |= self.add_move(what.bytes, time, has_signal, names)?;
                 }
-                FACT => has_reached |= self.add_fact(what.bytes, columns)?,
-                VARIABLE => {
+                FACT_FIELD => has_reached |= self.add_fact(what.bytes, columns)?,
+                VARIABLE_FIELD => {
                     may_have_reached = true;
                     self.add_variable(what.bytes, columns)?;
                 }
-                REFUSED if is_released_signal(current) => current = Row::Taken { is_refused: true },
-                REFUSED => current = input(Values::default()),
-                SIGNAL_WAITS => {
+                REFUSED_FIELD if is_released_signal(current) => {
+                    current = Row::Taken { is_refused: true }
+                }
+                REFUSED_FIELD => current = input(Values::default()),
+                SIGNAL_WAITS_FIELD => {
                     current = input(Values::default());
                     let mut values = Vec::new();
                     columns.evaluate_signal(what.bytes, &mut values)?;
@@ -193,24 +195,25 @@ impl Executions {
                     let values = Values(&values);
                     Row::Waiting { time, values }.write(&mut waiting);
                 }
-                SIGNAL_TAKEN => {
+                SIGNAL_TAKEN_FIELD => {
                     self.flush(index, current, &mut waiting);
                     current = Row::Taken { is_refused: false };
                 }
-                ASSIGNED => self.add_assignment(part.journey, what.bytes, time, names)?,
+                ASSIGNED_FIELD => self.add_assignment(part.journey, what.bytes, time, names)?,
                 number if FULLY_DECODED_EVENTS.contains(&number) => {
-                    if number == ENDED {
-                        ends = Some(ending(&decode(what.bytes)?));
+                    if number == ENDED_FIELD {
+                        ends = Some(to_ending(&decode(what.bytes)?));
                     }
-                    may_have_reached |=
-                        number == ENDED && field(what.bytes, 1)?.value == v1::Status::Exited as u64;
+                    may_have_reached |= number == ENDED_FIELD
+                        && field(what.bytes, 1)?.value == v1::Status::Exited as u64;
                     self.add_rare_event(event.bytes, time, names)?;
                 }
                 number => has_reached |= SIGNAL_CAUSED_EVENTS.contains(&number),
             }
         }
 
-        let has_reached = has_reached || may_have_reached && decided.is_first(bytes, part.journey);
+        let has_reached =
+            has_reached || may_have_reached && decided.is_first_journey_part(bytes, part.journey);
         let had_ended = index.is_some_and(|index| self.all[index].ending != Ending::InProgress);
         if (had_ended || !has_reached) && !is_released_signal(current) {
             current = input(Values::default());
@@ -266,7 +269,7 @@ impl Executions {
         for column in &columns.variables {
             if field(event, 1)?.bytes == column.1.as_bytes() {
                 let mut value = Vec::new();
-                put_named(event, &[*column], &mut value)?;
+                put_named_value(event, &[*column], &mut value)?;
                 let row = if value.is_empty() {
                     Row::Cleared(column.0 as u32)
                 } else {
@@ -316,7 +319,9 @@ impl Executions {
             let is_idle = self.variables.is_empty() && self.moves.is_empty() && waiting.is_empty();
             match input {
                 Row::Input { values, .. } if is_idle && values.0.is_empty() => {}
-                Row::Input { time, values } if is_idle => execution.add_idle(time, values),
+                Row::Input { time, values } if is_idle => {
+                    execution.add_values_only_input(time, values)
+                }
                 _ => {
                     execution.idle_input = None;
                     execution.rows.append(waiting);
@@ -394,10 +399,10 @@ impl Executions {
     }
 }
 
-fn ending(ended: &v1::event::Ended) -> Ending {
+fn to_ending(ended: &v1::event::Ended) -> Ending {
     match ended.outcome.as_deref() {
-        Some(CONVERTED) => Ending::Converted,
-        Some(MERGED) if ended.status() == v1::Status::Stopped => Ending::Merged,
+        Some(CONVERTED_OUTCOME) => Ending::Converted,
+        Some(MERGED_OUTCOME) if ended.status() == v1::Status::Stopped => Ending::Merged,
         _ => Ending::DroppedOff,
     }
 }
@@ -413,5 +418,5 @@ pub(super) fn kind_of(event: Field<'_>) -> Result<Option<Field<'_>>, Unreadable>
         return Ok(None);
     }
     let mut all = fields(event.bytes);
-    all.find(|field| !matches!(field, Ok(field) if field.number < STARTED)).transpose()
+    all.find(|field| !matches!(field, Ok(field) if field.number < STARTED_FIELD)).transpose()
 }

@@ -4,20 +4,20 @@ use super::executions::kind_of;
 use super::rows::put_bytes;
 use crate::convert::Unreadable;
 use crate::limits::DEFERRED_DECISION_BYTES;
-use crate::messages::{MessageTracker, OWN_SOURCE, decode};
+use crate::messages::{MessageTracker, OWN_SIGNAL_SOURCE, decode_if_relevant};
 use crate::wire::{field, fields, take_bytes};
 use sojourn_journey::data::signal::FEEDBACK;
 use sojourn_proto::v1::{MessageEvent, message_event::Kind};
 
 // Protobuf field numbers of event kinds in `v1::Event`, and of the action outcome `skipped`.
-const SETTLED: u32 = 21;
-const RETRIED: u32 = 34;
-const UNRENDERED: u32 = 42;
-const SKIPPED: u32 = 3;
+const SETTLED_FIELD: u32 = 21;
+const RETRIED_FIELD: u32 = 34;
+const UNRENDERED_FIELD: u32 = 42;
+const SKIPPED_FIELD: u32 = 3;
 
 /// The email events of one record.
 #[derive(Default)]
-pub(super) struct Messages {
+pub(super) struct EmailEventCollector {
     follower: MessageTracker<'static>,
     /// Encoded decisions that matter only if a later decision has a message outcome. Many customers
     /// have no messages, and their decisions are then never decoded.
@@ -25,7 +25,7 @@ pub(super) struct Messages {
     events: Vec<MessageEvent>,
 }
 
-impl Messages {
+impl EmailEventCollector {
     /// Adds the customer's next decision. `signal` is its cause, if that is a signal.
     pub fn add(&mut self, decision: &[u8], signal: Option<&[u8]>) -> Result<(), Unreadable> {
         if self.deferred.len() < DEFERRED_DECISION_BYTES && !may_have_outcome(decision, signal)? {
@@ -41,7 +41,7 @@ impl Messages {
     }
 
     fn follow(&mut self, decision: &[u8]) -> Result<(), Unreadable> {
-        let Some(decision) = decode(decision)? else {
+        let Some(decision) = decode_if_relevant(decision)? else {
             return Ok(());
         };
         for event in self.follower.add(&decision)? {
@@ -74,7 +74,7 @@ impl Messages {
 /// Whether a decision may send, fail or retry an email, or record a reaction to one.
 fn may_have_outcome(decision: &[u8], signal: Option<&[u8]>) -> Result<bool, Unreadable> {
     if let Some(signal) = signal
-        && (field(signal, 2)?.bytes == OWN_SOURCE.as_bytes()
+        && (field(signal, 2)?.bytes == OWN_SIGNAL_SOURCE.as_bytes()
             || field(signal, 3)?.bytes == FEEDBACK.as_bytes())
     {
         return Ok(true);
@@ -82,10 +82,10 @@ fn may_have_outcome(decision: &[u8], signal: Option<&[u8]>) -> Result<bool, Unre
     let parts = fields(decision).flatten().filter(|one| one.number == 9);
     for event in parts.flat_map(|part| fields(part.bytes)) {
         let has_outcome = match kind_of(event?)? {
-            Some(what) if what.number == SETTLED => {
-                field(field(what.bytes, 3)?.bytes, SKIPPED)?.bytes.is_empty()
+            Some(what) if what.number == SETTLED_FIELD => {
+                field(field(what.bytes, 3)?.bytes, SKIPPED_FIELD)?.bytes.is_empty()
             }
-            Some(what) => matches!(what.number, RETRIED | UNRENDERED),
+            Some(what) => matches!(what.number, RETRIED_FIELD | UNRENDERED_FIELD),
             None => false,
         };
         if has_outcome {

@@ -109,7 +109,7 @@ pub fn put_value(to: &mut Vec<u8>, column: usize, text: &str) {
         return;
     }
     encode_varint(column as u64, to);
-    if text.len() <= crate::limits::PROPERTY_BYTES {
+    if text.len() <= crate::limits::MAX_REPORT_PROPERTY_BYTES {
         return put_bytes(to, text.as_bytes());
     }
     let start = &text[..text.floor_char_boundary(200)];
@@ -174,17 +174,17 @@ pub struct Rows<'a>(pub &'a [u8]);
 
 impl<'a> Rows<'a> {
     #[inline]
-    fn number(&mut self) -> Option<u32> {
+    fn read_number(&mut self) -> Option<u32> {
         u32::try_from(take_varint(&mut self.0)?).ok()
     }
 
     #[inline]
-    fn time(&mut self) -> Option<i64> {
+    fn read_time(&mut self) -> Option<i64> {
         take_fixed(&mut self.0).map(u64::cast_signed)
     }
 
     #[inline]
-    fn values(&mut self) -> Option<Values<'a>> {
+    fn read_values(&mut self) -> Option<Values<'a>> {
         take_bytes(&mut self.0).map(Values)
     }
 }
@@ -199,40 +199,48 @@ impl<'a> Iterator for Rows<'a> {
                 Row::Customer { identifier: take_text(&mut self.0)?, name: take_text(&mut self.0)? }
             }
             1 => Row::Linked(take_fixed(&mut self.0)?),
-            2 => Row::Constants(self.values()?),
+            2 => Row::Constants(self.read_values()?),
             3 => Row::Counted {
-                split: self.number()?,
-                group: self.number()?,
-                version: self.number()?,
-                time: self.time()?,
+                split: self.read_number()?,
+                group: self.read_number()?,
+                version: self.read_number()?,
+                time: self.read_time()?,
             },
-            4 => Row::Signal { name: self.number()?, time: self.time()?, values: self.values()? },
-            5 => Row::Omitted { time: self.time()?, values: self.values()? },
+            4 => Row::Signal {
+                name: self.read_number()?,
+                time: self.read_time()?,
+                values: self.read_values()?,
+            },
+            5 => Row::Omitted { time: self.read_time()?, values: self.read_values()? },
             6 => Row::Message(take_bytes(&mut self.0)?),
             7 => Row::Execution {
-                journey: self.number()?,
-                version: self.number()?,
+                journey: self.read_number()?,
+                version: self.read_number()?,
                 id: ExecutionId {
-                    run: self.number()?,
+                    run: self.read_number()?,
                     customer: take_fixed(&mut self.0)?,
                     slot: take_fixed(&mut self.0)?,
                 },
-                time: self.time()?,
+                time: self.read_time()?,
             },
-            8 => Row::Input { time: self.time()?, values: self.values()? },
-            9 => Row::Waiting { time: self.time()?, values: self.values()? },
-            10 => Row::Taken { is_refused: self.number()? != 0 },
-            11 => Row::Variable(self.values()?),
+            8 => Row::Input { time: self.read_time()?, values: self.read_values()? },
+            9 => Row::Waiting { time: self.read_time()?, values: self.read_values()? },
+            10 => Row::Taken { is_refused: self.read_number()? != 0 },
+            11 => Row::Variable(self.read_values()?),
             12 => Row::Visit {
-                name: self.number()?,
-                is_caused: self.number()? != 0,
-                time: self.time()?,
+                name: self.read_number()?,
+                is_caused: self.read_number()? != 0,
+                time: self.read_time()?,
             },
-            13 => Row::Detail { name: self.number()?, time: self.time()? },
-            14 => Row::Continued(self.number()?),
-            15 => Row::Mapped { version: self.number()?, from: self.number()?, to: self.number()? },
-            16 => Row::Repeated(self.number()?),
-            17 => Row::Cleared(self.number()?),
+            13 => Row::Detail { name: self.read_number()?, time: self.read_time()? },
+            14 => Row::Continued(self.read_number()?),
+            15 => Row::Mapped {
+                version: self.read_number()?,
+                from: self.read_number()?,
+                to: self.read_number()?,
+            },
+            16 => Row::Repeated(self.read_number()?),
+            17 => Row::Cleared(self.read_number()?),
             _ => return None,
         })
     }

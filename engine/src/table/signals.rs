@@ -5,13 +5,13 @@ use std::ops::Range;
 
 /// Collects the signals of one customer at a time, reusing its buffers.
 #[derive(Default)]
-pub(super) struct Signals {
+pub(super) struct SignalRowCollector {
     /// Each signal's name and time, and the range of its values in `values`.
     kept: Vec<(u32, i64, Range<usize>)>,
     values: Vec<u8>,
 }
 
-impl Signals {
+impl SignalRowCollector {
     pub fn clear(&mut self) {
         self.kept.clear();
         self.values.clear();

@@ -1,7 +1,7 @@
 //! Reads what a customer's record contributes to the table: links, attributes, split groups and the
 //! trace of signals.
 
-use super::columns::{Columns, put_stored};
+use super::columns::{Columns, put_stored_value};
 use super::rows::{Row, Values, put_value};
 use crate::convert::Unreadable;
 use crate::convert::state::customer_from_proto;
@@ -51,7 +51,7 @@ impl HeaderWriter<'_> {
             Row::Linked(customer_hash(self.workspace, linked)).write(to);
         }
 
-        self.attributes(customer, columns);
+        self.add_attributes(customer, columns);
         for &(column, split) in &columns.splits {
             if let Some(found) = customer.assignment(&split.journey, &split.split) {
                 put_value(&mut self.values, column, &found.group);
@@ -92,7 +92,7 @@ impl HeaderWriter<'_> {
                 3 if !columns.attributes.is_empty() => {
                     wants_identifier |= is_wanted(field(part.bytes, 1)?.text()?)
                 }
-                4 => put_named(part.bytes, &columns.attributes, &mut attributes)?,
+                4 => put_named_value(part.bytes, &columns.attributes, &mut attributes)?,
                 15 => trace = part.bytes,
                 16 if self.with_links => self.write_links(part.bytes, to)?,
                 130 if !columns.splits.is_empty() => self.add_assignment(part.bytes, columns)?,
@@ -103,17 +103,17 @@ impl HeaderWriter<'_> {
         // A requested attribute shares its name with an identifier. Decode the whole customer, so
         // that `Customer::field` can choose between them.
         if wants_identifier {
-            self.attributes(&customer_from_proto(&mut decode(state)?)?, columns)
+            self.add_attributes(&customer_from_proto(&mut decode(state)?)?, columns)
         } else {
             self.values.append(&mut attributes)
         }
         Ok(Some(Record { identifier, name, trace, is_needed: self.finish(start, to) }))
     }
 
-    fn attributes(&mut self, customer: &Customer, columns: &Columns<'_>) {
+    fn add_attributes(&mut self, customer: &Customer, columns: &Columns<'_>) {
         for &(column, name) in &columns.attributes {
             if let Some(value) = customer.field(name) {
-                put_stored(&mut self.values, column, value.into_owned());
+                put_stored_value(&mut self.values, column, value.into_owned());
             }
         }
     }
@@ -159,7 +159,7 @@ impl HeaderWriter<'_> {
 }
 
 /// Appends the value of an encoded attribute or variable, if one of the columns has its name.
-pub(super) fn put_named(
+pub(super) fn put_named_value(
     named: &[u8],
     columns: &[(usize, &str)],
     to: &mut Vec<u8>,
@@ -175,7 +175,7 @@ pub(super) fn put_named(
             }
             let value: v1::Value = decode(value)?;
             let value = value.kind.is_some().then(|| value_from_proto(value));
-            put_stored(to, column, value.transpose()?.unwrap_or(Value::Null));
+            put_stored_value(to, column, value.transpose()?.unwrap_or(Value::Null));
         }
     }
     Ok(())

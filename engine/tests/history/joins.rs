@@ -365,7 +365,7 @@ fn a_forgotten_shard_can_be_joined_again() {
             .visit_unmatched(SHARD, (u64::MAX, 0), |signal| panic!("{signal:?}"))
             .expect("they can be read");
         for (index, id) in source.first.ids() {
-            assert_eq!(gone.store().receipt(SHARD, id), Ok(None), "entry {index}");
+            assert_eq!(gone.store().receipt_position(SHARD, id), Ok(None), "entry {index}");
         }
 
         gone = gone.reopen();

@@ -255,11 +255,11 @@ fn expired_receipts_are_not_stored() {
         });
         place.machine.take_history(&piece).expect("it is taken");
         place.machine.history_taken(snapshot.0).expect("all of it");
-        let found = place.store().receipt(SHARD, ids[0].1).expect("it can be read");
+        let found = place.store().receipt_position(SHARD, ids[0].1).expect("it can be read");
         assert_eq!(found.map(|(index, _)| index), kept.then_some(ids[0].0));
         let now = sojourn_engine::clock::wall();
         place.store().expire(SHARD, now, retention_limits()).expect("it expires");
-        let found = place.store().receipt(SHARD, ids[0].1).expect("it can be read");
+        let found = place.store().receipt_position(SHARD, ids[0].1).expect("it can be read");
         assert_eq!(found.is_some(), kept);
     }
 }
@@ -291,7 +291,7 @@ fn a_transfer_is_unaffected_by_the_senders_later_writes() {
     let later = sojourn_engine::clock::wall().plus(Span::from_seconds(10 * 86_400));
     source.first.store().expire(SHARD, later, retention_limits()).expect("they expire");
     let id = source.first.ids()[0];
-    assert_eq!(source.first.store().receipt(SHARD, id.1), Ok(None));
+    assert_eq!(source.first.store().receipt_position(SHARD, id.1), Ok(None));
 
     while let Some(piece) = given.next_piece().expect("it can be read") {
         place.machine.take_history(&piece).expect("it is taken");

@@ -100,7 +100,7 @@ fn a_decision_changes_only_its_own_unquarantined_executions() {
             let now = known(&state);
             assert_eq!(event_counts(&now), expected, "{which:?}, quarantined {quarantined:?}");
             let (journey, instance, run) = which;
-            let found = now.quarantine(journey, instance, run).is_some();
+            let found = now.find_quarantine(journey, instance, run).is_some();
             assert_eq!(found, quarantined == Some(n), "{which:?}");
             assert!(!now.is_idle());
 

@@ -1,8 +1,8 @@
 //! Reads a suppression file twice: first to check all of it, and then to yield its entries a batch
 //! at a time.
 
-use super::layout::{AddressLayout, check_quotes, is_rounded, score_separator};
-use crate::cells::is_unavailable;
+use super::layout::{AddressLayout, check_stray_quotes, is_rounded_number, score_separator};
+use crate::cells::is_error_or_uncalculated;
 use crate::consent::{Channel, ConsentAnswers, ConsentReader, ConsentVerdict, FileKind};
 use crate::table::MAX_PREAMBLE_ROWS;
 use crate::table::list::{ListFile, ListRows, Row};
@@ -103,7 +103,7 @@ impl SuppressionFile {
         let separator = opened.rows.separator();
         let mut rows = opened.rows.fuse().map(|row| {
             let row = row?;
-            separator.map_or(Ok(()), |separator| check_quotes(&row, separator)).map(|()| row)
+            separator.map_or(Ok(()), |separator| check_stray_quotes(&row, separator)).map(|()| row)
         });
 
         let first: Vec<Row> = rows.by_ref().take(MAX_PREAMBLE_ROWS).collect::<Result<_, _>>()?;
@@ -155,7 +155,7 @@ impl SuppressionFile {
             }
         }
 
-        consent.finish();
+        consent.finish_observing();
         if let Some(line) = too_wide.filter(|_| consent.can_grant_consent()) {
             return Err(format!(
                 "line {line} has more columns than the header, so its consent cannot be read; put quotes around values that contain the separator"
@@ -168,7 +168,7 @@ impl SuppressionFile {
             consent.ask_about_phones();
         }
         if has_emails {
-            consent.confirm_skipping(has_reasons);
+            consent.ask_about_weak_consent(has_reasons);
         }
 
         notes.extend(opened.notes.all().iter().map(|note| input.adapt_advice(note)));
@@ -218,7 +218,7 @@ impl SuppressionFile {
     /// # Errors
     /// The open questions, and how to answer them.
     pub fn check_consent(&self) -> Result<(), String> {
-        self.consent.check()
+        self.consent.check_questions_and_answers()
     }
 
     /// What the user should know about how the rows so far were read.
@@ -257,8 +257,8 @@ impl SuppressionFile {
 
     fn add_row(&mut self, Row { line, cells, .. }: &Row, batch: &mut SuppressionBatch) {
         let cell = |n: usize| cells.get(n).map_or("", String::as_str);
-        let verdict = self.consent.verdict(cell);
-        let cell = |n: usize| if is_unavailable(cell(n)) { "" } else { cell(n) };
+        let verdict = self.consent.row_verdict(cell);
+        let cell = |n: usize| if is_error_or_uncalculated(cell(n)) { "" } else { cell(n) };
         let addresses = self.addresses_in(&cell);
         let has_email = addresses.iter().any(|(_, channel)| *channel == Channel::Email);
         let at = self.time.and_then(|n| Time::parse(cell(n)).ok()).map_or(0, |time| time.0);
@@ -266,7 +266,7 @@ impl SuppressionFile {
 
         let mut is_listed = false;
         for (address, channel) in addresses {
-            for reason in self.reasons(&verdict, channel, has_email) {
+            for reason in self.suppression_reasons(&verdict, channel, has_email) {
                 is_listed = true;
 
                 let mut topic = self
@@ -288,7 +288,7 @@ impl SuppressionFile {
                     ..Suppression::default()
                 };
 
-                if is_rounded(&address) {
+                if is_rounded_number(&address) {
                     let why = format!(
                         "{address:?} is a phone number that a spreadsheet has rounded; export the file again with the column formatted as text"
                     );
@@ -309,7 +309,7 @@ impl SuppressionFile {
             let text = cell(*column);
             let is_phone = !text.contains('@') && text.contains(char::is_numeric);
             let mut texts = vec![text.to_owned()];
-            if is_phone && Phone::read(text).is_none() && !is_rounded(text) {
+            if is_phone && Phone::read(text).is_none() && !is_rounded_number(text) {
                 let numbers = Vec::from_iter(text.split([',', ';']).flat_map(Phone::find_all));
                 if !numbers.is_empty() {
                     texts = numbers.iter().map(Phone::to_string).collect();
@@ -329,7 +329,7 @@ impl SuppressionFile {
     }
 
     /// The reasons for listing a row's address on a channel; none if it may be contacted.
-    fn reasons(
+    fn suppression_reasons(
         &self,
         verdict: &ConsentVerdict,
         channel: Channel,
@@ -340,8 +340,9 @@ impl SuppressionFile {
             let is_email_bounce = is_beside_email && self.default == SuppressionReason::HardBounce;
             return BTreeSet::from_iter((!is_email_bounce).then_some(self.default));
         }
-        let is_explained =
-            verdict.refusals(channel).any(|r| r.has_reason() && self.consent.is_reason(r.column));
+        let is_explained = verdict
+            .refusals(channel)
+            .any(|r| r.has_reason() && self.consent.is_reason_column(r.column));
         let reasons = verdict
             .refusals(channel)
             .filter(|r| !(is_beside_email && r.is_email_bounce()))

@@ -2,7 +2,7 @@
 
 use super::EMAIL_COLUMNS;
 use crate::audience::snake_case;
-use crate::cells::check_digits;
+use crate::cells::reject_rounded_id;
 use crate::consent::{Channel, address_channel};
 use crate::table::MAX_PREAMBLE_ROWS;
 use crate::table::list::Row;
@@ -141,7 +141,7 @@ impl Table<'_> {
         unnamed.retain(|n| {
             phones.is_empty()
                 || phones.contains(n)
-                || !self.headings.get(*n).is_some_and(|h| is_staff(h))
+                || !self.headings.get(*n).is_some_and(|h| is_staff_heading(h))
         });
 
         let candidates = [
@@ -190,7 +190,7 @@ pub(super) fn score_separator(rows: &[Row]) -> (usize, usize) {
 
 /// Fails if a multi-line cell has an address after its first line. Two stray quotes have then
 /// probably merged several rows into one cell, and the opt-outs in those rows would be lost.
-pub(super) fn check_quotes(row: &Row, separator: u8) -> Result<(), String> {
+pub(super) fn check_stray_quotes(row: &Row, separator: u8) -> Result<(), String> {
     let mut parts = row
         .cells
         .iter()
@@ -207,7 +207,7 @@ fn is_email_heading(heading: &str) -> bool {
     EMAIL_COLUMNS.contains(&squash(heading).as_str())
 }
 
-fn is_staff(heading: &str) -> bool {
+fn is_staff_heading(heading: &str) -> bool {
     let is_role =
         |word| matches!(word, "owner" | "by" | "agent" | "rep" | "actor" | "manager" | "assigned");
     snake_case(heading).split('_').any(is_role)
@@ -227,9 +227,11 @@ fn is_phone(cell: &str) -> bool {
     let lengths = Vec::from_iter(cell.split(['-', '/', '.']).map(str::len));
     let is_date = matches!(lengths[..], [4, 1..=2, 1..=2] | [1..=2, 1..=2, 4]);
     let is_number = !cell.contains([',', '\t', '|']) && Phone::read(cell).is_some();
-    (is_number && !is_date && cell.parse::<std::net::Ipv4Addr>().is_err()) || is_rounded(cell)
+    (is_number && !is_date && cell.parse::<std::net::Ipv4Addr>().is_err())
+        || is_rounded_number(cell)
 }
 
-pub(super) fn is_rounded(cell: &str) -> bool {
-    cell.contains('+') && check_digits(&cell.trim_start_matches('+').to_ascii_uppercase()).is_err()
+pub(super) fn is_rounded_number(cell: &str) -> bool {
+    cell.contains('+')
+        && reject_rounded_id(&cell.trim_start_matches('+').to_ascii_uppercase()).is_err()
 }

@@ -1,7 +1,7 @@
 //! Finds the separator and header of a list of people. No mapping says which columns to expect, so
 //! the content has to reveal them.
 
-use super::email_address;
+use super::extract_email_address;
 use super::propose::is_identifier_heading;
 use crate::table::MAX_PREAMBLE_ROWS;
 use crate::table::list::{ListRows, Row};
@@ -11,7 +11,7 @@ use crate::unpack::Stream;
 const MAX_SAMPLE_ROWS: usize = 1_000;
 
 pub(super) fn has_address(row: &Row) -> bool {
-    row.cells.iter().any(|cell| email_address(cell).is_some())
+    row.cells.iter().any(|cell| extract_email_address(cell).is_some())
 }
 
 /// Scores a candidate separator. The right one leaves addresses in cells of their own, and gives
@@ -26,7 +26,7 @@ pub(super) fn score_separator(rows: &[Row]) -> (usize, usize) {
 
 /// The index of the header, or of the first row of data if there is none. Titles have fewer cells
 /// than the table.
-pub(super) fn first_row(rows: &[Row]) -> Option<usize> {
+pub(super) fn find_table_start(rows: &[Row]) -> Option<usize> {
     let widest = rows.iter().map(Row::filled_cell_count).max()?;
     let is_wide = |row: &Row| row.filled_cell_count() * 2 > widest;
     let is_header =
@@ -46,7 +46,7 @@ pub(crate) fn first_rows(text: Stream) -> Result<Vec<Vec<String>>, String> {
     let mut first = Vec::from_iter(rest.next().transpose()?);
     let mut rest = rest.map_while(Result::ok).fuse();
     first.extend(rest.by_ref().take(MAX_PREAMBLE_ROWS - 1));
-    let Some(header) = first_row(&first) else {
+    let Some(header) = find_table_start(&first) else {
         return Ok(Vec::new());
     };
     let width = first[header].cells.len().min(super::table::MAX_COLUMNS);

@@ -2,18 +2,18 @@
 //! undone, so a column is chosen without being named only if there is no doubt about it.
 
 use super::propose::{is_identifier_heading, snake_case};
-use super::table::{Table, upload_input, with_encoding};
-use super::{email_address, truncate_sample};
+use super::table::{Table, list_file_from_upload, with_encoding};
+use super::{extract_email_address, truncate_sample};
 use crate::addresses::EMAIL_COLUMNS;
 use crate::cells;
 use crate::table::list::Row;
 use crate::values::squash;
-use crate::whole_numbers::{check_precision, whole_number};
+use crate::whole_numbers::{check_precision, float_to_integer_text};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_proto::v1::{self, ErasureList, ErasureRow, ReadErasureListRequest};
 use std::collections::HashMap;
 
-const EMAIL: &str = "email";
+const EMAIL_IDENTIFIER_NAME: &str = "email";
 
 /// Reads the identifiers in a table or a plain list. Each row has an identifier or an error.
 ///
@@ -35,7 +35,7 @@ pub fn read_identifiers(request: &ReadErasureListRequest) -> Result<ErasureList,
         _ => false,
     };
     let table = Table::open(
-        with_encoding(upload_input(request.file.clone()), &request.encoding)?,
+        with_encoding(list_file_from_upload(request.file.clone()), &request.encoding)?,
         is_data,
     )?;
     let column = choose_column(&table, heading, name)?;
@@ -47,11 +47,11 @@ pub fn read_identifiers(request: &ReadErasureListRequest) -> Result<ErasureList,
     })?;
     let readable = cells.iter().filter(|row| row.error.is_none());
     let values =
-        Vec::from_iter(readable.map(|row| row.cell(0)).filter(|cell| table.is_value(cell)));
+        Vec::from_iter(readable.map(|row| row.cell(0)).filter(|cell| table.is_usable_value(cell)));
 
     let mut notes = table.notes();
     let name = match name {
-        "" => derive_name(&table.headings[column], &values)?,
+        "" => derive_identifier_name(&table.headings[column], &values)?,
         given => Some(given.to_owned()),
     };
     if let Some(name) = &name {
@@ -63,7 +63,7 @@ pub fn read_identifiers(request: &ReadErasureListRequest) -> Result<ErasureList,
     let mut rows = Vec::new();
     for row in &cells {
         let mut listed = ErasureRow { line: row.line, ..ErasureRow::default() };
-        match identifier(row, name.as_deref()) {
+        match parse_row_identifier(row, name.as_deref()) {
             Ok(Identifier { name, value }) => {
                 let key = (name.clone(), value.clone());
                 let first = *first_lines.entry(key).or_insert((rows.len(), row.line));
@@ -75,7 +75,7 @@ pub fn read_identifiers(request: &ReadErasureListRequest) -> Result<ErasureList,
         rows.push(listed);
     }
 
-    if values.iter().any(|cell| whole_number(cell).is_some()) {
+    if values.iter().any(|cell| float_to_integer_text(cell).is_some()) {
         notes.push(
             "values such as 1001.0 are taken as written, and do not match 1001; export whole numbers as text"
                 .to_owned(),
@@ -98,7 +98,7 @@ fn is_email_heading(heading: &str) -> bool {
 fn choose_column(table: &Table, heading: &str, name: &str) -> Result<usize, String> {
     let all = || 0..table.headings.len();
     let fits = |column: &usize| match (heading, name) {
-        ("", "" | EMAIL) => is_email_heading(&table.headings[*column]),
+        ("", "" | EMAIL_IDENTIFIER_NAME) => is_email_heading(&table.headings[*column]),
         ("", wanted) | (wanted, _) => {
             let shown = [table.headings[*column].clone(), table.heading(*column)];
             shown.iter().any(|own| squash(own) == squash(wanted))
@@ -119,14 +119,14 @@ fn choose_column(table: &Table, heading: &str, name: &str) -> Result<usize, Stri
 }
 
 /// The identifier's name according to the file; `None` if each cell has its own.
-fn derive_name(heading: &str, values: &[&str]) -> Result<Option<String>, String> {
+fn derive_identifier_name(heading: &str, values: &[&str]) -> Result<Option<String>, String> {
     let count = |fits: fn(&str) -> bool| values.iter().filter(|cell| fits(cell)).count();
     let half = count(|_| true) / 2;
     if count(|cell| parse_name_value(cell).is_some()) > half {
         return Ok(None);
     }
-    if is_email_heading(heading) || count(|cell| email_address(cell).is_some()) > half {
-        return Ok(Some(EMAIL.to_owned()));
+    if is_email_heading(heading) || count(|cell| extract_email_address(cell).is_some()) > half {
+        return Ok(Some(EMAIL_IDENTIFIER_NAME.to_owned()));
     }
     let name = snake_case(heading);
     // A heading with a digit is more likely the first value of a plain list.
@@ -136,7 +136,7 @@ fn derive_name(heading: &str, values: &[&str]) -> Result<Option<String>, String>
     Ok(Some(name))
 }
 
-fn identifier(row: &Row, name: Option<&str>) -> Result<Identifier, String> {
+fn parse_row_identifier(row: &Row, name: Option<&str>) -> Result<Identifier, String> {
     if let Some(why) = &row.error {
         return Err(why.clone());
     }
@@ -144,14 +144,15 @@ fn identifier(row: &Row, name: Option<&str>) -> Result<Identifier, String> {
     if cell.is_empty() || cells::is_error(cell) {
         return Err("the row has no identifier".to_owned());
     }
-    cells::check_digits(cell)?;
+    cells::reject_rounded_id(cell)?;
     check_precision(cell)?;
     let is_not = |what: &str| format!("{:?} is not {what}", truncate_sample(cell));
     match name {
         None => parse_name_value(cell).ok_or_else(|| is_not("of the form NAME=VALUE")),
-        Some(EMAIL) => {
-            let address = email_address(cell).ok_or_else(|| is_not("a valid email address"))?;
-            Identifier::new(EMAIL, address)
+        Some(EMAIL_IDENTIFIER_NAME) => {
+            let address =
+                extract_email_address(cell).ok_or_else(|| is_not("a valid email address"))?;
+            Identifier::new(EMAIL_IDENTIFIER_NAME, address)
         }
         Some(name) => Identifier::new(name, cell),
     }

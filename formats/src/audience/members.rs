@@ -2,18 +2,20 @@
 
 use super::profile::is_missing;
 use super::table::Table;
-use super::{AudienceFile, ListOptions, email_address, opt_outs, truncate_sample};
+use super::{AudienceFile, ListOptions, extract_email_address, opt_outs, truncate_sample};
 use crate::consent::{Channel, ConsentVerdict, address_channel};
 use crate::mapping::{DateOrder, Mapping};
 use crate::placeholders::is_placeholder;
 use crate::table::list::Row;
 use crate::values::{excerpt_for_error, json_string};
-use crate::whole_numbers::{check_precision, whole_number};
+use crate::whole_numbers::{check_precision, float_to_integer_text};
 use crate::{cells, days, numbers};
 use sojourn_journey::data::phone::Phone;
 use sojourn_journey::data::reading;
 use sojourn_journey::data::signal::Identifier;
-use sojourn_journey::limits::{ATTRIBUTES_PER_CUSTOMER, SIGNAL_DATA_BYTES, SIGNAL_IDENTIFIERS};
+use sojourn_journey::limits::{
+    MAX_ATTRIBUTES_PER_CUSTOMER, MAX_SIGNAL_DATA_BYTES, MAX_SIGNAL_IDENTIFIERS,
+};
 use sojourn_proto::v1::{self, AudienceColumn, ColumnFormat, ColumnRole, ListPurpose};
 use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher as _, RandomState};
@@ -26,13 +28,13 @@ const COMPARED_PHONE_DIGITS: usize = 9;
 pub(super) struct RowConverter<'a> {
     table: &'a Table,
     /// The columns in use, the key first.
-    fields: Vec<Field<'a>>,
+    fields: Vec<MappedColumn<'a>>,
     file: &'a AudienceFile,
     /// The columns with a person's own addresses, whether or not they are imported.
     addresses: Vec<(usize, Channel)>,
 }
 
-struct Field<'a> {
+struct MappedColumn<'a> {
     index: usize,
     column: &'a AudienceColumn,
     /// Holds the zone, date order and decimal mark.
@@ -56,8 +58,8 @@ impl<'a> RowConverter<'a> {
         columns: &'a [AudienceColumn],
         zone: &str,
     ) -> Result<RowConverter<'a>, String> {
-        file.consent.check()?;
-        validate(columns)?;
+        file.consent.check_questions_and_answers()?;
+        validate_columns(columns)?;
         if columns.len() > file.profiles.len() {
             return Err(format!("the file has only {} columns", file.profiles.len()));
         }
@@ -70,7 +72,10 @@ impl<'a> RowConverter<'a> {
         let table = &file.table;
         let zone = match zone {
             "" => None,
-            name => Some(reading::zone(name).map_err(|_| format!("unknown time zone {name:?}"))?),
+            name => Some(
+                reading::parse_zone_name(name)
+                    .map_err(|_| format!("unknown time zone {name:?}"))?,
+            ),
         };
 
         let used = columns
@@ -95,10 +100,10 @@ impl<'a> RowConverter<'a> {
             let mapping = Mapping {
                 zone: zone.clone(),
                 date_order,
-                decimal_comma: file.decimal_comma(index),
+                decimal_comma: file.uses_decimal_comma(index),
                 ..Mapping::default()
             };
-            fields.push(Field { index, column, mapping, file });
+            fields.push(MappedColumn { index, column, mapping, file });
         }
         fields.sort_by_key(|field| field.column.role() != ColumnRole::Key);
 
@@ -124,7 +129,7 @@ impl<'a> RowConverter<'a> {
 
         let read = self.table.each_row(|part, row| {
             let verdict = self.consent_verdict(&row);
-            let member = self.member(&row, &verdict).and_then(|member| {
+            let member = self.to_audience_member(&row, &verdict).and_then(|member| {
                 if !opted_out.is_empty()
                     && let Some(line) = self.person_keys(&row).find_map(|name| opted_out.get(&name))
                 {
@@ -164,8 +169,8 @@ impl<'a> RowConverter<'a> {
             let mut member = member.ok();
             let customer = match self.file.options.purpose {
                 ListPurpose::Unspecified => None,
-                ListPurpose::EnrolAndOptOut => self.customer(&row, &verdict, None),
-                ListPurpose::Import => self.customer(&row, &verdict, member.take()),
+                ListPurpose::EnrolAndOptOut => self.to_imported_customer(&row, &verdict, None),
+                ListPurpose::Import => self.to_imported_customer(&row, &verdict, member.take()),
             };
             take(v1::AudienceRow {
                 line: row.line,
@@ -180,7 +185,7 @@ impl<'a> RowConverter<'a> {
     }
 
     fn consent_verdict(&self, row: &Row) -> ConsentVerdict {
-        self.file.consent.verdict(|column| row.cell(column))
+        self.file.consent.row_verdict(|column| row.cell(column))
     }
 
     /// Maps the keys and addresses of people who must not be enrolled to the line of their opt-out.
@@ -202,7 +207,7 @@ impl<'a> RowConverter<'a> {
 
     /// Builds the customer to import for a row. Without a `member`, the result has only the row's
     /// opt-outs, which must be recorded even if the row is rejected.
-    fn customer(
+    fn to_imported_customer(
         &self,
         row: &Row,
         verdict: &ConsentVerdict,
@@ -220,7 +225,7 @@ impl<'a> RowConverter<'a> {
 
         let field = self.key_field(row);
         let key = field
-            .identifier(row.cell(field.index))
+            .parse_identifier(row.cell(field.index))
             .ok()
             .filter(|_| row.error.is_none() && !field.is_empty(row.cell(field.index)));
 
@@ -241,7 +246,7 @@ impl<'a> RowConverter<'a> {
 
     /// The column that identifies a row. Like a signal import, a customer import falls back on the
     /// next identifier.
-    fn key_field(&self, row: &Row) -> &Field<'a> {
+    fn key_field(&self, row: &Row) -> &MappedColumn<'a> {
         let filled = self
             .fields
             .iter()
@@ -270,14 +275,15 @@ impl<'a> RowConverter<'a> {
     /// The key and the addresses by which other rows of the same person are recognised.
     fn person_keys(&self, row: &Row) -> impl Iterator<Item = String> {
         let field = &self.fields[0];
-        let key = field.identifier(row.cell(field.index)).map(|key| format!("key {}", key.value));
+        let key =
+            field.parse_identifier(row.cell(field.index)).map(|key| format!("key {}", key.value));
         let addresses = self
             .addresses
             .iter()
             .filter(|(_, channel)| *channel == Channel::Email || self.file.options.channels.phone)
             .filter_map(|(column, _)| {
                 let cell = row.cell(*column);
-                email_address(cell).map(str::to_lowercase).or_else(|| {
+                extract_email_address(cell).map(str::to_lowercase).or_else(|| {
                     let (Phone::International(digits) | Phone::Bare(digits)) = Phone::read(cell)?;
                     Some(digits[digits.len().saturating_sub(COMPARED_PHONE_DIGITS)..].to_owned())
                 })
@@ -285,7 +291,11 @@ impl<'a> RowConverter<'a> {
         key.into_iter().chain(addresses)
     }
 
-    fn member(&self, row: &Row, verdict: &ConsentVerdict) -> Result<v1::AudienceMember, String> {
+    fn to_audience_member(
+        &self,
+        row: &Row,
+        verdict: &ConsentVerdict,
+    ) -> Result<v1::AudienceMember, String> {
         if let Some(error) = &row.error {
             return Err(error.clone());
         }
@@ -315,7 +325,7 @@ impl<'a> RowConverter<'a> {
                 }
                 _ if field.is_empty(cell) => {}
                 ColumnRole::Key | ColumnRole::Identifier => {
-                    identifiers.push(field.identifier(cell).map_err(wrong)?);
+                    identifiers.push(field.parse_identifier(cell).map_err(wrong)?);
                 }
                 ColumnRole::Attribute | ColumnRole::Data | ColumnRole::Unspecified => {
                     let Some(value) = field.to_json(cell).map_err(wrong)? else {
@@ -335,20 +345,21 @@ impl<'a> RowConverter<'a> {
         };
         let attributes = object(attributes);
         let data = object(data);
-        if attributes.len() + data.len() > SIGNAL_DATA_BYTES {
+        if attributes.len() + data.len() > MAX_SIGNAL_DATA_BYTES {
             return Err("the row has more than 256 KiB".to_owned());
         }
         Ok(v1::AudienceMember { identifiers, attributes: attributes.into(), data: data.into() })
     }
 }
 
-impl Field<'_> {
-    fn identifier(&self, cell: &str) -> Result<v1::Identifier, String> {
-        cells::check_digits(cell)?;
+impl MappedColumn<'_> {
+    fn parse_identifier(&self, cell: &str) -> Result<v1::Identifier, String> {
+        cells::reject_rounded_id(cell)?;
         check_precision(cell)?;
-        let whole = whole_number(cell).filter(|_| self.column.format() == ColumnFormat::Number);
+        let whole =
+            float_to_integer_text(cell).filter(|_| self.column.format() == ColumnFormat::Number);
         let value = match self.column.name.as_str() {
-            "email" => email_address(cell).ok_or_else(|| {
+            "email" => extract_email_address(cell).ok_or_else(|| {
                 format!("{} is not a valid email address", excerpt_for_error(cell))
             })?,
             _ => whole.as_deref().unwrap_or(cell),
@@ -363,7 +374,7 @@ impl Field<'_> {
 
     /// Whether a cell is empty, or has a placeholder that this column reads as empty.
     fn is_empty(&self, cell: &str) -> bool {
-        !self.file.table.is_value(cell)
+        !self.file.table.is_usable_value(cell)
             || if self.is_identifier() {
                 self.file.is_import() && (is_placeholder(cell) || cell == "-")
             } else {
@@ -378,7 +389,7 @@ impl Field<'_> {
         let is_timed_data = self.column.role() == ColumnRole::Data
             && self.column.format() != ColumnFormat::Date
             && self.mapping.zone.is_some();
-        let is_moment = || !self.file.is_import() && (is_timed_data || days::has_time(cell));
+        let is_moment = || !self.file.is_import() && (is_timed_data || days::has_time_of_day(cell));
 
         let (value, expected) = match self.column.format() {
             ColumnFormat::Unspecified => return Ok(Some(json_string(cell))),
@@ -393,8 +404,8 @@ impl Field<'_> {
             ColumnFormat::Boolean => (parse_boolean(cell).map(|b| b.to_string()), "true or false"),
             format => {
                 if format != ColumnFormat::Time {
-                    let date =
-                        days::read(&self.mapping, &self.column.heading, cell).map_err(|_| {
+                    let date = days::normalise_date_cell(&self.mapping, &self.column.heading, cell)
+                        .map_err(|_| {
                             format!(
                                 "{} is not a date in the chosen format",
                                 excerpt_for_error(cell)
@@ -404,7 +415,7 @@ impl Field<'_> {
                         return Ok(date.as_deref().map(json_string));
                     }
                 }
-                let time = self.mapping.time("", cell).ok();
+                let time = self.mapping.parse_time("", cell).ok();
                 let expected = match self.mapping.zone {
                     Some(_) => "a date in the chosen format",
                     None => "a time with an offset, and no time zone was given",
@@ -416,18 +427,18 @@ impl Field<'_> {
     }
 }
 
-fn validate(columns: &[AudienceColumn]) -> Result<(), String> {
+fn validate_columns(columns: &[AudienceColumn]) -> Result<(), String> {
     let count = |role| columns.iter().filter(|c| c.role() == role).count();
     match count(ColumnRole::Key) {
         0 => return Err("choose the column that identifies each person".to_owned()),
         1 => {}
         _ => return Err("only one column can be the primary identifier".to_owned()),
     }
-    if count(ColumnRole::Identifier) >= SIGNAL_IDENTIFIERS {
-        return Err(format!("at most {SIGNAL_IDENTIFIERS} columns can be identifiers"));
+    if count(ColumnRole::Identifier) >= MAX_SIGNAL_IDENTIFIERS {
+        return Err(format!("at most {MAX_SIGNAL_IDENTIFIERS} columns can be identifiers"));
     }
-    if count(ColumnRole::Attribute) > ATTRIBUTES_PER_CUSTOMER {
-        return Err(format!("at most {ATTRIBUTES_PER_CUSTOMER} columns can be attributes"));
+    if count(ColumnRole::Attribute) > MAX_ATTRIBUTES_PER_CUSTOMER {
+        return Err(format!("at most {MAX_ATTRIBUTES_PER_CUSTOMER} columns can be attributes"));
     }
 
     let mut names = HashSet::new();

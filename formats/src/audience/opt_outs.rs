@@ -1,7 +1,7 @@
 //! Turns the consent columns of a row into the opt-outs to record.
 
-use super::email_address;
-use crate::consent::{Channel, ConsentFinding, ConsentVerdict, latest_time};
+use super::extract_email_address;
+use crate::consent::{Channel, ConsentFinding, ConsentVerdict, parse_latest_possible_time};
 use crate::table::list::Row;
 use sojourn_journey::data::phone::Phone;
 use sojourn_proto::v1::ImportedOptOut;
@@ -27,7 +27,7 @@ pub(super) fn from_row(
             .filter(|other| other.reason() == refusal.reason())
             .map(|other| row.cell(other.column))
             .filter(|cell| cell.contains(|c: char| c.is_ascii_digit()))
-            .filter_map(latest_time);
+            .filter_map(parse_latest_possible_time);
         let opt_out = ImportedOptOut {
             address,
             reason: refusal.reason().into(),
@@ -47,7 +47,7 @@ pub(super) fn from_row(
         // accepted rows, only explicit opt-outs are suppressed: most of a shop's customers simply
         // never subscribed, and would swamp the list.
         if refusal.is_explicit() || is_rejected {
-            for address in cells(Channel::Email).filter_map(email_address) {
+            for address in cells(Channel::Email).filter_map(extract_email_address) {
                 add(address.to_owned(), refusal, Channel::Email);
             }
         }

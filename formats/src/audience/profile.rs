@@ -2,11 +2,11 @@
 //! file.
 
 use super::members::parse_boolean;
-use super::{email_address, truncate_sample};
+use super::{extract_email_address, truncate_sample};
 use crate::days::{self, DateOrderEvidence};
 use crate::numbers;
-use crate::values::is_unknown_number;
-use crate::whole_numbers::whole_number;
+use crate::values::is_missing_number_placeholder;
+use crate::whole_numbers::float_to_integer_text;
 
 /// The number of sample values shown for each column.
 const SAMPLES_PER_COLUMN: usize = 3;
@@ -42,7 +42,7 @@ pub(super) struct ColumnProfile {
 
 /// Whether a cell in a column of numbers, dates or flags stands for a missing value.
 pub(super) fn is_missing(cell: &str) -> bool {
-    is_unknown_number(cell) || matches!(cell, "-" | "--" | "–" | "—" | "(No value)")
+    is_missing_number_placeholder(cell) || matches!(cell, "-" | "--" | "–" | "—" | "(No value)")
 }
 
 impl ColumnProfile {
@@ -55,7 +55,7 @@ impl ColumnProfile {
         }
         self.has_at_sign = self.has_at_sign || cell.contains('@');
         if self.whole.is_none() && cell.starts_with(|c: char| c.is_ascii_digit() || c == '-') {
-            self.whole = whole_number(cell).map(|whole| (truncate_sample(cell), whole));
+            self.whole = float_to_integer_text(cell).map(|whole| (truncate_sample(cell), whole));
         }
         // Short values alone do not prove a boolean column: "NO" may be Norway, and "N" a compass
         // point.
@@ -66,7 +66,7 @@ impl ColumnProfile {
         let is_number = (is_early || self.numbers > 0) && self.observe_number(cell, semicolons);
         if is_early {
             self.first += 1;
-            self.addresses += usize::from(email_address(cell).is_some());
+            self.addresses += usize::from(extract_email_address(cell).is_some());
             self.numbers += usize::from(is_number);
             self.dates += usize::from(days::looks_like_date(heading, cell));
         }

@@ -3,16 +3,16 @@
 use super::{AudienceFile, ColumnHints};
 use crate::addresses::EMAIL_COLUMNS;
 use crate::consent::suggests_consent;
-use crate::number_columns::is_code;
+use crate::number_columns::is_code_heading;
 use crate::values::{excerpt_for_error, fold, squash};
-use sojourn_journey::limits::ATTRIBUTES_PER_CUSTOMER;
+use sojourn_journey::limits::MAX_ATTRIBUTES_PER_CUSTOMER;
 use sojourn_proto::v1::{AudienceColumn, ColumnFormat, ColumnRole};
 use std::collections::{BTreeMap, HashSet};
 
 /// Headings of columns that can serve as the key when there is no email address.
 const ID_COLUMNS: [&str; 5] = ["customerid", "userid", "contactid", "id", "phone"];
 /// The usual attribute names for common headings.
-const SYNONYMS: [(&str, &[&str]); 4] = [
+const ATTRIBUTE_HEADING_SYNONYMS: [(&str, &[&str]); 4] = [
     ("name", &["fullname"]),
     ("first_name", &["firstname", "givenname", "fname"]),
     ("last_name", &["lastname", "surname", "familyname", "lname"]),
@@ -21,18 +21,18 @@ const SYNONYMS: [(&str, &[&str]); 4] = [
 /// Columns that are not proposed as attributes, because they say the same for everyone who is
 /// enrolled.
 #[rustfmt::skip]
-const UNUSED_FLAGS: [&str; 17] = [
+const UNPROPOSED_FLAG_HEADINGS: [&str; 17] = [
     "unsubscribed", "unsubscribe", "optout", "optedout", "emailoptout", "hasoptedoutofemail", "donotemail", "donotcontact",
     "unsubscribedfromallemail", "subscribed", "optin", "optedin", "emailoptin", "consent", "marketingconsent",
     "acceptsmarketing", "acceptsemailmarketing",
 ];
 /// The number of attribute slots that an import leaves free, so that signals can still add
 /// attributes.
-const SPARE_ATTRIBUTES: usize = 16;
+const RESERVED_ATTRIBUTE_SLOTS: usize = 16;
 
 /// The most attributes that are proposed.
 pub(super) fn attribute_limit(file: &AudienceFile) -> usize {
-    ATTRIBUTES_PER_CUSTOMER - if file.is_import() { SPARE_ATTRIBUTES } else { 1 }
+    MAX_ATTRIBUTES_PER_CUSTOMER - if file.is_import() { RESERVED_ATTRIBUTE_SLOTS } else { 1 }
 }
 
 /// Whether a cell is the usual heading of a column that identifies people.
@@ -62,7 +62,8 @@ pub(super) fn columns(file: &AudienceFile, hints: &ColumnHints) -> Vec<AudienceC
     for (index, heading) in headings.iter().enumerate() {
         let mut own = snake_case(&table.headings[index]);
         own.truncate(own.floor_char_boundary(super::members::MAX_NAME_BYTES));
-        let synonym = SYNONYMS.iter().find(|(_, s)| s.contains(&heading.as_str()));
+        let synonym =
+            ATTRIBUTE_HEADING_SYNONYMS.iter().find(|(_, s)| s.contains(&heading.as_str()));
         let own = synonym.map_or(own, |(name, _)| (*name).to_owned());
         let is_same = |name: &String| [heading, &squash(&own)].contains(&&squash(&fold(name)));
         let known = |fields: &BTreeMap<String, String>| {
@@ -90,7 +91,7 @@ pub(super) fn columns(file: &AudienceFile, hints: &ColumnHints) -> Vec<AudienceC
             || !is_free
             || table.is_file_status(index)
             || file.profiles[index].samples.is_empty()
-            || UNUSED_FLAGS.contains(&heading.as_str())
+            || UNPROPOSED_FLAG_HEADINGS.contains(&heading.as_str())
         {
             role = ColumnRole::Unspecified;
         }
@@ -138,7 +139,7 @@ fn detect_format(file: &AudienceFile, column: usize, name: &str, known_kind: &st
     if file.is_import()
         && profile.is_mostly_dates()
         && !(known_kind == "number" && profile.is_mostly_numbers())
-        && !is_code(name)
+        && !is_code_heading(name)
     {
         return ColumnFormat::Date;
     }
@@ -148,7 +149,7 @@ fn detect_format(file: &AudienceFile, column: usize, name: &str, known_kind: &st
         "boolean" => return ColumnFormat::Boolean,
         _ => {}
     }
-    if !is_code(name) && profile.is_amount(file.decimal_comma(column)) {
+    if !is_code_heading(name) && profile.is_amount(file.uses_decimal_comma(column)) {
         ColumnFormat::Number
     } else if profile.is_flag(file.is_import() && suggests_consent(name)) {
         ColumnFormat::Boolean
@@ -159,12 +160,12 @@ fn detect_format(file: &AudienceFile, column: usize, name: &str, known_kind: &st
 
 /// Warns of a column that is imported as text although it looks like numbers or dates, which
 /// conditions cannot compare.
-pub(super) fn text_warning(file: &AudienceFile, column: usize) -> Option<String> {
+pub(super) fn imported_as_text_warning(file: &AudienceFile, column: usize) -> Option<String> {
     let heading = file.table.heading(column);
     let profile = &file.profiles[column];
     if profile.is_mostly_numbers() {
-        let odd = excerpt_for_error(profile.first_non_number(file.decimal_comma(column))?);
-        return (!is_code(&snake_case(&heading))).then(|| {
+        let odd = excerpt_for_error(profile.first_non_number(file.uses_decimal_comma(column))?);
+        return (!is_code_heading(&snake_case(&heading))).then(|| {
             format!("column {heading:?} looks like numbers but is imported as text: {odd} is not an unambiguous number")
         });
     }
@@ -177,7 +178,7 @@ pub(super) fn text_warning(file: &AudienceFile, column: usize) -> Option<String>
 
 /// Warns of a column whose heading promises dates, but whose values are something else, such as a
 /// spreadsheet's serial numbers.
-pub(super) fn date_warning(file: &AudienceFile, column: usize) -> Option<String> {
+pub(super) fn non_date_values_warning(file: &AudienceFile, column: usize) -> Option<String> {
     let heading = file.table.heading(column);
     let profile = &file.profiles[column];
     // A year, a month or a day alone has at most four digits.

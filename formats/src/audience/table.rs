@@ -1,9 +1,9 @@
 //! The columns and rows of a list of people. A local file is streamed, so its size does not matter.
 
-use super::header::{first_row, has_address, score_separator};
+use super::header::{find_table_start, has_address, score_separator};
 use super::propose::{is_identifier_heading, snake_case};
 use crate::notes::Notes;
-use crate::number_columns::is_code;
+use crate::number_columns::is_code_heading;
 use crate::table::MAX_PREAMBLE_ROWS;
 use crate::table::list::{ListFile, Row};
 use crate::unpack::{format_names, sheet_note};
@@ -57,12 +57,12 @@ struct TableFile {
 /// An empty `encoding` is detected.
 pub(super) fn with_encoding(mut input: ListFile, encoding: &str) -> Result<ListFile, String> {
     if !encoding.is_empty() {
-        input.encoding = Some(mapping::encoding(encoding)?);
+        input.encoding = Some(mapping::parse_encoding(encoding)?);
     }
     Ok(input)
 }
 
-pub(super) fn upload_input(bytes: Bytes) -> ListFile {
+pub(super) fn list_file_from_upload(bytes: Bytes) -> ListFile {
     let mut input = ListFile::from_upload(bytes);
     input.text_bytes = Some(MAX_UPLOAD_TEXT_BYTES);
     input
@@ -87,7 +87,7 @@ impl Table {
         let list = input.open(score_separator)?;
         let separator = list.rows.separator();
         let early: Vec<Row> = list.rows.take(MAX_PREAMBLE_ROWS).collect::<Result<_, _>>()?;
-        let index = separator.map_or(Some(0), |_| first_row(&early)).ok_or("it is empty")?;
+        let index = separator.map_or(Some(0), |_| find_table_start(&early)).ok_or("it is empty")?;
         let first = &early[index];
 
         let notes = Notes::default();
@@ -133,7 +133,7 @@ impl Table {
                 .into_iter()
                 .flat_map(|list| list.rows.take(MAX_PREAMBLE_ROWS));
             let rows = Vec::from_iter(rows.map_while(Result::ok));
-            let rows = &rows[first_row(&rows).unwrap_or(0)..];
+            let rows = &rows[find_table_start(&rows).unwrap_or(0)..];
             let is_named =
                 rows.len() > 1 && rows[0].cells.iter().any(|cell| is_identifier_heading(cell));
             is_named || rows.iter().filter(|row| has_address(row)).count() * 2 >= rows.len().max(1)
@@ -145,18 +145,20 @@ impl Table {
         }
 
         let others = sheets.iter().take(MAX_SHEETS_OR_FILES).skip(1);
-        let found = Vec::from_iter(others.filter(|sheet| has_people(&input.part(sheet))).cloned());
+        let found = Vec::from_iter(
+            others.filter(|sheet| has_people(&input.select_sheet_or_entry(sheet))).cloned(),
+        );
         // Keep the first sheet if it has an ID column: it may list people by a number that
         // `has_people` does not recognise.
         let first = Table::open(input.clone(), |_| false);
-        let is_id = |heading: &String| is_code(&snake_case(heading));
+        let is_id = |heading: &String| is_code_heading(&snake_case(heading));
         let has_ids = first.as_ref().is_ok_and(|table| table.headings.iter().any(is_id));
 
         match &found[..] {
             _ if has_ids => first,
             [] => first,
             [only] => {
-                let table = Table::open(input.part(only), |_| false)?;
+                let table = Table::open(input.select_sheet_or_entry(only), |_| false)?;
                 table.notes.add(&input.adapt_advice(&sheet_note(only, &sheets)));
                 Ok(table)
             }
@@ -171,7 +173,7 @@ impl Table {
     /// Opens a contact export, which may be an archive with a file for each status.
     pub fn open_contact_export(input: ListFile, name: &str) -> Result<Table, String> {
         let chosen = input.options.sheet.clone();
-        let parts = if chosen.is_none() { input.parts() } else { Vec::new() };
+        let parts = if chosen.is_none() { input.sheet_or_entry_names() } else { Vec::new() };
         let (files, others): (Vec<_>, Vec<_>) =
             parts.into_iter().partition(|file| status_in_file_name(file).is_some());
         if files.len() > MAX_SHEETS_OR_FILES {
@@ -181,14 +183,14 @@ impl Table {
         }
 
         let mut tables = files.iter().map(|file| {
-            let mut table =
-                Table::open(input.part(file), |_| false).map_err(|why| format!("{file}: {why}"))?;
+            let mut table = Table::open(input.select_sheet_or_entry(file), |_| false)
+                .map_err(|why| format!("{file}: {why}"))?;
             table.parts[0].name = file.clone();
             table.parts[0].status = status_in_file_name(file);
             Ok::<_, String>(table)
         });
         let mut table = match tables.next() {
-            Some(first) => tables.try_fold(first?, |all, next| all.join(next?))?,
+            Some(first) => tables.try_fold(first?, |all, next| all.append_table(next?))?,
             None => {
                 let mut table = Table::open_people_list(input.clone())?;
                 table.parts[0].status =
@@ -214,7 +216,7 @@ impl Table {
     }
 
     /// Appends the rows of another file, matching columns by their headings.
-    fn join(mut self, mut other: Table) -> Result<Table, String> {
+    fn append_table(mut self, mut other: Table) -> Result<Table, String> {
         let mut part = other.parts.remove(0);
         part.columns.clear();
         for heading in other.headings {
@@ -311,7 +313,7 @@ impl Table {
     }
 
     /// Whether a cell is neither empty nor a workbook's error.
-    pub fn is_value(&self, cell: &str) -> bool {
-        !(cell.is_empty() || (self.is_workbook && cells::is_unavailable(cell)))
+    pub fn is_usable_value(&self, cell: &str) -> bool {
+        !(cell.is_empty() || (self.is_workbook && cells::is_error_or_uncalculated(cell)))
     }
 }

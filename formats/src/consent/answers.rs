@@ -68,14 +68,14 @@ impl ConsentAnswers {
         Ok(parsed)
     }
 
-    pub(super) fn column(&self, name: &str) -> Option<(ColumnKind, Option<Channel>)> {
+    pub(super) fn column_meaning(&self, name: &str) -> Option<(ColumnKind, Option<Channel>)> {
         let name = fold(name);
         let answer = self.columns.iter().find(|(column, _)| *column == name);
         answer.map(|(_, meaning)| *meaning)
     }
 
     /// The values of this column whose meaning the user has given, normalised with [`fold`].
-    pub(super) fn values(&self, name: &str) -> Vec<(String, Meaning)> {
+    pub(super) fn value_meanings(&self, name: &str) -> Vec<(String, Meaning)> {
         let prefix = format!("{}:", fold(name));
         let own = self.values.iter().filter_map(|(subject, word)| {
             Some((subject.strip_prefix(&prefix)?.trim().to_owned(), *word))

@@ -32,7 +32,7 @@ pub(super) enum ConsentStatement {
 }
 
 impl ConsentStatement {
-    pub fn permits(self) -> bool {
+    pub fn permits_messages(self) -> bool {
         matches!(self, ConsentStatement::Consent | ConsentStatement::NoRefusal)
     }
 }
@@ -74,8 +74,8 @@ impl Column {
         answers: &ConsentAnswers,
     ) -> Column {
         let (kind, channel) = classify(name, file);
-        let answer = answers.column(name);
-        let explained = answers.values(name);
+        let answer = answers.column_meaning(name);
+        let explained = answers.value_meanings(name);
 
         let kind = match (answer, role.unwrap_or(kind)) {
             (Some((ColumnKind::OptOut(_), _)), detected @ ColumnKind::OptOut(_)) => detected,
@@ -116,7 +116,7 @@ impl Column {
         self.samples.len() > self.counts[Meaning::Blank as usize]
     }
 
-    fn explanation(&self, text: &str) -> Option<Meaning> {
+    fn user_given_meaning(&self, text: &str) -> Option<Meaning> {
         if self.explained.is_empty() {
             return None;
         }
@@ -156,7 +156,7 @@ impl Column {
         {
             return;
         }
-        let word = self.explanation(text).unwrap_or_else(|| Meaning::classify(text));
+        let word = self.user_given_meaning(text).unwrap_or_else(|| Meaning::classify(text));
         if self.counts[word as usize] < MAX_SAMPLES_PER_MEANING {
             self.counts[word as usize] += 1;
             let text = text.chars().take(MAX_SAMPLE_CHARS).collect();
@@ -268,11 +268,11 @@ impl Column {
     }
 
     /// What a cell says; `None` if it is not understood.
-    pub fn read(&self, text: &str) -> Option<ConsentStatement> {
+    pub fn interpret_cell(&self, text: &str) -> Option<ConsentStatement> {
         let Some(reading) = self.reading else {
             return Some(ConsentStatement::Nothing);
         };
-        let word = match self.explanation(text) {
+        let word = match self.user_given_meaning(text) {
             Some(Meaning::Subscribed) => return Some(ConsentStatement::Consent),
             Some(word) => word,
             None if reading == ColumnKind::Event => return Some(ConsentStatement::Nothing),
@@ -283,7 +283,7 @@ impl Column {
 
     fn statement(&self, reading: ColumnKind, word: Meaning) -> Option<ConsentStatement> {
         use ConsentStatement::*;
-        if let Some(reason) = word.reason() {
+        if let Some(reason) = word.suppression_reason() {
             return Some(Named(reason));
         }
 
@@ -345,12 +345,12 @@ impl Column {
     }
 
     /// The name of an event that sounds like an opt-out, but is not read as one.
-    pub fn unread_opt_out(&self) -> Option<&str> {
+    pub fn suspected_opt_out_event(&self) -> Option<&str> {
         let found = self
             .samples
             .iter()
             .filter(|_| self.kind == ColumnKind::Event && !self.is_answered)
-            .find(|sample| sample.word.reason() == Some(Unsubscribed));
+            .find(|sample| sample.word.suppression_reason() == Some(Unsubscribed));
         found.map(|sample| sample.text.as_str())
     }
 }

@@ -149,17 +149,18 @@ const VOCABULARY: &[(Term, &str)] = &[
         attributes fields data context custom value de du des la al aux vom von zum zur fur per por para voor na на"),
 ];
 
-static TERMS: LazyLock<HashMap<&str, Term>> = LazyLock::new(|| terms().collect());
+static TERMS_BY_WORD: LazyLock<HashMap<&str, Term>> =
+    LazyLock::new(|| vocabulary_entries().collect());
 
-fn terms() -> impl Iterator<Item = (&'static str, Term)> {
+fn vocabulary_entries() -> impl Iterator<Item = (&'static str, Term)> {
     VOCABULARY.iter().flat_map(|(term, words)| words.split_whitespace().map(|word| (word, *term)))
 }
 
 /// The terms of a heading, without filler words.
-struct Terms(Vec<Term>);
+struct HeadingTerms(Vec<Term>);
 
-impl Terms {
-    fn from_heading(heading: &str) -> Terms {
+impl HeadingTerms {
+    fn from_heading(heading: &str) -> HeadingTerms {
         let spelled = fold(&snake_case(&truncate_heading(heading).replace("No.", "number ")));
         let words = Vec::from_iter(spelled.split('_').filter(|word| !word.is_empty()));
         let mut rest = &words[..];
@@ -167,15 +168,17 @@ impl Terms {
         while let Some(word) = rest.first() {
             let phrase = (1..=rest.len().min(MAX_TERM_WORDS))
                 .rev()
-                .find_map(|n| Some((n, *TERMS.get(rest[..n].concat().as_str())?)));
+                .find_map(|n| Some((n, *TERMS_BY_WORD.get(rest[..n].concat().as_str())?)));
             match phrase {
                 Some((_, term)) => found.push(term),
-                None => found.extend(split_compound(word).unwrap_or_else(|| stems(word))),
+                None => {
+                    found.extend(split_compound(word).unwrap_or_else(|| terms_from_stems(word)))
+                }
             }
             rest = &rest[phrase.map_or(1, |(length, _)| length)..];
         }
         found.retain(|term| *term != Term::Filler);
-        Terms(found)
+        HeadingTerms(found)
     }
 
     fn has_any(&self, terms: &[Term]) -> bool {
@@ -190,7 +193,7 @@ impl Terms {
         self.0.last() == Some(&term)
     }
 
-    fn names_messages(&self) -> bool {
+    fn mentions_messages(&self) -> bool {
         self.has_any(&[Term::Email, Term::Phone, Term::Call, Term::Marketing])
     }
 
@@ -224,7 +227,7 @@ impl Terms {
         let is_sentence = self.0.iter().filter(|term| **term == Unknown).count() > 2;
         let is_detail = self.has_any(&[Never, Changed]) || self.ends_with(Detail);
 
-        if is_other_subject && !self.names_messages() {
+        if is_other_subject && !self.mentions_messages() {
             ColumnKind::Unrelated
         } else if (is_detail && !is_sentence) || (is_stated && self.has_any(&[Activity])) {
             // "Unsubscribed from campaign" may hold the name of a campaign, or yes and no.
@@ -259,7 +262,7 @@ impl Terms {
         let is_in = self.has_any(&[OptIn, Subscribed]);
         // An unknown word can reverse an opt-in, as in "Email consent missing".
         let has_other_subject = self.has_any(&[Unknown])
-            && (is_in || !(self.names_messages() || self.has_any(&[Unsubscribe])));
+            && (is_in || !(self.mentions_messages() || self.has_any(&[Unsubscribe])));
         let is_doubtful = self.has_any(&[Not]) && self.has_any(&[Unknown]);
         if is_in && !is_out && !self.is_negated() && self.has_any(&[Time, Double, Reason]) {
             // "Email consent at checkout" is not a date.
@@ -306,7 +309,7 @@ impl Terms {
             return Some(ColumnKind::Unclear);
         }
         // A trailing "no" is not a negation: "Phone No" means a phone number.
-        if !(self.names_messages() || self.has_any(&[Contact]))
+        if !(self.mentions_messages() || self.has_any(&[Contact]))
             || self.ends_with(Not)
             || self.has_any(&[Activity])
         {
@@ -336,7 +339,9 @@ impl Terms {
             Some(self.refusal_kind(Unsubscribed))
         } else if self.has_any(&[Time, Reason]) {
             None
-        } else if has_verb || (self.names_messages() && self.has_any(&[Preference, Subscription])) {
+        } else if has_verb
+            || (self.mentions_messages() && self.has_any(&[Preference, Subscription]))
+        {
             Some(ColumnKind::OptIn)
         } else if self.has_any(&[Marketing]) {
             let is_certain = file != FileKind::Events || self.has_any(&[Status]);
@@ -361,7 +366,7 @@ impl Terms {
                 FileKind::Events => self.has_any(&[Marketing]),
                 _ => {
                     self.has_any(&[Marketing, Subscription])
-                        || (self.has_any(&[Contact]) && self.names_messages())
+                        || (self.has_any(&[Contact]) && self.mentions_messages())
                         || self.0 == [Deny]
                 }
             };
@@ -392,7 +397,7 @@ fn split_compound(word: &str) -> Option<Vec<Term>> {
         from[start] = ends.find_map(|end| {
             let rest = from[end].as_ref()?;
             let part = word.get(start..end)?;
-            let term = *TERMS.get(part)?;
+            let term = *TERMS_BY_WORD.get(part)?;
             // Only these filler words may be part of a compound. Others can be negating prefixes,
             // like "des" in "désabonné".
             let is_joined = term != Term::Filler
@@ -424,9 +429,11 @@ fn split_compound(word: &str) -> Option<Vec<Term>> {
 }
 
 /// Reads a word such as `werbeeinwilligung` or `einwilligungsdatum` by the stems in it.
-fn stems(word: &str) -> Vec<Term> {
+fn terms_from_stems(word: &str) -> Vec<Term> {
     static STEMS: LazyLock<Vec<(&str, Term)>> = LazyLock::new(|| {
-        terms().filter_map(|(word, term)| Some((word.strip_prefix('*')?, term))).collect()
+        vocabulary_entries()
+            .filter_map(|(word, term)| Some((word.strip_prefix('*')?, term)))
+            .collect()
     });
     let matching = STEMS.iter().filter(|(stem, _)| word.contains(stem));
     let mut found = Vec::from_iter(matching.map(|(_, term)| *term));
@@ -476,10 +483,10 @@ pub(super) fn classify(heading: &str, file: FileKind) -> (ColumnKind, Channel) {
     };
 
     // HubSpot puts the name of a subscription, which can be any text, after "Opted out of email:".
-    let start = heading.split_once(": ").map(|(start, _)| Terms::from_heading(start));
+    let start = heading.split_once(": ").map(|(start, _)| HeadingTerms::from_heading(start));
     let terms = start
         .filter(|start| start.0 == [Term::OptOut, Term::Email])
-        .unwrap_or_else(|| Terms::from_heading(heading));
+        .unwrap_or_else(|| HeadingTerms::from_heading(heading));
     (special.unwrap_or_else(|| terms.kind(file)), terms.channel())
 }
 
@@ -495,7 +502,7 @@ pub(crate) fn suggests_consent(heading: &str) -> bool {
 /// `Company Phone`.
 pub(crate) fn address_channel(heading: &str) -> Option<Channel> {
     use Term::*;
-    let mut terms = Terms::from_heading(
+    let mut terms = HeadingTerms::from_heading(
         heading.trim_end_matches(|c: char| c.is_ascii_digit() && !heading.ends_with("164")),
     );
     terms.0.pop_if(|last| *last == Not);

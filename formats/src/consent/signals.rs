@@ -6,7 +6,7 @@
 
 use super::column::Column;
 use super::heading::ColumnKind;
-use super::value::latest_time;
+use super::value::parse_latest_possible_time;
 use super::{Channel, ConsentAnswers, ConsentReader, ConsentVerdict, FileKind, address_channel};
 use crate::{Mapping, OpenError, ReadSettings, Reader, names};
 use jiff::Timestamp;
@@ -144,7 +144,7 @@ impl SignalConsent {
 
             let file = &mut self.state().files[file];
             file.pass = ReadPass::Mark;
-            file.reader.finish();
+            file.reader.finish_observing();
             file.reader
                 .check_questions()
                 .map_err(|question| OpenError::Mapping(question).with_path(name.as_ref()))?;
@@ -269,7 +269,7 @@ impl FileConsent {
             return Ok(OptOutMark::Unchanged);
         }
 
-        let verdict = file.reader.verdict(cell);
+        let verdict = file.reader.row_verdict(cell);
         let opts_out = verdict.refusals(Channel::Email).any(|refusal| !refusal.is_email_bounce());
         let refusals = || verdict.refusals(Channel::Email).chain(verdict.refusals(Channel::Phone));
 
@@ -278,7 +278,7 @@ impl FileConsent {
             let subject = subject();
             // The row may be dated by the customer's signup, long before they opted out.
             let time = refusals()
-                .filter_map(|refusal| latest_time(cell(refusal.column)))
+                .filter_map(|refusal| parse_latest_possible_time(cell(refusal.column)))
                 .filter(|date| *date < Timestamp::now())
                 .map(|date| date.as_microsecond())
                 .fold(subject.time.unwrap_or(UNDATED_ROW_TIME), i64::max);

@@ -1,6 +1,6 @@
 //! Classifies the values of a column, whatever its heading.
 
-use crate::cells::is_unavailable;
+use crate::cells::is_error_or_uncalculated;
 use crate::mapping::{DateOrder, Mapping};
 use crate::values::{fold, squash};
 use jiff::Timestamp;
@@ -82,7 +82,7 @@ const VOCABULARY: &[(Meaning, &str)] = &[
 const OPT_OUT_STEMS: [&str; 7] =
     ["unsubscrib", "optout", "optedout", "donotcontact", "donotemail", "dontcontact", "dontemail"];
 
-static WORDS: LazyLock<HashMap<&str, Meaning>> = LazyLock::new(|| {
+static MEANINGS_BY_WORD: LazyLock<HashMap<&str, Meaning>> = LazyLock::new(|| {
     VOCABULARY
         .iter()
         .flat_map(|(word, texts)| texts.split_whitespace().map(|text| (text, *word)))
@@ -97,7 +97,7 @@ impl Meaning {
                 return Meaning::Yes;
             }
             "0" | "0.0" | "0,0" | "0.00" | "0,00" | "☐" => return Meaning::No,
-            _ if is_unavailable(text) => return Meaning::Unavailable,
+            _ if is_error_or_uncalculated(text) => return Meaning::Unavailable,
             _ => {}
         }
 
@@ -122,7 +122,7 @@ impl Meaning {
             text.split([',', ';', '|'])
                 .filter_map(|item| item.rsplit("\":").next())
                 .filter_map(look_up_meaning)
-                .find(|word| word.reason().is_some())
+                .find(|word| word.suppression_reason().is_some())
         };
         let is_list = text.contains([',', ';', '|', '[']);
         let squashed = squash(&fold(text));
@@ -132,12 +132,13 @@ impl Meaning {
                 && !text.contains("://")
         };
 
-        let word = WORDS.get(squashed.as_str()).copied().or_else(|| is_list.then(in_list)?);
+        let word =
+            MEANINGS_BY_WORD.get(squashed.as_str()).copied().or_else(|| is_list.then(in_list)?);
         word.or_else(|| is_mention().then_some(Meaning::Mention)).unwrap_or(Meaning::Unknown)
     }
 
     /// The suppression reason that this word implies, if any.
-    pub fn reason(self) -> Option<SuppressionReason> {
+    pub fn suppression_reason(self) -> Option<SuppressionReason> {
         match self {
             Meaning::Unsubscribed | Meaning::Unsubscribe => Some(SuppressionReason::Unsubscribed),
             Meaning::Bounced => Some(SuppressionReason::HardBounce),
@@ -154,7 +155,7 @@ pub(super) fn may_be_unsubscribed(text: &str) -> bool {
         letters.fold(0, |start, b| (start << 8) | u32::from(b.to_ascii_lowercase()))
     }
     static UNSUBSCRIBED_PREFIXES: LazyLock<Vec<u32>> = LazyLock::new(|| {
-        WORDS
+        MEANINGS_BY_WORD
             .iter()
             .filter(|(_, word)| **word == Meaning::Unsubscribed)
             .map(|(text, _)| prefix_key(text))
@@ -166,7 +167,7 @@ pub(super) fn may_be_unsubscribed(text: &str) -> bool {
 }
 
 fn look_up_meaning(text: &str) -> Option<Meaning> {
-    WORDS.get(squash(&fold(text)).as_str()).copied()
+    MEANINGS_BY_WORD.get(squash(&fold(text)).as_str()).copied()
 }
 
 fn is_date(text: &str) -> bool {
@@ -174,16 +175,17 @@ fn is_date(text: &str) -> bool {
     let is_numeric =
         || text.bytes().all(|b| matches!(b, b'0'..=b'9' | b' ' | b'+'..=b'/' | b':' | b'T' | b'Z'));
     let is_short_date = digits == MIN_DATE_DIGITS - 1 && text.matches(['/', '.']).count() == 2;
-    (digits >= MIN_DATE_DIGITS || is_short_date) && (is_numeric() || latest_time(text).is_some())
+    (digits >= MIN_DATE_DIGITS || is_short_date)
+        && (is_numeric() || parse_latest_possible_time(text).is_some())
 }
 
 /// Parses the time in a cell. If the order of day and month is ambiguous, returns the later time,
 /// so that older consent cannot override an opt-out.
-pub(crate) fn latest_time(text: &str) -> Option<Timestamp> {
+pub(crate) fn parse_latest_possible_time(text: &str) -> Option<Timestamp> {
     let readings = [DateOrder::Day, DateOrder::Month].map(|order| {
         let mapping =
             Mapping { zone: Some(TimeZone::UTC), date_order: Some(order), ..Mapping::default() };
-        mapping.time("", text).ok()
+        mapping.parse_time("", text).ok()
     });
     readings.into_iter().flatten().max()
 }

@@ -1,18 +1,20 @@
 //! What a table's rows reveal about its columns: amounts and order numbers.
 
 use super::CsvRows;
-use crate::header::{CellType, Columns, Field};
-use crate::number_columns::{CandidateColumn, NumberColumns, choose};
-use crate::order_items::{OrderItems, order_column};
+use crate::header::{CellType, Field, ResolvedColumns};
+use crate::number_columns::{CandidateColumn, NumberColumns, choose_number_columns};
+use crate::order_items::{RepeatedOrderDetector, order_column};
 use sojourn_types::Signal;
 
 /// The column of order numbers, unless the mapping has an ID or uses that column for something
 /// else.
-pub(super) fn track_order_column(columns: &Columns) -> Option<(usize, OrderItems)> {
+pub(super) fn track_order_column(
+    columns: &ResolvedColumns,
+) -> Option<(usize, RepeatedOrderDetector)> {
     let is_free =
         |n| columns.id.is_none() && !columns.customer.contains(&n) && columns.kind != Some(n);
     let column = order_column(&columns.names, is_free)?;
-    Some((column, OrderItems::new(&columns.names[column])))
+    Some((column, RepeatedOrderDetector::new(&columns.names[column])))
 }
 
 impl CsvRows {
@@ -26,13 +28,13 @@ impl CsvRows {
         }
     }
 
-    pub fn order_items(&self) -> Option<&OrderItems> {
+    pub fn order_items(&self) -> Option<&RepeatedOrderDetector> {
         self.orders.as_ref().map(|(_, orders)| orders)
     }
 
     /// Finds the data columns that hold numbers, by reading to the end of the table or to the first
     /// read error.
-    pub fn find_numbers(&mut self, text_columns: &[String]) -> NumberColumns {
+    pub fn detect_number_columns(&mut self, text_columns: &[String]) -> NumberColumns {
         let is_text = |field: &&Field| {
             let is_declined = text_columns.contains(&self.columns.names[field.column]);
             !field.is_typed && field.form == CellType::Text && !is_declined
@@ -47,15 +49,15 @@ impl CsvRows {
                 continue;
             }
             for candidate in &mut candidates {
-                if let Ok(text) = self.text(candidate.index) {
+                if let Ok(text) = self.cell_value(candidate.index) {
                     candidate.observe(&text, self.line());
                 }
             }
         }
-        choose(&candidates, self.mapping.decimal_comma, self.is_workbook)
+        choose_number_columns(&candidates, self.mapping.decimal_comma, self.is_workbook)
     }
 
-    pub fn use_numbers(&mut self, found: &NumberColumns) {
+    pub fn apply_number_columns(&mut self, found: &NumberColumns) {
         for field in &mut self.columns.data {
             let column = found.columns.iter().find(|(index, _)| *index == field.column);
             field.decimal_comma = column.map(|(_, comma)| *comma);
@@ -66,9 +68,9 @@ impl CsvRows {
         found.notes.iter().for_each(|note| self.notes.add(note));
     }
 
-    /// Whether [`CsvRows::use_numbers`] made the column with this heading a number column.
-    pub fn is_number(&self, heading: &str) -> bool {
-        let Columns { data, names, .. } = &self.columns;
+    /// Whether [`CsvRows::apply_number_columns`] made the column with this heading a number column.
+    pub fn is_number_column(&self, heading: &str) -> bool {
+        let ResolvedColumns { data, names, .. } = &self.columns;
         data.iter().any(|field| field.decimal_comma.is_some() && names[field.column] == heading)
     }
 }

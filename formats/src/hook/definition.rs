@@ -1,7 +1,7 @@
 //! Parses a hook document: YAML whose values are expressions of the journey language.
 
 use super::decode::DECODERS;
-use super::each::{self, Level};
+use super::each::{self, NestingLevel};
 use super::person;
 use super::records::RecordRules;
 use super::verify::{self, Verify};
@@ -11,7 +11,7 @@ use sojourn_journey::feature::Feature;
 use sojourn_journey::language::document::{self, Key, Node, NodeKind};
 use sojourn_journey::language::expr::Expression;
 use sojourn_journey::language::expr::allowance;
-use sojourn_journey::limits::{ATTRIBUTES_PER_CUSTOMER, SIGNAL_IDENTIFIERS};
+use sojourn_journey::limits::{MAX_ATTRIBUTES_PER_CUSTOMER, MAX_SIGNAL_IDENTIFIERS};
 use std::cell::{Cell, RefCell};
 
 /// The maximum size of a hook document.
@@ -22,7 +22,7 @@ const MAX_EXPRESSIONS: usize = 200;
 /// The variable that holds the current event in expressions.
 pub(super) const ITEM_VARIABLE: &str = "item";
 /// The names that every expression can read.
-pub(super) const REQUEST_NAMES: [&str; 10] =
+pub(super) const REQUEST_VARIABLE_NAMES: [&str; 10] =
     ["body", "raw", "headers", "pairs", "query", "url", "path", "method", "params", "query_params"];
 const DOCUMENT_KEYS: [&str; 21] = [
     "verify",
@@ -50,7 +50,8 @@ const DOCUMENT_KEYS: [&str; 21] = [
 const METHODS: [&str; 5] = ["POST", "PUT", "PATCH", "DELETE", "GET"];
 /// The media types allowed in a custom response. Given the headers that the server adds, browsers
 /// run none of them as a page on the console's origin.
-const REPLY_TYPES: [&str; 4] = ["text/plain", "application/json", "text/xml", "application/xml"];
+const REPLY_MEDIA_TYPES: [&str; 4] =
+    ["text/plain", "application/json", "text/xml", "application/xml"];
 
 /// Alternative expressions, tried in order until one yields a value.
 pub(super) type Alternatives = Vec<Expression>;
@@ -100,7 +101,7 @@ pub struct Definition {
     pub features: Vec<Feature>,
     pub(super) methods: Vec<&'static str>,
     pub(super) handshake: Option<Handshake>,
-    pub(super) each: Vec<Level>,
+    pub(super) each: Vec<NestingLevel>,
     pub(super) condition: Option<Expression>,
     pub(super) kind: Alternatives,
     pub(super) id: Vec<Expression>,
@@ -141,11 +142,11 @@ impl Definition {
         root.check_keys(&DOCUMENT_KEYS)?;
 
         let each = root.optional("each", each::parse)?;
-        root.declare(ITEM_VARIABLE);
+        root.declare_variable(ITEM_VARIABLE);
         let item = Some(ITEM_VARIABLE);
 
         let customer = root.required("customer")?;
-        let identifiers = customer.named_expressions(SIGNAL_IDENTIFIERS)?;
+        let identifiers = customer.named_expressions(MAX_SIGNAL_IDENTIFIERS)?;
         if identifiers.is_empty() {
             return Err(customer.error("expected an identifier, such as `email: item.email`"));
         }
@@ -157,7 +158,7 @@ impl Definition {
             Some(data) if data.is_map() => {
                 DataMapping::Fields(data.named_expressions(MAX_EXPRESSIONS)?)
             }
-            _ => DataMapping::Whole(root.alternatives("data", item)?),
+            _ => DataMapping::Whole(root.parse_alternatives("data", item)?),
         };
         let methods = root.optional("methods", |methods| {
             methods.list().into_iter().map(|method| method.one_of(&METHODS)).collect()
@@ -167,8 +168,8 @@ impl Definition {
         let trim_to = root
             .optional("trim_to", |names| names.list().iter().map(DocumentValue::text).collect())?;
         let add = root.optional("add", |entry| entry.named_expressions(MAX_EXPRESSIONS))?;
-        let attributes =
-            root.optional("attributes", |entry| entry.named_expressions(ATTRIBUTES_PER_CUSTOMER))?;
+        let attributes = root
+            .optional("attributes", |entry| entry.named_expressions(MAX_ATTRIBUTES_PER_CUSTOMER))?;
         let has_rule_list =
             root.get("suppress").is_some_and(|entry| matches!(entry.node.kind, NodeKind::List(_)));
         let rules = root.optional("suppress", |rules| {
@@ -182,19 +183,19 @@ impl Definition {
             features: Vec::new(),
             has_rule_list,
             verify: root.optional("verify", verify::parse)?,
-            answer: root.optional("answer", parse_answer)?,
+            answer: root.optional("answer", parse_custom_reply)?,
             methods: methods.unwrap_or_else(|| METHODS[..4].to_vec()),
             handshake: root.optional("handshake", parse_handshake)?,
             each: each.unwrap_or_default(),
-            condition: root.optional("where", |entry| entry.expression(item))?,
-            kind: root.required("type")?.expressions(item)?,
-            id: root.alternatives("id", item)?,
+            condition: root.optional("where", |entry| entry.parse_expression(item))?,
+            kind: root.required("type")?.parse_expressions(item)?,
+            id: root.parse_alternatives("id", item)?,
             person: root
                 .optional("person", |entry| person::PersonRule::parse(entry, &identifiers))?,
             trim_to: trim_to.unwrap_or_default(),
             customer: identifiers,
-            time: root.alternatives("time", item)?,
-            zone: root.alternatives("zone", item)?,
+            time: root.parse_alternatives("time", item)?,
+            zone: root.parse_alternatives("zone", item)?,
             data,
             omit: omit.unwrap_or_default(),
             add: add.unwrap_or_default(),
@@ -240,12 +241,12 @@ impl Definition {
     }
 }
 
-fn reply_type(entry: &DocumentValue<'_>) -> Result<&'static str, String> {
-    let named = entry.optional("type", |entry| entry.one_of(&REPLY_TYPES))?;
-    Ok(named.unwrap_or(REPLY_TYPES[0]))
+fn parse_reply_media_type(entry: &DocumentValue<'_>) -> Result<&'static str, String> {
+    let named = entry.optional("type", |entry| entry.one_of(&REPLY_MEDIA_TYPES))?;
+    Ok(named.unwrap_or(REPLY_MEDIA_TYPES[0]))
 }
 
-fn parse_answer(entry: &DocumentValue<'_>) -> Result<Reply, String> {
+fn parse_custom_reply(entry: &DocumentValue<'_>) -> Result<Reply, String> {
     entry.check_keys(&["status", "type", "body"])?;
     let status = entry.optional("status", |entry| match entry.node.kind {
         NodeKind::Int(status @ 200..=299) => Ok(status as u16),
@@ -253,7 +254,7 @@ fn parse_answer(entry: &DocumentValue<'_>) -> Result<Reply, String> {
     })?;
     Ok(Reply {
         status: status.unwrap_or(200),
-        content_type: reply_type(entry)?,
+        content_type: parse_reply_media_type(entry)?,
         body: entry.optional("body", DocumentValue::text)?.unwrap_or_default(),
     })
 }
@@ -261,9 +262,9 @@ fn parse_answer(entry: &DocumentValue<'_>) -> Result<Reply, String> {
 fn parse_handshake(entry: &DocumentValue<'_>) -> Result<Handshake, String> {
     entry.check_keys(&["when", "echo", "type"])?;
     Ok(Handshake {
-        when: entry.required("when")?.expression(None)?,
-        echo: entry.alternatives("echo", None)?,
-        content_type: reply_type(entry)?,
+        when: entry.required("when")?.parse_expression(None)?,
+        echo: entry.parse_alternatives("echo", None)?,
+        content_type: parse_reply_media_type(entry)?,
     })
 }
 
@@ -284,10 +285,10 @@ fn parse_suppress_rule(
     }
     Ok(SuppressRule {
         channel,
-        time: entry.alternatives("time", item)?,
-        address: entry.alternatives("address", item)?,
-        reason: entry.required("reason")?.expressions(item)?,
-        note: entry.alternatives("note", item)?,
+        time: entry.parse_alternatives("time", item)?,
+        address: entry.parse_alternatives("address", item)?,
+        reason: entry.required("reason")?.parse_expressions(item)?,
+        note: entry.parse_alternatives("note", item)?,
     })
 }
 
@@ -325,7 +326,7 @@ impl<'a> DocumentValue<'a> {
     }
 
     /// Brings a variable into scope for all per-event expressions that are parsed after this call.
-    pub(super) fn declare(&self, name: &str) {
+    pub(super) fn declare_variable(&self, name: &str) {
         let mut levels = self.parsed.levels.borrow_mut();
         if !levels.iter().any(|level| level == name) {
             levels.push(name.to_owned());
@@ -411,7 +412,7 @@ impl<'a> DocumentValue<'a> {
 
     /// `extra` is a name that is in scope here in addition to those of the request.
     /// [`ITEM_VARIABLE`] stands for the levels of `each` that have been declared.
-    pub(super) fn expression(&self, extra: Option<&str>) -> Result<Expression, String> {
+    pub(super) fn parse_expression(&self, extra: Option<&str>) -> Result<Expression, String> {
         let parsed = self.parsed;
         parsed.expressions.set(parsed.expressions.get() + 1);
         if parsed.expressions.get() > MAX_EXPRESSIONS {
@@ -428,7 +429,7 @@ impl<'a> DocumentValue<'a> {
             Some(ITEM_VARIABLE) => levels.iter().map(String::as_str).collect(),
             _ => extra.into_iter().collect(),
         };
-        known.extend(REQUEST_NAMES);
+        known.extend(REQUEST_VARIABLE_NAMES);
         if let Some(name) = expression.roots().iter().find(|r| !known.contains(r)) {
             let mut message = format!("unknown name `{name}`; expected {}", known.join(", "));
             if !text.contains([' ', '"', '(']) {
@@ -439,20 +440,20 @@ impl<'a> DocumentValue<'a> {
         Ok(expression)
     }
 
-    pub(super) fn expressions(&self, extra: Option<&str>) -> Result<Alternatives, String> {
+    pub(super) fn parse_expressions(&self, extra: Option<&str>) -> Result<Alternatives, String> {
         let entries = self.list();
         if entries.is_empty() {
             return Err(self.error("the list is empty; expected at least one expression"));
         }
-        entries.iter().map(|one| one.expression(extra)).collect()
+        entries.iter().map(|one| one.parse_expression(extra)).collect()
     }
 
-    pub(super) fn alternatives(
+    pub(super) fn parse_alternatives(
         &self,
         key: &str,
         extra: Option<&str>,
     ) -> Result<Alternatives, String> {
-        let choice = self.optional(key, |entry| entry.expressions(extra))?;
+        let choice = self.optional(key, |entry| entry.parse_expressions(extra))?;
         Ok(choice.unwrap_or_default())
     }
 
@@ -467,7 +468,7 @@ impl<'a> DocumentValue<'a> {
         }
         let mut named = Vec::new();
         for (key, node) in entries {
-            let choice = self.child(&key.name, node).expressions(Some(ITEM_VARIABLE))?;
+            let choice = self.child(&key.name, node).parse_expressions(Some(ITEM_VARIABLE))?;
             named.push((key.name.clone(), choice));
         }
         Ok(named)

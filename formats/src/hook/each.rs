@@ -1,9 +1,9 @@
 //! A hook document's `each`, which splits a request into events.
 
-use super::definition::{Alternatives, DocumentValue, ITEM_VARIABLE, REQUEST_NAMES};
+use super::definition::{Alternatives, DocumentValue, ITEM_VARIABLE, REQUEST_VARIABLE_NAMES};
 use super::evaluate::{EVENT_BUDGET, REQUEST_BUDGET, describe_expressions, into_list};
 use super::reader::Evaluator;
-use super::{EVENTS, Skip, Unreadable, too_many_events};
+use super::{EVENTS, Skip, Unreadable, too_many_events_error};
 use sojourn_journey::data::value::Value;
 use sojourn_journey::language::expr::Expression;
 
@@ -12,17 +12,17 @@ const MAX_NESTING_LEVELS: usize = 6;
 
 /// One list, and the name of its current element.
 #[derive(Debug)]
-pub(super) struct Level {
+pub(super) struct NestingLevel {
     name: String,
     values: Alternatives,
 }
 
 /// Parses `each`, and declares its names for the expressions that are parsed afterwards.
-pub(super) fn parse(entry: &DocumentValue<'_>) -> Result<Vec<Level>, String> {
+pub(super) fn parse(entry: &DocumentValue<'_>) -> Result<Vec<NestingLevel>, String> {
     if !entry.is_map() {
         let name = ITEM_VARIABLE.to_owned();
-        let values = entry.expressions(None)?;
-        return Ok(vec![Level { name, values }]);
+        let values = entry.parse_expressions(None)?;
+        return Ok(vec![NestingLevel { name, values }]);
     }
     let entries = entry.entries()?;
     if entries.len() > MAX_NESTING_LEVELS
@@ -38,24 +38,24 @@ pub(super) fn parse(entry: &DocumentValue<'_>) -> Result<Vec<Level>, String> {
         let level = entry.child(&key.name, node);
         let is_name = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
             && Expression::parse(&name).is_ok_and(|e| e.roots().contains(name.as_str()));
-        if !is_name || REQUEST_NAMES.contains(&name.as_str()) {
+        if !is_name || REQUEST_VARIABLE_NAMES.contains(&name.as_str()) {
             return Err(level.error("this name is invalid or already in use; choose another"));
         }
-        let values = level.expressions(Some(ITEM_VARIABLE))?;
-        entry.declare(&name);
-        levels.push(Level { name, values });
+        let values = level.parse_expressions(Some(ITEM_VARIABLE))?;
+        entry.declare_variable(&name);
+        levels.push(NestingLevel { name, values });
     }
     Ok(levels)
 }
 
-/// A callback that receives each event and a [`Evaluator`] for it. If a nested list is missing or
+/// A callback that receives each event and an [`Evaluator`] for it. If a nested list is missing or
 /// cannot be evaluated, it receives the reason and the parent value instead.
 pub(super) type EventVisitor<'v> =
     dyn FnMut(Result<&Evaluator<'_>, Skip>, &Value) -> Result<(), Unreadable> + 'v;
 
 /// Visits the events of a request in order. Without levels, the body is the only one.
-pub(super) fn walk(
-    levels: &[Level],
+pub(super) fn visit_events(
+    levels: &[NestingLevel],
     request: &Evaluator<'_>,
     body: &Value,
     visit: &mut EventVisitor<'_>,
@@ -63,21 +63,21 @@ pub(super) fn walk(
     if levels.is_empty() {
         visit(Ok(&request.with_binding(EVENT_BUDGET, ITEM_VARIABLE, body)), body)
     } else {
-        descend(levels, 0, request, body, &mut [0; MAX_NESTING_LEVELS], visit)
+        visit_nested_events(levels, 0, request, body, &mut [0; MAX_NESTING_LEVELS], visit)
     }
 }
 
 /// Visits the events below `depth`. `counts` totals the elements at each level, so that the limit
 /// also bounds the work spent on outer elements that contain no events.
-fn descend(
-    levels: &[Level],
+fn visit_nested_events(
+    levels: &[NestingLevel],
     depth: usize,
     reader: &Evaluator<'_>,
     parent: &Value,
     counts: &mut [usize; MAX_NESTING_LEVELS],
     visit: &mut EventVisitor<'_>,
 ) -> Result<(), Unreadable> {
-    let Some(Level { name, values }) = levels.get(depth) else {
+    let Some(NestingLevel { name, values }) = levels.get(depth) else {
         return visit(Ok(reader), parent);
     };
 
@@ -86,7 +86,7 @@ fn descend(
         _ => format!("each.{name}"),
     };
     let found = match depth {
-        0 => reader.required(&key, values).map(Some),
+        0 => reader.required_value(&key, values).map(Some),
         _ => reader.first_value(&key, values),
     };
     let list = match found {
@@ -100,7 +100,7 @@ fn descend(
 
     counts[depth] += list.len();
     if counts[depth] > EVENTS {
-        return Err(too_many_events());
+        return Err(too_many_events_error());
     }
 
     // A single element at the outermost level is usually the whole decoded body, so it gets the
@@ -112,7 +112,7 @@ fn descend(
     };
     for value in &list {
         let inner = reader.with_binding(budget.clone(), name, value);
-        descend(levels, depth + 1, &inner, value, counts, visit)?;
+        visit_nested_events(levels, depth + 1, &inner, value, counts, visit)?;
     }
     Ok(())
 }

@@ -1,16 +1,18 @@
 //! Evaluates a hook document against a request.
 
-use super::definition::{DataMapping, Definition, REQUEST_NAMES, Reply, SuppressRule};
+use super::definition::{DataMapping, Definition, REQUEST_VARIABLE_NAMES, Reply, SuppressRule};
 use super::opt_out::{Consent, OptOut, Reason, opts_out};
-use super::reader::{Budget, Evaluator};
+use super::reader::{EvaluationBudget, Evaluator};
 use super::request::Request;
-use super::{Event, Items, Skip, Unreadable, composite_id, each, form, not_json, read_time};
+use super::{
+    Event, Items, Skip, Unreadable, composite_id, each, form, invalid_json_error, read_time,
+};
 use crate::names;
 use crate::{json, numbers};
 use sojourn_journey::customers::contact::consent::UNSUBSCRIBED;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::language::expr::{EvalSettings, Expression};
-use sojourn_journey::limits::SIGNAL_DATA_BYTES;
+use sojourn_journey::limits::MAX_SIGNAL_DATA_BYTES;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 
@@ -24,19 +26,20 @@ pub(super) const EVENT_BUDGET: EvalSettings = EvalSettings::with_cost(200_000);
 /// Replaces a secret in data and in the list of deliveries.
 const SECRET_PLACEHOLDER: &str = "[hidden]";
 /// The reason with which a rule of `suppress` reports consent.
-const SUBSCRIBED: &str = "subscribed";
+const SUBSCRIBED_REASON: &str = "subscribed";
 
-/// The values that a request's expressions can read, in the order of `REQUEST_NAMES`.
+/// The values that a request's expressions can read, in the order of `REQUEST_VARIABLE_NAMES`.
 #[derive(Debug)]
 pub struct Scope([Value; 10]);
 
 pub(super) fn parse(text: &[u8]) -> Result<Value, Unreadable> {
-    if text.len() > MAX_STRUCTURE_BYTES && json::structure_bytes(text) > MAX_STRUCTURE_BYTES {
+    if text.len() > MAX_STRUCTURE_BYTES && json::count_structural_bytes(text) > MAX_STRUCTURE_BYTES
+    {
         return Err(Unreadable::TooLarge(
             "the body has too many values; send smaller batches".to_owned(),
         ));
     }
-    Value::from_json(&numbers::keep_digits(text)).map_err(|error| not_json(&error))
+    Value::from_json(&numbers::keep_digits(text)).map_err(|error| invalid_json_error(&error))
 }
 
 /// Reads a header such as `t=1,v1=a,v1=b` as `{"t": ["1"], "v1": ["a", "b"]}`.
@@ -50,13 +53,13 @@ fn parse_header_pairs(header: &str) -> Value {
     Value::Map(lists.map(|(name, list)| (name, Value::List(list))).collect())
 }
 
-fn hide(value: &mut Value, secrets: &[String]) {
+fn redact_secrets(value: &mut Value, secrets: &[String]) {
     match value {
         Value::String(text) if secrets.iter().any(|secret| secret == text.trim()) => {
             *text = SECRET_PLACEHOLDER.to_owned();
         }
-        Value::List(list) => list.iter_mut().for_each(|value| hide(value, secrets)),
-        Value::Map(map) => map.values_mut().for_each(|value| hide(value, secrets)),
+        Value::List(list) => list.iter_mut().for_each(|value| redact_secrets(value, secrets)),
+        Value::Map(map) => map.values_mut().for_each(|value| redact_secrets(value, secrets)),
         _ => {}
     }
 }
@@ -97,7 +100,7 @@ impl Scope {
                 .map_or_else(|_| Value::Bytes(request.body.clone()), text),
             by_header(&text),
             by_header(&parse_header_pairs),
-            parse(form::nest(query).to_string().as_bytes())?,
+            parse(form::to_nested_object(query).to_string().as_bytes())?,
             text(&request.url),
             text(&request.path),
             text(&request.method),
@@ -118,15 +121,15 @@ impl Scope {
 
     /// Replaces every value that equals one of these secrets, so that it reaches no signal.
     pub fn hide(&mut self, secrets: &[String]) {
-        self.0.iter_mut().for_each(|value| hide(value, secrets));
+        self.0.iter_mut().for_each(|value| redact_secrets(value, secrets));
     }
 
-    pub(super) fn reader<'a>(
+    pub(super) fn evaluator<'a>(
         &'a self,
         base: EvalSettings,
         extra: Option<(&'static str, &'a Value)>,
     ) -> Evaluator<'a> {
-        let names: [&'a str; 10] = REQUEST_NAMES;
+        let names: [&'a str; 10] = REQUEST_VARIABLE_NAMES;
         let mut bindings: Vec<_> = names.into_iter().zip(&self.0).collect();
         if let Some(extra) = extra {
             bindings.push(extra);
@@ -149,7 +152,7 @@ pub(super) fn scalar_text(key: &str, value: &Value) -> Result<String, String> {
 }
 
 /// Checks a signal type, and replaces its spaces and punctuation.
-pub(super) fn signal_type(key: &str, text: String) -> Result<String, String> {
+pub(super) fn validate_signal_type(key: &str, text: String) -> Result<String, String> {
     names::http_event_signal_type(key, text)
         .map_err(|error| error.in_body().replace("--type-prefix ", ""))
 }
@@ -165,10 +168,10 @@ impl Definition {
     /// The response to a request that is the document's handshake.
     pub fn handshake(&self, scope: &Scope) -> Option<Reply> {
         let handshake = self.handshake.as_ref()?;
-        let reader = scope.reader(REQUEST_BUDGET, None);
+        let reader = scope.evaluator(REQUEST_BUDGET, None);
         // An error means that this is not a handshake: the condition may fail to evaluate on an
         // ordinary event's body.
-        if reader.holds("handshake.when", &handshake.when) != Ok(true) {
+        if reader.condition_holds("handshake.when", &handshake.when) != Ok(true) {
             return None;
         }
         let echo = reader.first_value("handshake.echo", &handshake.echo).ok()?;
@@ -189,10 +192,10 @@ impl Definition {
         let mut items = Items::new(!self.each.is_empty());
         items.follows_addresses = self.suppress.iter().any(|r| r.channel == Some("email"));
 
-        let budget = Budget::new();
-        let signal_budget = Budget::new();
-        let request = Evaluator { budget: Some(&budget), ..scope.reader(REQUEST_BUDGET, None) };
-        each::walk(&self.each, &request, body, &mut |reader, item| {
+        let budget = EvaluationBudget::new();
+        let signal_budget = EvaluationBudget::new();
+        let request = Evaluator { budget: Some(&budget), ..scope.evaluator(REQUEST_BUDGET, None) };
+        each::visit_events(&self.each, &request, body, &mut |reader, item| {
             let reader = match (reader, budget.take_exceeded()) {
                 (_, Some(why)) => return items.push_exceeded(why, Vec::new(), &item.to_json()),
                 (Err(skip), None) => return items.push(Err(skip), Vec::new(), &item.to_json()),
@@ -209,8 +212,11 @@ impl Definition {
             let id = items.fallback_id(request_id);
             let mut event = selected.and_then(|()| self.map_event(name, &signal, item, id));
 
-            let mut opt_outs =
-                if is_ignored { Vec::new() } else { Vec::from_iter(self.own_opt_out(reader)) };
+            let mut opt_outs = if is_ignored {
+                Vec::new()
+            } else {
+                Vec::from_iter(self.opt_out_in_signal(reader))
+            };
             // A list of rules also applies to events that `where` ignores. A single rule does not,
             // because existing documents rely on `where` to restrict it, for example to signed
             // fields.
@@ -245,7 +251,7 @@ impl Definition {
     /// Checks `where`.
     fn check_condition(&self, reader: &Evaluator<'_>) -> Result<(), Skip> {
         if let Some(condition) = &self.condition
-            && !reader.holds("where", condition).map_err(Skip::Invalid)?
+            && !reader.condition_holds("where", condition).map_err(Skip::Invalid)?
         {
             let source = condition.source.trim();
             return Err(Skip::Ignored(format!("`{source}` does not hold")));
@@ -270,7 +276,7 @@ impl Definition {
         }
 
         let has_customer = !identifiers.is_empty();
-        let about = self.records.about(reader, has_customer).map_err(Skip::Invalid)?;
+        let about = self.records.referenced_records(reader, has_customer).map_err(Skip::Invalid)?;
         if !has_customer && about.is_none() {
             let tried = self.customer.iter().map(|(_, choice)| describe_expressions(choice));
             return Err(Skip::NoCustomer(format!(
@@ -281,11 +287,11 @@ impl Definition {
 
         let mut event = self.map_content(reader, item, fallback_id).map_err(Skip::Invalid)?;
         event.signal.source = super::source(name);
-        event.person = self.person(reader, &identifiers).map_err(Skip::Invalid)?;
+        event.person = self.evaluate_person(reader, &identifiers).map_err(Skip::Invalid)?;
         event.signal.identifiers = identifiers;
         event.about = about;
         if has_customer {
-            event.links = self.records.links(reader).map_err(Skip::Invalid)?;
+            event.links = self.records.evaluate_links(reader).map_err(Skip::Invalid)?;
         }
         Ok(event)
     }
@@ -296,18 +302,18 @@ impl Definition {
         item: &Value,
         fallback_id: String,
     ) -> Result<Event, String> {
-        let kind = scalar_text("type", &reader.required("type", &self.kind)?)?;
-        let kind = signal_type("type", kind)?;
-        let id = self.id(reader, &kind)?;
-        let time = self.time(reader, &self.time)?;
+        let kind = scalar_text("type", &reader.required_value("type", &self.kind)?)?;
+        let kind = validate_signal_type("type", kind)?;
+        let id = self.evaluate_id(reader, &kind)?;
+        let time = self.evaluate_time(reader, &self.time)?;
         let attributes = reader.eval_map("attributes", &self.attributes)?;
-        let (data, notes) = self.trim_data(self.data(reader, item)?);
+        let (data, notes) = self.trim_data(self.evaluate_data(reader, item)?);
 
         Ok(Event {
             notes,
             has_fallback_id: id.is_none(),
             signal: v1::Signal {
-                id: names::signal_id(id.unwrap_or(fallback_id)),
+                id: names::shorten_signal_id(id.unwrap_or(fallback_id)),
                 r#type: kind,
                 time,
                 data: data.into(),
@@ -324,7 +330,7 @@ impl Definition {
 
     /// An incomplete ID could be shared by different events, so one missing part means that there
     /// is no ID.
-    fn id(&self, reader: &Evaluator<'_>, kind: &str) -> Result<Option<String>, String> {
+    fn evaluate_id(&self, reader: &Evaluator<'_>, kind: &str) -> Result<Option<String>, String> {
         let mut parts = vec![kind.to_owned()];
         for part in &self.id {
             match reader.text("id", std::slice::from_ref(part))? {
@@ -335,7 +341,7 @@ impl Definition {
         Ok((parts.len() > 1).then(|| composite_id(parts.iter().map(String::as_str))))
     }
 
-    pub(super) fn time(
+    pub(super) fn evaluate_time(
         &self,
         reader: &Evaluator<'_>,
         choice: &[Expression],
@@ -345,7 +351,7 @@ impl Definition {
         };
         let zone = reader
             .text("zone", &self.zone)?
-            .map(|name| sojourn_journey::data::reading::zone_or_offset(&name))
+            .map(|name| sojourn_journey::data::reading::parse_zone_or_offset(&name))
             .transpose()
             .map_err(|why| format!("zone: {why}"))?;
         read_time("time", &text, zone).map(Some).map_err(|error| {
@@ -357,7 +363,7 @@ impl Definition {
         })
     }
 
-    fn data(
+    fn evaluate_data(
         &self,
         reader: &Evaluator<'_>,
         item: &Value,
@@ -365,7 +371,7 @@ impl Definition {
         let value = match &self.data {
             DataMapping::Fields(fields) => Value::Map(reader.eval_map("data", fields)?),
             DataMapping::Whole(choice) if choice.is_empty() => item.clone(),
-            DataMapping::Whole(choice) => reader.required("data", choice)?,
+            DataMapping::Whole(choice) => reader.required_value("data", choice)?,
         };
         let mut data = match value {
             Value::Map(map) => map,
@@ -380,7 +386,7 @@ impl Definition {
     fn trim_data(&self, data: BTreeMap<String, Value>) -> (String, Vec<String>) {
         let mut data = Value::Map(data);
         let json = data.to_json();
-        if json.len() <= SIGNAL_DATA_BYTES || self.trim_to.is_empty() {
+        if json.len() <= MAX_SIGNAL_DATA_BYTES || self.trim_to.is_empty() {
             return (json, Vec::new());
         }
         trim_list_items(&mut data, &self.trim_to);
@@ -400,7 +406,7 @@ impl Definition {
     }
 
     /// The opt-out in an event's type or attributes.
-    fn own_opt_out(&self, reader: &Evaluator<'_>) -> Option<OptOut> {
+    fn opt_out_in_signal(&self, reader: &Evaluator<'_>) -> Option<OptOut> {
         let kind = reader.text("type", &self.kind).ok().flatten();
         let attributes = self
             .attributes
@@ -412,7 +418,7 @@ impl Definition {
         if !opts_out(&kind.unwrap_or_default(), attributes.collect()) {
             return None;
         }
-        let time = self.time(reader, &self.time).ok().flatten();
+        let time = self.evaluate_time(reader, &self.time).ok().flatten();
         OptOut::in_signal(self.readable_identifiers(reader), time)
     }
 
@@ -420,7 +426,8 @@ impl Definition {
     /// new event may merely repeat consent that predates an opt-out.
     fn add_consent(&self, rule: &SuppressRule, reader: &Evaluator<'_>, event: &mut Event) {
         let address = reader.text("suppress.address", &rule.address);
-        let (Ok(Some(address)), Ok(Some(time))) = (address, self.time(reader, &rule.time)) else {
+        let (Ok(Some(address)), Ok(Some(time))) = (address, self.evaluate_time(reader, &rule.time))
+        else {
             let note = "the consent was ignored: it needs an address and a time";
             return event.notes.push(note.to_owned());
         };
@@ -444,7 +451,7 @@ impl Definition {
         let Some(word) = reader.text("suppress.reason", &rule.reason)? else {
             return Ok(None);
         };
-        if word == SUBSCRIBED && self.has_rule_list {
+        if word == SUBSCRIBED_REASON && self.has_rule_list {
             if let Some(event) = event {
                 self.add_consent(rule, reader, event);
             }
@@ -453,7 +460,7 @@ impl Definition {
 
         let reason = Reason::ALL.into_iter().find(|known| known.name() == word).ok_or_else(|| {
             let known = Reason::ALL.map(Reason::name).join(", ");
-            format!("suppress.reason: expected {known}, {SUBSCRIBED} (in a list of rules) or null, found {word:?}")
+            format!("suppress.reason: expected {known}, {SUBSCRIBED_REASON} (in a list of rules) or null, found {word:?}")
         })?;
 
         let key = "suppress.address";
@@ -461,7 +468,7 @@ impl Definition {
         let address = if rule.channel.is_some() && !identifiers.is_empty() {
             reader.text(key, &rule.address).ok().flatten()
         } else {
-            Some(scalar_text(key, &reader.required(key, &rule.address)?)?)
+            Some(scalar_text(key, &reader.required_value(key, &rule.address)?)?)
         };
 
         let mut times = [&rule.time, &self.time].into_iter();
@@ -471,7 +478,7 @@ impl Definition {
             address,
             channel: rule.channel,
             identifiers,
-            time: times.find_map(|choice| self.time(reader, choice).ok()?),
+            time: times.find_map(|choice| self.evaluate_time(reader, choice).ok()?),
             note: note.unwrap_or_default(),
             raises_signal: self.common_signals,
             ..OptOut::default()

@@ -16,7 +16,7 @@ const MAX_BOUNDARY_BYTES: usize = 70;
 /// a file.
 pub(super) type Fields = Vec<(String, Value)>;
 
-fn push(fields: &mut Fields, name: String, value: Value) -> Result<(), Unreadable> {
+fn push_field(fields: &mut Fields, name: String, value: Value) -> Result<(), Unreadable> {
     if fields.len() == MAX_FIELDS {
         let text = format!("a form may have at most {MAX_FIELDS} fields");
         return Err(Unreadable::TooLarge(text));
@@ -50,7 +50,7 @@ pub(super) fn parse_urlencoded(body: &[u8], charset: Option<&str>) -> Result<Fie
     let mut fields = Fields::new();
     for pair in body.split(|b| *b == b'&').filter(|pair| !pair.is_empty()) {
         let (name, value) = split_once(pair, b"=").unwrap_or((pair, &[]));
-        push(&mut fields, decode(name)?, decode(value)?.into())?;
+        push_field(&mut fields, decode(name)?, decode(value)?.into())?;
     }
     Ok(fields)
 }
@@ -62,7 +62,7 @@ fn split_once<'a>(bytes: &'a [u8], separator: &[u8]) -> Option<(&'a [u8], &'a [u
 }
 
 /// A parameter of a header such as `form-data; name="a;b"`.
-pub(super) fn parameter(header: &str, name: &str) -> Option<String> {
+pub(super) fn header_parameter(header: &str, name: &str) -> Option<String> {
     let mut quoted = false;
     let parts = header.split(|c: char| {
         quoted ^= c == '"';
@@ -78,7 +78,7 @@ pub(super) fn parameter(header: &str, name: &str) -> Option<String> {
 pub(super) fn parse_multipart(body: &[u8], content_type: &str) -> Result<Fields, Unreadable> {
     let malformed =
         |why: &str| Unreadable::Malformed(format!("the body is not a valid multipart form: {why}"));
-    let boundary = parameter(content_type, "boundary")
+    let boundary = header_parameter(content_type, "boundary")
         .filter(|boundary| (1..=MAX_BOUNDARY_BYTES).contains(&boundary.len()))
         .ok_or_else(|| malformed("Content-Type has no valid boundary"))?;
 
@@ -104,12 +104,13 @@ pub(super) fn parse_multipart(body: &[u8], content_type: &str) -> Result<Fields,
         let disposition = header("content-disposition");
         let media = header("content-type");
 
-        let name = parameter(disposition, "name").ok_or_else(|| malformed("a part has no name"))?;
-        let value = match parameter(disposition, "filename") {
+        let name =
+            header_parameter(disposition, "name").ok_or_else(|| malformed("a part has no name"))?;
+        let value = match header_parameter(disposition, "filename") {
             Some(file) => json!({ "filename": file, "content_type": media, "size": content.len() }),
-            None => decode_text(content, parameter(media, "charset").as_deref())?.into(),
+            None => decode_text(content, header_parameter(media, "charset").as_deref())?.into(),
         };
-        push(&mut fields, name, value)?;
+        push_field(&mut fields, name, value)?;
     }
     Ok(fields)
 }
@@ -124,7 +125,7 @@ pub(super) fn text_to_sign(fields: &Fields) -> String {
 }
 
 /// Builds an object from fields. `a[b]` nests, and `a[]` or a repeated name makes a list.
-pub(super) fn nest(fields: Fields) -> Value {
+pub(super) fn to_nested_object(fields: Fields) -> Value {
     let mut root = Map::new();
     for (name, value) in fields {
         let (path, is_list) = match name.strip_suffix("[]") {
@@ -134,7 +135,7 @@ pub(super) fn nest(fields: Fields) -> Value {
         let keys = split_field_name(path).unwrap_or_else(|| vec![path]);
         if let Err(value) = insert(&mut root, &keys, value, is_list) {
             // `a` is already a string, so `a[b]` keeps its whole name.
-            append(&mut root, &name, value, false);
+            append_field_value(&mut root, &name, value, false);
         }
     }
     Value::Object(root)
@@ -158,7 +159,7 @@ fn insert(
     match keys {
         [] => Err(value),
         [last] => {
-            append(map, last, value, is_list);
+            append_field_value(map, last, value, is_list);
             Ok(())
         }
         [first, rest @ ..] => match map.entry(*first).or_insert_with(|| json!({})) {
@@ -168,7 +169,7 @@ fn insert(
     }
 }
 
-fn append(map: &mut Map<String, Value>, key: &str, value: Value, is_list: bool) {
+fn append_field_value(map: &mut Map<String, Value>, key: &str, value: Value, is_list: bool) {
     match map.get_mut(key) {
         Some(Value::Array(list)) => list.push(value),
         Some(first) => *first = Value::Array(vec![first.take(), value]),

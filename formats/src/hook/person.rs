@@ -8,7 +8,7 @@ use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::data::placeholder::is_placeholder;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::language::expr::Expression;
-use sojourn_journey::limits::CUSTOMER_IDENTIFIERS;
+use sojourn_journey::limits::MAX_CUSTOMER_IDENTIFIERS;
 use sojourn_proto::v1;
 
 /// The details of an event's person.
@@ -74,17 +74,17 @@ impl PersonRule {
         }
         Ok(PersonRule {
             identifier,
-            same: entry.alternatives("same", item)?,
-            duplicates: entry.alternatives("duplicates", item)?,
-            email: entry.alternatives("email", item)?,
-            copied: entry.optional("copied", |entry| entry.expression(item))?,
-            as_of: entry.alternatives("as_of", item)?,
-            lead: entry.optional("lead", |entry| entry.expression(item))?,
+            same: entry.parse_alternatives("same", item)?,
+            duplicates: entry.parse_alternatives("duplicates", item)?,
+            email: entry.parse_alternatives("email", item)?,
+            copied: entry.optional("copied", |entry| entry.parse_expression(item))?,
+            as_of: entry.parse_alternatives("as_of", item)?,
+            lead: entry.optional("lead", |entry| entry.parse_expression(item))?,
         })
     }
 
     /// The distinct IDs that the expressions yield, each of which may be a list.
-    fn ids(
+    fn evaluate_ids(
         &self,
         key: &str,
         all: &[Expression],
@@ -96,8 +96,8 @@ impl PersonRule {
                 let id = valid_identifier(&self.identifier, &scalar_text(key, &value)?)
                     .filter(|id| !ids.contains(id));
                 ids.extend(id);
-                if ids.len() > CUSTOMER_IDENTIFIERS {
-                    return Err(format!("{key}: expected at most {CUSTOMER_IDENTIFIERS} IDs"));
+                if ids.len() > MAX_CUSTOMER_IDENTIFIERS {
+                    return Err(format!("{key}: expected at most {MAX_CUSTOMER_IDENTIFIERS} IDs"));
                 }
             }
         }
@@ -120,7 +120,7 @@ impl Definition {
     }
 
     /// Applies `person` to an event with these identifiers.
-    pub(super) fn person(
+    pub(super) fn evaluate_person(
         &self,
         reader: &Evaluator<'_>,
         identifiers: &[v1::Identifier],
@@ -133,15 +133,15 @@ impl Definition {
             return Ok(None);
         };
 
-        let mut same = rule.ids("person.same", &rule.same, reader)?;
-        let mut duplicates = rule.ids("person.duplicates", &rule.duplicates, reader)?;
+        let mut same = rule.evaluate_ids("person.same", &rule.same, reader)?;
+        let mut duplicates = rule.evaluate_ids("person.duplicates", &rule.duplicates, reader)?;
         if same.is_empty() || !(same.contains(&id) || duplicates.contains(&id)) {
             same.push(id.clone());
         }
         duplicates.retain(|id| !same.contains(id));
 
         let holds = |key: &str, condition: Option<&Expression>| {
-            condition.map_or(Ok(false), |condition| reader.holds(key, condition))
+            condition.map_or(Ok(false), |condition| reader.condition_holds(key, condition))
         };
         let email = reader.text("person.email", &rule.email)?;
         Ok(Some(Person {
@@ -150,7 +150,7 @@ impl Definition {
             duplicates,
             email: email.and_then(|address| valid_identifier("email", &address)),
             is_copy: holds("person.copied", rule.copied.as_ref())?,
-            as_of: self.time(reader, &rule.as_of).ok().flatten(),
+            as_of: self.evaluate_time(reader, &rule.as_of).ok().flatten(),
             is_lead: holds("person.lead", rule.lead.as_ref())?,
         }))
     }

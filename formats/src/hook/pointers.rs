@@ -1,8 +1,8 @@
 //! Maps a request to signals with JSON pointers.
 
 use super::opt_out::{OptOut, is_opt_out};
-use super::request::{Request, elements};
-use super::{Event, Items, Skip, Unreadable, composite_id, not_json, read_time};
+use super::request::{Request, split_json_array};
+use super::{Event, Items, Skip, Unreadable, composite_id, invalid_json_error, read_time};
 use crate::names;
 use crate::{RowError, identifiers, json};
 use serde_json::value::RawValue;
@@ -20,7 +20,7 @@ pub fn hook_signal(hook: &v1::Hook, body: &[u8], id: &str) -> Result<v1::Signal,
         return Err(RowError::new("", why));
     }
     let body: &RawValue = serde_json::from_slice(body)
-        .map_err(|error| RowError::new("", not_json(&error).to_string()))?;
+        .map_err(|error| RowError::new("", invalid_json_error(&error).to_string()))?;
     map_signal(hook, &Request::default(), body, id)
 }
 
@@ -34,12 +34,13 @@ pub fn pointer_items(
     request_id: &str,
 ) -> Result<Items, Unreadable> {
     let text = request.json()?;
-    let body: &RawValue = serde_json::from_slice(&text).map_err(|error| not_json(&error))?;
+    let body: &RawValue =
+        serde_json::from_slice(&text).map_err(|error| invalid_json_error(&error))?;
     let mut items = Items::new(hook.each.is_some());
 
-    let events = match hook.each.as_deref().map(|at| (at, json::pointer(body, at))) {
+    let events = match hook.each.as_deref().map(|at| (at, json::find_at_pointer(body, at))) {
         None => vec![body],
-        Some((_, Some(batch))) if batch.get().starts_with('[') => elements(batch)?,
+        Some((_, Some(batch))) if batch.get().starts_with('[') => split_json_array(batch)?,
         Some((_, Some(single))) => vec![single],
         Some((at, None)) => {
             let why = format!("{at}: it is missing, expected a list of events");
@@ -49,7 +50,7 @@ pub fn pointer_items(
     };
 
     let mut notes = Vec::new();
-    if !items.is_batch && body.get().starts_with('[') && has_more_events(hook, body) {
+    if !items.is_batch && body.get().starts_with('[') && has_unmapped_list_events(hook, body) {
         notes.push(
             "the body is a list, but the hook reads only its first element; use --each to read all of them"
                 .to_owned(),
@@ -69,12 +70,12 @@ pub fn pointer_items(
             }
             Err(error) => Err(Skip::Invalid(error.in_body())),
         };
-        items.push(mapped, Vec::from_iter(opt_out(hook, event)), event.get())?;
+        items.push(mapped, Vec::from_iter(extract_opt_out(hook, event)), event.get())?;
     }
     Ok(items)
 }
 
-fn signal_type(hook: &v1::Hook, body: &RawValue) -> Result<String, RowError> {
+fn extract_signal_type(hook: &v1::Hook, body: &RawValue) -> Result<String, RowError> {
     match hook.type_at.as_str() {
         "" => Ok(hook.r#type.clone()),
         at => names::http_event_signal_type(
@@ -85,11 +86,12 @@ fn signal_type(hook: &v1::Hook, body: &RawValue) -> Result<String, RowError> {
 }
 
 /// The opt-out in an event's type or attributes, even if the rest of the event is invalid.
-fn opt_out(hook: &v1::Hook, body: &RawValue) -> Option<OptOut> {
+fn extract_opt_out(hook: &v1::Hook, body: &RawValue) -> Option<OptOut> {
     let is_flagged = hook.attributes.iter().any(|attribute| {
-        json::pointer(body, &attribute.value).is_some_and(|v| is_opt_out(&attribute.name, &v.get()))
+        json::find_at_pointer(body, &attribute.value)
+            .is_some_and(|v| is_opt_out(&attribute.name, &v.get()))
     });
-    if !is_flagged && signal_type(hook, body).ok()? != UNSUBSCRIBED_SIGNAL {
+    if !is_flagged && extract_signal_type(hook, body).ok()? != UNSUBSCRIBED_SIGNAL {
         return None;
     }
     let identifiers = hook.customer.iter().filter_map(|i| {
@@ -102,12 +104,12 @@ fn opt_out(hook: &v1::Hook, body: &RawValue) -> Option<OptOut> {
 
 /// Whether the hook reads its customer from a list's first element (`/0/…`) although the second
 /// element has one too.
-fn has_more_events(hook: &v1::Hook, list: &RawValue) -> bool {
+fn has_unmapped_list_events(hook: &v1::Hook, list: &RawValue) -> bool {
     hook.customer
         .iter()
         .filter_map(|i| i.value.strip_prefix("/0/"))
         .map(|rest| format!("/1/{rest}"))
-        .any(|at| json::pointer(list, &at).is_some())
+        .any(|at| json::find_at_pointer(list, &at).is_some())
 }
 
 fn is_blank(body: &RawValue, at: &str) -> bool {
@@ -152,7 +154,7 @@ fn map_signal(
     body: &RawValue,
     fallback_id: &str,
 ) -> Result<v1::Signal, RowError> {
-    let kind = signal_type(hook, body)?;
+    let kind = extract_signal_type(hook, body)?;
     let identifiers = identifiers::read_non_blank(
         hook.customer.iter().map(|i| (i.name.as_str(), i)),
         |i| is_blank(body, &i.value),
@@ -168,7 +170,7 @@ fn map_signal(
     }
 
     let data = match value_at(body, &hook.data_at)? {
-        Some(data) if data.is_object() || hook.data_at.is_empty() => json::signal_data(&data),
+        Some(data) if data.is_object() || hook.data_at.is_empty() => json::to_signal_data(&data),
         Some(_) | None => {
             return Err(RowError::new(
                 hook.data_at.as_str(),
@@ -179,7 +181,7 @@ fn map_signal(
 
     let id = event_id(hook, request, body, &kind)?;
     Ok(v1::Signal {
-        id: names::signal_id(id.unwrap_or_else(|| fallback_id.to_owned())),
+        id: names::shorten_signal_id(id.unwrap_or_else(|| fallback_id.to_owned())),
         source: super::source(&hook.name),
         r#type: kind,
         time: match hook.time_at.as_str() {
@@ -200,7 +202,7 @@ fn map_signal(
 /// Parses only the value at a pointer: the rest of the body may be far larger than a signal.
 fn value_at(body: &RawValue, at: &str) -> Result<Option<Value>, RowError> {
     let place = if at.is_empty() { "data" } else { at };
-    json::pointer(body, at)
+    json::find_at_pointer(body, at)
         .map(|found| json::parse(found.get().as_bytes()))
         .transpose()
         .map_err(|why| RowError::new(place, format!("it is {why}")))
@@ -223,7 +225,7 @@ fn text_at(body: &RawValue, at: &str, what: &str) -> Result<String, RowError> {
 fn time_at_pointer(hook: &v1::Hook, body: &RawValue, at: &str) -> Result<i64, RowError> {
     let zone = Some(hook.time_zone.as_str())
         .filter(|name| !name.is_empty())
-        .map(sojourn_journey::data::reading::zone_or_offset)
+        .map(sojourn_journey::data::reading::parse_zone_or_offset)
         .transpose()
         .map_err(|why| RowError::new(at, why))?;
     read_time(at, &text_at(body, at, "a time")?, zone)

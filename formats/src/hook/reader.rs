@@ -1,6 +1,6 @@
 //! Evaluates a hook document's expressions within their limits.
 
-use super::definition::{Alternatives, REQUEST_NAMES};
+use super::definition::{Alternatives, REQUEST_VARIABLE_NAMES};
 use super::evaluate::{describe_expressions, scalar_text};
 use sojourn_journey::data::value::Value;
 use sojourn_journey::language::expr::{
@@ -9,20 +9,20 @@ use sojourn_journey::language::expr::{
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-/// The number of evaluation steps that each [`Budget`] allows.
+/// The number of evaluation steps that each [`EvaluationBudget`] allows.
 const MAX_EVALUATION_STEPS: u64 = 100_000_000;
 
 /// An evaluation budget shared by all events of a request. Signals and opt-outs have separate
 /// budgets, so that expensive signals cannot prevent opt-outs from being read.
-pub(super) struct Budget {
+pub(super) struct EvaluationBudget {
     batch: EvaluationBatch,
     exceeded: RefCell<Option<String>>,
 }
 
-impl Budget {
-    pub(super) fn new() -> Budget {
-        Budget {
-            batch: EvaluationBatch::new(&REQUEST_NAMES, MAX_EVALUATION_STEPS),
+impl EvaluationBudget {
+    pub(super) fn new() -> EvaluationBudget {
+        EvaluationBudget {
+            batch: EvaluationBatch::new(&REQUEST_VARIABLE_NAMES, MAX_EVALUATION_STEPS),
             exceeded: RefCell::default(),
         }
     }
@@ -38,7 +38,7 @@ pub(super) struct Evaluator<'a> {
     pub bindings: Vec<(&'a str, &'a Value)>,
     /// Set once the request is verified. Until then, expressions have the same limit on list size
     /// as in a journey.
-    pub budget: Option<&'a Budget>,
+    pub budget: Option<&'a EvaluationBudget>,
 }
 
 impl Evaluator<'_> {
@@ -55,7 +55,7 @@ impl Evaluator<'_> {
     }
 
     /// A reader that draws on another budget.
-    pub(super) fn with_budget<'b>(&'b self, budget: &'b Budget) -> Evaluator<'b> {
+    pub(super) fn with_budget<'b>(&'b self, budget: &'b EvaluationBudget) -> Evaluator<'b> {
         Evaluator { base: self.base.clone(), bindings: self.bindings.clone(), budget: Some(budget) }
     }
 
@@ -88,7 +88,7 @@ impl Evaluator<'_> {
         Ok(None)
     }
 
-    pub(super) fn required(&self, key: &str, choice: &[Expression]) -> Result<Value, String> {
+    pub(super) fn required_value(&self, key: &str, choice: &[Expression]) -> Result<Value, String> {
         let value = self.first_value(key, choice)?;
         value.ok_or_else(|| {
             format!("{key}: the request has no value for {}", describe_expressions(choice))
@@ -101,7 +101,11 @@ impl Evaluator<'_> {
     }
 
     /// A condition on a missing value does not hold.
-    pub(super) fn holds(&self, key: &str, condition: &Expression) -> Result<bool, String> {
+    pub(super) fn condition_holds(
+        &self,
+        key: &str,
+        condition: &Expression,
+    ) -> Result<bool, String> {
         match self.first_value(key, std::slice::from_ref(condition))? {
             Some(Value::Bool(holds)) => Ok(holds),
             None => Ok(false),

@@ -2,7 +2,7 @@
 //! concerns.
 
 use super::definition::{Alternatives, DocumentValue, ITEM_VARIABLE};
-use super::evaluate::signal_type;
+use super::evaluate::validate_signal_type;
 use super::reader::Evaluator;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::language::expr::Expression;
@@ -63,7 +63,7 @@ impl About {
         let mut signal = own.clone();
         signal.identifiers.clear();
         if let Some(kind) = &self.copy_as {
-            signal.id = crate::names::signal_id(format!("{}|copy", own.id));
+            signal.id = crate::names::shorten_signal_id(format!("{}|copy", own.id));
             signal.r#type.clone_from(kind);
             signal.attributes.clear();
         }
@@ -112,7 +112,7 @@ impl RecordSelector {
         if Identifier::new(&kind, "x").is_err() {
             return Err(entry.error("expected a lower-case word without quotes, such as order"));
         }
-        let id = rule.required("id")?.expressions(Some(ITEM_VARIABLE))?;
+        let id = rule.required("id")?.parse_expressions(Some(ITEM_VARIABLE))?;
         Ok(RecordSelector { kind, id })
     }
 
@@ -133,7 +133,7 @@ impl RecordSelector {
     }
 }
 
-fn rules<'a>(root: &DocumentValue<'a>, key: &str) -> Result<Vec<DocumentValue<'a>>, String> {
+fn rule_entries<'a>(root: &DocumentValue<'a>, key: &str) -> Result<Vec<DocumentValue<'a>>, String> {
     let Some(entry) = root.get(key) else {
         return Ok(Vec::new());
     };
@@ -148,7 +148,7 @@ fn rules<'a>(root: &DocumentValue<'a>, key: &str) -> Result<Vec<DocumentValue<'a
 impl RecordRules {
     pub fn parse(root: &DocumentValue<'_>) -> Result<RecordRules, String> {
         let mut links = Vec::new();
-        for rule in rules(root, "link")? {
+        for rule in rule_entries(root, "link")? {
             rule.check_keys(&["record", "id", "shared", "removed", "routed"])?;
             let is_routed = rule.optional("routed", |entry| entry.one_of(&["true"]))?.is_some();
             if is_routed {
@@ -159,12 +159,13 @@ impl RecordRules {
                 name: RecordSelector::parse(&rule)?,
                 is_routed,
                 is_shared: shared == Some("true"),
-                removed: rule.optional("removed", |entry| entry.expression(Some(ITEM_VARIABLE)))?,
+                removed: rule
+                    .optional("removed", |entry| entry.parse_expression(Some(ITEM_VARIABLE)))?,
             });
         }
 
         let mut about = Vec::new();
-        for rule in rules(root, "about")? {
+        for rule in rule_entries(root, "about")? {
             rule.check_keys(&["record", "id", "copy_as"])?;
             let name = RecordSelector::parse(&rule)?;
             if !links.iter().any(|link| link.name.kind == name.kind) {
@@ -173,7 +174,7 @@ impl RecordRules {
                     name.kind
                 )));
             }
-            let copy_as = rule.alternatives("copy_as", Some(ITEM_VARIABLE))?;
+            let copy_as = rule.parse_alternatives("copy_as", Some(ITEM_VARIABLE))?;
             about.push(AboutRule { name, copy_as });
         }
 
@@ -189,14 +190,16 @@ impl RecordRules {
     }
 
     /// The links of an event that has a customer.
-    pub fn links(&self, reader: &Evaluator<'_>) -> Result<Vec<Link>, String> {
+    pub fn evaluate_links(&self, reader: &Evaluator<'_>) -> Result<Vec<Link>, String> {
         let mut links = Vec::new();
         for rule in &self.links {
             let Some(record) = rule.name.read("link.id", reader)? else {
                 continue;
             };
-            let removed =
-                rule.removed.as_ref().map(|condition| reader.holds("link.removed", condition));
+            let removed = rule
+                .removed
+                .as_ref()
+                .map(|condition| reader.condition_holds("link.removed", condition));
             links.push(Link {
                 record,
                 is_shared: rule.is_shared,
@@ -207,7 +210,7 @@ impl RecordRules {
     }
 
     /// The records that an event concerns. The first rule that applies decides its type.
-    pub fn about(
+    pub fn referenced_records(
         &self,
         reader: &Evaluator<'_>,
         has_customer: bool,
@@ -222,7 +225,7 @@ impl RecordRules {
                 continue;
             };
             let copy_as = match reader.text("about.copy_as", &rule.copy_as)? {
-                Some(kind) => Some(signal_type("about.copy_as", kind)?),
+                Some(kind) => Some(validate_signal_type("about.copy_as", kind)?),
                 None if is_copy => continue,
                 None => None,
             };

@@ -1,7 +1,7 @@
 //! An HTTP request to a hook, and the decoding of its body.
 
 use super::form::{self, Fields};
-use super::{EVENTS, Unreadable, not_json, too_many_events};
+use super::{EVENTS, Unreadable, invalid_json_error, too_many_events_error};
 use percent_encoding::percent_decode_str;
 use serde::Deserializer as _;
 use serde::de::{Error as _, SeqAccess, Visitor};
@@ -105,7 +105,7 @@ impl Request {
         match media.trim().to_ascii_lowercase().as_str() {
             // curl labels every body as a form unless told otherwise.
             "application/x-www-form-urlencoded" if !looks_like_json(&self.body) => {
-                let charset = form::parameter(content_type, "charset");
+                let charset = form::header_parameter(content_type, "charset");
                 form::parse_urlencoded(&self.body, charset.as_deref()).map(Some)
             }
             "multipart/form-data" if !looks_like_json(&self.body) => {
@@ -120,14 +120,14 @@ impl Request {
         let fields =
             if self.body.is_empty() { Some(self.query_fields()?) } else { self.form_fields()? };
         Ok(match fields {
-            Some(fields) => Cow::Owned(form::nest(fields).to_string().into_bytes()),
+            Some(fields) => Cow::Owned(form::to_nested_object(fields).to_string().into_bytes()),
             None => Cow::Borrowed(self.body.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&self.body)),
         })
     }
 }
 
 /// Splits a JSON array into its elements, and stops at the first one past the limit.
-pub(super) fn elements(array: &RawValue) -> Result<Vec<&RawValue>, Unreadable> {
+pub(super) fn split_json_array(array: &RawValue) -> Result<Vec<&RawValue>, Unreadable> {
     struct ElementCollector<'v, 'de>(&'v mut Vec<&'de RawValue>);
 
     impl<'de> Visitor<'de> for ElementCollector<'_, 'de> {
@@ -153,7 +153,7 @@ pub(super) fn elements(array: &RawValue) -> Result<Vec<&RawValue>, Unreadable> {
         .deserialize_seq(ElementCollector(&mut events));
     match read {
         Ok(()) => Ok(events),
-        Err(_) if events.len() > EVENTS => Err(too_many_events()),
-        Err(error) => Err(not_json(&error)),
+        Err(_) if events.len() > EVENTS => Err(too_many_events_error()),
+        Err(error) => Err(invalid_json_error(&error)),
     }
 }

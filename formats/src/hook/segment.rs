@@ -1,15 +1,17 @@
 //! Maps the calls of Segment's HTTP tracking API to signals.
 
 use super::opt_out::{OptOut, is_opt_out};
-use super::request::elements;
-use super::{Event, Items, Skip, Unreadable, not_json};
+use super::request::split_json_array;
+use super::{Event, Items, Skip, Unreadable, invalid_json_error};
 use crate::{json, names};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 use sojourn_journey::customers::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED};
 use sojourn_journey::data::time::Time;
-use sojourn_journey::limits::{ATTRIBUTE_BYTES, ATTRIBUTES_PER_CUSTOMER, SIGNAL_TYPE_BYTES};
+use sojourn_journey::limits::{
+    MAX_ATTRIBUTE_BYTES, MAX_ATTRIBUTES_PER_CUSTOMER, MAX_SIGNAL_TYPE_BYTES,
+};
 use sojourn_journey::linking::Settings;
 use sojourn_proto::v1;
 
@@ -87,12 +89,13 @@ impl<'a> Envelope<'a> {
     /// # Errors
     /// It is not a JSON object.
     pub fn parse(body: &'a [u8]) -> Result<Envelope<'a>, Unreadable> {
-        let text = std::str::from_utf8(body).map_err(|error| not_json(&error))?;
+        let text = std::str::from_utf8(body).map_err(|error| invalid_json_error(&error))?;
         if !text.trim_start().starts_with('{') {
             let why = "the body must be a JSON object".to_owned();
             return Err(Unreadable::Malformed(why));
         }
-        let envelope: Envelope<'a> = serde_json::from_str(text).map_err(|e| not_json(&e))?;
+        let envelope: Envelope<'a> =
+            serde_json::from_str(text).map_err(|e| invalid_json_error(&e))?;
         Ok(Envelope { text, ..envelope })
     }
 
@@ -116,7 +119,7 @@ impl<'a> Envelope<'a> {
         let calls = match (call, self.batch) {
             (Some(_), _) => vec![self.text],
             (None, Some(batch)) if batch.get().starts_with('[') => {
-                elements(batch)?.into_iter().map(RawValue::get).collect()
+                split_json_array(batch)?.into_iter().map(RawValue::get).collect()
             }
             (None, _) => {
                 let why = "expected `batch` with a list of calls".to_owned();
@@ -143,16 +146,16 @@ impl<'a> Envelope<'a> {
         for text in calls {
             let fields = parse_object(text);
             let opt_out = match &fields {
-                Ok(fields) => mapper.opt_out(fields, call),
+                Ok(fields) => mapper.extract_opt_out(fields, call),
                 // A call that was rejected only for its size can still carry an opt-out.
                 Err(_) => serde_json::from_str(text)
                     .ok()
-                    .and_then(|fields: Object| mapper.opt_out(&fields, call)),
+                    .and_then(|fields: Object| mapper.extract_opt_out(&fields, call)),
             };
             let id = items.fallback_id(request_id);
             let event = fields
                 .map_err(|why| Skip::Invalid(format!("the call {why}")))
-                .and_then(|fields| mapper.event(fields, call, id, opt_out.is_some()));
+                .and_then(|fields| mapper.map_event(fields, call, id, opt_out.is_some()));
             items.push(event, Vec::from_iter(opt_out), text)?;
         }
         Ok(items)
@@ -170,7 +173,7 @@ fn parse_object(text: &str) -> Result<Object, String> {
     }
 }
 
-fn text(fields: &Object, name: &str) -> Result<Option<String>, Skip> {
+fn optional_text(fields: &Object, name: &str) -> Result<Option<String>, Skip> {
     match fields.get(name) {
         None | Some(Value::Null) => Ok(None),
         Some(Value::String(text)) => Ok(Some(text.trim().to_owned()).filter(|t| !t.is_empty())),
@@ -180,7 +183,7 @@ fn text(fields: &Object, name: &str) -> Result<Option<String>, Skip> {
 }
 
 fn required_text(fields: &Object, name: &str) -> Result<String, Skip> {
-    text(fields, name)?.ok_or_else(|| Skip::Invalid(format!("`{name}` is missing")))
+    optional_text(fields, name)?.ok_or_else(|| Skip::Invalid(format!("`{name}` is missing")))
 }
 
 fn take_object(fields: &mut Object, name: &str) -> Result<Object, Skip> {
@@ -195,16 +198,16 @@ fn take_object(fields: &mut Object, name: &str) -> Result<Object, Skip> {
 
 /// Spaces become underscores. A name that would lose other characters gets a hash, so that `Pro`
 /// and `Pro+` stay apart.
-fn event_type(prefix: &str, name: &str) -> String {
+fn to_signal_type(prefix: &str, name: &str) -> String {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-');
     let words =
         name.split(|c| !is_allowed(c)).filter(|w| !w.is_empty()).collect::<Vec<_>>().join("_");
     let mut kind = format!("{prefix}{words}");
-    if kind.len() <= SIGNAL_TYPE_BYTES && name.chars().all(|c| c == ' ' || is_allowed(c)) {
+    if kind.len() <= MAX_SIGNAL_TYPE_BYTES && name.chars().all(|c| c == ' ' || is_allowed(c)) {
         return kind;
     }
     let hash = &names::hash(name)[..8];
-    kind.truncate(SIGNAL_TYPE_BYTES - hash.len() - 1);
+    kind.truncate(MAX_SIGNAL_TYPE_BYTES - hash.len() - 1);
     let separator = if words.is_empty() { "" } else { "_" };
     format!("{kind}{separator}{hash}")
 }
@@ -224,7 +227,7 @@ fn context_traits(fields: &Object) -> Option<&Object> {
 
 impl CallMapper<'_> {
     /// The opt-out in a call's traits, even if the rest of the call is invalid.
-    fn opt_out(&self, fields: &Object, call: Option<&str>) -> Option<OptOut> {
+    fn extract_opt_out(&self, fields: &Object, call: Option<&str>) -> Option<OptOut> {
         let call = call.or_else(|| fields.get("type")?.as_str());
         let own = fields.get("traits").filter(|_| call == Some("identify"));
         let shared = || self.context.get("traits")?.as_object();
@@ -241,7 +244,9 @@ impl CallMapper<'_> {
             Ok(identifiers) => OptOut::in_signal(identifiers, time),
             Err(_) => Some(OptOut {
                 address: Some(
-                    ["email", "phone"].into_iter().find_map(|name| text(traits, name).ok()?)?,
+                    ["email", "phone"]
+                        .into_iter()
+                        .find_map(|name| optional_text(traits, name).ok()?)?,
                 ),
                 time,
                 ..OptOut::default()
@@ -249,7 +254,7 @@ impl CallMapper<'_> {
         }
     }
 
-    fn event(
+    fn map_event(
         &self,
         mut fields: Object,
         call: Option<&str>,
@@ -288,13 +293,13 @@ impl CallMapper<'_> {
         if opts_out && !traits.iter().any(|(name, value)| is_opt_out(name, value)) {
             traits.insert(UNSUBSCRIBED.to_owned(), true.into());
         }
-        let attributes = self.attributes(&traits, &mut event.notes);
+        let attributes = self.permitted_attributes(&traits, &mut event.notes);
         if !attributes.is_empty() {
             event.signal.attributes = Value::Object(attributes).to_string().into();
         }
 
         for name in extras {
-            if let Some(value) = text(&fields, name)? {
+            if let Some(value) = optional_text(&fields, name)? {
                 data.entry(*name).or_insert(value.into());
             }
         }
@@ -302,10 +307,11 @@ impl CallMapper<'_> {
         let mut context = take_object(&mut fields, "context")?;
         let prefix = type_prefix(self.source.hook);
         event.signal.r#type = match call.as_str() {
-            "track" => event_type(&prefix, &required_text(&fields, "event")?),
+            "track" => to_signal_type(&prefix, &required_text(&fields, "event")?),
             call => format!("{prefix}{call}"),
         };
-        event.signal.id = names::signal_id(text(&fields, "messageId")?.unwrap_or(fallback_id));
+        event.signal.id =
+            names::shorten_signal_id(optional_text(&fields, "messageId")?.unwrap_or(fallback_id));
         event.signal.source = super::source(&self.source.hook.name);
         event.signal.time = self.time(&fields)?;
 
@@ -334,10 +340,10 @@ impl CallMapper<'_> {
         notes: &mut Vec<String>,
     ) -> Result<Vec<v1::Identifier>, Skip> {
         let [user_name, anonymous_name] = identifier_names(self.key);
-        let user = text(fields, "userId")?;
+        let user = optional_text(fields, "userId")?;
         let mut anonymous = match call {
             "alias" => Some(required_text(fields, "previousId")?),
-            _ => text(fields, "anonymousId")?,
+            _ => optional_text(fields, "anonymousId")?,
         };
 
         let identity = self.source.identity;
@@ -366,7 +372,7 @@ impl CallMapper<'_> {
         if let Some(traits) = traits.filter(|_| !self.key.browser && is_linked(first)) {
             for name in ["email", "phone"] {
                 if is_linked(name) && found.iter().all(|(used, _)| *used != name) {
-                    found.push((name, text(traits, name).ok().flatten()));
+                    found.push((name, optional_text(traits, name).ok().flatten()));
                 }
             }
         }
@@ -380,7 +386,7 @@ impl CallMapper<'_> {
     }
 
     /// The traits that this key may set and that fit in a customer's record.
-    fn attributes(&self, traits: &Object, notes: &mut Vec<String>) -> Object {
+    fn permitted_attributes(&self, traits: &Object, notes: &mut Vec<String>) -> Object {
         let mut traits: Vec<(&String, &Value)> = traits.iter().collect();
         // Put consent traits first, so that the attribute limits never drop an opt-out.
         traits.sort_by_key(|(name, _)| !affects_consent(name));
@@ -393,7 +399,8 @@ impl CallMapper<'_> {
             let size = Value::from(name.as_str()).to_string().len() + value.to_string().len() + 2;
             if self.key.browser && (affects_consent(name) || !self.key.traits.contains(name)) {
                 forbidden.push(name.as_str());
-            } else if attributes.len() == ATTRIBUTES_PER_CUSTOMER || bytes + size > ATTRIBUTE_BYTES
+            } else if attributes.len() == MAX_ATTRIBUTES_PER_CUSTOMER
+                || bytes + size > MAX_ATTRIBUTE_BYTES
             {
                 too_large.push(name.as_str());
             } else {
@@ -419,7 +426,7 @@ impl CallMapper<'_> {
         let read = |text: &str| super::read_time("timestamp", text, Some(jiff::tz::TimeZone::UTC));
         // RudderStack's browser, mobile and Node libraries send only this field.
         let original = || read(fields.get("originalTimestamp")?.as_str()?).ok();
-        let time = match text(fields, "timestamp")? {
+        let time = match optional_text(fields, "timestamp")? {
             Some(written) => Some(read(&written).map_err(|e| Skip::Invalid(e.in_body()))?),
             None => original(),
         };

@@ -142,8 +142,8 @@ impl Verify {
     /// # Errors
     /// The request lacks a part of it.
     pub fn proof(&self, scope: &Scope) -> Result<Proof, String> {
-        let reader = scope.reader(REQUEST_BUDGET, None);
-        let given = into_list(reader.required("verify.given", &self.given)?)
+        let reader = scope.evaluator(REQUEST_BUDGET, None);
+        let given = into_list(reader.required_value("verify.given", &self.given)?)
             .iter()
             .take(MAX_SIGNATURES)
             .map(|value| scalar_text("verify.given", value))
@@ -152,7 +152,7 @@ impl Verify {
         let mut written = Value::Null;
         let mut time = None;
         if !self.time.is_empty() {
-            let values = into_list(reader.required("verify.time", &self.time)?);
+            let values = into_list(reader.required_value("verify.time", &self.time)?);
             let text = scalar_text("verify.time", values.first().unwrap_or(&Value::Null))?;
             time = Some(read_time("verify.time", &text, None).map_err(|e| e.in_body())?);
             written = Value::String(text);
@@ -160,8 +160,8 @@ impl Verify {
 
         let parts = match &self.over {
             Some(over) => scope
-                .reader(REQUEST_BUDGET, Some(("time", &written)))
-                .required("verify.over", std::slice::from_ref(over))?,
+                .evaluator(REQUEST_BUDGET, Some(("time", &written)))
+                .required_value("verify.over", std::slice::from_ref(over))?,
             None => scope.raw().clone(),
         };
         let mut signed = Vec::new();
@@ -188,9 +188,9 @@ pub(super) fn parse(entry: &DocumentValue<'_>) -> Result<Verify, String> {
         _ => &["by", "given", "over", "time", "tolerance"],
     })?;
 
-    let time = entry.alternatives("time", None)?;
+    let time = entry.parse_alternatives("time", None)?;
     let extra = (!time.is_empty()).then_some("time");
-    let over = entry.optional("over", |over| over.expression(extra))?;
+    let over = entry.optional("over", |over| over.parse_expression(extra))?;
     if extra.is_some() && !over.as_ref().is_some_and(|o| o.roots().contains("time")) {
         return Err(entry.error("`over` must include `time`, or anyone could replace the time"));
     }
@@ -221,8 +221,8 @@ pub(super) fn parse(entry: &DocumentValue<'_>) -> Result<Verify, String> {
     let fixed = |source: &str| Expression::parse(source).map_err(|refused| refused.message);
     let (given, topics) = match by {
         Algorithm::Basic => (vec![fixed("headers.authorization")?], Vec::new()),
-        Algorithm::Sns => (vec![fixed("body.Signature")?], topics(entry)?),
-        _ => (entry.required("given")?.expressions(None)?, Vec::new()),
+        Algorithm::Sns => (vec![fixed("body.Signature")?], parse_sns_topics(entry)?),
+        _ => (entry.required("given")?.parse_expressions(None)?, Vec::new()),
     };
 
     Ok(Verify {
@@ -239,7 +239,7 @@ pub(super) fn parse(entry: &DocumentValue<'_>) -> Result<Verify, String> {
 
 /// The topics are required, because Amazon signs the messages of all its customers with the same
 /// key.
-fn topics(entry: &DocumentValue<'_>) -> Result<Vec<Topic>, String> {
+fn parse_sns_topics(entry: &DocumentValue<'_>) -> Result<Vec<Topic>, String> {
     let service = entry.optional("service", DocumentValue::text)?.filter(|url| !url.is_empty());
     let listed = entry.required("topic")?;
     let arns = listed.list();

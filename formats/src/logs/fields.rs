@@ -85,7 +85,7 @@ impl FieldSelection {
             FieldSelection::Chosen(fields) => {
                 for field in fields {
                     if let Some((name, form, value)) = field.find(event) {
-                        object.add(name, json(mapping, name, form, value)?);
+                        object.add(name, value_to_json(mapping, name, form, value)?);
                         field.seen.set(true);
                     }
                 }
@@ -98,14 +98,14 @@ impl FieldSelection {
                         continue;
                     }
                     let form = mapping.data_json.contains(name).then_some(CellType::Json);
-                    object.add(name.as_str(), json(mapping, name, form, value)?);
+                    object.add(name.as_str(), value_to_json(mapping, name, form, value)?);
                 }
 
                 let case = event.case.iter().filter(|_| mapping.case_attributes);
                 for attribute in case.flat_map(|case| &case.attributes) {
                     let name = format!("{}{}", key::CASE_PREFIX, attribute.key);
                     if !names.contains(&name) && !object.keys.iter().any(|key| *key == name) {
-                        let value = json(mapping, &name, None, &attribute.value)?;
+                        let value = value_to_json(mapping, &name, None, &attribute.value)?;
                         object.add(name, value);
                     }
                 }
@@ -128,7 +128,7 @@ impl FieldSelection {
 }
 
 /// Converts a value to JSON as the type `form`, or else as the type that the file declares.
-fn json(
+fn value_to_json(
     mapping: &ReadSettings,
     name: &str,
     form: Option<CellType>,

@@ -5,13 +5,13 @@ use serde_json::{Map, Value};
 
 /// The value at a path, unless it is missing or null.
 pub(crate) fn get<'a>(record: &'a Value, path: &str) -> Option<&'a Value> {
-    locate(record, path, &mut Vec::new()).filter(|value| !value.is_null())
+    find_value_and_keys(record, path, &mut Vec::new()).filter(|value| !value.is_null())
 }
 
 /// Removes the value at a path, unless it is inside an array.
 pub(super) fn remove(record: &mut Value, path: &str) {
     let mut keys = Vec::new();
-    if locate(record, path, &mut keys).is_none() {
+    if find_value_and_keys(record, path, &mut keys).is_none() {
         return;
     }
     let keys: Vec<String> = keys.into_iter().map(str::to_owned).collect();
@@ -25,7 +25,7 @@ pub(super) fn remove(record: &mut Value, path: &str) {
 }
 
 /// The keys under which the value at `path` is stored in signal data.
-pub(super) fn keys(record: &Value, path: &str) -> Vec<String> {
+pub(super) fn signal_data_keys(record: &Value, path: &str) -> Vec<String> {
     if child(record, path).is_some() {
         return vec![path.to_owned()];
     }
@@ -71,7 +71,11 @@ fn unescape(token: &str) -> String {
 
 /// Finds a value, and adds the keys that lead to it, as the record spells them, to `keys`. A key
 /// may contain dots.
-fn locate<'a>(value: &'a Value, path: &str, keys: &mut Vec<&'a str>) -> Option<&'a Value> {
+fn find_value_and_keys<'a>(
+    value: &'a Value,
+    path: &str,
+    keys: &mut Vec<&'a str>,
+) -> Option<&'a Value> {
     if let Some((key, found)) = child(value, path) {
         keys.push(key);
         return Some(found);
@@ -86,7 +90,7 @@ fn locate<'a>(value: &'a Value, path: &str, keys: &mut Vec<&'a str>) -> Option<&
     path.match_indices('.').find_map(|(at, _)| {
         let (key, inner) = child(value, &path[..at])?;
         keys.push(key);
-        let found = locate(inner, &path[at + 1..], keys);
+        let found = find_value_and_keys(inner, &path[at + 1..], keys);
         if found.is_none() {
             keys.pop();
         }
@@ -104,7 +108,7 @@ fn child<'a>(value: &'a Value, name: &str) -> Option<(&'a str, &'a Value)> {
         Value::Array(items) => {
             let found = match name.parse::<usize>() {
                 Ok(index) => items.get(index),
-                Err(_) => parameter(items, name),
+                Err(_) => find_in_pairs(items, name),
             };
             Some(("", found?))
         }
@@ -114,7 +118,7 @@ fn child<'a>(value: &'a Value, name: &str) -> Option<(&'a str, &'a Value)> {
 
 /// Looks a name up in a list of pairs, such as Google Analytics'
 /// `[{"key": "page", "value": {"string_value": "/"}}]`.
-fn parameter<'a>(pairs: &'a [Value], name: &str) -> Option<&'a Value> {
+fn find_in_pairs<'a>(pairs: &'a [Value], name: &str) -> Option<&'a Value> {
     let pair = pairs.iter().find(|pair| pair["key"] == name || pair["name"] == name)?;
     let value = pair.get("value")?;
     let typed = value

@@ -1,6 +1,6 @@
 //! Reads JSON records as the rows of a table, for lists of people.
 
-use super::{Records, scalar_text};
+use super::{JsonRecordReader, scalar_text};
 use crate::unpack::Stream;
 use serde_json::Value;
 use std::collections::HashMap;
@@ -19,7 +19,7 @@ pub(crate) fn is_json(start: &[u8]) -> bool {
 }
 
 /// The path and text of every field. Null is empty, and an array stays JSON.
-pub(crate) fn fields(record: &Value) -> Vec<(String, String)> {
+pub(crate) fn flatten_record(record: &Value) -> Vec<(String, String)> {
     fn collect_fields(value: &Value, path: String, all: &mut Vec<(String, String)>) {
         match value {
             Value::Object(object) if path.len() <= MAX_PATH_BYTES => {
@@ -40,7 +40,7 @@ pub(crate) fn fields(record: &Value) -> Vec<(String, String)> {
 /// Yields each record's line and cells. Columns are numbered in the order in which their fields
 /// first appear.
 pub(crate) struct JsonTable {
-    records: Records,
+    records: JsonRecordReader,
     columns: HashMap<String, usize>,
     /// The fields of the records so far.
     pub headings: Vec<String>,
@@ -49,7 +49,7 @@ pub(crate) struct JsonTable {
 impl JsonTable {
     pub fn new(reader: Stream) -> JsonTable {
         JsonTable {
-            records: Records::new(reader, Some("email".to_owned())),
+            records: JsonRecordReader::new(reader, Some("email".to_owned())),
             columns: HashMap::new(),
             headings: Vec::new(),
         }
@@ -62,7 +62,7 @@ impl JsonTable {
         let line = self.records.events.line();
         let record = record.map_err(|why| format!("line {line}: {why}"))?;
         let mut cells = vec![String::new(); self.headings.len()];
-        for (name, text) in fields(&record) {
+        for (name, text) in flatten_record(&record) {
             match self.columns.get(&name) {
                 Some(column) => cells[*column] = text,
                 None if cells.len() == MAX_FIELDS => {
@@ -86,7 +86,7 @@ mod tests {
     #[test]
     fn a_long_path_is_not_copied_for_every_field() {
         let record = |length| serde_json::json!({ "k".repeat(length): { "a": 1, "b": 2 } });
-        assert_eq!(fields(&record(MAX_PATH_BYTES)).len(), 2);
-        assert_eq!(fields(&record(MAX_PATH_BYTES + 1)).len(), 1);
+        assert_eq!(flatten_record(&record(MAX_PATH_BYTES)).len(), 2);
+        assert_eq!(flatten_record(&record(MAX_PATH_BYTES + 1)).len(), 1);
     }
 }

@@ -34,7 +34,7 @@ impl Row {
     fn new(record: &ByteRecord, line: u64) -> Row {
         let mut error = None;
         let cells = Vec::from_iter(record.iter().map(|cell| {
-            let text = cells::text(cell).unwrap_or_else(|why| {
+            let text = cells::normalised_text(cell).unwrap_or_else(|why| {
                 error.get_or_insert_with(|| why.to_owned());
                 String::from_utf8_lossy(cell.trim_ascii())
             });
@@ -104,12 +104,12 @@ impl ListFile {
     }
 
     /// The sheets of a workbook, or the files in an archive.
-    pub fn parts(&self) -> Vec<String> {
-        unpack::parts(self.source.clone(), &self.limit(self.options.max_bytes))
+    pub fn sheet_or_entry_names(&self) -> Vec<String> {
+        unpack::sheet_or_entry_names(self.source.clone(), &self.limit(self.options.max_bytes))
     }
 
-    /// Selects a sheet or archive entry that [`ListFile::parts`] lists.
-    pub fn part(&self, name: &str) -> ListFile {
+    /// Selects a sheet or archive entry that [`ListFile::sheet_or_entry_names`] lists.
+    pub fn select_sheet_or_entry(&self, name: &str) -> ListFile {
         let mut part = self.clone();
         part.options.sheet = Some(name.to_owned());
         part.fields = OnceLock::new();
@@ -189,7 +189,7 @@ impl ListRows {
             let records = preamble.sample(*separator).into_iter();
             score(&Vec::from_iter(records.map(|record| Row::new(&record, 0))))
         };
-        let best = preamble.separators().into_iter().rev().max_by_key(rate);
+        let best = preamble.candidate_separators().into_iter().rev().max_by_key(rate);
         Ok(ListRows::Delimited(Box::new(preamble.rows_from(0, best.unwrap_or(b','))), None))
     }
 
@@ -221,8 +221,9 @@ impl ListRows {
                 while rows.advance()? {
                     let mut row = Row::new(&rows.record, rows.line);
                     if row.filled_cell_count() > 0 {
-                        let check =
-                            |width| cells::check_width(&rows.record, width, rows.separator).err();
+                        let check = |width| {
+                            cells::check_row_width(&rows.record, width, rows.separator).err()
+                        };
                         if let Some(why) = width.and_then(check) {
                             row.error = Some(why);
                             row.is_shifted = true;

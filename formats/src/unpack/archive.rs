@@ -1,8 +1,8 @@
 //! Reads ZIP archives, and recognises the workbooks among them.
 
 use super::{
-    ExpansionLimit, GZIP_MAGIC, SeekableSource, Stream, Unpacker, bare_name, damaged_file,
-    find_name, format_names, invalid_file, pipe, workbook,
+    ExpansionLimit, GZIP_MAGIC, SeekableSource, Stream, Unpacker, damaged_file, find_name,
+    format_names, invalid_file, name_without_compression, pipe, workbook,
 };
 use crate::mapping::{Format, format_by_extension};
 use std::collections::BTreeMap;
@@ -61,7 +61,7 @@ pub(super) fn open(source: SeekableSource, unpacker: &mut Unpacker) -> io::Resul
     let chosen = choose_entries(&names, &mut unpacker.options.sheet)?;
     unpacker.contents.entry = chosen.first().cloned();
 
-    Ok(unpacker.limit.apply(pipe::spawn(FILE_KIND, move |out| {
+    Ok(unpacker.limit.apply(pipe::spawn_decoder(FILE_KIND, move |out| {
         for name in &chosen {
             let wrong =
                 |cause: &dyn std::fmt::Display| damaged_file(FILE_KIND, format!("{name}: {cause}"));
@@ -86,7 +86,10 @@ pub(super) fn open(source: SeekableSource, unpacker: &mut Unpacker) -> io::Resul
     })?))
 }
 
-pub(super) fn parts(source: SeekableSource, limit: &ExpansionLimit) -> io::Result<Vec<String>> {
+pub(super) fn sheet_or_entry_names(
+    source: SeekableSource,
+    limit: &ExpansionLimit,
+) -> io::Result<Vec<String>> {
     let (_, names) = read_index(&source)?;
     if is_workbook(&names) { workbook::sheets(source, limit) } else { Ok(data_files(&names)) }
 }
@@ -142,7 +145,7 @@ fn data_files(names: &[String]) -> Vec<String> {
         !file.is_empty() && !file.starts_with('.') && !name.starts_with("__MACOSX/")
     };
     let mut files: Vec<String> = names.iter().filter(is_visible).cloned().collect();
-    let is_known = |name: &String| format_by_extension(&bare_name(name)).is_some();
+    let is_known = |name: &String| format_by_extension(&name_without_compression(name)).is_some();
     if files.iter().any(is_known) {
         files.retain(is_known);
     }
@@ -159,8 +162,9 @@ fn choose_entries(names: &[String], wanted: &mut Option<String>) -> io::Result<V
     }
     let files = data_files(names);
     // Analytics tools export one JSON file for each hour or day.
-    let is_json =
-        |name: &String| format_by_extension(&bare_name(name)) == Some(Format::Cloudevents);
+    let is_json = |name: &String| {
+        format_by_extension(&name_without_compression(name)) == Some(Format::Cloudevents)
+    };
     match files.len() {
         0 => Err(invalid_file("the archive is empty")),
         1 => Ok(files),

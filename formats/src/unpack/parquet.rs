@@ -35,7 +35,7 @@ pub(super) fn open(
     forms: Arc<OnceLock<Vec<CellType>>>,
     max_bytes: Option<u64>,
 ) -> io::Result<Pipe> {
-    pipe::spawn(FILE_KIND, move |out| convert_to_csv(source, &forms, max_bytes, out))
+    pipe::spawn_decoder(FILE_KIND, move |out| convert_to_csv(source, &forms, max_bytes, out))
 }
 
 fn convert_to_csv(
@@ -56,7 +56,7 @@ fn convert_to_csv(
     }
 
     let declared = file.metadata().file_metadata().schema_descr_ptr();
-    let readable = readable::schema(&declared.root_schema_ptr())?;
+    let readable = readable::with_intervals_as_bytes(&declared.root_schema_ptr())?;
     let leaves = declared.columns();
     if leaves.iter().any(|leaf| is_interval(leaf.self_type())) {
         let options = ReadOptionsBuilder::new()
@@ -84,7 +84,7 @@ fn convert_to_csv(
 
     for row in file.get_row_iter(None).map_err(|e| damaged_file(FILE_KIND, e))? {
         cells.clear();
-        flatten(schema, Some(&row.map_err(|e| damaged_file(FILE_KIND, e))?), &mut cells);
+        flatten_into_cells(schema, Some(&row.map_err(|e| damaged_file(FILE_KIND, e))?), &mut cells);
         table::write_row(out, &cells, 0)?;
     }
     Ok(())
@@ -135,19 +135,19 @@ fn cell_type(column: &Type) -> CellType {
 
 /// Appends a cell for each column that [`collect_columns`] finds. `row` is `None` for a null
 /// struct.
-fn flatten(group: &Type, row: Option<&Row>, cells: &mut Vec<String>) {
+fn flatten_into_cells(group: &Type, row: Option<&Row>, cells: &mut Vec<String>) {
     let mut fields = row.into_iter().flat_map(Row::get_column_iter);
     for column in group.get_fields() {
         let field = fields.next().map_or(&Field::Null, |(_, field)| field);
         match field {
             _ if column.name() == PANDAS_INDEX => {}
-            Field::Group(row) if is_struct(column) => flatten(column, Some(row), cells),
-            _ if is_struct(column) => flatten(column, None, cells),
+            Field::Group(row) if is_struct(column) => flatten_into_cells(column, Some(row), cells),
+            _ if is_struct(column) => flatten_into_cells(column, None, cells),
             Field::Group(_) | Field::ListInternal(_) | Field::MapInternal(_) => {
                 cells.push(field_json(field, Some(column)).to_string());
             }
             Field::Bytes(bytes) if is_interval(column) => {
-                cells.push(readable::interval(bytes.data()).unwrap_or_default());
+                cells.push(readable::interval_to_iso_duration(bytes.data()).unwrap_or_default());
             }
             _ => cells.push(field_text(field, column.get_basic_info().logical_type_ref())),
         }
@@ -238,7 +238,7 @@ fn field_json(field: &Field, column: Option<&Type>) -> Value {
             let entry = child(column, 0);
             let name = |key: &Field| match key {
                 Field::Bytes(bytes) if child(entry, 0).is_some_and(is_interval) => {
-                    readable::interval(bytes.data()).unwrap_or_default()
+                    readable::interval_to_iso_duration(bytes.data()).unwrap_or_default()
                 }
                 _ => field_text(key, None),
             };
@@ -248,7 +248,7 @@ fn field_json(field: &Field, column: Option<&Type>) -> Value {
                 .collect()
         }
         Field::Bytes(bytes) if column.is_some_and(is_interval) => {
-            readable::interval(bytes.data()).into()
+            readable::interval_to_iso_duration(bytes.data()).into()
         }
         Field::Str(_) | Field::Bytes(_) => field_text(field, None).into(),
         _ => {

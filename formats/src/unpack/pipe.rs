@@ -11,41 +11,41 @@ const MAX_QUEUED_CHUNKS: usize = 2;
 /// recursively.
 const STACK_BYTES: usize = 64 << 20;
 
-enum Message {
+enum DecoderMessage {
     Chunk(Vec<u8>),
     End(io::Result<()>),
 }
 
 pub(super) struct Pipe {
     what: &'static str,
-    messages: Receiver<Message>,
+    messages: Receiver<DecoderMessage>,
     chunk: Cursor<Vec<u8>>,
     end: Option<io::Result<()>>,
 }
 
-struct Sender(SyncSender<Message>);
+struct PipeWriter(SyncSender<DecoderMessage>);
 
 /// Starts `decode`, which stops at its next write once the pipe is dropped. `what` names the kind
 /// of file in errors.
-pub(super) fn spawn(
+pub(super) fn spawn_decoder(
     what: &'static str,
     decode: impl FnOnce(&mut dyn Write) -> io::Result<()> + Send + 'static,
 ) -> io::Result<Pipe> {
     let (sender, messages) = sync_channel(MAX_QUEUED_CHUNKS);
     let thread = std::thread::Builder::new().name("unpack".to_owned());
     thread.stack_size(STACK_BYTES).spawn(move || {
-        let mut out = BufWriter::with_capacity(BUFFER_BYTES, Sender(sender.clone()));
+        let mut out = BufWriter::with_capacity(BUFFER_BYTES, PipeWriter(sender.clone()));
         let decoded = decode(&mut out);
         let flushed = out.flush();
         // Sending fails only if the reader has been dropped.
-        let _ = sender.send(Message::End(decoded.and(flushed)));
+        let _ = sender.send(DecoderMessage::End(decoded.and(flushed)));
     })?;
     Ok(Pipe { what, messages, chunk: Cursor::default(), end: None })
 }
 
-impl Write for Sender {
+impl Write for PipeWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let sent = self.0.send(Message::Chunk(bytes.to_vec()));
+        let sent = self.0.send(DecoderMessage::Chunk(bytes.to_vec()));
         sent.map(|()| bytes.len()).map_err(|_| io::ErrorKind::BrokenPipe.into())
     }
 
@@ -67,8 +67,8 @@ impl Read for Pipe {
                 None => {}
             }
             match self.messages.recv() {
-                Ok(Message::Chunk(chunk)) => self.chunk = Cursor::new(chunk),
-                Ok(Message::End(end)) => self.end = Some(end),
+                Ok(DecoderMessage::Chunk(chunk)) => self.chunk = Cursor::new(chunk),
+                Ok(DecoderMessage::End(end)) => self.end = Some(end),
                 Err(_) => self.end = Some(Err(damaged_file(self.what, "unexpected content"))),
             }
         }

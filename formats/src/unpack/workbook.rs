@@ -7,7 +7,7 @@ use super::{
     Deadline, ExpansionLimit, SeekableSource, Stream, Unpacker, damaged_file, find_name,
     format_names, invalid_file, pipe, table, workbook_limits,
 };
-use crate::cells::{self, OTHER_ERROR, UNCALCULATED};
+use crate::cells::{self, GENERIC_ERROR_MARKER, UNCALCULATED_FORMULA_MARKER};
 use crate::notes::Notes;
 use calamine::{DataRef, ExcelDateTime, Reader as _, SheetType, SheetVisible, Xlsx};
 use jiff::SignedDuration;
@@ -58,7 +58,7 @@ pub(super) fn open(source: SeekableSource, unpacker: &mut Unpacker) -> io::Resul
         deadline: Deadline::current(),
         notes: unpacker.notes.clone(),
     };
-    let pipe = pipe::spawn(FILE_KIND, move |out| sheet.write_csv(out))?;
+    let pipe = pipe::spawn_decoder(FILE_KIND, move |out| sheet.write_csv(out))?;
     Ok(unpacker.limit.apply(pipe))
 }
 
@@ -136,7 +136,7 @@ impl Sheet {
             let lacks_result = cell.value == DataRef::Empty
                 || (uncalculated.contains(&column) && is_zero(&cell.value));
             let text = if cell.formula.is_some() && lacks_result {
-                UNCALCULATED.to_owned()
+                UNCALCULATED_FORMULA_MARKER.to_owned()
             } else {
                 cell_text(&cell.value, is_1904, self.decimal_comma)
             };
@@ -148,7 +148,7 @@ impl Sheet {
             if number < current || number >= MAX_ROWS || column >= MAX_COLUMNS {
                 return Err(damaged_file(FILE_KIND, "a cell is out of place"));
             }
-            note_unavailable(&self.notes, cell.pos, &text);
+            note_unavailable_cell(&self.notes, cell.pos, &text);
 
             if number > current {
                 write(out, current, &mut row)?;
@@ -220,8 +220,8 @@ fn is_zero(value: &DataRef<'_>) -> bool {
     }
 }
 
-fn note_unavailable(notes: &Notes, position: (u32, u32), text: &str) {
-    if text == UNCALCULATED {
+fn note_unavailable_cell(notes: &Notes, position: (u32, u32), text: &str) {
+    if text == UNCALCULATED_FORMULA_MARKER {
         notes.add_example(
             "formulas without a saved result cannot be read until the workbook is recalculated and saved in a spreadsheet",
             cell_name(position),
@@ -252,7 +252,7 @@ fn cell_text(value: &DataRef<'_>, is_1904: bool, comma: bool) -> String {
         DataRef::Empty => String::new(),
         DataRef::Error(error) => Some(error.to_string())
             .filter(|text| cells::is_error(text))
-            .unwrap_or_else(|| OTHER_ERROR.to_owned()),
+            .unwrap_or_else(|| GENERIC_ERROR_MARKER.to_owned()),
         DataRef::Int(number) => number.to_string(),
         DataRef::Float(value) if comma => format_number(*value).replace('.', ","),
         DataRef::Float(value) => format_number(*value),
@@ -262,7 +262,7 @@ fn cell_text(value: &DataRef<'_>, is_1904: bool, comma: bool) -> String {
             text.trim().to_owned()
         }
         DataRef::DateTime(time) => {
-            date_time(time, is_1904).unwrap_or_else(|| format_number(time.as_f64()))
+            format_date_time(time, is_1904).unwrap_or_else(|| format_number(time.as_f64()))
         }
     }
 }
@@ -278,7 +278,7 @@ fn format_number(value: f64) -> String {
 }
 
 /// A local time, a date, a time of day or a duration.
-fn date_time(time: &ExcelDateTime, is_1904: bool) -> Option<String> {
+fn format_date_time(time: &ExcelDateTime, is_1904: bool) -> Option<String> {
     let days = Some(time.as_f64()).filter(|days| (0.0..3e6).contains(days))?;
     let millis = (days * 86_400_000.0).round() as i64;
     if time.is_duration() {

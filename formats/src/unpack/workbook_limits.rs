@@ -124,7 +124,7 @@ fn file_name(path: &str) -> String {
     name.to_ascii_lowercase().replace(char::is_whitespace, "")
 }
 
-fn too_large(what: impl std::fmt::Display) -> io::Error {
+fn too_large_error(what: impl std::fmt::Display) -> io::Error {
     invalid_file(format!("{what}; copy its values into a new workbook, or save it as CSV"))
 }
 
@@ -184,7 +184,7 @@ impl MemoryEstimate {
             let event = xml.read_event_into(&mut buffer);
             let length = before - xml.get_ref().limit();
             if length == before {
-                return Err(too_large("it has a cell or other value of more than 4 MiB"));
+                return Err(too_large_error("it has a cell or other value of more than 4 MiB"));
             }
 
             match &event {
@@ -225,7 +225,7 @@ impl MemoryEstimate {
             }
 
             if self.memory > self.allowed {
-                return Err(too_large(format_args!(
+                return Err(too_large_error(format_args!(
                     "its strings, styles, names and merged cells need more than {} MiB of memory",
                     self.allowed >> 20
                 )));
@@ -286,7 +286,7 @@ impl MemoryEstimate {
             }
             "Relationship" => {
                 self.longest_path = self.longest_path.max(length);
-                self.note_target(tag)?;
+                self.record_relationship_target(tag)?;
                 BYTES_PER_ITEM + 3 * length
             }
             _ if part == "theme1.xml" => BYTES_PER_ITEM,
@@ -294,16 +294,16 @@ impl MemoryEstimate {
         };
 
         if self.styles > MAX_STYLES {
-            return Err(too_large(format_args!("it has more than {MAX_STYLES} cell styles")));
+            return Err(too_large_error(format_args!("it has more than {MAX_STYLES} cell styles")));
         }
         if self.sheets > MAX_SHEETS {
-            return Err(too_large(format_args!("it has more than {MAX_SHEETS} sheets")));
+            return Err(too_large_error(format_args!("it has more than {MAX_SHEETS} sheets")));
         }
         Ok(())
     }
 
     /// Notes where a relationship leads, if that is a workbook or a sheet of any kind.
-    fn note_target(&mut self, tag: &BytesStart<'_>) -> io::Result<()> {
+    fn record_relationship_target(&mut self, tag: &BytesStart<'_>) -> io::Result<()> {
         let mut is_loaded = false;
         let mut names = Vec::new();
         for attribute in tag.attributes().with_checks(false) {

@@ -1,9 +1,9 @@
 //! Finds the columns of a file, and their first values, without a mapping.
 
 use crate::audience::first_rows;
-use crate::cells::is_unavailable;
+use crate::cells::is_error_or_uncalculated;
 use crate::mapping::{DateOrder, Format, Mapping};
-use crate::records::{self, Records, path};
+use crate::records::{self, JsonRecordReader, path};
 use crate::unpack::Stream;
 use jiff::tz::TimeZone;
 use sojourn_paths::read::{Xes, key};
@@ -35,7 +35,7 @@ impl Column {
     pub fn count_times(&self, order: Option<DateOrder>) -> usize {
         let mapping =
             Mapping { zone: Some(TimeZone::UTC), date_order: order, ..Mapping::default() };
-        self.values.iter().filter(|value| mapping.time("", value).is_ok()).count()
+        self.values.iter().filter(|value| mapping.parse_time("", value).is_ok()).count()
     }
 
     pub fn holds_dates(&self) -> bool {
@@ -101,7 +101,7 @@ impl Layout {
         for (column, name) in header.iter().enumerate() {
             self.add(name, "");
             for value in rows.iter().filter_map(|row| row.get(column)) {
-                if !is_unavailable(value) {
+                if !is_error_or_uncalculated(value) {
                     self.add(name, value);
                 }
             }
@@ -110,7 +110,7 @@ impl Layout {
     }
 
     fn read_records(&mut self, reader: Stream) -> Result<(), String> {
-        let mut all = Records::new(reader, None);
+        let mut all = JsonRecordReader::new(reader, None);
         for number in 0..MAX_SAMPLE_RECORDS {
             let Some(record) = all.next_record()? else {
                 break;

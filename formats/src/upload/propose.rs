@@ -76,7 +76,7 @@ const STAGE_HEADINGS: [(&str, &str); 6] = [
 const NON_STAGE_WORDS: [&str; 5] = ["exited", "modified", "updated", "last", "birth"];
 
 /// For each column of a table that holds dates, its entry for `stage_columns`.
-pub(super) fn stages(layout: &Layout) -> Vec<Option<String>> {
+pub(super) fn stage_column_entries(layout: &Layout) -> Vec<Option<String>> {
     let stage = |column: &Column| {
         let name = &column.name;
         let activity =
@@ -98,7 +98,11 @@ fn is_identifier(column: &Column) -> bool {
     snake_case(&column.name).rsplit('_').next() == Some("id")
 }
 
-pub(super) fn mapping(layout: &Layout, stages: &[Option<String>], mapping: &mut EventLogMapping) {
+pub(super) fn fill_in_mapping(
+    layout: &Layout,
+    stages: &[Option<String>],
+    mapping: &mut EventLogMapping,
+) {
     let columns: Vec<&Column> = layout.columns.iter().collect();
     let (dates, others): (Vec<&Column>, Vec<&Column>) =
         columns.iter().partition(|column| column.holds_dates() && !is_identifier(column));
@@ -114,7 +118,7 @@ pub(super) fn mapping(layout: &Layout, stages: &[Option<String>], mapping: &mut 
     let customer =
         find_by_heading(&free, &CUSTOMER_HEADINGS).or_else(by_name).or(free.first().copied());
     mapping.customer = name(customer);
-    mapping.identifier = identifier(&mapping.customer);
+    mapping.identifier = identifier_name_for(&mapping.customer);
     mapping.id = name(id);
 
     let is_stage =
@@ -193,7 +197,7 @@ fn is_time_of_day(column: &Column) -> bool {
 }
 
 /// The identifier's name, which is the heading where that is a valid name.
-fn identifier(heading: &str) -> String {
+fn identifier_name_for(heading: &str) -> String {
     let name = snake_case(heading.rsplit('.').next().unwrap_or_default());
     match name.as_str() {
         "e_mail" | "email_address" => "email".to_owned(),

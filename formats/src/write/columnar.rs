@@ -24,26 +24,26 @@ pub(super) struct ParquetWriter<W: Write + Send> {
 struct ColumnBuffer {
     /// Definition levels: 0 for a null, and 1 for a value.
     levels: Vec<i16>,
-    values: Values,
+    values: ColumnValues,
 }
 
-enum Values {
+enum ColumnValues {
     Texts(Vec<ByteArray>),
     Integers(Vec<i64>),
     Floats(Vec<f64>),
     Bools(Vec<bool>),
 }
 
-fn field(column: &Column) -> Result<(Arc<Type>, ColumnBuffer), ParquetError> {
-    let text = |logical| (Physical::BYTE_ARRAY, Some(logical), Values::Texts(Vec::new()));
-    let integer = |logical| (Physical::INT64, logical, Values::Integers(Vec::new()));
+fn field_type_and_buffer(column: &Column) -> Result<(Arc<Type>, ColumnBuffer), ParquetError> {
+    let text = |logical| (Physical::BYTE_ARRAY, Some(logical), ColumnValues::Texts(Vec::new()));
+    let integer = |logical| (Physical::INT64, logical, ColumnValues::Integers(Vec::new()));
     let (physical, logical, values) = match column.kind {
         // More tools load a string column than a JSON one.
         ColumnType::Text | ColumnType::Json => text(LogicalType::String),
         ColumnType::Integer => integer(None),
         ColumnType::Time => integer(Some(LogicalType::timestamp(true, TimeUnit::MICROS))),
-        ColumnType::Float => (Physical::DOUBLE, None, Values::Floats(Vec::new())),
-        ColumnType::Bool => (Physical::BOOLEAN, None, Values::Bools(Vec::new())),
+        ColumnType::Float => (Physical::DOUBLE, None, ColumnValues::Floats(Vec::new())),
+        ColumnType::Bool => (Physical::BOOLEAN, None, ColumnValues::Bools(Vec::new())),
     };
     let field = Type::primitive_type_builder(&column.name, physical)
         .with_repetition(Repetition::OPTIONAL)
@@ -55,7 +55,7 @@ fn field(column: &Column) -> Result<(Arc<Type>, ColumnBuffer), ParquetError> {
 
 impl<W: Write + Send> ParquetWriter<W> {
     pub fn new(columns: &[Column], out: W) -> io::Result<ParquetWriter<W>> {
-        let fields: Result<Vec<_>, _> = columns.iter().map(field).collect();
+        let fields: Result<Vec<_>, _> = columns.iter().map(field_type_and_buffer).collect();
         let (fields, buffers): (Vec<_>, Vec<_>) = fields?.into_iter().unzip();
         let schema = Type::group_type_builder("schema").with_fields(fields);
         let properties = WriterProperties::builder().set_compression(Compression::SNAPPY);
@@ -72,14 +72,14 @@ impl<W: Write + Send> ParquetWriter<W> {
         for ((buffer, column), cell) in self.buffers.iter_mut().zip(columns).zip(row) {
             match (&mut buffer.values, *cell) {
                 (_, Cell::Null) => {}
-                (Values::Texts(all), Cell::Text(text)) => {
+                (ColumnValues::Texts(all), Cell::Text(text)) => {
                     self.bytes += text.len() + TEXT_OVERHEAD_BYTES;
                     all.push(text.into());
                 }
-                (Values::Integers(all), Cell::Integer(n) | Cell::Time(n)) => all.push(n),
-                (Values::Floats(all), Cell::Float(n)) => all.push(n),
-                (Values::Floats(all), Cell::Integer(n)) => all.push(n as f64),
-                (Values::Bools(all), Cell::Bool(flag)) => all.push(flag),
+                (ColumnValues::Integers(all), Cell::Integer(n) | Cell::Time(n)) => all.push(n),
+                (ColumnValues::Floats(all), Cell::Float(n)) => all.push(n),
+                (ColumnValues::Floats(all), Cell::Integer(n)) => all.push(n as f64),
+                (ColumnValues::Bools(all), Cell::Bool(flag)) => all.push(flag),
                 _ => {
                     let text = format!("a value of column {} has the wrong type", column.name);
                     return Err(io::Error::other(text));
@@ -105,19 +105,19 @@ impl<W: Write + Send> ParquetWriter<W> {
             let levels = take(&mut buffer.levels);
             let levels = Some(levels.as_slice());
             match &mut buffer.values {
-                Values::Texts(all) => {
+                ColumnValues::Texts(all) => {
                     let writer = column.typed::<ByteArrayType>();
                     writer.write_batch(take(all).as_slice(), levels, None)
                 }
-                Values::Integers(all) => {
+                ColumnValues::Integers(all) => {
                     let writer = column.typed::<Int64Type>();
                     writer.write_batch(take(all).as_slice(), levels, None)
                 }
-                Values::Floats(all) => {
+                ColumnValues::Floats(all) => {
                     let writer = column.typed::<DoubleType>();
                     writer.write_batch(take(all).as_slice(), levels, None)
                 }
-                Values::Bools(all) => {
+                ColumnValues::Bools(all) => {
                     let writer = column.typed::<BoolType>();
                     writer.write_batch(take(all).as_slice(), levels, None)
                 }

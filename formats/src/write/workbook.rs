@@ -69,7 +69,7 @@ impl<W: Write + Send> XlsxWriter<W> {
             let written = match *cell {
                 Cell::Null => continue,
                 Cell::Text(text) => {
-                    let kept = truncate(text);
+                    let kept = truncate_to_cell_limit(text);
                     self.truncated += u64::from(kept.len() < text.len());
                     sheet.write_string_with_format(line, at, kept, &self.text)
                 }
@@ -115,7 +115,7 @@ impl<W: Write + Send> XlsxWriter<W> {
     }
 }
 
-fn truncate(text: &str) -> &str {
+fn truncate_to_cell_limit(text: &str) -> &str {
     if text.len() <= MAX_CELL_UTF16_UNITS {
         return text;
     }

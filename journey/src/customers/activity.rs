@@ -1,6 +1,6 @@
 //! The summary of a customer's signals: when they last did each thing that a journey
-//! [watches](Watchers), which email opens and clicks have been counted, and which batches have been
-//! applied.
+//! [watches](ActivityWatchers), which email opens and clicks have been counted, and which batches
+//! have been applied.
 
 mod filter;
 mod times;
@@ -8,7 +8,7 @@ mod watchers;
 
 pub(crate) use filter::LastActive;
 pub use times::{ActiveTimes, ActiveTimesCollector};
-pub use watchers::{ActivityRebuilder, Watchers};
+pub use watchers::{ActivityRebuilder, ActivityWatchers};
 
 use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
@@ -62,9 +62,9 @@ impl Customer {
 pub struct Activity {
     /// Occurrences by signal type, for the types that journeys watch and all types of merged
     /// records.
-    pub signals: BTreeMap<String, Occurrences>,
+    pub signals: BTreeMap<String, OccurrenceRange>,
     /// Hashes of the opens and clicks already counted, oldest first; at most
-    /// [`limits::ENGAGEMENTS_PER_CUSTOMER`].
+    /// [`limits::MAX_ENGAGEMENTS_PER_CUSTOMER`].
     pub engagements: Vec<u64>,
     /// An entry (a *mark*) for each batch operation that has been applied to this customer, in
     /// ascending order. Only the highest [`MAX_BATCH_MARKS`] are kept.
@@ -72,8 +72,8 @@ pub struct Activity {
     /// When a signal last passed each `idle` trigger's filter, keyed by a hash of the filter and
     /// the instance. Only the latest [`MAX_FILTERED_TIMES`] are kept.
     pub filtered: BTreeMap<u64, Time>,
-    /// The [fingerprint](Watchers::fingerprint) of the signal types and filters for which this
-    /// summary has been backfilled from history, or 0 if it has not been.
+    /// The [fingerprint](ActivityWatchers::fingerprint) of the signal types and filters for which
+    /// this summary has been backfilled from history, or 0 if it has not been.
     pub watchers: u64,
     /// Signal times fetched for a single decision that replays an `idle` timer. They are never
     /// stored or merged.
@@ -82,14 +82,14 @@ pub struct Activity {
 
 /// The event times of the earliest and the latest signal of one type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Occurrences {
+pub struct OccurrenceRange {
     pub first: Time,
     pub last: Time,
 }
 
-impl Occurrences {
-    pub fn at(time: Time) -> Occurrences {
-        Occurrences { first: time, last: time }
+impl OccurrenceRange {
+    pub fn at(time: Time) -> OccurrenceRange {
+        OccurrenceRange { first: time, last: time }
     }
 }
 
@@ -103,14 +103,14 @@ impl Activity {
     }
 
     /// Extends the first and last times of a signal type to cover `new`.
-    pub fn record(&mut self, kind: &str, new: Occurrences) {
+    pub fn record(&mut self, kind: &str, new: OccurrenceRange) {
         let known = self.signals.entry(kind.to_owned()).or_insert(new);
         known.first = known.first.min(new.first);
         known.last = known.last.max(new.last);
     }
 
     /// Whether recording these signals would change anything.
-    pub fn lacks(&self, kind: &str, new: Occurrences) -> bool {
+    pub fn would_be_extended_by(&self, kind: &str, new: OccurrenceRange) -> bool {
         let known = self.signals.get(kind);
         known.is_none_or(|known| new.first < known.first || new.last > known.last)
     }
@@ -130,7 +130,7 @@ impl Activity {
                 self.engagements.push(*engagement);
             }
         }
-        let excess = self.engagements.len().saturating_sub(limits::ENGAGEMENTS_PER_CUSTOMER);
+        let excess = self.engagements.len().saturating_sub(limits::MAX_ENGAGEMENTS_PER_CUSTOMER);
         self.engagements.drain(..excess);
         if !other.batches.is_empty() {
             self.batches.extend(&other.batches);
@@ -143,7 +143,7 @@ impl Activity {
 
     /// Drops the times of these types, because an unlink has taken some of their signals away. The
     /// caller adds the remaining signals again, and a new [`ActivityRebuilder`].
-    pub fn forget(&mut self, kinds: &[String]) {
+    pub fn forget_signal_types(&mut self, kinds: &[String]) {
         if !kinds.is_empty() {
             self.signals.retain(|kind, _| !kinds.contains(kind));
             self.filtered.clear();
@@ -152,7 +152,7 @@ impl Activity {
     }
 
     /// Adds a merged customer's activity. If the two summaries were built for different
-    /// [`Watchers`], resets the fingerprint so that the result is backfilled from history.
+    /// [`ActivityWatchers`], resets the fingerprint so that the result is backfilled from history.
     pub(crate) fn absorb(&mut self, other: &Activity) {
         let agree = self.watchers == other.watchers || other.signals.is_empty();
         let watchers = if agree { self.watchers } else { 0 };
@@ -171,8 +171,8 @@ impl Activity {
     }
 
     /// Drops the times that `known` already has, so that only the change remains.
-    pub(crate) fn without(mut self, known: &Activity) -> Activity {
-        self.signals.retain(|kind, times| known.lacks(kind, *times));
+    pub(crate) fn without_known_times(mut self, known: &Activity) -> Activity {
+        self.signals.retain(|kind, times| known.would_be_extended_by(kind, *times));
         (self.filtered).retain(|key, time| known.filtered.get(key).copied() < Some(*time));
         self
     }

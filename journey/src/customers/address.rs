@@ -212,7 +212,7 @@ impl Customer {
     /// Whether to ignore a new `email` or `phone` attribute because it would replace a real address
     /// with a placeholder. A blank value is accepted as a deliberate removal, unless the customer
     /// would then fall back to a different address among their identifiers.
-    pub(crate) fn keeps_address(&self, name: &str, new: &Value) -> bool {
+    pub(crate) fn ignores_address_update(&self, name: &str, new: &Value) -> bool {
         if !ADDRESS_NAMES.contains(&name) || !is_placeholder(name, &new.to_text()) {
             return false;
         }

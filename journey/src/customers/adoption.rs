@@ -72,7 +72,7 @@ pub struct MergedRuns {
     /// The other customer's executions, with their new run numbers.
     pub executions: Vec<Arc<Execution>>,
     /// The active runs that the merge ends.
-    pub superseded: Vec<Superseded>,
+    pub superseded: Vec<SupersededRun>,
     /// The names of the attributes and early facts that were dropped because the merged record is
     /// full.
     pub left_out: Vec<String>,
@@ -91,7 +91,7 @@ pub struct MergedRuns {
 
 /// An active run that ends with the outcome `merged`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Superseded {
+pub struct SupersededRun {
     pub journey: String,
     pub instance: Option<String>,
     /// The run that ends.
@@ -104,7 +104,7 @@ pub struct Superseded {
 }
 
 /// A journey and an instance key.
-type Slot<'a> = (&'a str, Option<&'a str>);
+type JourneyInstance<'a> = (&'a str, Option<&'a str>);
 
 impl Execution {
     /// The execution's ID, which a merge does not change.
@@ -118,7 +118,7 @@ impl Execution {
         self.origin.as_ref().map_or(self.run, |origin| origin.run)
     }
 
-    fn slot(&self) -> Slot<'_> {
+    fn slot(&self) -> JourneyInstance<'_> {
         (&self.journey, self.instance.as_deref())
     }
 }
@@ -135,7 +135,7 @@ impl Run {
         self.origin.as_ref().map_or(self.run, |origin| origin.run)
     }
 
-    fn slot(&self) -> Slot<'_> {
+    fn slot(&self) -> JourneyInstance<'_> {
         (&self.journey, self.instance.as_deref())
     }
 }
@@ -148,7 +148,7 @@ impl Customer {
         numbers.chain(archived).fold(self.forgotten, u32::max)
     }
 
-    fn last_run(&self, slot: Slot<'_>) -> Option<&Run> {
+    fn last_run(&self, slot: JourneyInstance<'_>) -> Option<&Run> {
         self.runs.iter().filter(|run| run.slot() == slot).max_by_key(|run| run.run)
     }
 
@@ -218,7 +218,7 @@ pub fn merge_customer_runs(
         Arc::make_mut(into.broadcasts.get_or_insert_default()).absorb(theirs);
     }
 
-    let slots: BTreeSet<Slot<'_>> =
+    let slots: BTreeSet<JourneyInstance<'_>> =
         from.runs.iter().map(Run::slot).chain(executions.iter().map(|e| e.slot())).collect();
     let mut reserved = into.forgotten;
     for slot in slots {
@@ -235,13 +235,13 @@ pub fn merge_customer_runs(
         let latest = survivor.or(contest.last_ended().filter(|_| !all_continue));
         let is_listed =
             |run: &Run| run.is_active() || Some(run.id(merge.workspace, &from.key)) == latest;
-        let adopted = adopt_slot(into, from, executions, slot, is_listed, &mut adoption);
+        let adopted = adopt_instance_runs(into, from, executions, slot, is_listed, &mut adoption);
         let highest = ours.max(adopted);
 
         let runs = before.runs.iter().chain(&from.runs);
         let mut past = RunHistory::inherited_from(runs.filter(|run| run.slot() == slot));
         if let Some(verdict) = verdict {
-            let ended = verdict.ended.into_iter().map(|(ends, is_rival)| Superseded {
+            let ended = verdict.ended.into_iter().map(|(ends, is_rival)| SupersededRun {
                 journey: slot.0.to_owned(),
                 instance: slot.1.map(str::to_owned),
                 ends,
@@ -287,11 +287,11 @@ fn retain_early_facts(into: &mut Customer, awaited: &[EarlyFact]) {
 
 /// Moves `from`'s runs of one journey and instance to `into`, and renumbers them. Returns the
 /// highest new run number, or 0 if no run moved.
-fn adopt_slot(
+fn adopt_instance_runs(
     into: &mut Customer,
     from: &Customer,
     executions: &[Arc<Execution>],
-    slot: Slot<'_>,
+    slot: JourneyInstance<'_>,
     is_listed: impl Fn(&Run) -> bool,
     adoption: &mut MergedRuns,
 ) -> u32 {

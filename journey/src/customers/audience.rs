@@ -32,7 +32,7 @@ pub use index::{Audiences, MAX_AUDIENCES, MAX_MEASURES, SavedAudience};
 pub(crate) use measure::MeasureKind;
 pub use measure::{GapAssumption, Measure, Tally};
 pub use notice::{
-    MAX_NOTICE_DELAY, SOURCE, joined_signal_type, left_signal_type, parse_notice_type,
+    MAX_NOTICE_DELAY, NOTICE_SOURCE, joined_signal_type, left_signal_type, parse_notice_type,
 };
 pub use record::{ArmedDate, AudienceKey, ChangeCause, Membership, MembershipRecord, Memberships};
 pub use update::is_recent;

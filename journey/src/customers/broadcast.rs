@@ -5,9 +5,9 @@ mod archive;
 
 pub use archive::{Archive, ArchivedRun};
 
-use crate::customers::contact::{EMAIL, consent, unconfirmed};
+use crate::customers::contact::{EMAIL_CHANNEL, consent, unconfirmed};
 use crate::customers::customer::Customer;
-use crate::data::reading::{self, shifted_instant};
+use crate::data::reading::{self, gap_shifted_instant};
 use crate::data::time::{Span, Time};
 use crate::data::value::Value;
 use jiff::civil::DateTime;
@@ -18,17 +18,17 @@ const JOURNEY_NAME_PREFIX: &str = "broadcast.";
 /// The longest name of a broadcast.
 pub const MAX_BROADCAST_NAME_BYTES: usize = 48;
 /// The type of the signal that starts the execution of an enrolled member.
-pub const ENROLLED: &str = "audience.enrolled";
+pub const ENROLLED_SIGNAL_TYPE: &str = "audience.enrolled";
 /// The type of the signal that counts a reader who has used a broadcast's unsubscribe link.
-pub const OPTED_OUT: &str = "email.opted_out";
+pub const OPTED_OUT_SIGNAL_TYPE: &str = "email.opted_out";
 /// The stage that sends the email.
 pub const SENDING_STAGE: &str = "sent";
 pub use crate::data::reason::TOO_LATE;
 /// Why a member is skipped by a broadcast that goes to each address once.
-pub const SHARED_ADDRESS: &str = "shares an address with another member";
+pub const SHARED_ADDRESS_REASON: &str = "shares an address with another member";
 /// The reason for skipping a member whose address was not checked for duplicates, in a broadcast
 /// that goes to each address once.
-pub const CHANGED_RECIPIENT: &str = "merged or changed after the recipients were selected";
+pub const CHANGED_RECIPIENT_REASON: &str = "merged or changed after the recipients were selected";
 /// How late an email may be.
 pub const MAX_SEND_DELAY: Span = Span::from_seconds(24 * 3_600);
 /// How long after their local send time a member can still be enrolled, since enrolling a large
@@ -70,7 +70,7 @@ pub fn journey_text(
         "journey: broadcast".to_owned(),
         format!("title: {}", quoted(&format!("Broadcast {name}"))),
         "reentry: { mode: never }".to_owned(),
-        format!("entry: [{{ on: {ENROLLED} }}]"),
+        format!("entry: [{{ on: {ENROLLED_SIGNAL_TYPE} }}]"),
     ];
     if !audience.is_empty() {
         lines.push(format!("exit: [{{ leaves: {} }}]", quoted(audience)));
@@ -145,7 +145,7 @@ pub struct Schedule {
 }
 
 fn zone_or_utc(name: &str) -> TimeZone {
-    reading::zone(name).unwrap_or(TimeZone::UTC)
+    reading::parse_zone_name(name).unwrap_or(TimeZone::UTC)
 }
 
 impl Schedule {
@@ -159,7 +159,7 @@ impl Schedule {
             let is_plain = at.contains(':') && !at.contains('[');
             at.parse::<DateTime>().ok().filter(|_| is_plain).ok_or_else(invalid)
         };
-        let in_zone = |zone: TimeZone| shifted_instant(wall()?, &zone).ok_or_else(invalid);
+        let in_zone = |zone: TimeZone| gap_shifted_instant(wall()?, &zone).ok_or_else(invalid);
         let (first, last) = match (Time::parse(at), is_local) {
             (_, false) if at.is_empty() => (now, now),
             (Ok(time), false) => (time, time),
@@ -188,7 +188,7 @@ impl Schedule {
     pub fn due(&self, customer: &Customer) -> Time {
         let local = self.local.as_ref().and_then(|(wall, default)| {
             let own = reading::customer_zone(customer);
-            shifted_instant(*wall, own.as_ref().unwrap_or(default))
+            gap_shifted_instant(*wall, own.as_ref().unwrap_or(default))
         });
         local.unwrap_or(self.starts_at)
     }
@@ -198,7 +198,7 @@ impl Schedule {
         let last = TimeZone::fixed(WESTERNMOST_OFFSET);
         self.local
             .as_ref()
-            .and_then(|(wall, _)| shifted_instant(*wall, &last))
+            .and_then(|(wall, _)| gap_shifted_instant(*wall, &last))
             .unwrap_or(self.starts_at)
     }
 
@@ -206,7 +206,7 @@ impl Schedule {
     /// before sending.
     pub fn exclusion(&self, customer: &Customer, now: Time) -> Option<Exclusion> {
         let has_passed = |due: Time| due < self.starts_at || due.plus(ENTRY_GRACE) < now;
-        if !customer.address(EMAIL).is_some_and(|to| to.contains('@')) {
+        if !customer.address(EMAIL_CHANNEL).is_some_and(|to| to.contains('@')) {
             Some(Exclusion::NoAddress)
         } else if consent::unsubscribed_at(customer).is_some() {
             Some(Exclusion::Unsubscribed)

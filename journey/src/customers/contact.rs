@@ -25,7 +25,7 @@ use serde::{Deserialize, Deserializer, de::Error as _};
 use std::collections::BTreeSet;
 
 /// The channel name of email. Every other channel is named after its endpoint or call.
-pub const EMAIL: &str = "email";
+pub const EMAIL_CHANNEL: &str = "email";
 /// How soon to check a message again while the postponed message ahead of it is being sent.
 const RECHECK_INTERVAL: Span = Span::from_seconds(1);
 /// A message that cannot be sent until this close to its deadline is skipped, because it would
@@ -44,11 +44,12 @@ pub fn receipt_remarks(
     if !consent::may_change_consent(signal) {
         return Vec::new();
     }
-    let ignored =
-        |customer| consent::apply(customer, signal, occurred, &mut CustomerChange::default());
+    let ignored = |customer| {
+        consent::apply_consent_signal(customer, signal, occurred, &mut CustomerChange::default())
+    };
     let mut remarks = customer.map(ignored).unwrap_or_default();
     for (name, value) in &signal.attributes {
-        if customer.is_some_and(|customer| customer.keeps_address(name, value)) {
+        if customer.is_some_and(|customer| customer.ignores_address_update(name, value)) {
             remarks.push(format!(
                 "`{name}` was not changed: {:?} is not a usable address",
                 crate::problem::shorten(&value.to_text())
@@ -57,7 +58,7 @@ pub fn receipt_remarks(
     }
     for name in reading::ZONE_ATTRIBUTES {
         let zone = signal.attributes.get(name).map(|zone| zone.to_text()).unwrap_or_default();
-        if zone.is_empty() || reading::zone_or_offset(&zone).is_ok() {
+        if zone.is_empty() || reading::parse_zone_or_offset(&zone).is_ok() {
             continue;
         }
         remarks.push(format!(
@@ -203,7 +204,7 @@ fn deserialize_time_of_day<'de, D: Deserializer<'de>>(from: D) -> Result<civil::
 }
 
 fn deserialize_zone<'de, D: Deserializer<'de>>(from: D) -> Result<TimeZone, D::Error> {
-    reading::zone(&String::deserialize(from)?).map_err(D::Error::custom)
+    reading::parse_zone_name(&String::deserialize(from)?).map_err(D::Error::custom)
 }
 
 fn utc() -> TimeZone {
@@ -258,11 +259,12 @@ impl ContactPolicy {
 
     /// A warning for each name that is neither email nor one of the `known` endpoints and calls,
     /// and so limits nothing.
-    pub fn unknown_names(&self, known: &BTreeSet<&str>) -> Vec<String> {
-        let unknown =
-            self.channel_names().filter(|name| *name != EMAIL && !known.contains(name.as_str()));
+    pub fn unknown_channel_warnings(&self, known: &BTreeSet<&str>) -> Vec<String> {
+        let unknown = self
+            .channel_names()
+            .filter(|name| *name != EMAIL_CHANNEL && !known.contains(name.as_str()));
         let warning = |name: &String| {
-            let near = crate::problem::nearest(name, known.iter().copied().chain([EMAIL]));
+            let near = crate::problem::nearest(name, known.iter().copied().chain([EMAIL_CHANNEL]));
             format!(
                 "`{}` is not `email`, an endpoint or a call of a published journey, so it limits nothing yet{}",
                 crate::problem::shorten(name),
@@ -388,7 +390,7 @@ impl ContactPolicy {
             );
             let patience = limits::MAX_FREQUENCY_CAP_WAIT.min(Span(cap.within.0 / 4));
             match (expiries.get(excess), cap.delay_limit()) {
-                (_, Some(_)) if position.newer >= limits::POSTPONED_MESSAGES => {
+                (_, Some(_)) if position.newer >= limits::MAX_POSTPONED_MESSAGES => {
                     let why = format!("{why}, and {} newer messages are waiting", position.newer);
                     return ContactVerdict::Skip { why };
                 }
@@ -478,7 +480,7 @@ quiet:
         let policy = ContactPolicy::read(POLICY).expect("a policy");
         let sent: Vec<_> =
             sent.iter().map(|(what, when)| ((*what).to_owned(), parse_time(when))).collect();
-        let zone = zone.map(|zone| reading::zone(zone).expect("a zone"));
+        let zone = zone.map(|zone| reading::parse_zone_name(zone).expect("a zone"));
         policy.decide_send(what, &sent, QueuePosition::default(), parse_time(now), zone.as_ref())
     }
 
@@ -518,11 +520,11 @@ quiet:
         let text = "caps: [{ of: email, at_most: 1, within: 2d, postpone: true }]";
         let policy = ContactPolicy::read(text).expect("a policy");
         let now = parse_time("2026-01-10T12:00:00Z");
-        let most = limits::POSTPONED_MESSAGES;
-        let sent = [(EMAIL.to_owned(), now)];
+        let most = limits::MAX_POSTPONED_MESSAGES;
+        let sent = [(EMAIL_CHANNEL.to_owned(), now)];
         let with = |sent, newer| {
             let position = QueuePosition { newer, ..QueuePosition::default() };
-            policy.decide_send(EMAIL, sent, position, now, None)
+            policy.decide_send(EMAIL_CHANNEL, sent, position, now, None)
         };
         assert!(matches!(with(&sent[..], most - 1), ContactVerdict::Postpone { .. }));
         assert!(matches!(with(&sent[..], most), ContactVerdict::Skip { .. }));
@@ -557,8 +559,13 @@ quiet:
             // The clocks skip 02:30, which becomes 03:30.
             ("2026-03-29T00:10:00Z", "2026-03-29T01:30:00Z"),
         ] {
-            let verdict =
-                policy.decide_send(EMAIL, &[], QueuePosition::default(), parse_time(now), None);
+            let verdict = policy.decide_send(
+                EMAIL_CHANNEL,
+                &[],
+                QueuePosition::default(),
+                parse_time(now),
+                None,
+            );
             assert!(
                 matches!(verdict, ContactVerdict::Wait { until, .. } if until == parse_time(end)),
                 "{now}: {verdict:?}"

@@ -30,7 +30,7 @@ pub struct Customer {
     /// The latest value of each attribute, by event time.
     pub attributes: BTreeMap<String, Attribute>,
     /// One entry per (journey, instance): its latest run, active or ended; at most
-    /// [`limits::RUNS_PER_CUSTOMER`].
+    /// [`limits::MAX_RUNS_PER_CUSTOMER`].
     pub runs: Vec<Run>,
     /// The highest run number that was dropped to save space, or 0. New runs are numbered above it,
     /// so that execution IDs stay unique.
@@ -38,7 +38,7 @@ pub struct Customer {
     /// The ended broadcasts that are no longer in `runs`.
     pub broadcasts: Option<Arc<Archive>>,
     /// Facts kept for the `lookback` of future executions, in arrival order; at most
-    /// [`limits::EARLY_FACTS`].
+    /// [`limits::MAX_EARLY_FACTS`].
     pub early: Vec<EarlyFact>,
     /// The times of the signals that journeys watch, and the opens and clicks already counted.
     pub activity: Activity,
@@ -183,8 +183,8 @@ impl Customer {
         for identifier in &signal.identifiers {
             let known =
                 self.identifiers.contains(identifier) || change.identifiers.contains(identifier);
-            let full =
-                self.identifiers.len() + change.identifiers.len() >= limits::CUSTOMER_IDENTIFIERS;
+            let full = self.identifiers.len() + change.identifiers.len()
+                >= limits::MAX_CUSTOMER_IDENTIFIERS;
             if !known && full {
                 change.left_out.push(identifier.name.clone());
             } else if !known {
@@ -193,13 +193,14 @@ impl Customer {
         }
 
         let occurred = signal.time.map_or(at, |t| t.min(at));
-        consent::apply(self, signal, occurred, &mut change);
+        consent::apply_consent_signal(self, signal, occurred, &mut change);
 
-        let limited = || self.attributes.iter().filter(|(name, _)| !consent::is_reserved(name));
+        let limited =
+            || self.attributes.iter().filter(|(name, _)| !consent::is_consent_attribute(name));
         let mut count = limited().count();
         let mut bytes: usize = limited().map(|(name, a)| name.len() + a.value.size()).sum();
         for (name, value) in &signal.attributes {
-            if consent::is_reserved(name) {
+            if consent::is_consent_attribute(name) {
                 continue;
             }
 
@@ -207,15 +208,15 @@ impl Customer {
             let known = self.attributes.get(name);
             let older = known.is_some_and(|k| k.occurred > occurred);
             let same = known.is_some_and(|k| k.occurred == occurred && k.value == *value);
-            if older || same || self.keeps_address(name, value) {
+            if older || same || self.ignores_address_update(name, value) {
                 continue;
             }
 
             let room = known.map_or(0, |k| name.len() + k.value.size());
             let after = bytes - room + name.len() + value.size();
-            let full = known.is_none() && count >= limits::ATTRIBUTES_PER_CUSTOMER;
-            let deep = value.depth() > limits::VALUE_DEPTH;
-            if full || deep || after > limits::ATTRIBUTE_BYTES {
+            let full = known.is_none() && count >= limits::MAX_ATTRIBUTES_PER_CUSTOMER;
+            let deep = value.depth() > limits::MAX_VALUE_DEPTH;
+            if full || deep || after > limits::MAX_ATTRIBUTE_BYTES {
                 change.left_out.push(name.clone());
                 continue;
             }
@@ -274,9 +275,9 @@ impl Customer {
     /// Updates `runs` for an event in one of the customer's executions.
     ///
     /// The latest ended run of each journey and instance is kept, up to
-    /// [`limits::RUNS_PER_CUSTOMER`]; beyond that, the earliest to end is dropped. The rules then
-    /// act as if it had never existed: its signals get `no_match` instead of `ended`, and it no
-    /// longer restricts re-entry. Its number is never reused (see [`Customer::forgotten`]). Its
+    /// [`limits::MAX_RUNS_PER_CUSTOMER`]; beyond that, the earliest to end is dropped. The rules
+    /// then act as if it had never existed: its signals get `no_match` instead of `ended`, and it
+    /// no longer restricts re-entry. Its number is never reused (see [`Customer::forgotten`]). Its
     /// timeline remains in history, but can no longer be found by ID.
     pub fn apply_event(&mut self, journey: &str, instance: Option<&str>, run: u32, event: &Event) {
         if !Customer::is_affected_by(event) {
@@ -344,7 +345,7 @@ impl Customer {
         let is_broadcast =
             |r: &Run| crate::customers::broadcast::broadcast_of_journey(&r.journey).is_some();
         let counts = |r: &&Run| !(r.is_active() && is_broadcast(r));
-        while self.runs.iter().filter(counts).count() > limits::RUNS_PER_CUSTOMER {
+        while self.runs.iter().filter(counts).count() > limits::MAX_RUNS_PER_CUSTOMER {
             let Some((first, _)) = self
                 .runs
                 .iter()

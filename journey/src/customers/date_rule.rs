@@ -2,7 +2,7 @@
 //!
 //! The arithmetic is on calendar days, and only the result is placed in a time zone.
 
-use crate::customers::audience::SOURCE;
+use crate::customers::audience::NOTICE_SOURCE;
 use crate::customers::customer::Customer;
 use crate::data::identifier::hash_of;
 use crate::data::reading::{self, DATE_FORMATS_ADVICE, StoredDate};
@@ -103,7 +103,10 @@ impl DateRule {
             Some(Zone::Computed(zone)) => Some(&**zone),
             Some(Zone::Fixed(..)) | None => None,
         };
-        zone.into_iter().chain([&self.date]).flat_map(fields).flat_map(reading::sources_of)
+        zone.into_iter()
+            .chain([&self.date])
+            .flat_map(customer_fields_read)
+            .flat_map(reading::source_attributes_of)
     }
 
     /// The expression that gives the date, as written.
@@ -113,7 +116,11 @@ impl DateRule {
 
     /// Explains why the rule cannot use a customer's date. Returns `None` if it can, or if they
     /// have no date.
-    pub fn problem(&self, base: &EvalSettings, customer: &Customer) -> Option<String> {
+    pub fn explain_unusable_date(
+        &self,
+        base: &EvalSettings,
+        customer: &Customer,
+    ) -> Option<String> {
         let (value, zone) = self.evaluate(base, customer)?;
         let value = match value {
             Ok(Value::Null) | Err(EvalFailure::Unknown(_)) => return None,
@@ -122,7 +129,7 @@ impl DateRule {
             Err(EvalFailure::Error(error)) => return Some(error),
         };
         let found = shorten(&value.to_text());
-        match base.newest_rules().entry_date(&value, &zone).ok() {
+        match base.newest_rules().parse_entry_date(&value, &zone).ok() {
             Some(date) if self.accepts(&date) => None,
             Some(_) => {
                 Some(format!("`{found}` has no year; store the year, or add `every` to the rule"))
@@ -142,7 +149,7 @@ impl DateRule {
         base: &EvalSettings,
         customer: &Customer,
     ) -> Option<(Result<Value, EvalFailure>, TimeZone)> {
-        if fields(&self.date).all(|name| customer.field(name).is_none()) {
+        if customer_fields_read(&self.date).all(|name| customer.field(name).is_none()) {
             return None;
         }
         // Any time will do, because the compiler refuses `now` in these expressions.
@@ -150,7 +157,7 @@ impl DateRule {
         let own_zone = match &self.zone {
             Some(Zone::Fixed(_, zone)) => Some(zone.clone()),
             Some(Zone::Computed(zone)) => match zone.eval(base, &scope) {
-                Ok(Value::String(name)) => reading::zone_or_offset(&name).ok(),
+                Ok(Value::String(name)) => reading::parse_zone_or_offset(&name).ok(),
                 _ => None,
             },
             None => None,
@@ -166,18 +173,18 @@ impl DateRule {
         base: &EvalSettings,
         customer: &Customer,
         fired: Option<Time>,
-    ) -> Option<Calendar<'_>> {
+    ) -> Option<UpcomingOccurrences<'_>> {
         let (value, zone) = self.evaluate(base, customer)?;
         let date = base
             .newest_rules()
-            .entry_date(&value.ok()?, &zone)
+            .parse_entry_date(&value.ok()?, &zone)
             .ok()
             .filter(|date| self.accepts(date))?;
         // Many systems store a day as midnight in UTC, which must not put a birthday on the evening
         // before.
         let is_day = self.every.is_some() && date.day().is_some();
         let own_zone = date.zone.clone().filter(|_| self.at.is_none() && !is_day);
-        Some(Calendar {
+        Some(UpcomingOccurrences {
             rule: self,
             date,
             zone: own_zone.unwrap_or(zone),
@@ -186,7 +193,7 @@ impl DateRule {
     }
 }
 
-fn fields(expression: &Expression) -> impl Iterator<Item = &str> {
+fn customer_fields_read(expression: &Expression) -> impl Iterator<Item = &str> {
     expression.builtins().iter().filter_map(|path| path.0.get(1)).map(String::as_str)
 }
 
@@ -196,7 +203,7 @@ fn day_of(time: Time, zone: &TimeZone) -> Option<Date> {
 }
 
 /// The occurrences of one customer's date that have yet to fire.
-pub(crate) struct Calendar<'r> {
+pub(crate) struct UpcomingOccurrences<'r> {
     rule: &'r DateRule,
     date: StoredDate,
     zone: TimeZone,
@@ -226,7 +233,7 @@ impl Occurrence {
     }
 }
 
-impl Calendar<'_> {
+impl UpcomingOccurrences<'_> {
     /// The first occurrence that is due after `now`.
     pub(crate) fn first_after(&self, now: Time) -> Option<Occurrence> {
         let today = day_of(now, &self.zone)?;
@@ -258,7 +265,7 @@ impl Calendar<'_> {
         }
         Signal {
             id: format!("date-{rule:08x}-{day}"),
-            source: SOURCE.to_owned(),
+            source: NOTICE_SOURCE.to_owned(),
             kind: self.rule.signal_type.clone(),
             time: Some(time),
             identifiers: Vec::new(),
@@ -305,11 +312,11 @@ impl Calendar<'_> {
         let is_unchanged = rule.every.is_none() && rule.at.is_none() && rule.days == 0;
         let time = match self.date.instant.filter(|_| is_unchanged) {
             Some(instant) => instant,
-            None => reading::shifted_instant(local, &self.zone)?,
+            None => reading::gap_shifted_instant(local, &self.zone)?,
         };
         let due = time.plus(rule.exact);
         let follows_zone = matches!(rule.zone, Some(Zone::Computed(_)));
-        let local = reading::instant(local, &TimeZone::UTC)
+        let local = reading::local_to_instant(local, &TimeZone::UTC)
             .filter(|_| follows_zone)
             .map(|local| local.plus(rule.exact));
         Some(Occurrence { due, local, day, count })

@@ -64,7 +64,7 @@ pub(crate) fn early_facts_after(
         }
 
         for (path, value) in facts {
-            if value.depth() > limits::VALUE_DEPTH || value.size() > limits::FACT_BYTES {
+            if value.depth() > limits::MAX_VALUE_DEPTH || value.size() > limits::MAX_FACT_BYTES {
                 continue;
             }
             let same =
@@ -92,7 +92,7 @@ pub(crate) fn early_facts_after(
     // Drop the facts that are older than the longest allowed `lookback`.
     kept.retain(|e| occurred.since(e.occurred) <= limits::MAX_LOOKBACK);
     let size = |kept: &[EarlyFact]| kept.iter().map(EarlyFact::size).sum::<usize>();
-    while kept.len() > limits::EARLY_FACTS || size(&kept) > limits::EARLY_FACT_BYTES {
+    while kept.len() > limits::MAX_EARLY_FACTS || size(&kept) > limits::MAX_EARLY_FACT_BYTES {
         let oldest = kept.iter().enumerate().min_by_key(|(n, e)| (e.occurred, *n));
         let Some((oldest, _)) = oldest else { break };
         kept.remove(oldest);

@@ -12,7 +12,7 @@ pub fn is_internal(signal_type: &str) -> bool {
 }
 
 /// A signal type as diagrams and previews show it: a notice is `joining NAME` or `leaving NAME`.
-pub(crate) fn describe(signal_type: &str) -> String {
+pub(crate) fn describe_signal_type(signal_type: &str) -> String {
     match parse_notice_type(signal_type) {
         Some((audience, true)) => format!("joining {audience}"),
         Some((audience, false)) => format!("leaving {audience}"),
@@ -21,8 +21,8 @@ pub(crate) fn describe(signal_type: &str) -> String {
 }
 
 /// Describes a trigger that any of these types fires.
-pub(crate) fn describe_any(signal_types: &[String]) -> String {
-    Vec::from_iter(signal_types.iter().map(|kind| describe(kind))).join(" or ")
+pub(crate) fn describe_signal_types(signal_types: &[String]) -> String {
+    Vec::from_iter(signal_types.iter().map(|kind| describe_signal_type(kind))).join(" or ")
 }
 
 impl CompiledJourney {

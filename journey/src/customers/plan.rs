@@ -2,7 +2,7 @@
 //! considers only journeys whose entry rules use the signal's type, and those in which the customer
 //! has a run.
 
-use crate::customers::activity::Occurrences;
+use crate::customers::activity::OccurrenceRange;
 use crate::customers::contact::unconfirmed;
 use crate::customers::customer::{Customer, CustomerChange, Run};
 use crate::customers::notice;
@@ -27,7 +27,7 @@ mod sender;
 pub use catalog::{Catalog, JourneyState, TypeIndex};
 pub use counters::DateCounters;
 pub use enrol::{Enrolment, EnrolmentObstacle};
-use entry::{Admission, admission, reentry_refusal};
+use entry::{Admission, reentry_refusal, try_entry_rules};
 pub(crate) use instance::{Instance, instance_of};
 
 /// The reason in the receipt of a signal for a journey that is deactivated with `drop`.
@@ -135,12 +135,12 @@ pub fn plan_capped(
 
     let mut change = customer.compute_change(signal, at);
     let time = signal.time.map_or(at, |time| time.min(at));
-    let seen = catalog.watchers().observe(signal, time, level);
-    change.activity = seen.without(&customer.activity);
+    let seen = catalog.watchers().activity_from_signal(signal, time, level);
+    change.activity = seen.without_known_times(&customer.activity);
     if signal.kind == IMPORTED && customer.attributes.is_empty() && customer.runs.is_empty() {
         // Record the time of the import. Later imports overwrite the attributes' times, so nothing
         // else would show when the customer was first known.
-        change.activity.record(IMPORTED, Occurrences::at(time));
+        change.activity.record(IMPORTED, OccurrenceRange::at(time));
     }
     if Feature::SignUps.is_available_at(level) {
         let mark = unconfirmed::form_only_change(&customer, exists, signal, time);
@@ -226,7 +226,7 @@ fn update_memberships(
     // an import or a type that an audience counts. Otherwise they alone would cause a record to be
     // created for an unknown customer.
     let had_record = customer.audiences.record().known_since.is_some();
-    if audiences.observe(customer, signal, change, now) && (had_record || is_asked) {
+    if audiences.update_for_signal(customer, signal, change, now) && (had_record || is_asked) {
         change.audiences = Some(customer.audiences.clone());
     }
 }
@@ -294,7 +294,7 @@ impl Planner<'_> {
         let instance = instance_of(&compiled, customer, self.signal, self.at);
         let enters = !concerned || compiled.reentry == Reentry::Concurrent;
         if enters && starts {
-            match admission(&compiled, customer, self.signal, self.at, self.is_full) {
+            match try_entry_rules(&compiled, customer, self.signal, self.at, self.is_full) {
                 Ok(Admission::By(rule)) => {
                     self.plan_entry(&compiled, version, rule, customer, runs, instance);
                     return;
@@ -355,7 +355,12 @@ impl Planner<'_> {
 
     /// Adds a run that does not receive the signal to `touched`, if it may react to the change in
     /// the customer record.
-    fn touch(&mut self, run: &Run, compiled: Option<&CompiledJourney>, state: JourneyState) {
+    fn mark_run_touched(
+        &mut self,
+        run: &Run,
+        compiled: Option<&CompiledJourney>,
+        state: JourneyState,
+    ) {
         let asks = compiled.is_some_and(|c| c.wakes_on_customer);
         if self.changes_customer && asks && state != JourneyState::Dropped {
             self.touched.push(TouchedExecution {
@@ -376,7 +381,7 @@ impl Planner<'_> {
         let kind = &self.signal.kind;
         if notice::is_internal(kind) && !compiled.as_ref().is_some_and(|c| c.awaits_notice(kind)) {
             if kind == IMPORTED {
-                self.touch(run, compiled.as_deref(), state);
+                self.mark_run_touched(run, compiled.as_deref(), state);
             }
             return false;
         }
@@ -392,7 +397,7 @@ impl Planner<'_> {
 
         match instance {
             Some(Instance::Known(instance)) if instance != run.instance => {
-                self.touch(run, compiled.as_deref(), state);
+                self.mark_run_touched(run, compiled.as_deref(), state);
                 return false;
             }
             Some(Instance::Invalid(reason)) => {
@@ -452,16 +457,16 @@ impl Planner<'_> {
         {
             return self.refuse(journey, instance, reason);
         }
-        let late = last.and_then(|last| late::refusal(compiled, self.signal, last));
+        let late = last.and_then(|last| late::late_entry_refusal(compiled, self.signal, last));
         if let Some(reason) = late.or_else(|| entry::too_soon_reason(self.signal, runs, self.at)) {
             return self.refuse(journey, instance, reason);
         }
 
-        if self.active >= limits::ACTIVE_EXECUTIONS {
+        if self.active >= limits::MAX_ACTIVE_EXECUTIONS {
             let reason = format!(
                 "capped: the customer has {} active executions, at most {} are allowed",
                 self.active,
-                limits::ACTIVE_EXECUTIONS
+                limits::MAX_ACTIVE_EXECUTIONS
             );
             return self.refuse(journey, instance, reason);
         }

@@ -1,14 +1,15 @@
 //! A customer's turn: what one input does to one customer. The engine and the simulator both run
 //! it, in three steps.
 //!
-//! 1. [`prepare_for_execution`] updates the record and finds the executions to ask. If it reports a
-//!    [`Need`], the caller fetches that data and calls it again.
-//! 2. The caller gets an answer to each [`Question`] from [`answer_question`]. The engine does so
-//!    in the execution's actor.
-//! 3. [`Turn::finish`] combines the answers into an [`TurnOutcome`].
+//! 1. [`prepare`] updates the record and finds the executions to ask. If it reports a
+//!    [`MissingData`], the caller fetches that data and calls it again.
+//! 2. The caller gets an answer to each [`ExecutionQuestion`] from [`answer_question`]. The engine
+//!    does so in the execution's actor.
+//! 3. [`Turn::finish`] combines the answers into a [`TurnOutcome`].
 //!
 //! The caller commits the [`Changes`] with the signal's ID, and answers any repetition of that ID
-//! without another turn. A [`Replay`] lists the turns that must come first after imported history.
+//! without another turn. An [`OverdueReplay`] lists the turns that must come first after imported
+//! history.
 
 mod changes;
 mod context;
@@ -19,10 +20,10 @@ mod input;
 mod replay;
 
 pub use changes::{Changes, DecisionPart, EventlessFate, ExecutionCursor, TurnOutcome};
-pub use context::{FetchedData, Need, Record, Reservation, TurnContext};
-pub use execution::{ExecutionAnswer, MigrationTarget, Question, answer_question};
+pub use context::{FetchedData, MissingData, RecordBeforeTurn, Reservation, TurnContext};
+pub use execution::{ExecutionAnswer, ExecutionQuestion, MigrationTarget, answer_question};
 pub use input::{ExecutionKey, SignalDelivery, TurnInput};
-pub use replay::{OverdueTurn, Replay};
+pub use replay::{OverdueReplay, OverdueTurn};
 
 use crate::customers::audience::{Audiences, Memberships};
 use crate::customers::customer::Customer;
@@ -37,7 +38,7 @@ use crate::reports::tally::Engagement;
 use std::sync::Arc;
 use std::vec::IntoIter;
 
-/// The result of [`prepare_for_execution`].
+/// The result of [`prepare`].
 pub enum PreparedTurn {
     /// The caller must ask the affected executions (see [`Turn::next_question`]), and then call
     /// [`Turn::finish`].
@@ -57,7 +58,7 @@ pub struct Turn {
     /// that the customer record has changed.
     is_touching: bool,
     /// The record that executions see, if it differs from the one in `changes`. It adds the split
-    /// groups assigned earlier in this turn, or the times fetched for [`Need::Times`].
+    /// groups assigned earlier in this turn, or the times fetched for [`MissingData::Times`].
     customer_override: Option<Arc<Customer>>,
     /// For [`TurnInput::Release`], the execution's state before the turn, which still has the
     /// signal being released.
@@ -87,10 +88,13 @@ enum TurnPurpose {
 ///
 /// # Errors
 /// The context lacks data that the turn needs.
-pub fn prepare(context: &TurnContext<'_>, input: TurnInput<'_>) -> Result<PreparedTurn, Need> {
+pub fn prepare(
+    context: &TurnContext<'_>,
+    input: TurnInput<'_>,
+) -> Result<PreparedTurn, MissingData> {
     match (input, context.catch_up_memberships(input)?) {
         (TurnInput::Signal(delivery), customer) => prepare_signal(context, customer, delivery),
-        (TurnInput::Audiences, Some(customer)) => prepare_notice(context, customer),
+        (TurnInput::Audiences, Some(customer)) => prepare_due_notice(context, customer),
         (TurnInput::CatchUp { .. }, Some(customer)) => {
             Ok(PreparedTurn::Done(context.store_memberships(customer)))
         }
@@ -98,7 +102,7 @@ pub fn prepare(context: &TurnContext<'_>, input: TurnInput<'_>) -> Result<Prepar
             prepare_enrolment(context, customer, enrolment)
         }
         (TurnInput::Release(key), Some(customer)) if key.run == 0 => {
-            entries::prepare_release(context, customer, &key.journey)
+            entries::prepare_queued_signal_release(context, customer, &key.journey)
         }
         (
             TurnInput::Command(execution, _)
@@ -125,7 +129,7 @@ fn prepare_signal(
     context: &TurnContext<'_>,
     mut record: Option<Arc<Customer>>,
     delivery: SignalDelivery<'_>,
-) -> Result<PreparedTurn, Need> {
+) -> Result<PreparedTurn, MissingData> {
     let TurnContext { catalog, key, .. } = *context;
     let (signal, linking_notes) = delivery.clean_identifiers(catalog);
     let signal = &*signal;
@@ -197,10 +201,10 @@ fn prepare_signal(
 }
 
 /// Processes the customer's next audience notice or date entry that is due, as a signal.
-fn prepare_notice(
+fn prepare_due_notice(
     context: &TurnContext<'_>,
     mut customer: Arc<Customer>,
-) -> Result<PreparedTurn, Need> {
+) -> Result<PreparedTurn, MissingData> {
     let audiences = context.catalog.audiences();
     let executions = context.record.map_or(&[][..], |record| record.executions);
     let leaving = audiences.settle_departures(
@@ -232,7 +236,7 @@ fn prepare_enrolment(
     context: &TurnContext<'_>,
     customer: Arc<Customer>,
     enrolment: Enrolment<'_>,
-) -> Result<PreparedTurn, Need> {
+) -> Result<PreparedTurn, MissingData> {
     let mut changes = Changes::new(customer, context.moment);
     changes.change.activity = context.backfill_activity(&mut changes.customer)?;
 
@@ -306,25 +310,26 @@ impl Turn {
         self.before_redating.as_ref().unwrap_or(&self.changes.customer)
     }
 
-    /// The customer record to pass to [`answer_question`] for the current [`Question`].
+    /// The customer record to pass to [`answer_question`] for the current [`ExecutionQuestion`].
     pub fn customer(&self) -> &Arc<Customer> {
         self.customer_override.as_ref().unwrap_or(&self.changes.customer)
     }
 
     /// The next execution to ask. They are asked one at a time, so that each sees the split groups
     /// that earlier ones assigned.
-    pub fn next_question(&mut self) -> Option<Question> {
+    pub fn next_question(&mut self) -> Option<ExecutionQuestion> {
         for part in &mut self.planned {
-            if let Some(question) = Question::from_plan_part(part, &mut self.changes.parts) {
+            if let Some(question) = ExecutionQuestion::from_plan_part(part, &mut self.changes.parts)
+            {
                 return Some(question);
             }
         }
         self.is_touching = true;
-        Some(Question { execution: self.touched.next()?, start: None, touched: true })
+        Some(ExecutionQuestion { execution: self.touched.next()?, start: None, touched: true })
     }
 
-    /// Records an execution's answer to the last [`Question`]: its events in `part`, and its new
-    /// state in `after`.
+    /// Records an execution's answer to the last [`ExecutionQuestion`]: its events in `part`, and
+    /// its new state in `after`.
     pub fn record_answer(&mut self, part: DecisionPart, after: Option<Arc<Execution>>) {
         if self.is_touching {
             if part.events.is_empty() {
@@ -345,7 +350,7 @@ impl Turn {
 
     /// For each run that a signal ended in this turn, records that signal's event time, so that an
     /// older entry signal arriving [late] cannot restart the journey.
-    fn note_endings(&mut self, catalog: &dyn Catalog, input: TurnInput<'_>) {
+    fn record_run_end_times(&mut self, catalog: &dyn Catalog, input: TurnInput<'_>) {
         let changes = &self.changes;
         let endings = changes
             .parts
@@ -381,7 +386,7 @@ impl Turn {
         if self.changes.executions.iter().any(|e| e.is_ended())
             && Feature::LateEntries.is_available_at(self.changes.moment.level)
         {
-            self.note_endings(catalog, input);
+            self.record_run_end_times(catalog, input);
         }
 
         let mut changes = self.changes;

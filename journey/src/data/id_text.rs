@@ -19,7 +19,7 @@ impl IdText {
     /// Appends a number in lower-case hexadecimal, padded with zeros to `width` digits, which is at
     /// most 16.
     #[inline]
-    pub fn hex(&mut self, number: u64, width: usize) -> &mut IdText {
+    pub fn push_hex(&mut self, number: u64, width: usize) -> &mut IdText {
         let count = width.max((number | 1).ilog2() as usize / 4 + 1);
         // Writing all 16 places is quickest. The unused ones lie beyond the end of the text.
         let digits = hex_digits(number << (64 - 4 * count));
@@ -30,15 +30,15 @@ impl IdText {
 
     /// Appends a decimal number.
     #[inline]
-    pub fn decimal(&mut self, number: u64) -> &mut IdText {
+    pub fn push_decimal(&mut self, number: u64) -> &mut IdText {
         if number >= 10 {
-            self.decimal(number / 10);
+            self.push_decimal(number / 10);
         }
-        self.separator(b'0' + (number % 10) as u8)
+        self.push_separator(b'0' + (number % 10) as u8)
     }
 
     /// Appends an ASCII character.
-    pub fn separator(&mut self, separator: u8) -> &mut IdText {
+    pub fn push_separator(&mut self, separator: u8) -> &mut IdText {
         self.bytes[self.len] = separator;
         self.len += 1;
         self
@@ -76,8 +76,8 @@ mod tests {
         let powers = (0..64).map(|n| 1 << n).chain((0..20).map(|n| 10u64.pow(n)));
         for n in powers.flat_map(|n| [n - 1, n]).chain([u64::MAX, 0x0123_4567_89ab_cdef]) {
             let mut text = IdText::default();
-            text.hex(n, 1).separator(b'.').hex(n, 16).separator(b'-');
-            assert_eq!(text.decimal(n).as_str(), format!("{n:x}.{n:016x}-{n}"));
+            text.push_hex(n, 1).push_separator(b'.').push_hex(n, 16).push_separator(b'-');
+            assert_eq!(text.push_decimal(n).as_str(), format!("{n:x}.{n:016x}-{n}"));
         }
     }
 }

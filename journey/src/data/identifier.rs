@@ -19,18 +19,18 @@ impl Identifier {
     pub fn new(name: &str, value: &str) -> Result<Identifier, String> {
         let slug = name.starts_with(|c: char| c.is_ascii_lowercase())
             && name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_');
-        if !slug || name.len() > limits::IDENTIFIER_NAME_BYTES {
+        if !slug || name.len() > limits::MAX_IDENTIFIER_NAME_BYTES {
             return Err(format!(
                 "identifier name {:?} is not valid: expected a lower-case letter, then lower-case letters, digits and \
                  `_`, at most {} bytes",
                 shorten(name),
-                limits::IDENTIFIER_NAME_BYTES
+                limits::MAX_IDENTIFIER_NAME_BYTES
             ));
         }
 
         // NFC shrinks text to a third at most, so a longer value cannot fit even after
         // normalisation.
-        if value.len() > limits::IDENTIFIER_VALUE_BYTES * 16 {
+        if value.len() > limits::MAX_IDENTIFIER_VALUE_BYTES * 16 {
             return Err(too_long_error(name, value.len()));
         }
 
@@ -50,7 +50,7 @@ impl Identifier {
         if value.is_empty() {
             return Err(format!("identifier `{name}` has an empty value: expected 1 to 256 bytes"));
         }
-        if value.len() > limits::IDENTIFIER_VALUE_BYTES {
+        if value.len() > limits::MAX_IDENTIFIER_VALUE_BYTES {
             return Err(too_long_error(name, value.len()));
         }
         if let Some(bad) = value.chars().find(|c| c.is_control()) {
@@ -74,7 +74,7 @@ impl fmt::Display for Identifier {
 fn too_long_error(name: &str, length: usize) -> String {
     format!(
         "identifier `{name}` has a value of {length} bytes: expected at most {}",
-        limits::IDENTIFIER_VALUE_BYTES
+        limits::MAX_IDENTIFIER_VALUE_BYTES
     )
 }
 
@@ -136,8 +136,8 @@ impl ExecutionId {
     /// The ID as text, without the cost of a formatter.
     pub fn text(&self) -> IdText {
         let mut text = IdText::default();
-        text.hex(self.customer, 16).separator(b'-');
-        text.hex(self.slot, 16).separator(b'-').decimal(self.run.into());
+        text.push_hex(self.customer, 16).push_separator(b'-');
+        text.push_hex(self.slot, 16).push_separator(b'-').push_decimal(self.run.into());
         text
     }
 
@@ -216,7 +216,7 @@ impl FromStr for ExecutionId {
 
 /// Whether a text may be the source or the type of a signal: 1 to 128 bytes of `A-Z a-z 0-9 _ . -`.
 pub fn is_name(text: &str) -> bool {
-    (1..=limits::SIGNAL_TYPE_BYTES).contains(&text.len())
+    (1..=limits::MAX_SIGNAL_TYPE_BYTES).contains(&text.len())
         && text.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'_' | b'.' | b'-'))
 }
 
@@ -227,13 +227,13 @@ impl Signal {
     /// Lists each problem with the name of its field.
     pub fn check(&self) -> Result<(), Vec<(&'static str, String)>> {
         let mut wrong = Vec::new();
-        if self.id.is_empty() || self.id.len() > limits::SIGNAL_ID_BYTES {
+        if self.id.is_empty() || self.id.len() > limits::MAX_SIGNAL_ID_BYTES {
             wrong.push((
                 "id",
                 format!(
                     "the id has {} bytes: expected 1 to {}",
                     self.id.len(),
-                    limits::SIGNAL_ID_BYTES
+                    limits::MAX_SIGNAL_ID_BYTES
                 ),
             ));
         }
@@ -245,7 +245,7 @@ impl Signal {
                     format!(
                         "the {field} is {:?}: expected 1 to {} of the characters A-Z a-z 0-9 _ . -",
                         shorten(text),
-                        limits::SIGNAL_TYPE_BYTES
+                        limits::MAX_SIGNAL_TYPE_BYTES
                     ),
                 ));
             }
@@ -264,19 +264,19 @@ impl Signal {
             ));
         }
 
-        if self.identifiers.is_empty() || self.identifiers.len() > limits::SIGNAL_IDENTIFIERS {
+        if self.identifiers.is_empty() || self.identifiers.len() > limits::MAX_SIGNAL_IDENTIFIERS {
             wrong.push((
                 "identifiers",
                 format!(
                     "{} identifiers: expected 1 to {}, the customer key first",
                     self.identifiers.len(),
-                    limits::SIGNAL_IDENTIFIERS
+                    limits::MAX_SIGNAL_IDENTIFIERS
                 ),
             ));
         }
 
         #[cfg(feature = "rules")]
-        if let Err(why) = crate::customers::contact::consent::validate(self) {
+        if let Err(why) = crate::customers::contact::consent::validate_opt_out(self) {
             wrong.push(("attributes", why));
         }
 

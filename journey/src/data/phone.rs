@@ -45,10 +45,9 @@ impl Phone {
         let mut prefixes = ["+00", "+", "0011", "00"].into_iter();
         match prefixes.find_map(|prefix| text.strip_prefix(prefix)) {
             // `+44 (0)20 …` shows a digit that is dialled only from within the country.
-            Some(rest) => {
-                digits(&rest.replace("(0)", ""), INTERNATIONAL_DIGITS).map(Phone::International)
-            }
-            None => digits(text, DIALLED_DIGITS).map(Phone::Bare),
+            Some(rest) => parse_digits(&rest.replace("(0)", ""), INTERNATIONAL_DIGITS)
+                .map(Phone::International),
+            None => parse_digits(text, DIALLED_DIGITS).map(Phone::Bare),
         }
     }
 
@@ -61,7 +60,7 @@ impl Phone {
         let words: Vec<&str> = text.split_whitespace().collect();
         let is_number_part = |word: &str| {
             let word = after_scheme(word).unwrap_or(word);
-            word.chars().all(|c| c == '+' || is_punctuation(c) || digit(c).is_some())
+            word.chars().all(|c| c == '+' || is_punctuation(c) || to_ascii_digit(c).is_some())
         };
         let mut found = Vec::new();
         for run in words.split(|word| !is_number_part(word)) {
@@ -75,9 +74,9 @@ impl Phone {
     }
 
     /// Whether a text is evidently meant as a phone number, even if it cannot be read as one.
-    pub fn is_intended(text: &str) -> bool {
+    pub fn looks_like_phone_number(text: &str) -> bool {
         let text = text.trim();
-        let digits = text.chars().filter_map(digit).count();
+        let digits = text.chars().filter_map(to_ascii_digit).count();
         let letters = text.chars().filter(|c| c.is_alphabetic()).count();
         let is_rounded = text.contains(['.', '+']) && letters == 1 && text.parse::<f64>().is_ok();
         // A base64 token can start with a plus sign too, but is mostly letters.
@@ -116,13 +115,13 @@ fn without_extension(text: &str) -> &str {
     number.unwrap_or(text)
 }
 
-fn digits(text: &str, length: RangeInclusive<usize>) -> Option<String> {
+fn parse_digits(text: &str, length: RangeInclusive<usize>) -> Option<String> {
     let digits: String =
-        text.chars().filter(|c| !is_punctuation(*c)).map(digit).collect::<Option<_>>()?;
+        text.chars().filter(|c| !is_punctuation(*c)).map(to_ascii_digit).collect::<Option<_>>()?;
     length.contains(&digits.len()).then_some(digits)
 }
 
-fn digit(c: char) -> Option<char> {
+fn to_ascii_digit(c: char) -> Option<char> {
     let value = |zero: &char| u32::from(c).checked_sub(u32::from(*zero));
     ZERO_DIGITS.iter().filter_map(value).find_map(|value| char::from_digit(value, 10))
 }
@@ -190,11 +189,11 @@ mod tests {
             "1234567890123456789",
         ] {
             assert!(find_numbers(token).is_empty(), "{token}");
-            assert!(!Phone::is_intended(token), "{token}");
+            assert!(!Phone::looks_like_phone_number(token), "{token}");
         }
         for damaged in ["1.50056E+10", "+1-800-FLOWERS", "+1500555010115005550102"] {
             assert!(find_numbers(damaged).is_empty(), "{damaged}");
-            assert!(Phone::is_intended(damaged), "{damaged}");
+            assert!(Phone::looks_like_phone_number(damaged), "{damaged}");
         }
     }
 }

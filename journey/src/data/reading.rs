@@ -11,33 +11,37 @@ use crate::data::time::Time;
 use crate::data::value::Value;
 use jiff::tz::TimeZone;
 
-pub use date::{DATE_FORMATS_ADVICE, DateError, StoredDate, date, iso_time};
+pub use date::{DATE_FORMATS_ADVICE, DateError, StoredDate, parse_iso_time, parse_stored_date};
 pub use zone::{
-    ZONE_ATTRIBUTES, customer_zone, instant, precise_instant, zone, zone_attribute, zone_or_offset,
+    ZONE_ATTRIBUTES, customer_zone, local_to_instant, parse_zone_name, parse_zone_or_offset,
+    precise_instant, zone_attribute,
 };
-pub(crate) use zone::{shifted_instant, sources_of, upcoming_instant};
+pub(crate) use zone::{gap_shifted_instant, source_attributes_of, upcoming_instant};
 
 /// Reads a number, or text that is one, such as `150.00`. Returns a [`Value::Int`] or a
 /// [`Value::Double`].
 ///
 /// Text with a comma or a currency is not a number, because `1,500` has two meanings.
-pub fn number(value: &Value) -> Option<Value> {
+pub fn coerce_to_number(value: &Value) -> Option<Value> {
     match value {
         Value::Int(_) | Value::Double(_) => Some(value.clone()),
-        Value::String(text) => {
-            text.trim().parse().ok().map(Value::Int).or_else(|| decimal(text).map(Value::Double))
-        }
+        Value::String(text) => text
+            .trim()
+            .parse()
+            .ok()
+            .map(Value::Int)
+            .or_else(|| parse_finite_number(text).map(Value::Double)),
         _ => None,
     }
 }
 
 /// Reads text as a finite number.
-pub fn decimal(text: &str) -> Option<f64> {
+pub fn parse_finite_number(text: &str) -> Option<f64> {
     text.trim().parse().ok().filter(|n: &f64| n.is_finite())
 }
 
 /// Reads `true` or `false`, in any letter case.
-pub fn boolean(text: &str) -> Option<bool> {
+pub fn parse_boolean(text: &str) -> Option<bool> {
     let is = |word: &str| text.trim().eq_ignore_ascii_case(word);
     (is("true") || is("false")).then(|| is("true"))
 }
@@ -60,33 +64,33 @@ impl ParsingRules {
     ///
     /// # Errors
     /// The value is not a date, is ambiguous or has no year.
-    pub fn time(self, value: &Value, zone: &TimeZone) -> Result<Time, DateError> {
+    pub fn parse_time(self, value: &Value, zone: &TimeZone) -> Result<Time, DateError> {
         let exact = match value {
             Value::Timestamp(time) => Some(*time),
-            Value::String(text) => iso_time(text, zone),
+            Value::String(text) => parse_iso_time(text, zone),
             _ => None,
         };
         match (exact, self) {
             (Some(time), _) => Ok(time),
             (None, ParsingRules::Earlier) => Err(DateError::NotADate),
-            (None, ParsingRules::Current) => match number(value) {
+            (None, ParsingRules::Current) => match coerce_to_number(value) {
                 Some(Value::Int(n)) if date::is_implausible_unix_time(n) => {
                     Err(DateError::NotADate)
                 }
                 Some(Value::Double(n)) if date::is_implausible_unix_time(n as i64) => {
                     Err(DateError::NotADate)
                 }
-                _ => self.entry_date(value, zone)?.time(zone),
+                _ => self.parse_entry_date(value, zone)?.time(zone),
             },
         }
     }
 
-    /// Like [`ParsingRules::time`], but a whole number that is not a plausible date is read as
-    /// seconds, as in `timestamp(0)`.
+    /// Like [`ParsingRules::parse_time`], but a whole number that is not a plausible date is read
+    /// as seconds, as in `timestamp(0)`.
     ///
     /// # Errors
-    /// As [`ParsingRules::time`].
-    pub fn timestamp(self, value: &Value, zone: &TimeZone) -> Result<Time, DateError> {
+    /// As [`ParsingRules::parse_time`].
+    pub fn parse_timestamp(self, value: &Value, zone: &TimeZone) -> Result<Time, DateError> {
         match value {
             Value::Int(seconds)
                 if self == ParsingRules::Earlier || date::is_implausible_unix_time(*seconds) =>
@@ -94,7 +98,7 @@ impl ParsingRules {
                 let micros = seconds.checked_mul(1_000_000);
                 micros.map(Time).ok_or(DateError::NotADate)
             }
-            _ => self.time(value, zone),
+            _ => self.parse_time(value, zone),
         }
     }
 
@@ -102,12 +106,12 @@ impl ParsingRules {
     ///
     /// # Errors
     /// The value is not a date, or is ambiguous.
-    pub fn entry_date(self, value: &Value, zone: &TimeZone) -> Result<StoredDate, DateError> {
+    pub fn parse_entry_date(self, value: &Value, zone: &TimeZone) -> Result<StoredDate, DateError> {
         let read = match self {
             ParsingRules::Earlier => {
                 date::parse_numeric_date(value, zone).ok_or(DateError::NotADate)?
             }
-            ParsingRules::Current => date(value, zone)?,
+            ParsingRules::Current => parse_stored_date(value, zone)?,
         };
         if read.is_placeholder() { Err(DateError::NotADate) } else { Ok(read) }
     }

@@ -17,7 +17,7 @@ pub const TOO_LATE: &str = "withdrawn: the broadcast is more than 24 hours late"
 pub const AWAITS_WAKE: &str =
     "the imported values take effect at the next live input of execution ";
 /// The text of [`Reason::Woken`], up to the number.
-pub const WOKEN: &str = "executions woken: ";
+pub const WOKEN_COUNT_PREFIX: &str = "executions woken: ";
 /// The text of [`Reason::NotRecorded`].
 pub const NOT_RECORDED: &str = "the signal was not recorded, because its customer has been erased";
 /// The text of [`Reason::OwnerErased`].
@@ -70,8 +70,8 @@ impl Reason<'_> {
             TIME_REPAIR | BACKDATED_CONSENT => Reason::TimeCorrected,
             _ if text.starts_with(CANCELLED) => Reason::Cancelled,
             _ if text.starts_with(AWAITS_WAKE) => Reason::AwaitsWake(&text[AWAITS_WAKE.len()..]),
-            _ if text.starts_with(WOKEN) => {
-                text[WOKEN.len()..].parse().map_or(Reason::Other, Reason::Woken)
+            _ if text.starts_with(WOKEN_COUNT_PREFIX) => {
+                text[WOKEN_COUNT_PREFIX.len()..].parse().map_or(Reason::Other, Reason::Woken)
             }
             _ if text.starts_with('`') => Reason::Uncomputable(&text[1..]),
             _ => Reason::Other,
@@ -86,6 +86,6 @@ pub fn is_not_linked(note: &str) -> bool {
 }
 
 /// The text of [`Reason::Uncomputable`].
-pub fn uncomputable(source: &str, error: &str) -> String {
+pub fn format_uncomputable(source: &str, error: &str) -> String {
     format!("`{source}` cannot be computed: {error}")
 }

@@ -15,7 +15,7 @@ pub struct TraceParent {
 const SAMPLED: u8 = 1;
 
 /// Reads exactly `N` bytes in lowercase hexadecimal.
-fn hex<const N: usize>(text: &str) -> Option<[u8; N]> {
+fn parse_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
     let digit = |byte: u8| match byte {
         b'0'..=b'9' => Some(byte - b'0'),
         b'a'..=b'f' => Some(byte - b'a' + 10),
@@ -40,10 +40,10 @@ impl TraceParent {
             return None;
         }
         let mut fields = text.trim_matches([' ', '\t']).split('-');
-        let [version] = hex(fields.next()?)?;
-        let trace = hex(fields.next()?)?;
-        let parent = hex(fields.next()?)?;
-        let [flags] = hex(fields.next()?)?;
+        let [version] = parse_hex(fields.next()?)?;
+        let trace = parse_hex(fields.next()?)?;
+        let parent = parse_hex(fields.next()?)?;
+        let [flags] = parse_hex(fields.next()?)?;
         let flags = match version {
             0 if fields.next().is_none() => flags,
             0 | 0xff => return None,

@@ -31,7 +31,7 @@ mod upgraded;
 mod zone;
 
 use crate::customers::customer::Customer;
-use crate::data::reason::uncomputable;
+use crate::data::reason::format_uncomputable;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::data::trace_parent::TraceParent;
@@ -93,7 +93,7 @@ pub enum AttemptResult {
     Completed {
         /// Who completed the action.
         detail: String,
-        /// At most [`crate::limits::FACT_BYTES`].
+        /// At most [`crate::limits::MAX_FACT_BYTES`].
         result: Value,
     },
     /// The attempt failed and will be retried.
@@ -358,7 +358,7 @@ pub fn decide_and_evolve(
             deciding.handle_action_result(action, attempt, result)
         }
         ExecutionInput::Command(command) => deciding.handle_command(command)?,
-        ExecutionInput::Release => deciding.release(),
+        ExecutionInput::Release => deciding.release_next_queued_input(),
     }
 
     // Unrendered actions may render now: the value they lacked may be an action's result, or may
@@ -452,7 +452,7 @@ impl<'a> DecisionBuilder<'a> {
         };
         if moment.history {
             let replay = Replay { now: moment.at, until: moment.clock(), releasing: false };
-            deciding.rewind(replay.until, replay);
+            deciding.rewind_clock(replay.until, replay);
         }
         deciding
     }
@@ -512,7 +512,7 @@ impl<'a> DecisionBuilder<'a> {
                     return Ok(false);
                 }
                 Err(EvalFailure::Error(error)) => {
-                    self.raise_incident(place, uncomputable(&condition.source, &error));
+                    self.raise_incident(place, format_uncomputable(&condition.source, &error));
                     return Err(EvaluationFailed);
                 }
             }
@@ -522,7 +522,7 @@ impl<'a> DecisionBuilder<'a> {
 
     /// Whether a new input must be queued, because the execution or its journey is held or earlier
     /// inputs are still waiting.
-    pub(crate) fn must_wait(&self) -> bool {
+    pub(crate) fn must_queue_input(&self) -> bool {
         self.state.status == Status::Held
             || self.gate != JourneyGate::Open
             || self.state.has_queued_inputs()

@@ -117,7 +117,7 @@ pub fn evolve(state: &mut Execution, event: &Event) {
                 state.incident = None;
             }
         }
-        EventKind::Migrated(migrated) => migration::apply(state, migrated),
+        EventKind::Migrated(migrated) => migration::apply_migration_event(state, migrated),
         EventKind::Acted { place } => {
             let mark = RecentSignal { step: 0, at: event.at };
             state.timers.retain(|t| t.place != *place);

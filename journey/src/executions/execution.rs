@@ -75,7 +75,7 @@ pub struct Execution {
     /// Pending actions, in order.
     pub owed: Vec<PendingAction>,
     /// Failed actions that have not been retried or skipped, oldest first; at most
-    /// [`crate::limits::FAILED_ACTIONS`]. They keep an ended execution in memory until someone
+    /// [`crate::limits::MAX_FAILED_ACTIONS`]. They keep an ended execution in memory until someone
     /// resolves them.
     pub failed: Vec<FailedAction>,
     /// A stage deadline of the current visit has passed.
@@ -135,8 +135,8 @@ impl Execution {
     /// Whether `signal` can be queued without exceeding the limits on count and size.
     pub fn has_room_for(&self, signal: &Signal) -> bool {
         let size = self.waiting.iter().map(Signal::size).sum::<usize>() + signal.size();
-        self.waiting.len() < crate::limits::WAITING_SIGNALS
-            && size <= crate::limits::WAITING_SIGNAL_BYTES
+        self.waiting.len() < crate::limits::MAX_WAITING_SIGNALS
+            && size <= crate::limits::MAX_WAITING_SIGNAL_BYTES
     }
 
     /// Sets or removes the value of [`ROUND`], on a copy of the state that is only used to evaluate

@@ -11,8 +11,8 @@ mod preview;
 
 pub use backfill::{Backfill, BackfilledValues};
 pub use carried::ActionOrigin;
-pub(crate) use carried::apply;
-pub use losses::losses;
+pub(crate) use carried::apply_migration_event;
+pub use losses::describe_losses;
 pub use preview::{Preview, TimerChange, TimerFate, describe_timer, preview};
 
 use crate::data::draw::is_in_share;

@@ -322,7 +322,7 @@ impl Execution {
 
     /// Whether a pending or failed action's result is ignored, because a newer action has the same
     /// `await` name.
-    pub fn is_outdated(&self, number: u64) -> bool {
+    pub fn is_action_superseded(&self, number: u64) -> bool {
         let owed = self.owed.iter().map(|o| (o.number, &o.action.awaited));
         let mut all = owed.chain(self.failed.iter().map(|f| (f.number, &f.action.awaited)));
         let Some((_, Some(name))) = all.clone().find(|(found, _)| *found == number) else {

@@ -121,7 +121,7 @@ impl Reminder {
         // rounds are armed, so reading the date differently does not fire past ones.
         let date = base
             .newest_rules()
-            .time(&value, &zone)
+            .parse_time(&value, &zone)
             .map_err(|why| EvalFailure::Error(why.explain(&value)))?;
 
         let mut rounds = Vec::with_capacity(self.leads.len());
@@ -155,7 +155,7 @@ impl Reminder {
         };
         match name.trim() {
             "" => Ok(base.zone.clone()),
-            name => reading::zone_or_offset(name).map_err(EvalFailure::Error),
+            name => reading::parse_zone_or_offset(name).map_err(EvalFailure::Error),
         }
     }
 

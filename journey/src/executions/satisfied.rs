@@ -83,7 +83,7 @@ pub(crate) fn is_trigger_satisfied(
             }
         }
         Trigger::At(expression) => {
-            let due = transition.date(expression, base, scope);
+            let due = transition.evaluate_date(expression, base, scope);
             !seen.is_empty() && (due.is_err() || has_come(due))
         }
     }

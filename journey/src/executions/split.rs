@@ -133,7 +133,7 @@ pub struct GroupAssignment {
 }
 
 /// The outcome that counts as a success in a journey without a goal.
-pub const CONVERTED: &str = "converted";
+pub const CONVERTED_OUTCOME: &str = "converted";
 
 /// The earliest event time that counts towards an experiment's goal and metrics. The split's time
 /// is rounded down to the second, because many senders do the same, and a signal just after the
@@ -145,7 +145,7 @@ pub fn measurement_start(split: Time) -> Time {
 /// What a customer must reach, and by when, to count as a success in an experiment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ExperimentTarget {
-    /// The stage to reach; `None` for the outcome [`CONVERTED`].
+    /// The stage to reach; `None` for the outcome [`CONVERTED_OUTCOME`].
     pub stage: Option<String>,
     /// The event time of the split.
     pub from: Time,
@@ -191,7 +191,7 @@ pub struct Assignment {
 }
 
 /// A customer's groups, by journey and split name; at most
-/// [`limits::SPLIT_ASSIGNMENTS_PER_CUSTOMER`].
+/// [`limits::MAX_SPLIT_ASSIGNMENTS_PER_CUSTOMER`].
 pub type Assignments = BTreeMap<(String, String), Assignment>;
 
 impl Customer {
@@ -217,7 +217,7 @@ impl Customer {
     pub(crate) fn assign(&mut self, journey: &str, assigned: &GroupAssignment, at: Time) {
         let key = (journey.to_owned(), assigned.split.clone());
         let Some(known) = self.assignments.get_mut(&key) else {
-            self.keep_newest_assignments(limits::SPLIT_ASSIGNMENTS_PER_CUSTOMER - 1);
+            self.keep_newest_assignments(limits::MAX_SPLIT_ASSIGNMENTS_PER_CUSTOMER - 1);
             let first = Assignment {
                 group: assigned.group.clone(),
                 version: assigned.version,
@@ -256,7 +256,7 @@ impl Customer {
             };
             self.assignments.insert(key.clone(), merged);
         }
-        self.keep_newest_assignments(limits::SPLIT_ASSIGNMENTS_PER_CUSTOMER);
+        self.keep_newest_assignments(limits::MAX_SPLIT_ASSIGNMENTS_PER_CUSTOMER);
     }
 
     fn keep_newest_assignments(&mut self, most: usize) {

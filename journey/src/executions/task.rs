@@ -19,7 +19,7 @@ use crate::problem::shorten;
 use std::collections::BTreeMap;
 
 /// The key that lists a task's outcomes.
-pub(crate) const OUTCOMES: &str = "outcomes";
+pub(crate) const OUTCOMES_KEY: &str = "outcomes";
 /// The key that cancels a task when the customer leaves the stage.
 pub(crate) const CANCEL_ON_LEAVE: &str = "cancel_on_leave";
 
@@ -28,17 +28,17 @@ pub(crate) const CANCEL_ON_LEAVE: &str = "cancel_on_leave";
 pub(crate) fn cancellation(owed: &PendingAction, stage: &str) -> Option<EventKind> {
     let task = Task::from_action(&owed.action)?;
     (task.keys.get(CANCEL_ON_LEAVE) == Some(&Value::Bool(true)))
-        .then(|| cancel(owed, &format!("left the stage `{stage}`")))
+        .then(|| cancellation_event(owed, &format!("left the stage `{stage}`")))
 }
 
 /// The event that cancels `owed` when a merge ends its execution, if it is a task that is awaited
 /// or tied to the stage.
 pub(crate) fn cancellation_by_merge(owed: &PendingAction, stage: &str) -> Option<EventKind> {
     let is_awaited = owed.action.kind.goes_to(Destination::Person) && owed.action.awaited.is_some();
-    cancellation(owed, stage).or_else(|| is_awaited.then(|| cancel(owed, "was merged")))
+    cancellation(owed, stage).or_else(|| is_awaited.then(|| cancellation_event(owed, "was merged")))
 }
 
-fn cancel(owed: &PendingAction, why: &str) -> EventKind {
+fn cancellation_event(owed: &PendingAction, why: &str) -> EventKind {
     EventKind::Settled {
         action: owed.number,
         attempt: owed.attempts.saturating_add(1),
@@ -72,13 +72,13 @@ impl<'a> Task<'a> {
 
     /// The results that the task accepts; empty if it accepts any.
     pub fn outcomes(&self) -> &[Value] {
-        outcomes_of(self.keys.get(OUTCOMES))
+        outcomes_of(self.keys.get(OUTCOMES_KEY))
     }
 
     /// Normalises the result that a person entered. Letter case and surrounding spaces are
     /// corrected to those of the task's outcomes or, if it has none, of the text that the journey
     /// compares the result with.
-    pub(crate) fn resolve(
+    pub(crate) fn normalize_result(
         &self,
         compiled: &CompiledJourney,
         given: &Value,
@@ -165,7 +165,7 @@ fn tested_results(compiled: &CompiledJourney, name: &str) -> Vec<Value> {
 ///
 /// # Errors
 /// The task is not open, or does not accept the result.
-pub fn preview(
+pub fn preview_completion(
     compiled: &CompiledJourney,
     execution: &Execution,
     customer: &Customer,

@@ -289,7 +289,7 @@ impl Explainer<'_> {
             waits_for,
             Guard { when: exit.when.as_ref(), sees_signal: true },
         );
-        if exit.on.is_empty() && exit.when.as_ref().is_some_and(|w| w.uses("signal")) {
+        if exit.on.is_empty() && exit.when.as_ref().is_some_and(|w| w.reads_builtin("signal")) {
             way.text.push_str("; without `on`, this rule can miss signals that change no value");
         }
         way
@@ -303,7 +303,8 @@ impl Explainer<'_> {
         waits_for: Vec<AwaitedTrigger>,
         Guard { when, sees_signal }: Guard<'_>,
     ) -> TransitionStatus {
-        let mut parts = when.map_or(Vec::new(), |w| w.parts(&self.compiled.base, &self.scope));
+        let mut parts =
+            when.map_or(Vec::new(), |w| w.evaluate_parts(&self.compiled.base, &self.scope));
         if sees_signal {
             parts.iter_mut().for_each(ConditionPart::defer_to_signal);
         }

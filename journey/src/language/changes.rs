@@ -51,7 +51,7 @@ pub fn changes(old: Option<&CompiledJourney>, new: &CompiledJourney) -> Changes 
     let mut all = Changes::default();
     if let Some(old) = old {
         for (before, after) in parts::journey_parts(old).iter().zip(&parts::journey_parts(new)) {
-            compare(before, after, &mut all.journey);
+            diff_parts(before, after, &mut all.journey);
         }
         all.journey.extend(new_cap_counters(old, new));
     }
@@ -63,7 +63,7 @@ pub fn changes(old: Option<&CompiledJourney>, new: &CompiledJourney) -> Changes 
             let before = parts::stage_parts(old, before);
             let after = parts::stage_parts(new, stage);
             for (before, after) in before.iter().zip(&after) {
-                compare(before, after, &mut changes);
+                diff_parts(before, after, &mut changes);
             }
         }
 
@@ -139,7 +139,7 @@ pub fn map_transition_places(
 
 /// Serialises a list of actions so that a migration can find its counterpart.
 pub(crate) fn actions_text(actions: &[crate::language::compiled::Action]) -> String {
-    actions.iter().map(parts::content).collect()
+    actions.iter().map(parts::action_content).collect()
 }
 
 /// A transition's target stage and description.
@@ -171,7 +171,7 @@ fn pair_parts(old: &[Part], new: &[Part]) -> Vec<Option<usize>> {
 }
 
 /// Compares two lists of parts of one kind.
-fn compare(old: &[Part], new: &[Part], into: &mut Vec<Change>) {
+fn diff_parts(old: &[Part], new: &[Part], into: &mut Vec<Change>) {
     let of = pair_parts(old, new);
     for (o, part) in old.iter().enumerate() {
         if !of.contains(&Some(o)) {

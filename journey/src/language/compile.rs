@@ -174,7 +174,7 @@ fn compile(text: &str, known: &CompileContext) -> Result<CheckedJourney, Vec<Pro
         return Err(problems.finish());
     };
 
-    let mut builder = Builder::new(text, &definition, known, problems);
+    let mut builder = JourneyCompiler::new(text, &definition, known, problems);
     let compiled = builder.build(&definition);
     let mut problems = builder.problems;
 
@@ -198,7 +198,7 @@ fn compile(text: &str, known: &CompileContext) -> Result<CheckedJourney, Vec<Pro
 }
 
 /// The compiler's state for one journey.
-pub(crate) struct Builder<'k> {
+pub(crate) struct JourneyCompiler<'k> {
     pub(crate) problems: Problems,
     document: &'k str,
     known: &'k CompileContext,
@@ -218,13 +218,13 @@ pub(crate) struct Builder<'k> {
     owner: Option<definition::Prose>,
 }
 
-impl<'k> Builder<'k> {
+impl<'k> JourneyCompiler<'k> {
     fn new(
         document: &'k str,
         definition: &definition::Journey,
         known: &'k CompileContext,
         mut problems: Problems,
-    ) -> Builder<'k> {
+    ) -> JourneyCompiler<'k> {
         let mut by_name = BTreeMap::new();
         for (i, stage) in definition.stages.iter().enumerate() {
             if let Some(first) = by_name.insert(stage.stage.text.clone(), i) {
@@ -236,7 +236,7 @@ impl<'k> Builder<'k> {
             }
         }
 
-        Builder {
+        JourneyCompiler {
             problems,
             document,
             known,
@@ -253,30 +253,33 @@ impl<'k> Builder<'k> {
 
     fn build(&mut self, definition: &definition::Journey) -> Option<CompiledJourney> {
         self.check_limit(definition.stages.len(), MAX_STAGES, "stages", &definition.place);
-        self.zone = self.parse_or_report(definition.zone.as_ref(), crate::data::reading::zone);
+        self.zone =
+            self.parse_or_report(definition.zone.as_ref(), crate::data::reading::parse_zone_name);
         if definition.zone.is_some() || definition.lookback.is_some() {
             self.features.insert(Feature::ZoneAndLookback);
         }
-        self.journey_topic(definition.topic.as_ref());
+        self.set_journey_topic(definition.topic.as_ref());
         let base = self.evaluation_settings(definition);
 
         self.check_split_names(definition);
-        let owner = definition.owner.as_ref().and_then(|o| self.owner(o));
-        let on_move = self.actions(Part::OnMove.place_in(None), definition.on_move.as_ref());
+        let owner = definition.owner.as_ref().and_then(|o| self.compile_owner(o));
+        let on_move =
+            self.compile_actions(Part::OnMove.place_in(None), definition.on_move.as_ref());
         if definition.on_move.is_some() {
             self.features.insert(Feature::Owners);
         }
 
-        let entry = self.entry(definition);
-        let exit = self.exit(definition);
-        let goal = self.goal(definition);
-        let deadlines = self.deadlines(None, definition.deadline.as_ref());
-        let identify_by = self.identify_by(definition);
-        let instance_key = definition.instance_key.as_ref().map(|key| self.expression(key));
-        let reentry = self.reentry(definition.reentry.as_ref());
-        let lookback = self.lookback(definition.lookback.as_ref());
-        let variables = self.variables(definition);
-        let stages: Vec<_> = definition.stages.iter().map(|stage| self.stage(stage)).collect();
+        let entry = self.compile_entry_rules(definition);
+        let exit = self.compile_exit_rules(definition);
+        let goal = self.compile_goal(definition);
+        let deadlines = self.compile_deadlines(None, definition.deadline.as_ref());
+        let identify_by = self.compile_identify_by(definition);
+        let instance_key = definition.instance_key.as_ref().map(|key| self.compile_expression(key));
+        let reentry = self.compile_reentry(definition.reentry.as_ref());
+        let lookback = self.parse_lookback(definition.lookback.as_ref());
+        let variables = self.compile_variables(definition);
+        let stages: Vec<_> =
+            definition.stages.iter().map(|stage| self.compile_stage(stage)).collect();
 
         self.check_limit(self.texts.facts.len(), MAX_FACTS, "facts mentioned", &definition.place);
         self.check_limit(

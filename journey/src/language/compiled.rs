@@ -126,12 +126,12 @@ impl CompiledJourney {
     /// Computes [`CompiledJourney::wakes_on_customer`].
     pub(crate) fn depends_on_customer(&self) -> bool {
         let mut asking = self.variables.iter().filter_map(|v| v.from.as_ref());
-        asking.any(|e| e.uses("customer"))
+        asking.any(|e| e.reads_builtin("customer"))
             || self
                 .exit
                 .iter()
                 .filter(|e| e.on.is_empty())
-                .any(|e| e.when.iter().any(|w| w.uses("customer")))
+                .any(|e| e.when.iter().any(|w| w.reads_builtin("customer")))
             || self.deadlines.iter().any(|d| d.after.uses("customer"))
             || self.stages.iter().any(Stage::depends_on_customer)
     }
@@ -151,20 +151,20 @@ impl Stage {
             .chain(self.repeats.iter().map(|repeat| &repeat.every));
         let mut reminders = self.reminders.iter().flat_map(Reminder::timing_expressions);
         waits.any(|w| w.uses("customer"))
-            || reminders.any(|e| e.uses("customer"))
+            || reminders.any(|e| e.reads_builtin("customer"))
             || self.transitions.iter().any(|way| {
                 let trigger = match &way.trigger {
                     Trigger::Any(_) | Trigger::ByHand => return false,
                     Trigger::Condition | Trigger::All { .. } | Trigger::Sequence { .. } => false,
                     Trigger::At(date) => {
-                        date.uses("customer")
-                            || way.date_zone().is_some_and(|zone| zone.uses("customer"))
+                        date.reads_builtin("customer")
+                            || way.date_zone().is_some_and(|zone| zone.reads_builtin("customer"))
                     }
                     Trigger::After(wait)
                     | Trigger::Absent { within: wait, .. }
                     | Trigger::Idle { period: wait, .. } => wait.uses("customer"),
                 };
-                trigger || way.when.iter().any(|w| w.uses("customer"))
+                trigger || way.when.iter().any(|w| w.reads_builtin("customer"))
             })
     }
 }
@@ -343,7 +343,7 @@ impl CompiledEntry {
     pub fn describe_trigger(&self) -> String {
         match &self.date {
             Some(date) => date.describe(),
-            None => crate::customers::notice::describe_any(&self.on),
+            None => crate::customers::notice::describe_signal_types(&self.on),
         }
     }
 

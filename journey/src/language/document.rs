@@ -132,8 +132,9 @@ pub fn read(text: &str) -> Result<Node, SyntaxError> {
             ),
         });
     }
-    let tree: Spanned<RawNode> = serde_saphyr::from_str_with_options(text, options())
-        .map_err(|e| find_no_break_space(text).unwrap_or_else(|| to_syntax_error(&e)))?;
+    let tree: Spanned<RawNode> =
+        serde_saphyr::from_str_with_options(text, yaml_parser_options())
+            .map_err(|e| find_no_break_space(text).unwrap_or_else(|| to_syntax_error(&e)))?;
     Ok(to_node(tree, text))
 }
 
@@ -157,7 +158,7 @@ pub(crate) fn configure_scalars(options: &mut serde_saphyr::Options) {
     options.underscored_numbers_as_strings = true;
 }
 
-fn options() -> serde_saphyr::Options {
+fn yaml_parser_options() -> serde_saphyr::Options {
     let mut budget = serde_saphyr::Budget::default();
     budget.max_aliases = 0;
     budget.max_anchors = 0;
@@ -216,12 +217,12 @@ fn to_syntax_error(error: &serde_saphyr::Error) -> SyntaxError {
     };
 
     let (line, column) = error.location().map_or((1, 1), |l| line_and_column(&l));
-    SyntaxError { line, column, message: with_advice(message) }
+    SyntaxError { line, column, message: with_quoting_advice(message) }
 }
 
 /// Adds advice about quoting, because an expression's commas and brackets end an unquoted string in
 /// a flow map.
-pub fn with_advice(message: String) -> String {
+pub fn with_quoting_advice(message: String) -> String {
     if message.contains("unsupported tag") {
         return format!("{message}; an expression that starts with `!` needs quotes");
     }

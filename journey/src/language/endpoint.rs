@@ -233,7 +233,7 @@ impl Definition {
                 text.len()
             ));
         }
-        let read = || crate::language::compile::on_large_stack(|| read::definition(text));
+        let read = || crate::language::compile::on_large_stack(|| read::parse_definition(text));
         allowance::with_limits(read)?.unwrap_or_else(|| {
             Err("the definition could not be parsed because of a bug in Sojourn; please report it"
                 .to_owned())
@@ -289,7 +289,11 @@ impl Operation {
 }
 
 /// Suggests the closest of `known`, or lists them.
-fn suggest<'a>(name: &str, what: &str, known: impl Iterator<Item = &'a str> + Clone) -> String {
+fn suggest_known_name<'a>(
+    name: &str,
+    what: &str,
+    known: impl Iterator<Item = &'a str> + Clone,
+) -> String {
     match crate::problem::nearest(name, known.clone()) {
         Some(near) => format!("did you mean `{near}`?"),
         None => match known.collect::<Vec<_>>().join(", ") {

@@ -265,7 +265,7 @@ impl Expression {
 
     fn read_with(source: &str, lowering: lower::Lowering) -> Result<Expression, ExpressionError> {
         let (node, found) = parse_and_lower(source, lowering)?;
-        let (joined, texts) = split::parts(source);
+        let (joined, texts) = split::split_condition(source);
         let mut operands = Vec::new();
         collect_outer_operands(&node, joined, &mut operands);
         // If the splitter and the parser disagree, treat the whole condition as one part.
@@ -298,7 +298,7 @@ impl Expression {
         base: &EvalSettings,
         scope: &Scope<'_>,
     ) -> Result<Value, EvalFailure> {
-        let value = eval::Evaluator::new(base, scope).amount(&self.node)?;
+        let value = eval::Evaluator::new(base, scope).eval_as_number(&self.node)?;
         Ok(value.into_owned())
     }
 
@@ -327,7 +327,7 @@ impl Expression {
     }
 
     /// Evaluates each operand of the outermost `&&` or `||` separately.
-    pub fn parts(&self, base: &EvalSettings, scope: &Scope<'_>) -> Vec<ConditionPart> {
+    pub fn evaluate_parts(&self, base: &EvalSettings, scope: &Scope<'_>) -> Vec<ConditionPart> {
         let part = |source: &str, node: &Node| {
             let state = match holds(node, base, scope) {
                 Ok(true) => ConditionResult::Yes,
@@ -353,14 +353,14 @@ impl Expression {
         self.parts.iter().zip(operands).map(|(source, node)| part(source, node)).collect()
     }
 
-    /// Whether the [`parts`](Expression::parts) are joined by `||`, so that one true part is
-    /// enough.
+    /// Whether the [`parts`](Expression::evaluate_parts) are joined by `||`, so that one true part
+    /// is enough.
     pub fn any_part_is_enough(&self) -> bool {
         self.connective == split::Connective::Any && !self.parts.is_empty()
     }
 
     /// The facts that the expression mentions.
-    pub fn mentions(&self) -> &BTreeSet<FactPath> {
+    pub fn mentioned_facts(&self) -> &BTreeSet<FactPath> {
         &self.mentions.facts
     }
 
@@ -372,7 +372,7 @@ impl Expression {
 
     /// Whether the expression reads the built-in name. `happened` and `in_audience` read
     /// `customer`.
-    pub fn uses(&self, root: &str) -> bool {
+    pub fn reads_builtin(&self, root: &str) -> bool {
         let mut paths = self.mentions.builtins.iter();
         paths.any(|path| path.0.first().is_some_and(|first| first == root))
             || (root == "customer" && !self.mentions.happened.is_empty())
@@ -515,7 +515,7 @@ fn explain_numeric_text(node: &Node, base: &EvalSettings, scope: &Scope<'_>) -> 
         _ => return None,
     };
     let is_number = matches!(number, Value::Int(_) | Value::Double(_));
-    let reads_so = is_number && !base.is_lenient && reading::decimal(&text).is_some();
+    let reads_so = is_number && !base.is_lenient && reading::parse_finite_number(&text).is_some();
     reads_so.then(|| {
         format!(
             "`{}` is text, not a number; convert it with `double(…)`",
@@ -527,7 +527,7 @@ fn explain_numeric_text(node: &Node, base: &EvalSettings, scope: &Scope<'_>) -> 
 fn holds(node: &Node, base: &EvalSettings, scope: &Scope<'_>) -> Result<bool, EvalFailure> {
     let mut eval = eval::Evaluator::new(base, scope);
     if base.is_lenient {
-        return eval.condition(node, "when");
+        return eval.eval_condition(node, "when");
     }
     match eval.eval(node)?.as_ref() {
         Value::Bool(held) => Ok(*held),

@@ -10,7 +10,7 @@ use std::fmt::Write;
 pub fn mermaid(journey: &CompiledJourney) -> String {
     let mut text = String::from("flowchart TD\n");
     for (number, stage) in journey.stages.iter().enumerate() {
-        let label = mermaid_text(&label(&stage.title, stage.end.as_deref()));
+        let label = escape_mermaid(&label(&stage.title, stage.end.as_deref()));
         let (open, close) = if stage.end.is_some() { ("([", "])") } else { ("[", "]") };
         push_line(&mut text, &format!("    s{number}{open}\"{label}\"{close}"));
     }
@@ -23,23 +23,23 @@ pub fn mermaid(journey: &CompiledJourney) -> String {
                 &format!(
                     "    {} {arrow}|\"{}\"| {}",
                     edge.from,
-                    mermaid_text(&edge.label),
+                    escape_mermaid(&edge.label),
                     edge.to
                 ),
             );
         }
         for (name, label) in non_stage_nodes(journey) {
-            push_line(&mut text, &format!("    {name}([\"{}\"])", mermaid_text(&label)));
+            push_line(&mut text, &format!("    {name}([\"{}\"])", escape_mermaid(&label)));
         }
     }
     text
 }
 
 pub fn graphviz(journey: &CompiledJourney) -> String {
-    let mut text = format!("digraph \"{}\" {{\n", dot_text(&journey.name));
+    let mut text = format!("digraph \"{}\" {{\n", escape_graphviz(&journey.name));
     push_line(&mut text, "    node [shape=box, style=rounded];");
     for (number, stage) in journey.stages.iter().enumerate() {
-        let label = dot_text(&label(&stage.title, stage.end.as_deref()));
+        let label = escape_graphviz(&label(&stage.title, stage.end.as_deref()));
         let ends = if stage.end.is_some() { ", peripheries=2" } else { "" };
         push_line(&mut text, &format!("    s{number} [label=\"{label}\"{ends}];"));
     }
@@ -49,7 +49,7 @@ pub fn graphviz(journey: &CompiledJourney) -> String {
         for (name, label) in non_stage_nodes(journey) {
             push_line(
                 &mut text,
-                &format!("    {name} [label=\"{}\", shape=ellipse];", dot_text(&label)),
+                &format!("    {name} [label=\"{}\", shape=ellipse];", escape_graphviz(&label)),
             );
         }
         for edge in edges(journey) {
@@ -60,7 +60,7 @@ pub fn graphviz(journey: &CompiledJourney) -> String {
                     "    {} -> {} [label=\"{}\"{style}];",
                     edge.from,
                     edge.to,
-                    dot_text(&edge.label)
+                    escape_graphviz(&edge.label)
                 ),
             );
         }
@@ -72,20 +72,22 @@ pub fn graphviz(journey: &CompiledJourney) -> String {
 
 /// Describes a trigger, such as `docs.file.uploaded or desk.ticket.closed`; empty if the transition
 /// has only a condition.
-pub(crate) fn trigger(way: &Transition) -> String {
+pub(crate) fn describe_trigger(way: &Transition) -> String {
     let within = |within: &Option<Wait>| {
         within.as_ref().map(|w| format!(" within {}", w.source)).unwrap_or_default()
     };
     let entries = |kinds: &[String]| -> Vec<String> {
         let entry = |(n, kind): (usize, &String)| match way.trigger.filter(n) {
-            Some(filter) => format!("{} (where {})", notice::describe(kind), filter.source),
-            None => notice::describe(kind),
+            Some(filter) => {
+                format!("{} (where {})", notice::describe_signal_type(kind), filter.source)
+            }
+            None => notice::describe_signal_type(kind),
         };
         kinds.iter().enumerate().map(entry).collect()
     };
 
     match &way.trigger {
-        Trigger::Any(kinds) => notice::describe_any(kinds),
+        Trigger::Any(kinds) => notice::describe_signal_types(kinds),
         Trigger::All { kinds, within: w, .. } => {
             format!("all of {}{}", entries(kinds).join(", "), within(w))
         }
@@ -119,8 +121,8 @@ pub(crate) fn trigger(way: &Transition) -> String {
 }
 
 /// Describes a trigger with its conditions, such as `docs.file.uploaded, where …`.
-pub fn describe(way: &Transition) -> String {
-    let mut text = trigger(way);
+pub fn describe_transition(way: &Transition) -> String {
+    let mut text = describe_trigger(way);
     for (word, test) in [("where", &way.where_), ("when", &way.when)] {
         if let Some(test) = test {
             let comma = if text.is_empty() { "" } else { ", " };
@@ -162,7 +164,7 @@ fn edges(journey: &CompiledJourney) -> Vec<Edge> {
             edges.push(Edge {
                 from: format!("s{number}"),
                 to: format!("s{}", way.to.unwrap_or(number)),
-                label: format!("{}{stays}", describe(way)),
+                label: format!("{}{stays}", describe_transition(way)),
                 dashed: way.to.is_none(),
             });
         }
@@ -198,7 +200,7 @@ fn edges(journey: &CompiledJourney) -> Vec<Edge> {
     for (number, exit) in journey.exit.iter().enumerate() {
         let label = format!(
             "{}{}",
-            notice::describe_any(&exit.on),
+            notice::describe_signal_types(&exit.on),
             describe_conditions(exit.where_.as_ref(), exit.when.as_ref())
         );
         edges.push(Edge {
@@ -252,7 +254,7 @@ fn push_line(text: &mut String, line: &str) {
 
 /// Escapes a label for Mermaid, which would otherwise interpret entity codes, Markdown and HTML in
 /// it.
-pub fn mermaid_text(text: &str) -> String {
+pub fn escape_mermaid(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
     for c in text.chars() {
         match c {
@@ -267,7 +269,7 @@ pub fn mermaid_text(text: &str) -> String {
 }
 
 /// Escapes text for a quoted Graphviz string.
-pub fn dot_text(text: &str) -> String {
+pub fn escape_graphviz(text: &str) -> String {
     let spaced: String = text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
     spaced.replace('\\', "\\\\").replace('"', "\\\"")
 }

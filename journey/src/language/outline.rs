@@ -48,7 +48,7 @@ impl Outline {
     pub(crate) fn owner(&self, scope: &Scope<'_>) -> Option<String> {
         let base = EvalSettings::with_cost(MAX_OWNER_COST);
         let owner = self.owner.as_ref()?.render(&base, scope).ok()?;
-        Some(assignee(&owner)).filter(|owner| !owner.is_empty())
+        Some(to_login_name(&owner)).filter(|owner| !owner.is_empty())
     }
 
     /// The value of one of the [`FIELDS`], other than `owner`.
@@ -90,7 +90,7 @@ impl Outline {
 }
 
 /// Normalises an owner to a login name: `Ann <Ann@Example.org>` becomes `ann@example.org`.
-pub(crate) fn assignee(owner: &str) -> String {
+pub(crate) fn to_login_name(owner: &str) -> String {
     let owner = owner.trim();
     let bracketed = owner.strip_suffix('>').and_then(|o| o.rsplit_once('<'));
     match bracketed.map_or(owner, |(_, address)| address) {

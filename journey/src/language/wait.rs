@@ -107,7 +107,7 @@ impl Wait {
             WaitKind::Field { field, offset, at, zone } => {
                 let zone = computed.unwrap_or(zone);
                 let value = field.eval_in_zone(zone, base, scope)?;
-                let date = base.rules(scope).time(&value, zone).map_err(|_| {
+                let date = base.rules(scope).parse_time(&value, zone).map_err(|_| {
                     EvalFailure::Error(format!(
                         "`{}` is not a valid time; expected a time like 2026-03-01T09:00:00Z or a date like 2026-03-01, found `{}`",
                         crate::problem::shorten(&field.source),
@@ -165,7 +165,7 @@ impl Wait {
 
     /// Whether the wait reads a built-in name.
     pub(crate) fn uses(&self, root: &str) -> bool {
-        self.expressions().any(|e| e.uses(root))
+        self.expressions().any(|e| e.reads_builtin(root))
     }
 
     /// The first round after both `last` and `now`, for a repeat that started at `begin`. Round `n`
@@ -261,9 +261,9 @@ fn to_local_time(time: Time, zone: &TimeZone) -> Result<DateTime, EvalFailure> {
     Ok(zone.to_datetime(instant))
 }
 
-/// Like [`reading::instant`], but returns an evaluation error if the time is out of range.
+/// Like [`reading::local_to_instant`], but returns an evaluation error if the time is out of range.
 pub(crate) fn instant(local: DateTime, zone: &TimeZone) -> Result<Time, EvalFailure> {
-    reading::instant(local, zone).ok_or_else(out_of_range_error)
+    reading::local_to_instant(local, zone).ok_or_else(out_of_range_error)
 }
 
 /// Adds a calendar span to `from` in `zone`. `at` overrides the time of day.

@@ -34,8 +34,8 @@ impl Settings {
         let mut identified = (None, None);
         let mut agree = false;
         for name in stronger {
-            let left = self.values(ours, signal, name);
-            let right = self.values(theirs, &[], name);
+            let left = self.identifiers_named(ours, signal, name);
+            let right = self.identifiers_named(theirs, &[], name);
             let common = left.iter().any(|value| right.contains(value));
             if let Some(left) = left.first()
                 && let Some(right) = right.first()
@@ -63,7 +63,7 @@ impl Settings {
 
     /// A customer's identifiers called `name`, including the one in `signal`. Identifiers from
     /// before linking was turned on count only if there are no others.
-    fn values<'a>(
+    fn identifiers_named<'a>(
         &self,
         customer: &'a Customer,
         signal: &'a [Identifier],
@@ -73,7 +73,7 @@ impl Settings {
         let mut values: Vec<&Identifier> = signal.iter().find(usable).into_iter().collect();
         values.extend(customer.owned_identifiers().filter(usable));
         if values.is_empty() {
-            values.extend(self.only_seen(customer).filter(usable));
+            values.extend(self.never_linked_identifiers(customer).filter(usable));
         }
         values
     }
@@ -98,10 +98,10 @@ pub fn exceeds_limits(ours: &Customer, theirs: &Customer) -> Option<String> {
     let added = theirs.identifiers.iter().filter(|i| !ours.identifiers.contains(i));
     let identifiers = ours.identifiers.len() + added.count();
     let active = ours.runs.iter().chain(&theirs.runs).filter(|run| run.is_active()).count();
-    let (count, what, limit) = if identifiers > limits::CUSTOMER_IDENTIFIERS {
-        (identifiers, "identifiers", limits::CUSTOMER_IDENTIFIERS)
-    } else if active > limits::ACTIVE_EXECUTIONS {
-        (active, "active executions", limits::ACTIVE_EXECUTIONS)
+    let (count, what, limit) = if identifiers > limits::MAX_CUSTOMER_IDENTIFIERS {
+        (identifiers, "identifiers", limits::MAX_CUSTOMER_IDENTIFIERS)
+    } else if active > limits::MAX_ACTIVE_EXECUTIONS {
+        (active, "active executions", limits::MAX_ACTIVE_EXECUTIONS)
     } else {
         return None;
     };

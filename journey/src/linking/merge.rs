@@ -60,7 +60,7 @@ impl Customer {
     /// them.
     pub fn consent(&self) -> BTreeMap<String, Attribute> {
         let mut kept = self.attributes.clone();
-        kept.retain(|name, _| consent::is_reserved(name));
+        kept.retain(|name, _| consent::is_consent_attribute(name));
         if let Some(occurred) = consent::unsubscribed_at(self) {
             let value = Value::Bool(true);
             kept.insert(UNSUBSCRIBED.to_owned(), Attribute { value, occurred });
@@ -122,7 +122,7 @@ impl Customer {
             if ours.is_some_and(|ours| rank(ours) >= rank(theirs)) {
                 continue;
             }
-            if consent::is_reserved(name) || self.has_room(name, &theirs.value) {
+            if consent::is_consent_attribute(name) || self.has_room(name, &theirs.value) {
                 self.attributes.insert(name.clone(), theirs.clone());
             } else {
                 left_out.push(name.clone());
@@ -142,11 +142,11 @@ impl Customer {
         let (count, bytes) = self
             .attributes
             .iter()
-            .filter(|(other, _)| *other != name && !consent::is_reserved(other))
+            .filter(|(other, _)| *other != name && !consent::is_consent_attribute(other))
             .fold((1, name.len() + value.size()), |sum, (name, a)| {
                 (sum.0 + 1, sum.1 + name.len() + a.value.size())
             });
-        count <= limits::ATTRIBUTES_PER_CUSTOMER && bytes <= limits::ATTRIBUTE_BYTES
+        count <= limits::MAX_ATTRIBUTES_PER_CUSTOMER && bytes <= limits::MAX_ATTRIBUTE_BYTES
     }
 
     fn absorb_early(&mut self, other: &Customer) -> Vec<String> {
@@ -162,7 +162,7 @@ impl Customer {
         }
         let mut left_out = Vec::new();
         let bytes = |kept: &[EarlyFact]| kept.iter().map(EarlyFact::size).sum::<usize>();
-        while kept.len() > limits::EARLY_FACTS || bytes(&kept) > limits::EARLY_FACT_BYTES {
+        while kept.len() > limits::MAX_EARLY_FACTS || bytes(&kept) > limits::MAX_EARLY_FACT_BYTES {
             left_out.push(kept.remove(0).path);
         }
         self.early = kept;

@@ -40,10 +40,10 @@ impl Settings {
         shared: Vec<String>,
         ignored: Vec<Identifier>,
     ) -> Result<Settings, String> {
-        if !(1..=limits::SIGNAL_IDENTIFIERS).contains(&names.len()) {
+        if !(1..=limits::MAX_SIGNAL_IDENTIFIERS).contains(&names.len()) {
             return Err(format!(
                 "expected 1 to {} identifier names, strongest first, but got {}",
-                limits::SIGNAL_IDENTIFIERS,
+                limits::MAX_SIGNAL_IDENTIFIERS,
                 names.len()
             ));
         }
@@ -54,10 +54,10 @@ impl Settings {
             }
         }
 
-        if ignored.len() > limits::IGNORED_IDENTIFIERS {
+        if ignored.len() > limits::MAX_IGNORED_IDENTIFIERS {
             return Err(format!(
                 "at most {} values can be ignored, but got {}",
-                limits::IGNORED_IDENTIFIERS,
+                limits::MAX_IGNORED_IDENTIFIERS,
                 ignored.len()
             ));
         }
@@ -94,7 +94,7 @@ impl Settings {
 
     /// Describes how a journey's `identify_by` contradicts these settings; `None` if it uses only
     /// linked names, in the same order.
-    pub fn differs_from(&self, identify_by: &[String]) -> Option<String> {
+    pub fn describe_identify_by_mismatch(&self, identify_by: &[String]) -> Option<String> {
         let mut listed = self.names.iter();
         if identify_by.iter().all(|name| listed.any(|n| n == name)) {
             return None;
@@ -193,7 +193,10 @@ impl Settings {
     ///
     /// # Errors
     /// As [`Settings::route`].
-    pub fn clean(&self, signal: &mut Signal) -> Result<Option<Route>, String> {
+    pub fn route_and_rewrite_identifiers(
+        &self,
+        signal: &mut Signal,
+    ) -> Result<Option<Route>, String> {
         let route = self.route(&signal.identifiers)?;
         if let Some(route) = &route {
             signal.identifiers.retain(|i| self.rank(&i.name).is_none());

@@ -18,7 +18,7 @@ const ALPHA: f64 = 0.05;
 /// tightest for differences of a few percentage points.
 const MIXTURE_VARIANCE: f64 = 0.0004;
 /// The chi-squared values with p = 0.001, for 1 to 9 degrees of freedom.
-const CHI_SQUARED: [f64; 9] =
+const CHI_SQUARED_THRESHOLDS: [f64; 9] =
     [10.828, 13.816, 16.266, 18.467, 20.515, 22.458, 24.322, 26.124, 27.877];
 /// The chi-squared test needs this many expected customers in every group.
 const MIN_EXPECTED_PER_GROUP: f64 = 5.0;
@@ -33,8 +33,8 @@ pub enum SuccessMeasure {
         /// The goal's window, as written.
         within: Option<String>,
     },
-    /// Ending with the outcome [`crate::executions::split::CONVERTED`], in a journey without a
-    /// goal.
+    /// Ending with the outcome [`crate::executions::split::CONVERTED_OUTCOME`], in a journey
+    /// without a goal.
     Converted,
     /// Nothing: the journey had no goal, and the customers were assigned below feature level 9.
     Nothing,
@@ -86,7 +86,7 @@ pub struct Difference {
 }
 
 /// Reports on the split `name`, given the journey's versions with their counts, in ascending order.
-pub fn periods<'a>(
+pub fn results_by_period<'a>(
     name: &str,
     versions: impl IntoIterator<Item = (u32, &'a CompiledJourney, SplitTally)>,
 ) -> Vec<PeriodResults> {
@@ -110,7 +110,7 @@ pub fn periods<'a>(
 
     let report =
         |(versions, split, measure, counts): (Vec<u32>, &Split, SuccessMeasure, SplitTally)| {
-            let groups = compare(split, &counts);
+            let groups = compare_groups(split, &counts);
             PeriodResults {
                 measure,
                 versions,
@@ -176,7 +176,7 @@ fn counts_of(counts: &SplitTally, group: &Group) -> GroupTally {
     counts.groups.get(&group.name).copied().unwrap_or_default()
 }
 
-fn compare(split: &Split, counts: &SplitTally) -> Vec<GroupResult> {
+fn compare_groups(split: &Split, counts: &SplitTally) -> Vec<GroupResult> {
     let base = split.baseline().map(|group| counts_of(counts, group));
     let comparisons = split.open_groups().count().saturating_sub(1);
     let result = |group: &Group| {
@@ -242,5 +242,6 @@ fn has_sample_ratio_mismatch(split: &Split, counts: &SplitTally) -> bool {
     let term = |group: &Group| (size(group) - expected(group)).powi(2) / expected(group);
     let statistic: f64 = split.open_groups().map(term).sum();
     let row = split.open_groups().count().checked_sub(2);
-    row.and_then(|row| CHI_SQUARED.get(row)).is_some_and(|critical| statistic > *critical)
+    row.and_then(|row| CHI_SQUARED_THRESHOLDS.get(row))
+        .is_some_and(|critical| statistic > *critical)
 }

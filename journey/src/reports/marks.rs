@@ -153,8 +153,8 @@ pub fn text_of(value: Value) -> String {
 fn parse_signal_expression(text: &str) -> Result<Expression, String> {
     let read = Expression::parse(text).map_err(|refused| refused.message)?;
     let mut roots = read.builtins().iter().map(|path| path.0.first());
-    if !read.mentions().is_empty()
-        || read.uses("customer")
+    if !read.mentioned_facts().is_empty()
+        || read.reads_builtin("customer")
         || roots.any(|root| root.is_none_or(|r| r != "signal"))
     {
         return Err("only `signal` is available there, as in signal.data.amount > 0".to_owned());

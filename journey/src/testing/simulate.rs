@@ -41,7 +41,7 @@ use versions::Timelines;
 pub use watch::{ActionCheck, StopCheck, WatchedEvent, Watcher};
 
 /// The reason recorded for skipping an action that is not awaited.
-pub const SIMULATED: &str = "simulated";
+pub const SIMULATED_SKIP_REASON: &str = "simulated";
 
 /// The most timers that one execution may fire at a single instant before it is treated as an
 /// infinite loop and no longer simulated.
@@ -62,7 +62,7 @@ pub struct Simulation<'w> {
     wakes: BTreeSet<(Time, Identifier)>,
     notices: Vec<Notice>,
     actions: Vec<RecordedAction>,
-    /// How many of the actions [`Simulation::settle`] has examined.
+    /// How many of the actions [`Simulation::run_immediate_work`] has examined.
     examined: usize,
     watcher: Option<Watcher<'w>>,
     stop: Option<StopCheck<'w>>,
@@ -245,14 +245,14 @@ impl<'w> Simulation<'w> {
                 && !self.journeys.pause(&key.journey).entries_wait
                 && !self.is_catching_up(&key)
             {
-                self.fire(&key);
+                self.fire_next_timer(&key);
             }
         }
         self.tick(to);
     }
 
     /// Fires an execution's next timer.
-    fn fire(&mut self, key: &Key) {
+    fn fire_next_timer(&mut self, key: &Key) {
         let Some(timer) = self.execution(key).and_then(next_timer).cloned() else {
             return;
         };

@@ -42,7 +42,7 @@ use crate::executions::execution::{Execution, Status};
 use crate::language::compiled::CompiledJourney;
 use crate::language::document::LocatedValue;
 use crate::language::wait;
-use crate::linking::{MERGED, Settings};
+use crate::linking::{MERGED_OUTCOME, Settings};
 use crate::problem::{Problem, Severity, shorten};
 use crate::testing::simulate::{Key, PartOutcome, SignalOutcome, Simulation, WatchedEvent};
 use serde_saphyr::Spanned;
@@ -244,10 +244,12 @@ impl<'c> TestRun<'c> {
         let line = test.referenced.line();
         let column = test.referenced.column();
         let here = |message: String| problem(line, column, message);
-        let start = time(test.value.start.as_deref().unwrap_or(DEFAULT_START)).map_err(here)?;
+        let start =
+            parse_time(test.value.start.as_deref().unwrap_or(DEFAULT_START)).map_err(here)?;
         let compiled = setting.version(test.value.version.as_deref()).map_err(here)?;
         let identity = setting.identity.as_ref();
-        let identifiers = identifiers(&test.value.customer, compiled, identity).map_err(here)?;
+        let identifiers =
+            parse_identifiers(&test.value.customer, compiled, identity).map_err(here)?;
         if identifiers.is_empty() {
             return Err(here("`customer` is empty: expected at least one identifier".to_owned()));
         }
@@ -336,10 +338,10 @@ impl<'c> TestRun<'c> {
         };
         let now = self.simulation.clock().unwrap_or(self.start);
         if let Some(after) = &step.after {
-            self.simulation.advance(now.plus(span(after)?));
+            self.simulation.advance(now.plus(parse_span(after)?));
         }
         if let Some(at) = &step.at {
-            let at = time(at)?;
+            let at = parse_time(at)?;
             if at < now {
                 return Err(format!(
                     "`at` is {at}, and the clock is already at {now}: expected a later time"
@@ -368,7 +370,7 @@ impl<'c> TestRun<'c> {
             did.refused = self.apply_result(step, end)?;
         }
         if let Some(command) = manual_command(step) {
-            did.refused = self.command(step, command)?;
+            did.refused = self.run_command(step, command)?;
         }
         if let Some(refusal) = self.run_operation(step)? {
             did.refused = Some(refusal);
@@ -393,13 +395,13 @@ impl<'c> TestRun<'c> {
             id: step.id.clone().unwrap_or_else(|| format!("test-{}", self.signals)),
             source: step.source.clone().unwrap_or_else(|| source.to_owned()),
             kind: kind.to_owned(),
-            time: Some(step.time.as_deref().map_or(Ok(now), time)?),
+            time: Some(step.time.as_deref().map_or(Ok(now), parse_time)?),
             identifiers: step.customer.as_ref().map_or_else(
                 || Ok(self.identifiers.clone()),
-                |c| identifiers(c, &self.compiled, self.simulation.identity()),
+                |c| parse_identifiers(c, &self.compiled, self.simulation.identity()),
             )?,
-            data: object("data", step.data.as_ref(), self.text)?,
-            attributes: object("attributes", step.attributes.as_ref(), self.text)?,
+            data: parse_object("data", step.data.as_ref(), self.text)?,
+            attributes: parse_object("attributes", step.attributes.as_ref(), self.text)?,
             history,
             trace: None,
             address_time: None,
@@ -441,7 +443,7 @@ impl<'c> TestRun<'c> {
         }
     }
 
-    fn command(&mut self, step: &Step, what: CommandKind) -> Result<Option<String>, String> {
+    fn run_command(&mut self, step: &Step, what: CommandKind) -> Result<Option<String>, String> {
         let key = Key::of(
             self.execution(step, &[])?
                 .ok_or("no execution has started, so there is nothing to operate on")?,
@@ -470,7 +472,9 @@ impl<'c> TestRun<'c> {
     /// The key of the customer that a step is about.
     fn customer(&self, step: &Step) -> Result<Identifier, String> {
         let named = match &step.customer {
-            Some(customer) => identifiers(customer, &self.compiled, self.simulation.identity())?,
+            Some(customer) => {
+                parse_identifiers(customer, &self.compiled, self.simulation.identity())?
+            }
             None => Vec::new(),
         };
         let sent = if named.is_empty() { &self.identifiers } else { &named };
@@ -484,8 +488,9 @@ impl<'c> TestRun<'c> {
         let instance = step.expect.as_ref().and_then(|e| e.instance.as_deref());
         let all = self.simulation.executions_of(&customer);
         let mine = all.filter(|e| instance.is_none() || e.instance.as_deref() == instance);
-        let is_merged =
-            |e: &Execution| e.outcome.as_deref() == Some(MERGED) && e.status == Status::Stopped;
+        let is_merged = |e: &Execution| {
+            e.outcome.as_deref() == Some(MERGED_OUTCOME) && e.status == Status::Stopped
+        };
         Ok(mine
             .max_by_key(|e| (concerned.contains(&Key::of(e)), !is_merged(e), e.started.at, e.run)))
     }
@@ -528,7 +533,7 @@ fn manual_command(step: &Step) -> Option<CommandKind> {
 
 /// Parses a customer's identifiers, and sorts them by the journey's `identify_by`, then by their
 /// rank in the identity settings, then by name.
-fn identifiers(
+fn parse_identifiers(
     customer: &BTreeMap<String, String>,
     compiled: &CompiledJourney,
     identity: Option<&Settings>,
@@ -544,7 +549,7 @@ fn identifiers(
     Ok(found)
 }
 
-fn object(
+fn parse_object(
     field: &str,
     written: Option<&LocatedValue>,
     text: &str,
@@ -558,12 +563,12 @@ fn object(
     }
 }
 
-fn time(text: &str) -> Result<Time, String> {
+fn parse_time(text: &str) -> Result<Time, String> {
     Time::parse(text).map_err(|_| {
         format!("{:?} is not a valid time: expected one such as {DEFAULT_START}", shorten(text))
     })
 }
 
-fn span(text: &str) -> Result<Span, String> {
+fn parse_span(text: &str) -> Result<Span, String> {
     wait::parse_duration(text)
 }

@@ -155,7 +155,7 @@ fn an_unannounced_membership_change_starts_and_moves_no_execution() {
         let mut changed = false;
         let members =
             |run: &Run| Vec::from_iter(customer_audience_pairs().map(|(c, a)| run.is_member(c, a)));
-        let is_pending = |run: &Run, c, a| run.entry(c, a).is_some_and(|e| e.is_pending());
+        let is_pending = |run: &Run, c, a| run.entry(c, a).is_some_and(|e| e.has_pending_notice());
         let executions = |run: &Run| {
             let all = run.simulation.executions();
             Vec::from_iter(all.map(|e| (e.journey.clone(), e.started.at, e.visit.number)))

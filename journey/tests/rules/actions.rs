@@ -266,7 +266,7 @@ stages:
     let mut world = World::new(&[journey]);
     world.step("0s", "a.start");
     let (_, events) = world.step("300m", "wait");
-    assert_eq!(world.execution().owed.len(), sojourn_journey::limits::PENDING_ACTIONS);
+    assert_eq!(world.execution().owed.len(), sojourn_journey::limits::MAX_PENDING_ACTIONS);
     assert!(
         events.contains("incident one/repeat/0/do/0: action not owed: 256 are owed already"),
         "{events}"

@@ -137,14 +137,14 @@ fn the_queue_of_a_held_execution_has_a_limit() {
     let mut world = World::new(&[JOURNEY]);
     world.step("0s", "a.start");
     world.step("1m", "hold");
-    for _ in 0..limits::WAITING_SIGNALS {
+    for _ in 0..limits::MAX_WAITING_SIGNALS {
         assert_eq!(world.step("2m", "a.back").0, "held");
     }
     let (answer, events) = world.step("3m", "a.back");
     assert!(answer.starts_with("refused: held queue full: 1000 signals wait"), "{answer}");
     assert!(events.starts_with("refused held queue full"), "{events}");
     let (_, events) = world.step("4m", "resume");
-    assert_eq!(events.matches("take | unmatched a.back").count(), limits::WAITING_SIGNALS);
+    assert_eq!(events.matches("take | unmatched a.back").count(), limits::MAX_WAITING_SIGNALS);
     // The queue also has a limit in bytes.
     let mut world = World::new(&[JOURNEY]);
     world.step("0s", "a.start");

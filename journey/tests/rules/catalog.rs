@@ -187,7 +187,7 @@ fn a_full_record_drops_the_earliest_ended_runs_and_never_reuses_run_numbers() {
     use sojourn_journey::data::time::Span;
     use sojourn_journey::executions::event::{Event, EventKind};
     use sojourn_journey::executions::execution::Status;
-    use sojourn_journey::limits::RUNS_PER_CUSTOMER;
+    use sojourn_journey::limits::MAX_RUNS_PER_CUSTOMER;
 
     let mut customer = Customer::new(key());
     let note = |customer: &mut Customer, instance: &str, run, second, what| {
@@ -214,34 +214,34 @@ fn a_full_record_drops_the_earliest_ended_runs_and_never_reuses_run_numbers() {
     // The oldest run stays active. The others end in the reverse of the order in which they
     // started.
     note(&mut customer, "active", 1, 0, started("active", 1));
-    let run_of = |n| if n == RUNS_PER_CUSTOMER - 1 { 7 } else { 1 };
-    for n in 1..RUNS_PER_CUSTOMER {
+    let run_of = |n| if n == MAX_RUNS_PER_CUSTOMER - 1 { 7 } else { 1 };
+    for n in 1..MAX_RUNS_PER_CUSTOMER {
         let name = n.to_string();
         let run = run_of(n);
         note(&mut customer, &name, run, 1, started(&name, run));
     }
-    for n in 1..RUNS_PER_CUSTOMER {
-        let second = (2 * RUNS_PER_CUSTOMER - n) as i64;
+    for n in 1..MAX_RUNS_PER_CUSTOMER {
+        let second = (2 * MAX_RUNS_PER_CUSTOMER - n) as i64;
         note(&mut customer, &n.to_string(), run_of(n), second, ended());
     }
-    assert_eq!((customer.runs.len(), customer.forgotten), (RUNS_PER_CUSTOMER, 0));
+    assert_eq!((customer.runs.len(), customer.forgotten), (MAX_RUNS_PER_CUSTOMER, 0));
 
     let has = |customer: &Customer, instance: &str| {
         customer.runs.iter().any(|r| r.instance.as_deref() == Some(instance))
     };
-    let last = (RUNS_PER_CUSTOMER - 1).to_string();
+    let last = (MAX_RUNS_PER_CUSTOMER - 1).to_string();
     assert!(has(&customer, &last));
     note(&mut customer, "new", 1, 1_000, started("new", 1));
-    assert_eq!((customer.runs.len(), customer.forgotten), (RUNS_PER_CUSTOMER, 7));
+    assert_eq!((customer.runs.len(), customer.forgotten), (MAX_RUNS_PER_CUSTOMER, 7));
     assert!(!has(&customer, &last), "it ended first");
     assert!(has(&customer, "active") && has(&customer, "new") && has(&customer, "1"));
 
-    for n in 0..3 * RUNS_PER_CUSTOMER {
+    for n in 0..3 * MAX_RUNS_PER_CUSTOMER {
         let name = format!("more{n}");
         let second = 2_000 + n as i64;
         note(&mut customer, &name, 8, second, started(&name, 8));
         note(&mut customer, &name, 8, second, ended());
-        assert_eq!(customer.runs.len(), RUNS_PER_CUSTOMER);
+        assert_eq!(customer.runs.len(), MAX_RUNS_PER_CUSTOMER);
     }
     assert!(has(&customer, "active") && has(&customer, "new"));
     assert_eq!(customer.forgotten, 8);
@@ -257,7 +257,7 @@ fn a_full_record_drops_the_earliest_ended_runs_and_never_reuses_run_numbers() {
         let what = format!(r#"{what} {{"i":"{instance}"}}"#);
         planned_parts(&shelf, Some(&customer), &what)
     };
-    let kept = format!("more{}", 3 * RUNS_PER_CUSTOMER - 1);
+    let kept = format!("more{}", 3 * MAX_RUNS_PER_CUSTOMER - 1);
     assert_eq!(planned("a.start", "1"), ["enter run 9 version 1"]);
     let known = planned("a.start", &kept);
     assert!(known[0].starts_with("refused re-entry"), "{known:?}");

@@ -183,7 +183,7 @@ fn a_date_that_cannot_be_used_is_explained() {
         let journey = journey(keys);
         let record = Record::new(keys, attributes);
         let rule = journey.entry[0].date.as_ref().expect("a date rule");
-        rule.problem(&journey.base, &record.customer)
+        rule.explain_unusable_date(&journey.base, &record.customer)
     };
     for value in [r#""05/06/1990""#, r#""1900-01-01""#, "33010", "true"] {
         let found = problem(YEARLY, &format!(r#"{{"d":{value}}}"#)).expect(value);

@@ -6,7 +6,7 @@ use sojourn_journey::customers::activity::HistoryCollector;
 use sojourn_journey::customers::audience::{Audience, Audiences, DateEntries, SavedAudience};
 use sojourn_journey::customers::plan::{Catalog, JourneyState};
 use sojourn_journey::customers::turn::{
-    self, FetchedData, PreparedTurn, Record, SignalDelivery, TurnContext, TurnInput,
+    self, FetchedData, PreparedTurn, RecordBeforeTurn, SignalDelivery, TurnContext, TurnInput,
 };
 use sojourn_journey::data::reading::ParsingRules;
 use sojourn_journey::executions::decide::{self, Moment};
@@ -177,7 +177,8 @@ fn a_customer_who_joined_and_left_before_the_upgrade_exits_at_the_next_move() {
             has_listeners: true,
         };
         let audiences = Audiences::new(vec![saved], DateEntries::new(Vec::new()), None);
-        let catalog = UpgradedCatalog(compile(journey), audiences.with_upgrade(3, at("4d")));
+        let catalog =
+            UpgradedCatalog(compile(journey), audiences.with_parsing_upgrade(3, at("4d")));
         let customer = Arc::new(world.simulation.customer(&key()).expect("a record").clone());
         let next = signal(next, "next", at("5d"));
         let moment = Moment::now(at("5d"));
@@ -191,7 +192,7 @@ fn a_customer_who_joined_and_left_before_the_upgrade_exits_at_the_next_move() {
                 workspace: "default",
                 catalog: &catalog,
                 key: &key(),
-                record: Some(Record {
+                record: Some(RecordBeforeTurn {
                     customer: &customer,
                     executions: &[Arc::new(world.execution().clone())],
                     last_at: at("3d"),

@@ -89,20 +89,20 @@ fn facts_may_reach_their_individual_and_total_size_limits() {
     // Measure a value's fixed overhead.
     assert_eq!(send(&mut world, "f0", 1), "recorded");
     let own = world.execution().facts["Crm.Deal.f0"].value.size() - 1;
-    assert_eq!(send(&mut world, "f0", limits::FACT_BYTES - own), "recorded");
-    assert_eq!(send(&mut world, "f0", limits::FACT_BYTES - own + 1), "unmatched");
+    assert_eq!(send(&mut world, "f0", limits::MAX_FACT_BYTES - own), "recorded");
+    assert_eq!(send(&mut world, "f0", limits::MAX_FACT_BYTES - own + 1), "unmatched");
 
     let mut next = 1;
-    while limits::EXECUTION_STATE_BYTES - world.execution().size() > limits::FACT_BYTES {
+    while limits::MAX_EXECUTION_STATE_BYTES - world.execution().size() > limits::MAX_FACT_BYTES {
         assert_eq!(send(&mut world, &format!("f{next}"), 3_900), "recorded");
         next += 1;
     }
     let last = format!("f{next}");
     let name = format!("Crm.Deal.f{next}");
-    let left = limits::EXECUTION_STATE_BYTES - world.execution().size() - name.len() - own;
+    let left = limits::MAX_EXECUTION_STATE_BYTES - world.execution().size() - name.len() - own;
     assert_eq!(send(&mut world, &last, left + 1), "unmatched");
     assert_eq!(send(&mut world, &last, left), "recorded");
-    assert_eq!(world.execution().size(), limits::EXECUTION_STATE_BYTES);
+    assert_eq!(world.execution().size(), limits::MAX_EXECUTION_STATE_BYTES);
 
     // A replacement reuses the space of the old value.
     let other = format!(r#"{DEAL} {{"f1":"{}"}}"#, "y".repeat(3_900));
@@ -136,12 +136,12 @@ fn actions_may_be_as_large_as_their_limits() {
     more(&mut world, 1);
     let own = world.execution().owed[0].action.body.len() - 1;
     world.step("1m", "done w");
-    let largest = limits::ACTION_BYTES - own;
+    let largest = limits::MAX_ACTION_BYTES - own;
     let events = more(&mut world, largest + 1);
     assert!(events.contains("its body has 65537 bytes: expected at most 65536"), "{events}");
     assert!(world.execution().owed.is_empty());
     world.step("1m", "clear");
-    for n in 1..=limits::PENDING_ACTION_BYTES / limits::ACTION_BYTES {
+    for n in 1..=limits::MAX_PENDING_ACTION_BYTES / limits::MAX_ACTION_BYTES {
         more(&mut world, largest);
         assert_eq!(world.execution().owed.len(), n);
     }
@@ -149,7 +149,7 @@ fn actions_may_be_as_large_as_their_limits() {
     assert!(events.contains("16 are owed already"), "{events}");
     assert_eq!(world.execution().owed.len(), 16);
     // Failed actions have a lower byte limit.
-    let most = limits::FAILED_ACTION_BYTES / limits::ACTION_BYTES;
+    let most = limits::MAX_FAILED_ACTION_BYTES / limits::MAX_ACTION_BYTES;
     for n in 1..=most + 1 {
         world.step("1m", "failed w");
         assert_eq!(world.execution().failed.len(), n.min(most));
@@ -160,7 +160,7 @@ fn actions_may_be_as_large_as_their_limits() {
 fn the_latest_failed_actions_are_kept_up_to_the_limit() {
     let mut world = World::new(&[REENTERING_STAGE]);
     world.step("0s", "a.start");
-    for n in 1..=limits::FAILED_ACTIONS {
+    for n in 1..=limits::MAX_FAILED_ACTIONS {
         more(&mut world, 1);
         world.step("1m", "failed w");
         assert_eq!(world.execution().failed.len(), n);
@@ -169,7 +169,7 @@ fn the_latest_failed_actions_are_kept_up_to_the_limit() {
     more(&mut world, 1);
     world.step("1m", "failed w");
     let failed = &world.execution().failed;
-    assert_eq!(failed.len(), limits::FAILED_ACTIONS);
+    assert_eq!(failed.len(), limits::MAX_FAILED_ACTIONS);
     assert!(failed[0].number > first, "the oldest has gone");
 }
 
@@ -257,7 +257,7 @@ fn signals_are_queued_up_to_the_byte_limit() {
     };
     assert_eq!(send(&mut world, 100_000), "queue b.long");
     let own = world.execution().waiting[0].size() - 100_000;
-    let left = limits::WAITING_SIGNAL_BYTES - own - 100_000 - own;
+    let left = limits::MAX_WAITING_SIGNAL_BYTES - own - 100_000 - own;
     assert!(send(&mut world, left + 1).starts_with("refused held queue full"));
     assert_eq!(send(&mut world, left), "queue b.long");
 }

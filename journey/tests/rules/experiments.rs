@@ -3,7 +3,7 @@
 use crate::helper::compile;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::reports::experiment::metric::MetricSample;
-use sojourn_journey::reports::experiment::{PeriodResults, periods};
+use sojourn_journey::reports::experiment::{PeriodResults, results_by_period};
 use sojourn_journey::reports::tally::{GroupTally, SplitTally};
 use std::io::Write;
 use std::sync::Arc;
@@ -35,7 +35,7 @@ fn counts(groups: &[(u64, u64)]) -> SplitTally {
 }
 
 fn report(journey: &CompiledJourney, groups: &[(u64, u64)]) -> PeriodResults {
-    periods("s", [(1, journey, counts(groups))]).remove(0)
+    results_by_period("s", [(1, journey, counts(groups))]).remove(0)
 }
 
 #[test]
@@ -80,7 +80,7 @@ fn changed_shares_start_a_new_period() {
     let even = journey(&[50, 50]);
     let uneven = journey(&[10, 90]);
     let versions = (1..).zip([&even, &even, &uneven]);
-    let found = periods(
+    let found = results_by_period(
         "s",
         versions.map(|(version, journey)| (version, &**journey, counts(&[(10, 1), (10, 2)]))),
     );

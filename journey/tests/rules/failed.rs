@@ -246,7 +246,7 @@ stages:
 
     let mut world = World::new(&[journey]);
     world.step("0s", "a.start");
-    let most = limits::FAILED_ACTIONS;
+    let most = limits::MAX_FAILED_ACTIONS;
     for minute in 1..=most {
         let (_, events) = world.step(&format!("{minute}m"), "failed ping");
         assert!(!events.contains("skipped"), "{events}");

@@ -1,7 +1,7 @@
 //! `happened`: conditions on a customer's earlier signals.
 
 use crate::helper::{World, at, check, compile};
-use sojourn_journey::customers::activity::{Activity, Occurrences};
+use sojourn_journey::customers::activity::{Activity, OccurrenceRange};
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::language::template::Template;
@@ -108,9 +108,9 @@ fn an_entry_rule_can_use_happened() {
 #[test]
 fn imported_history_does_not_see_signals_from_its_future() {
     let mut activity = Activity::default();
-    activity.record("a.bought", Occurrences::at(at("20d")));
+    activity.record("a.bought", OccurrenceRange::at(at("20d")));
     assert!(!activity.happened("a.bought", None, at("10d")));
-    activity.record("a.bought", Occurrences::at(at("5d")));
+    activity.record("a.bought", OccurrenceRange::at(at("5d")));
     assert_eq!(activity.latest("a.bought", at("10d")), Some(at("5d")));
     assert_eq!(activity.latest("a.bought", at("30d")), Some(at("20d")));
 }

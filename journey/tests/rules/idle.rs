@@ -2,7 +2,7 @@
 //! `tests/interactions/idle.test.yaml`.
 
 use crate::helper::{World, at, check, compile, key, problems, signal};
-use sojourn_journey::customers::activity::{MAX_FILTERED_TIMES, Occurrences};
+use sojourn_journey::customers::activity::{MAX_FILTERED_TIMES, OccurrenceRange};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::decide::{
     ExecutionInput, JourneyGate, Moment, decide_and_evolve, repair_time,
@@ -10,7 +10,7 @@ use sojourn_journey::executions::decide::{
 use sojourn_journey::executions::receipt::fate;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::graph;
-use sojourn_journey::limits::WAITING_SIGNALS;
+use sojourn_journey::limits::MAX_WAITING_SIGNALS;
 use sojourn_journey::reports::conformance;
 
 const IDLE: &str = "{ to: end, idle: a.login, for: 14d }";
@@ -174,7 +174,7 @@ fn level_9_stores_no_filtered_times_and_level_10_fills_them() {
 #[test]
 fn a_signal_refused_by_a_full_queue_still_counts_as_activity() {
     let mut world = world(&journey(IDLE), &[("0s", "a.start"), ("0s", "hold")]);
-    for _ in 0..WAITING_SIGNALS {
+    for _ in 0..MAX_WAITING_SIGNALS {
         world.step("1d", "a.login");
     }
     let (answer, _) = world.step("30d", "a.login");
@@ -188,7 +188,7 @@ fn a_signal_that_only_reached_the_customers_record_stops_the_timer_from_firing()
     let text = journey(IDLE);
     let world = world(&text, &[("0s", "a.start")]);
     let mut customer = world.simulation.customer(&key()).expect("the customer").clone();
-    customer.activity.record("a.login", Occurrences::at(at("10d")));
+    customer.activity.record("a.login", OccurrenceRange::at(at("10d")));
     let timer = ExecutionInput::Timer { visit: 1, place: "stage/one/transition/0", round: 1 };
     let state = world.execution();
     let now = Moment::now(at("14d"));
@@ -251,7 +251,7 @@ fn idle_appears_in_why_and_diagrams_and_needs_its_feature() {
     );
     let compiled = compile(&text);
     let transition = &compiled.stages[0].transitions[0];
-    assert_eq!(graph::describe(transition), "no a.login for 14d");
+    assert_eq!(graph::describe_transition(transition), "no a.login for 14d");
     let mut follows = conformance::expected_order(&compiled).follows.into_iter();
     assert!(follows.any(|(a, b)| a == "a.login" && b == "a.login"));
     assert!(compiled.features.contains(&Feature::Idle));

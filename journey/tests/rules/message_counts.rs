@@ -106,8 +106,8 @@ fn replicas_that_started_counting_at_different_times_end_up_with_the_same_counts
     let proposal = replica(2, 8).next_unsettled().expect("unsettled counts");
     for upgraded in [0, 2, 5] {
         let mut tally = replica(upgraded, 10);
-        tally.settle(&proposal);
-        tally.settle(&replica(0, 10));
+        tally.adopt_owner_counts(&proposal);
+        tally.adopt_owner_counts(&replica(0, 10));
         let total = tally.total("w", "j", 0);
         let by_transition: u64 = total.ways.values().flat_map(|ways| ways.values()).sum();
         assert_eq!((total.moves(), by_transition), (10, 8), "{upgraded}");

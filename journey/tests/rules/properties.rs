@@ -237,7 +237,7 @@ proptest! {
                 let open = !state.failed.is_empty() || state.owed.iter().any(|o| o.before > 0 || o.attempts >= 8);
                 let incident = state.incident.as_ref().and_then(|i| i.action);
                 prop_assert!(open || incident.is_none(), "{:?}", state.incident);
-                prop_assert!(state.failed.len() <= sojourn_journey::limits::FAILED_ACTIONS + 1);
+                prop_assert!(state.failed.len() <= sojourn_journey::limits::MAX_FAILED_ACTIONS + 1);
                 let owed = state.owed.iter().map(|o| (o.number, o.key));
                 let all: Vec<(u64, u64)> = owed.chain(state.failed.iter().map(|f| (f.number, f.key))).collect();
                 let numbers: BTreeSet<u64> = all.iter().map(|a| a.0).collect();

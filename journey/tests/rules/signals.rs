@@ -286,7 +286,7 @@ fn execution_state_has_a_size_limit() {
         world.step("2m", &format!(r#"Big.Thing.updated {{"f{n}":"{}"}}"#, "x".repeat(4000)));
     }
     let state = world.execution();
-    assert!(state.size() <= sojourn_journey::limits::EXECUTION_STATE_BYTES, "{}", state.size());
+    assert!(state.size() <= sojourn_journey::limits::MAX_EXECUTION_STATE_BYTES, "{}", state.size());
     assert!(state.facts.len() > 14 && state.facts.len() < 20, "{}", state.facts.len());
     let incident = state.incident.as_ref().expect("an incident");
     assert!(incident.message.contains("the execution would know"), "{incident:?}");
@@ -314,7 +314,7 @@ stages:
     end: done
 "#;
 
-    let most = limits::VALUE_DEPTH;
+    let most = limits::MAX_VALUE_DEPTH;
     let signal = |kind: &str, levels: usize| format!(r#"{kind} {{"x":{}}}"#, nested(levels));
     let mut world = crate::helper::World::new(&[journey]);
     world.step("0s", "a.start");
@@ -355,9 +355,9 @@ stages:
 "#;
     let mut world = crate::helper::World::new(&[journey]);
     world.step("0s", "a.start");
-    for n in 1..2 * limits::VALUE_DEPTH {
+    for n in 1..2 * limits::MAX_VALUE_DEPTH {
         let before = world.execution().vars["v"].depth();
-        assert_eq!(before, n.min(limits::VALUE_DEPTH));
+        assert_eq!(before, n.min(limits::MAX_VALUE_DEPTH));
         world.step("1m", "b.other");
     }
     let incident = world.execution().incident.as_ref().expect("an incident");

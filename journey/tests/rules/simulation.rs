@@ -206,8 +206,8 @@ fn attributes_are_merged_newest_by_event_time_within_limits() {
     assert_eq!(text(&customer, "city"), "Ghent");
     let many: Vec<String> = (0..80).map(|n| format!(r#""k{n:02}":{n}"#)).collect();
     let (customer, change) = tell(&format!("{{{}}}", many.join(",")), "3d");
-    assert_eq!(customer.attributes.len(), limits::ATTRIBUTES_PER_CUSTOMER);
-    assert_eq!(change.left_out.len(), 80 + 3 - limits::ATTRIBUTES_PER_CUSTOMER);
+    assert_eq!(customer.attributes.len(), limits::MAX_ATTRIBUTES_PER_CUSTOMER);
+    assert_eq!(change.left_out.len(), 80 + 3 - limits::MAX_ATTRIBUTES_PER_CUSTOMER);
 }
 
 #[test]
@@ -215,8 +215,8 @@ fn an_attribute_that_nests_too_deep_is_left_out() {
     let list = |levels: usize| "[".repeat(levels) + &"]".repeat(levels);
     let attributes = format!(
         r#"{{"deep":{},"most":{}}}"#,
-        list(limits::VALUE_DEPTH + 1),
-        list(limits::VALUE_DEPTH)
+        list(limits::MAX_VALUE_DEPTH + 1),
+        list(limits::MAX_VALUE_DEPTH)
     );
     let deep = signal(&format!("a.b attributes={attributes}"), "s", at("1d"));
     let change = Customer::new(key()).compute_change(&deep, at("1d"));
@@ -245,7 +245,7 @@ fn identifiers_are_normalized_validated_and_hashed() {
         }
     }
 
-    let long = "x".repeat(limits::IDENTIFIER_VALUE_BYTES);
+    let long = "x".repeat(limits::MAX_IDENTIFIER_VALUE_BYTES);
     assert!(Identifier::new("id", &long).is_ok());
     assert!(Identifier::new("id", &format!("{long}x")).is_err());
 
@@ -299,7 +299,7 @@ fn the_test_helpers_agree_on_durations() {
 /// must never change.
 #[test]
 fn the_hash_that_places_a_customer_never_changes() {
-    let long = "x".repeat(limits::IDENTIFIER_VALUE_BYTES);
+    let long = "x".repeat(limits::MAX_IDENTIFIER_VALUE_BYTES);
     let table = [
         ("default", "application_id", "173688", 0x3981_e6c7_982a_915b),
         ("acme", "email", "Am\u{e9}lie@Example.org", 0x2120_ae4f_8c86_9b7f),

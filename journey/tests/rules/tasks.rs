@@ -3,7 +3,7 @@
 use crate::helper::{World, at, compile, key, problems};
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::decide::{CommandKind, Moment};
-use sojourn_journey::executions::task::{Task, preview};
+use sojourn_journey::executions::task::{Task, preview_completion};
 use sojourn_journey::testing::testfile;
 
 fn journey(keys: &str) -> String {
@@ -60,7 +60,8 @@ fn a_result_is_matched_in_any_case_or_refused() {
         let customer = world.simulation.customer(&key()).expect("the customer");
         let compiled = compile(&journey(keys));
         let moment = Moment::now(at("0s"));
-        let predicted = preview(&compiled, world.execution(), customer, what.clone(), moment);
+        let predicted =
+            preview_completion(&compiled, world.execution(), customer, what.clone(), moment);
         assert_eq!(world.command(what, None), refusal, "{given}");
         assert_eq!(world.execution().visit.stage, stage, "{given}");
         assert_eq!(world.execution().incident, None);

@@ -450,6 +450,6 @@ fn expressions_accept_cel_durations_and_offsets() {
         check(&hour(zone), &[("0s", "a.start", "started one", "*"), ("1m", "a.x", answer, "*")]);
     }
     for zone in ["+2:00", "+24:00", "+01:60", "+0100"] {
-        assert!(reading::zone_or_offset(zone).is_err(), "{zone}");
+        assert!(reading::parse_zone_or_offset(zone).is_err(), "{zone}");
     }
 }

@@ -51,7 +51,7 @@ fn catch_up(
     let index = Audiences::new(vec![saved], dates, None);
     let (index, now) = match rules {
         Earlier => (index, at("1h")),
-        Current => (index.with_upgrade(3, at("1d")), at("1d1h")),
+        Current => (index.with_parsing_upgrade(3, at("1d")), at("1d1h")),
     };
     let mut fill = index.start_backfill(customer);
     for text in history {

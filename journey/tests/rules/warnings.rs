@@ -1,7 +1,7 @@
 //! Warnings about branches, past dates, shared `await` names and what a migration loses.
 
 use crate::helper::{at, compile};
-use sojourn_journey::executions::migration::{Migration, MigrationVersions, losses};
+use sojourn_journey::executions::migration::{Migration, MigrationVersions, describe_losses};
 use sojourn_journey::language::compile::{CompileContext, Journey};
 
 /// A journey whose first stage has these keys.
@@ -72,7 +72,7 @@ fn a_migration_names_the_signals_and_results_that_it_loses() {
     let new = compile(&journey(&format!("{task}, transitions: [{{ to: end, all: [a.x, a.z] }}]")));
     let migration = &Migration { from: 1, to: 2, ..Migration::default() };
     let old = &*old;
-    let lost = |new| losses(MigrationVersions { migration, old, new }, "one");
+    let lost = |new| describe_losses(MigrationVersions { migration, old, new }, "one");
     assert_eq!(lost(old), [] as [String; 0]);
     let found = lost(&new);
     assert_eq!(found.len(), 2, "{found:?}");

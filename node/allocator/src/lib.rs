@@ -31,7 +31,7 @@ unsafe impl GlobalAlloc for MiMalloc {
         let size = thread_cache::rounded_size(layout.size());
         let align = layout.align();
         if align <= MAX_ALIGN_BYTES
-            && let Some(block) = thread_cache::take(size)
+            && let Some(block) = thread_cache::take_block(size)
         {
             return block;
         }
@@ -55,7 +55,7 @@ unsafe impl GlobalAlloc for MiMalloc {
 
     #[inline]
     unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
-        if thread_cache::keep(block, layout.size()) {
+        if thread_cache::try_keep_block(block, layout.size()) {
             return;
         }
         // SAFETY: the caller guarantees that this allocator returned `block`.
@@ -79,7 +79,7 @@ unsafe impl GlobalAlloc for MiMalloc {
 
 /// Closes this thread's cache, and returns its unused memory to the system.
 #[allow(unsafe_code)]
-pub fn collect() {
+pub fn release_thread_memory() {
     // SAFETY: the cache holds blocks of mimalloc that their owners have freed.
     thread_cache::close(|block| unsafe { mi_free(block.cast()) });
     // SAFETY: `mi_collect` takes no pointer and may be called by any thread at any time; it is

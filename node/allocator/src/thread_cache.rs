@@ -20,17 +20,17 @@ const SIZE_CLASS_COUNT: usize = size_class(MAX_CACHED_BLOCK_BYTES) + 1;
 const MAX_BYTES_PER_CLASS: usize = 32 << 10;
 
 #[derive(Default)]
-struct Stack {
+struct FreeBlockStack {
     len: Cell<usize>,
     blocks: Vec<Cell<*mut u8>>,
 }
 
-type Stacks = &'static [Stack; SIZE_CLASS_COUNT];
+type StacksBySizeClass = &'static [FreeBlockStack; SIZE_CLASS_COUNT];
 
 thread_local! {
     // Constant and without destructors, so that using them never allocates.
-    static OPEN: Cell<Option<Stacks>> = const { Cell::new(None) };
-    static CLOSED: Cell<Option<Stacks>> = const { Cell::new(None) };
+    static OPEN: Cell<Option<StacksBySizeClass>> = const { Cell::new(None) };
+    static CLOSED: Cell<Option<StacksBySizeClass>> = const { Cell::new(None) };
 }
 
 /// The size to allocate, so that the block can serve every other size of its class.
@@ -55,7 +55,7 @@ const fn size_class(size: usize) -> usize {
 
 /// The block that was kept last with the same [`rounded_size`] size.
 #[inline]
-pub fn take(size: usize) -> Option<*mut u8> {
+pub fn take_block(size: usize) -> Option<*mut u8> {
     let stack = OPEN.get()?.get(size_class(size))?;
     let top = stack.len.get().checked_sub(1)?;
     stack.len.set(top);
@@ -64,7 +64,7 @@ pub fn take(size: usize) -> Option<*mut u8> {
 
 /// Keeps a block, if the cache is open and has room.
 #[inline]
-pub fn keep(block: *mut u8, size: usize) -> bool {
+pub fn try_keep_block(block: *mut u8, size: usize) -> bool {
     if let Some(stacks) = OPEN.get()
         && let Some(stack) = stacks.get(size_class(size))
         && let Some(slot) = stack.blocks.get(stack.len.get())
@@ -79,11 +79,11 @@ pub fn keep(block: *mut u8, size: usize) -> bool {
 /// Lets this thread keep freed blocks. The cache is never freed, so the thread should last as long
 /// as the process.
 pub fn open() {
-    OPEN.set(Some(OPEN.get().or(CLOSED.take()).unwrap_or_else(create)));
+    OPEN.set(Some(OPEN.get().or(CLOSED.take()).unwrap_or_else(allocate_stacks)));
 }
 
-fn create() -> Stacks {
-    let mut stacks = std::array::from_fn(|_| Stack::default());
+fn allocate_stacks() -> StacksBySizeClass {
+    let mut stacks = std::array::from_fn(|_| FreeBlockStack::default());
     for size in (1..=MAX_CACHED_BLOCK_BYTES).filter(|size| rounded_size(*size) == *size) {
         stacks[size_class(size)].blocks = vec![Cell::new(null_mut()); MAX_BYTES_PER_CLASS / size];
     }

@@ -3,65 +3,65 @@
 use crate::limits;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_node_journeys::limits::{MAX_DRAFTS_PER_WORKSPACE, MAX_TOTAL_DRAFT_BYTES};
-use sojourn_node_runtime::health::capacity::{Capacity, Usage};
+use sojourn_node_runtime::health::capacity::{Capacity, UsageScope};
 use sojourn_node_runtime::membership::ClusterContext;
 
 pub(crate) const ALL: &[Capacity] = &[
     Capacity {
         name: "views",
-        limit: limits::VIEWS,
+        limit: limits::MAX_VIEWS,
         unit: "saved views",
         advice: "delete views that you no longer need",
-        usage: Usage::Workspace(|state, space| state.views.in_workspace(space).count()),
+        usage: UsageScope::Workspace(|state, space| state.views.in_workspace(space).count()),
     },
     Capacity {
         name: "dashboards",
-        limit: limits::DASHBOARDS,
+        limit: limits::MAX_DASHBOARDS,
         unit: "dashboards",
         advice: "delete dashboards that you no longer need",
-        usage: Usage::Workspace(|state, space| state.dashboards.in_workspace(space).count()),
+        usage: UsageScope::Workspace(|state, space| state.dashboards.in_workspace(space).count()),
     },
     Capacity {
         name: "dashboard_bytes",
         limit: MAX_TOTAL_DRAFT_BYTES,
         unit: "bytes of dashboards",
         advice: "delete dashboards that you no longer need",
-        usage: Usage::Cluster(|state| state.dashboards.bytes()),
+        usage: UsageScope::Cluster(|state| state.dashboards.bytes()),
     },
     Capacity {
         name: "path_definitions",
-        limit: limits::PATH_DEFINITIONS,
+        limit: limits::MAX_PATH_DEFINITIONS,
         unit: "path definitions",
         advice: "delete definitions that you no longer need",
-        usage: Usage::Workspace(|state, space| state.paths.in_workspace(space).count()),
+        usage: UsageScope::Workspace(|state, space| state.paths.in_workspace(space).count()),
     },
     Capacity {
         name: "path_drafts",
         limit: MAX_DRAFTS_PER_WORKSPACE,
         unit: "path definition drafts",
         advice: "delete path definition drafts that you no longer need",
-        usage: Usage::Workspace(|state, space| state.paths_drafts.in_workspace(space).count()),
+        usage: UsageScope::Workspace(|state, space| state.paths_drafts.in_workspace(space).count()),
     },
     Capacity {
         name: "path_draft_bytes",
         limit: MAX_TOTAL_DRAFT_BYTES,
         unit: "bytes of path definition drafts",
         advice: "delete path definition drafts that you no longer need",
-        usage: Usage::Cluster(|state| state.paths_drafts.bytes()),
+        usage: UsageScope::Cluster(|state| state.paths_drafts.bytes()),
     },
     Capacity {
         name: "alert_rules",
-        limit: limits::ALERT_RULES,
+        limit: limits::MAX_ALERT_RULES,
         unit: "alert rules",
         advice: "delete rules that you no longer need",
-        usage: Usage::Workspace(alert_rule_count),
+        usage: UsageScope::Workspace(alert_rule_count),
     },
     Capacity {
         name: "path_signal_types",
         limit: limits::MAX_TRACED_SIGNAL_TYPES,
         unit: "signal types in one shard",
         advice: "Path Finder cannot tell further types apart; check that no sender puts IDs in its signal types",
-        usage: Usage::Node(max_traced_types),
+        usage: UsageScope::Node(max_traced_types),
     },
 ];
 

@@ -25,7 +25,7 @@ pub struct Message {
 /// # Errors
 /// The text is not exactly one address.
 pub fn check_address(to: &str) -> Result<String, String> {
-    preview::test_recipient(to)
+    preview::parse_test_recipient(to)
 }
 
 /// Sends an email. Use the same `id` for every attempt, so that the recipient can recognise a
@@ -40,7 +40,7 @@ pub async fn send_email(
     to: &str,
     message: &Message,
 ) -> Result<(), String> {
-    api.catalog.state().check_staff(workspace, to)?;
+    api.catalog.state().check_staff_recipient(workspace, to)?;
     let relay = api.actions.relay_for(workspace).ok_or(
         "the server has no email relay; set up sending in the console, or set `email.relay`",
     )?;

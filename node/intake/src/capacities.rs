@@ -1,7 +1,7 @@
 //! The limits of this crate that fill up, and how their usage is measured.
 
 use crate::limits;
-use sojourn_node_runtime::health::capacity::{Capacity, Usage};
+use sojourn_node_runtime::health::capacity::{Capacity, UsageScope};
 
 pub(crate) const ALL: &[Capacity] = &[
     Capacity {
@@ -9,27 +9,27 @@ pub(crate) const ALL: &[Capacity] = &[
         limit: limits::MAX_HOOKS_PER_WORKSPACE,
         unit: "hooks",
         advice: "delete hooks that you no longer need",
-        usage: Usage::Workspace(|state, space| state.hooks.in_workspace(space).count()),
+        usage: UsageScope::Workspace(|state, space| state.hooks.in_workspace(space).count()),
     },
     Capacity {
         name: "hook_records",
         limit: sojourn_engine::catalog::hook_data::MAX_EXTERNAL_RECORDS,
         unit: "hook records",
         advice: "at the limit, the oldest are forgotten and their events reach no customer; remove `link` rules or hooks that you no longer need",
-        usage: Usage::Cluster(|state| state.hook_data.record_count()),
+        usage: UsageScope::Cluster(|state| state.hook_data.record_count()),
     },
     Capacity {
         name: "integrations",
         limit: limits::MAX_INTEGRATIONS_PER_WORKSPACE,
         unit: "integrations",
         advice: "delete integrations that you no longer need",
-        usage: Usage::Workspace(|state, space| state.integrations.in_workspace(space).count()),
+        usage: UsageScope::Workspace(|state, space| state.integrations.in_workspace(space).count()),
     },
     Capacity {
         name: "titles",
         limit: limits::MAX_TITLES_PER_WORKSPACE,
         unit: "signal type titles",
         advice: "clear the titles of types that you no longer send",
-        usage: Usage::Workspace(|state, space| state.titles.in_workspace(space).count()),
+        usage: UsageScope::Workspace(|state, space| state.titles.in_workspace(space).count()),
     },
 ];

@@ -2,7 +2,7 @@
 
 use crate::limits;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_node_runtime::health::capacity::{Capacity, Usage};
+use sojourn_node_runtime::health::capacity::{Capacity, UsageScope};
 
 pub(crate) const ALL: &[Capacity] = &[
     Capacity {
@@ -10,28 +10,28 @@ pub(crate) const ALL: &[Capacity] = &[
         limit: limits::MAX_JOURNEYS_PER_WORKSPACE,
         unit: "journeys",
         advice: "deleted journeys count too, so reuse their names or use another workspace",
-        usage: Usage::Workspace(count_journeys),
+        usage: UsageScope::Workspace(count_journeys),
     },
     Capacity {
         name: "broadcasts",
         limit: limits::MAX_BROADCASTS_PER_WORKSPACE,
         unit: "broadcasts",
         advice: "finished broadcasts count too, so use another workspace",
-        usage: Usage::Workspace(|state, space| state.broadcasts.in_workspace(space).count()),
+        usage: UsageScope::Workspace(|state, space| state.broadcasts.in_workspace(space).count()),
     },
     Capacity {
         name: "drafts",
         limit: limits::MAX_DRAFTS_PER_WORKSPACE,
         unit: "journey drafts",
         advice: "delete journey drafts that you no longer need",
-        usage: Usage::Workspace(|state, space| state.drafts.in_workspace(space).count()),
+        usage: UsageScope::Workspace(|state, space| state.drafts.in_workspace(space).count()),
     },
     Capacity {
         name: "draft_bytes",
         limit: limits::MAX_TOTAL_DRAFT_BYTES,
         unit: "bytes of journey drafts",
         advice: "delete journey drafts that you no longer need",
-        usage: Usage::Cluster(|state| state.drafts.bytes()),
+        usage: UsageScope::Cluster(|state| state.drafts.bytes()),
     },
 ];
 

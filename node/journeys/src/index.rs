@@ -55,7 +55,7 @@ pub(crate) struct Indexes {
 pub(crate) struct Tables {
     pub executions: Table<ExecutionBlock>,
     pub customers: Table<TextBlock>,
-    /// Indexed by [`IndexPart`]. `Running` is never behind `ExecutionBlock`, so it never replaces a
+    /// Indexed by [`IndexPart`]. `Running` is never behind `Executions`, so it never replaces a
     /// complete set of rows.
     progress: [Progress; 3],
     /// Changes whenever a batch that was read without the lock may have become outdated.
@@ -120,7 +120,7 @@ impl Indexes {
         until: Instant,
     ) -> Result<MutexGuard<'_, Tables>, ReadError> {
         let mut tables = self.tables.lock();
-        self.take_changes(&mut tables);
+        self.mark_changed_as_stale(&mut tables);
         while let Some(work) = tables.next_work(part) {
             tables.insert(part, work.read(shard, part)?);
             if tables.first_unread_hash(part).is_none() || Instant::now() >= until {
@@ -135,7 +135,7 @@ impl Indexes {
     }
 
     /// Marks the changed customers as stale, and returns their number.
-    fn take_changes(&self, tables: &mut Tables) -> usize {
+    fn mark_changed_as_stale(&self, tables: &mut Tables) -> usize {
         let changes = std::mem::take(&mut *self.changes.lock());
         for (&hash, &is_erased) in &changes {
             if is_erased {
@@ -242,12 +242,12 @@ impl IndexWork {
             IndexPart::Executions => {
                 rows::read(shard, &Filter::EVERYTHING, first..=last, &mut batch.executions)
             }
-            IndexPart::Customers => texts::read(shard, first..=last, &mut batch.customers),
+            IndexPart::Customers => texts::read_rows(shard, first..=last, &mut batch.customers),
         };
 
         match self {
             IndexWork::Extend(first) => {
-                let (slots, next) = scan::slots(shard, first..=u64::MAX, part.batch_size());
+                let (slots, next) = scan::copy_slots(shard, first..=u64::MAX, part.batch_size());
                 let last = next.map_or(u64::MAX, |next| next - 1);
                 read(first, last)?;
                 batch.hashes = slots.into_iter().map(|(hash, _)| hash).collect();
@@ -257,7 +257,7 @@ impl IndexWork {
                 // If at least half of a range has changed, reading all of it is cheaper than a seek
                 // for each hash.
                 if let [first, .., last] = hashes[..]
-                    && scan::slots(shard, first..=last, 2 * hashes.len()).1.is_none()
+                    && scan::copy_slots(shard, first..=last, 2 * hashes.len()).1.is_none()
                 {
                     read(first, last)?;
                 } else {
@@ -281,7 +281,7 @@ mod tests {
         let indexes = Indexes::default();
         let mut tables = indexes.tables.lock();
         let mut unread_after = |part: IndexPart, hashes: &[u64], covered: Option<u64>| {
-            indexes.take_changes(&mut tables);
+            indexes.mark_changed_as_stale(&mut tables);
             let batch = Batch { hashes: hashes.to_vec(), covered, ..Batch::default() };
             tables.insert(part, batch);
             [IndexPart::Running, IndexPart::Executions, IndexPart::Customers]
@@ -323,7 +323,7 @@ mod tests {
         // These arrive during a query.
         indexes.changed(3, true);
         indexes.changed(3, false);
-        indexes.take_changes(&mut tables);
+        indexes.mark_changed_as_stale(&mut tables);
         assert_eq!(tables.customers.blocks[0].hashes(), [2]);
     }
 }

@@ -91,8 +91,8 @@ impl CustomerWalk {
                 continue;
             }
             let records = Arc::unwrap_or_clone(bucket).into_iter();
-            for record in
-                records.filter(|record| record.workspace == workspace && texts::is_customer(record))
+            for record in records
+                .filter(|record| record.workspace == workspace && texts::is_live_customer(record))
             {
                 is_full |=
                     visit(hash, record).map_err(|error| read_error_status(&error))?.is_break();
@@ -103,7 +103,7 @@ impl CustomerWalk {
 }
 
 /// The share of all customers that come before a page.
-pub(crate) fn progress(next_page_token: &str) -> f64 {
+pub(crate) fn fraction_complete(next_page_token: &str) -> f64 {
     let token = Token::decode(next_page_token);
     token.map_or(1.0, |token| token.from.0 as f64 / u64::MAX as f64)
 }

@@ -6,7 +6,7 @@ use sojourn_node_journeys::limits::{
     MAX_CLUSTER_PICTURE_BYTES, MAX_DRAFTS_PER_WORKSPACE, MAX_PICTURES_PER_WORKSPACE,
     MAX_TOTAL_DRAFT_BYTES, MAX_TOTAL_TEMPLATE_HISTORY_BYTES, MAX_WORKSPACE_PICTURE_BYTES,
 };
-use sojourn_node_runtime::health::capacity::{Capacity, Usage};
+use sojourn_node_runtime::health::capacity::{Capacity, UsageScope};
 
 pub(crate) const ALL: &[Capacity] = &[
     Capacity {
@@ -15,42 +15,42 @@ pub(crate) const ALL: &[Capacity] = &[
         unit: "suppressions",
         advice: "only manual entries are rejected at the limit; opt-outs, complaints and bounces are always \
                  added, so make sure that the nodes have memory to spare",
-        usage: Usage::Cluster(|state| state.suppressions.total()),
+        usage: UsageScope::Cluster(|state| state.suppressions.total()),
     },
     Capacity {
         name: "templates",
         limit: MAX_DRAFTS_PER_WORKSPACE,
         unit: "email templates",
         advice: "delete email templates that you no longer need",
-        usage: Usage::Workspace(|state, space| state.templates.in_workspace(space).count()),
+        usage: UsageScope::Workspace(|state, space| state.templates.in_workspace(space).count()),
     },
     Capacity {
         name: "template_bytes",
         limit: MAX_TOTAL_DRAFT_BYTES,
         unit: "bytes of email templates",
         advice: "delete email templates that you no longer need",
-        usage: Usage::Cluster(|state| state.templates.bytes()),
+        usage: UsageScope::Cluster(|state| state.templates.bytes()),
     },
     Capacity {
         name: "template_history_bytes",
         limit: MAX_TOTAL_TEMPLATE_HISTORY_BYTES,
         unit: "bytes of template history",
         advice: "templates keep fewer revisions at the limit; delete those that you no longer need",
-        usage: Usage::Cluster(|state| history_bytes(&state.templates)),
+        usage: UsageScope::Cluster(|state| history_bytes(&state.templates)),
     },
     Capacity {
         name: "pictures",
         limit: MAX_PICTURES_PER_WORKSPACE,
         unit: "pictures",
         advice: "delete pictures that you no longer need",
-        usage: Usage::Workspace(|state, space| state.pictures.in_workspace(space).count()),
+        usage: UsageScope::Workspace(|state, space| state.pictures.in_workspace(space).count()),
     },
     Capacity {
         name: "picture_bytes",
         limit: MAX_WORKSPACE_PICTURE_BYTES,
         unit: "bytes of pictures",
         advice: "delete pictures that you no longer need",
-        usage: Usage::Workspace(|state, space| {
+        usage: UsageScope::Workspace(|state, space| {
             state.pictures.in_workspace(space).map(|p| p.data.len()).sum()
         }),
     },
@@ -59,6 +59,6 @@ pub(crate) const ALL: &[Capacity] = &[
         limit: MAX_CLUSTER_PICTURE_BYTES,
         unit: "bytes of pictures",
         advice: "delete pictures that you no longer need",
-        usage: Usage::Cluster(|state| state.pictures.all().map(|p| p.data.len()).sum()),
+        usage: UsageScope::Cluster(|state| state.pictures.all().map(|p| p.data.len()).sum()),
     },
 ];

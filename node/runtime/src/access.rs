@@ -12,9 +12,11 @@ pub mod rule;
 pub mod signals;
 pub mod usage;
 
-pub use authenticate::{authenticate, from_secret, require_any_identity};
+pub use authenticate::{authenticate, caller_from_token, require_any_identity};
 pub use caller::{AuthMethod, Caller, workspace_not_found};
-pub use change::{ask_nodes, change, purge_and_validate, wait_for_propagation};
+pub use change::{
+    commit_access_change, fetch_peer_access_states, purge_and_validate, wait_for_propagation,
+};
 pub use connection::Connection;
 pub use rule::{Admission, Rule};
 

@@ -82,7 +82,7 @@ impl RecordingMode {
 
 /// Starts a row. `operation` is a gRPC path or a name, and `workspace` is empty or `*` for the
 /// whole cluster.
-fn row(caller: &Caller, operation: &str, workspace: &str) -> AuditRow {
+fn new_row(caller: &Caller, operation: &str, workspace: &str) -> AuditRow {
     let (via, credential) = match &caller.via {
         AuthMethod::Anonymous => ("anonymous", ""),
         AuthMethod::Node => ("system", ""),
@@ -107,7 +107,7 @@ fn row(caller: &Caller, operation: &str, workspace: &str) -> AuditRow {
 
 /// The operation to run a handler [within](sojourn_engine::audit::with_operation); `None` if the
 /// cluster has no audit trail yet, or a node acts for itself.
-pub fn operation(
+pub fn new_operation(
     api: &ApiContext,
     caller: &Caller,
     name: &str,
@@ -118,7 +118,7 @@ pub fn operation(
         api.catalog.level().has(Feature::Audit) || name == rpc::cluster::FinishUpgrade::PATH;
     (caller.via != AuthMethod::Node && is_audited).then(|| {
         Arc::new(Operation {
-            row: row(caller, name, workspace),
+            row: new_row(caller, name, workspace),
             key: api.catalog.state().hooks.key().map(<[u8]>::to_vec),
         })
     })
@@ -155,7 +155,7 @@ impl AuditedCall {
             return AuditedCall::default();
         }
 
-        let operation = operation(api, &call.caller, path, workspace);
+        let operation = new_operation(api, &call.caller, path, workspace);
         let from_client = !call.forwarded;
         let recording = operation
             .as_ref()
@@ -194,13 +194,13 @@ impl AuditedCall {
         let Some((operation, (recording, request))) = self.operation.zip(self.recording) else {
             return Ok(());
         };
-        let Some(row) = subject::describe(&operation, self.path, &request, &response) else {
+        let Some(row) = subject::row_for_call(&operation, self.path, &request, &response) else {
             return Ok(());
         };
         match recording {
             RecordingMode::Required => return chains::append(api, vec![row]).await,
             RecordingMode::Immediate if chains::append(api, vec![row.clone()]).await.is_ok() => {}
-            RecordingMode::Immediate | RecordingMode::Batched => api.audit.note(row),
+            RecordingMode::Immediate | RecordingMode::Batched => api.audit.note_success(row),
         }
         Ok(())
     }

@@ -42,7 +42,7 @@ pub struct NodeInfo {
     obstacles: Vec<String>,
 }
 
-fn url(address: &str, tls: bool) -> String {
+fn format_url(address: &str, tls: bool) -> String {
     format!("{}://{address}", if tls { "https" } else { "http" })
 }
 
@@ -52,8 +52,8 @@ impl NodeInfo {
         let listen = &config.listen;
         match (&listen.public_url, &self.public) {
             (Some(url), _) => url.trim_end_matches('/').to_owned(),
-            (None, Some(address)) => url(address, listen.public_has_tls()),
-            (None, None) => url(&self.http, listen.tls.is_some()),
+            (None, Some(address)) => format_url(address, listen.public_has_tls()),
+            (None, None) => format_url(&self.http, listen.tls.is_some()),
         }
     }
 
@@ -61,7 +61,7 @@ impl NodeInfo {
     pub fn console_url(&self, config: &Config) -> String {
         match (&config.listen.console_url, &self.public) {
             (Some(url), _) => url.trim_end_matches('/').to_owned(),
-            (None, Some(_)) => url(&self.http, config.listen.tls.is_some()),
+            (None, Some(_)) => format_url(&self.http, config.listen.tls.is_some()),
             (None, None) => self.public_url(config),
         }
     }
@@ -147,7 +147,7 @@ pub type Seeds = Vec<(String, Channel)>;
 ///
 /// # Errors
 /// One of them is no address.
-pub fn seeds(config: &Config) -> Result<Seeds, NodeError> {
+pub fn seed_channels(config: &Config) -> Result<Seeds, NodeError> {
     let dialer = Dialer::new(&peer_config(config)).map_err(NodeError::Open)?;
     let connection = |address: &String| {
         let channel = dialer
@@ -293,7 +293,7 @@ async fn wait_for_catalog_replay(
     me: NodeId,
     was_guarded: bool,
 ) -> Result<(), RecvError> {
-    let mut cluster = catalog.cluster();
+    let mut cluster = catalog.watch_cluster();
     let mut access = catalog.watch_access();
     cluster.wait_for(|cluster| cluster.layout.is_some() && cluster.last_node >= me).await?;
     access.wait_for(|access| access.guarded || !was_guarded).await?;

@@ -363,7 +363,7 @@ impl Config {
         figment = figment
             .merge(Env::prefixed("SOJOURN_").filter(|k| k.as_str().contains("__")).split("__"));
         let mut config: Config = figment.extract().map_err(|errors| {
-            errors.into_iter().map(reading::explain).collect::<Vec<_>>().join("; ")
+            errors.into_iter().map(reading::describe_config_error).collect::<Vec<_>>().join("; ")
         })?;
         config.file = file.map(Path::to_owned);
 

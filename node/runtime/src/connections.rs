@@ -41,7 +41,7 @@ pub fn open_file_limit() -> u64 {
 }
 
 /// The number of files that this process has open, including sockets.
-pub fn open_files() -> io::Result<u64> {
+pub fn count_open_files() -> io::Result<u64> {
     Ok(std::fs::read_dir("/dev/fd")?.count() as u64)
 }
 

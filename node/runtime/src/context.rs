@@ -91,7 +91,7 @@ impl ApiContext {
     ///
     /// # Errors
     /// The cluster's feature level is too low.
-    pub fn require(&self, feature: Feature) -> Result<(), Status> {
+    pub fn require_feature(&self, feature: Feature) -> Result<(), Status> {
         let level = self.catalog.level().get();
         if feature.is_available_at(level) {
             return Ok(());
@@ -142,7 +142,7 @@ impl ApiContext {
             CustomerInput::Signal { signal, .. } if signal.history => Some(Feature::HistoryImport),
             _ => None,
         };
-        if let Some(Err(status)) = needs.map(|feature| self.require(feature)) {
+        if let Some(Err(status)) = needs.map(|feature| self.require_feature(feature)) {
             return Err(RejectedRequest {
                 customer,
                 input,

@@ -17,7 +17,7 @@ pub use table::{Handler, Reply, Respond, Row, RpcFuture};
 
 use crate::context::ApiContext;
 use crate::forward::context::{CallContext, FromPeer};
-use crate::forward::erased::{HandlerFuture, OutgoingRequest, erase};
+use crate::forward::erased::{HandlerFuture, OutgoingRequest, erase_handler_type};
 use crate::metrics::measure_rpc;
 use axum::body::Body;
 use futures::stream::BoxStream;
@@ -88,7 +88,7 @@ where
 {
     let path = R::PATH;
     let encode = &|| R::encode_request(request);
-    let handler = || erase(handler());
+    let handler = || erase_handler_type(handler());
     gated_at_catalog_owner(api, call, needs, OutgoingRequest { path, encode }, &handler)
         .await?
         .into_typed::<R>()
@@ -102,7 +102,7 @@ fn gated_at_catalog_owner<'a, 'h: 'a>(
     handler: &'a (dyn Fn() -> HandlerFuture<'h> + Sync),
 ) -> HandlerFuture<'a> {
     Box::pin(async move {
-        let require = || needs.map_or(Ok(()), |feature| api.require(feature));
+        let require = || needs.map_or(Ok(()), |feature| api.require_feature(feature));
         let here = || -> HandlerFuture<'h> {
             match require() {
                 Ok(()) => handler(),

@@ -12,7 +12,7 @@ use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt};
 
 /// The domain of our error reasons.
-const DOMAIN: &str = "sojourn";
+const ERROR_DOMAIN: &str = "sojourn";
 const CREDENTIAL_KEY: &str = "credential";
 
 /// The error reason when a request was not processed because this node does not own the shard.
@@ -33,7 +33,7 @@ const MAX_VIOLATION_BYTES: usize = 2_800;
 const MAX_TEXT_BYTES: usize = 1 << 10;
 
 /// Reports as many invalid fields as fit, and the number left out.
-pub fn invalid(violations: &[Violation]) -> Status {
+pub fn invalid_fields(violations: &[Violation]) -> Status {
     let mut details = ErrorDetails::new();
     let mut text = String::new();
     let mut bytes = 0;
@@ -58,11 +58,11 @@ pub fn invalid(violations: &[Violation]) -> Status {
         }
         details.add_bad_request_violation(field, description);
     }
-    status(Code::InvalidArgument, &text, details)
+    truncated_status(Code::InvalidArgument, &text, details)
 }
 
 /// Builds a status, truncating its message to fit in the trailers.
-fn status(code: Code, text: &str, details: ErrorDetails) -> Status {
+fn truncated_status(code: Code, text: &str, details: ErrorDetails) -> Status {
     let mut most = 2 * MAX_TEXT_BYTES;
     loop {
         let status = Status::with_error_details(code, shorten(text, most), details.clone());
@@ -94,39 +94,39 @@ fn shorten(text: &str, most: usize) -> String {
 
 /// Reports one invalid field.
 pub fn invalid_field(field: &str, description: impl Into<String>) -> Status {
-    invalid(&[Violation { field: field.into(), description: description.into() }])
+    invalid_fields(&[Violation { field: field.into(), description: description.into() }])
 }
 
 /// An error with a machine-readable reason.
 pub fn with_reason(code: Code, reason: &str, text: impl Into<String>) -> Status {
-    let details = ErrorDetails::with_error_info(reason, DOMAIN, HashMap::new());
-    status(code, &text.into(), details)
+    let details = ErrorDetails::with_error_info(reason, ERROR_DOMAIN, HashMap::new());
+    truncated_status(code, &text.into(), details)
 }
 
 /// Rejects a token, and gives its public ID, if any, for the audit trail.
 pub(crate) fn unauthenticated(reason: &str, text: &str, credential: Option<String>) -> Status {
     let metadata: HashMap<_, _> =
         credential.into_iter().map(|id| (CREDENTIAL_KEY.to_owned(), id)).collect();
-    let details = ErrorDetails::with_error_info(reason, DOMAIN, metadata);
-    status(Code::Unauthenticated, text, details)
+    let details = ErrorDetails::with_error_info(reason, ERROR_DOMAIN, metadata);
+    truncated_status(Code::Unauthenticated, text, details)
 }
 
 /// The public ID of the token that an error rejects.
-pub(crate) fn credential(status: &Status) -> Option<String> {
+pub(crate) fn rejected_credential_id(status: &Status) -> Option<String> {
     status.get_details_error_info()?.metadata.remove(CREDENTIAL_KEY)
 }
 
 /// Reports that a field names something that does not exist, so that programs can tell this from an
 /// empty result.
 pub fn unknown_name(field: &str, text: &str) -> Status {
-    let mut details = ErrorDetails::with_error_info("not_found", DOMAIN, HashMap::new());
+    let mut details = ErrorDetails::with_error_info("not_found", ERROR_DOMAIN, HashMap::new());
     details.add_bad_request_violation(field, shorten(text, MAX_TEXT_BYTES));
-    status(Code::NotFound, text, details)
+    truncated_status(Code::NotFound, text, details)
 }
 
 /// Reports overload or an exhausted resource.
 pub fn overloaded(cause: &str, retry_after: Duration) -> Status {
-    let mut details = ErrorDetails::with_error_info(cause, DOMAIN, HashMap::new());
+    let mut details = ErrorDetails::with_error_info(cause, ERROR_DOMAIN, HashMap::new());
     details.set_retry_info(Some(retry_after));
     let text = match cause {
         "merging" => "the customer is being merged with another, or a shard that the merge needs is unavailable; try again".to_owned(),
@@ -141,7 +141,7 @@ pub fn overloaded(cause: &str, retry_after: Duration) -> Status {
         "overloaded_history" => "overloaded: history: waiting for a checkpoint; try again".to_owned(),
         other => format!("{}: too many inputs are in flight; try again", other.replace('_', ": ")),
     };
-    status(Code::ResourceExhausted, &text, details)
+    truncated_status(Code::ResourceExhausted, &text, details)
 }
 
 /// The owner of a shard or the catalog, as far as this node knows.
@@ -183,9 +183,9 @@ pub fn not_owner(moved: &OwnerHint) -> Status {
         }
         (None, _) => format!("{what} has no owner at the moment; nothing was done; try again"),
     };
-    let mut details = ErrorDetails::with_error_info(NOT_OWNER, DOMAIN, metadata);
+    let mut details = ErrorDetails::with_error_info(NOT_OWNER, ERROR_DOMAIN, metadata);
     details.set_retry_info(Some(NOT_OWNER_RETRY_DELAY));
-    status(Code::Unavailable, &text, details)
+    truncated_status(Code::Unavailable, &text, details)
 }
 
 /// The status of a catalog change that failed or has an unknown outcome.
@@ -207,7 +207,7 @@ pub fn is_not_owner(status: &Status) -> bool {
 /// An error's machine-readable reason.
 pub fn reason(status: &Status) -> Option<String> {
     let info = status.get_details_error_info();
-    info.filter(|i| i.domain == DOMAIN).map(|i| i.reason)
+    info.filter(|i| i.domain == ERROR_DOMAIN).map(|i| i.reason)
 }
 
 /// Reports that a request may or may not have taken effect.
@@ -223,7 +223,7 @@ pub fn unknown_outcome(why: &str) -> Status {
 fn status_of_item(error: v1::ItemError) -> Status {
     let mut details = ErrorDetails::new();
     if error.violations.is_empty() {
-        details.set_error_info(error.cause, DOMAIN, HashMap::new());
+        details.set_error_info(error.cause, ERROR_DOMAIN, HashMap::new());
     }
     for violation in error.violations {
         details.add_bad_request_violation(violation.field, violation.description);
@@ -231,26 +231,27 @@ fn status_of_item(error: v1::ItemError) -> Status {
     if let Ok(millis @ 1..) = u64::try_from(error.retry_after_ms) {
         details.set_retry_info(Some(Duration::from_millis(millis)));
     }
-    status(Code::from_i32(error.code), &error.message, details)
+    truncated_status(Code::from_i32(error.code), &error.message, details)
 }
 
 /// Converts a reply other than a receipt to a gRPC status.
-pub fn status_of(reply: Reply) -> Status {
+pub fn reply_to_status(reply: Reply) -> Status {
     match reply {
         Reply::Receipt(_) => Status::internal("internal error: a receipt was treated as an error"),
         Reply::Refused(why) => with_reason(Code::FailedPrecondition, "refused", why),
         Reply::NotFound(what) => with_reason(Code::NotFound, "not_found", what),
         Reply::NotOwner => {
-            let mut details = ErrorDetails::with_error_info(NOT_OWNER, DOMAIN, HashMap::new());
+            let mut details =
+                ErrorDetails::with_error_info(NOT_OWNER, ERROR_DOMAIN, HashMap::new());
             details.set_retry_info(Some(NOT_OWNER_RETRY_DELAY));
             let text = "the shard has no owner at the moment; nothing was done; try again";
-            status(Code::Unavailable, text, details)
+            truncated_status(Code::Unavailable, text, details)
         }
         Reply::Unknown(why) => unknown_outcome(&why),
         Reply::Error(error) => status_of_item(error),
         Reply::Overloaded { cause, retry_after } => overloaded(cause, retry_after),
         Reply::Internal(why) => with_reason(Code::Internal, "internal", why),
-        Reply::Link(_) => status_of(sojourn_engine::linking::MERGE_IN_PROGRESS),
+        Reply::Link(_) => reply_to_status(sojourn_engine::linking::MERGE_IN_PROGRESS),
     }
 }
 
@@ -261,7 +262,7 @@ pub fn to_item_result(reply: Reply) -> v1::ItemResult {
         Reply::Receipt(receipt) => Item::Receipt(receipt),
         Reply::Error(error) => Item::Error(error),
         Reply::Link(answer) => Item::Error(crate::router::peer::answer_as_error(answer)),
-        other => Item::Error(item_error(&status_of(other))),
+        other => Item::Error(item_error(&reply_to_status(other))),
     };
     v1::ItemResult { result: Some(result) }
 }

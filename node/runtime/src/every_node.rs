@@ -10,7 +10,7 @@ use std::time::Duration;
 
 /// Which of the other nodes to ask.
 #[derive(Clone, Copy, Debug)]
-pub enum Peers {
+pub enum PeerSelection {
     /// Every member, even one that seems to be down.
     Members,
     /// The members that responded to the last status check.
@@ -19,12 +19,12 @@ pub enum Peers {
     Responding,
 }
 
-impl Peers {
+impl PeerSelection {
     fn select(self, api: &ApiContext) -> Vec<NodeId> {
         match self {
-            Peers::Members => other_members(&api.topology),
-            Peers::Reachable => api.owners.reachable_peers(),
-            Peers::Responding => api
+            PeerSelection::Members => other_members(&api.topology),
+            PeerSelection::Reachable => api.owners.reachable_peers(),
+            PeerSelection::Responding => api
                 .topology
                 .peer_statuses()
                 .into_iter()
@@ -69,7 +69,7 @@ pub async fn forward<R: Rpc<Shape = Unary>>(
     call: &CallContext,
     request: &R::Request,
     method: R,
-    peers: Peers,
+    peers: PeerSelection,
     timeout: Option<Duration>,
 ) -> Vec<R::Response> {
     let send = |node| async move { api.owners.forward(node, call, request, method).await.ok() };
@@ -86,8 +86,8 @@ pub async fn poll_members<R: Rpc<Shape = Unary>>(
     method: R,
     timeout: Duration,
 ) -> Vec<(NodeId, Option<R::Response>)> {
-    let members = Peers::Members.select(api);
-    let reachable = &Peers::Reachable.select(api);
+    let members = PeerSelection::Members.select(api);
+    let reachable = &PeerSelection::Reachable.select(api);
     let send = |node: NodeId| async move {
         if !reachable.contains(&node) {
             return None;

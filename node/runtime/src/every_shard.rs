@@ -3,7 +3,7 @@
 use crate::context::ApiContext;
 use crate::errors;
 use crate::forward::context::CallContext;
-use crate::forward::erased::{HandlerFuture, OutgoingRequest, Response, erase};
+use crate::forward::erased::{HandlerFuture, OutgoingRequest, Response, erase_handler_type};
 use futures::future::BoxFuture;
 use sojourn_engine::owner::Shard;
 use sojourn_proto::rpc::{Rpc, Unary};
@@ -35,7 +35,7 @@ where
 {
     let path = R::PATH;
     let encode = &|| R::encode_request(request);
-    let here = |shard, until| erase(here(shard, until));
+    let here = |shard, until| erase_handler_type(here(shard, until));
     let (parts, missing) = query(api, call, OutgoingRequest { path, encode }, &here).await?;
     let parts = parts.into_iter().map(Response::into_typed::<R>);
     Ok((parts.collect::<Result<_, _>>()?, missing))

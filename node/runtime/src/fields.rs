@@ -11,7 +11,7 @@ use tonic::Status;
 ///
 /// # Errors
 /// The name is not a valid slug.
-pub fn workspace(name: &str) -> Result<&str, Status> {
+pub fn validate_workspace(name: &str) -> Result<&str, Status> {
     if name.is_empty() {
         return Ok("default");
     }
@@ -34,7 +34,10 @@ pub fn workspace(name: &str) -> Result<&str, Status> {
 ///
 /// # Errors
 /// The identifier is missing or invalid.
-pub fn identifier(field: &str, identifier: Option<v1::Identifier>) -> Result<Identifier, Status> {
+pub fn parse_identifier(
+    field: &str,
+    identifier: Option<v1::Identifier>,
+) -> Result<Identifier, Status> {
     let Some(identifier) = identifier else {
         return Err(errors::invalid_field(field, "it is missing: expected name and value"));
     };
@@ -46,7 +49,7 @@ pub fn identifier(field: &str, identifier: Option<v1::Identifier>) -> Result<Ide
 ///
 /// # Errors
 /// The name is too long.
-pub fn actor(actor: &str) -> Result<&str, Status> {
+pub fn validate_actor(actor: &str) -> Result<&str, Status> {
     if actor.len() > 256 {
         return Err(errors::invalid_field("actor", "expected at most 256 bytes"));
     }

@@ -7,7 +7,7 @@ pub mod permissions;
 pub mod removed;
 pub mod truncation;
 
-use level::FORMAT;
+use level::BASE_FORMAT_TEXT;
 pub use level::FolderLevel;
 use std::fs::{self, File, TryLockError};
 use std::io::Write;
@@ -92,7 +92,7 @@ impl NewFolder {
         let fail = |why: String| folder_error(&self.dir, why);
         let path = self.dir.join("join-token");
         if !path.exists() {
-            write_durably(&self.dir, "join-token", &uuid())
+            write_durably(&self.dir, "join-token", &generate_cluster_id())
                 .map_err(|e| fail(write_error_message(&e)))?;
         }
         let text = read_text(&path).map_err(fail)?;
@@ -106,7 +106,7 @@ impl NewFolder {
 
     /// Replaces the join token, so that the cluster assigns another ID.
     pub(crate) fn renew_join_token(&self) -> Result<Vec<u8>, FolderError> {
-        write_durably(&self.dir, "join-token", &uuid())
+        write_durably(&self.dir, "join-token", &generate_cluster_id())
             .map_err(|e| folder_error(&self.dir, write_error_message(&e)))?;
         self.join_token()
     }
@@ -124,7 +124,7 @@ impl NewFolder {
     ) -> Result<Folder, FolderError> {
         let dir = self.dir;
         let writing = |e: std::io::Error| folder_error(&dir, write_error_message(&e));
-        let cluster = cluster.unwrap_or_else(uuid);
+        let cluster = cluster.unwrap_or_else(generate_cluster_id);
         write_durably(&dir, "cluster-id", &cluster).map_err(writing)?;
         write_durably(&dir, "node-id", &node.to_string()).map_err(writing)?;
         // Written last, because it marks the folder as complete.
@@ -158,7 +158,8 @@ impl Folder {
         if self.had_log() {
             return Ok(());
         }
-        write_durably(&self.dir, LOG_MARKER_FILE, FORMAT).map_err(|e| self.write_error(&e))
+        write_durably(&self.dir, LOG_MARKER_FILE, BASE_FORMAT_TEXT)
+            .map_err(|e| self.write_error(&e))
     }
 
     /// Explains a failure to write one of the folder's files.
@@ -274,7 +275,7 @@ pub(crate) fn write_durably(dir: &Path, name: &str, text: &str) -> std::io::Resu
 }
 
 /// Generates a cluster ID.
-pub fn uuid() -> String {
+pub fn generate_cluster_id() -> String {
     // This runs only when a folder is created, so simulations need not reproduce it.
     #[allow(clippy::disallowed_methods)]
     let id = rand::random::<u128>();

@@ -31,11 +31,11 @@ pub fn status(membership: &ClusterContext) -> v1::ClusterStatus {
     status.problems = problems::find_all(&status);
     let readings = capacity::measure(membership);
     let me = membership.node_label(membership.me);
-    let warnings = readings.iter().filter_map(|one| one.problem(&me));
+    let warnings = readings.iter().filter_map(|one| one.near_limit_notice(&me));
     status.problems.extend(warnings);
     status.problems.extend(exposure::notice(membership));
     let state = membership.catalog.state();
-    let pauses = state.sending.all().map(sending::problem);
+    let pauses = state.sending.all().map(sending::pause_notice);
     status.problems.extend(pauses);
     status.problems.extend(restored::paused_notices(&state));
     status.problems.extend(tokens::expiry_notices(&state.access, status.at));

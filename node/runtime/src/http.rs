@@ -30,7 +30,7 @@ use tonic_web::GrpcWebLayer;
 const HEALTH_BODY: &str = "ok\n";
 
 /// The access rules of the routes in this file. The fallback is public.
-const RULES: [(&str, Rule); 6] = [
+const ROUTE_ACCESS_RULES: [(&str, Rule); 6] = [
     ("/health", Rule::Public),
     ("/ready", Rule::Public),
     ("/ready/node", Rule::Public),
@@ -76,9 +76,9 @@ pub(crate) fn public_routes(registry: &Registry<'_>, pages: SameOriginLayer) -> 
 }
 
 fn guard(registry: &Registry<'_>, routes: Router) -> Router {
-    let rules = RULES.iter().chain(&registry.route_rules).copied();
+    let rules = ROUTE_ACCESS_RULES.iter().chain(&registry.route_rules).copied();
     let measure = from_fn_with_state(registry.api.metrics.clone(), measure_route);
-    crate::access::routes::guard(&registry.api, rules.collect(), routes)
+    crate::access::routes::apply_access_rules(&registry.api, rules.collect(), routes)
         .route_layer(measure)
         .layer(map_request(unread_body::discard_on_drop))
 }

@@ -78,7 +78,7 @@ pub struct ClusterContext {
     /// The state of its background jobs.
     pub jobs: Arc<crate::jobs::JobMonitor>,
     /// The failures of this node's actors.
-    pub actor_failures: Arc<sojourn_engine::actors::node::Failures>,
+    pub actor_failures: Arc<sojourn_engine::actors::node::FailureCounts>,
     /// Why it cannot open or remove a replica, by shard.
     pub replica_failures: replica_manager::ReplicaFailures,
     /// The feature level of its data folder, which every other node must support.

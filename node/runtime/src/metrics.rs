@@ -33,24 +33,24 @@ pub(crate) type Collector = Arc<dyn Fn(&mut Scrape) + Send + Sync>;
 
 /// A series of `sojourn_receipts_total`, which is looked up once. It appears in scrapes with its
 /// first count.
-type Series = OnceLock<IntCounter>;
+type LazyCounter = OnceLock<IntCounter>;
 
 /// The series of the results that most signals have.
 #[derive(Default)]
-struct CommonResults {
-    moved: Series,
-    recorded: Series,
-    started: Series,
-    unmatched: Series,
-    ended: Series,
-    no_match: Series,
+struct CommonResultCounters {
+    moved: LazyCounter,
+    recorded: LazyCounter,
+    started: LazyCounter,
+    unmatched: LazyCounter,
+    ended: LazyCounter,
+    no_match: LazyCounter,
 }
 
 /// The metrics of a node.
 pub struct Metrics {
     registry: Registry,
     receipts: IntCounterVec,
-    common: CommonResults,
+    common: CommonResultCounters,
     refused: IntCounterVec,
     requests: requests::RequestMetrics,
     timers: Mutex<Lateness>,
@@ -80,7 +80,7 @@ impl Metrics {
             started: Instant::now(),
             registry,
             receipts,
-            common: CommonResults::default(),
+            common: CommonResultCounters::default(),
             refused,
         })
     }
@@ -115,7 +115,7 @@ impl Metrics {
         use v1::fate::Fate;
 
         let look_up = |fate: &str| self.receipts.with_label_values(&[fate]);
-        let count = |series: &Series, fate: &str| series.get_or_init(|| look_up(fate)).inc();
+        let count = |series: &LazyCounter, fate: &str| series.get_or_init(|| look_up(fate)).inc();
         if receipt.duplicate {
             return look_up("duplicate").inc();
         }
@@ -165,7 +165,7 @@ impl Metrics {
         current.add(&[], &[("sojourn_uptime_seconds", help, uptime.as_secs())]);
         listeners::collect(&mut current, api);
         quotas::collect(&mut current, api);
-        let mut old = deprecated::derive(&current);
+        let mut old = deprecated::to_deprecated_metrics(&current);
         deprecated::add_log_syncs(&mut old, &stats);
         let mut families = self.registry.gather();
         families.extend(current.0.into_values().chain(old.0.into_values()));

@@ -13,7 +13,7 @@ use crate::listeners::AdminSocket;
 use crate::membership::shards::Shards;
 use crate::membership::{ClusterContext, handover, leader_balancer};
 use crate::node_error::NodeError;
-use crate::registry::{Flush, Registry};
+use crate::registry::{Registry, ShutdownFlush};
 use ractor::ActorCell;
 use sojourn_cluster::{Env, Failure, Host, HostConfig, NodeId, OpenError, OpenReport};
 use sojourn_engine::actions::gate::Authority;
@@ -48,7 +48,7 @@ pub struct Node {
     stop_listening: CancellationToken,
     listeners: JoinSet<()>,
     jobs: Jobs,
-    flushes: Vec<Flush>,
+    flushes: Vec<ShutdownFlush>,
     supervisor: ActorCell,
     failed: watch::Receiver<Option<Failure>>,
     /// Why the cluster has rejected this node, if it has.

@@ -38,11 +38,11 @@ pub fn read_if<T: PageToken>(
     if text.is_empty() {
         return Ok(None);
     }
-    T::decode(text).filter(belongs).map(Some).ok_or_else(invalid)
+    T::decode(text).filter(belongs).map(Some).ok_or_else(invalid_token_error)
 }
 
 /// The error for a token that cannot be used.
-pub fn invalid() -> Status {
+pub fn invalid_token_error() -> Status {
     let expected =
         "expected the token of an earlier page of the same request, with the same filters";
     errors::invalid_field("page_token", expected)
@@ -234,7 +234,7 @@ impl<A: Packed, B: Packed, C: Packed> Packed for (A, B, C) {
 /// # Panics
 /// Either direction differs.
 #[track_caller]
-pub fn assert_text<T: PageToken + PartialEq + std::fmt::Debug>(token: T, text: &str) {
+pub fn assert_round_trip<T: PageToken + PartialEq + std::fmt::Debug>(token: T, text: &str) {
     assert_eq!(token.encode(), text);
     assert_eq!(T::decode(text), Some(token));
 }
@@ -261,8 +261,8 @@ mod tests {
     #[test]
     fn only_the_last_field_may_contain_the_separator() {
         let token = |after| Text { filter: Hex(0xab), after, name: "a.b".into() };
-        assert_text(token(Some(Hex(0xc))), "00000000000000ab.c.a.b");
-        assert_text(token(None), "00000000000000ab..a.b");
+        assert_round_trip(token(Some(Hex(0xc))), "00000000000000ab.c.a.b");
+        assert_round_trip(token(None), "00000000000000ab..a.b");
         for text in ["ab", "ab.c", "xy.c.a", "ab.x.a", ".c.a", "\u{1f600}"] {
             assert_eq!(Text::decode(text), None, "{text}");
         }
@@ -272,7 +272,7 @@ mod tests {
     fn a_packed_token_needs_its_tag_and_its_exact_length() {
         let shard = 0x0102;
         let last = true;
-        assert_text(Binary { shard, last }, "BwECAQ");
+        assert_round_trip(Binary { shard, last }, "BwECAQ");
         for bytes in [&[8, 1, 2, 1][..], &[7, 1, 2], &[7, 1, 2, 1, 0], &[]] {
             let text = Base64(bytes.to_vec()).encode();
             assert_eq!(Binary::decode(&text), None, "{bytes:?}");

@@ -29,7 +29,8 @@ pub enum RouteAudience {
 }
 
 /// The name of some data, and how to write it when the node stops.
-pub(crate) type Flush = (&'static str, Box<dyn Fn() -> BoxFuture<'static, ()> + Send + Sync>);
+pub(crate) type ShutdownFlush =
+    (&'static str, Box<dyn Fn() -> BoxFuture<'static, ()> + Send + Sync>);
 
 /// Everything that the features of a node provide.
 pub struct Registry<'a> {
@@ -51,7 +52,7 @@ pub struct Registry<'a> {
     pub gone_endpoints: Arc<tokio::sync::Mutex<UnboundedReceiver<GoneEndpoint>>>,
     rows: Vec<Row>,
     jobs: Vec<Job>,
-    pub(crate) flushes: Vec<Flush>,
+    pub(crate) flushes: Vec<ShutdownFlush>,
     pub(crate) for_programs: Router,
     pub(crate) cross_site: Router,
     pub(crate) route_rules: Vec<(&'static str, Rule)>,
@@ -119,7 +120,7 @@ impl<'a> Registry<'a> {
 
     /// Adds something to write when the node stops, after its last request and while its replicas
     /// are still open.
-    pub fn add_flush(
+    pub fn add_shutdown_flush(
         &mut self,
         name: &'static str,
         flush: impl Fn() -> BoxFuture<'static, ()> + Send + Sync + 'static,

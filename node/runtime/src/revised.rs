@@ -6,7 +6,7 @@
 use crate::context::ApiContext;
 use crate::errors;
 use crate::forward::context::CallContext;
-use sojourn_engine::catalog::{TextKind, Texts};
+use sojourn_engine::catalog::{SavedTexts, TextKind};
 use sojourn_proto::stored::{CatalogDraft, DraftChange};
 use std::sync::Arc;
 use tonic::Status;
@@ -47,11 +47,11 @@ pub async fn put_revised(
     call: &CallContext,
     actor: &str,
     id: TextId<'_>,
-    decide: impl FnOnce(&Texts, u64) -> Result<TextEdit, String>,
+    decide: impl FnOnce(&SavedTexts, u64) -> Result<TextEdit, String>,
 ) -> Result<EditOutcome, Status> {
     let mut conflict = false;
     let mut deleted = false;
-    let prepare = |all: &Texts| {
+    let prepare = |all: &SavedTexts| {
         let revision = all.get(id.workspace, id.name).map_or(0, |text| text.revision);
         let edit = decide(all, revision)?;
         conflict = matches!(edit, TextEdit::Conflict);
@@ -90,7 +90,7 @@ pub async fn delete_revised(
     id: TextId<'_>,
     expected: Option<u64>,
 ) -> Result<EditOutcome, Status> {
-    let decide = |all: &Texts, revision: u64| {
+    let decide = |all: &SavedTexts, revision: u64| {
         Ok(match all.get(id.workspace, id.name) {
             None => TextEdit::Unchanged,
             Some(_) if expected.is_some_and(|expected| expected != revision) => TextEdit::Conflict,

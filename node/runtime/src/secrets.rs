@@ -54,7 +54,7 @@ pub fn authorize(
             let why = "expected either a stored secret or an environment variable, not both";
             return Err(errors::invalid_field(field, why));
         }
-        return api.require(Feature::StoredSecrets);
+        return api.require_feature(Feature::StoredSecrets);
     }
 
     let home = api.secrets_dir.as_ref().zip(workspace).map(|(dir, workspace)| dir.join(workspace));

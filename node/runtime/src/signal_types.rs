@@ -73,7 +73,7 @@ impl ReceiptObserver for SignalTypes {
         let slot = &self.recorded[shape as usize % SHAPE_CACHE_SLOTS];
         let stamp = shape.wrapping_add((now / 1_000_000).unsigned_abs());
         if slot.load(Ordering::Acquire) != stamp {
-            let mut seen = describe::signal(signal, sent, now);
+            let mut seen = describe::to_seen_type(signal, sent, now);
             if let Some(seen) = &mut seen.seen {
                 seen.last_discarded = is_discarded.then_some(now);
             }
@@ -156,7 +156,7 @@ impl SignalTypes {
     }
 
     /// The names against which lint checks a workspace's journeys.
-    pub fn names(&self, space: &str) -> SeenNames {
+    pub fn seen_names(&self, space: &str) -> SeenNames {
         let listed = self.types(space);
         let paths = |fields: Vec<v1::SignalField>| fields.into_iter().map(|field| field.path);
         let texts = |fields: &[v1::SignalField]| {
@@ -209,14 +209,14 @@ impl SignalTypes {
     }
 
     /// The entries that have changed since a revision, for another node.
-    pub fn changes(&self, since: i64) -> stored::SeenSignals {
-        self.store.lock().changes(since)
+    pub fn changes_since(&self, since: i64) -> stored::SeenSignals {
+        self.store.lock().changes_since(since)
     }
 
     /// The types of which signals have been discarded, for a backup. Their fields are left out, as
     /// they may be personal data.
     pub fn discarded_types(&self) -> stored::SeenSignals {
-        let mut all = self.changes(0);
+        let mut all = self.changes_since(0);
         for workspace in &mut all.workspaces {
             workspace.types.retain_mut(|entry| {
                 let seen = entry.seen.get_or_insert_default();
@@ -253,7 +253,7 @@ impl SignalTypes {
             if store.revision() == *saved {
                 return Ok(());
             }
-            store.changes(0)
+            store.changes_since(0)
         };
         let body = all.encode_to_vec();
         let part = self.file.with_extension("part");

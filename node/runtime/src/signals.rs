@@ -3,12 +3,12 @@
 use crate::access::signals::SourceCheck;
 use crate::context::ApiContext;
 use crate::dispatch::RpcFuture;
-use crate::errors::{self, invalid, item_error, to_item_result};
-use crate::fields::workspace;
+use crate::errors::{self, invalid_fields, item_error, to_item_result};
+use crate::fields::validate_workspace;
 use crate::forward::context::CallContext;
 use crate::limits;
 use crate::metrics::Metrics;
-use crate::workspaces::admit;
+use crate::workspaces::admit_signals;
 use prost::Message;
 use sojourn_engine::request::{
     CustomerInput, CustomerKey, InFlightCounter, RejectedRequest, Reply, Responder,
@@ -26,23 +26,23 @@ use tonic::Status;
 ///
 /// # Errors
 /// The signal is invalid, or the caller may not send it.
-pub fn prepare(
+pub fn validate_and_authorize(
     api: &ApiContext,
     access: &mut SourceCheck,
     space: &str,
     signal: Option<v1::Signal>,
 ) -> Result<(CustomerKey, CustomerInput), Status> {
-    let space = workspace(space)?;
+    let space = validate_workspace(space)?;
     let Some(signal) = signal else {
         return Err(errors::invalid_field("signal", "it is missing"));
     };
     access.check(api, space, &signal.source)?;
     if signal.r#type == IMPORTED {
-        api.require(Feature::CustomerImport)?;
+        api.require_feature(Feature::CustomerImport)?;
     } else if signal.r#type == FEEDBACK {
-        api.require(Feature::MessageRecords)?;
+        api.require_feature(Feature::MessageRecords)?;
     }
-    CustomerInput::signal(space, signal).map_err(|wrong| invalid(&wrong))
+    CustomerInput::signal(space, signal).map_err(|wrong| invalid_fields(&wrong))
 }
 
 /// Sends a signal on the node's own behalf, and returns whether it has a receipt.
@@ -89,14 +89,14 @@ async fn submit_batch(
     let mut admitted = None;
     for (number, mut signal) in request.signals.into_iter().enumerate() {
         call.add_trace(&mut signal);
-        match prepare(api, &mut access, &request.workspace, Some(signal)) {
+        match validate_and_authorize(api, &mut access, &request.workspace, Some(signal)) {
             Ok((customer, input)) => {
                 // A batch may exceed one customer's in-flight limit, in which case its signals
                 // wait.
                 let responder = Responder::stream(number as u64, tx.clone());
                 let whole_batch = || match count {
                     1 => admit_one(api, &call, &customer.workspace, &input),
-                    _ => admit(api, &call, &customer.workspace, count),
+                    _ => admit_signals(api, &call, &customer.workspace, count),
                 };
                 match admitted.get_or_insert_with(whole_batch).clone() {
                     Ok(()) => {
@@ -141,7 +141,7 @@ pub fn admit_one(
     workspace: &str,
     input: &CustomerInput,
 ) -> Result<(), Reply> {
-    match (admit(api, call, workspace, 1), input) {
+    match (admit_signals(api, call, workspace, 1), input) {
         (Err(Reply::Overloaded { .. }), CustomerInput::Signal { signal, .. })
             if opts_out(signal) =>
         {
@@ -193,7 +193,7 @@ pub async fn submit_with_backpressure(
 
         let all_in_flight: Vec<Arc<InFlightCounter>> =
             match api.local_shard(undelivered.customer.hash) {
-                Some(shard) => shard.customers.all_in_flight(&undelivered.customer),
+                Some(shard) => shard.customers.in_flight_counters(&undelivered.customer),
                 None => Vec::new(),
             };
         // Subscribe before retrying, so that capacity freed in between is not missed.

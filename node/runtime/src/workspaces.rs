@@ -111,7 +111,7 @@ pub fn deleted_error(record: &v1::Workspace) -> Status {
 ///
 /// # Errors
 /// The reply for each signal, if the workspace is deleted or over its quota of signals per second.
-pub fn admit(
+pub fn admit_signals(
     api: &ApiContext,
     call: &CallContext,
     workspace: &str,

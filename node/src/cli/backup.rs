@@ -8,10 +8,10 @@ use sojourn_cli::table::{Align, Table};
 use sojourn_journey::feature::Feature;
 use sojourn_node_admin::backups::archive::{Archive, BucketCredentials, Location};
 use sojourn_node_admin::backups::keys::Keys;
-use sojourn_node_admin::backups::leftovers::{self, Deletion};
+use sojourn_node_admin::backups::leftovers::{self, DeletionPlan};
 use sojourn_node_admin::backups::make::Retention;
 use sojourn_node_admin::backups::manifest::Manifest;
-use sojourn_node_admin::backups::new_cluster::{Access, RestoreOutcome};
+use sojourn_node_admin::backups::new_cluster::{AccessOnRestore, RestoreOutcome};
 use sojourn_node_admin::backups::select::{Backups, SelectedBackup};
 use sojourn_node_admin::backups::{self, BackupError, salvage};
 use sojourn_node_runtime::config::{Config, Flags};
@@ -159,7 +159,7 @@ pub async fn backup(args: BackupArgs, global: &GlobalOpts) -> ServerExit {
 
 /// Runs `restore`.
 pub async fn restore(args: RestoreArgs, json: bool) -> ServerExit {
-    let access = if args.no_access { Access::Drop } else { Access::Keep };
+    let access = if args.no_access { AccessOnRestore::Drop } else { AccessOnRestore::Keep };
     let restored = match &args.from[..] {
         [place] if !salvage::is_data_directory(&local_path(place)) => {
             Box::pin(restore_backup(place, &args, access)).await
@@ -188,7 +188,7 @@ fn local_path(place: &str) -> PathBuf {
 
 async fn restore_directories(
     args: &RestoreArgs,
-    access: Access,
+    access: AccessOnRestore,
 ) -> Result<RestoreOutcome, BackupError> {
     let from = Vec::from_iter(args.from.iter().map(|place| local_path(place)));
     let directory = from.iter().find(|path| salvage::is_data_directory(path));
@@ -204,7 +204,7 @@ async fn restore_directories(
 async fn restore_backup(
     place: &str,
     args: &RestoreArgs,
-    access: Access,
+    access: AccessOnRestore,
 ) -> Result<RestoreOutcome, BackupError> {
     let credentials = args.credentials.unwrap_or_default();
     let archive = Archive::open(place, false, credentials, args.key_file.as_deref())?;
@@ -212,13 +212,13 @@ async fn restore_backup(
 
     let at = args.at.as_deref();
     let cluster = args.cluster.as_deref();
-    if let (None, Some(question)) = (at.or(cluster), backups.ambiguity()) {
+    if let (None, Some(question)) = (at.or(cluster), backups.ambiguous_cluster_message()) {
         return Err(BackupError::Usage(question));
     }
     let SelectedBackup { id, previous } = backups.select(at, cluster)?;
 
     let restored = async {
-        let manifest = archive.manifest(&id).await?;
+        let manifest = archive.read_manifest(&id).await?;
         let restored = backups::restore::restore(&archive, &manifest, &args.data, access);
         Box::pin(restored).await
     };
@@ -307,7 +307,7 @@ async fn list(archive: &Archive) -> CommandOutput {
 
     let mut values = Vec::new();
     for id in listing.ids() {
-        match archive.manifest(id).await {
+        match archive.read_manifest(id).await {
             Ok(manifest) => {
                 let trouble =
                     (!listing.has_all_of(&manifest)).then_some("objects are missing or truncated");
@@ -341,8 +341,8 @@ async fn list(archive: &Archive) -> CommandOutput {
     Ok((text, values.into()))
 }
 
-async fn delete(archive: &Archive, deletion: &Deletion, is_confirmed: bool) -> CommandOutput {
-    let Deletion { cluster, chosen, kept, active_at } = deletion;
+async fn delete(archive: &Archive, deletion: &DeletionPlan, is_confirmed: bool) -> CommandOutput {
+    let DeletionPlan { cluster, chosen, kept, active_at } = deletion;
     let ids = Vec::from_iter(chosen.iter().map(|backup| backup.id.as_str()));
     let own = kept.iter().filter(|backup| backup.cluster == *cluster).count();
     let value = json!({ "cluster": cluster, "deleted": ids, "kept": own });
@@ -384,13 +384,13 @@ async fn check(
     restore: bool,
 ) -> CommandOutput {
     let backups = Backups::read(archive).await?;
-    if let (None, Some(question)) = (id.or(cluster), backups.ambiguity()) {
+    if let (None, Some(question)) = (id.or(cluster), backups.ambiguous_cluster_message()) {
         eprintln!("warning: checking the newest backup, but {question}");
     }
 
     let id = backups.select(id, cluster)?.id;
-    let manifest = archive.manifest(&id).await?;
-    archive.keys.require(&manifest)?;
+    let manifest = archive.read_manifest(&id).await?;
+    archive.keys.require_key_for(&manifest)?;
 
     let mut text = format!(
         "backup {id} is intact: {} objects, {}",
@@ -400,7 +400,8 @@ async fn check(
     if restore {
         let scratch = tempfile::tempdir()
             .map_err(|e| BackupError::Store(format!("cannot create a temporary directory: {e}")))?;
-        let restored = backups::restore::restore(archive, &manifest, scratch.path(), Access::Keep);
+        let restored =
+            backups::restore::restore(archive, &manifest, scratch.path(), AccessOnRestore::Keep);
         Box::pin(restored).await?;
         text += &format!(
             "; restored it and verified the hashes of all {} shards",
@@ -412,7 +413,7 @@ async fn check(
         }
     }
 
-    let log = backups::consent::read::check(archive, &manifest).await?;
+    let log = backups::consent::read::read_for_backup(archive, &manifest).await?;
     text.extend(report_consent(log.until, &log.gaps).map(|line| format!("\n{line}")));
 
     let mut value = summary(&manifest);

@@ -75,7 +75,7 @@ async fn inspect_and_apply(config: &Config, args: &RepairArgs) -> Result<Finding
         findings.peers = Some(copies);
     }
     if args.apply && args.truncate && findings.mendable && truncation::is_marked(dir) {
-        truncation::unmark(dir)
+        truncation::remove_marker(dir)
             .map_err(|error| io_error("deleting the marker of a truncated log", dir, &error))?;
         findings.applied.push(
             "the node no longer waits for absent peers; signals that only they have will be lost"
@@ -132,7 +132,8 @@ fn set_everything_aside(
 /// lost.
 fn truncate_until_peers_return(dir: &Path, findings: &Findings) -> Result<Vec<String>, NodeError> {
     // The marker comes first, so that an interrupted repair cannot leave a short log without it.
-    truncation::mark(dir).map_err(|error| io_error("marking the log as truncated", dir, &error))?;
+    truncation::write_marker(dir)
+        .map_err(|error| io_error("marking the log as truncated", dir, &error))?;
     let done = repair_locally(dir, findings)?;
     damage::clear(dir).map_err(|error| io_error("deleting the note of damage", dir, &error))?;
     Ok(done)

@@ -114,10 +114,10 @@ fn exit_if_disk_stalls(node: &Node, config: &Config) {
 
 /// Reads the certificates and applies the rules for listening beyond loopback.
 fn check_listeners(config: &Config) -> Result<(), NodeError> {
-    sojourn_node_runtime::bootstrap::seeds(config)?;
+    sojourn_node_runtime::bootstrap::seed_channels(config)?;
     Listeners::load(config)?;
-    let mut warnings =
-        rules::check(config, rules::is_known_guarded(config)).map_err(NodeError::Usage)?;
+    let mut warnings = rules::check_listener_security(config, rules::is_known_guarded(config))
+        .map_err(NodeError::Usage)?;
     warnings.extend(rules::check_console_url(config).map_err(NodeError::Usage)?);
     for warning in warnings {
         eprintln!("warning: {warning}");

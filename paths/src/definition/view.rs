@@ -8,7 +8,7 @@ use std::collections::HashMap;
 impl Definition {
     /// Turns a log of signals into one with a case for each path. Touchpoints get their titles, if
     /// the log has them ([`LogBuilder::set_titles`]).
-    pub fn view(&self, log: &Log) -> Log {
+    pub fn to_path_log(&self, log: &Log) -> Log {
         let mut paths = LogBuilder::with_schema_of(log);
         // Validation guarantees that stage names are unique and not reserved.
         let stages: Vec<Option<Activity>> =
@@ -43,7 +43,7 @@ impl Definition {
                 end.map_or(case.times.len(), |end| end + 1)
             };
 
-            rows.start(log.event_column_count());
+            rows.start_case(log.event_column_count());
             // The index of the first signal whose values `rows` has not seen.
             let mut unseen = 0;
             patterns.iter_mut().for_each(|p| p.times.fill(None));
@@ -247,7 +247,7 @@ mod tests {
             }
         }
         let text = "paths: visits\ntouchpoints: [visit, paid]\nends: { at: [paid], after: 30d }";
-        let log = Definition::read(text).expect("valid").view(&log.build());
+        let log = Definition::read(text).expect("valid").to_path_log(&log.build());
         let mut found = Vec::new();
         log.for_each_case(|path| {
             found.push(log.property_values(path.id).map(|(_, value)| value).collect())

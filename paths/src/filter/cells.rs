@@ -7,12 +7,12 @@ use crate::query::{
     After, Cohorts, CohortsOf, Counts, EventFilter, Funnel, FunnelMode, GroupBy, SplitAt, Unit,
     one_or_many, time_zone,
 };
-use crate::report::axis::{Axis, Matcher};
+use crate::report::axis::{Axis, AxisCodeMatcher};
 use crate::report::cohorts::CohortTracker;
 use crate::report::counter::{CountedEvent, EventCounter};
 use crate::report::funnel::FunnelMatcher;
-use crate::report::statistics::micros;
-use crate::report::{ReportError, Scope};
+use crate::report::statistics::seconds_to_micros;
+use crate::report::{QueryScope, ReportError};
 use crate::span::Span;
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
@@ -157,16 +157,16 @@ pub struct CohortCell {
     pub converted: Option<bool>,
 }
 
-pub(super) const NEEDS_GOALS: ReportError =
+pub(super) const MISSING_GOALS_ERROR: ReportError =
     ReportError::Filter("selecting conversions needs `goals`");
 
 /// Builds the [`Axis`] for each row or column in `at`, with a matcher for the selected key.
 fn axis_matchers(
-    scope: Scope<'_>,
+    scope: QueryScope<'_>,
     at: &[(GroupBy, Selector)],
     zone: &TimeZone,
     counts: Counts,
-) -> Result<Vec<(Axis, Matcher)>, ReportError> {
+) -> Result<Vec<(Axis, AxisCodeMatcher)>, ReportError> {
     if at.len() > MAX_AXES {
         return Err(ReportError::Filter("`at` has more than 4 axes"));
     }
@@ -202,12 +202,12 @@ impl Filter {
 
     pub(super) fn add_drill_down_conditions(
         &self,
-        scope: Scope<'_>,
+        scope: QueryScope<'_>,
         all: &mut Vec<Condition>,
     ) -> Result<(), ReportError> {
         let zone = scope.query.zone();
         if let Some(cell) = &self.cell {
-            cell.conditions(scope, all)?;
+            cell.add_conditions(scope, all)?;
         }
         if let Some(depth) = &self.funnel {
             all.push(depth.condition(scope)?);
@@ -233,8 +233,8 @@ impl Filter {
         }
 
         if let Some(span) = self.converted_at {
-            let goals = scope.goals().ok_or(NEEDS_GOALS)?;
-            let times = span.resolve(&zone);
+            let goals = scope.goals().ok_or(MISSING_GOALS_ERROR)?;
+            let times = span.to_micros_range(&zone);
             all.push(Box::new(move |case| {
                 goals.conversion_index(case).is_some_and(|at| times.contains(&case.times[at]))
             }));
@@ -245,23 +245,23 @@ impl Filter {
         }
 
         if let Some(span) = self.exited {
-            let exits = scope.exits();
-            let times = span.resolve(&zone);
+            let exits = scope.exit_rules();
+            let times = span.to_micros_range(&zone);
             all.push(Box::new(move |case| {
                 exits.end_time(case).is_some_and(|time| times.contains(&time))
             }));
         }
 
         if let Some(wanted) = self.open {
-            let exits = scope.exits();
+            let exits = scope.exit_rules();
             all.push(Box::new(move |case| exits.is_open(case) == wanted));
         }
         Ok(())
     }
 }
 
-fn conversion_condition(scope: Scope<'_>, wanted: bool) -> Result<Condition, ReportError> {
-    let goals = scope.goals().ok_or(NEEDS_GOALS)?;
+fn conversion_condition(scope: QueryScope<'_>, wanted: bool) -> Result<Condition, ReportError> {
+    let goals = scope.goals().ok_or(MISSING_GOALS_ERROR)?;
     Ok(Box::new(move |case| !case.is_merged() && goals.conversion_index(case).is_some() == wanted))
 }
 
@@ -269,7 +269,7 @@ impl Cell {
     /// Finds the events of a case that the cell's metric counts.
     pub(crate) fn contribution_finder(
         &self,
-        scope: Scope<'_>,
+        scope: QueryScope<'_>,
     ) -> Result<ContributionFinder, ReportError> {
         let zone = self.time_zone.clone().unwrap_or_else(|| scope.query.zone());
         let counting = scope.query.cell_counting_rules(self);
@@ -284,11 +284,12 @@ impl Cell {
 
         Ok(Box::new(move |case| {
             let is_here = |counted: &CountedEvent| {
-                axes.iter().all(|(axis, matches)| matches(axis.code(case, counted.located_by)))
+                axes.iter()
+                    .all(|(axis, matches)| matches(axis.group_code(case, counted.located_by)))
             };
             let mut waited = 0;
             let mut events = counter
-                .events(case)
+                .counted_events(case)
                 .filter(|counted| match metric {
                     Metric::Ended | Metric::Dropped => counted.event + 1 == case.times.len(),
                     Metric::Wait => {
@@ -315,7 +316,11 @@ impl Cell {
         }))
     }
 
-    fn conditions(&self, scope: Scope<'_>, all: &mut Vec<Condition>) -> Result<(), ReportError> {
+    fn add_conditions(
+        &self,
+        scope: QueryScope<'_>,
+        all: &mut Vec<Condition>,
+    ) -> Result<(), ReportError> {
         let shares = self.contribution_finder(scope)?;
         let metric = self.metric;
         all.push(Box::new(move |case| !shares(case).is_empty()));
@@ -330,7 +335,7 @@ impl Cell {
 }
 
 impl Depth {
-    fn condition(&self, scope: Scope<'_>) -> Result<Condition, ReportError> {
+    fn condition(&self, scope: QueryScope<'_>) -> Result<Condition, ReportError> {
         let (depths, progress) = match (self.reached, self.stopped, self.in_progress, self.lost) {
             (Some(step), None, None, None) => (step..=usize::MAX, None),
             (None, Some(step), None, None) => (step..=step, None),
@@ -361,17 +366,17 @@ impl Depth {
         let split_at = self.split_at;
         let step = depths.start().saturating_sub(1);
         let took = self.took.map(|Took { from_s, to_s }| {
-            from_s.map_or(i64::MIN, micros)..to_s.map_or(i64::MAX, micros)
+            from_s.map_or(i64::MIN, seconds_to_micros)..to_s.map_or(i64::MAX, seconds_to_micros)
         });
 
         Ok(Box::new(move |case| {
             let mut walker = walker.borrow_mut();
             let periods = || axes.iter().filter(|(axis, _)| axis.is_event_time());
             let places = walker.best_attempt(case, |at| {
-                periods().all(|(axis, matches)| matches(axis.code(case, at)))
+                periods().all(|(axis, matches)| matches(axis.group_code(case, at)))
             });
 
-            let is_here = |(axis, matches): &(Axis, Matcher)| {
+            let is_here = |(axis, matches): &(Axis, AxisCodeMatcher)| {
                 !places.is_empty() && matches(axis.code_of_steps(case, places, split_at))
             };
             let time = places.get(step).map(|at| case.times[*at] - case.times[places[0]]);
@@ -388,9 +393,9 @@ impl CohortCell {
         self.converted.is_some() || self.converted_in.is_some()
     }
 
-    fn condition(&self, scope: Scope<'_>) -> Result<Condition, ReportError> {
+    fn condition(&self, scope: QueryScope<'_>) -> Result<Condition, ReportError> {
         if self.uses_goals() && scope.query.goals.is_empty() {
-            return Err(NEEDS_GOALS);
+            return Err(MISSING_GOALS_ERROR);
         }
 
         let defaults = Cohorts::default();
@@ -403,13 +408,13 @@ impl CohortCell {
         };
         let follower = CohortTracker::new(scope, &options)?;
 
-        let times = self.in_.resolve(&scope.query.zone());
+        let times = self.in_.to_micros_range(&scope.query.zone());
         let active_in = self.active_in;
         let converted_in = self.converted_in;
         let converted = self.converted;
 
         Ok(Box::new(move |case| {
-            let Some(start) = follower.start(case) else {
+            let Some(start) = follower.find_start(case) else {
                 return false;
             };
             let conversion = follower.conversion_period(case, start);

@@ -1,11 +1,11 @@
 //! The condition that selects the conversions behind a number in an attribution report.
 
-use super::cells::{ContributionFinder, NEEDS_GOALS};
+use super::cells::{ContributionFinder, MISSING_GOALS_ERROR};
 use crate::attribution;
 use crate::property::Property;
 use crate::query::{Attribution, one_or_many};
 use crate::report::touches::TouchFinder;
-use crate::report::{ReportError, Scope};
+use crate::report::{QueryScope, ReportError};
 use serde::Deserialize;
 
 /// The conversions for which a channel gets credit.
@@ -35,7 +35,7 @@ impl Credited {
     /// of its value.
     pub(crate) fn contribution_finder(
         &self,
-        scope: Scope<'_>,
+        scope: QueryScope<'_>,
     ) -> Result<ContributionFinder, ReportError> {
         let options = Attribution {
             channels: self.channels.clone(),
@@ -43,13 +43,13 @@ impl Credited {
             window_s: self.window_s,
             count_cases: false,
         };
-        let channels = TouchFinder::new(scope, &options)?.ok_or(NEEDS_GOALS)?;
+        let channels = TouchFinder::new(scope, &options)?.ok_or(MISSING_GOALS_ERROR)?;
         let model = self.model.as_deref().unwrap_or("linear");
         let weigh = attribution::weight_function(model).ok_or(ReportError::Filter(
             "`credited` needs the name of an attribution model, such as last_touch",
         ))?;
 
-        let channel = self.channel.as_ref().map(|name| channels.number(scope.log, name));
+        let channel = self.channel.as_ref().map(|name| channels.channel_number(scope.log, name));
         let all = self.all;
         let share = self.share;
         let credit = move |touches: Vec<usize>| match channel {

@@ -60,7 +60,7 @@ impl Filter {
                 let text = "`vars` names something that is not in `variables`";
                 return Err(ReportError::Filter(text));
             }
-            let wanted = ValueMatcher::read(wanted).ok_or(ReportError::Filter(
+            let wanted = ValueMatcher::parse(wanted).ok_or(ReportError::Filter(
                 "`vars` needs a value, a list of values, or `min` and `max`, `not` or `contains`",
             ))?;
             let variable = Property::Variable(name.clone());

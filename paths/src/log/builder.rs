@@ -1,7 +1,7 @@
 //! Builds a log from single events or from whole cases.
 
 use super::cases::CaseColumns;
-use super::names::{Activities, ValueInterner};
+use super::names::{ActivityInterner, ValueInterner};
 use super::{Activity, Case, CaseId, CaseRows, Ending, Event, Log, ReservedName};
 use crate::trace::{self, Step};
 use std::collections::HashMap;
@@ -10,7 +10,7 @@ use std::sync::Arc;
 /// Collects events in any order, or whole cases.
 #[derive(Default)]
 pub struct LogBuilder {
-    activities: Activities,
+    activities: ActivityInterner,
     variables: Vec<(String, usize)>,
     values: Arc<ValueInterner>,
     /// Cases that were added whole.
@@ -44,7 +44,7 @@ struct UnsortedValue {
 
 impl LogBuilder {
     /// Returns a builder that keeps the start times of events, for the `interval` report.
-    pub fn with_start() -> LogBuilder {
+    pub fn with_start_times() -> LogBuilder {
         let mut builder = LogBuilder::default();
         builder.cases.with_start = true;
         builder
@@ -84,17 +84,17 @@ impl LogBuilder {
 
     /// Records a value of the event that was just added to a case.
     pub fn set_event_value(&mut self, case: &str, time: i64, variable: usize, text: &str) {
-        self.record(case, time, variable, text, true);
+        self.record_value(case, time, variable, text, true);
     }
 
     /// Records a value of an event that the log omits. Later events inherit it.
     pub fn set_omitted_event_value(&mut self, case: &str, time: i64, variable: usize, text: &str) {
-        self.record(case, time, variable, text, false);
+        self.record_value(case, time, variable, text, false);
     }
 
-    fn record(&mut self, case: &str, time: i64, column: usize, text: &str, is_own: bool) {
+    fn record_value(&mut self, case: &str, time: i64, column: usize, text: &str, is_own: bool) {
         let value = self.intern_value(text);
-        let case = self.case(case);
+        let case = self.get_or_insert_case(case);
         case.values.push(UnsortedValue {
             time,
             events: case.events,
@@ -115,14 +115,14 @@ impl LogBuilder {
             start: event.start.unwrap_or(event.time),
         };
         let with_start = self.cases.with_start;
-        let case = self.case(event.case);
-        trace::write(&mut case.bytes, step, case.last, with_start);
+        let case = self.get_or_insert_case(event.case);
+        trace::encode_step(&mut case.bytes, step, case.last, with_start);
         case.last = event.time;
         case.events += 1;
         Ok(())
     }
 
-    fn case(&mut self, name: &str) -> &mut UnsortedCase {
+    fn get_or_insert_case(&mut self, name: &str) -> &mut UnsortedCase {
         let at = self.indexes.get(name).copied().unwrap_or_else(|| {
             self.indexes.insert(name.into(), self.unsorted.len());
             self.unsorted.push(UnsortedCase::default());
@@ -141,7 +141,7 @@ impl LogBuilder {
 
     /// Lets queries refer to an activity by another name too.
     pub fn add_alias(&mut self, activity: Activity, name: &str) {
-        self.activities.alias(activity, name);
+        self.activities.add_alias(activity, name);
     }
 
     /// Sets the titles of signal types. Queries may use them, and path definitions show them. A
@@ -152,7 +152,7 @@ impl LogBuilder {
 
     /// Shows the titles instead of the types, which queries may still use.
     pub fn show_titles(&mut self) {
-        self.activities.show_aliases();
+        self.activities.swap_names_with_aliases();
     }
 
     /// Adds a separate case, even if another has the same name. `path` numbers a customer's paths
@@ -198,7 +198,7 @@ impl LogBuilder {
             case.values.sort_by_key(order);
 
             let mut values = case.values.iter().peekable();
-            rows.start(self.cases.columns);
+            rows.start_case(self.cases.columns);
             for &(number, step) in &steps {
                 let own = (step.time, number, false);
                 while let Some(earlier) = values.next_if(|value| order(value) < own) {
@@ -268,10 +268,10 @@ impl Log {
                 let steps = events.map(|at| row.step(at));
                 kept.cases.push(row.id, row.path, steps, row.cells, Some(row.last_seen));
             } else if !case.is_execution() {
-                rows.start(columns);
+                rows.start_case(columns);
                 for at in events.filter(|at| !matches(case, *at)) {
                     for (column, cell) in case.cells(at).iter().enumerate() {
-                        rows.set(column, cell.own());
+                        rows.set(column, cell.uninherited_value());
                     }
                     rows.add(row.step(at));
                     rows.end_signal();
@@ -300,7 +300,7 @@ impl Log {
             if !case(one) {
                 return;
             }
-            rows.start(cases.columns);
+            rows.start_case(cases.columns);
             for at in 0..one.times.len() {
                 rows.inherit_values(one.cells(at));
                 if event(one, at) {
@@ -325,7 +325,7 @@ mod tests {
     /// to the customer.
     fn add(log: &mut LogBuilder, key: u64, [name, coupon, country]: [&str; 3]) {
         let mut rows = CaseRows::default();
-        rows.start(1);
+        rows.start_case(1);
         rows.set(0, log.intern_value(coupon));
         rows.add(Step {
             activity: log.intern_activity("order").expect("a free name"),
@@ -356,7 +356,8 @@ mod tests {
         assert_eq!(values, ["", "SPRING", "NL", "DE"]);
         let mut found = Vec::new();
         log.for_each_case(|case| {
-            let [coupon, country] = [0, 1].map(|at| values[case.value(0, at).own() as usize]);
+            let [coupon, country] =
+                [0, 1].map(|at| values[case.value(0, at).uninherited_value() as usize]);
             found.push(format!("{} {coupon} {country}", case.id.name));
         });
         assert_eq!(found, ["bob SPRING NL", "cy  DE"]);

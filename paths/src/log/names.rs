@@ -6,13 +6,13 @@ use std::collections::{BTreeMap, HashMap};
 
 /// Activities, numbered in order of first appearance.
 #[derive(Clone, Default)]
-pub(super) struct Activities {
+pub(super) struct ActivityInterner {
     pub numbers: HashMap<Box<str>, Activity>,
     /// Names that queries may use but reports don't show.
     pub aliases: BTreeMap<Box<str>, Activity>,
 }
 
-impl Activities {
+impl ActivityInterner {
     pub fn intern(&mut self, name: &str) -> Result<Activity, ReservedName> {
         if let Some(number) = self.numbers.get(name) {
             return Ok(*number);
@@ -26,7 +26,7 @@ impl Activities {
         Ok(number)
     }
 
-    pub fn alias(&mut self, activity: Activity, name: &str) {
+    pub fn add_alias(&mut self, activity: Activity, name: &str) {
         self.aliases.entry(name.into()).or_insert(activity);
     }
 
@@ -54,13 +54,13 @@ impl Activities {
         for (title, numbers) in found {
             let is_taken = self.numbers.get(&*title).is_some_and(|other| !renamed.contains(other));
             if !is_taken && let [number] = &numbers[..] {
-                self.alias(*number, &title);
+                self.add_alias(*number, &title);
             }
         }
     }
 
     /// Swaps each name with its alias.
-    pub fn show_aliases(&mut self) {
+    pub fn swap_names_with_aliases(&mut self) {
         let titles: HashMap<Activity, Box<str>> = std::mem::take(&mut self.aliases)
             .into_iter()
             .map(|(title, number)| (number, title))

@@ -21,7 +21,7 @@ impl EventValue {
     }
 
     /// The value that the event itself carries.
-    pub fn own(self) -> u32 {
+    pub fn uninherited_value(self) -> u32 {
         match self.0 & OWN_VALUE_BIT {
             0 => 0,
             _ => self.latest(),
@@ -36,7 +36,7 @@ impl EventValue {
 
     /// Whether a signal has set it since the previous event, even to the same value. If one signal
     /// causes several events, only the first is new.
-    pub fn is_new(self) -> bool {
+    pub fn is_newly_set(self) -> bool {
         self.0 & NEW_VALUE_BIT != 0
     }
 }
@@ -57,7 +57,7 @@ pub struct CaseRows {
 
 impl CaseRows {
     /// Starts a case whose events have this many properties.
-    pub fn start(&mut self, columns: usize) {
+    pub fn start_case(&mut self, columns: usize) {
         self.start_path();
         self.overridden_values.clear();
         self.current_values.clear();
@@ -89,13 +89,13 @@ impl CaseRows {
 
     /// Like [`Self::set`], for a signal that is older than the latest value. That value returns
     /// when the signal ends.
-    pub fn set_late(&mut self, column: usize, value: u32) {
+    pub fn set_out_of_order(&mut self, column: usize, value: u32) {
         self.overridden_values.push((column, self.current_values[column]));
         self.set(column, value);
     }
 
     /// Records that the current signal has the same value as before.
-    pub fn repeat(&mut self, column: usize) {
+    pub fn repeat_previous_value(&mut self, column: usize) {
         self.set(column, self.current_values[column].latest());
     }
 

@@ -61,7 +61,7 @@ impl TryFrom<Value> for Where {
             };
             for (name, value) in map {
                 let property = name.parse().map_err(|why| format!("where: {why}"))?;
-                let wanted = ValueMatcher::read(&value).ok_or_else(|| {
+                let wanted = ValueMatcher::parse(&value).ok_or_else(|| {
 format!("where: {name}: expected a value, a list of values, or `min` and `max`, `not` or `contains`")
 })?;
                 conditions.push((property, wanted));
@@ -93,8 +93,8 @@ pub(super) fn alternatives<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Whe
 struct Number(f64, i128);
 
 impl Number {
-    fn read(text: &str) -> Option<Number> {
-        let nearest = reading::decimal(text)?;
+    fn parse(text: &str) -> Option<Number> {
+        let nearest = reading::parse_finite_number(text)?;
         let whole = text.trim().parse::<i128>();
         Some(Number(nearest, whole.map_or(0, |whole| whole - nearest as i128)))
     }
@@ -124,18 +124,18 @@ enum Operator {
 }
 
 impl Operator {
-    fn read(key: &str, value: &Value) -> Option<Operator> {
+    fn parse(key: &str, value: &Value) -> Option<Operator> {
         let text = match value {
             Value::String(text) => text.clone(),
             Value::Number(number) => number.to_string(),
             _ => String::new(),
         };
-        match (key, Number::read(&text)) {
+        match (key, Number::parse(&text)) {
             ("min" | "max", None) if !value.is_null() => None,
             ("min", bound) => Some(Operator::Min(bound)),
             ("max", bound) => Some(Operator::Max(bound)),
             ("contains", _) if !text.is_empty() => Some(Operator::Contains(text.to_lowercase())),
-            ("not", _) => ValueMatcher::read(value).map(Operator::Not),
+            ("not", _) => ValueMatcher::parse(value).map(Operator::Not),
             _ => None,
         }
     }
@@ -143,10 +143,10 @@ impl Operator {
     fn accepts(&self, text: &str) -> bool {
         match self {
             Operator::Min(min) => {
-                Number::read(text).is_some_and(|n| min.is_none_or(|min| n >= min))
+                Number::parse(text).is_some_and(|n| min.is_none_or(|min| n >= min))
             }
             Operator::Max(max) => {
-                Number::read(text).is_some_and(|n| max.is_none_or(|max| n <= max))
+                Number::parse(text).is_some_and(|n| max.is_none_or(|max| n <= max))
             }
             Operator::Contains(part) => text.to_lowercase().contains(part),
             Operator::Not(wanted) => !wanted.accepts(text),
@@ -155,7 +155,7 @@ impl Operator {
 }
 
 impl ValueMatcher {
-    pub fn read(value: &Value) -> Option<ValueMatcher> {
+    pub fn parse(value: &Value) -> Option<ValueMatcher> {
         let mut wanted = ValueMatcher::default();
         wanted.add(value)?;
         wanted.numbers.sort_unstable_by(|a, b| a.0.total_cmp(&b.0).then(a.1.cmp(&b.1)));
@@ -181,13 +181,13 @@ impl ValueMatcher {
                 // Flags that can be summed, such as an email's `opened`, are 1 or 0.
                 self.texts.insert(u8::from(*flag).to_string());
             }
-            Value::Number(number) => self.numbers.push(Number::read(&number.to_string())?),
+            Value::Number(number) => self.numbers.push(Number::parse(&number.to_string())?),
             Value::Array(all) => all.iter().try_for_each(|one| self.add(one))?,
             Value::Object(keys) if keys.is_empty() => {
                 self.operators.push(vec![Operator::Min(None)])
             }
             Value::Object(keys) => {
-                let each = keys.iter().map(|(key, value)| Operator::read(key, value));
+                let each = keys.iter().map(|(key, value)| Operator::parse(key, value));
                 self.operators.push(each.collect::<Option<_>>()?);
             }
         }
@@ -206,8 +206,8 @@ impl ValueMatcher {
             self.numbers.get(at) == Some(&number)
         };
         self.texts.contains(text)
-            || reading::boolean(text).is_some_and(|flag| self.flags.contains(&flag))
-            || !self.numbers.is_empty() && Number::read(text).is_some_and(is_listed)
+            || reading::parse_boolean(text).is_some_and(|flag| self.flags.contains(&flag))
+            || !self.numbers.is_empty() && Number::parse(text).is_some_and(is_listed)
             || self.operators.iter().any(|all| all.iter().all(|one| one.accepts(text)))
     }
 }

@@ -55,7 +55,7 @@ impl Query {
     pub(crate) fn reported_properties(&self) -> impl Iterator<Item = Property> {
         let split = self.funnel.iter().flat_map(|funnel| &funnel.by);
         let axes = self.pivot_axes().chain(split).filter_map(GroupBy::property);
-        let steps = self.steps().flat_map(|step| step.where_.properties());
+        let steps = self.event_filters().flat_map(|step| step.where_.properties());
         let channel = self.attribution.iter().flat_map(|options| &options.channel);
         axes.chain(steps)
             .chain(channel)
@@ -78,7 +78,7 @@ impl Query {
 
     /// The steps of the funnel, the start and return events of the cohorts, and the event in the
     /// pivot table's `after`.
-    pub(crate) fn steps(&self) -> impl Iterator<Item = &EventFilter> {
+    pub(crate) fn event_filters(&self) -> impl Iterator<Item = &EventFilter> {
         let funnel = self.funnel.iter().flat_map(|funnel| &funnel.steps);
         let cohorts =
             self.cohorts.iter().flat_map(|cohorts| cohorts.start.iter().chain(&cohorts.return_));
@@ -149,7 +149,7 @@ impl Query {
     }
 
     /// The view for one report.
-    pub(crate) fn view(&self, report: &str) -> ViewOptions {
+    pub(crate) fn view_options(&self, report: &str) -> ViewOptions {
         let own = self.cohorts.as_ref().map(|cohorts| cohorts.of);
         let mut cells = self.filters().filter_map(|filter| filter.cohort.as_ref());
         let of = match report {

@@ -92,7 +92,7 @@ impl<R: BufRead> Xes<R> {
                     return Err(Error::new(line, "expected an XES file but found OCEL"));
                 }
                 (TRACE_DEPTH, _) => {
-                    let attribute = attribute(&tag)?;
+                    let attribute = parse_attribute(&tag)?;
                     self.add_trace_attribute(line, attribute)?;
                     self.markup.skip_to_depth(TRACE_DEPTH)?;
                 }
@@ -127,7 +127,7 @@ impl<R: BufRead> Xes<R> {
         let mut attributes = AttributeList::default();
         while !empty && self.markup.depth() >= depth {
             if let XmlToken::Open(tag) | XmlToken::Empty(tag) = self.markup.next()? {
-                if let Some(attribute) = attribute(&tag)? {
+                if let Some(attribute) = parse_attribute(&tag)? {
                     attributes.push(attribute, line)?;
                 }
                 self.markup.skip_to_depth(depth)?;
@@ -158,7 +158,7 @@ impl<R: BufRead> Xes<R> {
 }
 
 /// Reads an element as an attribute. Returns `None` for lists and other elements.
-fn attribute(tag: &Tag<'_>) -> Result<Option<Attribute>, Error> {
+fn parse_attribute(tag: &Tag<'_>) -> Result<Option<Attribute>, Error> {
     let kind = match tag.name() {
         "string" | "id" => Kind::Text,
         "date" => Kind::Time,

@@ -7,9 +7,9 @@ use super::scope::case_hash;
 use super::statistics::{from_millionths, mean};
 use super::types::{AmountRule, Amounts};
 use super::values::{EventPredicate, PropertyReader, activities_with_values};
-use super::{ReportError, Scope, matching_or_all};
+use super::{QueryScope, ReportError, activity_mask_or_all};
 use crate::filter;
-use crate::log::{Case, SHARED_SIGNAL};
+use crate::log::{Case, SHARED_SIGNAL_VARIABLE};
 use crate::property::Property;
 use crate::query::{CountingRules, Counts};
 use sojourn_journey::data::reading;
@@ -20,7 +20,7 @@ const MAX_AMOUNT: f64 = 1e20;
 
 /// A property's value as a number.
 fn parse_amount(text: &str) -> Option<f64> {
-    reading::decimal(text).filter(|number| number.abs() < MAX_AMOUNT)
+    reading::parse_finite_number(text).filter(|number| number.abs() < MAX_AMOUNT)
 }
 
 /// What a path or an event adds to a sum.
@@ -50,8 +50,8 @@ pub(crate) struct Measure {
     /// Indexed by the number of a value, with NaN for text.
     millionths: Vec<f64>,
     is_variable: bool,
-    /// The column of [`SHARED_SIGNAL`], and for each such signal, the execution that adds its
-    /// amount.
+    /// The column of [`SHARED_SIGNAL_VARIABLE`], and for each such signal, the execution that adds
+    /// its amount.
     shared: Option<(usize, HashMap<u32, u64>)>,
     /// For each activity, whether its events add only a value that they carry themselves, rather
     /// than an inherited one. When a variable is summed over executions, [`Measure::event_amounts`]
@@ -79,7 +79,7 @@ impl Measure {
     /// Returns `None` if the query has no measure. Without `counting`, it values the conversions in
     /// an attribution.
     pub fn new(
-        scope: Scope<'_>,
+        scope: QueryScope<'_>,
         counting: Option<CountingRules<'_>>,
     ) -> Result<Option<Measure>, ReportError> {
         let per_event = counting.is_none_or(|one| one.sums_events);
@@ -111,14 +111,16 @@ impl Measure {
         }
 
         let millionths = |text: &str| parse_amount(text).map_or(f64::NAN, |n| (n * 1e6).round());
-        let shared =
-            scope.log.property_column(SHARED_SIGNAL).zip(column).filter(|_| per_event).map(
-                |columns| {
-                    with_summed_cases(scope, counting, |summed| {
-                        Ok((columns.0, shared_signal_owners(summed, columns, counting)?))
-                    })
-                },
-            );
+        let shared = scope
+            .log
+            .property_column(SHARED_SIGNAL_VARIABLE)
+            .zip(column)
+            .filter(|_| per_event)
+            .map(|columns| {
+                with_summed_cases(scope, counting, |summed| {
+                    Ok((columns.0, shared_signal_owners(summed, columns, counting)?))
+                })
+            });
 
         Ok(Some(Measure {
             column,
@@ -128,15 +130,15 @@ impl Measure {
             adds_own,
             adds_own_unfiltered: carries,
             already_counted_paths: HashSet::new(),
-            since: scope.query.during.resolve(&scope.query.zone()).start,
+            since: scope.query.during.to_micros_range(&scope.query.zone()).start,
         }))
     }
 
     /// Finds the paths whose current value was already counted by one of these activities before
     /// the query's `during`, so that the same amount does not count in two periods.
-    pub fn skip_already_counted(&mut self, scope: Scope<'_>, activities: &[String]) {
+    pub fn skip_already_counted(&mut self, scope: QueryScope<'_>, activities: &[String]) {
         let visible = filter::visible_activities(scope.whole, scope.query);
-        let counted: Vec<bool> = matching_or_all(scope.whole, activities)
+        let counted: Vec<bool> = activity_mask_or_all(scope.whole, activities)
             .into_iter()
             .zip(&visible)
             .map(|(named, visible)| named && *visible)
@@ -160,9 +162,9 @@ impl Measure {
                 counted[activity]
                     && (case.is_execution()
                         || !self.adds_own_unfiltered[activity]
-                        || case.value(at, column).own() != 0)
+                        || case.value(at, column).uninherited_value() != 0)
             };
-            let set = (0..=first).rfind(|at| case.value(*at, column).is_new());
+            let set = (0..=first).rfind(|at| case.value(*at, column).is_newly_set());
             if set.is_some_and(|set| (set..first).any(takes)) {
                 self.already_counted_paths.insert(case_hash(case));
             }
@@ -199,7 +201,8 @@ impl Measure {
         let mut carrying: Vec<u32> = Vec::new();
         let decides = self.column.filter(|_| self.is_variable && case.is_execution());
         if let Some(column) = decides {
-            let own = (0..case.times.len()).filter(|at| case.value(*at, column).own() != 0);
+            let own =
+                (0..case.times.len()).filter(|at| case.value(*at, column).uninherited_value() != 0);
             carrying.extend(own.map(|at| case.activities[at]));
             carrying.sort_unstable();
         }
@@ -208,7 +211,7 @@ impl Measure {
             let value = self.column.map(|column| case.value(event, column)).unwrap_or_default();
             if event == 0 && is_spent {
                 latest = LatestValueState::Counted;
-            } else if value.is_new() {
+            } else if value.is_newly_set() {
                 latest = LatestValueState::Uncounted;
             }
             if !counted[*activity as usize] {
@@ -220,16 +223,16 @@ impl Measure {
                 None => self.adds_own[*activity as usize],
             };
             if let Some((column, owners)) = &self.shared
-                && value.own() != 0
+                && value.uninherited_value() != 0
                 && owners
-                    .get(&case.value(event, *column).own())
+                    .get(&case.value(event, *column).uninherited_value())
                     .is_some_and(|owner| *owner != case_hash(case))
             {
                 latest = LatestValueState::Counted;
             }
 
             let amount = match (adds_own, latest) {
-                (true, _) if value.own() == 0 => Amount::Missing,
+                (true, _) if value.uninherited_value() == 0 => Amount::Missing,
                 (true, LatestValueState::Counted) => Amount::Repeated,
                 (true, _) | (false, LatestValueState::Uncounted) => {
                     latest = LatestValueState::Counted;
@@ -245,20 +248,22 @@ impl Measure {
 /// Chooses the execution that adds the amount of each signal that moved several: the first in which
 /// a counted event has that amount.
 fn shared_signal_owners(
-    scope: Scope<'_>,
+    scope: QueryScope<'_>,
     (signals, amounts): (usize, usize),
     counting: Option<CountingRules<'_>>,
 ) -> Result<HashMap<u32, u64>, ReportError> {
     let mut owners = HashMap::new();
     let mut claim = |case: &Case<'_>, at: usize| {
-        let signal = case.value(at, signals).own();
-        if signal != 0 && case.value(at, amounts).own() != 0 {
+        let signal = case.value(at, signals).uninherited_value();
+        if signal != 0 && case.value(at, amounts).uninherited_value() != 0 {
             owners.entry(signal).or_insert_with(|| case_hash(case));
         }
     };
     if let Some(counting) = counting {
         let counter = EventCounter::without_amounts(scope, counting)?;
-        scope.for_each_case(|case| counter.events(case).for_each(|one| claim(case, one.event)));
+        scope.for_each_case(|case| {
+            counter.counted_events(case).for_each(|one| claim(case, one.event))
+        });
     } else if let Some(goals) = scope.goals() {
         let selected = EventPredicate::All(EventPredicate::for_query(scope, Counts::Events));
         scope.for_each_case(|case| {
@@ -287,7 +292,8 @@ pub(super) struct AmountAudit {
 impl AmountAudit {
     pub fn add(&mut self, measure: &Measure, case: &Case<'_>, event: usize, amount: Amount) {
         let is_missing = amount == Amount::Missing;
-        let has_own = measure.column.is_some_and(|column| case.value(event, column).own() != 0);
+        let has_own =
+            measure.column.is_some_and(|column| case.value(event, column).uninherited_value() != 0);
         if measure.adds_own[case.activities[event] as usize] && (has_own || is_missing) {
             self.own += 1;
             self.missing += u64::from(is_missing);

@@ -4,7 +4,7 @@
 use super::statistics::format_timestamp;
 use super::types::AxisEntry;
 use super::values::PropertyReader;
-use super::{ReportError, Scope};
+use super::{QueryScope, ReportError};
 use crate::calendar::Calendar;
 use crate::filter::Selector;
 use crate::log::{Activity, Case, Log};
@@ -30,12 +30,12 @@ pub(crate) enum Axis {
     Begun(Calendar),
 }
 
-/// Tests whether a code from [`Axis::code`] belongs to a row or column.
-pub(crate) type Matcher = Box<dyn Fn(i64) -> bool>;
+/// Tests whether a code from [`Axis::group_code`] belongs to a row or column.
+pub(crate) type AxisCodeMatcher = Box<dyn Fn(i64) -> bool>;
 
 impl Axis {
-    pub fn new(scope: Scope<'_>, by: &GroupBy, zone: &TimeZone, counts: Counts) -> Axis {
-        let Scope { log, query, .. } = scope;
+    pub fn new(scope: QueryScope<'_>, by: &GroupBy, zone: &TimeZone, counts: Counts) -> Axis {
+        let QueryScope { log, query, .. } = scope;
         match by {
             GroupBy::Activity => Axis::Activity,
             GroupBy::Next => {
@@ -65,7 +65,7 @@ impl Axis {
         matches!(self, Axis::Time(_))
     }
 
-    pub fn code(&self, case: &Case<'_>, at: usize) -> i64 {
+    pub fn group_code(&self, case: &Case<'_>, at: usize) -> i64 {
         let activities = case.activities;
         i64::from(match self {
             Axis::Activity => activities[at],
@@ -86,7 +86,7 @@ impl Axis {
     /// be empty.
     pub fn code_of_steps(&self, case: &Case<'_>, steps: &[usize], split_at: SplitAt) -> i64 {
         let Axis::Property(reader) = self else {
-            return self.code(case, steps[0]);
+            return self.group_code(case, steps[0]);
         };
         let mut values = steps.iter().map(|event| reader.read(case, *event));
         let value = match split_at {
@@ -105,7 +105,7 @@ impl Axis {
     }
 
     /// Matches the codes of one row or column.
-    pub fn matcher(&self, log: &Log, selector: &Selector) -> Result<Matcher, ReportError> {
+    pub fn matcher(&self, log: &Log, selector: &Selector) -> Result<AxisCodeMatcher, ReportError> {
         Ok(match selector {
             Selector::Key(key) => {
                 let code = self.codes(log, std::slice::from_ref(key))?.pop();
@@ -148,7 +148,7 @@ impl Axis {
 
 fn parse_period(calendar: &Calendar, key: &str) -> Result<i64, ReportError> {
     calendar.parse(key).ok_or_else(|| {
-        let example = calendar.key(calendar.period(0));
+        let example = calendar.period_label(calendar.period(0));
         ReportError::Invalid(format!(
             "filter: {key:?} is not a valid period; expected a key such as {example}"
         ))
@@ -213,7 +213,7 @@ impl<'a> AxisTally<'a> {
             return;
         };
         let axis = self.axis;
-        let mut add = |at: usize| self.add(axis.code(case, at), number);
+        let mut add = |at: usize| self.add(axis.group_code(case, at), number);
         add(first);
         match axis {
             Axis::Time(calendar) if !calendar.recurs() => events.last().into_iter().for_each(add),
@@ -224,7 +224,7 @@ impl<'a> AxisTally<'a> {
 
     /// Shows the newest periods, or else the `limit` newest versions or highest-ranked keys. One
     /// more entry holds the rest.
-    pub fn layout(self, scope: Scope<'_>, limit: usize) -> AxisLayout {
+    pub fn layout(self, scope: QueryScope<'_>, limit: usize) -> AxisLayout {
         match self.axis.calendar() {
             Some(calendar) => AxisLayout::for_periods(calendar, self.range, scope),
             None => self.layout_of_keys(scope.log, limit),
@@ -285,14 +285,18 @@ pub(super) struct AxisLayout {
 
 impl AxisLayout {
     /// Includes empty periods, both between events and up to the bounds of the query's `during`.
-    fn for_periods(calendar: &Calendar, range: Option<(i64, i64)>, scope: Scope<'_>) -> AxisLayout {
+    fn for_periods(
+        calendar: &Calendar,
+        range: Option<(i64, i64)>,
+        scope: QueryScope<'_>,
+    ) -> AxisLayout {
         let Some((oldest, mut last)) = range else {
             return AxisLayout::default();
         };
         let mut first = oldest;
         if !calendar.recurs() {
             let during = scope.query.during;
-            let times = during.resolve(&scope.query.zone());
+            let times = during.to_micros_range(&scope.query.zone());
             if during.from.is_some() {
                 first = first.min(calendar.period(times.start));
             }
@@ -305,7 +309,7 @@ impl AxisLayout {
             (first..=last).map(|period| period_entry(calendar, period)).collect();
         let places = (0..entries.len() as u32).collect();
         if oldest < first {
-            let before = calendar.key(first);
+            let before = calendar.period_label(first);
             entries.push(remainder_entry(first.abs_diff(oldest), Selector::Before { before }));
         }
         AxisLayout { entries, first, places }
@@ -328,6 +332,10 @@ fn remainder_entry(others: u64, select: Selector) -> AxisEntry {
 
 fn period_entry(calendar: &Calendar, period: i64) -> AxisEntry {
     let start =
-        |period: i64| (!calendar.recurs()).then(|| format_timestamp(calendar.start(period)));
-    AxisEntry { from: start(period), to: start(period + 1), ..key_entry(calendar.key(period)) }
+        |period: i64| (!calendar.recurs()).then(|| format_timestamp(calendar.period_start(period)));
+    AxisEntry {
+        from: start(period),
+        to: start(period + 1),
+        ..key_entry(calendar.period_label(period))
+    }
 }

@@ -1,10 +1,10 @@
 //! Lists the cases that match a filter.
 
-use super::statistics::{format_timestamp, from_millionths, seconds};
+use super::statistics::{format_timestamp, from_millionths, micros_to_seconds};
 use super::totals::count_customers;
 use super::types::{self, Cases};
 use super::values::PropertyReader;
-use super::{ReportError, Scope};
+use super::{QueryScope, ReportError};
 use crate::filter::ContributionFinder;
 use crate::log::{Case, Log};
 use crate::query::Counts;
@@ -17,8 +17,8 @@ const DEFAULT_CASES_LISTED: usize = 100;
 const MAX_VALUES_PER_PROPERTY: usize = 5;
 
 /// Lists the most recently active cases, breaking ties by name.
-pub(super) fn report(scope: Scope<'_>) -> Result<Cases, ReportError> {
-    let Scope { log, query, .. } = scope;
+pub(super) fn report(scope: QueryScope<'_>) -> Result<Cases, ReportError> {
+    let QueryScope { log, query, .. } = scope;
     let listed = query.cases_top.unwrap_or(DEFAULT_CASES_LISTED);
     let part = query.cases_part;
     let figure = DrillDown::new(scope)?;
@@ -26,14 +26,14 @@ pub(super) fn report(scope: Scope<'_>) -> Result<Cases, ReportError> {
     let mut newest: BTreeMap<(Reverse<i64>, usize), types::Case> = BTreeMap::new();
     let mut number = 0;
     log.for_each_case(|case| {
-        if part.is_some_and(|(k, n)| fnv(case.id.name) % n != k) {
+        if part.is_some_and(|(k, n)| fnv1a_hash(case.id.name) % n != k) {
             return;
         }
 
         number += 1;
         let place = (Reverse(case.times.last().copied().unwrap_or_default()), number);
         if newest.len() < listed || newest.last_key_value().is_some_and(|(last, _)| place < *last) {
-            let mut row = row(log, case);
+            let mut row = to_case_row(log, case);
             if let Some(figure) = &figure {
                 figure.describe(case, &mut row.vars);
             }
@@ -62,8 +62,8 @@ struct DrillDown<'a> {
 }
 
 impl<'a> DrillDown<'a> {
-    fn new(scope: Scope<'a>) -> Result<Option<DrillDown<'a>>, ReportError> {
-        let Scope { log, query, .. } = scope;
+    fn new(scope: QueryScope<'a>) -> Result<Option<DrillDown<'a>>, ReportError> {
+        let QueryScope { log, query, .. } = scope;
         let found = query.filter.iter().rev().find_map(|filter| match &filter.cell {
             Some(cell) => {
                 Some((cell.contribution_finder(scope), query.cell_counting_rules(cell).counts))
@@ -107,12 +107,12 @@ impl<'a> DrillDown<'a> {
 }
 
 /// The FNV-1a hash, which is stable across nodes and releases.
-fn fnv(name: &str) -> u32 {
+fn fnv1a_hash(name: &str) -> u32 {
     let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
     name.bytes().fold(0x811c_9dc5, step)
 }
 
-fn row(log: &Log, case: &Case<'_>) -> types::Case {
+fn to_case_row(log: &Log, case: &Case<'_>) -> types::Case {
     let last = case.times.len() - 1;
     let identifier = case.id.identifier;
     let vars = log.property_values(case.id);
@@ -125,7 +125,7 @@ fn row(log: &Log, case: &Case<'_>) -> types::Case {
         first_event: format_timestamp(case.times[0]),
         last: log.name(case.activities[last]).to_owned(),
         last_event: format_timestamp(case.times[last]),
-        duration_s: seconds(case.duration().into()),
+        duration_s: micros_to_seconds(case.duration().into()),
         vars: vars.map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
     }
 }

@@ -4,7 +4,7 @@ use super::scope::Goals;
 use super::statistics::{format_timestamp, share};
 use super::types::{self, RetentionPeriod};
 use super::values::EventSelector;
-use super::{ReportError, Scope};
+use super::{QueryScope, ReportError};
 use crate::calendar::Calendar;
 use crate::log::Case;
 use crate::query::{Cohorts, Unit};
@@ -31,7 +31,7 @@ pub(crate) struct CohortStart {
 }
 
 impl CohortTracker {
-    pub fn new(scope: Scope<'_>, options: &Cohorts) -> Result<CohortTracker, ReportError> {
+    pub fn new(scope: QueryScope<'_>, options: &Cohorts) -> Result<CohortTracker, ReportError> {
         if options.period.recurs() || options.periods > MAX_PERIODS {
             return Err(ReportError::Invalid(format!(
                 "cohorts: expected a `period` of day, week, month, quarter or year, and at most {MAX_PERIODS} `periods`"
@@ -43,14 +43,14 @@ impl CohortTracker {
         Ok(CohortTracker {
             calendar: Calendar::new(options.period, &zone),
             start: start.with_query_conditions(scope),
-            started: options.started.resolve(&zone),
+            started: options.started.to_micros_range(&zone),
             returns: options.return_.as_ref().map(|step| EventSelector::new(log, step)),
             goals: scope.goals(),
         })
     }
 
     /// Returns `None` for a case that is in no cohort.
-    pub fn start(&self, case: &Case<'_>) -> Option<CohortStart> {
+    pub fn find_start(&self, case: &Case<'_>) -> Option<CohortStart> {
         let event = (0..case.times.len()).find(|event| self.start.contains(case, *event))?;
         let time = case.times[event];
         (self.started.contains(&time) && !case.is_merged())
@@ -94,8 +94,8 @@ struct Cohort {
 }
 
 /// The cohorts, by the number of their first period.
-pub(super) struct Table<'a> {
-    scope: Scope<'a>,
+pub(super) struct CohortTable<'a> {
+    scope: QueryScope<'a>,
     calendar: Calendar,
     unit: Unit,
     /// The number of periods in a row, including the first.
@@ -105,19 +105,19 @@ pub(super) struct Table<'a> {
 
 /// Whether rows say which periods are complete. Queries without these options omit those fields,
 /// for backward compatibility.
-pub(super) fn shows_progress(scope: Scope<'_>) -> bool {
+pub(super) fn shows_progress(scope: QueryScope<'_>) -> bool {
     scope.query.cohorts.is_some() || scope.query.as_of.is_some()
 }
 
-impl<'a> Table<'a> {
-    pub fn new(scope: Scope<'a>) -> Result<Table<'a>, ReportError> {
+impl<'a> CohortTable<'a> {
+    pub fn new(scope: QueryScope<'a>) -> Result<CohortTable<'a>, ReportError> {
         let options = scope.query.cohorts.clone().unwrap_or_default();
         let follower = CohortTracker::new(scope, &options)?;
         let width = options.periods + 1;
 
         let mut cohorts = BTreeMap::new();
         scope.for_each_case(|case| {
-            let Some(start) = follower.start(case) else {
+            let Some(start) = follower.find_start(case) else {
                 return;
             };
             let cohort = cohorts.entry(start.period).or_insert_with(|| Cohort {
@@ -144,7 +144,7 @@ impl<'a> Table<'a> {
             }
         });
 
-        Ok(Table { scope, calendar: follower.calendar, unit: options.period, width, cohorts })
+        Ok(CohortTable { scope, calendar: follower.calendar, unit: options.period, width, cohorts })
     }
 
     /// How many of a cohort's periods are over.
@@ -156,7 +156,7 @@ impl<'a> Table<'a> {
     /// How many of a cohort's periods are over or in progress.
     fn started_periods(&self, first: i64) -> usize {
         let query = self.scope.query;
-        let last = self.scope.as_of.min(query.during.resolve(&query.zone()).end - 1);
+        let last = self.scope.as_of.min(query.during.to_micros_range(&query.zone()).end - 1);
         (self.calendar.period(last) + 1 - first).clamp(0, self.width as i64) as usize
     }
 
@@ -166,7 +166,7 @@ impl<'a> Table<'a> {
             .keys()
             .map(|first| (*first, self.complete_periods(*first)))
             .filter(|(_, complete)| *complete < self.width)
-            .map(|(first, complete)| (self.calendar.key(first), complete as u64))
+            .map(|(first, complete)| (self.calendar.period_label(first), complete as u64))
             .collect()
     }
 
@@ -177,13 +177,13 @@ impl<'a> Table<'a> {
     pub fn retention(&self) -> types::Retention {
         types::Retention {
             cohorts: self.rows(true),
-            average: (0..self.width).map_while(|age| self.average(age)).collect(),
+            average: (0..self.width).map_while(|age| self.average_retention(age)).collect(),
         }
     }
 
     /// Pools the cohorts for which a period is over, because the others would pull the average
     /// down. If there are none, it uses the one for which the period is in progress.
-    fn average(&self, age: usize) -> Option<RetentionPeriod> {
+    fn average_retention(&self, age: usize) -> Option<RetentionPeriod> {
         let mut periods = self.cohorts.keys().copied();
         let over = periods.clone().rfind(|first| self.complete_periods(*first) > age);
         let newest = over.or_else(|| periods.rfind(|first| self.started_periods(*first) > age))?;
@@ -200,7 +200,7 @@ impl<'a> Table<'a> {
             converted: has_goals.then(|| sum(&|c| c.converted_in[age])),
             rate: share(active, size)?,
             complete: over.is_some(),
-            started_before: format_timestamp(self.calendar.start(newest + 1)),
+            started_before: format_timestamp(self.calendar.period_start(newest + 1)),
         })
     }
 
@@ -208,7 +208,7 @@ impl<'a> Table<'a> {
         let query = self.scope.query;
         let has_goals = !query.goals.is_empty();
         let mut row = types::Cohort {
-            cohort: self.calendar.key(first),
+            cohort: self.calendar.period_label(first),
             size: cohort.size,
             converted: has_goals.then_some(cohort.converted),
             ..types::Cohort::default()
@@ -227,7 +227,7 @@ impl<'a> Table<'a> {
 
         if with_progress {
             let periods = first..=first + self.width as i64;
-            let bounds = periods.map(|period| format_timestamp(self.calendar.start(period)));
+            let bounds = periods.map(|period| format_timestamp(self.calendar.period_start(period)));
             row.bounds = Some(bounds.collect());
             row.complete = Some(self.complete_periods(first));
             row.started = Some(self.started_periods(first));

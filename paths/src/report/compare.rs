@@ -7,7 +7,7 @@ use super::significance::{GroupCounts, MIN_SAMPLE_SIZE, SignificanceTests, media
 use super::types::{
     ComparedActivity, ComparedDuration, ComparedShare, ComparedStep, Comparison, StepDifference,
 };
-use super::{Goals, ReportError, Scope, p_values};
+use super::{Goals, QueryScope, ReportError, p_values};
 use crate::filter;
 use crate::log::Activity;
 use crate::query::Compare;
@@ -41,7 +41,7 @@ struct GroupStats {
 
 impl GroupStats {
     fn new(
-        scope: Scope<'_>,
+        scope: QueryScope<'_>,
         options: &Compare,
         goals: Option<&Goals>,
     ) -> Result<GroupStats, ReportError> {
@@ -51,8 +51,8 @@ impl GroupStats {
             return Err(ReportError::Filter(text));
         }
 
-        let group = filter::conditions(scope, &options.group)?;
-        let with = filter::conditions(scope, &options.with)?;
+        let group = filter::compile_filters(scope, &options.group)?;
+        let with = filter::compile_filters(scope, &options.with)?;
 
         let mut groups = GroupStats {
             cases: [0; 2],
@@ -91,7 +91,8 @@ impl GroupStats {
                 for (at, from) in case.activities.iter().enumerate() {
                     groups.having[*from as usize][side] += u64::from(new[at]);
                     let to = case.activities.get(at + 1).copied();
-                    let pair = groups.pair(&mut places, *from, to.unwrap_or(log.end_marker()));
+                    let pair =
+                        groups.edge_stats_mut(&mut places, *from, to.unwrap_or(log.end_marker()));
                     pair.times[side] += 1;
                     pair.cases[side] += u64::from(pair.last[side] != number);
                     pair.last[side] = number;
@@ -110,7 +111,12 @@ impl GroupStats {
         Ok(groups)
     }
 
-    fn pair(&mut self, places: &mut EdgeIndex, from: Activity, to: Activity) -> &mut EdgeStats {
+    fn edge_stats_mut(
+        &mut self,
+        places: &mut EdgeIndex,
+        from: Activity,
+        to: Activity,
+    ) -> &mut EdgeStats {
         let place = places.at(from, to);
         if *place == EdgeIndex::NONE {
             *place = self.pairs.len() as u32;
@@ -127,7 +133,7 @@ impl GroupStats {
     }
 }
 
-pub(super) fn report(scope: Scope<'_>, options: &Compare) -> Result<Comparison, ReportError> {
+pub(super) fn report(scope: QueryScope<'_>, options: &Compare) -> Result<Comparison, ReportError> {
     let log = scope.log;
     let goals = scope.goals();
     let mut groups = GroupStats::new(scope, options, goals.as_ref())?;

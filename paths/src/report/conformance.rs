@@ -52,7 +52,7 @@ impl Model {
         model
     }
 
-    fn describe(&self, log: &Log) -> ConformanceModel {
+    fn to_report_model(&self, log: &Log) -> ConformanceModel {
         let name = |activity: &Activity| log.name(*activity).to_owned();
         ConformanceModel {
             edges: self.edges.iter().map(|(from, to)| (name(from), name(to))).collect(),
@@ -69,13 +69,13 @@ pub(super) fn report(log: &Log, query: &query::Query) -> Conformance {
     let (model, shown) = match &query.model {
         Some(given) => {
             let model = Model::from_query(log, given);
-            let shown = model.describe(log);
+            let shown = model.to_report_model(log);
             (model, shown)
         }
         None => {
             let top = &variants.all[..variants.count_covering_80_percent().min(MAX_MODEL_VARIANTS)];
             let model = Model::from_variants(top);
-            let mut shown = model.describe(log);
+            let mut shown = model.to_report_model(log);
             shown.from_top_variants = Some(top.len() as u64);
             shown.covers_cases = Some(top.iter().map(|v| v.cases).sum());
             (model, shown)

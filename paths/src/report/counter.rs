@@ -2,9 +2,9 @@
 //! condition uses the same code, so it selects exactly the cases that were counted.
 
 use super::amounts::{Amount, Measure};
-use super::statistics::micros;
+use super::statistics::seconds_to_micros;
 use super::values::{EventPredicate, EventSelector};
-use super::{ReportError, Scope, matching_or_all};
+use super::{QueryScope, ReportError, activity_mask_or_all};
 use crate::log::Case;
 use crate::query::{CountingRules, Counts};
 use std::ops::Range;
@@ -46,7 +46,10 @@ struct PrecedingEventSearch {
 }
 
 impl EventCounter {
-    pub fn new(scope: Scope<'_>, counting: CountingRules<'_>) -> Result<EventCounter, ReportError> {
+    pub fn new(
+        scope: QueryScope<'_>,
+        counting: CountingRules<'_>,
+    ) -> Result<EventCounter, ReportError> {
         let mut counter = EventCounter::without_amounts(scope, counting)?;
         counter.measure = Measure::new(scope, Some(counting))?;
         if let Some(measure) = &mut counter.measure {
@@ -56,10 +59,10 @@ impl EventCounter {
     }
 
     pub fn without_amounts(
-        scope: Scope<'_>,
+        scope: QueryScope<'_>,
         counting: CountingRules<'_>,
     ) -> Result<EventCounter, ReportError> {
-        let Scope { log, query, .. } = scope;
+        let QueryScope { log, query, .. } = scope;
         let mut tests = EventPredicate::for_query(scope, counting.counts);
         if counting.counts == Counts::Events {
             for filter in &query.filter {
@@ -67,13 +70,13 @@ impl EventCounter {
             }
         }
         Ok(EventCounter {
-            activities: matching_or_all(log, counting.activities),
+            activities: activity_mask_or_all(log, counting.activities),
             tests,
             after: counting.after.map(|after| PrecedingEventRule {
                 events: EventSelector::new(log, &after.event),
                 then: EventSelector::new(log, &after.then),
-                window: after.window_s.map_or(i64::MAX, micros),
-                times: after.at.resolve(&query.zone()),
+                window: after.window_s.map_or(i64::MAX, seconds_to_micros),
+                times: after.at.to_micros_range(&query.zone()),
             }),
             measure: None,
             sums_events: counting.sums_events,
@@ -119,7 +122,7 @@ impl EventCounter {
     /// Applies the conditions to an event of a counted activity. A case's events must be passed in
     /// order.
     #[inline]
-    fn count(
+    fn match_event(
         &self,
         case: &Case<'_>,
         event: usize,
@@ -143,12 +146,12 @@ impl EventCounter {
     }
 
     /// The events that count, in order.
-    pub fn events(&self, case: &Case<'_>) -> impl Iterator<Item = CountedEvent> {
+    pub fn counted_events(&self, case: &Case<'_>) -> impl Iterator<Item = CountedEvent> {
         let mut search = PrecedingEventSearch::default();
         let events = 0..case.times.len();
         events
             .filter(move |event| self.activities[case.activities[*event] as usize])
-            .filter_map(move |event| self.count(case, event, &mut search))
+            .filter_map(move |event| self.match_event(case, event, &mut search))
     }
 
     /// The amount that a path adds once, unless amounts are summed per event.
@@ -164,7 +167,7 @@ impl EventCounter {
         };
         let mut search = PrecedingEventSearch::default();
         for (event, amount) in measure.event_amounts(case, &self.activities) {
-            if let Some(counted) = self.count(case, event, &mut search) {
+            if let Some(counted) = self.match_event(case, event, &mut search) {
                 visit(counted, amount);
             }
         }

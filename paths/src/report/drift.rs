@@ -6,9 +6,9 @@
 
 use super::edges::EdgeIndex;
 use super::significance::{GroupCounts, MIN_SAMPLE_SIZE, SignificanceTests, medians, shares};
-use super::statistics::{format_timestamp, seconds};
+use super::statistics::{format_timestamp, micros_to_seconds};
 use super::types::{self, StepDifference};
-use super::{Scope, p_values};
+use super::{QueryScope, p_values};
 use crate::calendar::MICROS_PER_DAY;
 use crate::log::{Activity, Log};
 use crate::query::Drift;
@@ -39,14 +39,14 @@ struct Stall {
 }
 
 /// A directly-follows pair, with its counts and waits in both periods.
-struct Step {
+struct StepStats {
     from: Activity,
     to: Activity,
     times: GroupCounts,
     waits: [Vec<i64>; 2],
 }
 
-pub(super) fn report(scope: Scope<'_>, options: &Drift) -> types::Drift {
+pub(super) fn report(scope: QueryScope<'_>, options: &Drift) -> types::Drift {
     let log = scope.log;
     let days = |days: u32| i64::from(days.max(1)).saturating_mul(MICROS_PER_DAY);
     let (until, strays) = match scope.query.as_of {
@@ -57,8 +57,8 @@ pub(super) fn report(scope: Scope<'_>, options: &Drift) -> types::Drift {
     let before = since.saturating_sub(days(options.before));
     let periods = Periods { before, since, until };
 
-    let mut steps = steps(log, periods);
-    let stalls = stalls(log, periods, &steps);
+    let mut steps = collect_step_stats(log, periods);
+    let stalls = count_stalls(log, periods, &steps);
     let totals: GroupCounts = [0, 1].map(|side| steps.iter().map(|step| step.times[side]).sum());
 
     let mut too_few = Vec::new();
@@ -103,7 +103,7 @@ pub(super) fn report(scope: Scope<'_>, options: &Drift) -> types::Drift {
         .zip(stalling)
         .map(|((activity, stall), test)| types::Stall {
             activity: log.name(*activity).to_owned(),
-            usual_s: seconds(stall.usual.into()),
+            usual_s: micros_to_seconds(stall.usual.into()),
             due: stall.due,
             stalled: stall.stalled,
             share: shares(stall.stalled, stall.due),
@@ -154,7 +154,7 @@ fn end_without_outliers(log: &Log, gap: i64) -> (i64, usize) {
 
 /// Counts the stalls after each activity that has enough waits in the earlier period to establish a
 /// usual time.
-fn stalls(log: &Log, periods: Periods, steps: &[Step]) -> Vec<(Activity, Stall)> {
+fn count_stalls(log: &Log, periods: Periods, steps: &[StepStats]) -> Vec<(Activity, Stall)> {
     let mut stalls: Vec<Option<Stall>> = log.names().iter().map(|_| None).collect();
     for outgoing in steps.chunk_by(|a, b| a.from == b.from) {
         let mut waits: Vec<i64> =
@@ -187,8 +187,8 @@ fn stalls(log: &Log, periods: Periods, steps: &[Step]) -> Vec<(Activity, Stall)>
 }
 
 /// The steps that were completed in either period.
-fn steps(log: &Log, periods: Periods) -> Vec<Step> {
-    let mut steps: Vec<Step> = Vec::new();
+fn collect_step_stats(log: &Log, periods: Periods) -> Vec<StepStats> {
+    let mut steps: Vec<StepStats> = Vec::new();
     let mut places = EdgeIndex::new(log.names().len());
     log.for_each_case(|case| {
         for (two, times) in case.activities.windows(2).zip(case.times.windows(2)) {
@@ -199,7 +199,7 @@ fn steps(log: &Log, periods: Periods) -> Vec<Step> {
             let place = places.at(two[0], two[1]);
             if *place == EdgeIndex::NONE {
                 *place = steps.len() as u32;
-                steps.push(Step {
+                steps.push(StepStats {
                     from: two[0],
                     to: two[1],
                     times: [0; 2],

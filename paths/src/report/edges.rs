@@ -1,7 +1,7 @@
 //! The directly-follows graph and the durations of its edges.
 
 use super::counts::by_name;
-use super::statistics::{doubled_median, seconds, sort_and_summarise, sum};
+use super::statistics::{doubled_median, micros_to_seconds, sort_and_summarise, sum};
 use super::types::{Bottlenecks, Edge, Timings, Wait};
 use crate::log::{Activity, Log};
 use std::cmp::Reverse;
@@ -116,7 +116,7 @@ fn take_durations<'a>(rest: &mut &'a mut [i64], events: usize) -> &'a mut [i64] 
     part
 }
 
-pub(crate) fn dfg(log: &Log) -> Vec<Edge> {
+pub(crate) fn directly_follows_graph(log: &Log) -> Vec<Edge> {
     let mut edges = Edges::new(log);
     let mut durations = edges.durations(log);
     let mut rest = &mut durations[..];
@@ -166,7 +166,12 @@ pub(super) fn bottlenecks(log: &Log) -> Bottlenecks {
 
     let row = |wait: &EdgeWait, value: i128| {
         let EdgeCounts { from, to, events, .. } = wait.pair;
-        Wait(log.name(from).to_owned(), log.name(to).to_owned(), events as u64, seconds(value))
+        Wait(
+            log.name(from).to_owned(),
+            log.name(to).to_owned(),
+            events as u64,
+            micros_to_seconds(value),
+        )
     };
     // The sort is stable, so equal waits stay in the order of their names.
     waits.sort_by_key(|wait| Reverse(wait.sum));

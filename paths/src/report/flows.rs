@@ -1,6 +1,6 @@
 //! Step-by-step flows, counted from the start of each case or from a chosen activity.
 
-use super::Scope;
+use super::QueryScope;
 use super::types::{AnchoredFlows, InProgress, Link};
 use crate::filter::{Condition, Flow, FlowReport};
 use crate::log::{Activity, END, Log};
@@ -85,8 +85,8 @@ pub(super) fn paths_to(log: &Log, anchor: Option<&str>) -> Option<AnchoredFlows>
 }
 
 /// For each link to `__END__`, counts the paths that are still open rather than finished.
-pub(super) fn in_progress(scope: Scope<'_>) -> InProgress {
-    let Some(exits) = scope.known_exits() else {
+pub(super) fn in_progress(scope: QueryScope<'_>) -> InProgress {
+    let Some(exits) = scope.explicit_exit_rules() else {
         return InProgress::default();
     };
     let open = scope.log.select(|case| exits.is_open(case), |_, _| true);

@@ -5,10 +5,10 @@ mod walk;
 
 use super::axis::{Axis, AxisLayout, AxisTally};
 use super::pivot::MAX_COLUMNS;
-use super::statistics::{seconds, share, timings};
+use super::statistics::{micros_to_seconds, share, timings};
 use super::types::{self, AxisEntry, FunnelGroup, FunnelStep};
 use super::values::PropertyReader;
-use super::{ReportError, Scope};
+use super::{QueryScope, ReportError};
 use crate::log::Case;
 use crate::query::{self, Funnel, FunnelMode, GroupBy};
 pub(crate) use walk::FunnelMatcher;
@@ -41,7 +41,7 @@ impl StepCounts {
     }
 
     /// Combines the counts with the entry of their group or period.
-    fn describe(&self, entry: &AxisEntry) -> FunnelGroup {
+    fn to_funnel_group(&self, entry: &AxisEntry) -> FunnelGroup {
         let reached = self.reached();
         let ends = reached.last().zip(reached.first());
         FunnelGroup {
@@ -55,7 +55,7 @@ impl StepCounts {
 }
 
 pub(super) fn report(
-    scope: Scope<'_>,
+    scope: QueryScope<'_>,
     options: &Funnel,
 ) -> Result<Vec<types::Funnel>, ReportError> {
     let modes = match options.mode {
@@ -70,7 +70,7 @@ pub(super) fn report(
 
 /// Whether the report includes `in_progress`. Queries without these options omit it, for backward
 /// compatibility.
-pub(super) fn shows_progress(scope: Scope<'_>, options: &Funnel) -> bool {
+pub(super) fn shows_progress(scope: QueryScope<'_>, options: &Funnel) -> bool {
     let is_split = options.by.is_some() || options.over.is_some();
     scope.query.as_of.is_some()
         || scope.query.ends.is_some()
@@ -80,7 +80,10 @@ pub(super) fn shows_progress(scope: Scope<'_>, options: &Funnel) -> bool {
 }
 
 /// For each step, the cases that stopped there but are still within the window.
-pub(super) fn in_progress(scope: Scope<'_>, options: &Funnel) -> Result<Vec<u64>, ReportError> {
+pub(super) fn in_progress_per_step(
+    scope: QueryScope<'_>,
+    options: &Funnel,
+) -> Result<Vec<u64>, ReportError> {
     let mut walker = FunnelMatcher::new(scope, options, FunnelMode::Window)?;
     let mut counts = vec![0; options.steps.len()];
     scope.for_each_case(|case| {
@@ -95,7 +98,7 @@ pub(super) fn in_progress(scope: Scope<'_>, options: &Funnel) -> Result<Vec<u64>
 /// Counts the cases whose `by` property was set only after the first step. They inflate their
 /// group's conversion rate, because cases that dropped off earlier never joined the group.
 pub(super) fn count_late_grouped_cases(
-    scope: Scope<'_>,
+    scope: QueryScope<'_>,
     options: &Funnel,
 ) -> Result<u64, ReportError> {
     let zone = scope.query.zone();
@@ -108,11 +111,11 @@ pub(super) fn count_late_grouped_cases(
     let mut walker = FunnelMatcher::new(scope, options, mode)?;
     let mut count = 0;
     scope.for_each_case(|case| {
-        if walker.entries(case).all(|at| axis.code(case, at) != 0) {
+        if walker.entry_positions(case).all(|at| axis.group_code(case, at) != 0) {
             return;
         }
         let places = walker.best_attempt(case, |_| true);
-        let starts_unknown = places.first().is_some_and(|at| axis.code(case, *at) == 0);
+        let starts_unknown = places.first().is_some_and(|at| axis.group_code(case, *at) == 0);
         count +=
             u64::from(starts_unknown && axis.code_of_steps(case, places, options.split_at) != 0);
     });
@@ -120,7 +123,7 @@ pub(super) fn count_late_grouped_cases(
 }
 
 fn compute_for_mode(
-    scope: Scope<'_>,
+    scope: QueryScope<'_>,
     options: &Funnel,
     mode: FunnelMode,
 ) -> Result<types::Funnel, ReportError> {
@@ -165,9 +168,9 @@ fn compute_for_mode(
 
     let mut found = types::Funnel {
         mode,
-        window_s: walker.window().map(|window| seconds(window.into())),
+        window_s: walker.window().map(|window| micros_to_seconds(window.into())),
         cases: scope.case_count(),
-        steps: rows(options, &total, waits),
+        steps: to_funnel_steps(options, &total, waits),
         groups: None,
         periods: None,
         time_to_convert: match &options.histogram {
@@ -180,21 +183,25 @@ fn compute_for_mode(
         BreakdownCounter { scope, walker, split_at: options.split_at, empty, overall };
     let over = over.map(|axis| splitter.lay_out_axis(axis, None));
     let by = by.map(|axis| splitter.lay_out_axis(axis, over.as_ref()));
-    found.periods = over.as_ref().map(|over| describe(over, &splitter.count(&[over])));
-    found.groups = by.as_ref().map(|by| describe(by, &splitter.count(&[by])));
+    found.periods = over.as_ref().map(|over| to_funnel_groups(over, &splitter.count(&[over])));
+    found.groups = by.as_ref().map(|by| to_funnel_groups(by, &splitter.count(&[by])));
     if let Some(by) = &by
         && let Some(over) = &over
         && let Some(groups) = &mut found.groups
     {
         let counts = splitter.count(&[by, over]);
         for (group, counts) in groups.iter_mut().zip(counts.chunks(over.1.entries.len().max(1))) {
-            group.periods = Some(describe(over, counts));
+            group.periods = Some(to_funnel_groups(over, counts));
         }
     }
     Ok(found)
 }
 
-fn rows(options: &Funnel, counts: &StepCounts, waits: Vec<[Vec<i64>; 2]>) -> Vec<FunnelStep> {
+fn to_funnel_steps(
+    options: &Funnel,
+    counts: &StepCounts,
+    waits: Vec<[Vec<i64>; 2]>,
+) -> Vec<FunnelStep> {
     let reached = counts.reached();
     let rows = waits.into_iter().enumerate().map(|(at, waits)| {
         let [from_prev, from_first] = waits.map(|mut waits| (at > 0).then(|| timings(&mut waits)));
@@ -219,12 +226,12 @@ fn rows(options: &Funnel, counts: &StepCounts, waits: Vec<[Vec<i64>; 2]>) -> Vec
 /// The groups or the periods of a funnel.
 type BreakdownAxis = (Axis, AxisLayout);
 
-fn describe((_, layout): &BreakdownAxis, counts: &[StepCounts]) -> Vec<FunnelGroup> {
-    layout.entries.iter().zip(counts).map(|(entry, counts)| counts.describe(entry)).collect()
+fn to_funnel_groups((_, layout): &BreakdownAxis, counts: &[StepCounts]) -> Vec<FunnelGroup> {
+    layout.entries.iter().zip(counts).map(|(entry, counts)| counts.to_funnel_group(entry)).collect()
 }
 
 /// The position of a group and period in a table that is stored row by row.
-fn position(sides: &[&BreakdownAxis], code: impl Fn(&Axis) -> i64) -> usize {
+fn breakdown_cell_index(sides: &[&BreakdownAxis], code: impl Fn(&Axis) -> i64) -> usize {
     sides
         .iter()
         .fold(0, |row, (axis, layout)| row * layout.entries.len() + layout.entry_index(code(axis)))
@@ -233,7 +240,7 @@ fn position(sides: &[&BreakdownAxis], code: impl Fn(&Axis) -> i64) -> usize {
 /// Counts a case once in each period in which it entered, so that later attempts never change an
 /// earlier period.
 struct BreakdownCounter<'a> {
-    scope: Scope<'a>,
+    scope: QueryScope<'a>,
     walker: FunnelMatcher,
     split_at: query::SplitAt,
     empty: StepCounts,
@@ -256,8 +263,8 @@ impl BreakdownCounter<'_> {
         let walker = &mut self.walker;
         self.scope.for_each_case(|case| {
             period_of.resize(case.times.len(), 0);
-            for at in walker.entries(case) {
-                period_of[at] = position(&times, |axis| axis.code(case, at));
+            for at in walker.entry_positions(case) {
+                period_of[at] = breakdown_cell_index(&times, |axis| axis.group_code(case, at));
                 periods.push(period_of[at]);
             }
             periods.sort_unstable();
@@ -275,7 +282,8 @@ impl BreakdownCounter<'_> {
         let mut number = 0;
         let split_at = self.split_at;
         if axis.is_event_time() {
-            self.scope.for_each_case(|case| tally.add_events(case, self.walker.entries(case), 0));
+            self.scope
+                .for_each_case(|case| tally.add_events(case, self.walker.entry_positions(case), 0));
         } else {
             for &(code, ..) in &self.overall {
                 number += 1;
@@ -305,7 +313,7 @@ impl BreakdownCounter<'_> {
             return counts;
         }
         self.for_each_attempt(sides, |case, steps, is_in_progress| {
-            let at = position(sides, |axis| axis.code_of_steps(case, steps, split_at));
+            let at = breakdown_cell_index(sides, |axis| axis.code_of_steps(case, steps, split_at));
             counts[at].add(steps.len() - 1, is_in_progress);
         });
         counts

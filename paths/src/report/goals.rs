@@ -3,12 +3,12 @@
 use super::counts::{FirstOccurrences, by_name};
 use super::statistics::{share, timings};
 use super::types::{Conversion, Dropoff};
-use super::{Goals, Scope};
+use super::{Goals, QueryScope};
 use crate::log::Log;
 use crate::query::Query;
 use std::collections::BTreeMap;
 
-pub(super) fn dropoff(scope: Scope<'_>) -> BTreeMap<String, Dropoff> {
+pub(super) fn dropoff(scope: QueryScope<'_>) -> BTreeMap<String, Dropoff> {
     #[derive(Clone, Default)]
     struct DropoffCounts {
         cases: u64,
@@ -20,7 +20,7 @@ pub(super) fn dropoff(scope: Scope<'_>) -> BTreeMap<String, Dropoff> {
 
     let log = scope.log;
     let goals = scope.goals();
-    let exits = scope.known_exits();
+    let exits = scope.explicit_exit_rules();
     let goals = goals.as_ref();
     let has_dropped = scope.drop_off_condition();
 

@@ -23,7 +23,7 @@ pub(super) fn g_test(rows: &[[u64; 2]]) -> f64 {
     }
     match kinds {
         0 | 1 => 1.0,
-        kinds => chi_square(2.0 * likelihood.max(0.0), kinds - 1),
+        kinds => chi_square_tail_probability(2.0 * likelihood.max(0.0), kinds - 1),
     }
 }
 
@@ -73,7 +73,7 @@ pub(super) fn holm_correction(tests: &[f64], level: f64) -> Vec<bool> {
 }
 
 /// The probability that a chi-square variable with these degrees of freedom exceeds `value`.
-fn chi_square(value: f64, degrees: u32) -> f64 {
+fn chi_square_tail_probability(value: f64, degrees: u32) -> f64 {
     let half = value / 2.0;
     let free = f64::from(degrees);
     if degrees > 200 {
@@ -119,11 +119,11 @@ mod tests {
             (200, 233.994),
             (300, 341.395),
         ] {
-            assert_near(chi_square(value, degrees), 0.05);
+            assert_near(chi_square_tail_probability(value, degrees), 0.05);
         }
-        assert_near(chi_square(0.0, 1), 1.0);
-        assert_near(chi_square(0.0, 4), 1.0);
-        assert_near(chi_square(1e6, 5), 0.0);
+        assert_near(chi_square_tail_probability(0.0, 1), 1.0);
+        assert_near(chi_square_tail_probability(0.0, 4), 1.0);
+        assert_near(chi_square_tail_probability(1e6, 5), 0.0);
     }
 
     #[test]

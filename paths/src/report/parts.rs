@@ -3,7 +3,7 @@
 
 use super::scope::case_hash;
 use super::values::{EventPredicate, PropertyReader};
-use super::{ReportError, Scope};
+use super::{QueryScope, ReportError};
 use crate::filter::{self, Condition, Filter};
 use crate::log::{Case, Log};
 use crate::property::Property;
@@ -12,7 +12,7 @@ use std::cell::OnceCell;
 use std::collections::HashSet;
 
 /// The reports that apply the query's `where` to events themselves. They read cases through
-/// [`Scope::for_each_case`].
+/// [`QueryScope::for_each_case`].
 const EVENT_COUNTING_REPORTS: [&str; 7] =
     ["totals", "pivot", "funnel", "cohorts", "retention", "incomplete", "attribution"];
 
@@ -68,7 +68,7 @@ impl FilterPlan {
             applies_where: !(query.where_.is_empty() && !query.when.is_bounded()
                 || EVENT_COUNTING_REPORTS.contains(&report)
                 || query.filter.iter().any(Filter::applies_where)),
-            repeats: if !query.merges_repeats || !query.view(report).keeps_repeats {
+            repeats: if !query.merges_repeats || !query.view_options(report).keeps_repeats {
                 RepeatHandling::AsGiven
             } else if query.counts_repeats(report) {
                 RepeatHandling::Counted
@@ -96,9 +96,9 @@ struct FilteredLog {
 }
 
 impl FilteredLog {
-    fn new(whole: Scope<'_>, how: FilterPlan) -> Result<FilteredLog, ReportError> {
+    fn new(whole: QueryScope<'_>, how: FilterPlan) -> Result<FilteredLog, ReportError> {
         let query = whole.query;
-        filter::check_size(&query.filter)?;
+        filter::check_condition_count(&query.filter)?;
         let shown =
             without_hidden_events(whole, how.cuts_to_period, how.repeats == RepeatHandling::Tested);
         let scope = whole.with_log(shown.as_ref());
@@ -141,13 +141,13 @@ impl FilteredLog {
 
 /// Returns the log without its hidden events, or `None` if that changes nothing. `cuts` also
 /// removes the events outside the query's `during`, and `merges` consecutive repeats.
-fn without_hidden_events(whole: Scope<'_>, cuts: bool, merges: bool) -> Option<Log> {
-    let Scope { log, query, .. } = whole;
+fn without_hidden_events(whole: QueryScope<'_>, cuts: bool, merges: bool) -> Option<Log> {
+    let QueryScope { log, query, .. } = whole;
     if !cuts && !merges && query.hide.is_empty() && query.model.is_none() {
         return None;
     }
     let visible = filter::visible_activities(log, query);
-    let times = query.during.resolve(&query.zone());
+    let times = query.during.to_micros_range(&query.zone());
     let is_shown = |case: &Case<'_>, at: usize| {
         let is_merged = merges && at > 0 && case.activities[at - 1] == case.activities[at];
         visible[case.activities[at] as usize]
@@ -158,11 +158,11 @@ fn without_hidden_events(whole: Scope<'_>, cuts: bool, merges: bool) -> Option<L
 }
 
 fn conditions(
-    scope: Scope<'_>,
+    scope: QueryScope<'_>,
     filters: &[Filter],
     with_where: bool,
 ) -> Result<Vec<Condition>, ReportError> {
-    let mut conditions = filter::conditions(scope, filters)?;
+    let mut conditions = filter::compile_filters(scope, filters)?;
     if with_where {
         let counts = scope.query.counts.unwrap_or(Counts::Paths);
         let test = EventPredicate::All(EventPredicate::for_query(scope, counts));
@@ -174,7 +174,7 @@ fn conditions(
 /// Evaluates filters that need the opposite treatment of repeats from the report's: merged if the
 /// report keeps them, and kept if it merges them.
 fn condition_with_opposite_repeats(
-    whole: Scope<'_>,
+    whole: QueryScope<'_>,
     how: FilterPlan,
     filters: &[Filter],
     with_where: bool,
@@ -199,22 +199,22 @@ fn copy_selected_cases(log: &Log, selected: &[bool]) -> Log {
 
 /// The parts of one log that a query's reports need, each computed once.
 pub(super) struct FilteredLogs<'a> {
-    whole: Scope<'a>,
+    whole: QueryScope<'a>,
     parts: [OnceCell<Result<FilteredLog, ReportError>>; 24],
 }
 
 impl<'a> FilteredLogs<'a> {
     pub fn new(log: &'a Log, query: &'a Query) -> FilteredLogs<'a> {
-        FilteredLogs { whole: Scope::new(log, query), parts: Default::default() }
+        FilteredLogs { whole: QueryScope::new(log, query), parts: Default::default() }
     }
 
     /// The query applied to the log before any filter.
-    pub fn unfiltered(&self) -> Scope<'a> {
+    pub fn unfiltered(&self) -> QueryScope<'a> {
         self.whole
     }
 
     /// The events and cases that a report covers.
-    pub fn scope(&self, report: &str) -> Result<Scope<'_>, ReportError> {
+    pub fn scope(&self, report: &str) -> Result<QueryScope<'_>, ReportError> {
         let how = FilterPlan::new(self.whole.query, report);
         let cached = self.parts[how.index()].get_or_init(|| FilteredLog::new(self.whole, how));
         let part = cached.as_ref().map_err(Clone::clone)?;
@@ -233,9 +233,9 @@ impl<'a> FilteredLogs<'a> {
 /// Calls `read` with all cases that a sum covers, ignoring filters that drill down into one of its
 /// cells. `counting` is `None` for attribution.
 pub(super) fn with_summed_cases<T>(
-    scope: Scope<'_>,
+    scope: QueryScope<'_>,
     counting: Option<CountingRules<'_>>,
-    read: impl FnOnce(Scope<'_>) -> Result<T, ReportError>,
+    read: impl FnOnce(QueryScope<'_>) -> Result<T, ReportError>,
 ) -> Result<T, ReportError> {
     let reads_amounts =
         |part: &Filter| part.cell.is_some() || part.credited.is_some() || part.converted_with_value;
@@ -246,7 +246,7 @@ pub(super) fn with_summed_cases<T>(
         defers_properties: counting.is_some_and(|one| one.counts == Counts::Events),
         ..FilterPlan::new(&query, "attribution")
     };
-    let whole = Scope::new(scope.whole, &query);
+    let whole = QueryScope::new(scope.whole, &query);
     let part = FilteredLog::new(whole, how)?;
     let shown = whole.with_log(part.shown.as_ref());
     read(part.selected.as_deref().map_or(shown, |selected| shown.with_selection(selected)))
@@ -257,7 +257,7 @@ pub(super) fn with_summed_cases<T>(
 /// # Errors
 /// A condition is not valid.
 pub fn apply_filters(log: &Log, query: &Query) -> Result<Option<Log>, ReportError> {
-    let part = FilteredLog::new(Scope::new(log, query), FilterPlan::new(query, "cases"))?;
+    let part = FilteredLog::new(QueryScope::new(log, query), FilterPlan::new(query, "cases"))?;
     Ok(match part.selected {
         Some(selected) => Some(copy_selected_cases(part.shown.as_ref().unwrap_or(log), &selected)),
         None => part.shown,

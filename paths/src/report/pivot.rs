@@ -6,7 +6,7 @@ use super::counter::EventCounter;
 use super::statistics::{share, spread};
 use super::totals::CustomerNumbering;
 use super::types::{self, AmountRule, PivotCell, PivotRow};
-use super::{ReportError, Scope};
+use super::{QueryScope, ReportError};
 use crate::filter::Metric;
 use crate::log::Case;
 use crate::query::{Pivot, Query, Rank};
@@ -97,7 +97,11 @@ impl Grid {
 
     /// Updates a cell and the totals that cover it. In a table without columns, `column` is that of
     /// the totals.
-    fn update(&mut self, (row, column): (usize, usize), mut update: impl FnMut(&mut Cell)) {
+    fn update_cell_and_totals(
+        &mut self,
+        (row, column): (usize, usize),
+        mut update: impl FnMut(&mut Cell),
+    ) {
         let places = [
             self.index(row, column),
             self.index(self.rows, column),
@@ -113,7 +117,7 @@ impl Grid {
     /// Counts the cases into a grid of this size. `place` gives the row and column of an event, and
     /// `varies` says whether they can differ within a case.
     fn count(
-        scope: Scope<'_>,
+        scope: QueryScope<'_>,
         counter: &EventCounter,
         (rows, columns): (usize, usize),
         timings: bool,
@@ -121,7 +125,7 @@ impl Grid {
         place: impl Fn(&Case<'_>, usize) -> (usize, usize),
     ) -> Grid {
         let goals = scope.goals();
-        let exits = scope.known_exits();
+        let exits = scope.explicit_exit_rules();
         let has_dropped = scope.drop_off_condition();
         let mut grid = Grid {
             cells: vec![Cell::default(); (rows + 1) * (columns + 1)],
@@ -138,7 +142,7 @@ impl Grid {
         let mut number = 0;
         let mut customers = CustomerNumbering::default();
         scope.for_each_case(|case| {
-            let mut events = counter.events(case).peekable();
+            let mut events = counter.counted_events(case).peekable();
             if events.peek().is_none() {
                 return;
             }
@@ -162,7 +166,7 @@ impl Grid {
                 for counted in events {
                     let (row, column) = place(case, counted.located_by);
                     let is_last = counted.event + 1 == case.times.len();
-                    grid.update((row, column), |cell| cell.add(&facts, 1, is_last));
+                    grid.update_cell_and_totals((row, column), |cell| cell.add(&facts, 1, is_last));
                     if timings {
                         let index = grid.index(row, column);
                         let wait = counter.time_to_next_activity(case, counted.event, &mut waited);
@@ -170,12 +174,14 @@ impl Grid {
                     }
                 }
             } else {
-                grid.update(place(case, 0), |cell| cell.add(&facts, case.times.len(), true));
+                grid.update_cell_and_totals(place(case, 0), |cell| {
+                    cell.add(&facts, case.times.len(), true)
+                });
             }
 
             counter.for_each_amount(case, |counted, amount| {
                 if let Some(amount) = amount.number() {
-                    grid.update(place(case, counted.located_by), |cell| {
+                    grid.update_cell_and_totals(place(case, counted.located_by), |cell| {
                         cell.value.add(amount, number)
                     });
                 }
@@ -234,7 +240,7 @@ impl Grid {
     }
 }
 
-pub(super) fn report(scope: Scope<'_>, options: &Pivot) -> Result<types::Pivot, ReportError> {
+pub(super) fn report(scope: QueryScope<'_>, options: &Pivot) -> Result<types::Pivot, ReportError> {
     let zone = options.time_zone.clone().unwrap_or_else(|| scope.query.zone());
     let counting = scope.query.pivot_counting_rules();
     let axis = |by| Axis::new(scope, by, &zone, counting.counts);
@@ -242,7 +248,8 @@ pub(super) fn report(scope: Scope<'_>, options: &Pivot) -> Result<types::Pivot, 
     let column_axis = options.columns.as_ref().map(axis);
     let counter = EventCounter::new(scope, counting)?;
 
-    let lay_out = |axis: &Axis, most| layout(scope, &counter, axis, options.rank.as_ref(), most);
+    let lay_out =
+        |axis: &Axis, most| lay_out_ranked_axis(scope, &counter, axis, options.rank.as_ref(), most);
     let rows = lay_out(&row_axis, MAX_ROWS)?;
     let columns = column_axis
         .as_ref()
@@ -255,8 +262,9 @@ pub(super) fn report(scope: Scope<'_>, options: &Pivot) -> Result<types::Pivot, 
     let varies = row_axis.is_per_event() || column_axis.as_ref().is_some_and(Axis::is_per_event);
     let timings = options.timings.unwrap_or(true);
     let place = |case: &Case<'_>, at: usize| {
-        let column = column_axis.as_ref().map(|axis| columns.entry_index(axis.code(case, at)));
-        (rows.entry_index(row_axis.code(case, at)), column.unwrap_or(width))
+        let column =
+            column_axis.as_ref().map(|axis| columns.entry_index(axis.group_code(case, at)));
+        (rows.entry_index(row_axis.group_code(case, at)), column.unwrap_or(width))
     };
     let mut grid = Grid::count(scope, &counter, (height, width), timings, varies, place);
 
@@ -271,8 +279,8 @@ pub(super) fn report(scope: Scope<'_>, options: &Pivot) -> Result<types::Pivot, 
     })
 }
 
-fn layout(
-    scope: Scope<'_>,
+fn lay_out_ranked_axis(
+    scope: QueryScope<'_>,
     counter: &EventCounter,
     axis: &Axis,
     rank: Option<&Rank>,
@@ -282,7 +290,11 @@ fn layout(
     let mut number = 0;
     scope.for_each_case(|case| {
         number += 1;
-        tally.add_events(case, counter.events(case).map(|counted| counted.located_by), number);
+        tally.add_events(
+            case,
+            counter.counted_events(case).map(|counted| counted.located_by),
+            number,
+        );
     });
 
     // A rank with its own measure takes the slower path, which validates that measure.
@@ -297,7 +309,7 @@ fn layout(
 
         let timings = matches!(rank.metric, Metric::Wait | Metric::Duration);
         let place = |case: &Case<'_>, at: usize| {
-            let code = axis.code(case, at) as usize;
+            let code = axis.group_code(case, at) as usize;
             (codes.partition_point(|other| *other < code), 0)
         };
         let mut grid =

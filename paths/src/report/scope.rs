@@ -1,7 +1,7 @@
 //! What reports and filters both derive from a query: its cases, the goals, the present time and
 //! where paths end.
 
-use super::{matching_activities, named_activities};
+use super::{matching_activity_mask, named_activity_mask};
 use crate::filter::{self, Condition};
 use crate::log::{Activity, Case, Ending, Log};
 use crate::query::Query;
@@ -10,7 +10,7 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 /// A query applied to a log.
 #[derive(Clone, Copy)]
-pub(crate) struct Scope<'a> {
+pub(crate) struct QueryScope<'a> {
     pub log: &'a Log,
     /// Whether each case of `log` is selected; `None` if all are.
     selected: Option<&'a [bool]>,
@@ -21,36 +21,36 @@ pub(crate) struct Scope<'a> {
     pub as_of: i64,
 }
 
-impl<'a> Scope<'a> {
+impl<'a> QueryScope<'a> {
     /// `log` is the whole log, before any filter.
-    pub fn new(log: &'a Log, query: &'a Query) -> Scope<'a> {
+    pub fn new(log: &'a Log, query: &'a Query) -> QueryScope<'a> {
         let zone = query.zone();
         let as_of = match query.as_of {
-            Some(time) => time.resolve(&zone),
+            Some(time) => time.to_epoch_micros(&zone),
             None => log.last_time().unwrap_or_default(),
         };
-        Scope {
+        QueryScope {
             log,
             selected: None,
             whole: log,
             query,
-            as_of: as_of.min(query.during.resolve(&zone).end),
+            as_of: as_of.min(query.during.to_micros_range(&zone).end),
         }
     }
 
     /// The same query applied to a part of the log, if there is one.
-    pub fn with_log(self, part: Option<&'a Log>) -> Scope<'a> {
-        Scope { log: part.unwrap_or(self.log), ..self }
+    pub fn with_log(self, part: Option<&'a Log>) -> QueryScope<'a> {
+        QueryScope { log: part.unwrap_or(self.log), ..self }
     }
 
     /// Another query applied to the same cases.
-    pub fn with_query(self, query: &'a Query) -> Scope<'a> {
-        Scope { query, ..self }
+    pub fn with_query(self, query: &'a Query) -> QueryScope<'a> {
+        QueryScope { query, ..self }
     }
 
     /// The same query applied to some of the log's cases.
-    pub fn with_selection(self, selected: &'a [bool]) -> Scope<'a> {
-        Scope { selected: Some(selected), ..self }
+    pub fn with_selection(self, selected: &'a [bool]) -> QueryScope<'a> {
+        QueryScope { selected: Some(selected), ..self }
     }
 
     /// Visits the cases that count.
@@ -72,7 +72,7 @@ impl<'a> Scope<'a> {
     pub fn goals(self) -> Option<Goals> {
         let goals = &self.query.goals;
         (!goals.is_empty()).then(|| Goals {
-            activities: named_activities(self.log, goals),
+            activities: named_activity_mask(self.log, goals),
             of_journey: self.query.goals_of_journey,
         })
     }
@@ -81,7 +81,7 @@ impl<'a> Scope<'a> {
     /// merge. If nothing says when paths end, each ends at its last event.
     pub fn drop_off_condition(self) -> Condition {
         let goals = self.goals();
-        let exits = self.known_exits();
+        let exits = self.explicit_exit_rules();
         Box::new(move |case| {
             !case.is_merged()
                 && goals.as_ref().is_none_or(|goals| goals.conversion_index(case).is_none())
@@ -89,30 +89,30 @@ impl<'a> Scope<'a> {
         })
     }
 
-    pub fn exits(self) -> ExitRules {
+    pub fn exit_rules(self) -> ExitRules {
         let ends = self.query.ends.clone().unwrap_or_default();
         ExitRules {
-            at: matching_activities(self.log, &ends.at),
+            at: matching_activity_mask(self.log, &ends.at),
             after: ends.after_s.map(|seconds| (seconds * 1e6).round() as i64),
             as_of: self.as_of,
             of_journey: self.query.ends_of_journey,
-            hidden: self.hidden_exits(&ends.at),
+            hidden: self.hidden_exit_times(&ends.at),
         }
     }
 
-    /// Like [`Self::exits`], but `None` if the query does not say when paths end.
-    pub fn known_exits(self) -> Option<ExitRules> {
-        self.query.ends.is_some().then(|| self.exits())
+    /// Like [`Self::exit_rules`], but `None` if the query does not say when paths end.
+    pub fn explicit_exit_rules(self) -> Option<ExitRules> {
+        self.query.ends.is_some().then(|| self.exit_rules())
     }
 
     /// When each path that ends with a hidden activity ended. Hiding the end does not reopen it.
-    fn hidden_exits(self, ends: &[String]) -> HashMap<u64, i64> {
+    fn hidden_exit_times(self, ends: &[String]) -> HashMap<u64, i64> {
         let visible = filter::visible_activities(self.whole, self.query);
-        let ends = matching_activities(self.whole, ends).into_iter().zip(visible);
+        let ends = matching_activity_mask(self.whole, ends).into_iter().zip(visible);
         let is_hidden_end: Vec<bool> = ends.map(|(ends, visible)| ends && !visible).collect();
         let mut exits = HashMap::new();
         if is_hidden_end.contains(&true) {
-            let until = self.query.during.resolve(&self.query.zone()).end;
+            let until = self.query.during.to_micros_range(&self.query.zone()).end;
             self.whole.for_each_case(|case| {
                 let last = case.times.len() - 1;
                 if is_hidden_end[case.activities[last] as usize] && case.times[last] < until {

@@ -13,7 +13,7 @@ const FALLBACK_STAGE: &str = "other";
 const MAX_REGEX_BYTES: usize = 1 << 20;
 
 pub(super) fn report(log: &Log, rules: &[(String, String)]) -> Result<Stages, ReportError> {
-    let (names, stage_of) = stages(log, rules)?;
+    let (names, stage_of) = map_activities_to_stages(log, rules)?;
 
     // For each stage, the duration of every visit, and each case's total time there.
     let mut visits: Vec<Vec<i64>> = vec![Vec::new(); names.len()];
@@ -60,7 +60,7 @@ pub(super) fn report(log: &Log, rules: &[(String, String)]) -> Result<Stages, Re
 }
 
 /// Returns the distinct stage names, and for each activity the index of its stage.
-fn stages<'a>(
+fn map_activities_to_stages<'a>(
     log: &Log,
     rules: &'a [(String, String)],
 ) -> Result<(Vec<&'a str>, Vec<usize>), ReportError> {

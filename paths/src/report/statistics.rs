@@ -3,12 +3,12 @@
 use super::types::{Spread, Timings};
 
 /// Converts microseconds to the nearest `f64` number of seconds.
-pub(super) fn seconds(micros: i128) -> f64 {
+pub(super) fn micros_to_seconds(micros: i128) -> f64 {
     from_millionths(micros)
 }
 
 /// A duration in seconds as microseconds. One that is out of range saturates.
-pub(crate) fn micros(seconds: f64) -> i64 {
+pub(crate) fn seconds_to_micros(seconds: f64) -> i64 {
     (seconds * 1e6).round() as i64
 }
 
@@ -39,7 +39,7 @@ fn divide_rounded(value: i128, by: i128) -> i128 {
 /// Sorts the durations and returns their statistics.
 pub(super) fn sort_and_summarise(durations: &mut [i64]) -> Timings {
     durations.sort_unstable();
-    describe(durations)
+    to_timings(durations)
 }
 
 /// Like [`sort_and_summarise`], but in linear time: it selects only the ranks that it needs instead
@@ -58,7 +58,7 @@ pub(super) fn timings(durations: &mut [i64]) -> Timings {
             }
         }
     }
-    describe(durations)
+    to_timings(durations)
 }
 
 /// The `median`, `mean` and `p95` of durations, which are null if there are none.
@@ -75,10 +75,10 @@ pub(super) fn quantile(sorted: &[i64], percent: usize) -> Option<f64> {
     let low = i128::from(sorted[rank / 100]);
     let high = i128::from(sorted[(rank / 100 + 1).min(last)]);
     let hundredths = low * 100 + (high - low) * (rank % 100) as i128;
-    Some(seconds(divide_rounded(hundredths, 100)))
+    Some(micros_to_seconds(divide_rounded(hundredths, 100)))
 }
 
-fn describe(durations: &[i64]) -> Timings {
+fn to_timings(durations: &[i64]) -> Timings {
     let n = durations.len();
     let (Some(min), Some(max)) = (durations.first(), durations.last()) else {
         return Timings::default();
@@ -87,14 +87,14 @@ fn describe(durations: &[i64]) -> Timings {
     let nearest = |percent: usize| i128::from(durations[(n * percent).div_ceil(100) - 1]);
     Timings {
         n: n as u64,
-        sum: Some(seconds(sum)),
-        mean: Some(seconds(divide_rounded(sum, n as i128))),
-        min: Some(seconds((*min).into())),
-        max: Some(seconds((*max).into())),
+        sum: Some(micros_to_seconds(sum)),
+        mean: Some(micros_to_seconds(divide_rounded(sum, n as i128))),
+        min: Some(micros_to_seconds((*min).into())),
+        max: Some(micros_to_seconds((*max).into())),
         median: quantile(durations, 50),
         p95: quantile(durations, 95),
-        p50_nr: Some(seconds(nearest(50))),
-        p95_nr: Some(seconds(nearest(95))),
+        p50_nr: Some(micros_to_seconds(nearest(50))),
+        p95_nr: Some(micros_to_seconds(nearest(95))),
     }
 }
 
@@ -143,8 +143,8 @@ mod tests {
 
     #[test]
     fn very_large_sums_and_shares_are_formatted_without_float_noise() {
-        assert_eq!(json!(seconds(9_749_001_412_691_000)).to_string(), "9749001412.691");
-        assert_eq!(json!(seconds(-1)).to_string(), "-1e-6");
+        assert_eq!(json!(micros_to_seconds(9_749_001_412_691_000)).to_string(), "9749001412.691");
+        assert_eq!(json!(micros_to_seconds(-1)).to_string(), "-1e-6");
         assert_eq!(json!(share(1, 3)).to_string(), "0.333333");
         assert_eq!(json!(share(2, 3)).to_string(), "0.666667");
         assert_eq!(share(0, 0), None);

@@ -4,10 +4,10 @@ use super::amounts::{Amount, Sum};
 use super::counter::EventCounter;
 use super::statistics::{from_millionths, share, spread};
 use super::types::{TotalAmounts, Totals};
-use super::{ReportError, Scope};
+use super::{QueryScope, ReportError};
 use crate::log::{Case, Log};
 
-pub(super) fn report(scope: Scope<'_>) -> Result<Totals, ReportError> {
+pub(super) fn report(scope: QueryScope<'_>) -> Result<Totals, ReportError> {
     let counter = EventCounter::new(scope, scope.query.totals_counting_rules())?;
     let goals = scope.goals();
 
@@ -21,7 +21,7 @@ pub(super) fn report(scope: Scope<'_>) -> Result<Totals, ReportError> {
     let mut range: Option<(i128, i128)> = None;
 
     scope.for_each_case(|case| {
-        let counted = counter.events(case).count() as u64;
+        let counted = counter.counted_events(case).count() as u64;
         if counted == 0 {
             return;
         }

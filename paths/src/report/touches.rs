@@ -4,7 +4,7 @@ use super::amounts::{Amount, Measure};
 use super::statistics::from_millionths;
 use super::types;
 use super::values::{EventPredicate, PropertyReader};
-use super::{Goals, ReportError, Scope, matching_or_all};
+use super::{Goals, QueryScope, ReportError, activity_mask_or_all};
 use crate::attribution::TouchPaths;
 use crate::log::{Case, Log};
 use crate::property::Property;
@@ -40,10 +40,10 @@ enum ChannelSource {
 impl TouchFinder {
     /// `None` if the query has no goals.
     pub fn new(
-        scope: Scope<'_>,
+        scope: QueryScope<'_>,
         options: &Attribution,
     ) -> Result<Option<TouchFinder>, ReportError> {
-        let Scope { log, query, .. } = scope;
+        let QueryScope { log, query, .. } = scope;
         let Some(goals) = scope.goals() else {
             return Ok(None);
         };
@@ -63,9 +63,9 @@ impl TouchFinder {
             selected: EventPredicate::All(EventPredicate::for_query(scope, Counts::Events)),
             measure: Measure::new(scope, None)?,
             eligible: EventPredicate::All(lasting.collect()),
-            period: query.during.resolve(&query.zone()),
+            period: query.during.to_micros_range(&query.zone()),
             window: options.window_s.map_or(i64::MAX, |s| (s * 1e6) as i64),
-            is_touch: matching_or_all(log, &options.channels),
+            is_touch: activity_mask_or_all(log, &options.channels),
             source: options.channel.as_ref().map_or(ChannelSource::Activity, source),
         }))
     }
@@ -131,10 +131,10 @@ impl TouchFinder {
                 // A signal that causes several events is one touch.
                 ChannelSource::Column(column) => {
                     let value = case.value(event, column);
-                    let repeats_signal = !value.is_new()
+                    let repeats_signal = !value.is_newly_set()
                         && event > start
                         && self.is_touch[case.activities[event - 1] as usize];
-                    if repeats_signal { 0 } else { value.own() }
+                    if repeats_signal { 0 } else { value.uninherited_value() }
                 }
                 ChannelSource::Constant(reader) => reader.read(case, event),
             };
@@ -143,7 +143,7 @@ impl TouchFinder {
     }
 
     /// The names of the channels, by their numbers.
-    pub fn names<'a>(&self, log: &'a Log) -> Vec<&'a str> {
+    pub fn channel_names<'a>(&self, log: &'a Log) -> Vec<&'a str> {
         match self.source {
             ChannelSource::Activity => log.names().iter().map(|name| &**name).collect(),
             _ => log.values().collect(),
@@ -151,7 +151,7 @@ impl TouchFinder {
     }
 
     /// The number of a channel.
-    pub fn number(&self, log: &Log, name: &str) -> Option<u32> {
+    pub fn channel_number(&self, log: &Log, name: &str) -> Option<u32> {
         match self.source {
             ChannelSource::Activity => log.find_activity(name),
             _ => log.values().position(|text| text == name).map(|at| at as u32),
@@ -168,11 +168,11 @@ struct Outcomes {
 }
 
 pub(super) fn report(
-    scope: Scope<'_>,
+    scope: QueryScope<'_>,
     channels: &TouchFinder,
 ) -> Result<types::Attribution, ReportError> {
     let mut sequences: HashMap<Vec<u32>, Outcomes> = HashMap::new();
-    let names = channels.names(scope.log);
+    let names = channels.channel_names(scope.log);
     let name = |channel: &u32| names[*channel as usize];
 
     let mut cases: BTreeMap<(&str, &str), u64> = BTreeMap::new();

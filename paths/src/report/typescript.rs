@@ -18,15 +18,15 @@ fn entries(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
     object.as_object().into_iter().flatten()
 }
 
-fn comment(schema: &Value, indent: &str) -> String {
+fn render_comment(schema: &Value, indent: &str) -> String {
     let text = schema["description"].as_str();
     text.map_or_else(String::new, |text| format!("{indent}/** {} */\n", text.replace('\n', " ")))
 }
 
-fn declaration(name: &str, schema: &Value) -> String {
-    let comment = comment(schema, "");
+fn render_declaration(name: &str, schema: &Value) -> String {
+    let comment = render_comment(schema, "");
     if schema["properties"].is_null() {
-        return format!("\n{comment}export type {name} = {};\n", union(schema));
+        return format!("\n{comment}export type {name} = {};\n", render_union(schema));
     }
     let lines =
         entries(&schema["properties"]).map(|(key, field)| property_line(schema, key, field));
@@ -34,22 +34,22 @@ fn declaration(name: &str, schema: &Value) -> String {
 }
 
 fn property_line(object: &Value, key: &str, field: &Value) -> String {
-    format!("{}  {};\n", comment(field, "  "), property(object, key, field))
+    format!("{}  {};\n", render_comment(field, "  "), render_property(object, key, field))
 }
 
 /// The schema of every `Option` allows null, but one that is omitted when `None` is never null
 /// unless it is marked so.
-fn property(object: &Value, key: &str, field: &Value) -> String {
+fn render_property(object: &Value, key: &str, field: &Value) -> String {
     let mut required = object["required"].as_array().into_iter().flatten();
     if required.any(|name| name == key) {
-        return format!("{key}: {}", union(field));
+        return format!("{key}: {}", render_union(field));
     }
     let mut types = alternatives(field);
     types.retain(|name| name != "null" || field["nullable"] == true);
     format!("{key}?: {}", types.join(" | "))
 }
 
-fn union(schema: &Value) -> String {
+fn render_union(schema: &Value) -> String {
     alternatives(schema).join(" | ")
 }
 
@@ -73,13 +73,13 @@ fn type_for_kind(kind: &Value, schema: &Value) -> String {
     match kind.as_str() {
         Some("integer" | "number") => "number".to_owned(),
         Some(name @ ("string" | "boolean" | "null")) => name.to_owned(),
-        Some("array") => array(schema),
+        Some("array") => render_array(schema),
         Some("object") if schema["properties"].is_null() => {
-            format!("Record<string, {}>", union(&schema["additionalProperties"]))
+            format!("Record<string, {}>", render_union(&schema["additionalProperties"]))
         }
         Some("object") => {
             let fields: Vec<String> = entries(&schema["properties"])
-                .map(|(key, field)| property(schema, key, field))
+                .map(|(key, field)| render_property(schema, key, field))
                 .collect();
             format!("{{ {} }}", fields.join("; "))
         }
@@ -87,12 +87,12 @@ fn type_for_kind(kind: &Value, schema: &Value) -> String {
     }
 }
 
-fn array(schema: &Value) -> String {
+fn render_array(schema: &Value) -> String {
     let tuple = |items: Vec<String>| format!("readonly [{}]", items.join(", "));
     if let Some(items) = schema["prefixItems"].as_array() {
-        return tuple(items.iter().map(union).collect());
+        return tuple(items.iter().map(render_union).collect());
     }
-    let item = union(&schema["items"]);
+    let item = render_union(&schema["items"]);
     match schema["maxItems"].as_u64() {
         Some(length) => tuple(vec![item; length as usize]),
         None if item.contains(' ') => format!("({item})[]"),
@@ -106,8 +106,9 @@ fn the_generated_typescript_types_are_up_to_date() {
     let mut expected = format!(
         "// Generated from paths/src/report/types. Do not edit; regenerate with:\n// {REGENERATE_COMMAND}\n"
     );
-    expected.push_str(&declaration("Reports", &schema));
-    expected.extend(entries(&schema["$defs"]).map(|(name, schema)| declaration(name, schema)));
+    expected.push_str(&render_declaration("Reports", &schema));
+    expected
+        .extend(entries(&schema["$defs"]).map(|(name, schema)| render_declaration(name, schema)));
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(OUTPUT_FILE);
     if std::env::var_os("SOJOURN_UPDATE").is_some() {
         std::fs::write(&file, &expected).expect(OUTPUT_FILE);

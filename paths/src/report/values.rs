@@ -1,7 +1,7 @@
 //! Reads and tests the properties of events. Conditions are resolved against a log's dictionary
 //! once, so testing an event is a lookup.
 
-use super::{Scope, named_activities};
+use super::{QueryScope, named_activity_mask};
 use crate::log::{Case, Log};
 use crate::property::Property;
 use crate::query::{Counts, EventFilter, ValueMatcher, Where};
@@ -38,7 +38,7 @@ impl PropertyReader {
     pub fn read(self, case: &Case<'_>, event: usize) -> u32 {
         match self {
             PropertyReader::Unknown => 0,
-            PropertyReader::Own(column) => case.value(event, column).own(),
+            PropertyReader::Own(column) => case.value(event, column).uninherited_value(),
             PropertyReader::Latest(column) => case.value(event, column).latest(),
             PropertyReader::Newest(column) => {
                 case.id.values.get(column).copied().unwrap_or_default()
@@ -68,12 +68,12 @@ impl EventPredicate {
     }
 
     /// The tests for a query's `where` and `when`.
-    pub fn for_query(scope: Scope<'_>, counts: Counts) -> Vec<EventPredicate> {
-        let Scope { log, query, .. } = scope;
+    pub fn for_query(scope: QueryScope<'_>, counts: Counts) -> Vec<EventPredicate> {
+        let QueryScope { log, query, .. } = scope;
         let when = query
             .when
             .is_bounded()
-            .then(|| EventPredicate::Time(query.when.resolve(&query.zone())));
+            .then(|| EventPredicate::Time(query.when.to_micros_range(&query.zone())));
         when.into_iter().chain(EventPredicate::for_conditions(log, &query.where_, counts)).collect()
     }
 
@@ -119,7 +119,7 @@ impl EventSelector {
     }
 
     /// Adds the query's `where` and `when`. Variables have the values that they had at the event.
-    pub fn with_query_conditions(mut self, scope: Scope<'_>) -> EventSelector {
+    pub fn with_query_conditions(mut self, scope: QueryScope<'_>) -> EventSelector {
         self.tests.extend(EventPredicate::for_query(scope, Counts::Events));
         self
     }
@@ -134,7 +134,7 @@ impl EventSelector {
 /// For each activity, whether a filter accepts it.
 pub(super) fn accepted_activities(log: &Log, filter: &EventFilter) -> Vec<bool> {
     match &filter.is {
-        Some(names) => named_activities(log, names),
+        Some(names) => named_activity_mask(log, names),
         None => vec![true; log.names().len()],
     }
 }

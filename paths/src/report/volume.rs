@@ -3,12 +3,15 @@
 use super::axis::MAX_PERIODS;
 use super::statistics::format_timestamp;
 use super::types::{self, VolumePeriod};
-use super::{ReportError, Scope};
+use super::{QueryScope, ReportError};
 use crate::calendar::Calendar;
 use crate::query::Volume;
 use std::ops::Range;
 
-pub(super) fn report(scope: Scope<'_>, options: &Volume) -> Result<types::Volume, ReportError> {
+pub(super) fn report(
+    scope: QueryScope<'_>,
+    options: &Volume,
+) -> Result<types::Volume, ReportError> {
     let periods = periods(scope, options)?;
 
     // Ranges may overlap, so count between neighbouring bounds and add up afterwards.
@@ -20,7 +23,7 @@ pub(super) fn report(scope: Scope<'_>, options: &Volume) -> Result<types::Volume
 
     let mut counts = vec![[0_u64; 3]; bounds.len() + 1];
     let goals = scope.goals();
-    let exits = scope.exits();
+    let exits = scope.exit_rules();
     let mut open = 0_u64;
     scope.for_each_case(|case| {
         counts[slot(case.times[0])][0] += 1;
@@ -51,7 +54,7 @@ pub(super) fn report(scope: Scope<'_>, options: &Volume) -> Result<types::Volume
 /// A time range, with its key if it is a calendar period.
 type Period = (Option<String>, Range<i64>);
 
-fn periods(scope: Scope<'_>, options: &Volume) -> Result<Vec<Period>, ReportError> {
+fn periods(scope: QueryScope<'_>, options: &Volume) -> Result<Vec<Period>, ReportError> {
     if options.period.recurs() || options.periods.max(options.ranges.len()) > MAX_PERIODS {
         return Err(ReportError::Invalid(format!(
             "volume: expected a `period` of day, week, month, quarter or year, and at most {MAX_PERIODS} `periods` or \
@@ -60,14 +63,15 @@ fn periods(scope: Scope<'_>, options: &Volume) -> Result<Vec<Period>, ReportErro
     }
     let zone = scope.query.zone();
     if !options.ranges.is_empty() {
-        let ranges = options.ranges.iter().map(|span| span.resolve(&zone));
+        let ranges = options.ranges.iter().map(|span| span.to_micros_range(&zone));
         return Ok(ranges.map(|range| (None, range)).collect());
     }
     let calendar = Calendar::new(options.period, &zone);
-    let end = calendar.period(scope.as_of.min(scope.query.during.resolve(&zone).end - 1)) + 1;
+    let end =
+        calendar.period(scope.as_of.min(scope.query.during.to_micros_range(&zone).end - 1)) + 1;
     let periods = (end - options.periods as i64..end).map(|period| {
-        let range = calendar.start(period)..calendar.start(period + 1);
-        (Some(calendar.key(period)), range)
+        let range = calendar.period_start(period)..calendar.period_start(period + 1);
+        (Some(calendar.period_label(period)), range)
     });
     Ok(periods.collect())
 }

@@ -7,7 +7,9 @@ mod properties;
 use super::parts::FilteredLogs;
 use super::statistics::format_timestamp;
 use super::types::{Incomplete, WarningRow};
-use super::{ReportError, Scope, cohorts, funnel, matching_activities, named_activities};
+use super::{
+    QueryScope, ReportError, cohorts, funnel, matching_activity_mask, named_activity_mask,
+};
 use crate::filter::{self, Filter};
 use crate::log::Log;
 use crate::query::{EventFilter, Query};
@@ -55,7 +57,7 @@ pub(super) fn report(
     names: &[&str],
     all: bool,
 ) -> Result<Vec<WarningRow>, ReportError> {
-    let Scope { whole, query, .. } = parts.unfiltered();
+    let QueryScope { whole, query, .. } = parts.unfiltered();
     let is_alone = names.len() == 1;
     if is_alone {
         // Validate the filter here, since no other report was requested that would do so.
@@ -89,7 +91,8 @@ pub(super) fn report(
     if let Some(options) = timed.filter(|options| {
         is_named("funnel") && !funnel::shows_progress(parts.unfiltered(), options)
     }) {
-        let count: u64 = funnel::in_progress(parts.scope("funnel")?, options)?.iter().sum();
+        let count: u64 =
+            funnel::in_progress_per_step(parts.scope("funnel")?, options)?.iter().sum();
         if count > 0 {
             let message = format!(
                 "`dropped` includes paths that are still within the funnel's window ({count}); the `incomplete` report \
@@ -100,7 +103,7 @@ pub(super) fn report(
     }
 
     if is_named("cohorts") && !cohorts::shows_progress(parts.unfiltered()) {
-        let incomplete = cohorts::Table::new(parts.scope("cohorts")?)?.incomplete_cohorts();
+        let incomplete = cohorts::CohortTable::new(parts.scope("cohorts")?)?.incomplete_cohorts();
         if let Some(first) = incomplete.keys().next() {
             let message = format!(
                 "the cohorts from {first} onwards include months that were not over at the last event; the `incomplete` \
@@ -114,12 +117,12 @@ pub(super) fn report(
 }
 
 /// The `incomplete` report: what is too early to judge in the funnel and the cohorts.
-pub(super) fn incomplete_report(scope: Scope<'_>) -> Result<Incomplete, ReportError> {
+pub(super) fn incomplete_report(scope: QueryScope<'_>) -> Result<Incomplete, ReportError> {
     let timed = scope.query.funnel.as_ref().filter(|options| options.has_window());
     Ok(Incomplete {
         as_of: format_timestamp(scope.as_of).filter(|_| scope.case_count() > 0),
-        cohorts: cohorts::Table::new(scope)?.incomplete_cohorts(),
-        funnel: timed.map(|options| funnel::in_progress(scope, options)).transpose()?,
+        cohorts: cohorts::CohortTable::new(scope)?.incomplete_cohorts(),
+        funnel: timed.map(|options| funnel::in_progress_per_step(scope, options)).transpose()?,
     })
 }
 
@@ -131,7 +134,7 @@ pub fn warnings(log: &Log, query: &Query) -> Vec<Warning> {
 }
 
 fn activity_warnings(log: &Log, query: &Query) -> Vec<Warning> {
-    let steps = query.steps().flat_map(EventFilter::names);
+    let steps = query.event_filters().flat_map(EventFilter::names);
     let anchors = query.anchor_from.iter().chain(&query.anchor_to);
     let groups = query.compare.iter().flat_map(|two| two.group.iter().chain(&two.with));
     // The user did not write a journey's goals, so they cannot be misspelt.
@@ -156,7 +159,7 @@ fn activity_warnings(log: &Log, query: &Query) -> Vec<Warning> {
         .collect();
     let named = names.into_iter().filter_map(|(name, in_filter)| {
         let best = (0..)
-            .zip(named_activities(log, std::slice::from_ref(name)))
+            .zip(named_activity_mask(log, std::slice::from_ref(name)))
             .filter(|(_, is_chosen)| *is_chosen && !literal.contains(&name))
             .map(|(number, _)| number)
             .max_by_key(|number: &u32| visible[*number as usize]);
@@ -179,7 +182,7 @@ fn activity_warnings(log: &Log, query: &Query) -> Vec<Warning> {
         .map(|pattern| (pattern, true))
         .chain(channels.chain(counted).map(|pattern| (pattern, false)))
         .filter(|(pattern, _)| {
-            !matching_activities(log, std::slice::from_ref(*pattern)).contains(&true)
+            !matching_activity_mask(log, std::slice::from_ref(*pattern)).contains(&true)
         })
         .map(|(pattern, in_filter)| {
             let message = format!("the log has no activity that matches {pattern:?}");
@@ -195,7 +198,7 @@ fn unknown_activity_warning(log: &Log, name: &str) -> Warning {
         log.names().iter().map(|name| &**name).chain(log.aliases().map(|(name, _)| name));
     let hint = match known.find(|other| other.to_lowercase() == folded) {
         Some(other) => format!("; did you mean {other:?}?"),
-        None if matching_activities(log, &[name.to_owned()]).contains(&true) => {
+        None if matching_activity_mask(log, &[name.to_owned()]).contains(&true) => {
             "; patterns are not supported here, so list the activities".to_owned()
         }
         None => String::new(),

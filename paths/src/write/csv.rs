@@ -15,7 +15,7 @@ pub(super) struct Csv<W> {
 
 impl<W: Write> Csv<W> {
     pub fn new(mut out: W, outline: Outline) -> io::Result<Csv<W>> {
-        let names = outline.column_names().into_iter().map(|name| cell(Kind::Text, name));
+        let names = outline.column_names().into_iter().map(|name| format_cell(Kind::Text, name));
         write_row(&mut out, names)?;
         let columns = outline.columns;
         Ok(Csv { out, columns })
@@ -45,8 +45,8 @@ impl<W: Write> Csv<W> {
                 return Cow::Borrowed("");
             };
             match canonical_value(value) {
-                (kind, Cow::Borrowed(text)) => cell(kind, text),
-                (kind, Cow::Owned(text)) => Cow::Owned(cell(kind, &text).into_owned()),
+                (kind, Cow::Borrowed(text)) => format_cell(kind, text),
+                (kind, Cow::Owned(text)) => Cow::Owned(format_cell(kind, &text).into_owned()),
             }
         });
         write_row(&mut self.out, cells)
@@ -72,7 +72,11 @@ fn write_row<'a>(
 
 /// A CSV cell that a spreadsheet shows as this very text. It also keeps the `+` of a phone number.
 pub fn text_cell(text: &str) -> Cow<'_, str> {
-    if text.starts_with('+') { Cow::Owned(text_formula(text)) } else { cell(Kind::Text, text) }
+    if text.starts_with('+') {
+        Cow::Owned(text_formula(text))
+    } else {
+        format_cell(Kind::Text, text)
+    }
 }
 
 fn escape_quotes(text: &str) -> String {
@@ -86,7 +90,7 @@ fn text_formula(text: &str) -> String {
 }
 
 /// The text of a value as a cell.
-fn cell(kind: Kind, text: &str) -> Cow<'_, str> {
+fn format_cell(kind: Kind, text: &str) -> Cow<'_, str> {
     if kind == Kind::Text && needs_escaping(text) {
         return Cow::Owned(text_formula(text));
     }

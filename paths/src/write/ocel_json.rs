@@ -50,7 +50,7 @@ impl<W: Write> OcelJson<W> {
     }
 
     pub fn write(&mut self, event: &Event) -> io::Result<()> {
-        self.outline.check(event)?;
+        self.outline.check_declared(event)?;
         match self.merger.add(event) {
             Some(shared) => self.write_event(&shared),
             None => Ok(()),

@@ -23,7 +23,7 @@ impl<W: Write> ElementWriter<W> {
         self.0.write_event(Xml::Start(element(name, values)))
     }
 
-    fn empty(&mut self, name: &str, values: &[(&str, &str)]) -> io::Result<()> {
+    fn write_empty_element(&mut self, name: &str, values: &[(&str, &str)]) -> io::Result<()> {
         self.0.write_event(Xml::Empty(element(name, values)))
     }
 
@@ -40,7 +40,7 @@ impl<W: Write> ElementWriter<W> {
         self.open(element, &[("name", name)])?;
         self.open("attributes", &[])?;
         for (name, kind) in kinds {
-            self.empty("attribute", &[("name", name), ("type", kind_name(*kind))])?;
+            self.write_empty_element("attribute", &[("name", name), ("type", kind_name(*kind))])?;
         }
         self.close("attributes")?;
         self.close(element)
@@ -48,7 +48,7 @@ impl<W: Write> ElementWriter<W> {
 
     /// Writes an attribute. `always` adds the timestamp [`STATIC_ATTRIBUTE_TIME`], because an
     /// object's attributes need a time.
-    fn attribute(&mut self, attribute: &Attribute, always: bool) -> io::Result<()> {
+    fn write_attribute(&mut self, attribute: &Attribute, always: bool) -> io::Result<()> {
         let (kind, text) = canonical_value(&attribute.value);
         let text = match (kind, &*text) {
             (Kind::Bool, "true") => "1",
@@ -88,7 +88,7 @@ impl<W: Write> OcelXml<W> {
             out.open("object", &[("id", &case.name.text), ("type", &outline.object_type)])?;
             out.open("attributes", &[])?;
             for attribute in &case.attributes {
-                out.attribute(attribute, true)?;
+                out.write_attribute(attribute, true)?;
             }
             out.close("attributes")?;
             out.close("object")?;
@@ -99,7 +99,7 @@ impl<W: Write> OcelXml<W> {
     }
 
     pub fn write(&mut self, event: &Event) -> io::Result<()> {
-        self.outline.check(event)?;
+        self.outline.check_declared(event)?;
         match self.merger.add(event) {
             Some(shared) => self.write_event(&shared),
             None => Ok(()),
@@ -114,12 +114,13 @@ impl<W: Write> OcelXml<W> {
         self.out.open("event", &values)?;
         self.out.open("attributes", &[])?;
         for attribute in custom_attributes(event) {
-            self.out.attribute(attribute, false)?;
+            self.out.write_attribute(attribute, false)?;
         }
         self.out.close("attributes")?;
         self.out.open("objects", &[])?;
         for case in shared.cases() {
-            self.out.empty("relationship", &[("object-id", case), ("qualifier", "")])?;
+            self.out
+                .write_empty_element("relationship", &[("object-id", case), ("qualifier", "")])?;
         }
         self.out.close("objects")?;
         self.out.close("event")

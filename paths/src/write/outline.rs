@@ -106,7 +106,7 @@ impl Outline {
     }
 
     /// For OCEL, checks that the event's case, type and attributes were declared in the first pass.
-    pub(super) fn check(&self, event: &Event) -> io::Result<()> {
+    pub(super) fn check_declared(&self, event: &Event) -> io::Result<()> {
         let known = event
             .case
             .as_ref()

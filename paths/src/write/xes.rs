@@ -47,13 +47,13 @@ impl<W: Write> Xes<W> {
             self.end_trace()?;
             if let Some(case) = &event.case {
                 self.out.write_event(Xml::Start(BytesStart::new("trace")))?;
-                self.attribute(key::ACTIVITY, &case.name)?;
-                self.attributes(&case.attributes)?;
+                self.write_attribute(key::ACTIVITY, &case.name)?;
+                self.write_attributes(&case.attributes)?;
                 self.trace = Some(case.clone());
             }
         }
         self.out.write_event(Xml::Start(BytesStart::new("event")))?;
-        self.attributes(&event.attributes)?;
+        self.write_attributes(&event.attributes)?;
         self.out.write_event(Xml::End(BytesEnd::new("event")))
     }
 
@@ -64,11 +64,11 @@ impl<W: Write> Xes<W> {
         }
     }
 
-    fn attributes(&mut self, attributes: &[Attribute]) -> io::Result<()> {
-        attributes.iter().try_for_each(|a| self.attribute(&a.key, &a.value))
+    fn write_attributes(&mut self, attributes: &[Attribute]) -> io::Result<()> {
+        attributes.iter().try_for_each(|a| self.write_attribute(&a.key, &a.value))
     }
 
-    fn attribute(&mut self, key: &str, value: &Value) -> io::Result<()> {
+    fn write_attribute(&mut self, key: &str, value: &Value) -> io::Result<()> {
         let (kind, text) = canonical_value(value);
         let name = match kind {
             Kind::Text => "string",

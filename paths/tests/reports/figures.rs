@@ -28,7 +28,7 @@ fn random_shop_log(mut seed: u64) -> Log {
 
     let mut rows = CaseRows::default();
     for customer in 0..CUSTOMERS {
-        rows.start(4);
+        rows.start_case(4);
         let mut time = START_MICROS + below(900) as i64 * HOUR;
         for _ in 0..=below(14) {
             let name = ["visit", "visit", "cart", "paid", "paid", "shipped", "other"][below(7)];
@@ -211,7 +211,7 @@ impl Source {
         let query: Query = serde_json::from_value(config).expect("a query");
         let found = match &self.definition {
             Some(definition) => {
-                let view = |needed: &Definition| needed.view(&self.log);
+                let view = |needed: &Definition| needed.to_path_log(&self.log);
                 report::compute_with_definition(
                     name,
                     definition,

@@ -150,7 +150,7 @@ fn paths_of_a_definition_end_after_their_last_touchpoint() {
     // The first customer's visits merge into one event, but keep the path open. The second has two
     // paths.
     let visits = [(1, 0), (1, 9), (1, 18), (2, 0), (2, 20)];
-    let log = definition.view(&log(visits.map(|(case, day)| (case, "seen", day * DAY))));
+    let log = definition.to_path_log(&log(visits.map(|(case, day)| (case, "seen", day * DAY))));
     let query = definition.apply_defaults(Query::default());
     let found = report::compute("totals,volume", &log, &query).expect("reports");
     assert_eq!((&found["totals"]["cases"], &found["totals"]["customers"]), (&json!(3), &json!(2)));
@@ -168,7 +168,7 @@ fn a_sum_warns_of_amounts_that_are_left_over_from_an_earlier_path() {
         }
     }
     let text = "paths: orders\ntouchpoints: [seen, paid]\nends: { at: paid }";
-    let log = Definition::read(text).expect("a definition").view(&log.build());
+    let log = Definition::read(text).expect("a definition").to_path_log(&log.build());
     let mut config = json!({ "goals": "paid", "measure": "amount" });
     let found = compute_reports("totals,warnings", &log, config.clone());
     assert_eq!(found["warnings"][0]["kind"], "inherited_values", "{found}");
@@ -198,7 +198,7 @@ fn a_sum_over_certain_activities_adds_every_order_to_its_own_period() {
     }
     let log = log.build();
 
-    let view = |text: &str| Definition::read(text).expect("a definition").view(&log);
+    let view = |text: &str| Definition::read(text).expect("a definition").to_path_log(&log);
     let orders = view("paths: orders\ntouchpoints: paid\nrepeats: keep");
     let visits = view("paths: visits\ntouchpoints: [seen, paid]\nends: { at: paid }");
 

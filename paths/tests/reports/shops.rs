@@ -41,7 +41,8 @@ pub fn compute_reports(names: &str, log: &Log, config: Value) -> Value {
 pub fn compute_for_definition(definition: &str, names: &str, log: &Log, config: Value) -> Value {
     let definition = Definition::read(definition).expect("a definition");
     let query = definition.apply_defaults(query(config));
-    report::compute_with_definition(names, &definition, &query, |d| d.view(log)).expect("a report")
+    report::compute_with_definition(names, &definition, &query, |d| d.to_path_log(log))
+        .expect("a report")
 }
 
 /// Maps the key of each row of a pivot table to a number in its total.

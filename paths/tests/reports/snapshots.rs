@@ -25,7 +25,7 @@ const PATHS: [&[&str]; 5] = [
 /// remainder.
 fn log(query: &Query) -> Log {
     let has_starts = query.start_key.is_some();
-    let mut log = if has_starts { LogBuilder::with_start() } else { LogBuilder::default() };
+    let mut log = if has_starts { LogBuilder::with_start_times() } else { LogBuilder::default() };
     log.declare_event_properties(query.variables.keys().cloned());
     for (number, path) in (0..130_i64).zip(PATHS.iter().cycle()) {
         let case = format!("c{number}");

@@ -88,7 +88,7 @@ fn check_signals(
     for decision in &history.decisions {
         // A batch sends a signal with the same ID to each customer.
         if let Cause::Signal(signal) = &decision.cause
-            && signal.source != sojourn_engine::batch::selection::SOURCE
+            && signal.source != sojourn_engine::batch::selection::BATCH_SIGNAL_SOURCE
         {
             decided.entry(&signal.id).or_default().push(&decision.customer);
         }

@@ -5,7 +5,7 @@ use crate::simulation::Simulation;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use sojourn_cluster::{GroupId, Machine};
-use sojourn_engine::backup::{export, hash_text, import};
+use sojourn_engine::backup::{export, format_hash, import};
 use sojourn_engine::history::Store;
 use sojourn_engine::owner::Shard;
 use std::collections::BTreeMap;
@@ -95,11 +95,11 @@ fn restore(shard: u16, segments: &[Segment], state: &[Bytes], hash: &str) -> Res
         store.finish_transfer(shard, segment.up_to)?;
     }
     let mark = import::apply_pages(&machine, &state.concat())?.ok_or("it has no mark")?;
-    let of_state = hash_text(machine.hash());
+    let of_state = format_hash(machine.hash());
     // Rebuilding from history alone must give the same state.
     machine.cut(mark, true).before(&[])?;
     machine.rebuild()?;
-    match hash_text(machine.hash()) {
+    match format_hash(machine.hash()) {
         of_history if of_history == hash && of_state == hash => Ok(()),
         of_history => {
             Err(format!("its state has hash {of_state}, its history {of_history}, the mark {hash}"))

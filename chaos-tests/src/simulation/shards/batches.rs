@@ -12,7 +12,7 @@ use futures::future::BoxFuture;
 use sojourn_cluster::runtime::Rng;
 use sojourn_cluster::sim::Dice;
 use sojourn_cluster::{GroupId, NodeId};
-use sojourn_engine::batch::coordinator::{self, Cluster, Update};
+use sojourn_engine::batch::coordinator::{self, BatchUpdateFn, Cluster};
 use sojourn_engine::batch::owner;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::batches::{BatchControl, has_ended};
@@ -187,7 +187,7 @@ impl Simulation {
                     if lists {
                         coordinator::make_lists(&common).await;
                     } else {
-                        coordinator::finish(&common).await;
+                        coordinator::finish_completed_batches(&common).await;
                     }
                     tokio::time::sleep(COORDINATOR_INTERVAL).await;
                 }
@@ -310,7 +310,7 @@ impl Cluster for SharedSimulationState {
         })
     }
 
-    fn update<'a>(&'a self, update: Update<'a>) -> BoxFuture<'a, Result<bool, String>> {
+    fn update<'a>(&'a self, update: BatchUpdateFn<'a>) -> BoxFuture<'a, Result<bool, String>> {
         Box::pin(async move {
             tokio::time::sleep(Duration::from_millis(Rng.draw() % 20)).await;
             let has_changed = self.catalog.change(|state| {

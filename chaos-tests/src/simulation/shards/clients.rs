@@ -200,11 +200,11 @@ async fn read_customer(group: &Group, shard: &Shard, id: GroupId, customer: u64)
 async fn send(shard: &Shard, known: ClientInput, input: CustomerInput) -> Answer {
     let (tx, rx) = oneshot::channel();
     let who = key_of(known.group, known.customer);
-    if shard.history_full() {
+    if shard.is_history_buffer_full() {
         return Answer::Refused;
     }
     if let Err(undelivered) = shard.customers.submit(who, Arc::new(input), Responder::once(tx)) {
-        undelivered.responder.withdraw();
+        undelivered.responder.drop_without_reply();
         return Answer::Refused;
     }
 

@@ -1,6 +1,8 @@
 //! `account`: manages service accounts.
 
-use super::{PlaceArgs, join_or_placeholder, left_aligned_table, time_or_never, warn_unconfirmed};
+use super::{
+    PlaceArgs, join_or_placeholder, left_aligned_table, time_or_never, warn_unconfirmed_nodes,
+};
 use crate::exit::{CliError, Exit};
 use crate::{ActorArgs, GlobalOpts, Output, json, show};
 use serde_json::{Value, json};
@@ -101,7 +103,7 @@ pub(crate) async fn run(
         AccountCommand::List => {
             print_accounts(&client.accounts().await.map_err(CliError::from_query)?, output);
         }
-        AccountCommand::Show { name } => print(&find_account(&client, name).await?, output),
+        AccountCommand::Show { name } => print_account(&find_account(&client, name).await?, output),
 
         AccountCommand::Create(settings) => {
             if settings.profiles.is_empty() {
@@ -139,7 +141,7 @@ pub(crate) async fn run(
                 output.value(&json!({ "deleted": true, "unconfirmed_nodes": nodes }));
             }
             output.talk(format_args!("service account {} deleted", named.name));
-            warn_unconfirmed(&client, &response.unconfirmed_nodes, output).await;
+            warn_unconfirmed_nodes(&client, &response.unconfirmed_nodes, output).await;
         }
     }
 
@@ -174,7 +176,7 @@ async fn report_saved(
         output.value(&to_json(&account));
     }
     output.talk(format_args!("service account {} {verb}", account.name));
-    warn_unconfirmed(client, &response.unconfirmed_nodes, output).await;
+    warn_unconfirmed_nodes(client, &response.unconfirmed_nodes, output).await;
 }
 
 /// The account's grants, as `--profile` takes them.
@@ -215,7 +217,7 @@ fn print_accounts(accounts: &[ServiceAccount], output: &mut Output) {
     output.data(table);
 }
 
-fn print(account: &ServiceAccount, output: &mut Output) {
+fn print_account(account: &ServiceAccount, output: &mut Output) {
     if output.json() {
         return output.value(&to_json(account));
     }
@@ -248,8 +250,8 @@ fn to_json(account: &ServiceAccount) -> Value {
         "sources": account.sources,
         "certificate_names": account.certificate_names,
         "tokens": account.tokens,
-        "last_used_at": json::time(account.last_used_at),
-        "created_at": json::time(Some(account.created_at)),
+        "last_used_at": json::time_to_json(account.last_used_at),
+        "created_at": json::time_to_json(Some(account.created_at)),
         "created_by": account.created_by,
     })
 }

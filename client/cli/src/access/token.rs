@@ -1,6 +1,8 @@
 //! `token`: manages the tokens of service accounts.
 
-use super::{PlaceArgs, join_or_placeholder, left_aligned_table, time_or_never, warn_unconfirmed};
+use super::{
+    PlaceArgs, join_or_placeholder, left_aligned_table, time_or_never, warn_unconfirmed_nodes,
+};
 use crate::exit::{CliError, Exit};
 use crate::{ActorArgs, GlobalOpts, Output, args, json};
 use serde_json::{Value, json};
@@ -159,7 +161,7 @@ pub(crate) async fn run(
                 output.value(&json!({ "revoked": true, "unconfirmed_nodes": nodes }));
             }
             output.talk(format_args!("token {id} revoked"));
-            warn_unconfirmed(&client, &response.unconfirmed_nodes, output).await;
+            warn_unconfirmed_nodes(&client, &response.unconfirmed_nodes, output).await;
         }
     }
 
@@ -231,11 +233,11 @@ fn to_json(token: &ApiToken) -> Value {
         "permissions": scope.permissions,
         "workspaces": scope.workspaces,
         "sources": scope.sources,
-        "created_at": json::time(Some(token.created_at)),
+        "created_at": json::time_to_json(Some(token.created_at)),
         "created_by": token.created_by,
-        "expires_at": json::time(token.expires_at),
+        "expires_at": json::time_to_json(token.expires_at),
         "expired": token.expired,
-        "last_used_at": json::time(token.last_used_at),
+        "last_used_at": json::time_to_json(token.last_used_at),
         "replaced_by": Some(&token.replaced_by).filter(|id| !id.is_empty()),
     })
 }

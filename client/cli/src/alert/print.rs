@@ -54,7 +54,7 @@ fn recipient_json(to: &AlertRecipient) -> Value {
 fn notification_json(one: &AlertNotification) -> Value {
     json!({
         "recipient": one.recipient.as_ref().map(recipient_json), "resolved": one.resolved,
-        "state": enum_suffix(one.state().as_str_name()), "attempts": one.attempts, "at": json::time(Some(one.at)),
+        "state": enum_suffix(one.state().as_str_name()), "attempts": one.attempts, "at": json::time_to_json(Some(one.at)),
         "error": one.error,
     })
 }
@@ -64,8 +64,8 @@ fn alert_json(alert: &Alert) -> Value {
         "id": alert.id, "kind": enum_suffix(alert.kind().as_str_name()), "subject": alert.subject, "state": state_name(alert),
         "title": alert.title, "description": alert.description, "count": alert.count, "peak": alert.peak,
         "threshold": non_zero(alert.threshold), "period_seconds": non_zero(alert.period_seconds),
-        "last_signal": json::time(alert.last_signal), "fired_at": json::time(Some(alert.fired_at)),
-        "resolved_at": json::time(alert.resolved_at),
+        "last_signal": json::time_to_json(alert.last_signal), "fired_at": json::time_to_json(Some(alert.fired_at)),
+        "resolved_at": json::time_to_json(alert.resolved_at),
         "notifications": alert.notifications.iter().map(notification_json).collect::<Value>(),
     })
 }
@@ -149,7 +149,7 @@ pub(super) fn settings(response: &AlertSettingsResponse, output: &mut Output) {
     if output.json() {
         let signals = response.signals.iter().map(|signal| {
             json!({
-                "type": signal.r#type, "last_seen": json::time(signal.last_seen),
+                "type": signal.r#type, "last_seen": json::time_to_json(signal.last_seen),
                 "period_seconds": non_zero(signal.period_seconds), "learned": signal.learned,
             })
         });

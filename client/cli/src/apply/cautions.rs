@@ -7,7 +7,7 @@ use super::remote::RemoteWorkspace;
 
 /// Returns the warnings for a plan. Re-enabling a disabled endpoint is an error unless `may_enable`
 /// is set.
-pub(super) fn find(
+pub(super) fn find_plan_warnings(
     plan: &Plan,
     local: &Objects,
     remote: &RemoteWorkspace,

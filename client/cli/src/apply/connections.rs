@@ -1,10 +1,13 @@
 //! The files of endpoints, hooks and integrations. Their keys follow the flags of the commands that
 //! save them.
 
-use super::object::normalize;
+use super::object::normalize_file_text;
 use super::settings::{read_map, write_map};
 use super::yaml::{self, Fields, Parsed, Yaml};
-use super::yaml::{boolean, identifiers, parse_text_with, positive_number, text, texts};
+use super::yaml::{
+    parse_boolean, parse_identifiers, parse_positive_number, parse_text, parse_text_list,
+    parse_text_with,
+};
 use crate::{args, show};
 use sojourn_journey::language::document::Node;
 use sojourn_proto::v1::{self, IntegrationParts};
@@ -13,13 +16,13 @@ use sojourn_proto::v1::{self, IntegrationParts};
 const STORED_SECRET_PREFIX: &str = "secret:";
 
 /// Parses a secret's location as `(environment variable, file)`. Exactly one of the two is set.
-fn read_secret(node: Node) -> Parsed<(String, String)> {
+fn read_secret_location(node: Node) -> Parsed<(String, String)> {
     let line = node.line;
     let column = node.column;
     let location = Fields::read(node, |fields| {
-        let env = fields.or_default("env", text)?;
-        let file: String = fields.or_default("file", text)?;
-        let stored = fields.optional("stored", text)?;
+        let env = fields.or_default("env", parse_text)?;
+        let file: String = fields.or_default("file", parse_text)?;
+        let stored = fields.optional("stored", parse_text)?;
         Ok(match stored {
             Some(name) if file.is_empty() => Some((env, format!("{STORED_SECRET_PREFIX}{name}"))),
             Some(_) => None,
@@ -34,7 +37,7 @@ fn read_secret(node: Node) -> Parsed<(String, String)> {
     })
 }
 
-fn write_secret(env: &str, file: &str) -> Yaml {
+fn write_secret_location(env: &str, file: &str) -> Yaml {
     let location = Yaml::map().with("env", env);
     match file.strip_prefix(STORED_SECRET_PREFIX) {
         Some(name) => location.with("stored", name),
@@ -43,14 +46,15 @@ fn write_secret(env: &str, file: &str) -> Yaml {
 }
 
 fn read_credentials(node: Node) -> Parsed<Vec<v1::EndpointCredential>> {
-    let all: Vec<_> = yaml::map(node, read_secret)?;
+    let all: Vec<_> = yaml::parse_map(node, read_secret_location)?;
     let credential = |(name, (env, file))| v1::EndpointCredential { name, env, file };
     Ok(all.into_iter().map(credential).collect())
 }
 
 fn write_credentials(credentials: &[v1::EndpointCredential]) -> Yaml {
     let all = credentials.iter();
-    let mut all = Vec::from_iter(all.map(|c| (c.name.clone(), write_secret(&c.env, &c.file))));
+    let mut all =
+        Vec::from_iter(all.map(|c| (c.name.clone(), write_secret_location(&c.env, &c.file))));
     all.sort_by(|a, b| a.0.cmp(&b.0));
     Yaml::Map(all)
 }
@@ -64,34 +68,37 @@ fn read_milliseconds(node: Node) -> Parsed<u32> {
 }
 
 fn write_milliseconds(ms: u32) -> Option<Yaml> {
-    (ms > 0).then(|| Yaml::Plain(show::milliseconds(ms)))
+    (ms > 0).then(|| Yaml::Plain(show::duration_as_flag(ms)))
 }
 
 /// Reads everything but the name.
-fn endpoint_fields(fields: &mut Fields) -> Parsed<v1::Endpoint> {
-    let url = fields.or_default("url", text)?;
-    let (secret_env, secret_file) = fields.or_default("secret", read_secret)?;
+fn read_endpoint_fields(fields: &mut Fields) -> Parsed<v1::Endpoint> {
+    let url = fields.or_default("url", parse_text)?;
+    let (secret_env, secret_file) = fields.or_default("secret", read_secret_location)?;
     Ok(v1::Endpoint {
         url,
         secret_env,
         secret_file,
         credentials: fields.or_default("credentials", read_credentials)?,
         timeout_ms: fields.or_default("timeout", read_milliseconds)?,
-        attempts: fields.or_default("attempts", positive_number)?,
+        attempts: fields.or_default("attempts", parse_positive_number)?,
         backoff_first_ms: fields.or_default("backoff_first", read_milliseconds)?,
         backoff_max_ms: fields.or_default("backoff_max", read_milliseconds)?,
-        concurrency: fields.or_default("concurrency", positive_number)?,
-        rate: fields.or_default("rate", positive_number)?,
-        breaker_failures: fields.or_default("breaker_failures", positive_number)?,
+        concurrency: fields.or_default("concurrency", parse_positive_number)?,
+        rate: fields.or_default("rate", parse_positive_number)?,
+        breaker_failures: fields.or_default("breaker_failures", parse_positive_number)?,
         breaker_pause_ms: fields.or_default("breaker_pause", read_milliseconds)?,
-        definition: fields.or_default("definition", text)?,
+        definition: fields.or_default("definition", parse_text)?,
         ..Default::default()
     })
 }
 
 pub(super) fn read_endpoint(node: Node) -> Parsed<v1::Endpoint> {
     Fields::read(node, |fields| {
-        Ok(v1::Endpoint { name: fields.required("endpoint", text)?, ..endpoint_fields(fields)? })
+        Ok(v1::Endpoint {
+            name: fields.required("endpoint", parse_text)?,
+            ..read_endpoint_fields(fields)?
+        })
     })
 }
 
@@ -120,17 +127,17 @@ pub(super) fn write_endpoint(endpoint: &v1::Endpoint) -> Yaml {
     Yaml::map()
         .with("endpoint", name)
         .with("url", url)
-        .with("secret", write_secret(secret_env, secret_file))
+        .with("secret", write_secret_location(secret_env, secret_file))
         .with("credentials", write_credentials(credentials))
         .with_some("timeout", write_milliseconds(*timeout_ms))
-        .with_plain("attempts", *attempts)
+        .with_unless_default("attempts", *attempts)
         .with_some("backoff_first", write_milliseconds(*backoff_first_ms))
         .with_some("backoff_max", write_milliseconds(*backoff_max_ms))
-        .with_plain("concurrency", *concurrency)
-        .with_plain("rate", *rate)
-        .with_plain("breaker_failures", *breaker_failures)
+        .with_unless_default("concurrency", *concurrency)
+        .with_unless_default("rate", *rate)
+        .with_unless_default("breaker_failures", *breaker_failures)
         .with_some("breaker_pause", write_milliseconds(*breaker_pause_ms))
-        .with("definition", &normalize(definition))
+        .with("definition", &normalize_file_text(definition))
 }
 
 fn read_write_key(node: Node) -> Parsed<v1::WriteKey> {
@@ -141,9 +148,9 @@ fn read_write_key(node: Node) -> Parsed<v1::WriteKey> {
     Fields::read(node, |fields| {
         Ok(v1::WriteKey {
             browser: fields.required("key", |node| parse_text_with(node, is_browser))?,
-            user_id: fields.or_default("user_id", text)?,
-            anonymous_id: fields.or_default("anonymous_id", text)?,
-            traits: fields.or_default("traits", texts)?,
+            user_id: fields.or_default("user_id", parse_text)?,
+            anonymous_id: fields.or_default("anonymous_id", parse_text)?,
+            traits: fields.or_default("traits", parse_text_list)?,
         })
     })
 }
@@ -151,18 +158,18 @@ fn read_write_key(node: Node) -> Parsed<v1::WriteKey> {
 fn read_form(node: Node) -> Parsed<v1::PublicForm> {
     Fields::read(node, |fields| {
         Ok(v1::PublicForm {
-            fields: fields.or_default("fields", texts)?,
-            redirect: fields.required("redirect", text)?,
-            per_address: fields.or_default("per_address", positive_number)?,
-            per_source: fields.or_default("per_source", positive_number)?,
+            fields: fields.or_default("fields", parse_text_list)?,
+            redirect: fields.required("redirect", parse_text)?,
+            per_address: fields.or_default("per_address", parse_positive_number)?,
+            per_source: fields.or_default("per_source", parse_positive_number)?,
         })
     })
 }
 
-fn read_check(fields: &mut Fields, has_document: bool) -> Parsed<Option<v1::HookCheck>> {
-    let signed = fields.or_default("signed", boolean)?;
-    let header = fields.optional("hmac", text)?;
-    let secret = fields.optional("secret", read_secret)?;
+fn read_hook_check(fields: &mut Fields, has_document: bool) -> Parsed<Option<v1::HookCheck>> {
+    let signed = fields.or_default("signed", parse_boolean)?;
+    let header = fields.optional("hmac", parse_text)?;
+    let secret = fields.optional("secret", read_secret_location)?;
     match (signed, header.is_some(), secret.is_some()) {
         (true, true, _) => return Err(fields.error("expected `signed` or `hmac`, not both")),
         (true, ..) | (_, true, _) if has_document => {
@@ -179,23 +186,23 @@ fn read_check(fields: &mut Fields, has_document: bool) -> Parsed<Option<v1::Hook
 }
 
 /// Reads everything but the name and rate.
-fn hook_fields(fields: &mut Fields) -> Parsed<v1::Hook> {
-    let document = fields.or_default("document", text)?;
+fn read_hook_fields(fields: &mut Fields) -> Parsed<v1::Hook> {
+    let document = fields.or_default("document", parse_text)?;
     Ok(v1::Hook {
-        r#type: fields.or_default("type", text)?,
-        type_at: fields.or_default("type_at", text)?,
-        each: fields.optional("each", text)?,
-        customer: fields.or_default("customer", identifiers)?,
-        attributes: fields.or_default("attributes", identifiers)?,
-        id_at: fields.or_default("id_at", text)?,
-        id_parts: fields.or_default("id_parts", texts)?,
-        no_id: fields.or_default("no_id", boolean)?,
-        time_at: fields.or_default("time_at", text)?,
-        time_zone: fields.or_default("time_zone", text)?,
-        data_at: fields.or_default("data_at", text)?,
+        r#type: fields.or_default("type", parse_text)?,
+        type_at: fields.or_default("type_at", parse_text)?,
+        each: fields.optional("each", parse_text)?,
+        customer: fields.or_default("customer", parse_identifiers)?,
+        attributes: fields.or_default("attributes", parse_identifiers)?,
+        id_at: fields.or_default("id_at", parse_text)?,
+        id_parts: fields.or_default("id_parts", parse_text_list)?,
+        no_id: fields.or_default("no_id", parse_boolean)?,
+        time_at: fields.or_default("time_at", parse_text)?,
+        time_zone: fields.or_default("time_zone", parse_text)?,
+        data_at: fields.or_default("data_at", parse_text)?,
         write_key: fields.optional("segment", read_write_key)?,
         form: fields.optional("form", read_form)?,
-        check: read_check(fields, !document.is_empty())?,
+        check: read_hook_check(fields, !document.is_empty())?,
         document,
         ..Default::default()
     })
@@ -204,9 +211,9 @@ fn hook_fields(fields: &mut Fields) -> Parsed<v1::Hook> {
 pub(super) fn read_hook(node: Node) -> Parsed<v1::Hook> {
     Fields::read(node, |fields| {
         Ok(v1::Hook {
-            name: fields.required("hook", text)?,
-            rate: fields.or_default("rate", positive_number)?,
-            ..hook_fields(fields)?
+            name: fields.required("hook", parse_text)?,
+            rate: fields.or_default("rate", parse_positive_number)?,
+            ..read_hook_fields(fields)?
         })
     })
 }
@@ -239,8 +246,8 @@ pub(super) fn write_hook(hook: &v1::Hook) -> Yaml {
         Yaml::map()
             .with("fields", &form.fields)
             .with("redirect", &form.redirect)
-            .with_plain("per_address", form.per_address)
-            .with_plain("per_source", form.per_source)
+            .with_unless_default("per_address", form.per_address)
+            .with_unless_default("per_source", form.per_source)
     });
     let pairs = |all: &[v1::Identifier]| Yaml::pairs(all.iter().map(|i| (&i.name, &i.value)));
     let segment = write_key.as_ref().map(|key| {
@@ -262,24 +269,25 @@ pub(super) fn write_hook(hook: &v1::Hook) -> Yaml {
         .with("attributes", pairs(attributes))
         .with("id_at", id_at)
         .with("id_parts", id_parts)
-        .with_plain("no_id", *no_id)
+        .with_unless_default("no_id", *no_id)
         .with("time_at", time_at)
         .with("time_zone", time_zone)
         .with("data_at", data_at)
         .with_some("segment", segment)
         .with_some("form", form)
-        .with_plain("signed", signed)
+        .with_unless_default("signed", signed)
         .with("hmac", &check.header)
-        .with("secret", write_secret(&check.secret_env, &check.secret_file))
-        .with_plain("rate", *rate)
-        .with("document", &normalize(document))
+        .with("secret", write_secret_location(&check.secret_env, &check.secret_file))
+        .with_unless_default("rate", *rate)
+        .with("document", &normalize_file_text(document))
 }
 
 fn read_overrides(node: Node) -> Parsed<v1::IntegrationOverrides> {
     Fields::read(node, |fields| {
         Ok(v1::IntegrationOverrides {
-            endpoint: fields.optional("endpoint", |node| Fields::read(node, endpoint_fields))?,
-            hook: fields.optional("hook", |node| Fields::read(node, hook_fields))?,
+            endpoint: fields
+                .optional("endpoint", |node| Fields::read(node, read_endpoint_fields))?,
+            hook: fields.optional("hook", |node| Fields::read(node, read_hook_fields))?,
         })
     })
 }
@@ -287,10 +295,10 @@ fn read_overrides(node: Node) -> Parsed<v1::IntegrationOverrides> {
 fn read_preset_files(node: Node) -> Parsed<v1::PresetFiles> {
     Fields::read(node, |fields| {
         Ok(v1::PresetFiles {
-            preset: fields.required("preset.yaml", text)?,
-            endpoint: fields.or_default("endpoint.yaml", text)?,
-            hook: fields.or_default("hook.yaml", text)?,
-            signals: fields.or_default("signals.yaml", text)?,
+            preset: fields.required("preset.yaml", parse_text)?,
+            endpoint: fields.or_default("endpoint.yaml", parse_text)?,
+            hook: fields.or_default("hook.yaml", parse_text)?,
+            signals: fields.or_default("signals.yaml", parse_text)?,
         })
     })
 }
@@ -303,17 +311,17 @@ pub(super) fn read_integration(node: Node) -> Parsed<v1::PutIntegrationRequest> 
         _ => Err("expected incoming, outgoing or both".to_owned()),
     };
     Fields::read(node, |fields| {
-        let name = fields.required("integration", text)?;
-        let preset = fields.optional("preset", text)?;
+        let name = fields.required("integration", parse_text)?;
+        let preset = fields.optional("preset", parse_text)?;
         let parts = fields.optional("only", |node| parse_text_with(node, only))?;
         Ok(v1::PutIntegrationRequest {
             preset: preset.unwrap_or_else(|| name.clone()),
             name,
             parts: parts.unwrap_or(IntegrationParts::All).into(),
-            url: Some(fields.or_default("url", text)?),
+            url: Some(fields.or_default("url", parse_text)?),
             settings: fields.or_default("settings", read_map)?,
             credentials: fields.or_default("credentials", read_credentials)?,
-            rate: fields.optional("rate", positive_number)?,
+            rate: fields.optional("rate", parse_positive_number)?,
             overrides: Some(fields.or_default("overrides", read_overrides)?),
             files: fields.optional("files", read_preset_files)?,
             ..Default::default()
@@ -368,10 +376,10 @@ pub(super) fn write_integration(request: &v1::PutIntegrationRequest) -> Yaml {
         .with_some("hook", edited.hook.as_ref().map(write_hook));
     let files = request.files.as_ref().map(|files| {
         Yaml::map()
-            .with("preset.yaml", &normalize(&files.preset))
-            .with("endpoint.yaml", &normalize(&files.endpoint))
-            .with("hook.yaml", &normalize(&files.hook))
-            .with("signals.yaml", &normalize(&files.signals))
+            .with("preset.yaml", &normalize_file_text(&files.preset))
+            .with("endpoint.yaml", &normalize_file_text(&files.endpoint))
+            .with("hook.yaml", &normalize_file_text(&files.hook))
+            .with("signals.yaml", &normalize_file_text(&files.signals))
     });
     let preset = Some(&request.preset).filter(|preset| **preset != request.name);
 
@@ -382,7 +390,7 @@ pub(super) fn write_integration(request: &v1::PutIntegrationRequest) -> Yaml {
         .with("url", request.url.as_deref().unwrap_or_default())
         .with("settings", write_map(&request.settings))
         .with("credentials", write_credentials(&request.credentials))
-        .with_plain("rate", request.rate.unwrap_or_default())
+        .with_unless_default("rate", request.rate.unwrap_or_default())
         .with("overrides", overrides)
         .with_some("files", files)
 }

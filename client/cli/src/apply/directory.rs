@@ -1,6 +1,6 @@
 //! Finds the files of a directory, and decides from its path what each one is.
 
-use super::object::{File, Kind, Problem, normalize};
+use super::object::{DefinitionFile, Kind, Problem, normalize_file_text};
 use crate::exit::CliError;
 use std::path::Path;
 
@@ -14,7 +14,7 @@ const PICTURE_EXTENSIONS: [&str; 4] = ["png", "jpg", "jpeg", "gif"];
 const TEMPLATE_EXTENSIONS: [&str; 4] = ["md", "markdown", "html", "htm"];
 
 /// A file's name without its folders and extension, and its extension in lower case.
-pub(super) fn split_name(path: &str) -> (&str, String) {
+pub(super) fn stem_and_extension(path: &str) -> (&str, String) {
     let name = path.rsplit('/').next().unwrap_or(path);
     let (stem, extension) = name.rsplit_once('.').unwrap_or((name, ""));
     (stem, extension.to_lowercase())
@@ -27,7 +27,7 @@ fn kind_of_folder(name: &str) -> Option<Kind> {
 
 /// The kind of object that a path holds, if it holds any.
 pub(super) fn kind_of(path: &str) -> Option<Kind> {
-    let (stem, extension) = split_name(path);
+    let (stem, extension) = stem_and_extension(path);
     let kind = match path.split_once('/') {
         Some((folder, _)) => kind_of_folder(folder)?,
         None => Kind::ALL
@@ -44,30 +44,33 @@ pub(super) fn kind_of(path: &str) -> Option<Kind> {
 
 /// Whether a name belongs to an editor, the operating system or the repository, and needs no
 /// warning.
-fn is_clutter(name: &str) -> bool {
+fn is_silently_ignored(name: &str) -> bool {
     let names = ["thumbs.db", "desktop.ini"];
     // A template may be called `readme`, but its name is never in capitals.
     name.starts_with(['.', '_', '~', '#'])
         || name.ends_with('~')
-        || ["README", "Readme", "LICENSE", "LICENCE"].contains(&split_name(name).0)
+        || ["README", "Readme", "LICENSE", "LICENCE"].contains(&stem_and_extension(name).0)
         || names.iter().any(|known| name.eq_ignore_ascii_case(known))
 }
 
-struct Scan<'a> {
+struct DirectoryScan<'a> {
     root: &'a Path,
-    files: Vec<File>,
+    files: Vec<DefinitionFile>,
     problems: &'a mut Vec<Problem>,
 }
 
 /// Reads the files that hold definitions, sorted by path. Those that are skipped or cannot be read
 /// become problems.
-pub(super) fn read(root: &Path, problems: &mut Vec<Problem>) -> Result<Vec<File>, CliError> {
-    let mut scan = Scan { root, files: Vec::new(), problems };
+pub(super) fn read_definition_files(
+    root: &Path,
+    problems: &mut Vec<Problem>,
+) -> Result<Vec<DefinitionFile>, CliError> {
+    let mut scan = DirectoryScan { root, files: Vec::new(), problems };
     scan.visit_folder("")?;
     Ok(scan.files)
 }
 
-impl Scan<'_> {
+impl DirectoryScan<'_> {
     /// Visits a folder, whose path is empty or ends with a slash.
     fn visit_folder(&mut self, folder: &str) -> Result<(), CliError> {
         let place = self.root.join(folder);
@@ -84,7 +87,7 @@ impl Scan<'_> {
         for entry in entries {
             let name = entry.file_name().to_string_lossy().into_owned();
             let path = format!("{folder}{name}");
-            if is_clutter(&name) {
+            if is_silently_ignored(&name) {
                 continue;
             }
             if self.files.len() >= MAX_FILES {
@@ -129,15 +132,15 @@ impl Scan<'_> {
             if !meta.is_file() {
                 Err(std::io::Error::other("it is not a regular file"))
             } else if kind_of(&path) == Some(Kind::Picture) {
-                crate::picture::read(place).map(hex::encode)
+                crate::picture::read_picture_file(place).map(hex::encode)
             } else {
                 sojourn_formats::read_text(place)
             }
         });
         match text {
             Ok(text) => {
-                let text = normalize(&text);
-                self.files.push(File { path, text });
+                let text = normalize_file_text(&text);
+                self.files.push(DefinitionFile { path, text });
             }
             Err(why) => {
                 let message = format!("cannot read the file: {why}");

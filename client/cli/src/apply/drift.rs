@@ -3,9 +3,9 @@
 //! A part has drifted if the workspace matches neither the directory nor what `apply` last
 //! recorded.
 
-use super::fingerprints::{self, Fingerprints, TESTS_KIND, locate};
+use super::fingerprints::{self, Fingerprints, TESTS_KIND, parse_part_id};
 use super::local::Objects;
-use super::object::{Key, Kind, Problem, label};
+use super::object::{Kind, ObjectKey, Problem, label};
 use super::plan::Plan;
 use super::remote::RemoteWorkspace;
 use crate::exit::CliError;
@@ -42,7 +42,7 @@ impl OnDrift {
 /// A change that was made outside `apply`.
 #[derive(Debug, PartialEq)]
 pub(super) struct Drift {
-    key: Key,
+    key: ObjectKey,
     /// The name of the object, or of its key or entry.
     name: String,
     /// Empty if the object has no file.
@@ -83,12 +83,12 @@ impl Drift {
             Kind::Views => "view",
             kind => kind.word(),
         };
-        json!({ "kind": kind, "name": self.name, "change": self.change, "editor": editor, "edited_at": json::time(at) })
+        json!({ "kind": kind, "name": self.name, "change": self.change, "editor": editor, "edited_at": json::time_to_json(at) })
     }
 }
 
 /// Reports each drifted part, followed by one piece of advice for all of them.
-pub(super) fn problems(drift: &[Drift], choice: Option<OnDrift>) -> Vec<Problem> {
+pub(super) fn to_problems(drift: &[Drift], choice: Option<OnDrift>) -> Vec<Problem> {
     let mut problems = Vec::from_iter(drift.iter().map(|one| match choice {
         Some(OnDrift::Stop) => Problem::error(&one.path, one.describe()),
         _ => Problem::warning(&one.path, one.describe()),
@@ -114,7 +114,9 @@ pub(super) fn problems(drift: &[Drift], choice: Option<OnDrift>) -> Vec<Problem>
 
 /// Fetches the fingerprints that earlier runs of `apply` recorded. Returns `None` if the cluster
 /// does not support them.
-pub(super) async fn fetch_records(client: &Client) -> Result<Option<AppliedRecords>, Error> {
+pub(super) async fn fetch_applied_records(
+    client: &Client,
+) -> Result<Option<AppliedRecords>, Error> {
     match client.applied().await {
         Err(error)
             if matches!(error.code(), Code::Unsupported) || error.cause() == "earlier_version" =>
@@ -138,7 +140,7 @@ pub(super) fn find(
 
     let is_pruned = |id: &&String| {
         prune
-            && locate(id).is_some_and(|(key, _)| match key.0 {
+            && parse_part_id(id).is_some_and(|(key, _)| match key.0 {
                 Kind::Titles | Kind::Views => local.contains_key(&key),
                 kind => kind.is_prunable() && !local.contains_key(&key),
             })
@@ -166,7 +168,7 @@ pub(super) fn find(
         let is_safe = now == new.as_str()
             || now == recorded(id)
             || (now.is_empty() && id.starts_with(TESTS_KIND));
-        let Some((key, name)) = locate(id).filter(|_| !is_safe) else {
+        let Some((key, name)) = parse_part_id(id).filter(|_| !is_safe) else {
             continue;
         };
 
@@ -212,10 +214,10 @@ pub(super) fn keep_server_versions(
     let mut kept = local.clone();
     for Drift { key, name, .. } in drift {
         unrecorded.retain(|id, _| {
-            locate(id).is_none_or(|part| part.0 != *key || part.1 != name.as_str())
+            parse_part_id(id).is_none_or(|part| part.0 != *key || part.1 != name.as_str())
         });
         if let Some((live, _)) = remote.objects.get(key) {
-            fingerprints::copy_part(
+            fingerprints::copy_part_from_server(
                 name,
                 live,
                 kept.entry(key.clone()).or_insert_with(|| live.clone()),

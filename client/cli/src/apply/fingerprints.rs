@@ -1,7 +1,7 @@
 //! Splits objects into the parts that can drift separately, and fingerprints them. Most objects are
 //! one part.
 
-use super::object::{Content, Key, Kind, Object};
+use super::object::{Content, Kind, Object, ObjectKey};
 use sha2::{Digest as _, Sha256};
 use sojourn_proto::v1::WorkspaceSettings;
 use sojourn_proto::workspace_settings::Setting;
@@ -47,7 +47,7 @@ pub(super) fn compute(object: &Object) -> Fingerprints {
 }
 
 /// The object that a part belongs to, and the part's name. `None` for a kind from a later release.
-pub(super) fn locate(id: &str) -> Option<(Key, &str)> {
+pub(super) fn parse_part_id(id: &str) -> Option<(ObjectKey, &str)> {
     let (word, name) = id.split_once('/')?;
     let kind = match word {
         TESTS_KIND => Kind::Journey,
@@ -57,7 +57,7 @@ pub(super) fn locate(id: &str) -> Option<(Key, &str)> {
 }
 
 /// Copies the part called `name` from the server's object (`live`) into the local one (`own`).
-pub(super) fn copy_part(name: &str, live: &Object, own: &mut Object) {
+pub(super) fn copy_part_from_server(name: &str, live: &Object, own: &mut Object) {
     match (&mut own.content, &live.content) {
         (Content::Map(own), Content::Map(live)) => {
             own.remove(name);

@@ -1,20 +1,25 @@
 //! Turns the files of a directory into objects.
 
-use super::directory::{kind_of, split_name};
-use super::object::{Content, File, Key, Kind, Object, Problem, label};
+use super::directory::{kind_of, stem_and_extension};
+use super::object::{Content, DefinitionFile, Kind, Object, ObjectKey, Problem, label};
 use super::yaml::{self, Parsed, error_at};
 use super::{connections, settings, stream};
 use sojourn_journey::language::document::{self, Node};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(super) type Objects = BTreeMap<Key, Object>;
+pub(super) type Objects = BTreeMap<ObjectKey, Object>;
 
 /// Parses every file, with the values for `workspace`. Definitions that the server parses are only
 /// checked for their names.
-pub(super) fn parse(files: &[File], workspace: &str, problems: &mut Vec<Problem>) -> Objects {
-    let (tests, others): (Vec<&File>, Vec<&File>) = files.iter().partition(|f| is_test(f));
+pub(super) fn parse(
+    files: &[DefinitionFile],
+    workspace: &str,
+    problems: &mut Vec<Problem>,
+) -> Objects {
+    let (tests, others): (Vec<&DefinitionFile>, Vec<&DefinitionFile>) =
+        files.iter().partition(|f| is_test(f));
     let mut versions = BTreeSet::new();
-    let mut by_journey: BTreeMap<&str, Vec<File>> = BTreeMap::new();
+    let mut by_journey: BTreeMap<&str, Vec<DefinitionFile>> = BTreeMap::new();
     for test in tests {
         let Some(journey) = journey_under_test(test, &others) else {
             let message = "there is no journey for this file; X.test.yaml tests X.yaml or journey.yaml in the same folder";
@@ -61,7 +66,7 @@ pub(super) fn parse(files: &[File], workspace: &str, problems: &mut Vec<Problem>
 
 fn parse_definition(
     kind: Kind,
-    file: &File,
+    file: &DefinitionFile,
     root: impl FnOnce() -> Parsed<Node>,
 ) -> Parsed<(String, Content)> {
     if file.text.trim().is_empty() {
@@ -84,13 +89,13 @@ fn parse_definition(
     let text = || Content::Text(file.text.clone());
     let single = |content| (String::new(), content);
     Ok(match kind {
-        Kind::Template => (split_name(&file.path).0.to_owned(), text()),
+        Kind::Template => (stem_and_extension(&file.path).0.to_owned(), text()),
         Kind::Journey | Kind::Audience | Kind::Paths | Kind::Dashboard => {
             (declared_name(kind, &file.text)?, text())
         }
         Kind::Picture => {
             let data = hex::decode(&file.text).map_err(|why| error_at(0, 0, why.to_string()))?;
-            let name = &file.path[folder(&file.path).len()..];
+            let name = &file.path[parent_folder(&file.path).len()..];
             (name.to_owned(), Content::Picture(data.into()))
         }
         Kind::Contact => single(text()),
@@ -117,7 +122,7 @@ fn parse_definition(
     })
 }
 
-fn entry(map: Node, key: &str) -> Option<Node> {
+fn mapping_value(map: Node, key: &str) -> Option<Node> {
     let document::NodeKind::Map(entries) = map.kind else {
         return None;
     };
@@ -135,34 +140,37 @@ fn declared_name(kind: Kind, text: &str) -> Parsed<String> {
         _ => Err(error),
     })?;
     let missing = || error_at(1, 1, format!("expected `{key}: NAME` in this folder's files"));
-    yaml::text(entry(root, key).ok_or_else(missing)?)
+    yaml::parse_text(mapping_value(root, key).ok_or_else(missing)?)
 }
 
-fn is_test(file: &File) -> bool {
-    let stem = split_name(&file.path).0.to_lowercase();
+fn is_test(file: &DefinitionFile) -> bool {
+    let stem = stem_and_extension(&file.path).0.to_lowercase();
     kind_of(&file.path) == Some(Kind::Journey) && stem.ends_with(".test")
 }
 
 /// The folder of a path, with its last slash.
-fn folder(path: &str) -> &str {
+fn parent_folder(path: &str) -> &str {
     &path[..path.rfind('/').map_or(0, |slash| slash + 1)]
 }
 
 /// The journey that a test file tests, by the same rule as in `journey test`.
-fn journey_under_test<'a>(test: &File, files: &[&'a File]) -> Option<&'a File> {
-    let own = split_name(split_name(&test.path).0).0;
+fn journey_under_test<'a>(
+    test: &DefinitionFile,
+    files: &[&'a DefinitionFile],
+) -> Option<&'a DefinitionFile> {
+    let own = stem_and_extension(stem_and_extension(&test.path).0).0;
     let named = |stem: &str| {
         files.iter().copied().find(|file| {
-            folder(&file.path) == folder(&test.path)
-                && split_name(&file.path).0.eq_ignore_ascii_case(stem)
+            parent_folder(&file.path) == parent_folder(&test.path)
+                && stem_and_extension(&file.path).0.eq_ignore_ascii_case(stem)
         })
     };
     named(own).or_else(|| named("journey"))
 }
 
 /// Resolves a path that is relative to a file.
-fn resolve(from: &str, relative: &str) -> String {
-    let mut parts: Vec<&str> = folder(from).split_terminator('/').collect();
+fn resolve_relative_path(from: &str, relative: &str) -> String {
+    let mut parts: Vec<&str> = parent_folder(from).split_terminator('/').collect();
     for part in relative.split(['/', '\\']) {
         match part {
             "" | "." => {}
@@ -175,9 +183,13 @@ fn resolve(from: &str, relative: &str) -> String {
 
 /// Replaces each path under a test file's `versions` with that file's text, because the server
 /// cannot read files. Line numbers stay the same. The paths are added to `used`.
-fn inline_versions(test: &File, files: &[&File], used: &mut BTreeSet<String>) -> File {
+fn inline_versions(
+    test: &DefinitionFile,
+    files: &[&DefinitionFile],
+    used: &mut BTreeSet<String>,
+) -> DefinitionFile {
     let root = yaml::parse(&test.text).ok();
-    let versions = root.and_then(|root| entry(root, "versions"));
+    let versions = root.and_then(|root| mapping_value(root, "versions"));
     let Some(document::NodeKind::Map(versions)) = versions.map(|node| node.kind) else {
         return test.clone();
     };
@@ -189,7 +201,7 @@ fn inline_versions(test: &File, files: &[&File], used: &mut BTreeSet<String>) ->
             continue;
         };
 
-        let path = resolve(&test.path, written);
+        let path = resolve_relative_path(&test.path, written);
         let Some(file) = files.iter().find(|file| file.path == path) else {
             continue;
         };
@@ -199,12 +211,12 @@ fn inline_versions(test: &File, files: &[&File], used: &mut BTreeSet<String>) ->
 
         let before = line.chars().take((node.column as usize).saturating_sub(1));
         let start: usize = before.map(char::len_utf8).sum();
-        let forms = [yaml::quoted(written), format!("'{written}'"), written.clone()];
+        let forms = [yaml::format_quoted(written), format!("'{written}'"), written.clone()];
         if let Some(form) = forms.iter().find(|form| line[start..].starts_with(*form)) {
-            line.replace_range(start..start + form.len(), &yaml::quoted(&file.text));
+            line.replace_range(start..start + form.len(), &yaml::format_quoted(&file.text));
             used.insert(path);
         }
     }
 
-    File { path: test.path.clone(), text: lines.join("\n") }
+    DefinitionFile { path: test.path.clone(), text: lines.join("\n") }
 }

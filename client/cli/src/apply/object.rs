@@ -142,7 +142,7 @@ impl Content {
 /// A file's path inside the directory, with `/` between its parts, and its text. A picture's text
 /// is hexadecimal.
 #[derive(Clone, Debug)]
-pub(super) struct File {
+pub(super) struct DefinitionFile {
     pub path: String,
     pub text: String,
 }
@@ -157,16 +157,16 @@ pub(super) struct Object {
     pub path: String,
     pub content: Content,
     /// A journey's test files. The first is stored with the version.
-    pub tests: Vec<File>,
+    pub tests: Vec<DefinitionFile>,
     /// Whether the file uses `per_workspace` values.
     pub varies: bool,
 }
 
 /// Identifies an object, and sorts objects by kind.
-pub(super) type Key = (Kind, String);
+pub(super) type ObjectKey = (Kind, String);
 
 impl Object {
-    pub fn key(&self) -> Key {
+    pub fn key(&self) -> ObjectKey {
         // The server accepts a template's language in any letter case, and with either separator.
         let name = match (self.kind, self.name.split_once('.')) {
             (Kind::Template, Some((name, tag))) => {
@@ -216,7 +216,7 @@ pub(super) fn label(kind: &str, name: &str) -> String {
 
 /// Removes the differences that editors and Git introduce, so that a checkout on Windows changes
 /// nothing.
-pub(super) fn normalize(text: &str) -> String {
+pub(super) fn normalize_file_text(text: &str) -> String {
     text.trim_start_matches('\u{feff}').replace("\r\n", "\n")
 }
 

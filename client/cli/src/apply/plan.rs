@@ -4,7 +4,7 @@
 use super::drift::Drift;
 use super::fingerprints::Fingerprints;
 use super::local::Objects;
-use super::object::{Content, Key, Kind, Object, Problem, label};
+use super::object::{Content, Kind, Object, ObjectKey, Problem, label};
 use super::remote::{RemoteState, RemoteWorkspace};
 use super::secrets;
 use super::step::{self, Reply, Step, StepBuilder};
@@ -26,7 +26,7 @@ pub(super) enum Action {
 pub(super) struct Change {
     /// `None` for a validation or test, which runs only in the server's dry run.
     pub action: Option<Action>,
-    pub key: Key,
+    pub key: ObjectKey,
     pub kind: &'static str,
     pub name: String,
     /// The object's file; empty for a deletion.
@@ -67,7 +67,7 @@ impl Change {
         own.chain(of_tests).map(|(path, detail)| Problem { path: path.clone(), detail }).collect()
     }
 
-    pub fn failure(&self, why: impl std::fmt::Display) -> Problem {
+    pub fn failure_problem(&self, why: impl std::fmt::Display) -> Problem {
         let verb = match self.action {
             None => "check",
             Some(Action::Delete) => "delete",
@@ -87,7 +87,7 @@ pub(super) struct Plan {
     /// The kinds and names of the objects that only `--prune` would delete.
     pub unlisted: Vec<(&'static str, String)>,
     /// The definitions that the server completes or normalises, as it would store them.
-    pub stored: BTreeMap<Key, Content>,
+    pub stored: BTreeMap<ObjectKey, Content>,
     /// The warnings about values that templates would lack after the changes.
     pub template_gaps: BTreeSet<String>,
     pub drift: Vec<Drift>,
@@ -113,7 +113,7 @@ struct Planner<'a> {
 
 /// Lists the requests that would make the workspace match the directory, and the checks of its
 /// journeys.
-pub(super) fn compare(
+pub(super) fn plan_changes(
     local: &Objects,
     remote: &RemoteWorkspace,
     steps: &StepBuilder<'_>,
@@ -128,7 +128,7 @@ pub(super) fn compare(
     planner.prune_unlisted(local);
     // Journeys are tested last, with the templates and audiences that they will really have.
     for journey in local.values().filter(|object| object.kind == Kind::Journey) {
-        planner.check(journey);
+        planner.add_journey_checks(journey);
     }
     planner.plan
 }
@@ -289,7 +289,7 @@ impl Planner<'_> {
         }
     }
 
-    fn check(&mut self, journey: &Object) {
+    fn add_journey_checks(&mut self, journey: &Object) {
         if journey.tests.is_empty() {
             let step = self.steps.validate(journey, false);
             self.plan.changes.push(Change::new(None, journey, step));
@@ -297,7 +297,7 @@ impl Planner<'_> {
         for tests in &journey.tests {
             self.plan.changes.push(Change {
                 tests: tests.path.clone(),
-                ..Change::new(None, journey, self.steps.test(journey, tests))
+                ..Change::new(None, journey, self.steps.run_journey_tests(journey, tests))
             });
         }
     }
@@ -332,7 +332,7 @@ impl Plan {
 
             let problems = match result.error.as_ref().map(Error::of_item) {
                 Some(error) if error.is_retryable() => return Err(error),
-                Some(error) => vec![change.failure(error)],
+                Some(error) => vec![change.failure_problem(error)],
                 None => {
                     let mut reply = (change.step.read)(result.response)?;
                     if let Some(saved) = &mut reply.saved {

@@ -2,7 +2,7 @@
 
 use super::directory::{self, kind_of};
 use super::local::{self, Objects};
-use super::object::{Content, File, Kind, Object, Problem};
+use super::object::{Content, DefinitionFile, Kind, Object, Problem};
 use super::remote::{self, RemoteState};
 use super::{report, secrets};
 use crate::exit::{CliError, Exit};
@@ -35,7 +35,7 @@ pub(crate) async fn run(
     let mut problems = Vec::new();
     let mut local = Objects::new();
     if root.exists() {
-        let files = directory::read(root, &mut problems)?;
+        let files = directory::read_definition_files(root, &mut problems)?;
         local = local::parse(
             &files,
             args.values_for.as_ref().unwrap_or(&global.workspace),
@@ -64,7 +64,7 @@ pub(crate) async fn run(
                 (true, _) if args.force => None,
                 (true, _) => Some("it differs from the workspace; add --force to overwrite it"),
                 (false, true) => Some("this file defines something else; rename it"),
-                (false, false) if is_safe(&file.path) => None,
+                (false, false) if is_safe_relative_path(&file.path) => None,
                 (false, false) => Some("this is not a valid file name"),
             };
             problems.extend(refusal.map(|why| Problem::error(&file.path, why)));
@@ -83,9 +83,9 @@ pub(crate) async fn run(
             Some(Kind::Picture) => {
                 let data =
                     hex::decode(&file.text).map_err(|why| CliError::failure(why.to_string()))?;
-                write(&place, &data)?;
+                write_atomically(&place, &data)?;
             }
-            _ => write(&place, file.text.as_bytes())?,
+            _ => write_atomically(&place, file.text.as_bytes())?,
         }
         if !output.json() {
             output.data(place.display());
@@ -104,7 +104,7 @@ pub(crate) async fn run(
 }
 
 /// The files to write for an object, each with whether it replaces the object's existing file.
-fn changed_files(saved: &Object, existing: Option<&Object>) -> Vec<(File, bool)> {
+fn changed_files(saved: &Object, existing: Option<&Object>) -> Vec<(DefinitionFile, bool)> {
     let mut files = Vec::new();
     let text = saved.content.render();
     let is_blank = !matches!(saved.content, Content::Text(_)) && text == "{}\n";
@@ -112,7 +112,7 @@ fn changed_files(saved: &Object, existing: Option<&Object>) -> Vec<(File, bool)>
     if let Some(tests) = saved.tests.first() {
         let own = existing.and_then(|journey| journey.tests.first());
         let stem = path.rsplit_once('.').map_or(&*path, |(stem, _)| stem);
-        let file = File {
+        let file = DefinitionFile {
             path: own.map_or_else(|| format!("{stem}.test.yaml"), |own| own.path.clone()),
             text: tests.text.clone(),
         };
@@ -126,7 +126,7 @@ fn changed_files(saved: &Object, existing: Option<&Object>) -> Vec<(File, bool)>
             Content::Picture(data) => hex::encode(data),
             _ => text,
         };
-        files.insert(0, (File { path, text }, existing.is_some()));
+        files.insert(0, (DefinitionFile { path, text }, existing.is_some()));
     }
     files
 }
@@ -155,14 +155,14 @@ fn secret_warnings(object: &Object) -> Vec<String> {
     if has_url && content.render().lines().any(|line| secrets::mask_url_line(line).is_some()) {
         found.push("a URL here may contain a secret; if so, store it as the credential `url` before you commit this".to_owned());
     }
-    if secrets::files(&mut content).iter().any(|file| file.starts_with('/')) {
+    if secrets::secret_paths_mut(&mut content).iter().any(|file| file.starts_with('/')) {
         found.push("a secret's path is absolute, so every workspace that gets this file uses that same secret".to_owned());
     }
     found
 }
 
 /// Whether a new file stays inside the directory, and will be read back.
-fn is_safe(path: &str) -> bool {
+fn is_safe_relative_path(path: &str) -> bool {
     let is_name = |part: &str| {
         !part.starts_with('.')
             && !part.contains(|c: char| c.is_control() || matches!(c, '\\' | ':'))
@@ -171,7 +171,7 @@ fn is_safe(path: &str) -> bool {
 }
 
 /// Replaces a file in one step, so that a failure cannot leave half of a definition.
-fn write(place: &Path, data: &[u8]) -> Result<(), CliError> {
+fn write_atomically(place: &Path, data: &[u8]) -> Result<(), CliError> {
     let folder = place.parent().unwrap_or(place);
     let temporary = folder.join(format!(".pull-{}", std::process::id()));
     std::fs::create_dir_all(folder)

@@ -1,6 +1,6 @@
 //! Reads a workspace's objects from the server.
 
-use super::object::{Content, File, Key, Kind, Object, normalize};
+use super::object::{Content, DefinitionFile, Kind, Object, ObjectKey, normalize_file_text};
 use super::{connections, secrets, settings};
 use sojourn_proto::v1;
 use sojourn_sdk::{Client, Code, Error};
@@ -23,11 +23,11 @@ pub(super) struct RemoteState {
 /// A workspace as it is now.
 #[derive(Default)]
 pub(super) struct RemoteWorkspace {
-    pub objects: BTreeMap<Key, (Object, RemoteState)>,
+    pub objects: BTreeMap<ObjectKey, (Object, RemoteState)>,
     /// The revisions of the saved views.
     pub views: BTreeMap<String, u64>,
     /// The hooks and endpoints that belong to integrations, which are not among the objects.
-    pub integration_parts: BTreeSet<Key>,
+    pub integration_parts: BTreeSet<ObjectKey>,
     /// The workspace's directory of secrets, to which the objects' paths are relative.
     pub secrets_dir: Option<String>,
 }
@@ -50,7 +50,7 @@ pub(super) async fn read(
 }
 
 fn text_content(text: &str) -> Content {
-    Content::Text(normalize(text))
+    Content::Text(normalize_file_text(text))
 }
 
 fn is_html(content: &Content) -> bool {
@@ -228,9 +228,9 @@ impl RemoteWorkspace {
         state.rollout = info.rollout;
         state.is_off = info.state() != v1::JourneyState::Active;
         if !live.tests.trim().is_empty() {
-            object.tests.push(File {
+            object.tests.push(DefinitionFile {
                 path: format!("journeys/{name}.test.yaml"),
-                text: normalize(&live.tests),
+                text: normalize_file_text(&live.tests),
             });
         }
     }

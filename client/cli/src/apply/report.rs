@@ -14,7 +14,7 @@ const MAX_NAMES_LISTED: usize = 5;
 
 /// What became of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Status {
+pub(super) enum ChangeStatus {
     Applied,
     /// The server refused it, or never received it.
     Failed,
@@ -23,18 +23,18 @@ pub(super) enum Status {
     NotApplied,
 }
 
-impl Status {
+impl ChangeStatus {
     fn word(self) -> &'static str {
         match self {
-            Status::Applied => "applied",
-            Status::Failed => "failed",
-            Status::Unknown => "unknown",
-            Status::NotApplied => "not_applied",
+            ChangeStatus::Applied => "applied",
+            ChangeStatus::Failed => "failed",
+            ChangeStatus::Unknown => "unknown",
+            ChangeStatus::NotApplied => "not_applied",
         }
     }
 }
 
-fn verb(change: &Change) -> &'static str {
+fn action_verb(change: &Change) -> &'static str {
     match change.action {
         Some(Action::Create) => "create",
         Some(Action::Update) => "update",
@@ -74,7 +74,7 @@ pub(super) fn print_file_problems(root: &Path, problems: &[Problem], output: &mu
 
 pub(super) fn problems_json(root: &Path, problems: &[Problem]) -> Value {
     let each = problems.iter().map(|problem| {
-        let mut value = json::problem(&problem.detail);
+        let mut value = json::problem_to_json(&problem.detail);
         value["file"] = display_path(root, &problem.path).into();
         value
     });
@@ -84,7 +84,11 @@ pub(super) fn problems_json(root: &Path, problems: &[Problem]) -> Value {
 /// Prints the changes of a dry run, with a diff of each update.
 pub(super) fn print_preview(changes: &[Change], output: &mut Output) {
     for change in changes {
-        output.data(strip_control_characters(&format!("{} {}", verb(change), change.label())));
+        output.data(strip_control_characters(&format!(
+            "{} {}",
+            action_verb(change),
+            change.label()
+        )));
         if change.action == Some(Action::Update) {
             for line in masked_diff(change) {
                 output.data(format_args!("    {}", strip_control_characters(&line).trim_end()));
@@ -93,20 +97,20 @@ pub(super) fn print_preview(changes: &[Change], output: &mut Output) {
     }
 }
 
-pub(super) fn print_results(changes: &[Change], statuses: &[Status], output: &mut Output) {
+pub(super) fn print_results(changes: &[Change], statuses: &[ChangeStatus], output: &mut Output) {
     for (change, status) in changes.iter().zip(statuses) {
-        let verb = verb(change);
+        let verb = action_verb(change);
         let label = strip_control_characters(&change.label());
         output.data(match status {
-            Status::Applied => format!("{verb}d {label}"),
-            Status::Failed => format!("failed: {verb} {label}"),
-            Status::Unknown => format!("outcome unknown: {verb} {label}"),
-            Status::NotApplied => format!("not applied: {verb} {label}"),
+            ChangeStatus::Applied => format!("{verb}d {label}"),
+            ChangeStatus::Failed => format!("failed: {verb} {label}"),
+            ChangeStatus::Unknown => format!("outcome unknown: {verb} {label}"),
+            ChangeStatus::NotApplied => format!("not applied: {verb} {label}"),
         });
     }
     for (change, status) in changes.iter().zip(statuses) {
         // A hook's URL is a secret, which does not belong in the log of a deployment.
-        let is_new = change.action == Some(Action::Create) && *status == Status::Applied;
+        let is_new = change.action == Some(Action::Create) && *status == ChangeStatus::Applied;
         if is_new && change.kind == "hook" {
             let name = &change.name;
             output.talk(format_args!("`sojourn hook show {name}` prints the URL of hook {name}"));
@@ -131,12 +135,12 @@ pub(super) fn print_unlisted(plan: &Plan, output: &mut Output) {
     }
 }
 
-pub(super) fn to_json(root: &Path, plan: &Plan, statuses: &[Status], dry_run: bool) -> Value {
+pub(super) fn to_json(root: &Path, plan: &Plan, statuses: &[ChangeStatus], dry_run: bool) -> Value {
     let changes = plan.changes.iter().enumerate().map(|(index, change)| {
-        let status = statuses.get(index).copied().unwrap_or(Status::NotApplied);
+        let status = statuses.get(index).copied().unwrap_or(ChangeStatus::NotApplied);
         let path = Some(&change.path).filter(|path| !path.is_empty());
         json!({
-            "action": verb(change), "kind": change.kind, "name": change.name, "file": path.map(|path| display_path(root, path)),
+            "action": action_verb(change), "kind": change.kind, "name": change.name, "file": path.map(|path| display_path(root, path)),
             "status": status.word(), "diff": masked_diff(change),
         })
     });

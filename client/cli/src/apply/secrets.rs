@@ -25,30 +25,30 @@ pub(super) async fn find_secrets_dir(client: &Client) -> Option<String> {
     let response =
         client.rehearse(client.workspace(), vec![step.to_proto()]).await.ok()?.pop()?.response;
     let mut hook = (step.read)(response).ok()?.saved?;
-    let home = files(&mut hook).pop()?.strip_suffix(PROBE_PATH)?.to_owned();
+    let home = secret_paths_mut(&mut hook).pop()?.strip_suffix(PROBE_PATH)?.to_owned();
     (!home.is_empty()).then_some(home)
 }
 
-fn endpoint_files(endpoint: &mut v1::Endpoint) -> impl Iterator<Item = &mut String> {
+fn endpoint_secret_paths(endpoint: &mut v1::Endpoint) -> impl Iterator<Item = &mut String> {
     endpoint.credentials.iter_mut().map(|one| &mut one.file).chain([&mut endpoint.secret_file])
 }
 
-fn hook_files(hook: &mut v1::Hook) -> impl Iterator<Item = &mut String> {
+fn hook_secret_paths(hook: &mut v1::Hook) -> impl Iterator<Item = &mut String> {
     hook.check.iter_mut().map(|check| &mut check.secret_file)
 }
 
 /// The file paths of an object's secrets. The path is empty for a secret in an environment
 /// variable.
-pub(super) fn files(content: &mut Content) -> Vec<&mut String> {
+pub(super) fn secret_paths_mut(content: &mut Content) -> Vec<&mut String> {
     match content {
-        Content::Endpoint(endpoint) => endpoint_files(endpoint).collect(),
-        Content::Hook(hook) => hook_files(hook).collect(),
+        Content::Endpoint(endpoint) => endpoint_secret_paths(endpoint).collect(),
+        Content::Hook(hook) => hook_secret_paths(hook).collect(),
         Content::Integration(request) => {
             let request = &mut **request;
             let mut all = Vec::from_iter(request.credentials.iter_mut().map(|one| &mut one.file));
             if let Some(edited) = &mut request.overrides {
-                all.extend(edited.endpoint.iter_mut().flat_map(endpoint_files));
-                all.extend(edited.hook.iter_mut().flat_map(hook_files));
+                all.extend(edited.endpoint.iter_mut().flat_map(endpoint_secret_paths));
+                all.extend(edited.hook.iter_mut().flat_map(hook_secret_paths));
             }
             all
         }
@@ -59,7 +59,7 @@ pub(super) fn files(content: &mut Content) -> Vec<&mut String> {
 /// Makes the paths in the workspace's own directory relative, so that another workspace uses its
 /// own secrets.
 pub(super) fn make_relative(content: &mut Content, home: Option<&str>) {
-    for file in files(content) {
+    for file in secret_paths_mut(content) {
         let rest = home.and_then(|home| file.strip_prefix(home));
         if let Some(rest) = rest.filter(|rest| !rest.starts_with('/')) {
             *file = rest.to_owned();

@@ -2,7 +2,8 @@
 //! `titles.yaml` and `views.yaml`.
 
 use super::yaml::{
-    self, Fields, Parsed, Yaml, boolean, list, parse_text_with, positive_number, text, texts,
+    self, Fields, Parsed, Yaml, parse_boolean, parse_list, parse_positive_number, parse_text,
+    parse_text_list, parse_text_with,
 };
 use sojourn_journey::data::time::Span;
 use sojourn_journey::language::document::Node;
@@ -11,12 +12,12 @@ use sojourn_proto::workspace_settings::{Field, Setting};
 use std::collections::BTreeMap;
 
 /// Stands for a company detail that the file leaves out, until [`complete_workspace`] replaces it.
-const OMITTED: &str = "\0";
+const OMITTED_PLACEHOLDER: &str = "\0";
 const SECOND_MICROS: i64 = 1_000_000;
 const ALERT_KIND_PREFIX: &str = "ALERT_KIND_";
 
 pub(super) fn read_map(node: Node) -> Parsed<BTreeMap<String, String>> {
-    yaml::map(node, text)
+    yaml::parse_map(node, parse_text)
 }
 
 pub(super) fn write_map(map: &BTreeMap<String, String>) -> Yaml {
@@ -33,8 +34,8 @@ pub(super) fn read_workspace(node: Node) -> Parsed<v1::WorkspaceSettings> {
         for setting in first.into_iter().chain(rest) {
             let key = setting.key();
             match setting.field(&mut settings) {
-                Field::Flag(value) => *value = fields.optional(key, boolean)?,
-                Field::Text(value) => *value = fields.optional(key, text)?,
+                Field::Flag(value) => *value = fields.optional(key, parse_boolean)?,
+                Field::Text(value) => *value = fields.optional(key, parse_text)?,
                 Field::Company(value) => *value = fields.optional(key, read_company)?,
                 Field::Origins(value) => *value = fields.optional(key, read_origins)?,
             }
@@ -46,8 +47,8 @@ pub(super) fn read_workspace(node: Node) -> Parsed<v1::WorkspaceSettings> {
 fn read_company(node: Node) -> Parsed<v1::Company> {
     Fields::read(node, |fields| {
         let mut line = |key: &'static str| -> Parsed<String> {
-            let given = fields.optional(key, text)?;
-            Ok(given.unwrap_or_else(|| OMITTED.to_owned()))
+            let given = fields.optional(key, parse_text)?;
+            Ok(given.unwrap_or_else(|| OMITTED_PLACEHOLDER.to_owned()))
         };
         Ok(v1::Company {
             name: line("name")?,
@@ -60,7 +61,7 @@ fn read_company(node: Node) -> Parsed<v1::Company> {
 }
 
 fn read_origins(node: Node) -> Parsed<v1::Origins> {
-    Ok(v1::Origins { origins: texts(node)? })
+    Ok(v1::Origins { origins: parse_text_list(node)? })
 }
 
 /// Fills in what a file leaves out from the current settings.
@@ -83,7 +84,7 @@ pub(super) fn complete_workspace(
         (&mut new.phone, old.phone),
         (&mut new.website, old.website),
     ] {
-        if new.as_str() == OMITTED {
+        if new.as_str() == OMITTED_PLACEHOLDER {
             *new = old;
         }
     }
@@ -104,7 +105,7 @@ pub(super) fn write_workspace(settings: &v1::WorkspaceSettings) -> Yaml {
     for setting in Setting::in_file() {
         let key = setting.key();
         file = match setting.field(&mut settings) {
-            Field::Flag(value) => file.with_plain(key, value.unwrap_or_default()),
+            Field::Flag(value) => file.with_unless_default(key, value.unwrap_or_default()),
             Field::Text(value) => file.with_some(key, value.as_ref()),
             Field::Company(value) => file.with_some(key, value.as_ref().map(write_company)),
             Field::Origins(value) => file.with_some(key, value.as_ref().map(|list| &list.origins)),
@@ -131,9 +132,9 @@ pub(super) fn read_identity(node: Node) -> Parsed<v1::IdentitySettings> {
     };
     Fields::read(node, |fields| {
         Ok(v1::IdentitySettings {
-            names: fields.required("names", texts)?,
-            shared: fields.or_default("shared", texts)?,
-            ignored: fields.or_default("ignore", |node| list(node, identifier))?,
+            names: fields.required("names", parse_text_list)?,
+            shared: fields.or_default("shared", parse_text_list)?,
+            ignored: fields.or_default("ignore", |node| parse_list(node, identifier))?,
         })
     })
 }
@@ -156,7 +157,7 @@ fn write_seconds(seconds: u64) -> Yaml {
     Yaml::Plain(Span(seconds.saturating_mul(SECOND_MICROS)).to_string())
 }
 
-fn read_rule(node: Node) -> Parsed<v1::AlertRule> {
+fn read_alert_rule(node: Node) -> Parsed<v1::AlertRule> {
     let kind = |text: &str| {
         let kind = AlertKind::from_str_name(&format!("{ALERT_KIND_PREFIX}{}", text.to_uppercase()));
         kind.ok_or_else(|| {
@@ -167,10 +168,10 @@ fn read_rule(node: Node) -> Parsed<v1::AlertRule> {
     Fields::read(node, |fields| {
         Ok(v1::AlertRule {
             kind: fields.required("kind", |node| parse_text_with(node, kind))?.into(),
-            subject: fields.or_default("subject", text)?,
-            threshold: fields.or_default("threshold", positive_number)?,
+            subject: fields.or_default("subject", parse_text)?,
+            threshold: fields.or_default("threshold", parse_positive_number)?,
             period_seconds: fields.or_default("period", period)?.into(),
-            disabled: fields.or_default("disabled", boolean)?,
+            disabled: fields.or_default("disabled", parse_boolean)?,
         })
     })
 }
@@ -178,9 +179,9 @@ fn read_rule(node: Node) -> Parsed<v1::AlertRule> {
 fn read_recipient(node: Node) -> Parsed<v1::AlertRecipient> {
     Fields::read(node, |fields| {
         Ok(v1::AlertRecipient {
-            email: fields.or_default("email", text)?,
-            endpoint: fields.or_default("endpoint", text)?,
-            operation: fields.or_default("operation", text)?,
+            email: fields.or_default("email", parse_text)?,
+            endpoint: fields.or_default("endpoint", parse_text)?,
+            operation: fields.or_default("operation", parse_text)?,
             inputs: fields.or_default("inputs", read_map)?,
         })
     })
@@ -191,8 +192,8 @@ pub(super) fn read_alerts(node: Node) -> Parsed<v1::AlertSettings> {
         Ok(v1::AlertSettings {
             fire_after_seconds: fields.optional("fire_after", read_seconds)?,
             resolve_after_seconds: fields.optional("resolve_after", read_seconds)?,
-            rules: fields.or_default("rules", |node| list(node, read_rule))?,
-            recipients: fields.or_default("recipients", |node| list(node, read_recipient))?,
+            rules: fields.or_default("rules", |node| parse_list(node, read_alert_rule))?,
+            recipients: fields.or_default("recipients", |node| parse_list(node, read_recipient))?,
             revision: 0,
         })
     })
@@ -205,9 +206,9 @@ pub(super) fn write_alerts(settings: &v1::AlertSettings) -> Yaml {
         Yaml::map()
             .with("kind", &kind)
             .with("subject", &rule.subject)
-            .with_plain("threshold", rule.threshold)
+            .with_unless_default("threshold", rule.threshold)
             .with_some("period", period.map(write_seconds))
-            .with_plain("disabled", rule.disabled)
+            .with_unless_default("disabled", rule.disabled)
     });
     let recipients = settings.recipients.iter().map(|to| {
         Yaml::map()

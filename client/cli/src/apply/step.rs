@@ -1,7 +1,7 @@
 //! The request that saves, deletes or tests each kind of object. The same bytes are first rehearsed
 //! and then sent.
 
-use super::object::{Content, File, Kind, Object};
+use super::object::{Content, DefinitionFile, Kind, Object};
 use super::remote::RemoteState;
 use super::yaml::error_at;
 use super::{connections, settings};
@@ -25,24 +25,24 @@ pub(super) struct Reply {
 }
 
 impl Reply {
-    fn problems(problems: Vec<v1::Problem>) -> Reply {
+    fn from_problems(problems: Vec<v1::Problem>) -> Reply {
         Reply { problems, ..Reply::default() }
     }
 
-    fn warnings(warnings: Vec<String>) -> Reply {
+    fn from_warnings(warnings: Vec<String>) -> Reply {
         let warning = |message| v1::Problem { message, warning: true, ..Default::default() };
-        Reply::problems(warnings.into_iter().map(warning).collect())
+        Reply::from_problems(warnings.into_iter().map(warning).collect())
     }
 
     /// Builds the reply to a request with an `expected_revision`. If nothing was saved, it reports
     /// a concurrent edit.
-    fn unless_conflict(saved: bool, warnings: Vec<String>) -> Reply {
+    fn saved_or_conflict(saved: bool, warnings: Vec<String>) -> Reply {
         let conflict = || error_at(0, 0, "someone else has just changed it; try again");
-        if saved { Reply::warnings(warnings) } else { Reply::problems(vec![conflict()]) }
+        if saved { Reply::from_warnings(warnings) } else { Reply::from_problems(vec![conflict()]) }
     }
 
     fn saved(saved: Option<Content>, warnings: Vec<String>) -> Reply {
-        Reply { saved, ..Reply::warnings(warnings) }
+        Reply { saved, ..Reply::from_warnings(warnings) }
     }
 }
 
@@ -55,7 +55,7 @@ fn lag_warning(lagging: &[v1::ShardLag]) -> Option<String> {
     Some(format!("saved, but shard {} is not using it yet: {}", lag.shard, lag.why))
 }
 
-type ReadReply = Box<dyn Fn(Bytes) -> Result<Reply, Error> + Send + Sync>;
+type ReplyDecoder = Box<dyn Fn(Bytes) -> Result<Reply, Error> + Send + Sync>;
 
 /// An encoded request, and how to read its response.
 pub(super) struct Step {
@@ -63,7 +63,7 @@ pub(super) struct Step {
     pub request: Bytes,
     /// A smaller substitute for `request` in the server's dry run.
     sample: Option<Bytes>,
-    pub read: ReadReply,
+    pub read: ReplyDecoder,
 }
 
 impl Step {
@@ -225,18 +225,18 @@ impl StepBuilder<'_> {
                     // change them too. `check_templates` repeats the check after all changes.
                     let early = put.template.unwrap_or_default().journey_warnings;
                     put.warnings.retain(|warning| !early.contains(warning));
-                    Reply::unless_conflict(put.saved, put.warnings)
+                    Reply::saved_or_conflict(put.saved, put.warnings)
                 },
             ),
             Kind::Audience => step(
                 rpc::audiences::Put,
                 request!(self, PutAudienceRequest { text, expected_revision }),
-                |put| Reply::problems(put.problems),
+                |put| Reply::from_problems(put.problems),
             ),
             Kind::Dashboard => step(
                 rpc::dashboards::Put,
                 request!(self, PutDashboardRequest { text, expected_revision }),
-                |put| Reply::unless_conflict(put.saved, put.warnings),
+                |put| Reply::saved_or_conflict(put.saved, put.warnings),
             ),
             Kind::Paths => step(
                 rpc::paths::PublishDefinition,
@@ -247,7 +247,7 @@ impl StepBuilder<'_> {
             _ => step(
                 rpc::templates::PutContactPolicy,
                 request!(self, PutContactPolicyRequest { text }),
-                |put| Reply::warnings(put.warnings),
+                |put| Reply::from_warnings(put.warnings),
             ),
         }
     }
@@ -268,7 +268,7 @@ impl StepBuilder<'_> {
             }
         );
         step(rpc::journeys::Publish, request, |published| {
-            Reply::warnings(Vec::from_iter(lag_warning(&published.lagging)))
+            Reply::from_warnings(Vec::from_iter(lag_warning(&published.lagging)))
         })
     }
 
@@ -284,7 +284,7 @@ impl StepBuilder<'_> {
         let name = name.to_owned();
         let address = address.to_owned();
         let request = request!(self, PutViewRequest { name, address, expected_revision });
-        step(rpc::views::Put, request, |put| Reply::unless_conflict(put.saved, Vec::new()))
+        step(rpc::views::Put, request, |put| Reply::saved_or_conflict(put.saved, Vec::new()))
     }
 
     pub fn change_paths(&self, name: &str, change: DefinitionChange) -> Step {
@@ -331,17 +331,17 @@ impl StepBuilder<'_> {
         };
         let read: fn(v1::ValidateResponse) -> Reply = if with_warnings {
             |checked| {
-                Reply::problems(
+                Reply::from_problems(
                     checked.problems.into_iter().map(escalate_missing_template).collect(),
                 )
             }
         } else {
-            |checked| Reply::problems(errors(checked.problems))
+            |checked| Reply::from_problems(only_errors(checked.problems))
         };
         step(rpc::journeys::Validate, request, read)
     }
 
-    pub fn test(&self, journey: &Object, tests: &File) -> Step {
+    pub fn run_journey_tests(&self, journey: &Object, tests: &DefinitionFile) -> Step {
         let request = v1::TryRequest {
             workspace: self.workspace.to_owned(),
             text: journey.content.render(),
@@ -359,7 +359,9 @@ pub(super) fn check_templates(workspace: &str) -> Step {
         ..Default::default()
     };
     step(rpc::templates::List, request, |listed| {
-        Reply::warnings(listed.templates.into_iter().flat_map(|one| one.journey_warnings).collect())
+        Reply::from_warnings(
+            listed.templates.into_iter().flat_map(|one| one.journey_warnings).collect(),
+        )
     })
 }
 
@@ -370,7 +372,7 @@ fn escalate_missing_template(mut problem: v1::Problem) -> v1::Problem {
     problem
 }
 
-fn errors(mut problems: Vec<v1::Problem>) -> Vec<v1::Problem> {
+fn only_errors(mut problems: Vec<v1::Problem>) -> Vec<v1::Problem> {
     problems.retain(|problem| !problem.warning);
     problems
 }
@@ -383,5 +385,5 @@ fn test_failures(tried: v1::TryResponse) -> Reply {
             test_problems.extend(step.failures.iter().map(failed));
         }
     }
-    Reply { problems: errors(tried.problems), test_problems, saved: None }
+    Reply { problems: only_errors(tried.problems), test_problems, saved: None }
 }

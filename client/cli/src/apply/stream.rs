@@ -1,18 +1,20 @@
 //! The files of event streams. Their keys follow the flags of `sojourn stream put`.
 
-use super::yaml::{Fields, Parsed, Yaml, boolean, positive_number, text, texts};
+use super::yaml::{
+    Fields, Parsed, Yaml, parse_boolean, parse_positive_number, parse_text, parse_text_list,
+};
 use sojourn_journey::language::document::Node;
 use sojourn_proto::v1;
 
 pub(super) fn read(node: Node) -> Parsed<v1::EventStream> {
     Fields::read(node, |fields| {
         Ok(v1::EventStream {
-            name: fields.required("stream", text)?,
-            endpoint: fields.required("endpoint", text)?,
-            journeys: fields.or_default("journeys", texts)?,
-            types: fields.or_default("types", texts)?,
-            include_imported: fields.or_default("include_imported", boolean)?,
-            batch_size: fields.or_default("batch_size", positive_number)?,
+            name: fields.required("stream", parse_text)?,
+            endpoint: fields.required("endpoint", parse_text)?,
+            journeys: fields.or_default("journeys", parse_text_list)?,
+            types: fields.or_default("types", parse_text_list)?,
+            include_imported: fields.or_default("include_imported", parse_boolean)?,
+            batch_size: fields.or_default("batch_size", parse_positive_number)?,
         })
     })
 }
@@ -26,6 +28,6 @@ pub(super) fn write(stream: &v1::EventStream) -> Yaml {
         .with("endpoint", endpoint)
         .with("journeys", journeys)
         .with("types", types)
-        .with_plain("include_imported", *include_imported)
-        .with_plain("batch_size", *batch_size)
+        .with_unless_default("include_imported", *include_imported)
+        .with_unless_default("batch_size", *batch_size)
 }

@@ -53,7 +53,7 @@ pub(super) fn resolve_per_workspace(node: &mut Node, workspace: &str) -> Parsed<
     Ok(varies)
 }
 
-pub(super) fn text(node: Node) -> Parsed<String> {
+pub(super) fn parse_text(node: Node) -> Parsed<String> {
     match (&node.kind, &node.plain) {
         (NodeKind::Text(text), _) => Ok(text.clone()),
         (NodeKind::Map(_), _) => {
@@ -64,7 +64,7 @@ pub(super) fn text(node: Node) -> Parsed<String> {
     }
 }
 
-pub(super) fn boolean(node: Node) -> Parsed<bool> {
+pub(super) fn parse_boolean(node: Node) -> Parsed<bool> {
     match node.kind {
         NodeKind::Bool(value) => Ok(value),
         _ => Err(type_error(&node, "true or false")),
@@ -78,12 +78,12 @@ pub(super) fn parse_text_with<T>(
 ) -> Parsed<T> {
     let line = node.line;
     let column = node.column;
-    convert(&text(node)?).map_err(|why| error_at(line, column, why))
+    convert(&parse_text(node)?).map_err(|why| error_at(line, column, why))
 }
 
 /// Reads a positive number. Zero is rejected, because the API would silently treat it as the
 /// default.
-pub(super) fn positive_number<T: FromStr + Default + PartialOrd>(node: Node) -> Parsed<T> {
+pub(super) fn parse_positive_number<T: FromStr + Default + PartialOrd>(node: Node) -> Parsed<T> {
     parse_text_with(node, |text| {
         let number = text.parse().ok().filter(|number| *number > T::default());
         number.ok_or_else(|| format!("{text:?} is not valid here: expected a number above 0"))
@@ -91,18 +91,18 @@ pub(super) fn positive_number<T: FromStr + Default + PartialOrd>(node: Node) -> 
 }
 
 /// Reads a list. A single value counts as a list of one.
-pub(super) fn list<T>(node: Node, read: impl FnMut(Node) -> Parsed<T>) -> Parsed<Vec<T>> {
+pub(super) fn parse_list<T>(node: Node, read: impl FnMut(Node) -> Parsed<T>) -> Parsed<Vec<T>> {
     match node.kind {
         NodeKind::List(items) => items.into_iter().map(read).collect(),
         _ => std::iter::once(node).map(read).collect(),
     }
 }
 
-pub(super) fn texts(node: Node) -> Parsed<Vec<String>> {
-    list(node, text)
+pub(super) fn parse_text_list(node: Node) -> Parsed<Vec<String>> {
+    parse_list(node, parse_text)
 }
 
-fn entries(node: Node) -> Parsed<Vec<(Key, Node)>> {
+fn mapping_entries(node: Node) -> Parsed<Vec<(Key, Node)>> {
     match node.kind {
         NodeKind::Map(entries) => Ok(entries),
         _ => Err(type_error(&node, "keys and values")),
@@ -110,7 +110,7 @@ fn entries(node: Node) -> Parsed<Vec<(Key, Node)>> {
 }
 
 fn unique_entries(node: Node) -> Parsed<Vec<(Key, Node)>> {
-    let entries = entries(node)?;
+    let entries = mapping_entries(node)?;
     let mut seen = std::collections::BTreeSet::new();
     if let Some((key, _)) = entries.iter().find(|(key, _)| !seen.insert(&key.name)) {
         let message = format!("the key `{}` appears twice", key.name);
@@ -120,7 +120,7 @@ fn unique_entries(node: Node) -> Parsed<Vec<(Key, Node)>> {
 }
 
 /// Reads a map whose keys the author chooses.
-pub(super) fn map<T, C: FromIterator<(String, T)>>(
+pub(super) fn parse_map<T, C: FromIterator<(String, T)>>(
     node: Node,
     mut read: impl FnMut(Node) -> Parsed<T>,
 ) -> Parsed<C> {
@@ -128,13 +128,13 @@ pub(super) fn map<T, C: FromIterator<(String, T)>>(
 }
 
 /// Reads names and values in their order. A name may be repeated.
-pub(super) fn identifiers(node: Node) -> Parsed<Vec<v1::Identifier>> {
+pub(super) fn parse_identifiers(node: Node) -> Parsed<Vec<v1::Identifier>> {
     let read = |(key, value): (Key, Node)| {
         let name = key.name;
-        let value = text(value)?;
+        let value = parse_text(value)?;
         Ok(v1::Identifier { name, value })
     };
-    entries(node)?.into_iter().map(read).collect()
+    mapping_entries(node)?.into_iter().map(read).collect()
 }
 
 /// A map with fixed keys.
@@ -258,7 +258,11 @@ impl Yaml {
     }
 
     /// Adds a number or boolean unless it is 0 or false.
-    pub fn with_plain<T: Display + Default + PartialEq>(self, key: &str, value: T) -> Yaml {
+    pub fn with_unless_default<T: Display + Default + PartialEq>(
+        self,
+        key: &str,
+        value: T,
+    ) -> Yaml {
         let plain = (value != T::default()).then(|| Yaml::Plain(value.to_string()));
         self.with_some(key, plain)
     }
@@ -285,7 +289,7 @@ impl Yaml {
                 lines.push(if text.ends_with('\n') { "|" } else { "|-" }.to_owned());
                 lines.extend(text.lines().map(str::to_owned));
             }
-            Yaml::Text(text) => lines.push(scalar(text)),
+            Yaml::Text(text) => lines.push(format_scalar(text)),
             Yaml::List(items) if items.is_empty() => lines.push("[]".to_owned()),
             Yaml::Map(entries) if entries.is_empty() => lines.push("{}".to_owned()),
             Yaml::List(items) => {
@@ -297,7 +301,7 @@ impl Yaml {
             }
             Yaml::Map(entries) => {
                 for (key, value) in entries {
-                    let key = scalar(key);
+                    let key = format_scalar(key);
                     let mut own = value.lines().into_iter();
                     if matches!(value, Yaml::List(_) | Yaml::Map(_)) && !value.is_empty() {
                         lines.push(format!("{key}:"));
@@ -328,18 +332,18 @@ fn fits_a_block(text: &str) -> bool {
 
 /// Formats a string as a single-line YAML scalar, quoted unless it is certainly safe without
 /// quotes.
-fn scalar(text: &str) -> String {
+fn format_scalar(text: &str) -> String {
     let is_word = |word: &&str| text.eq_ignore_ascii_case(word);
     let is_plain = text.starts_with(|c: char| c.is_alphabetic() || c == '/')
         && !text.contains(|c: char| !c.is_alphanumeric() && !"_-./@+=&: ".contains(c))
         && !text.contains(": ")
         && !text.ends_with([':', ' '])
         && !["true", "false", "null"].iter().any(is_word);
-    if is_plain { text.to_owned() } else { quoted(text) }
+    if is_plain { text.to_owned() } else { format_quoted(text) }
 }
 
 /// Formats a string as a double-quoted YAML scalar on one line.
-pub(super) fn quoted(text: &str) -> String {
+pub(super) fn format_quoted(text: &str) -> String {
     let escape = |c: char| match c {
         '"' | '\\' => format!("\\{c}"),
         '\n' => "\\n".to_owned(),
@@ -368,8 +372,8 @@ mod tests {
             let written = Yaml::map().with("a", written).with("b", items).to_text();
             let read = parse(&written).and_then(|node| {
                 Fields::read(node, |fields| {
-                    let pair: Vec<_> = fields.required("a", |node| map(node, text))?;
-                    Ok((pair, fields.required("b", texts)?))
+                    let pair: Vec<_> = fields.required("a", |node| parse_map(node, parse_text))?;
+                    Ok((pair, fields.required("b", parse_text_list)?))
                 })
             });
             let pair = vec![(sample.replace('\n', ""), sample.to_owned())];

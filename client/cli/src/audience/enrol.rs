@@ -64,7 +64,7 @@ pub(super) async fn run(
     if output.json() {
         output.value(&reach::to_json(&counts));
     } else {
-        output.data(reach::table(&counts, "would be enrolled"));
+        output.data(reach::reach_table(&counts, "would be enrolled"));
         output.talk(format_args!(
             "nobody was enrolled; to enrol them, add --at-most {} or more",
             counts.members

@@ -7,7 +7,7 @@ use sojourn_journey::data::time::Span;
 use sojourn_proto::v1::{self, condition::State};
 
 fn state_text(audience: &v1::Audience) -> String {
-    json::enum_name(audience.state().as_str_name(), "AUDIENCE_STATE_")
+    json::short_enum_name(audience.state().as_str_name(), "AUDIENCE_STATE_")
 }
 
 fn unless_empty(text: &str) -> Option<&str> {
@@ -24,7 +24,7 @@ fn to_json(audience: &v1::Audience) -> Value {
         "when": audience.when,
         "settle_seconds": audience.settle_seconds,
         "revision": audience.revision,
-        "saved_at": json::time(Some(audience.saved_at)),
+        "saved_at": json::time_to_json(Some(audience.saved_at)),
         "actor": audience.actor,
         "journeys": audience.journeys,
         "broadcast": unless_empty(&audience.broadcast),
@@ -90,11 +90,11 @@ pub(super) fn member_key(member: &v1::AudienceCustomer) -> String {
 
 pub(super) fn member_json(member: &v1::AudienceCustomer) -> Value {
     json!({
-        "customer": json::identifier(member.identifiers.first()),
-        "identifiers": json::identifiers(&member.identifiers),
+        "customer": json::identifier_to_json(member.identifiers.first()),
+        "identifiers": json::identifiers_to_json(&member.identifiers),
         "name": member.name,
-        "since": json::time(member.since),
-        "leaves_at": json::time(member.leaves_at),
+        "since": json::time_to_json(member.since),
+        "leaves_at": json::time_to_json(member.leaves_at),
         "attributes": member.attributes,
     })
 }
@@ -102,14 +102,14 @@ pub(super) fn member_json(member: &v1::AudienceCustomer) -> Value {
 pub(super) fn why(why: &v1::WhyAudienceResponse, output: &mut Output) {
     if output.json() {
         output.value(&json!({
-            "customer": json::identifier(why.customer.as_ref()),
+            "customer": json::identifier_to_json(why.customer.as_ref()),
             "member": why.member,
             "summary": why.summary,
-            "condition": why.condition.as_ref().map(json::condition),
-            "parts": why.parts.iter().map(json::condition).collect::<Value>(),
+            "condition": why.condition.as_ref().map(json::condition_to_json),
+            "parts": why.parts.iter().map(json::condition_to_json).collect::<Value>(),
             "any_part_is_enough": why.any_part_is_enough,
-            "membership": why.membership.as_ref().map(json::membership),
-            "known_since": json::time(why.known_since),
+            "membership": why.membership.as_ref().map(json::membership_to_json),
+            "known_since": json::time_to_json(why.known_since),
             "refused_entry": unless_empty(&why.refused_entry),
         }));
         return;

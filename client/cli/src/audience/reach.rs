@@ -39,7 +39,7 @@ pub(crate) fn to_json(reach: &v1::AudienceReach) -> Value {
 
 /// Builds a table of how many members would be reached or excluded. `reached` labels the row of
 /// those reached.
-pub(crate) fn table(reach: &v1::AudienceReach, reached: &str) -> Table {
+pub(crate) fn reach_table(reach: &v1::AudienceReach, reached: &str) -> Table {
     let members = show::count(reach.members);
     let mut table = Table::new(&[("members", Align::Left), (&members, Align::Right)]);
     table.row([reached.to_owned(), show::count(reach.reached)]);

@@ -95,7 +95,7 @@ fn describe_filter(batch: &v1::Batch) -> Vec<(&'static str, String)> {
 
     let versions: Vec<String> = filter.versions.iter().map(u32::to_string).collect();
     let batches: Vec<String> = filter.batches.iter().map(u64::to_string).collect();
-    let statuses: Vec<&str> = filter.statuses.iter().map(|s| show::status(*s)).collect();
+    let statuses: Vec<&str> = filter.statuses.iter().map(|s| show::status_name(*s)).collect();
     let moved = filter.moved.iter().map(|m| format!("{}:{}", m.from, m.to));
 
     let mut parts = vec![
@@ -144,8 +144,8 @@ fn to_json(batch: &v1::Batch) -> Value {
         "rate": batch.rate,
         "actor": batch.actor,
         "reason": batch.reason,
-        "created_at": json::time(Some(batch.created_at)),
-        "ended_at": json::time(batch.ended_at),
+        "created_at": json::time_to_json(Some(batch.created_at)),
+        "ended_at": json::time_to_json(batch.ended_at),
         "total": batch.total,
         "done": counts.done,
         "skipped": counts.skipped,
@@ -286,7 +286,7 @@ pub(super) fn preview(preview: &v1::PreviewBatchResponse, rate: u32, output: &mu
     if preview.count > 0 {
         output.talk(format_args!(
             "nothing was changed; add --yes to start the batch, which would take about {}",
-            show::span(seconds as f64)
+            show::duration_from_seconds(seconds as f64)
         ));
     }
 }
@@ -311,7 +311,7 @@ impl ResultPrinter {
             if output.json() {
                 output.line(&json!({
                     "execution": result.execution,
-                    "customer": json::identifier(customer),
+                    "customer": json::identifier_to_json(customer),
                     "outcome": outcome,
                     "reason": result.reason,
                 }));

@@ -79,7 +79,7 @@ impl echo_server::Echo for EchoService {
 
 /// Serves until stdin closes, which happens when the parent process exits.
 pub(super) async fn serve(output: &mut Output) -> Result<Exit, CliError> {
-    let (address, server) = start().await?;
+    let (address, server) = bind_echo_server().await?;
     output.data(format_args!("http://{address}"));
     let parent = async {
         let mut nothing = [0_u8; 64];
@@ -93,7 +93,7 @@ pub(super) async fn serve(output: &mut Output) -> Result<Exit, CliError> {
 }
 
 /// Binds a free port and returns the future that serves it.
-pub(super) async fn start() -> Result<
+pub(super) async fn bind_echo_server() -> Result<
     (std::net::SocketAddr, impl Future<Output = Result<(), CliError>> + Send + use<>),
     CliError,
 > {

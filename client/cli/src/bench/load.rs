@@ -25,7 +25,7 @@ const MAX_OPEN_LOOP_IN_FLIGHT: usize = 20_000;
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Target {
+pub(super) enum LoadTarget {
     Server,
     Echo,
 }
@@ -48,7 +48,7 @@ pub(super) fn customer_id(run: &str, number: usize) -> String {
     format!("{run}-{number}")
 }
 
-pub(super) fn signal(
+pub(super) fn build_signal(
     load: &LoadSettings,
     customer_number: usize,
     kind: &str,
@@ -70,7 +70,7 @@ pub(super) fn signal(
 /// The connections to the server or the echo server. For a cluster, each node that owns a shard has
 /// its own set.
 pub(super) struct Connections {
-    target: Target,
+    target: LoadTarget,
     nodes: Vec<(Address, Vec<Channel>)>,
     /// The client whose topology maps customers to nodes.
     cluster: Option<Client>,
@@ -87,7 +87,11 @@ struct CustomerAssignment {
 
 impl Connections {
     /// Connects to a single server.
-    pub async fn open(target: Target, url: &str, count: usize) -> Result<Connections, CliError> {
+    pub async fn open(
+        target: LoadTarget,
+        url: &str,
+        count: usize,
+    ) -> Result<Connections, CliError> {
         Connections::connect_all(target, vec![url.into()], count, None).await
     }
 
@@ -102,11 +106,11 @@ impl Connections {
         if addresses.is_empty() {
             addresses.push(client.nodes().pick(None, &[]));
         }
-        Connections::connect_all(Target::Server, addresses, count, Some(client.clone())).await
+        Connections::connect_all(LoadTarget::Server, addresses, count, Some(client.clone())).await
     }
 
     async fn connect_all(
-        target: Target,
+        target: LoadTarget,
         addresses: Vec<Address>,
         count: usize,
         cluster: Option<Client>,
@@ -163,7 +167,7 @@ impl Connections {
 
     fn next_signal(&self, load: &LoadSettings, customer: usize) -> v1::Signal {
         let id = self.next_id.fetch_add(1, Ordering::Relaxed);
-        signal(load, customer, "bench.tick", format!("{}-{id}", load.run))
+        build_signal(load, customer, "bench.tick", format!("{}-{id}", load.run))
     }
 
     /// Runs a closed loop with one unary call per signal.
@@ -195,7 +199,7 @@ impl Connections {
                     let id = format!("{}-{}", load.run, ids.fetch_add(1, Ordering::Relaxed));
                     let customer = turn.next();
                     let channel = channels[shares.node[customer]].clone();
-                    let signal = signal(&load, customer, "bench.tick", id);
+                    let signal = build_signal(&load, customer, "bench.tick", id);
                     let answer = send_unary(target, channel, &load.workspace, signal).await;
                     if started >= begin {
                         match answer {
@@ -386,15 +390,15 @@ impl CustomerCycle {
 }
 
 async fn send_unary(
-    target: Target,
+    target: LoadTarget,
     channel: Channel,
     workspace: &str,
     signal: v1::Signal,
 ) -> Result<(), Status> {
     let request = v1::SendRequest { workspace: workspace.to_owned(), signal: Some(signal) };
     match target {
-        Target::Server => SignalsClient::new(channel).send(request).await.map(drop),
-        Target::Echo => EchoClient::new(channel).send(request).await.map(drop),
+        LoadTarget::Server => SignalsClient::new(channel).send(request).await.map(drop),
+        LoadTarget::Echo => EchoClient::new(channel).send(request).await.map(drop),
     }
 }
 
@@ -405,9 +409,9 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn the_echo_server_responds_to_calls_and_streams_in_closed_and_open_loops() {
-        let (address, server) = echo::start().await.expect("a port is free");
+        let (address, server) = echo::bind_echo_server().await.expect("a port is free");
         let server = tokio::spawn(server);
-        let connections = Connections::open(Target::Echo, &format!("http://{address}"), 2)
+        let connections = Connections::open(LoadTarget::Echo, &format!("http://{address}"), 2)
             .await
             .expect("the echo is there");
 
@@ -445,9 +449,9 @@ mod tests {
             open_loop_rate: None,
         };
         // The echo server lacks the real service, so every call must count as an error.
-        let (address, server) = echo::start().await.expect("a port is free");
+        let (address, server) = echo::bind_echo_server().await.expect("a port is free");
         let server = tokio::spawn(server);
-        let wrong = Connections::open(Target::Server, &format!("http://{address}"), 1)
+        let wrong = Connections::open(LoadTarget::Server, &format!("http://{address}"), 1)
             .await
             .expect("the echo is there");
         let run = wrong.run(&load).await;

@@ -58,7 +58,7 @@ impl RunStats {
     }
 
     /// CPU seconds per 10,000 responses.
-    pub fn cpu_per_10k(&self) -> Option<f64> {
+    pub fn cpu_seconds_per_10k(&self) -> Option<f64> {
         let answers = self.latencies.len();
         self.cpu.filter(|_| answers > 0).map(|cpu| cpu * 10_000.0 / answers as f64)
     }
@@ -85,7 +85,7 @@ pub(super) struct RoundsSummary {
 impl RoundsSummary {
     pub fn from_runs(runs: Vec<RunStats>) -> RoundsSummary {
         let rates: Vec<f64> = runs.iter().map(RunStats::responses_per_second).collect();
-        let cpus: Option<Vec<f64>> = runs.iter().map(RunStats::cpu_per_10k).collect();
+        let cpus: Option<Vec<f64>> = runs.iter().map(RunStats::cpu_seconds_per_10k).collect();
         let mut all = RunStats::new();
         for run in runs {
             all.merge(run);

@@ -2,7 +2,7 @@
 //! results.
 
 use super::echo::EchoProcess;
-use super::load::{self, Connections, LoadSettings, Target};
+use super::load::{self, Connections, LoadSettings, LoadTarget};
 use super::measure::{self, RoundsSummary, RunStats};
 use super::{SignalsArgs, ensure_journey_published, new_run_id, padded_payload};
 use crate::exit::{CliError, Exit};
@@ -49,9 +49,10 @@ pub(super) async fn run(
     start_customers(&client, &load, output).await?;
     let server = Connections::connect_to_cluster(&client, args.connections).await?;
     let baseline = match &echo {
-        Some(child) => {
-            Some((Connections::open(Target::Echo, &child.url, args.connections).await?, child.pid))
-        }
+        Some(child) => Some((
+            Connections::open(LoadTarget::Echo, &child.url, args.connections).await?,
+            child.pid,
+        )),
         None => None,
     };
 

@@ -60,7 +60,7 @@ pub fn changed_json(definitions: &[ChangedDefinition]) -> Value {
     each.collect()
 }
 
-pub(super) async fn accept(
+pub(super) async fn accept_restored_definitions(
     args: &AcceptArgs,
     client: &Client,
     output: &mut Output,

@@ -48,23 +48,23 @@ impl StatusPoller<'_> {
 }
 
 /// Prints status changes until the user presses Ctrl-C.
-pub(super) async fn watch(client: &Client, output: &mut Output) -> Result<Exit, CliError> {
+pub(super) async fn watch_status(client: &Client, output: &mut Output) -> Result<Exit, CliError> {
     let mut follower = StatusPoller::new(client);
     let mut last: Option<v1::ClusterStatus> = None;
 
     loop {
         let now = follower.next(output).await?;
         match &last {
-            None if output.json() => output.line(&json::status(&now)),
-            None => output.data(text::status(&now)),
+            None if output.json() => output.line(&json::status_to_json(&now)),
+            None => output.data(text::format_status(&now)),
             Some(last) => {
                 if last.node != now.node && !output.json() {
-                    output.talk(text::status_source(&now));
+                    output.talk(text::describe_status_source(&now));
                 }
-                let lines = text::differences(last, &now);
+                let lines = text::describe_status_changes(last, &now);
                 if output.json() {
                     if !lines.is_empty() {
-                        output.line(&json::status(&now));
+                        output.line(&json::status_to_json(&now));
                     }
                 } else {
                     let at = crate::show::time(Some(now.at));
@@ -87,12 +87,12 @@ pub(super) async fn wait_for_change(
     let id = begun.id.clone();
     if !output.json() {
         output.data(&id);
-        output.talk(text::change(&begun));
+        output.talk(text::describe_layout_change(&begun));
     }
 
     let mut follower = StatusPoller::new(client);
     let mut change = begun;
-    let mut shown = text::progress(&change);
+    let mut shown = text::describe_progress(&change);
     let ended = |c: &v1::Change| {
         matches!(
             v1::ChangeState::try_from(c.state),
@@ -118,7 +118,7 @@ pub(super) async fn wait_for_change(
             _ => continue,
         };
 
-        let progress = text::progress(&change);
+        let progress = text::describe_progress(&change);
         if progress != shown && !output.json() {
             output.talk(&progress);
         }
@@ -126,7 +126,7 @@ pub(super) async fn wait_for_change(
     }
 
     if output.json() {
-        output.value(&serde_json::json!({ "change": json::change(&change) }));
+        output.value(&serde_json::json!({ "change": json::layout_change_to_json(&change) }));
     }
     Ok(if change.state == i32::from(v1::ChangeState::Done) { Exit::Done } else { Exit::No })
 }

@@ -13,7 +13,7 @@ pub(super) fn level_name(level: HealthLevel) -> &'static str {
 }
 
 /// `well`, `degraded` or `unavailable`.
-pub(super) fn verdict(status: &v1::ClusterStatus) -> &'static str {
+pub(super) fn health_keyword(status: &v1::ClusterStatus) -> &'static str {
     let judges = status.nodes.iter().any(|node| !node.program.is_empty());
     match status.problems.iter().map(v1::HealthProblem::level).max() {
         None if !judges && status.shards.iter().any(|s| s.owner == 0) => "unavailable",
@@ -28,9 +28,9 @@ pub(super) fn verdict(status: &v1::ClusterStatus) -> &'static str {
 }
 
 /// The verdict in words. An exposed cluster works, but must not be called "all well".
-pub(super) fn summary(status: &v1::ClusterStatus) -> &'static str {
+pub(super) fn health_description(status: &v1::ClusterStatus) -> &'static str {
     let is_exposed = status.problems.iter().any(|one| one.kind == "no_login");
-    match verdict(status) {
+    match health_keyword(status) {
         "well" if is_exposed => "working, but exposed without a login",
         "well" => "all well",
         verdict => verdict,
@@ -38,7 +38,7 @@ pub(super) fn summary(status: &v1::ClusterStatus) -> &'static str {
 }
 
 pub(super) fn is_healthy(status: &v1::ClusterStatus) -> bool {
-    verdict(status) == "well"
+    health_keyword(status) == "well"
 }
 
 /// The problems with their advice, the last backup and the feature level. Each starts with a

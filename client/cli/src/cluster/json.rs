@@ -1,13 +1,13 @@
 //! JSON output for the cluster commands. Scripts depend on it, so add fields but never change them.
 
 use super::text;
-use crate::json::time;
+use crate::json::time_to_json;
 use serde_json::{Value, json};
 use sojourn_proto::v1;
 
 /// Converts a timestamp to JSON, with null for 0.
 fn time_or_null(us: i64) -> Value {
-    time(Some(us).filter(|us| *us != 0))
+    time_to_json(Some(us).filter(|us| *us != 0))
 }
 
 /// An empty string becomes null.
@@ -20,17 +20,17 @@ fn non_zero_or_null(number: u64) -> Value {
     if number == 0 { Value::Null } else { number.into() }
 }
 
-pub(super) fn status(status: &v1::ClusterStatus) -> Value {
+pub(super) fn status_to_json(status: &v1::ClusterStatus) -> Value {
     json!({
-        "cluster": status.cluster, "node": status.node, "at": time(Some(status.at)),
+        "cluster": status.cluster, "node": status.node, "at": time_to_json(Some(status.at)),
         "catalog": {
             "owner": non_zero_or_null(status.catalog_owner), "voters": status.catalog_voters,
             "position": status.catalog_position,
         },
         "layout": status.layout,
         "feature_level": sojourn_sdk::feature_level(status), "upgrade_pending": status.upgrade_pending,
-        "health": super::health::verdict(status),
-        "problems": status.problems.iter().map(problem).collect::<Vec<_>>(),
+        "health": super::health::health_keyword(status),
+        "problems": status.problems.iter().map(problem_to_json).collect::<Vec<_>>(),
         "last_backup": status.last_backup.as_ref().map(|b| json!({ "id": b.id, "at": time_or_null(b.at), "place": b.place })),
         "restored": status.restored.as_ref().map(|r| json!({
             "source": r.source, "at": time_or_null(r.at), "suspended": r.suspended, "lacks": r.lacks,
@@ -38,19 +38,19 @@ pub(super) fn status(status: &v1::ClusterStatus) -> Value {
             "carried": r.carried, "lost": r.lost, "place": r.place,
             "changed": super::changed::changed_json(&r.changed),
         })),
-        "nodes": status.nodes.iter().map(node).collect::<Vec<_>>(),
-        "shards": status.shards.iter().map(|s| shard(status, s)).collect::<Vec<_>>(),
-        "change": status.change.as_ref().filter(|c| !c.id.is_empty()).map(change),
+        "nodes": status.nodes.iter().map(node_to_json).collect::<Vec<_>>(),
+        "shards": status.shards.iter().map(|s| shard_to_json(status, s)).collect::<Vec<_>>(),
+        "change": status.change.as_ref().filter(|c| !c.id.is_empty()).map(layout_change_to_json),
     })
 }
 
-pub(super) fn problem(problem: &v1::HealthProblem) -> Value {
+pub(super) fn problem_to_json(problem: &v1::HealthProblem) -> Value {
     json!({
         "kind": problem.kind, "level": super::health::level_name(problem.level()), "text": problem.text, "advice": problem.advice,
     })
 }
 
-pub(super) fn node(node: &v1::NodeStatus) -> Value {
+pub(super) fn node_to_json(node: &v1::NodeStatus) -> Value {
     let info = node.info.clone().unwrap_or_default();
     json!({
         "node": info.id, "name": info.name, "state": text::node_state(info.state), "zone": text_or_null(&info.zone),
@@ -58,42 +58,42 @@ pub(super) fn node(node: &v1::NodeStatus) -> Value {
         "joined_at": time_or_null(info.joined_at), "reachable": node.reachable, "why": text_or_null(&node.why),
         "unreachable_since": time_or_null(node.unreachable_since), "owns": node.owns, "replicas": node.replicas,
         "clock_offset_us": node.clock_offset_us, "version": text_or_null(&node.program), "disk_free": non_zero_or_null(node.disk_free),
-        "disk_short": node.disk_short, "warnings": node.warnings, "relay": node.relay.as_ref().map(relay),
+        "disk_short": node.disk_short, "warnings": node.warnings, "relay": node.relay.as_ref().map(relay_to_json),
         "ca_certificate_until": time_or_null(node.ca_certificate_until),
         "certificate_until": time_or_null(node.certificate_until), "max_feature_level": non_zero_or_null(node.max_feature_level.into()),
         "slow": node.slow, "lagging": node.lagging,
         "disk_stalled": node.disk_stalled, "cut_off": node.cut_off, "broken_links": node.broken_links, "detours": node.detours,
         "history_damage": text_or_null(&node.history_damage),
-        "job_failures": node.job_failures.iter().map(job_failure).collect::<Vec<_>>(),
-        "actor_failures": node.actor_failures.iter().map(actor_failure).collect::<Vec<_>>(),
-        "replica_failures": node.replica_failures.iter().map(replica_failure).collect::<Vec<_>>(),
+        "job_failures": node.job_failures.iter().map(job_failure_to_json).collect::<Vec<_>>(),
+        "actor_failures": node.actor_failures.iter().map(actor_failure_to_json).collect::<Vec<_>>(),
+        "replica_failures": node.replica_failures.iter().map(replica_failure_to_json).collect::<Vec<_>>(),
         "replicas_rebuilding": node.replicas_rebuilding, "replicas_rebuilt": node.replicas_rebuilt,
     })
 }
 
-fn job_failure(failure: &v1::JobFailure) -> Value {
+fn job_failure_to_json(failure: &v1::JobFailure) -> Value {
     json!({
         "job": failure.job, "error": failure.error, "at": time_or_null(failure.at), "panics": failure.panics,
         "running": failure.running,
     })
 }
 
-fn actor_failure(failure: &v1::ActorFailure) -> Value {
+fn actor_failure_to_json(failure: &v1::ActorFailure) -> Value {
     json!({ "actor": failure.actor, "at": time_or_null(failure.at), "panics": failure.panics })
 }
 
-fn replica_failure(failure: &v1::ReplicaFailure) -> Value {
+fn replica_failure_to_json(failure: &v1::ReplicaFailure) -> Value {
     json!({ "shard": failure.shard, "error": failure.error })
 }
 
-fn relay(relay: &v1::RelayState) -> Value {
+fn relay_to_json(relay: &v1::RelayState) -> Value {
     json!({
         "url": relay.url, "sending": relay.sending, "waiting": relay.waiting, "sent": relay.sent, "bounced": relay.bounced,
         "errors": relay.errors, "failing_since": time_or_null(relay.failing_since.unwrap_or(0)), "error": text_or_null(&relay.error),
     })
 }
 
-pub(super) fn shard(status: &v1::ClusterStatus, shard: &v1::ShardStatus) -> Value {
+pub(super) fn shard_to_json(status: &v1::ClusterStatus, shard: &v1::ShardStatus) -> Value {
     let replicas: Vec<Value> = shard
         .replicas
         .iter()
@@ -112,7 +112,7 @@ pub(super) fn shard(status: &v1::ClusterStatus, shard: &v1::ShardStatus) -> Valu
     })
 }
 
-fn requested_change(wish: &v1::Wish) -> Value {
+fn requested_change_to_json(wish: &v1::Wish) -> Value {
     use v1::wish::Wish as W;
     match wish.wish {
         Some(W::Drain(node)) => json!({ "drain": node }),
@@ -122,7 +122,7 @@ fn requested_change(wish: &v1::Wish) -> Value {
     }
 }
 
-pub(super) fn change(change: &v1::Change) -> Value {
+pub(super) fn layout_change_to_json(change: &v1::Change) -> Value {
     let steps: Vec<Value> = change
         .steps
         .iter()
@@ -132,14 +132,14 @@ pub(super) fn change(change: &v1::Change) -> Value {
         .collect();
     json!({
         "id": change.id, "state": text::change_state(change.state),
-        "wishes": change.wishes.iter().map(requested_change).collect::<Vec<_>>(), "actor": change.actor,
+        "wishes": change.wishes.iter().map(requested_change_to_json).collect::<Vec<_>>(), "actor": change.actor,
         "reason": text_or_null(&change.reason), "begun_at": time_or_null(change.begun_at), "ended_at": time_or_null(change.ended_at),
         "layout": non_zero_or_null(change.layout), "moves": change.moves, "moved": change.moved, "steps": steps,
         "note": text_or_null(&change.note),
     })
 }
 
-pub(super) fn plan(plan: &v1::PlanResponse) -> Value {
+pub(super) fn plan_to_json(plan: &v1::PlanResponse) -> Value {
     let loads = |loads: &[v1::NodeLoad]| -> Vec<Value> {
         let one =
             |l: &v1::NodeLoad| json!({ "node": l.node, "owns": l.owns, "replicas": l.replicas });
@@ -156,7 +156,7 @@ pub(super) fn plan(plan: &v1::PlanResponse) -> Value {
     })
 }
 
-pub(super) fn verification(response: &v1::VerifyResponse) -> Value {
+pub(super) fn verification_to_json(response: &v1::VerifyResponse) -> Value {
     let shards: Vec<Value> = response
         .shards
         .iter()

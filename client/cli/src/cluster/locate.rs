@@ -35,7 +35,7 @@ fn parse_target(text: &str) -> Result<LocateTarget, String> {
 }
 
 /// Looks up the key that the subject is stored under, which a link or a merge can change.
-async fn stored_key(
+async fn look_up_stored_key(
     client: &Client,
     subject: &LocateTarget,
 ) -> Result<Option<v1::Identifier>, sojourn_sdk::Error> {
@@ -57,7 +57,7 @@ pub(super) async fn run(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let status = client.cluster_status().await.map_err(CliError::from_query)?;
-    let (key, exists) = match stored_key(client, &args.subject).await {
+    let (key, exists) = match look_up_stored_key(client, &args.subject).await {
         Ok(key) => (key.map(Identifier::of_wire), Some(true)),
         Err(error) if error.is_not_found() => {
             output.talk(format_args!("{error}; showing where it would be stored"));
@@ -86,7 +86,7 @@ pub(super) async fn run(
 
     if output.json() {
         output.value(&serde_json::json!({
-            "customer": crate::json::identifier(key.map(|key| key.wire()).as_ref()), "exists": exists,
+            "customer": crate::json::identifier_to_json(key.map(|key| key.wire()).as_ref()), "exists": exists,
             "hash": format!("{hash:016x}"), "shard": shard.shard,
             "owner": (shard.owner != 0).then_some(shard.owner), "replicas": replicas,
         }));

@@ -20,7 +20,7 @@ impl NodeRef {
         }
     }
 
-    pub(super) async fn id(&self, client: &Client) -> Result<u64, CliError> {
+    pub(super) async fn resolve_id(&self, client: &Client) -> Result<u64, CliError> {
         match self {
             NodeRef::Id(id) => Ok(*id),
             NodeRef::Name(name) => {

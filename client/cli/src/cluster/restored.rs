@@ -213,9 +213,9 @@ pub(super) async fn describe(client: &Client, output: &mut Output) -> Result<(),
         return Err(CliError::failure("this cluster was not restored"));
     };
     if output.json() {
-        let pauses = Vec::from_iter(pause_problems(&status).map(super::json::problem));
+        let pauses = Vec::from_iter(pause_problems(&status).map(super::json::problem_to_json));
         output.value(&serde_json::json!({
-            "source": restore.source, "at": crate::json::time(Some(restore.at)), "carried": restore.carried,
+            "source": restore.source, "at": crate::json::time_to_json(Some(restore.at)), "carried": restore.carried,
             "lost": possible_losses(restore), "paused": pauses, "relays": relays(&status),
             "changed": changed_json(&restore.changed),
         }));

@@ -56,7 +56,7 @@ pub(super) fn change_state(state: i32) -> &'static str {
 }
 
 /// The source of a status: `as node 2 (oslo) sees it, 2026-11-22T12:00:03Z`.
-pub(super) fn status_source(status: &v1::ClusterStatus) -> String {
+pub(super) fn describe_status_source(status: &v1::ClusterStatus) -> String {
     let node = NodeNames::from_status(status).node(status.node);
     format!("as {node} sees it, {}", time_to_the_second(status.at))
 }
@@ -122,11 +122,11 @@ fn replica_problems(status: &v1::ClusterStatus, shard: &v1::ShardStatus) -> Vec<
 }
 
 /// Summarises the cluster, listing only the shards that have problems.
-pub(super) fn status(status: &v1::ClusterStatus) -> String {
+pub(super) fn format_status(status: &v1::ClusterStatus) -> String {
     let mut text = format!(
         "cluster {} {}\nlayout {}; the catalog is owned by {}, at {}, voters {}\n\n{}\n\n",
         status.cluster,
-        status_source(status),
+        describe_status_source(status),
         status.layout,
         node_label_or_placeholder(
             &NodeNames::from_status(status),
@@ -135,7 +135,7 @@ pub(super) fn status(status: &v1::ClusterStatus) -> String {
         ),
         show::count(status.catalog_position),
         node_id_list(&status.catalog_voters),
-        nodes(status, false)
+        nodes_table(status, false)
     );
 
     let mut table = Table::new(&[("shard", Align::Right), ("trouble", Align::Left)]);
@@ -148,7 +148,7 @@ pub(super) fn status(status: &v1::ClusterStatus) -> String {
         }
     }
     if troubled == 0 {
-        let verdict = super::health::summary(status);
+        let verdict = super::health::health_description(status);
         text.push_str(&format!("{} shards, {verdict}", status.shards.len()));
     } else {
         text.push_str(&format!(
@@ -159,13 +159,13 @@ pub(super) fn status(status: &v1::ClusterStatus) -> String {
 
     text.push_str(&super::health::details_text(status));
     if let Some(under_way) = status.change.as_ref().filter(|c| !c.id.is_empty()) {
-        text.push_str(&format!("\n\n{}", change(under_way)));
+        text.push_str(&format!("\n\n{}", describe_layout_change(under_way)));
     }
     text
 }
 
 /// The table of nodes. `full` adds their addresses.
-pub(super) fn nodes(status: &v1::ClusterStatus, full: bool) -> Table {
+pub(super) fn nodes_table(status: &v1::ClusterStatus, full: bool) -> Table {
     let mut columns = vec![
         ("node", Align::Right),
         ("name", Align::Left),
@@ -219,14 +219,14 @@ pub(super) fn nodes(status: &v1::ClusterStatus, full: bool) -> Table {
                 },
             ]);
         }
-        row.push(reachability(node));
+        row.push(describe_reachability(node));
         table.row(row);
     }
     table
 }
 
 /// `yes`, or since when and why the node has been unreachable.
-fn reachability(node: &v1::NodeStatus) -> String {
+fn describe_reachability(node: &v1::NodeStatus) -> String {
     if node.reachable {
         let text = match (node.disk_stalled, node.cut_off) {
             (true, _) => "yes, but its disk has stalled",
@@ -247,7 +247,7 @@ fn reachability(node: &v1::NodeStatus) -> String {
 }
 
 /// A table with one row per replica.
-pub(super) fn shards(status: &v1::ClusterStatus) -> Table {
+pub(super) fn replicas_table(status: &v1::ClusterStatus) -> Table {
     let mut table = Table::new(&[
         ("shard", Align::Right),
         ("owner", Align::Right),
@@ -300,7 +300,7 @@ pub(super) fn shards(status: &v1::ClusterStatus) -> Table {
 }
 
 /// Describes requested changes, as in `drain 2, remove 3`. An empty list is a rebalance.
-fn requested_changes(wishes: &[v1::Wish]) -> String {
+fn describe_requested_changes(wishes: &[v1::Wish]) -> String {
     use v1::wish::Wish as W;
     if wishes.is_empty() {
         return "rebalance".to_owned();
@@ -318,11 +318,11 @@ fn requested_changes(wishes: &[v1::Wish]) -> String {
 }
 
 /// Describes a layout change and its progress.
-pub(super) fn change(change: &v1::Change) -> String {
+pub(super) fn describe_layout_change(change: &v1::Change) -> String {
     let mut text = format!(
         "change {} ({}) is {}, {} of {} moves done",
         change.id,
-        requested_changes(&change.wishes),
+        describe_requested_changes(&change.wishes),
         change_state(change.state),
         change.moved,
         change.moves
@@ -349,7 +349,7 @@ pub(super) fn change(change: &v1::Change) -> String {
     }
 
     for step in &change.steps {
-        text.push_str(&format!("\n  {}", self::step(step)));
+        text.push_str(&format!("\n  {}", self::describe_step(step)));
         if step.since != 0 {
             text.push_str(&format!(", since {}", time_to_the_second(step.since)));
         }
@@ -358,7 +358,7 @@ pub(super) fn change(change: &v1::Change) -> String {
 }
 
 /// Formats a step, as in `shard 4: catch up (2,000 entries behind)`.
-fn step(step: &v1::StepStatus) -> String {
+fn describe_step(step: &v1::StepStatus) -> String {
     if step.why.is_empty() {
         format!("shard {}: {}", step.shard, step.step)
     } else {
@@ -367,20 +367,20 @@ fn step(step: &v1::StepStatus) -> String {
 }
 
 /// A change's progress, in one line.
-pub(super) fn progress(change: &v1::Change) -> String {
+pub(super) fn describe_progress(change: &v1::Change) -> String {
     let mut text =
         format!("{}: {} of {} moves done", change_state(change.state), change.moved, change.moves);
     if !change.note.is_empty() {
         text.push_str(&format!("; {}", change.note));
     }
     for step in &change.steps {
-        text.push_str(&format!("; {}", self::step(step)));
+        text.push_str(&format!("; {}", self::describe_step(step)));
     }
     text
 }
 
 /// Describes the replica moves that a layout change would make.
-pub(super) fn plan(plan: &v1::PlanResponse, names: &NodeNames) -> String {
+pub(super) fn describe_plan(plan: &v1::PlanResponse, names: &NodeNames) -> String {
     if plan.layout == 0 && plan.moves.is_empty() {
         return format!("nothing to do, as {} sees it", names.node(plan.node));
     }
@@ -444,7 +444,11 @@ pub(super) fn plan(plan: &v1::PlanResponse, names: &NodeNames) -> String {
 }
 
 /// Describes the outcome of a transfer.
-pub(super) fn transfer(shard: u32, response: &v1::TransferResponse, names: &NodeNames) -> String {
+pub(super) fn describe_transfer(
+    shard: u32,
+    response: &v1::TransferResponse,
+    names: &NodeNames,
+) -> String {
     let owner = names.node(response.owner);
     if response.owner == response.was {
         return format!("shard {shard} is already owned by {owner}");
@@ -516,7 +520,10 @@ pub(super) fn verification_summary(response: &v1::VerifyResponse) -> String {
 }
 
 /// One line for each difference between two statuses.
-pub(super) fn differences(old: &v1::ClusterStatus, new: &v1::ClusterStatus) -> Vec<String> {
+pub(super) fn describe_status_changes(
+    old: &v1::ClusterStatus,
+    new: &v1::ClusterStatus,
+) -> Vec<String> {
     let names = NodeNames::from_status(new);
     let old_names = NodeNames::from_status(old);
     let mut lines = Vec::new();
@@ -544,7 +551,11 @@ pub(super) fn differences(old: &v1::ClusterStatus, new: &v1::ClusterStatus) -> V
         if before.is_some_and(|n| n.reachable != node.reachable)
             || before.is_none() && !node.reachable
         {
-            lines.push(format!("{} reachable: {}", names.node(id(node)), reachability(node)));
+            lines.push(format!(
+                "{} reachable: {}",
+                names.node(id(node)),
+                describe_reachability(node)
+            ));
         }
     }
     for node in &old.nodes {
@@ -577,9 +588,10 @@ pub(super) fn differences(old: &v1::ClusterStatus, new: &v1::ClusterStatus) -> V
     }
 
     if let Some(change) = new.change.as_ref().filter(|c| !c.id.is_empty()) {
-        let line = format!("change {} {}", change.id, progress(change));
+        let line = format!("change {} {}", change.id, describe_progress(change));
         let before = old.change.as_ref();
-        if before.map(|c| format!("change {} {}", c.id, progress(c))) != Some(line.clone()) {
+        if before.map(|c| format!("change {} {}", c.id, describe_progress(c))) != Some(line.clone())
+        {
             lines.push(line);
         }
     }

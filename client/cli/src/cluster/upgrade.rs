@@ -30,7 +30,7 @@ pub(super) async fn run(
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     if args.check {
-        return check(client, output).await;
+        return check_upgrade_readiness(client, output).await;
     }
     let finished = client.cluster_finish_upgrade(args.by.name()).await?;
     let level = finished.level;
@@ -66,7 +66,7 @@ fn describe_finish(previous: u32, level: u32) -> Result<String, CliError> {
     }
 }
 
-async fn check(client: &Client, output: &mut Output) -> Result<Exit, CliError> {
+async fn check_upgrade_readiness(client: &Client, output: &mut Output) -> Result<Exit, CliError> {
     let report = client.cluster_check_upgrade().await.map_err(CliError::from_query)?;
     if output.json() {
         output.value(&to_json(&report));
@@ -81,7 +81,7 @@ async fn check(client: &Client, output: &mut Output) -> Result<Exit, CliError> {
         output.data(format_args!(
             "\nfeature level {}: {}",
             report.level,
-            next_step(&report, &names)
+            next_step_advice(&report, &names)
         ));
     }
     Ok(if report.is_ready() { Exit::Done } else { Exit::No })
@@ -95,7 +95,7 @@ fn check_result_name(result: CheckResult) -> &'static str {
     }
 }
 
-fn next_step(report: &UpgradeReport, names: &NodeNames) -> String {
+fn next_step_advice(report: &UpgradeReport, names: &NodeNames) -> String {
     let target = report.target_level;
     if !report.is_ready() {
         return "fix the failed checks before you restart a node".to_owned();

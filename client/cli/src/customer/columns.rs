@@ -6,14 +6,14 @@ use crate::table::{Align, Table};
 use serde_json::{Value, json};
 use sojourn_proto::v1::{self, ColumnFormat, ColumnRole};
 
-const ROLES: [(&str, ColumnRole); 5] = [
+const COLUMN_ROLE_NAMES: [(&str, ColumnRole); 5] = [
     ("key", ColumnRole::Key),
     ("identifier", ColumnRole::Identifier),
     ("attribute", ColumnRole::Attribute),
     ("data", ColumnRole::Data),
     ("ignore", ColumnRole::Unspecified),
 ];
-const FORMATS: [(&str, ColumnFormat); 7] = [
+const COLUMN_FORMAT_NAMES: [(&str, ColumnFormat); 7] = [
     ("text", ColumnFormat::Unspecified),
     ("number", ColumnFormat::Number),
     ("boolean", ColumnFormat::Boolean),
@@ -33,7 +33,10 @@ pub(super) fn apply_column_flags(
     })
 }
 
-pub(super) fn table(columns: &[v1::AudienceColumn], consent: &[v1::ConsentColumn]) -> Table {
+pub(super) fn columns_table(
+    columns: &[v1::AudienceColumn],
+    consent: &[v1::ConsentColumn],
+) -> Table {
     let mut table = Table::new(&["column", "use", "example"].map(|name| (name, Align::Left)));
     for column in columns {
         let example = column.samples.first().cloned().unwrap_or_default();
@@ -62,7 +65,7 @@ fn apply_column_flag(columns: &mut [v1::AudienceColumn], text: &str) -> Result<(
     let index =
         columns.iter().position(is_named).ok_or("the file has no column with this heading")?;
     let mut parts = usage.splitn(3, ':');
-    let role = parse_choice(&ROLES, parts.next().unwrap_or_default())?;
+    let role = parse_choice(&COLUMN_ROLE_NAMES, parts.next().unwrap_or_default())?;
     if role == ColumnRole::Key {
         columns
             .iter_mut()
@@ -75,7 +78,7 @@ fn apply_column_flag(columns: &mut [v1::AudienceColumn], text: &str) -> Result<(
         column.name = name.to_owned();
     }
     if let Some(format) = parts.next() {
-        column.set_format(parse_choice(&FORMATS, format)?);
+        column.set_format(parse_choice(&COLUMN_FORMAT_NAMES, format)?);
     }
     Ok(())
 }
@@ -90,8 +93,8 @@ fn parse_choice<T: Copy>(choices: &[(&str, T)], word: &str) -> Result<T, String>
 
 /// Formats a column's role in the syntax of `--column`.
 fn role_text(column: &v1::AudienceColumn) -> String {
-    let role = ROLES.iter().find(|(_, role)| *role == column.role());
-    let format = FORMATS.iter().find(|(_, f)| *f == column.format());
+    let role = COLUMN_ROLE_NAMES.iter().find(|(_, role)| *role == column.role());
+    let format = COLUMN_FORMAT_NAMES.iter().find(|(_, f)| *f == column.format());
     let role = role.map_or("", |r| r.0);
     let format = format.map_or("", |f| f.0);
     match column.role() {

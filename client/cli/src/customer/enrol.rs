@@ -70,7 +70,7 @@ pub struct EnrolArgs {
 
 /// The results of one pass over the rows.
 #[derive(Default)]
-struct Summary {
+struct EnrolmentSummary {
     enrolled: u64,
     contacted: u64,
     already_enrolled: u64,
@@ -210,7 +210,7 @@ async fn parse_file_on_server(
     columns::apply_column_flags(&mut request.columns, &args.column)?;
 
     let mut file = client.read_audience(request.clone()).await.map_err(CliError::from_query)?;
-    output.talk(columns::table(&file.columns, &file.consent_columns));
+    output.talk(columns::columns_table(&file.columns, &file.consent_columns));
     for note in &file.notes {
         output.talk(format_args!("note: {note}"));
     }
@@ -244,8 +244,8 @@ async fn enrol_rows(
     client: &Client,
     request: &v1::EnrolRequest,
     mut rows: &[v1::AudienceRow],
-) -> Result<Summary, CliError> {
-    let mut summary = Summary::default();
+) -> Result<EnrolmentSummary, CliError> {
+    let mut summary = EnrolmentSummary::default();
     while !rows.is_empty() {
         let mut count = 0;
         let mut bytes = 0;
@@ -280,7 +280,7 @@ async fn enrol_rows(
     Ok(summary)
 }
 
-impl Summary {
+impl EnrolmentSummary {
     fn add(&mut self, row: &v1::AudienceRow, result: Option<v1::Enrolment>) {
         let Some(result) = result else {
             return self.reject(row, row.error.clone());

@@ -18,7 +18,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
-use summary::Summary;
+use summary::CustomerImportSummary;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 
@@ -157,7 +157,7 @@ async fn open_customer_file(
     let mut columns = file.propose(&hints);
     columns::apply_column_flags(&mut columns, &args.column)?;
     let consent = file.consent_columns();
-    output.talk(columns::table(&columns, &consent));
+    output.talk(columns::columns_table(&columns, &consent));
     for note in file.notes(&columns, &hints) {
         output.talk(format_args!("note: {note}"));
     }
@@ -197,8 +197,8 @@ async fn import_rows(
     args: &ImportArgs,
     dry_run: bool,
     output: &mut Output,
-) -> Result<Summary, CliError> {
-    let mut summary = Summary::new(args.rejected.as_deref())?;
+) -> Result<CustomerImportSummary, CliError> {
+    let mut summary = CustomerImportSummary::new(args.rejected.as_deref())?;
     let done = Arc::new(AtomicU64::new(0));
     let label = if dry_run { "checking" } else { "importing" };
     let total = list.file.row_count() as u64;

@@ -93,8 +93,10 @@ pub(super) async fn link(
         .map_err(|error| command_error(error, &command))?;
     let customer = linked.customer.unwrap_or_default();
     if output.json() {
-        let conflicts: Vec<Value> = linked.conflicts.iter().map(json::conflict).collect();
-        output.value(&json!({ "customer": json::customer(&customer), "conflicts": conflicts }));
+        let conflicts: Vec<Value> = linked.conflicts.iter().map(json::conflict_to_json).collect();
+        output.value(
+            &json!({ "customer": json::customer_to_json(&customer), "conflicts": conflicts }),
+        );
     } else {
         output.data(super::customer_text(&customer));
     }
@@ -163,8 +165,8 @@ fn merge_json(merged: &v1::MergeResponse, dry_run: bool) -> Value {
     let attributes = merged.attributes.iter().map(|choice| {
         json!({
             "name": choice.name,
-            "kept": json::value(choice.kept.as_ref()),
-            "discarded": json::value(choice.discarded.as_ref()),
+            "kept": json::value_to_json(choice.kept.as_ref()),
+            "discarded": json::value_to_json(choice.discarded.as_ref()),
         })
     });
     let superseded = merged.superseded.iter().map(|run| {
@@ -172,7 +174,7 @@ fn merge_json(merged: &v1::MergeResponse, dry_run: bool) -> Value {
         json!({ "journey": run.journey, "instance": run.instance, "ends": run.ends, "continues": continues })
     });
     json!({
-        "customer": merged.customer.as_ref().map(json::customer),
+        "customer": merged.customer.as_ref().map(json::customer_to_json),
         "dry_run": dry_run,
         "unchanged": merged.unchanged,
         "attributes": attributes.collect::<Vec<_>>(),
@@ -194,7 +196,7 @@ pub(super) async fn unlink(
         .map_err(|error| command_error(error, &command))?;
     let customer = unlinked.customer.unwrap_or_default();
     if output.json() {
-        output.value(&json!({ "customer": json::customer(&customer) }));
+        output.value(&json!({ "customer": json::customer_to_json(&customer) }));
     } else {
         output.data(super::customer_text(&customer));
         output.talk("unlinked");

@@ -86,14 +86,14 @@ pub(super) async fn run(
         for customer in page.customers {
             if output.json() {
                 output.line(&serde_json::json!({
-                    "identifiers": json::identifiers(&customer.identifiers),
+                    "identifiers": json::identifiers_to_json(&customer.identifiers),
                     "name": customer.name,
                     "journeys": customer.journeys,
                     "unsubscribed": customer.unsubscribed,
                     "matches": customer.matches,
                     "attributes": customer.attributes,
-                    "last_activity_at": json::time(customer.last_activity_at),
-                    "last_own_activity_at": json::time(customer.last_own_activity_at),
+                    "last_activity_at": json::time_to_json(customer.last_activity_at),
+                    "last_own_activity_at": json::time_to_json(customer.last_own_activity_at),
                 }));
                 continue;
             }

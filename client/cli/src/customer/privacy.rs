@@ -106,7 +106,7 @@ pub(super) async fn export(
     let mut pager = Pager::for_query();
     while let Some(page) = pager.next(fetch).await? {
         if records::has_other_records(&page.records) {
-            output.talk(records::text(&page.records, ["exported", "left out"]));
+            output.talk(records::format_record_coverage(&page.records, ["exported", "left out"]));
         }
         page.notes.iter().for_each(|note| output.talk(note));
         // Unlike other output, an export that is cut short must not look like a success.
@@ -127,7 +127,7 @@ pub(super) async fn erase(
 ) -> Result<(), CliError> {
     let Some(customer) = &args.customer else {
         let path = args.list.file.clone().unwrap_or_default();
-        return file::erase(client, args, &path, output).await;
+        return file::erase_listed_customers(client, args, &path, output).await;
     };
 
     let found = client.find_records(customer, args.scope.scope()).await;
@@ -163,9 +163,9 @@ pub(super) async fn erase(
         .await
         .map_err(|error| super::linking::command_error(error, &command))?;
 
-    print(&erasure, &[], output);
+    print_erasure(&erasure, &[], output);
     if !output.json() && records::has_other_records(&erasure.records) {
-        output.data(records::text(&erasure.records, ["included", "kept"]));
+        output.data(records::format_record_coverage(&erasure.records, ["included", "kept"]));
     }
     if erasure.state() == ErasureState::Erasing {
         let text = format!(
@@ -178,7 +178,7 @@ pub(super) async fn erase(
     Ok(())
 }
 
-pub(super) async fn show(
+pub(super) async fn show_erasure(
     client: &Client,
     args: &ErasureArgs,
     output: &mut Output,
@@ -203,7 +203,7 @@ pub(super) async fn show(
     let found =
         client.erasure(&args.id, args.verify.as_ref()).await.map_err(CliError::from_query)?;
     let erasure = found.erasure.unwrap_or_default();
-    print(&erasure, &found.searches, output);
+    print_erasure(&erasure, &found.searches, output);
 
     if found.searches.iter().any(|search| search.remains > 0) {
         return Err(CliError::failure("some nodes still have data of this customer"));
@@ -217,7 +217,7 @@ pub(super) async fn show(
     Ok(())
 }
 
-pub(super) async fn list(
+pub(super) async fn list_erasures(
     client: &Client,
     args: &ErasuresArgs,
     output: &mut Output,
@@ -266,7 +266,7 @@ fn state_name(erasure: &v1::Erasure) -> &'static str {
     }
 }
 
-fn print(erasure: &v1::Erasure, searches: &[v1::ErasureSearch], output: &mut Output) {
+fn print_erasure(erasure: &v1::Erasure, searches: &[v1::ErasureSearch], output: &mut Output) {
     if !output.json() {
         return output.data(receipt_text(erasure, searches).trim_end());
     }
@@ -295,7 +295,7 @@ fn to_json(erasure: &v1::Erasure) -> Value {
         json!({
             "node": node.node,
             "name": node.name,
-            "purged_at": json::time(node.purged_at),
+            "purged_at": json::time_to_json(node.purged_at),
             "removed": node.removed,
             "problem": node.problem,
         })
@@ -303,7 +303,7 @@ fn to_json(erasure: &v1::Erasure) -> Value {
     let locations = erasure
         .backup_locations
         .iter()
-        .map(|l| json!({ "place": l.place, "recorded_at": json::time(l.recorded_at) }));
+        .map(|l| json!({ "place": l.place, "recorded_at": json::time_to_json(l.recorded_at) }));
 
     json!({
         "id": erasure.id,
@@ -312,11 +312,11 @@ fn to_json(erasure: &v1::Erasure) -> Value {
         "pseudonym": erasure.pseudonym,
         "actor": erasure.actor,
         "reason": erasure.reason,
-        "requested_at": json::time(Some(erasure.requested_at)),
-        "erased_at": json::time(erasure.erased_at),
-        "purge_by": json::time(Some(erasure.purge_by)),
-        "completed_at": json::time(erasure.completed_at),
-        "inactive_before": json::time(erasure.inactive_before),
+        "requested_at": json::time_to_json(Some(erasure.requested_at)),
+        "erased_at": json::time_to_json(erasure.erased_at),
+        "purge_by": json::time_to_json(Some(erasure.purge_by)),
+        "completed_at": json::time_to_json(erasure.completed_at),
+        "inactive_before": json::time_to_json(erasure.inactive_before),
         "customers": erasure.inactive_before.map(|_| erasure.customers),
         "identifiers": erasure.identifiers,
         "executions": erasure.executions,
@@ -324,7 +324,7 @@ fn to_json(erasure: &v1::Erasure) -> Value {
         "destinations": erasure.destinations,
         "nodes": nodes.collect::<Value>(),
         "backup_locations": locations.collect::<Value>(),
-        "backups_until": json::time(erasure.backups_until),
+        "backups_until": json::time_to_json(erasure.backups_until),
         "todo": erasure.todo,
         "notes": erasure.notes,
         "confirmed": erasure.confirmed.as_ref().map(|by| json!({ "actor": by.actor, "reason": by.reason })),
@@ -416,7 +416,7 @@ fn receipt_text(erasure: &v1::Erasure, searches: &[v1::ErasureSearch]) -> String
     }
     let remaining = searches.iter().flat_map(|search| &search.records);
     let notes = searches.iter().flat_map(|search| search.notes.clone());
-    for record in remaining.map(records::describe).chain(notes).collect::<BTreeSet<_>>() {
+    for record in remaining.map(records::describe_record).chain(notes).collect::<BTreeSet<_>>() {
         line("remains", record);
     }
     text

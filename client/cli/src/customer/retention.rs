@@ -126,7 +126,10 @@ pub(super) async fn run(
         RetentionCommand::Off(args) => subject.set(client, 0, "", args.actor.name()).await?,
         RetentionCommand::Set(args) if args.dry_run => {
             let preview = subject.dry_run(client, args.days, output).await?;
-            output.talk(format_args!("to apply it: {}", confirm_command(subject, &args, &preview)));
+            output.talk(format_args!(
+                "to apply it: {}",
+                confirmation_command_line(subject, &args, &preview)
+            ));
             return Ok(());
         }
         RetentionCommand::Set(args) => {
@@ -142,7 +145,7 @@ pub(super) async fn run(
     Ok(())
 }
 
-fn confirm_command(
+fn confirmation_command_line(
     subject: RetentionTarget,
     args: &SetArgs,
     preview: &PreviewRetentionResponse,
@@ -184,7 +187,7 @@ async fn obtain_confirmation_code(
         Some(false) => Err(CliError::failure("the retention period was not changed")),
         None => Err(CliError::failure(format!(
             "the retention period was not changed; check the dry run, then run `{}`",
-            confirm_command(subject, args, &preview)
+            confirmation_command_line(subject, args, &preview)
         ))),
     }
 }
@@ -200,7 +203,7 @@ async fn preview_history(
     if output.json() {
         output.value(&json!({
             "days": days,
-            "recorded_before": json::time(Some(preview.recorded_before)),
+            "recorded_before": json::time_to_json(Some(preview.recorded_before)),
             "records": counts.records,
             "signals": counts.signals,
             "executions": counts.executions,
@@ -231,11 +234,11 @@ async fn preview_customers(
 
     if output.json() {
         let examples = preview.examples.iter().map(|one| {
-            json!({ "key": json::identifier(one.key.as_ref()), "active_at": json::time(Some(one.active_at)) })
+            json!({ "key": json::identifier_to_json(one.key.as_ref()), "active_at": json::time_to_json(Some(one.active_at)) })
         });
         output.value(&json!({
             "days": days,
-            "inactive_before": json::time(Some(preview.inactive_before)),
+            "inactive_before": json::time_to_json(Some(preview.inactive_before)),
             "inactive": counts.inactive,
             "active": counts.active,
             "in_journey": counts.in_journey,
@@ -267,13 +270,13 @@ async fn preview_customers(
 fn policy_json(policy: &RetentionPolicy) -> Value {
     let last_run = policy.last_run.map(|run| {
         json!({
-            "started_at": json::time(Some(run.started_at)),
-            "inactive_before": json::time(Some(run.inactive_before)),
+            "started_at": json::time_to_json(Some(run.started_at)),
+            "inactive_before": json::time_to_json(Some(run.inactive_before)),
             "erased": run.erased,
             "postponed": run.postponed,
         })
     });
-    json!({ "days": policy.days, "paused": policy.paused, "actor": policy.actor, "set_at": json::time(policy.set_at), "last_run": last_run })
+    json!({ "days": policy.days, "paused": policy.paused, "actor": policy.actor, "set_at": json::time_to_json(policy.set_at), "last_run": last_run })
 }
 
 fn policy_text(subject: RetentionTarget, policy: &RetentionPolicy) -> String {

@@ -9,7 +9,7 @@ pub(super) fn print(topics: &[TopicChoice], output: &mut Output) {
         for choice in topics {
             output.line(&serde_json::json!({
                 "topic": choice.topic, "title": choice.title, "description": choice.description,
-                "subscribed": choice.subscribed, "unsubscribed_at": json::time(choice.unsubscribed_at),
+                "subscribed": choice.subscribed, "unsubscribed_at": json::time_to_json(choice.unsubscribed_at),
                 "opt_in": choice.opt_in,
             }));
         }
@@ -18,13 +18,13 @@ pub(super) fn print(topics: &[TopicChoice], output: &mut Output) {
     } else {
         let mut table = Table::new(&["topic", "title", "status"].map(|name| (name, Align::Left)));
         for choice in topics {
-            table.row([choice.topic.clone(), choice.title.clone(), status(choice)]);
+            table.row([choice.topic.clone(), choice.title.clone(), topic_choice_text(choice)]);
         }
         output.data(table);
     }
 }
 
-fn status(choice: &TopicChoice) -> String {
+fn topic_choice_text(choice: &TopicChoice) -> String {
     match choice.unsubscribed_at {
         at @ Some(_) => format!("unsubscribed since {}", show::time(at)),
         None if choice.subscribed => "subscribed".to_owned(),

@@ -40,7 +40,7 @@ pub(super) fn list(dashboards: &[Dashboard], output: &mut Output) {
     }
 
     output.data(table);
-    email::warn(&failures, output);
+    email::print_warnings(&failures, output);
 }
 
 pub(super) fn dashboard_json(dashboard: &Dashboard) -> Value {
@@ -51,7 +51,7 @@ pub(super) fn dashboard_json(dashboard: &Dashboard) -> Value {
         "definition": parse_embedded_json(&dashboard.definition),
         "revision": dashboard.revision,
         "actor": dashboard.actor,
-        "saved_at": json::time(Some(dashboard.saved_at)),
+        "saved_at": json::time_to_json(Some(dashboard.saved_at)),
         "schedule": dashboard.schedule.as_ref().map(schedule_json),
     })
 }
@@ -75,8 +75,8 @@ fn schedule_json(schedule: &DashboardSchedule) -> Value {
         "day": schedule.day,
         "at": schedule.at,
         "time_zone": schedule.time_zone,
-        "next_at": json::time(Some(schedule.next_at)),
-        "last_at": json::time(schedule.last_at),
+        "next_at": json::time_to_json(Some(schedule.next_at)),
+        "last_at": json::time_to_json(schedule.last_at),
         "deliveries": deliveries_json(&schedule.deliveries),
     })
 }
@@ -106,7 +106,7 @@ fn deliveries_json(deliveries: &[DashboardDelivery]) -> Value {
         .collect()
 }
 
-pub(super) fn result(result: &RunDashboardResponse, output: &mut Output) {
+pub(super) fn run_result(result: &RunDashboardResponse, output: &mut Output) {
     output.warn_missing_shards(&result.missing_shards);
     if result.dropped > 0 {
         let dropped = show::count(result.dropped);
@@ -128,14 +128,14 @@ pub(super) fn result(result: &RunDashboardResponse, output: &mut Output) {
         return;
     }
 
-    let title = email::printable(&result.title);
+    let title = email::replace_control_characters(&result.title);
     let period = &result.period;
     output.data(format_args!("{title}: {period} ({})", result.time_zone));
     for filter in result.filters.iter().filter(|one| !one.selected.is_empty()) {
         let values: Vec<_> =
             filter.selected.iter().map(|value| non_empty(value).unwrap_or("not set")).collect();
         let line = format!("{}: {}", filter.title, values.join(", "));
-        output.data(email::printable(&line));
+        output.data(email::replace_control_characters(&line));
     }
 
     for card in &result.cards {
@@ -144,15 +144,15 @@ pub(super) fn result(result: &RunDashboardResponse, output: &mut Output) {
 }
 
 fn print_card(card: &CardResult, output: &mut Output) {
-    output.data(format_args!("\n{}", email::printable(&card.title)));
+    output.data(format_args!("\n{}", email::replace_control_characters(&card.title)));
     if !card.error.is_empty() {
-        output.talk(format_args!("error: {}", email::printable(&card.error)));
+        output.talk(format_args!("error: {}", email::replace_control_characters(&card.error)));
         return;
     }
 
-    output.data(email::printable(&format!("{}; {}", card.metric, card.scope)));
+    output.data(email::replace_control_characters(&format!("{}; {}", card.metric, card.scope)));
     if let Some(comparison) = &card.comparison {
-        output.data(email::printable(&comparison.text));
+        output.data(email::replace_control_characters(&comparison.text));
     }
     output.data(card_text(card));
 
@@ -160,13 +160,13 @@ fn print_card(card: &CardResult, output: &mut Output) {
     for (term, total) in card.terms.iter().zip(last_cell.iter().flat_map(|cell| &cell.terms)) {
         let total = non_empty(&total.text).unwrap_or("none");
         let line = format!("{}: {}, {total} in total", term.name, term.metric);
-        output.data(email::printable(&line));
+        output.data(email::replace_control_characters(&line));
     }
 
     for note in &card.notes {
-        output.talk(format_args!("note: {}", email::printable(note)));
+        output.talk(format_args!("note: {}", email::replace_control_characters(note)));
     }
-    email::warn(&card.warnings, output);
+    email::print_warnings(&card.warnings, output);
 }
 
 fn filter_json(filter: &DashboardFilter) -> Value {
@@ -209,7 +209,7 @@ fn card_text(card: &CardResult) -> String {
         let heading = row.heading.iter().map(label);
         table.row(heading.chain(row.cells.iter().map(value)));
     }
-    email::printable(&table.to_string())
+    email::replace_control_characters(&table.to_string())
 }
 
 /// The last word of an enum value's name.

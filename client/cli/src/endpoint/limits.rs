@@ -42,7 +42,7 @@ fn empty_if_denied<T>(listed: Result<Vec<T>, Error>) -> Result<Vec<T>, CliError>
 
 /// Copies the limits that only `old` has, and returns the flags that would have set them.
 fn copy_omitted_limits(new: &mut v1::Endpoint, old: &v1::Endpoint) -> Vec<String> {
-    let time: fn(u32) -> String = show::milliseconds;
+    let time: fn(u32) -> String = show::duration_as_flag;
     let number: fn(u32) -> String = |number| number.to_string();
     #[rustfmt::skip]
     let limits = [

@@ -67,7 +67,7 @@ pub(super) async fn run(
     if output.json() {
         output.value(&to_json(&tried, word));
     } else {
-        output.data(transcript(&tried));
+        output.data(format_http_transcript(&tried));
         match tried.error.as_str() {
             "" => output.talk(summary),
             error => output.talk(format_args!("{summary}: {error}")),
@@ -85,7 +85,7 @@ pub(super) async fn run(
 }
 
 /// Formats the request and the response with `>` and `<` prefixes, like `curl -v`.
-fn transcript(tried: &TryEndpointResponse) -> String {
+fn format_http_transcript(tried: &TryEndpointResponse) -> String {
     let mut parts = Vec::new();
     if let Some(request) = &tried.request {
         let start = format!("{} {}", request.method, request.url);

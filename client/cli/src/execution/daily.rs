@@ -42,7 +42,8 @@ pub(super) async fn run(
         return Ok(Exit::Done);
     }
 
-    let zone = sojourn_journey::data::reading::zone(&all.time_zone).map_err(CliError::failure)?;
+    let zone = sojourn_journey::data::reading::parse_zone_name(&all.time_zone)
+        .map_err(CliError::failure)?;
     let mut columns = vec![("day", Align::Left)];
     columns.extend(COUNT_COLUMNS.map(|measure| (measure, Align::Right)));
     let mut table = Table::new(&columns);
@@ -78,7 +79,8 @@ fn column_values(c: &DailyCounts) -> [u64; 6] {
 
 fn to_json(all: &GetDailyCountsResponse) -> Value {
     let imported = all.imported.iter().map(|(journey, one)| {
-        let value = json!({ "skipped": one.skipped, "sent_since": json::time(one.sent_since) });
+        let value =
+            json!({ "skipped": one.skipped, "sent_since": json::time_to_json(one.sent_since) });
         (journey.clone(), value)
     });
     json!({
@@ -86,7 +88,7 @@ fn to_json(all: &GetDailyCountsResponse) -> Value {
         "days": all.days.iter().map(period_json).collect::<Value>(),
         "current": all.current.as_ref().map(period_json),
         "previous": all.previous.as_ref().map(period_json),
-        "complete_since": json::time(Some(all.complete_since)),
+        "complete_since": json::time_to_json(Some(all.complete_since)),
         "imported": imported.collect::<Map<_, _>>(),
         "missing_shards": all.missing_shards,
     })
@@ -99,8 +101,8 @@ fn counts_json(counts: &DailyCounts) -> Value {
 fn period_json(period: &DailyPeriod) -> Value {
     let journeys = period.journeys.iter().map(|(name, counts)| (name.clone(), counts_json(counts)));
     json!({
-        "from": json::time(Some(period.from)),
-        "to": json::time(Some(period.to)),
+        "from": json::time_to_json(Some(period.from)),
+        "to": json::time_to_json(Some(period.to)),
         "total": counts_json(&period.total.unwrap_or_default()),
         "journeys": journeys.collect::<Map<_, _>>(),
     })

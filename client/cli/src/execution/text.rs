@@ -6,8 +6,11 @@ use sojourn_proto::v1;
 
 /// One decision: a line for its cause, then one for each event.
 pub(super) fn entry_text(entry: &v1::TimelineEntry, named: bool) -> String {
-    let mut text =
-        format!("{}  {}", show::time(Some(entry.occurred)), show::cause(entry.cause.as_ref()));
+    let mut text = format!(
+        "{}  {}",
+        show::time(Some(entry.occurred)),
+        show::describe_cause(entry.cause.as_ref())
+    );
     if entry.at.abs_diff(entry.occurred) >= 1_000 {
         text.push_str(&format!("  (decided {})", show::time(Some(entry.at))));
     }
@@ -16,10 +19,10 @@ pub(super) fn entry_text(entry: &v1::TimelineEntry, named: bool) -> String {
             text.push_str(&format!("\n    {} {}", part.journey, part.execution));
         }
         if part.events.is_empty() {
-            text.push_str(&format!("\n    {}", show::fate(part.fate.clone())));
+            text.push_str(&format!("\n    {}", show::describe_fate(part.fate.clone())));
         }
         for event in part.events.iter().filter(|event| !is_internal_event(event)) {
-            text.push_str(&format!("\n    {:>4}  {}", event.number, show::event(event)));
+            text.push_str(&format!("\n    {:>4}  {}", event.number, show::describe_event(event)));
         }
     }
     text
@@ -43,7 +46,7 @@ pub(super) fn execution_text(e: &v1::Execution) -> String {
 
     let outcome = e.outcome.as_ref().map(|o| format!(" as {o}")).unwrap_or_default();
     lines.push(
-        format!("status     {}{outcome} {}", show::status(e.status), show::flags(e))
+        format!("status     {}{outcome} {}", show::status_name(e.status), show::execution_flags(e))
             .trim_end()
             .to_owned(),
     );
@@ -153,7 +156,7 @@ pub(super) fn why_text(why: &v1::WhyResponse) -> String {
             }
 
             for condition in &way.conditions {
-                let state = match json::condition_state(condition.state) {
+                let state = match json::condition_state_name(condition.state) {
                     "holds" => "holds".to_owned(),
                     "does_not_hold" => "does not hold".to_owned(),
                     "unknown" => missing_values_text(&condition.missing, way),
@@ -239,7 +242,7 @@ mod tests {
              \n\
              deadlines:\n  to expired: journey deadline\n      opens at 2011-09-30T22:38:44.546Z"
         );
-        let json = json::why(&sample_why_response());
+        let json = json::why_response_to_json(&sample_why_response());
         assert_eq!(json["ways"][0]["conditions"][1]["state"], "unknown");
         assert_eq!(json["deadlines"][0]["opens_at"], "2011-09-30T22:38:44.546Z");
     }
@@ -266,7 +269,7 @@ mod tests {
         let shown = execution_text(&execution);
         assert!(shown.contains(&format!("failed     {line}\n")), "{shown}");
 
-        let json = json::execution(&execution);
+        let json = json::execution_to_json(&execution);
         assert_eq!(json["failed"][0]["number"], 4);
         assert_eq!(json["failed"][0]["error"], "503 Service Unavailable");
 
@@ -330,7 +333,7 @@ mod tests {
         assert_eq!(entry_text(&entry, false), format!("{head}\n{body}"));
         assert_eq!(entry_text(&entry, true), format!("{head}\n    loan a-b-1\n{body}"));
 
-        let json = json::timeline_entry(&entry);
+        let json = json::timeline_entry_to_json(&entry);
         assert_eq!(json["parts"][0]["events"][1]["what"], "moved");
         assert_eq!(json["cause"]["signal"]["type"], "bank.O_SENT");
     }

@@ -31,12 +31,12 @@ pub struct WeeklyArgs {
 /// The zone with this name, or the workspace's if the name is empty.
 async fn resolve_time_zone(client: &Client, name: &str) -> Result<TimeZone, CliError> {
     if !name.is_empty() {
-        return sojourn_journey::data::reading::zone(name).map_err(CliError::failure);
+        return sojourn_journey::data::reading::parse_zone_name(name).map_err(CliError::failure);
     }
     // Get the workspace's time zone from a one-week count, because that needs no extra permission.
     let request = CountByWeekRequest { weeks: 1, ..Default::default() };
     let counted = client.count_by_week(request).await.map_err(CliError::from_query)?;
-    sojourn_journey::data::reading::zone(&counted.time_zone).map_err(CliError::failure)
+    sojourn_journey::data::reading::parse_zone_name(&counted.time_zone).map_err(CliError::failure)
 }
 
 pub(super) async fn run(
@@ -47,9 +47,9 @@ pub(super) async fn run(
     let time_zone = args.time_zone.unwrap_or_default();
     let at = match args.at {
         Some(at) if at.needs_zone() => {
-            Some(at.micros(&resolve_time_zone(client, &time_zone).await?))
+            Some(at.resolve_micros(&resolve_time_zone(client, &time_zone).await?))
         }
-        at => at.map(|at| at.micros(&TimeZone::UTC)),
+        at => at.map(|at| at.resolve_micros(&TimeZone::UTC)),
     };
     let request = CountByWeekRequest {
         time_zone,
@@ -72,7 +72,8 @@ pub(super) async fn run(
         return Ok(Exit::Done);
     }
 
-    let zone = sojourn_journey::data::reading::zone(&all.time_zone).map_err(CliError::failure)?;
+    let zone = sojourn_journey::data::reading::parse_zone_name(&all.time_zone)
+        .map_err(CliError::failure)?;
     let mut table = Table::new(&[
         ("week of", Align::Left),
         ("entered", Align::Right),
@@ -111,8 +112,8 @@ fn counts_json(counts: &ActivityCounts) -> Value {
 fn period_json(period: &PeriodCounts) -> Value {
     let journeys = period.journeys.iter().map(|(name, counts)| (name.clone(), counts_json(counts)));
     json!({
-        "from": json::time(Some(period.from)),
-        "to": json::time(Some(period.to)),
+        "from": json::time_to_json(Some(period.from)),
+        "to": json::time_to_json(Some(period.to)),
         "total": counts_json(&period.total.unwrap_or_default()),
         "journeys": journeys.collect::<Map<_, _>>(),
     })

@@ -1,6 +1,6 @@
 //! `hook events`, `hook replay` and `hook discard`: the events that a hook could not deliver.
 
-use super::sanitize;
+use super::replace_control_characters;
 use crate::exit::CliError;
 use crate::table::{Align, Table};
 use crate::{ActorArgs, Output, json, show};
@@ -32,7 +32,7 @@ pub struct ReplayArgs {
 fn to_json(events: &[KeptHookEvent]) -> Value {
     let each = events.iter().map(|event| {
         json!({
-            "at": json::time(Some(event.at)), "events": event.events, "reason": event.reason, "excerpt": event.excerpt,
+            "at": json::time_to_json(Some(event.at)), "events": event.events, "reason": event.reason, "excerpt": event.excerpt,
         })
     });
     each.collect()
@@ -66,7 +66,7 @@ pub(super) async fn list(
             Table::new(&[(state, Align::Left), ("events", Align::Right), ("reason", Align::Left)]);
         for event in events {
             let at = show::time(Some(event.at));
-            table.row([at, event.events.to_string(), sanitize(&event.reason)]);
+            table.row([at, event.events.to_string(), replace_control_characters(&event.reason)]);
         }
         output.data("");
         output.data(table);
@@ -88,8 +88,8 @@ pub(super) async fn replay(
             "skipped": total.skipped,
             "failed": total.failed,
             "reasons": total.reasons,
-            "oldest_at": json::time(total.oldest_at),
-            "newest_at": json::time(total.newest_at),
+            "oldest_at": json::time_to_json(total.oldest_at),
+            "newest_at": json::time_to_json(total.newest_at),
             "starts": total.starts,
         }));
     } else {
@@ -102,8 +102,8 @@ pub(super) async fn replay(
             && let Some(newest) = total.newest_at
         {
             let now = jiff::Timestamp::now().as_microsecond();
-            let [oldest, newest] =
-                [oldest, newest].map(|at| show::span(now.saturating_sub(at).max(0) as f64 / 1e6));
+            let [oldest, newest] = [oldest, newest]
+                .map(|at| show::duration_from_seconds(now.saturating_sub(at).max(0) as f64 / 1e6));
             output.data(format_args!(
                 "the oldest happened {oldest} ago, and the newest {newest} ago"
             ));
@@ -120,7 +120,8 @@ pub(super) async fn replay(
     if total.failed == 0 {
         return Ok(());
     }
-    let reasons: Vec<String> = total.reasons.iter().map(|why| sanitize(why)).collect();
+    let reasons: Vec<String> =
+        total.reasons.iter().map(|why| replace_control_characters(why)).collect();
     Err(CliError::failure(format!(
         "some events cannot be delivered, and are still kept:\n  {}",
         reasons.join("\n  ")

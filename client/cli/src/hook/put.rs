@@ -27,7 +27,7 @@ const POINTER_FLAGS: [&str; 12] = [
 const NON_FORM_FLAGS: [&str; 3] = ["customer", "file", "segment"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-enum KeyKind {
+enum WriteKeyKind {
     /// A secret key for your servers
     Server,
     /// A public key for websites and mobile apps
@@ -105,7 +105,7 @@ pub struct PutArgs {
         conflicts_with_all = POINTER_FLAGS,
         conflicts_with_all = ["file", "secret_env", "secret_file"]
     )]
-    segment: Option<KeyKind>,
+    segment: Option<WriteKeyKind>,
     /// Identifier that Segment's userId becomes [default: user_id]
     #[arg(long, value_name = "NAME", requires = "segment", conflicts_with_all = ["customer", "file"])]
     user_id: Option<String>,
@@ -145,7 +145,7 @@ pub struct PutArgs {
 }
 
 impl PutArgs {
-    fn hook(&self) -> Result<Hook, CliError> {
+    fn to_hook(&self) -> Result<Hook, CliError> {
         let document = self.file.as_deref().map(super::read_document).transpose()?;
         let names_secret = !self.secret_env.is_empty() || !self.secret_file.is_empty();
         let checks = self.signed || self.hmac.is_some() || (document.is_some() && names_secret);
@@ -160,7 +160,7 @@ impl PutArgs {
             all => (String::new(), all),
         };
         let write_key = self.segment.map(|kind| WriteKey {
-            browser: kind == KeyKind::Browser,
+            browser: kind == WriteKeyKind::Browser,
             user_id: self.user_id.clone().unwrap_or_default(),
             anonymous_id: self.anonymous_id.clone().unwrap_or_default(),
             traits: self.traits.clone(),
@@ -199,7 +199,7 @@ pub(super) async fn run(
     client: &Client,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let hook = args.hook()?;
+    let hook = args.to_hook()?;
     let is_secret_unused =
         hook.check.is_none() && !(args.secret_env.is_empty() && args.secret_file.is_empty());
 

@@ -70,7 +70,7 @@ pub(super) async fn run(
     if is_single && hook.id_parts.is_empty() && body.trim_start().starts_with(['{', '[']) {
         // Map simple hooks locally, so that the command also works with older servers.
         let signal = hook_signal(&hook, body.as_bytes(), preview::DERIVED_ID);
-        output.value(&json::signal(&signal.map_err(|e| to_error(&e.in_body()))?));
+        output.value(&json::signal_to_json(&signal.map_err(|e| to_error(&e.in_body()))?));
         return Ok(Exit::Done);
     }
 
@@ -94,9 +94,9 @@ pub(super) async fn run(
     for (index, event) in events.iter().enumerate() {
         if let Some(signal) = &event.signal {
             if output.json() {
-                output.line(&json::signal(signal))
+                output.line(&json::signal_to_json(signal))
             } else {
-                output.value(&json::signal(signal))
+                output.value(&json::signal_to_json(signal))
             }
         } else if event.outcome != "ignored" {
             failed += 1;

@@ -8,7 +8,7 @@ use sojourn_sdk::{Client, History, Outcome};
 
 /// The most entries or signals that are sent at once.
 const MAX_OPT_OUTS_PER_BATCH: usize = 1_000;
-const ACTOR: &str = "import";
+const IMPORT_ACTOR_NAME: &str = "import";
 
 pub(super) struct OptOutRecorder {
     pub consent: SignalConsent,
@@ -30,7 +30,7 @@ impl OptOutRecorder {
     ) -> Result<(), CliError> {
         let (signals, suppressions) = self.consent.pending();
         if suppressions > 0 {
-            self.suppress(output).await?;
+            self.send_suppressions(output).await?;
         }
         if signals > 0 && !self.history {
             self.send_signals(unwoken, output).await?;
@@ -43,13 +43,13 @@ impl OptOutRecorder {
         unwoken: &mut ExecutionsToWake,
         output: &mut Output,
     ) -> Result<(), CliError> {
-        self.suppress(output).await?;
+        self.send_suppressions(output).await?;
         self.send_signals(unwoken, output).await?;
         self.consent.mark_recorded();
         Ok(())
     }
 
-    async fn suppress(&mut self, output: &mut Output) -> Result<(), CliError> {
+    async fn send_suppressions(&mut self, output: &mut Output) -> Result<(), CliError> {
         loop {
             let entries = self.consent.take_suppressions(MAX_OPT_OUTS_PER_BATCH);
             if entries.is_empty() {
@@ -57,7 +57,7 @@ impl OptOutRecorder {
             }
 
             let result = loop {
-                match self.client.add_opt_outs(entries.clone(), ACTOR).await {
+                match self.client.add_opt_outs(entries.clone(), IMPORT_ACTOR_NAME).await {
                     // A low quota can hold a batch back for longer than a request's deadline.
                     Err(error) if error.cause() == "overloaded_workspace" => {
                         tokio::time::sleep(error.retry_after().unwrap_or_default()).await;

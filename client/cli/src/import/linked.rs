@@ -46,19 +46,19 @@ impl IdentifierGroups {
                 }
             }
         }
-        linked.resolve().await?;
+        linked.resolve_on_server().await?;
         Ok(Some(linked))
     }
 
-    /// Connects a row's identifiers. Call [`IdentifierGroups::resolve`] before relying on its
-    /// group.
+    /// Connects a row's identifiers. Call [`IdentifierGroups::resolve_on_server`] before relying on
+    /// its group.
     pub fn add_identifiers(&mut self, signal: &Signal) {
         let unknown = Arc::make_mut(&mut self.people).see(signal);
         self.unresolved.extend(unknown);
     }
 
     /// Connects each new identifier to the key of its customer on the server.
-    pub async fn resolve(&mut self) -> Result<(), CliError> {
+    pub async fn resolve_on_server(&mut self) -> Result<(), CliError> {
         for batch in std::mem::take(&mut self.unresolved).chunks(MAX_IDENTIFIERS_PER_LOOKUP) {
             for (identifier, key) in batch.iter().zip(self.fetch_customer_keys(batch).await?) {
                 Arc::make_mut(&mut self.people).connect(identifier, &key);
@@ -90,12 +90,12 @@ impl IdentifierGroups {
         &self,
         identifiers: &[Identifier],
     ) -> Result<Vec<Identifier>, CliError> {
-        let asked: Vec<_> = identifiers.iter().map(to_sdk).collect();
+        let asked: Vec<_> = identifiers.iter().map(to_sdk_identifier).collect();
         let keys = self.client.resolve(&asked).await.map_err(CliError::from_query)?.into_iter();
         Ok(keys.map(|sojourn_sdk::Identifier { name, value }| Identifier { name, value }).collect())
     }
 }
 
-pub(super) fn to_sdk(identifier: &Identifier) -> sojourn_sdk::Identifier {
+pub(super) fn to_sdk_identifier(identifier: &Identifier) -> sojourn_sdk::Identifier {
     sojourn_sdk::Identifier::new(&identifier.name, &identifier.value)
 }

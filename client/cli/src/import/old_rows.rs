@@ -73,7 +73,11 @@ impl OldRows {
     }
 
     /// Warns about the old rows of whole files, and on a terminal asks whether to send them.
-    pub async fn confirm(&mut self, client: &Client, output: &mut Output) -> Result<(), CliError> {
+    pub async fn warn_and_confirm(
+        &mut self,
+        client: &Client,
+        output: &mut Output,
+    ) -> Result<(), CliError> {
         let Some(warning) = self.warning(client, true).await else {
             return Ok(());
         };
@@ -87,7 +91,7 @@ impl OldRows {
     }
 
     /// Warns, at most once, about the old rows of input that is read while it is sent.
-    pub async fn warn(&mut self, client: &Client, output: &mut Output) {
+    pub async fn warn_once(&mut self, client: &Client, output: &mut Output) {
         if let Some(warning) = self.warning(client, false).await {
             output.talk(warning);
         }

@@ -6,7 +6,7 @@ use super::linked::IdentifierGroups;
 use super::old_rows::OldRows;
 use super::progress::Progress;
 use super::source::RowSource;
-use super::titles::Titles;
+use super::titles::SignalTypeTitles;
 use crate::exit::CliError;
 use crate::{Output, show};
 use sojourn_formats::{Course, People, ReadSettings, Spool};
@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 /// The order in which rows are sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub(super) enum Order {
+pub(super) enum RowOrder {
     /// In file order.
     File,
     /// In time order.
@@ -47,7 +47,7 @@ pub(super) fn plan_batches(
     args: &ImportArgs,
     mapping: &ReadSettings,
     people: Option<&Arc<People>>,
-    titles: &mut Titles,
+    titles: &mut SignalTypeTitles,
     old: &mut OldRows,
     output: &mut Output,
 ) -> Result<Vec<FileBatch>, CliError> {
@@ -77,7 +77,7 @@ pub(super) fn plan_batches(
     };
     // Skip the ordering scan if the user chose file order, or if an input such as stdin can be read
     // only once.
-    if order == Some(Order::File) || !files.iter().all(|path| path.is_file()) {
+    if order == Some(RowOrder::File) || !files.iter().all(|path| path.is_file()) {
         if old.may_still_warn() {
             for path in files.iter().filter(|path| path.is_file()) {
                 // Skip unreadable files here. The error is reported when they are imported.
@@ -86,7 +86,7 @@ pub(super) fn plan_batches(
                 });
             }
         }
-        return Ok(each(order == Some(Order::Time)));
+        return Ok(each(order == Some(RowOrder::Time)));
     }
 
     let mut seen = Vec::new();
@@ -108,11 +108,12 @@ pub(super) fn plan_batches(
         1 => "1 row is".to_owned(),
         _ => format!("{} rows are", show::count(count)),
     };
-    const OUT_OF_ORDER: &str = "earlier than the same customer's previous row, so all rows are sent in time order, as in \
+    const OUT_OF_ORDER_NOTE: &str = "earlier than the same customer's previous row, so all rows are sent in time order, as in \
                        `simulate`; use --order file to keep the file's order";
     if across.backward() > within {
         let count = rows(across.backward());
-        output.talk(format_args!("warning: the files overlap in time: {count} {OUT_OF_ORDER}"));
+        output
+            .talk(format_args!("warning: the files overlap in time: {count} {OUT_OF_ORDER_NOTE}"));
         return Ok(vec![FileBatch {
             files: seen.into_iter().map(|file| file.path).collect(),
             by_time: true,
@@ -126,10 +127,10 @@ pub(super) fn plan_batches(
         if file.backward > 0 && order.is_none() {
             let path = file.path.display();
             let count = rows(file.backward);
-            output.talk(format_args!("warning: {path}: {count} {OUT_OF_ORDER}"));
+            output.talk(format_args!("warning: {path}: {count} {OUT_OF_ORDER_NOTE}"));
         }
         batches.push(FileBatch {
-            by_time: file.backward > 0 || order == Some(Order::Time),
+            by_time: file.backward > 0 || order == Some(RowOrder::Time),
             files: vec![file.path],
             history: false,
             is_scanned: true,
@@ -144,7 +145,7 @@ fn survey_file(
     path: &Path,
     mapping: &ReadSettings,
     people: Option<&Arc<People>>,
-    titles: &mut Titles,
+    titles: &mut SignalTypeTitles,
     old: &mut OldRows,
     output: &mut Output,
 ) -> Result<FileSurvey, CliError> {
@@ -200,7 +201,7 @@ impl FileBatch {
     pub async fn open(
         &self,
         mapping: &ReadSettings,
-        titles: &mut Titles,
+        titles: &mut SignalTypeTitles,
         mut linked: Option<&mut IdentifierGroups>,
     ) -> Result<RowSource, CliError> {
         if !self.by_time
@@ -253,7 +254,7 @@ impl FileBatch {
         let to_error = |e: std::io::Error| CliError::failure(e.to_string());
         let mut people = None;
         if let Some(linked) = linked {
-            linked.resolve().await?;
+            linked.resolve_on_server().await?;
             people = Some(linked.people.clone());
             let mut sorted = Spool::new(self.by_time)
                 .with_stage_columns(&mapping.stage_columns)

@@ -69,11 +69,11 @@ impl ResumeFile {
         let unreadable = |e: std::io::Error| {
             CliError::failure(format!("{} cannot be read: {e}", data.display()))
         };
-        let contents = batch.by_time.then(|| hash_prefix(&data, u64::MAX));
+        let contents = batch.by_time.then(|| hash_file_prefix(&data, u64::MAX));
         let fresh = State {
             format: 1,
             size: data.metadata().map_err(unreadable)?.len(),
-            beginning: hash_prefix(&data, HASHED_PREFIX_BYTES).map_err(unreadable)?,
+            beginning: hash_file_prefix(&data, HASHED_PREFIX_BYTES).map_err(unreadable)?,
             contents: contents.transpose().map_err(unreadable)?,
             mapping: mapping.to_owned(),
             workspace: workspace.to_owned(),
@@ -184,7 +184,7 @@ fn default_state_path(data: &Path) -> PathBuf {
 }
 
 /// Hashes up to `limit` leading bytes of a file.
-fn hash_prefix(data: &Path, limit: u64) -> std::io::Result<String> {
+fn hash_file_prefix(data: &Path, limit: u64) -> std::io::Result<String> {
     let mut file = std::fs::File::open(data)?.take(limit);
     let mut hash = sha2::Sha256::new();
     let mut buffer = vec![0; 64 << 10];

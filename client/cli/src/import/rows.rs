@@ -1,6 +1,6 @@
 //! Passes rows to the SDK and collects their results in the same order.
 
-use super::linked::to_sdk;
+use super::linked::to_sdk_identifier;
 use super::progress::Progress;
 use super::resume::ResumeFile;
 use super::source::{PositionedRow, RowSource};
@@ -55,7 +55,8 @@ fn end_of_history_signal(signal: &Signal, people: Option<&People>) -> Option<Sig
     if signal.wire.history() != v1::History::Last {
         return None;
     }
-    let strongest = people.and_then(|people| people.identifiers(signal).first().map(to_sdk));
+    let strongest =
+        people.and_then(|people| people.identifiers(signal).first().map(to_sdk_identifier));
     let first = signal.wire.identifiers.first();
     let customer = strongest.or_else(|| first.cloned().map(Identifier::of_wire))?;
     Some(Signal::end_of_history(&customer).source(signal.source_name()))
@@ -91,7 +92,7 @@ impl RowSender<'_> {
                     Ok(None) => more = false,
                     Err(e) => {
                         // The rest of the file is unreadable, but wait for the rows in flight.
-                        let end = self.drain(&mut ahead, progress).await;
+                        let end = self.drain_pending_rows(&mut ahead, progress).await;
                         return match end {
                             ImportOutcome::Complete => ImportOutcome::Stopped(CliError::failure(e)),
                             other => other,
@@ -110,7 +111,7 @@ impl RowSender<'_> {
                         // Check for old rows here too, because stdin could not be scanned in
                         // advance.
                         if row.signal.as_ref().is_ok_and(|s| self.seen.old.count_if_old(s)) {
-                            self.seen.old.warn(self.client, output).await;
+                            self.seen.old.warn_once(self.client, output).await;
                         }
 
                         let (answer, also_ends) = match row.signal {
@@ -188,7 +189,7 @@ impl RowSender<'_> {
         Ok((pending, ends))
     }
 
-    async fn drain(
+    async fn drain_pending_rows(
         &mut self,
         ahead: &mut VecDeque<PendingRow>,
         progress: &mut Progress,

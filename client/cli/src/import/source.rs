@@ -1,6 +1,6 @@
 //! The source of an import's rows: either a file being read, or rows that were sorted first.
 
-use super::linked::to_sdk;
+use super::linked::to_sdk_identifier;
 use crate::show;
 use sojourn_formats::{Course, People, Reader, Row, Spooled};
 use sojourn_sdk::{History, Identifier};
@@ -54,7 +54,7 @@ impl SortedRows {
             if let Some(people) = &self.people
                 && let Ok(signal) = &next.row.signal
             {
-                let strongest = people.identifiers(signal).first().map(to_sdk);
+                let strongest = people.identifiers(signal).first().map(to_sdk_identifier);
                 match (place, strongest) {
                     (History::More, strongest) => self.unfinished.extend(strongest),
                     (History::Last, Some(strongest)) => self.unfinished.retain(|i| *i != strongest),

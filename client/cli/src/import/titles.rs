@@ -11,7 +11,7 @@ use std::path::PathBuf;
 
 /// Assigns signal types to the files' activities, taking into account the types that the workspace
 /// already has.
-pub(super) async fn assign_types(
+pub(super) async fn assign_signal_types(
     client: &Client,
     settings: &mut ReadSettings,
     files: &[PathBuf],
@@ -50,12 +50,12 @@ pub(super) async fn assign_types(
 
 /// Titles by type, and how many of them the server has.
 #[derive(Default)]
-pub(super) struct Titles {
+pub(super) struct SignalTypeTitles {
     all: BTreeMap<String, String>,
     uploaded: usize,
 }
 
-impl Titles {
+impl SignalTypeTitles {
     pub fn collect_from_reader(&mut self, reader: &Reader) {
         for (kind, title) in reader.titles() {
             if !self.all.contains_key(kind) {

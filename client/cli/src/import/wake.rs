@@ -31,7 +31,7 @@ impl ExecutionsToWake {
     }
 
     /// Wakes the executions unless there are more than `limit`, and tells the user.
-    pub async fn finish(
+    pub async fn wake_unless_over_limit(
         &mut self,
         client: &Client,
         limit: Option<usize>,

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 /// Parses audience files, and shows the problems of the first one that has errors.
-pub(crate) fn read_all(
+pub(crate) fn read_audience_files(
     paths: &[PathBuf],
     output: &mut Output,
 ) -> Result<Vec<Arc<Audience>>, CliError> {

@@ -51,7 +51,7 @@ pub(super) async fn run(
     let copied = global.client().await?.copy_journey(request).await?;
 
     if output.json() {
-        let problems: Vec<Value> = copied.problems.iter().map(json::problem).collect();
+        let problems: Vec<Value> = copied.problems.iter().map(json::problem_to_json).collect();
         output.value(&json!({
             "journey": name, "workspace": to, "revision": copied.draft.map(|draft| draft.revision),
             "missing_templates": copied.missing_templates, "missing_endpoints": copied.missing_endpoints,

@@ -214,6 +214,6 @@ fn list(drafts: &[v1::Draft], output: &mut Output) {
 fn draft_json(draft: &v1::Draft) -> Value {
     json!({
         "journey": draft.journey, "revision": draft.revision, "base_version": draft.base_version, "actor": draft.actor,
-        "saved_at": json::time(Some(draft.saved_at)),
+        "saved_at": json::time_to_json(Some(draft.saved_at)),
     })
 }

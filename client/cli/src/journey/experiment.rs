@@ -53,7 +53,7 @@ fn period_text(split: &str, period: &ExperimentPeriod) -> String {
             show::time(Some(period.published_at)),
             if period.current { " (current)" } else { "" }
         ),
-        table(&period.groups).to_string(),
+        groups_table(&period.groups).to_string(),
     ];
 
     let measured = period.metrics.iter().filter(|m| !m.groups.is_empty());
@@ -77,7 +77,7 @@ fn period_text(split: &str, period: &ExperimentPeriod) -> String {
         lines.push(format!("warning: {}", period.metrics_warning));
     }
 
-    lines.push(verdict(period));
+    lines.push(verdict_text(period));
     if !period.outcome.is_empty() {
         lines.push(format!("the journey has no goal, so the outcome `{}` counts", period.outcome));
     }
@@ -94,7 +94,7 @@ fn period_text(split: &str, period: &ExperimentPeriod) -> String {
     lines.join("\n")
 }
 
-fn table(groups: &[ExperimentGroup]) -> Table {
+fn groups_table(groups: &[ExperimentGroup]) -> Table {
     let mut table = Table::new(&[
         ("group", Align::Left),
         ("share", Align::Right),
@@ -187,7 +187,7 @@ fn metric_text(metric: &ExperimentMetric, groups: &[ExperimentGroup]) -> String 
     text
 }
 
-fn verdict(period: &ExperimentPeriod) -> String {
+fn verdict_text(period: &ExperimentPeriod) -> String {
     let winner = &period.winner;
     let is_in_doubt = !period.metrics_error.is_empty() || !period.metrics_warning.is_empty();
     if !period.winner_behind_on.is_empty() {
@@ -240,7 +240,7 @@ fn to_json(experiment: &Experiment) -> Value {
     };
     let periods = experiment.periods.iter().map(|period| {
         json!({
-            "versions": period.versions, "published_at": json::time(Some(period.published_at)),
+            "versions": period.versions, "published_at": json::time_to_json(Some(period.published_at)),
             "current": period.current, "goal": non_empty_name(&period.goal), "winner": non_empty_name(&period.winner),
             "outcome": non_empty_name(&period.outcome),
             "groups": period.groups.iter().map(group).collect::<Value>(),

@@ -64,7 +64,7 @@ pub(super) async fn migrate(
         return Ok(Exit::Done);
     }
     let operation = Operation::Migrate(migration);
-    batch::start(&client, operation, filter, &args.run, output).await
+    batch::start_batch(&client, operation, filter, &args.run, output).await
 }
 
 pub(super) async fn rollback(
@@ -112,7 +112,7 @@ pub(super) async fn rollback(
     }
 
     let operation = Operation::Migrate(migration);
-    let started = batch::start(&client, operation, filter, &args.run, output).await;
+    let started = batch::start_batch(&client, operation, filter, &args.run, output).await;
     if started.is_err() {
         output.talk(format_args!("to finish the rollback, run {remedy}"));
     }
@@ -145,11 +145,11 @@ async fn show_plan(
         })
         .collect();
     if !output.json() {
-        output.data(plan::text(journey, migration, &plan));
+        output.data(plan::format_plan(journey, migration, &plan));
     } else if !run.yes || !problems.is_empty() {
         // With `--json`, print only one document: the plan if no batch will start, and otherwise
         // the batch.
-        output.value(&plan::json(journey, migration, &plan));
+        output.value(&plan::plan_to_json(journey, migration, &plan));
     }
 
     if problems.is_empty() {

@@ -132,7 +132,7 @@ fn plan_json(plan: &v1::PlanPublishResponse) -> Value {
         "published_before": plan.published_before, "live_version": plan.live_version, "inside": plan.inside,
         "versions": versions(&plan.versions), "changes": changes(&plan.changes),
         "stages": stages.collect::<Vec<Value>>(), "summary": plan.summary, "missing_shards": plan.missing_shards,
-        "rollout": plan.rollout.map(json::rollout),
-        "problems": plan.problems.iter().map(json::problem).collect::<Vec<Value>>(),
+        "rollout": plan.rollout.map(json::rollout_to_json),
+        "problems": plan.problems.iter().map(json::problem_to_json).collect::<Vec<Value>>(),
     })
 }

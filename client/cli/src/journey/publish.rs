@@ -52,7 +52,7 @@ pub(super) async fn run(
     print_server_problems(&file, &checked.problems, output);
     if !checked.valid {
         if output.json() {
-            let problems: Vec<Value> = checked.problems.iter().map(json::problem).collect();
+            let problems: Vec<Value> = checked.problems.iter().map(json::problem_to_json).collect();
             output.value(&json!({ "published": false, "problems": problems }));
         }
         return Err(CliError::failure(format!(
@@ -78,13 +78,13 @@ pub(super) async fn run(
         let mut value = json!({
             "published": true, "journey": response.journey, "version": response.version, "unchanged": response.unchanged,
             "live": response.live, "lagging": lagging,
-            "problems": response.problems.iter().map(json::problem).collect::<Vec<_>>(),
+            "problems": response.problems.iter().map(json::problem_to_json).collect::<Vec<_>>(),
         });
         if let Some(rollout) = response.rollout {
-            value["rollout"] = json::rollout(rollout);
+            value["rollout"] = json::rollout_to_json(rollout);
         }
         if let Some(ended) = response.ended_rollout {
-            value["ended_rollout"] = json::rollout(ended);
+            value["ended_rollout"] = json::rollout_to_json(ended);
         }
         output.value(&value);
     } else {

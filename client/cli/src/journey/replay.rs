@@ -37,8 +37,8 @@ pub(super) async fn run(
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let span = (args.since.is_some() || args.until.is_some()).then(|| v1::TimeRange {
-        from: args.since.map(|time| time.micros(&TimeZone::UTC)),
-        to: args.until.map(|time| time.micros(&TimeZone::UTC)),
+        from: args.since.map(|time| time.resolve_micros(&TimeZone::UTC)),
+        to: args.until.map(|time| time.resolve_micros(&TimeZone::UTC)),
     });
     let request = v1::ReplayRequest {
         text: read_text_file(&args.file)?,
@@ -55,7 +55,8 @@ pub(super) async fn run(
     output.warn_missing_shards(&response.missing_shards);
     let (Some(live), Some(text)) = (&response.live, &response.text) else {
         if output.json() {
-            let problems: Vec<Value> = response.problems.iter().map(json::problem).collect();
+            let problems: Vec<Value> =
+                response.problems.iter().map(json::problem_to_json).collect();
             output.value(&json!({ "problems": problems }));
         }
         return Err(CliError::failure(format!(
@@ -86,12 +87,12 @@ fn print_comparison(
 
     row("started", live.started, text.started);
     row("inside now", live.active, text.active);
-    for (name, [live, text]) in pair_counts(live, text, |report| {
+    for (name, [live, text]) in pair_counts_by_name(live, text, |report| {
         report.outcomes.iter().map(|o| (outcome_label(o), o.count)).collect()
     }) {
         row(&name, live, text);
     }
-    for (name, [live, text]) in pair_counts(live, text, |report| {
+    for (name, [live, text]) in pair_counts_by_name(live, text, |report| {
         report
             .stages
             .iter()
@@ -134,7 +135,7 @@ fn print_comparison(
 }
 
 fn outcome_label(outcome: &v1::OutcomeReport) -> String {
-    let status = show::status(outcome.status);
+    let status = show::status_name(outcome.status);
     match outcome.outcome.as_str() {
         "" => format!("{status} in {}", outcome.stage),
         outcome => format!("{status}: {outcome}"),
@@ -142,7 +143,7 @@ fn outcome_label(outcome: &v1::OutcomeReport) -> String {
 }
 
 /// Pairs two sets of counts by name, adding up counts that share a name.
-fn pair_counts(
+fn pair_counts_by_name(
     live: &v1::ReplayReport,
     text: &v1::ReplayReport,
     figures: impl Fn(&v1::ReplayReport) -> Vec<(String, u64)>,
@@ -160,7 +161,7 @@ fn pair_counts(
 fn end_state_text(end: Option<&v1::ReplayEnd>) -> String {
     match end {
         Some(end) if !end.stage.is_empty() => {
-            let status = show::status(end.status);
+            let status = show::status_name(end.status);
             let outcome = match end.outcome.as_str() {
                 "" => String::new(),
                 outcome => format!(" as {outcome}"),
@@ -178,7 +179,7 @@ fn replay_json(
 ) -> Value {
     let report = |report: &v1::ReplayReport| {
         let outcomes = report.outcomes.iter().map(|o| {
-            json!({ "status": show::status(o.status), "outcome": o.outcome, "stage": o.stage, "count": o.count })
+            json!({ "status": show::status_name(o.status), "outcome": o.outcome, "stage": o.stage, "count": o.count })
         });
         let stages = report.stages.iter().map(|s| {
             json!({ "stage": s.stage, "title": s.title, "end": s.end, "entered": s.entered, "here": s.here })
@@ -191,8 +192,8 @@ fn replay_json(
 
     let end = |end: Option<&v1::ReplayEnd>| match end {
         Some(end) if !end.stage.is_empty() => json!({
-            "status": show::status(end.status), "stage": end.stage, "outcome": end.outcome, "runs": end.runs,
-            "entered_at": json::time(Some(end.entered_at)),
+            "status": show::status_name(end.status), "stage": end.stage, "outcome": end.outcome, "runs": end.runs,
+            "entered_at": json::time_to_json(Some(end.entered_at)),
         }),
         _ => Value::Null,
     };
@@ -210,6 +211,6 @@ fn replay_json(
         "customers": response.customers, "signals": response.signals, "more": response.more, "differ": response.differ,
         "differences": differences.collect::<Vec<Value>>(), "left_out": left_out.collect::<Vec<Value>>(),
         "missing_shards": response.missing_shards,
-        "problems": response.problems.iter().map(json::problem).collect::<Vec<Value>>(),
+        "problems": response.problems.iter().map(json::problem_to_json).collect::<Vec<Value>>(),
     })
 }

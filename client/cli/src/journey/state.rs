@@ -19,7 +19,7 @@ pub(super) async fn activate(
     let info = response.journey.unwrap_or_default();
 
     if output.json() {
-        let mut value = json::journey(&info);
+        let mut value = json::journey_to_json(&info);
         value["waited"] = waited.into();
         value["refused"] = refused.into();
         value["cancelled_enrolments"] = response.cancelled_enrolments.into();
@@ -27,7 +27,7 @@ pub(super) async fn activate(
         return Ok(Exit::Done);
     }
 
-    print(&info, output);
+    print_journey_state(&info, output);
     if waited > 0 {
         let noun = if waited == 1 { "customer" } else { "customers" };
         let fate = if args.discard_entries {
@@ -65,10 +65,10 @@ pub(super) async fn deactivate(
         Mode::Drain => client.deactivate(name, Deactivation::Drain, by).await?,
     };
     if output.json() {
-        output.value(&json::journey(&info));
+        output.value(&json::journey_to_json(&info));
         return Ok(Exit::Done);
     }
-    print(&info, output);
+    print_journey_state(&info, output);
     if matches!(args.mode, Mode::Hold) {
         output.talk(format_args!(
             "entries are refused while {name} is held; use --mode pause to let them wait"
@@ -77,8 +77,13 @@ pub(super) async fn deactivate(
     Ok(Exit::Done)
 }
 
-fn print(info: &v1::JourneyInfo, output: &mut Output) {
-    output.data(format_args!("{} is {}, {} active", info.name, describe(info), count(info.active)));
+fn print_journey_state(info: &v1::JourneyInfo, output: &mut Output) {
+    output.data(format_args!(
+        "{} is {}, {} active",
+        info.name,
+        describe_journey_state(info),
+        count(info.active)
+    ));
 }
 
 fn entry_count_text(number: u64) -> String {
@@ -86,7 +91,7 @@ fn entry_count_text(number: u64) -> String {
 }
 
 /// A journey's state, with the entries that it keeps waiting or has refused.
-pub(super) fn describe(info: &v1::JourneyInfo) -> String {
+pub(super) fn describe_journey_state(info: &v1::JourneyInfo) -> String {
     let state = if info.entries_wait { "paused" } else { journey_state(info.state) };
     let mut parts = vec![state.to_owned()];
     if info.waiting_customers > 0 && info.state() == v1::JourneyState::Held {

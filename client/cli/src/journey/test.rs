@@ -1,6 +1,8 @@
 //! `journey test`: runs test files offline.
 
-use super::{audiences, compile, count_with_noun, format_problem, read_text_file};
+use super::{
+    audiences, compile_and_print_problems, count_with_noun, format_problem, read_text_file,
+};
 use crate::Output;
 use crate::exit::{CliError, Exit};
 use serde_json::{Value, json};
@@ -45,7 +47,7 @@ fn journey_file_for(file: &Path) -> Result<PathBuf, CliError> {
 }
 
 pub(super) fn run(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError> {
-    let audiences = audiences::read_all(&args.audience, output)?;
+    let audiences = audiences::read_audience_files(&args.audience, output)?;
     let mut exit = Exit::Done;
     let mut files = Vec::new();
     let mut passed = 0_usize;
@@ -56,7 +58,7 @@ pub(super) fn run(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError
             Some(journey) => journey.clone(),
             None => journey_file_for(path)?,
         };
-        let Some(compiled) = compile(&journey, output)? else {
+        let Some(compiled) = compile_and_print_problems(&journey, output)? else {
             return Err(CliError::failure(format!(
                 "{}: the journey has errors, so nothing was tested",
                 journey.display()

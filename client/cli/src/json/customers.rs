@@ -1,21 +1,23 @@
 //! JSON output for customers and their consent, memberships and identifiers.
 
-use super::{enum_name, identifier, identifiers, time, value};
+use super::{
+    identifier_to_json, identifiers_to_json, short_enum_name, time_to_json, value_to_json,
+};
 use crate::show;
 use serde_json::{Map, Value, json};
 use sojourn_proto::v1::{self, identifier_link::Cause};
 
-pub(crate) fn found_customer(c: &v1::FoundCustomer) -> Value {
-    json!({ "identifiers": identifiers(&c.identifiers), "inside": c.inside })
+pub(crate) fn found_customer_to_json(c: &v1::FoundCustomer) -> Value {
+    json!({ "identifiers": identifiers_to_json(&c.identifiers), "inside": c.inside })
 }
 
-pub(crate) fn customer(c: &v1::GetCustomerResponse) -> Value {
+pub(crate) fn customer_to_json(c: &v1::GetCustomerResponse) -> Value {
     let attributes: Map<String, Value> = c
         .attributes
         .iter()
         .map(|(name, a)| {
             let known =
-                json!({ "value": value(a.value.as_ref()), "occurred": time(Some(a.occurred)) });
+                json!({ "value": value_to_json(a.value.as_ref()), "occurred": time_to_json(Some(a.occurred)) });
             (name.clone(), known)
         })
         .collect();
@@ -25,68 +27,67 @@ pub(crate) fn customer(c: &v1::GetCustomerResponse) -> Value {
             "journey": r.journey,
             "version": r.version,
             "instance": r.instance,
-            "status": show::status(r.status),
+            "status": show::status_name(r.status),
             "outcome": r.outcome,
-            "started_at": time(Some(r.started_at)),
-            "ended_at": time(r.ended_at),
+            "started_at": time_to_json(Some(r.started_at)),
+            "ended_at": time_to_json(r.ended_at),
         })
     };
-    let waiting =
-        |w: &v1::WaitingEntry| json!({ "journey": w.journey, "since": time(Some(w.since)) });
+    let waiting = |w: &v1::WaitingEntry| json!({ "journey": w.journey, "since": time_to_json(Some(w.since)) });
     let consent = |consent: &v1::CustomerConsent| {
         json!({
-            "unsubscribed_at": time(consent.unsubscribed_at),
+            "unsubscribed_at": time_to_json(consent.unsubscribed_at),
             "phone_only": consent.phone_only,
-            "resubscribed_at": time(consent.resubscribed_at),
-            "blocks": consent.blocks.iter().map(suppression).collect::<Vec<_>>(),
+            "resubscribed_at": time_to_json(consent.resubscribed_at),
+            "blocks": consent.blocks.iter().map(suppression_to_json).collect::<Vec<_>>(),
         })
     };
 
     json!({
-        "identifiers": identifiers(&c.identifiers),
+        "identifiers": identifiers_to_json(&c.identifiers),
         "attributes": attributes,
         "consent": c.consent.as_ref().map(consent),
         "email_check": c.email_check.as_ref().map(|check| json!({
-            "code": check.code, "reason": check.reason, "delayed_until": time(check.delayed_until),
+            "code": check.code, "reason": check.reason, "delayed_until": time_to_json(check.delayed_until),
         })),
-        "audiences": c.audiences.iter().map(membership).collect::<Vec<_>>(),
+        "audiences": c.audiences.iter().map(membership_to_json).collect::<Vec<_>>(),
         "runs": c.runs.iter().map(run).collect::<Vec<_>>(),
         "waiting_entries": c.waiting_entries.iter().map(waiting).collect::<Vec<_>>(),
-        "links": c.links.iter().map(link).collect::<Vec<_>>(),
-        "conflicts": c.conflicts.iter().map(conflict).collect::<Vec<_>>(),
+        "links": c.links.iter().map(link_to_json).collect::<Vec<_>>(),
+        "conflicts": c.conflicts.iter().map(conflict_to_json).collect::<Vec<_>>(),
     })
 }
 
-pub(crate) fn suppression(entry: &v1::Suppression) -> Value {
+pub(crate) fn suppression_to_json(entry: &v1::Suppression) -> Value {
     json!({
-        "address": entry.address, "reason": show::suppression_reason(entry), "at": time(Some(entry.at)),
+        "address": entry.address, "reason": show::suppression_reason(entry), "at": time_to_json(Some(entry.at)),
         "actor": entry.actor, "note": entry.note,
         "topic": (!entry.topic.is_empty()).then_some(&entry.topic),
     })
 }
 
-pub(crate) fn membership(membership: &v1::AudienceMembership) -> Value {
+pub(crate) fn membership_to_json(membership: &v1::AudienceMembership) -> Value {
     json!({
         "audience": membership.audience,
         "member": membership.member,
-        "since": time(Some(membership.since)),
-        "changes_at": time(membership.changes_at),
+        "since": time_to_json(Some(membership.since)),
+        "changes_at": time_to_json(membership.changes_at),
         "settling": membership.settling,
-        "cause": enum_name(membership.cause().as_str_name(), "MEMBERSHIP_CAUSE_"),
+        "cause": short_enum_name(membership.cause().as_str_name(), "MEMBERSHIP_CAUSE_"),
     })
 }
 
-pub(crate) fn conflict(conflict: &v1::IdentityConflict) -> Value {
+pub(crate) fn conflict_to_json(conflict: &v1::IdentityConflict) -> Value {
     json!({
-        "identifier": identifier(conflict.identifier.as_ref()),
-        "customer": identifier(conflict.customer.as_ref()),
-        "owner": identifier(conflict.owner.as_ref()),
+        "identifier": identifier_to_json(conflict.identifier.as_ref()),
+        "customer": identifier_to_json(conflict.customer.as_ref()),
+        "owner": identifier_to_json(conflict.owner.as_ref()),
         "reason": conflict.reason,
-        "at": time(Some(conflict.at)),
+        "at": time_to_json(Some(conflict.at)),
     })
 }
 
-fn link(link: &v1::IdentifierLink) -> Value {
+fn link_to_json(link: &v1::IdentifierLink) -> Value {
     let cause = match &link.cause {
         Some(Cause::Signal(signal)) => {
             json!({ "kind": "signal", "source": signal.source, "id": signal.id, "type": signal.r#type })
@@ -97,9 +98,9 @@ fn link(link: &v1::IdentifierLink) -> Value {
         Some(Cause::Backfill(_)) | None => json!({ "kind": "backfill" }),
     };
     json!({
-        "identifier": identifier(link.identifier.as_ref()),
-        "through": identifier(link.through.as_ref()),
-        "at": time(Some(link.at)),
+        "identifier": identifier_to_json(link.identifier.as_ref()),
+        "through": identifier_to_json(link.through.as_ref()),
+        "at": time_to_json(Some(link.at)),
         "cause": cause,
     })
 }

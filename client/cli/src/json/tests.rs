@@ -4,17 +4,17 @@ use super::*;
 #[test]
 fn json_output_includes_every_proto_field_except_the_listed_ones() {
     let omitted = [
-        omitted_fields(command),
-        omitted_fields(count),
-        omitted_fields(customer),
-        omitted_fields(endpoint),
-        omitted_fields(found_customer),
-        omitted_fields(journey),
-        omitted_fields(no_match),
-        omitted_fields(problem),
-        omitted_fields(timeline_entry),
-        omitted_fields(unmatched),
-        omitted_fields(why),
+        omitted_fields(command_response_to_json),
+        omitted_fields(count_to_json),
+        omitted_fields(customer_to_json),
+        omitted_fields(endpoint_to_json),
+        omitted_fields(found_customer_to_json),
+        omitted_fields(journey_to_json),
+        omitted_fields(no_match_to_json),
+        omitted_fields(problem_to_json),
+        omitted_fields(timeline_entry_to_json),
+        omitted_fields(unmatched_signal_to_json),
+        omitted_fields(why_response_to_json),
     ];
     let omitted: std::collections::BTreeSet<_> = omitted.into_iter().flatten().collect();
 

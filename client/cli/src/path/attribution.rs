@@ -33,7 +33,7 @@ pub(super) fn run(args: &AttributionArgs, output: &mut Output) -> Result<Exit, C
     // Finding the optional columns takes several attempts, and a pipe can be read only once.
     let copy = copy_of_pipe(&args.file).map_err(|e| to_error(&e))?;
     let file = copy.as_ref().map_or(args.file.as_path(), NamedTempFile::path);
-    let (mut reader, counts) = open(file, &args.mapping)?;
+    let (mut reader, counts) = open_attribution_table(file, &args.mapping)?;
     let mut touches = TouchPaths::new(counts[2].is_some());
     let mut left_out = SkippedEvents::default();
     while let Some(row) = reader.next_row().map_err(|e| to_error(&e))? {
@@ -65,9 +65,12 @@ fn copy_of_pipe(file: &Path) -> std::io::Result<Option<NamedTempFile>> {
 
 /// The columns with the conversions, the paths that did not convert, and the value of the
 /// conversions.
-type Columns = [Option<String>; 3];
+type ConversionColumns = [Option<String>; 3];
 
-fn open(file: &Path, flags: &MappingArgs) -> Result<(Reader, Columns), CliError> {
+fn open_attribution_table(
+    file: &Path,
+    flags: &MappingArgs,
+) -> Result<(Reader, ConversionColumns), CliError> {
     let mut mapping = flags.settings()?;
     mapping.keep_types = true;
     mapping.without_ids = true;
@@ -78,7 +81,7 @@ fn open(file: &Path, flags: &MappingArgs) -> Result<(Reader, Columns), CliError>
 
     let plain = |name: &str| name.strip_suffix(":number").unwrap_or(name).to_owned();
     let given = mapping.data.take();
-    let mut open = |columns: Columns| {
+    let mut open = |columns: ConversionColumns| {
         let numbers = columns.iter().flatten().map(|name| format!("{name}:number"));
         mapping.data = Some(numbers.collect());
         mapping.open(file).map(|reader| (reader, columns))
@@ -103,7 +106,11 @@ fn open(file: &Path, flags: &MappingArgs) -> Result<(Reader, Columns), CliError>
     Ok(open(columns(None, None))?)
 }
 
-fn add_row(row: &Signal, columns: &Columns, touches: &mut TouchPaths) -> Result<(), RowError> {
+fn add_row(
+    row: &Signal,
+    columns: &ConversionColumns,
+    touches: &mut TouchPaths,
+) -> Result<(), RowError> {
     let data: Map<String, Value> = serde_json::from_slice(row.data_json()).unwrap_or_default();
     let [conversions, nulls, value] = columns.each_ref().map(|name| {
         name.as_ref().and_then(|name| data.get(name)).and_then(Value::as_f64).unwrap_or_default()

@@ -2,7 +2,7 @@
 
 use super::log_args::{LogArgs, ReportSelection, parse_conditions};
 use crate::exit::CliError;
-use crate::show::{count, decimal, span};
+use crate::show::{count, decimal, duration_from_seconds};
 use crate::table::{Align, Table};
 use crate::{GlobalOpts, Output};
 use serde_json::json;
@@ -35,7 +35,7 @@ pub(super) async fn run(
     });
     let log = &args.log;
     let found = log
-        .reports_with_config(config, ReportSelection::new(key::COMPARE.name()), global, output)
+        .run_reports_with_config(config, ReportSelection::new(key::COMPARE.name()), global, output)
         .await?;
     if output.json() {
         output.value(found.json(&key::COMPARE));
@@ -73,17 +73,25 @@ type DifferenceRow = ([Option<f64>; 2], String);
 fn group_differences(found: &Comparison) -> Table {
     let mut table = empty_table();
     if let Some(goal) = found.goal.as_ref().filter(|goal| goal.differs) {
-        add_rows(&mut table, percent, [(goal.share, "reach a goal".to_owned())]);
+        add_rows_by_difference(
+            &mut table,
+            format_percent,
+            [(goal.share, "reach a goal".to_owned())],
+        );
     }
     if found.duration.differs {
-        add_rows(&mut table, span, [(found.duration.median, "median path duration".to_owned())]);
+        add_rows_by_difference(
+            &mut table,
+            duration_from_seconds,
+            [(found.duration.median, "median path duration".to_owned())],
+        );
     }
     let activities = found
         .activities
         .iter()
         .filter(|one| one.having.differs)
         .map(|one| (one.having.share, format!("have {}", one.activity)));
-    add_rows(&mut table, percent, activities);
+    add_rows_by_difference(&mut table, format_percent, activities);
     let steps: Vec<_> = found.follows.iter().map(|one| &one.step).collect();
     add_steps(&mut table, &steps, &[]);
     table
@@ -109,23 +117,23 @@ fn add_steps(table: &mut Table, steps: &[&StepDifference], stalls: &[Stall]) {
         };
         (step.share, what)
     });
-    add_rows(table, percent, shares);
+    add_rows_by_difference(table, format_percent, shares);
     let stalls = stalls.iter().filter(|stall| stall.differs).map(|stall| {
         let activity = &stall.activity;
-        let usual = span(stall.usual_s);
+        let usual = duration_from_seconds(stall.usual_s);
         let what = format!("of {activity} have no next step within the usual {usual}");
         (stall.share, what)
     });
-    add_rows(table, percent, stalls);
+    add_rows_by_difference(table, format_percent, stalls);
     let waits = steps.iter().filter(|step| step.wait_differs).map(|step| {
         let what = format!("median time from {} to {}", step.from, step.to);
         (step.median, what)
     });
-    add_rows(table, span, waits);
+    add_rows_by_difference(table, duration_from_seconds, waits);
 }
 
 /// Adds rows of one kind, with the largest difference first.
-fn add_rows(
+fn add_rows_by_difference(
     table: &mut Table,
     format: fn(f64) -> String,
     rows: impl IntoIterator<Item = DifferenceRow>,
@@ -139,6 +147,6 @@ fn add_rows(
     }
 }
 
-fn percent(share: f64) -> String {
+fn format_percent(share: f64) -> String {
     format!("{} %", decimal(share * 100.0, 0))
 }

@@ -24,7 +24,7 @@ pub(super) async fn run(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let wanted = ReportSelection::new("summary,conformance");
-    let found = args.log.reports(wanted, global, output).await?;
+    let found = args.log.run_reports(wanted, global, output).await?;
     if output.json() {
         output.value(found.json(&key::CONFORMANCE));
         return Ok(());

@@ -3,7 +3,7 @@
 use super::report_set::ReportSet;
 use crate::exit::CliError;
 use crate::output::Output;
-use crate::show::{count, span};
+use crate::show::{count, duration_from_seconds};
 use crate::table::{Align, Table};
 use sojourn_paths::report::key;
 use std::collections::BTreeSet;
@@ -49,7 +49,7 @@ pub(super) fn show(found: &ReportSet, output: &mut Output) -> Result<(), CliErro
             row.last.clone(),
             // Drop the fraction of a second.
             last_event.chars().take(19).collect(),
-            span(row.duration_s),
+            duration_from_seconds(row.duration_s),
         ];
         let values = vars.iter().map(|name| row.vars.get(*name).cloned().unwrap_or_default());
         table.row(own.into_iter().chain(values));

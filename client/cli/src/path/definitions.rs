@@ -93,7 +93,7 @@ pub(super) async fn publish(
     let actor = args.actor.name();
     let response = client.publish_paths(&text, &args.note, actor).await?;
     if let Some(draft) = &draft {
-        put::delete(&client, draft, actor).await?;
+        put::delete_draft(&client, draft, actor).await?;
     }
 
     let definition = response.definition.unwrap_or_default();
@@ -163,7 +163,7 @@ pub(super) async fn list(
     let client = global.client().await?;
     if args.drafts {
         let drafts = client.paths_drafts().await.map_err(CliError::from_query)?;
-        put::list(&drafts, output);
+        put::print_drafts(&drafts, output);
         return Ok(());
     }
 
@@ -184,7 +184,7 @@ pub(super) async fn list(
     for one in &all {
         table.row([
             one.name.clone(),
-            state(one).to_owned(),
+            state_name(one).to_owned(),
             one.version.to_string(),
             show::time(Some(one.published_at)),
             one.actor.clone(),
@@ -200,14 +200,14 @@ pub(super) async fn list(
     Ok(())
 }
 
-pub(super) async fn print(
+pub(super) async fn show_definition(
     args: &ShowArgs,
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<(), CliError> {
     let client = global.client().await?;
     if args.draft {
-        put::print(&put::get(&client, &args.name).await?, output);
+        put::print_draft(&put::get(&client, &args.name).await?, output);
         return Ok(());
     }
     let found = client.path_definition(&args.name).await.map_err(CliError::from_query)?;
@@ -228,10 +228,10 @@ pub(super) async fn delete(
 ) -> Result<(), CliError> {
     let ChangeArgs { name, actor } = &args.change;
     if !args.draft {
-        return change(&args.change, DefinitionChange::Delete, global, output).await;
+        return change_definition(&args.change, DefinitionChange::Delete, global, output).await;
     }
     let client = global.client().await?;
-    put::delete(&client, &put::get(&client, name).await?, actor.name()).await?;
+    put::delete_draft(&client, &put::get(&client, name).await?, actor.name()).await?;
     if output.json() {
         output.value(&Value::Null);
     } else {
@@ -240,7 +240,7 @@ pub(super) async fn delete(
     Ok(())
 }
 
-pub(super) async fn change(
+pub(super) async fn change_definition(
     args: &ChangeArgs,
     change: DefinitionChange,
     global: &GlobalOpts,
@@ -252,13 +252,13 @@ pub(super) async fn change(
     if output.json() {
         output.value(&now.as_ref().map_or(Value::Null, to_json));
     } else {
-        let now = now.as_ref().map_or("deleted", state);
+        let now = now.as_ref().map_or("deleted", state_name);
         output.data(format!("{} is {now}", args.name));
     }
     Ok(())
 }
 
-fn state(definition: &PathDefinition) -> &'static str {
+fn state_name(definition: &PathDefinition) -> &'static str {
     if definition.active { "active" } else { "inactive" }
 }
 
@@ -270,6 +270,6 @@ fn to_json(definition: &PathDefinition) -> Value {
         "version": definition.version,
         "note": definition.note,
         "actor": definition.actor,
-        "published_at": crate::json::time(Some(definition.published_at)),
+        "published_at": crate::json::time_to_json(Some(definition.published_at)),
     })
 }

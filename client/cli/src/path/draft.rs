@@ -44,7 +44,7 @@ pub(super) async fn run(
     let config = args.log.config_with_model(global).await?;
     let (text, proof) = match &args.log.log {
         Some(path) => {
-            let opened = args.log.open(path, config, ActivityNaming::Types, output)?;
+            let opened = args.log.load_paths(path, config, ActivityNaming::Types, output)?;
             for warning in report::warnings(&opened.log, &opened.query) {
                 output.talk(format_args!("warning: {}", warning.message));
             }

@@ -35,7 +35,7 @@ pub(super) async fn run(
     config["drift"] = json!({ "days": args.days, "before": args.before });
     let log = &args.log;
     let found = log
-        .reports_with_config(config, ReportSelection::new(key::DRIFT.name()), global, output)
+        .run_reports_with_config(config, ReportSelection::new(key::DRIFT.name()), global, output)
         .await?;
     let drift = found.read(&key::DRIFT)?;
     let changed = drift.changed > 0;

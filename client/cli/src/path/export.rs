@@ -66,7 +66,7 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
         return Err(CliError::usage("a workbook cannot be shown in a terminal; add > FILE.xlsx"));
     }
 
-    let mapping = read::mapping_with_all_data(&args.log, &Query::default(), &args.mapping)?;
+    let mapping = read::settings_with_all_data(&args.log, &Query::default(), &args.mapping)?;
     let to_error =
         |e: &dyn std::fmt::Display| CliError::failure(format!("{}: {e}", args.log.display()));
     let mut outline = Outline::new(args.to.into());
@@ -90,7 +90,12 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
             repeated += 1;
             continue;
         }
-        match row.signal.as_ref().map_err(Clone::clone).and_then(|signal| events.event(signal)) {
+        match row
+            .signal
+            .as_ref()
+            .map_err(Clone::clone)
+            .and_then(|signal| events.signal_to_event(signal))
+        {
             Ok(event) => {
                 outline.declare_event(&event);
                 spool.push(0, &row).map_err(|e| to_error(&e))?;
@@ -109,7 +114,7 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
     let next = || events.next_event(&mut rows);
     let written = match args.to {
         ExportFormat::Xlsx => workbook::write(next, &outline, output),
-        _ => write(next, outline, output),
+        _ => write_event_log(next, outline, output),
     };
     match written {
         // A closed pipe (`| head`) is not an error.
@@ -118,7 +123,7 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
     }
 }
 
-fn write(
+fn write_event_log(
     mut next: impl FnMut() -> io::Result<Option<Event>>,
     outline: Outline,
     output: &mut Output,
@@ -143,14 +148,14 @@ struct EventConverter {
 impl EventConverter {
     fn next_event(&mut self, rows: &mut Spooled) -> io::Result<Option<Event>> {
         while let Some(next) = rows.next_row()? {
-            if let Ok(event) = next.row.signal.and_then(|signal| self.event(&signal)) {
+            if let Ok(event) = next.row.signal.and_then(|signal| self.signal_to_event(&signal)) {
                 return Ok(Some(event));
             }
         }
         Ok(None)
     }
 
-    fn event(&mut self, signal: &Signal) -> Result<Event, RowError> {
+    fn signal_to_event(&mut self, signal: &Signal) -> Result<Event, RowError> {
         let missing = |column: &str| RowError {
             column: column.to_owned(),
             message: "it is missing".to_owned(),
@@ -165,7 +170,7 @@ impl EventConverter {
         let mut attributes: Vec<Attribute> =
             data.into_iter().map(|(name, value)| self.attribute(name, value)).collect();
         let case = match &mut self.cases {
-            Some(cases) => take_case(cases, name, &mut attributes),
+            Some(cases) => extract_case_attributes(cases, name, &mut attributes),
             None => Arc::new(Case::new(name.as_str())),
         };
         let mut event = Event::new(case, signal.kind(), time.to_string());
@@ -189,7 +194,7 @@ impl EventConverter {
 
 /// Moves the attributes that start with `case:` to the case. A value that differs from the case's
 /// stays with its event.
-fn take_case(
+fn extract_case_attributes(
     cases: &mut HashMap<String, Arc<Case>>,
     name: &str,
     attributes: &mut Vec<Attribute>,

@@ -2,8 +2,8 @@
 
 use super::report_set::ReportSet;
 use crate::exit::CliError;
-use crate::show::{count, span};
-use sojourn_journey::language::graph::{dot_text, mermaid_text};
+use crate::show::{count, duration_from_seconds};
+use sojourn_journey::language::graph::{escape_graphviz, escape_mermaid};
 use sojourn_paths::report::key;
 use std::collections::BTreeMap;
 
@@ -20,17 +20,17 @@ pub enum GraphFormat {
 }
 
 /// A graph, and the number of omitted edges.
-pub(super) struct Graph {
+pub(super) struct RenderedGraph {
     pub text: String,
     pub left_out: usize,
 }
 
 /// The most frequent edges and the activities at their ends.
-pub(super) fn graph(
+pub(super) fn render_graph(
     found: &ReportSet,
     edges: usize,
     format: GraphFormat,
-) -> Result<Graph, CliError> {
+) -> Result<RenderedGraph, CliError> {
     let mut rows = found.read(&key::DFG)?;
     let activities = found.read(&key::ACTIVITIES)?;
     let starts = found.read(&key::START_ACTIVITIES)?;
@@ -54,7 +54,7 @@ pub(super) fn graph(
         numbers.entry(name).or_insert(next);
     }
 
-    let mut writer = Writer::new(format);
+    let mut writer = DiagramWriter::new(format);
     for (name, number) in &numbers {
         let events = activities.get(*name).map_or(0, |counts| counts.events);
         writer.node(&format!("a{number}"), &[name, &count(events)]);
@@ -79,19 +79,19 @@ pub(super) fn graph(
     for row in &rows {
         let id = |activity: &str| format!("a{}", numbers[activity]);
         let times = count(row.timings.n);
-        let median = span(row.timings.median.unwrap_or_default());
+        let median = duration_from_seconds(row.timings.median.unwrap_or_default());
         writer.edge(&id(&row.from), &id(&row.to), &format!("{times}, {median}"));
     }
-    Ok(Graph { text: writer.finish(), left_out })
+    Ok(RenderedGraph { text: writer.finish(), left_out })
 }
 
-struct Writer {
+struct DiagramWriter {
     format: GraphFormat,
     lines: Vec<String>,
 }
 
-impl Writer {
-    fn new(format: GraphFormat) -> Writer {
+impl DiagramWriter {
+    fn new(format: GraphFormat) -> DiagramWriter {
         let lines = match format {
             GraphFormat::Mermaid => vec!["flowchart TD".to_owned()],
             GraphFormat::Dot => vec![
@@ -99,17 +99,17 @@ impl Writer {
                 "    node [shape=box, style=rounded];".to_owned(),
             ],
         };
-        Writer { format, lines }
+        DiagramWriter { format, lines }
     }
 
     fn node(&mut self, id: &str, label: &[&str; 2]) {
         self.lines.push(match self.format {
             GraphFormat::Mermaid => {
-                let label = label.map(mermaid_text).join("<br>");
+                let label = label.map(escape_mermaid).join("<br>");
                 format!("    {id}[\"{label}\"]")
             }
             GraphFormat::Dot => {
-                let label = label.map(dot_text).join("\\n");
+                let label = label.map(escape_graphviz).join("\\n");
                 format!("    {id} [label=\"{label}\"];")
             }
         });

@@ -93,7 +93,7 @@ pub(super) struct LogArgs {
 
 /// How a configuration shows times that are relative to now.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum RelativeTimes {
+pub(super) enum RelativeTimeMode {
     /// As points in time, which reports need.
     Resolved,
     /// As typed, so that repeating a command gives the same configuration.
@@ -129,7 +129,7 @@ pub(super) struct LoadedLog {
 impl LogArgs {
     /// Returns the configuration file with the flags applied. `ages` controls whether times such as
     /// `7d` and `now` are resolved.
-    pub fn config(&self, ages: RelativeTimes) -> Result<Value, CliError> {
+    pub fn build_config(&self, ages: RelativeTimeMode) -> Result<Value, CliError> {
         let mut config = match &self.config {
             Some(path) => read_config(path)?,
             None => Value::Object(Map::new()),
@@ -161,7 +161,7 @@ impl LogArgs {
         if let Some(name) = &self.measure {
             config["measure"] = json!(name);
         }
-        self.add_times(&mut config, ages)?;
+        self.apply_time_flags(&mut config, ages)?;
 
         if self.filter.is_empty() && self.since.is_none() && self.until.is_none() {
             return Ok(config);
@@ -177,7 +177,7 @@ impl LogArgs {
         Ok(config)
     }
 
-    fn add_times(&self, config: &mut Value, ages: RelativeTimes) -> Result<(), CliError> {
+    fn apply_time_flags(&self, config: &mut Value, ages: RelativeTimeMode) -> Result<(), CliError> {
         // The report uses the file's time zone, unless the configuration sets its own.
         let file_zone = self.mapping.mapping()?.zone;
         let zone = file_zone.as_ref().and_then(|zone| zone.iana_name());
@@ -207,13 +207,13 @@ impl LogArgs {
         &self,
         flag: &str,
         text: Option<&str>,
-        ages: RelativeTimes,
+        ages: RelativeTimeMode,
     ) -> Result<Option<String>, CliError> {
         let Some(text) = text else {
             return Ok(None);
         };
         match text.parse() {
-            Ok(TimeArg::Relative(time)) if ages == RelativeTimes::Resolved => {
+            Ok(TimeArg::Relative(time)) if ages == RelativeTimeMode::Resolved => {
                 Ok(Some(time.to_string()))
             }
             Ok(_) => Ok(Some(text.to_owned())),
@@ -234,7 +234,7 @@ impl LogArgs {
 
     /// Returns the report configuration, including the process model that `--model` names.
     pub async fn config_with_model(&self, global: &GlobalOpts) -> Result<Value, CliError> {
-        let mut config = self.config(RelativeTimes::Resolved)?;
+        let mut config = self.build_config(RelativeTimeMode::Resolved)?;
         if let Some(name) = &self.model {
             config["model"] = json!(load_model(name, global).await?);
         }
@@ -242,23 +242,24 @@ impl LogArgs {
     }
 
     /// Reads the paths in a file.
-    pub fn open(
+    pub fn load_paths(
         &self,
         path: &Path,
         config: Value,
         called: ActivityNaming,
         output: &mut Output,
     ) -> Result<LoadedLog, CliError> {
-        let (mut opened, definition) = self.read(path, config, called, output)?;
+        let (mut opened, definition) =
+            self.read_events_and_definition(path, config, called, output)?;
         if let Some(definition) = definition {
             let definition = definition.for_query(&opened.query, report::key::VARIANTS.name());
-            opened.log = definition.view(&opened.log);
+            opened.log = definition.to_path_log(&opened.log);
         }
         Ok(opened)
     }
 
     /// Reads the events in a file, and the definition that has yet to be applied to them.
-    fn read(
+    fn read_events_and_definition(
         &self,
         path: &Path,
         config: Value,
@@ -300,25 +301,25 @@ impl LogArgs {
     }
 
     /// Gets reports on the file or from the server, and prints their warnings.
-    pub async fn reports(
+    pub async fn run_reports(
         &self,
         wanted: ReportSelection<'_>,
         global: &GlobalOpts,
         output: &mut Output,
     ) -> Result<ReportSet, CliError> {
         let config = self.config_with_model(global).await?;
-        self.reports_with_config(config, wanted, global, output).await
+        self.run_reports_with_config(config, wanted, global, output).await
     }
 
-    /// Like [`LogArgs::reports`], for a command that adds to the configuration.
-    pub async fn reports_with_config(
+    /// Like [`LogArgs::run_reports`], for a command that adds to the configuration.
+    pub async fn run_reports_with_config(
         &self,
         config: Value,
         wanted: ReportSelection<'_>,
         global: &GlobalOpts,
         output: &mut Output,
     ) -> Result<ReportSet, CliError> {
-        let found = ReportSet(self.fetch(config, wanted, global, output).await?);
+        let found = ReportSet(self.fetch_reports_json(config, wanted, global, output).await?);
         for warning in found.warnings()? {
             output.talk(format_args!("warning: {}", warning.message));
         }
@@ -326,7 +327,7 @@ impl LogArgs {
     }
 
     /// An object of the wanted reports and `warnings`.
-    async fn fetch(
+    async fn fetch_reports_json(
         &self,
         mut config: Value,
         wanted: ReportSelection<'_>,
@@ -365,7 +366,7 @@ impl LogArgs {
             (None, Some(_)) => ActivityNaming::Titles,
             (None, None) => ActivityNaming::Texts,
         };
-        let (opened, definition) = self.read(path, config, called, output)?;
+        let (opened, definition) = self.read_events_and_definition(path, config, called, output)?;
 
         let asked = format!("{names},{WARNINGS_REPORT}");
         let log = &opened.log;
@@ -373,7 +374,7 @@ impl LogArgs {
         let result = match &definition {
             Some(definition) => {
                 report::compute_with_definition(&asked, definition, query, |needed| {
-                    needed.view(log)
+                    needed.to_path_log(log)
                 })
             }
             None => report::compute(&asked, log, query),

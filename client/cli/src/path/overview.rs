@@ -2,7 +2,7 @@
 
 use super::report_set::ReportSet;
 use crate::exit::CliError;
-use crate::show::{count, decimal, span};
+use crate::show::{count, decimal, duration_from_seconds};
 use crate::table::{Align, Table};
 use sojourn_paths::report::key;
 use sojourn_paths::report::types::{Bottlenecks, Dropoff, Variants, Wait};
@@ -15,7 +15,7 @@ const MAX_STEPS_SHOWN: usize = 12;
 pub(super) const REQUIRED_REPORTS: &str = "summary,throughput,variants,bottlenecks,dropoff";
 
 /// Formats a summary, followed by the `top` paths, bottlenecks and drop-off points.
-pub(super) fn text(found: &ReportSet, top: usize) -> Result<String, CliError> {
+pub(super) fn format_overview(found: &ReportSet, top: usize) -> Result<String, CliError> {
     let summary = found.read(&key::SUMMARY)?;
     let time = found.read(&key::THROUGHPUT)?;
     if summary.cases == 0 {
@@ -31,8 +31,8 @@ pub(super) fn text(found: &ReportSet, top: usize) -> Result<String, CliError> {
         count(summary.activities),
         day(summary.first_event),
         day(summary.last_event),
-        time.median.map_or_else(String::new, span),
-        time.p95.map_or_else(String::new, span),
+        time.median.map_or_else(String::new, duration_from_seconds),
+        time.p95.map_or_else(String::new, duration_from_seconds),
     );
 
     let tables = [
@@ -62,8 +62,8 @@ fn variants_table(variants: Variants) -> Table {
         }
         table.row([
             count(variant.count),
-            percent(variant.cum_share),
-            span(variant.median),
+            format_percent(variant.cum_share),
+            duration_from_seconds(variant.median),
             steps.join(" → "),
         ]);
     }
@@ -79,7 +79,13 @@ fn bottlenecks_table(bottlenecks: Bottlenecks, top: usize) -> Table {
         ("to", Align::Left),
     ]);
     for Wait(from, to, times, sum) in bottlenecks.by_total_wait.into_iter().take(top) {
-        table.row([span(sum), span(sum / times as f64), count(times), from, to]);
+        table.row([
+            duration_from_seconds(sum),
+            duration_from_seconds(sum / times as f64),
+            count(times),
+            from,
+            to,
+        ]);
     }
     table
 }
@@ -94,7 +100,7 @@ fn dropoff_table(dropoff: BTreeMap<String, Dropoff>, cases: u64, top: usize) -> 
     columns.push(("end with", Align::Left));
     let mut table = Table::new(&columns);
     for (name, row) in ends.into_iter().take(top) {
-        let mut cells = vec![count(row.ends), percent(row.ends as f64 / cases as f64)];
+        let mut cells = vec![count(row.ends), format_percent(row.ends as f64 / cases as f64)];
         cells.extend(row.in_progress.map(count));
         cells.extend(row.dropped.map(count));
         cells.push(name);
@@ -103,6 +109,6 @@ fn dropoff_table(dropoff: BTreeMap<String, Dropoff>, cases: u64, top: usize) -> 
     table
 }
 
-fn percent(share: f64) -> String {
+fn format_percent(share: f64) -> String {
     format!("{} %", decimal(share * 100.0, 1))
 }

@@ -26,7 +26,7 @@ pub struct PutArgs {
     actor: ActorArgs,
 }
 
-pub(super) async fn put(
+pub(super) async fn put_draft(
     args: &PutArgs,
     global: &GlobalOpts,
     output: &mut Output,
@@ -75,7 +75,7 @@ pub(super) async fn get(client: &Client, name: &str) -> Result<DefinitionDraft, 
 }
 
 /// Deletes a draft, unless someone has saved a newer revision.
-pub(super) async fn delete(
+pub(super) async fn delete_draft(
     client: &Client,
     draft: &DefinitionDraft,
     actor: &str,
@@ -90,7 +90,7 @@ pub(super) async fn delete(
     }
 }
 
-pub(super) fn print(draft: &DefinitionDraft, output: &mut Output) {
+pub(super) fn print_draft(draft: &DefinitionDraft, output: &mut Output) {
     if output.json() {
         let mut value = to_json(draft);
         value["text"] = draft.text.clone().into();
@@ -101,7 +101,7 @@ pub(super) fn print(draft: &DefinitionDraft, output: &mut Output) {
     }
 }
 
-pub(super) fn list(drafts: &[DefinitionDraft], output: &mut Output) {
+pub(super) fn print_drafts(drafts: &[DefinitionDraft], output: &mut Output) {
     if output.json() {
         output.value(&drafts.iter().map(to_json).collect());
         return;
@@ -143,6 +143,6 @@ fn describe_draft(draft: &DefinitionDraft) -> String {
 fn to_json(draft: &DefinitionDraft) -> Value {
     json!({
         "name": draft.name, "revision": draft.revision, "actor": draft.actor,
-        "saved_at": json::time(Some(draft.saved_at)),
+        "saved_at": json::time_to_json(Some(draft.saved_at)),
     })
 }

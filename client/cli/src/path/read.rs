@@ -126,13 +126,13 @@ pub(super) fn read_log(
     output: &mut Output,
 ) -> Result<(Log, SkippedEvents), CliError> {
     let keys = EventKeys::new(query);
-    let properties = properties(query)?;
+    let properties = property_expressions(query)?;
     let sources = VariableSources::read(properties.iter().map(|(name, text)| (&**name, &**text)))
         .map_err(|why| invalid_config(&why))?;
 
     let mut inputs = Vec::new();
     for path in files {
-        let mut mapping = mapping(path, query, flags, &keys)?;
+        let mut mapping = build_read_settings(path, query, flags, &keys)?;
         if asked.is_some() || !properties.is_empty() {
             // Conditions and properties may read any field, so keep all data that the flags select.
             mapping.data = flags.mapping()?.data;
@@ -149,7 +149,7 @@ pub(super) fn read_log(
     let has_ids = inputs.iter().any(|(_, mapping)| mapping.id.is_some() || !mapping.without_ids);
     let start = || {
         let mut log = match &keys.start {
-            Some(_) => LogBuilder::with_start(),
+            Some(_) => LogBuilder::with_start_times(),
             None => LogBuilder::default(),
         };
         log.declare_event_properties(properties.iter().map(|(name, _)| name.clone()));
@@ -167,7 +167,7 @@ pub(super) fn read_log(
             return;
         }
         let added = row.signal.and_then(|signal| {
-            let is_added = keys.add(&signal, asked, &mut loaded.log)?;
+            let is_added = keys.add_event_to_log(&signal, asked, &mut loaded.log)?;
             if !properties.is_empty() {
                 record_properties(&signal, is_added, &sources, &mut loaded.log)?;
             }
@@ -248,7 +248,7 @@ fn share_type_names(files: &[PathBuf], inputs: &mut [(&Path, ReadSettings)]) {
 
 /// The name and the expression of each property to read. Reports warn about a variable that is not
 /// declared.
-fn properties(query: &Query) -> Result<Vec<(String, String)>, CliError> {
+fn property_expressions(query: &Query) -> Result<Vec<(String, String)>, CliError> {
     let mut all = Vec::new();
     for property in query.properties() {
         let source = match &property {
@@ -370,7 +370,7 @@ impl<'a> EventKeys<'a> {
 
     /// Adds the signal to the log as an event, unless the query excludes it. Returns whether it was
     /// added.
-    fn add(
+    fn add_event_to_log(
         &self,
         signal: &Signal,
         asked: Option<&StageConditions<'_>>,
@@ -433,12 +433,12 @@ impl<'a> EventKeys<'a> {
 }
 
 /// Like `mapping`, but keeps all of each event's data.
-pub(super) fn mapping_with_all_data(
+pub(super) fn settings_with_all_data(
     path: &Path,
     query: &Query,
     flags: &MappingArgs,
 ) -> Result<ReadSettings, CliError> {
-    let mut all = mapping(path, query, flags, &EventKeys::new(query))?;
+    let mut all = build_read_settings(path, query, flags, &EventKeys::new(query))?;
     all.keep_types = true;
     all.case_attributes = true;
     all.data = flags.mapping()?.data;
@@ -446,7 +446,7 @@ pub(super) fn mapping_with_all_data(
 }
 
 /// Builds the mapping from the flags, falling back to the query and then to event log conventions.
-fn mapping(
+fn build_read_settings(
     path: &Path,
     query: &Query,
     flags: &MappingArgs,

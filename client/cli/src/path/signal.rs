@@ -2,7 +2,7 @@
 //! from the request and the customer, so repeating the command within `limits.dedup_seconds`
 //! reaches no one twice.
 
-use super::log_args::{LogArgs, RelativeTimes, ReportSelection};
+use super::log_args::{LogArgs, RelativeTimeMode, ReportSelection};
 use crate::exit::{CliError, Exit};
 use crate::show::count;
 use crate::{GlobalOpts, Output, args};
@@ -56,7 +56,7 @@ pub(super) async fn run(
 
     // The signal IDs are derived from the configuration. Keep times such as `7d` unresolved, so
     // that repeating the command gives the same IDs and sends nothing twice.
-    let config = args.log.config(RelativeTimes::AsTyped)?;
+    let config = args.log.build_config(RelativeTimeMode::AsTyped)?;
     if config["filter"].as_array().is_none_or(Vec::is_empty) {
         let text = "this would be sent to everybody: add --filter, --since or --until";
         return Err(CliError::usage(text));
@@ -67,7 +67,7 @@ pub(super) async fn run(
         ..ReportSelection::new(key::CASES.name())
     };
     let asked = args.log.config_with_model(global).await?;
-    let found = args.log.reports_with_config(asked, wanted, global, output).await?;
+    let found = args.log.run_reports_with_config(asked, wanted, global, output).await?;
     let is_doubtful = found.warnings()?.iter().any(|warning| warning.affects_filter);
     if is_doubtful && args.yes && !args.allow_unknown {
         return Err(CliError::usage(

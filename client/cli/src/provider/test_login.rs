@@ -26,12 +26,12 @@ pub(super) async fn run(
     if output.json() {
         output.value(&to_json(&test));
     } else {
-        output.data(describe(&test));
+        output.data(describe_login_test(&test));
     }
     Ok(if test.refusal.is_empty() { Exit::Done } else { Exit::No })
 }
 
-fn describe(test: &LoginTest) -> String {
+fn describe_login_test(test: &LoginTest) -> String {
     let table = |columns: [&str; 3]| Table::new(&columns.map(|title| (title, Align::Left)));
     let mut claims = table(["claim", "from", "value"]);
     for claim in &test.claims {
@@ -49,12 +49,12 @@ fn describe(test: &LoginTest) -> String {
         sections.push(rules.to_string());
     }
     sections.extend(test.warnings.iter().map(|text| format!("warning: {text}")));
-    sections.push(verdict(test));
+    sections.push(verdict_text(test));
     let sections: Vec<_> = sections.iter().map(|text| text.trim_end()).collect();
     sections.join("\n\n")
 }
 
-fn verdict(test: &LoginTest) -> String {
+fn verdict_text(test: &LoginTest) -> String {
     if !test.refusal.is_empty() {
         return format!("A real login would fail with: {}", test.refusal);
     }

@@ -30,7 +30,7 @@ pub(super) fn cap_text(cap: &EntryCapReport) -> String {
 }
 
 /// A table with one row for each message action, or nothing if none has a result yet.
-pub(super) fn table(messages: &[MessageCounts]) -> Option<String> {
+pub(super) fn message_results_table(messages: &[MessageCounts]) -> Option<String> {
     if messages.iter().all(|m| m.sent + m.skipped + m.failed == 0) {
         return None;
     }

@@ -37,7 +37,7 @@ pub struct TailArgs {
     no_follow: bool,
 }
 
-pub(super) async fn types(
+pub(super) async fn list_signal_types(
     args: TypesArgs,
     global: &GlobalOpts,
     output: &mut Output,
@@ -50,10 +50,10 @@ pub(super) async fn types(
             return Err(CliError::failure(text));
         }
         (Some(_), [seen, ..]) if output.json() => output.value(&to_json(seen)),
-        (Some(_), [seen, ..]) => describe(seen, output),
+        (Some(_), [seen, ..]) => print_signal_type(seen, output),
         (None, all) if output.json() => all.iter().for_each(|seen| output.line(&to_json(seen))),
         (None, []) => output.talk("no signals have been received"),
-        (None, all) => output.data(overview(all)),
+        (None, all) => output.data(signal_types_table(all)),
     }
     if listed.incomplete {
         output.talk("the catalogue is full, so the least recently seen types were dropped");
@@ -62,7 +62,7 @@ pub(super) async fn types(
     Ok(Exit::Done)
 }
 
-fn overview(types: &[v1::SignalType]) -> Table {
+fn signal_types_table(types: &[v1::SignalType]) -> Table {
     let mut table = Table::new(&[
         ("type", Align::Left),
         ("last received", Align::Left),
@@ -89,8 +89,8 @@ fn last_received(seen: &v1::SignalType) -> String {
     }
 }
 
-fn describe(seen: &v1::SignalType, output: &mut Output) {
-    output.data(overview(std::slice::from_ref(seen)));
+fn print_signal_type(seen: &v1::SignalType, output: &mut Output) {
+    output.data(signal_types_table(std::slice::from_ref(seen)));
 
     let columns = ["field", "kind", "last received", "example"];
     let mut table = Table::new(&columns.map(|name| (name, Align::Left)));
@@ -124,14 +124,14 @@ fn describe(seen: &v1::SignalType, output: &mut Output) {
 fn to_json(seen: &v1::SignalType) -> Value {
     let fields = |fields: &[v1::SignalField]| -> Vec<Value> {
         let field = |f: &v1::SignalField| {
-            let last_seen = json::time(Some(f.last_seen));
+            let last_seen = json::time_to_json(Some(f.last_seen));
             json!({ "path": f.path, "kind": f.kind, "example": f.example, "last_seen": last_seen })
         };
         fields.iter().map(field).collect()
     };
     json!({
         "type": seen.r#type,
-        "last_seen": json::time(seen.last_seen),
+        "last_seen": json::time_to_json(seen.last_seen),
         "source": seen.source,
         "journeys": seen.journeys,
         "data": fields(&seen.data),
@@ -142,7 +142,7 @@ fn to_json(seen: &v1::SignalType) -> Value {
     })
 }
 
-pub(super) async fn tail(
+pub(super) async fn tail_signals(
     args: TailArgs,
     global: &GlobalOpts,
     output: &mut Output,
@@ -168,7 +168,7 @@ pub(super) async fn tail(
 
         if args.last > 0 || !request.cursor.is_empty() {
             for recent in page.signals {
-                print(recent, output);
+                print_recent_signal(recent, output);
             }
         }
         if args.no_follow {
@@ -184,13 +184,13 @@ pub(super) async fn tail(
     }
 }
 
-fn print(recent: v1::RecentSignal, output: &mut Output) {
+fn print_recent_signal(recent: v1::RecentSignal, output: &mut Output) {
     let signal = recent.signal.unwrap_or_default();
     let receipt = recent.receipt.unwrap_or_default();
     if output.json() {
         return output.line(&json!({
-            "at": json::time(Some(recent.at)),
-            "signal": json::signal(&signal),
+            "at": json::time_to_json(Some(recent.at)),
+            "signal": json::signal_to_json(&signal),
             "receipt": receipt_json(receipt),
             "shortened": recent.shortened,
         }));
@@ -204,7 +204,7 @@ fn print(recent: v1::RecentSignal, output: &mut Output) {
         let parts = receipt
             .parts
             .into_iter()
-            .map(|part| format!("{} {}", part.journey, show::fate(part.fate)));
+            .map(|part| format!("{} {}", part.journey, show::describe_fate(part.fate)));
         Vec::from_iter(parts).join("; ")
     };
     let line = format!(

@@ -81,7 +81,7 @@ pub(super) async fn restore(
     } else {
         output.talk(format_args!("restored revision {revision} of {name}"));
     }
-    email::warn(&saved.warnings, output);
+    email::print_warnings(&saved.warnings, output);
     Ok(Exit::Done)
 }
 
@@ -90,6 +90,6 @@ fn to_json(revision: &TemplateRevision) -> Value {
         "revision": revision.revision,
         "subject": revision.subject,
         "actor": revision.actor,
-        "saved_at": json::time(Some(revision.saved_at)),
+        "saved_at": json::time_to_json(Some(revision.saved_at)),
     })
 }

@@ -100,7 +100,7 @@ pub(super) async fn run(
             if settings != before {
                 person = client.update_personal_settings(settings).await?;
             }
-            super::describe(&person, output);
+            super::print_person(&person, output);
         }
 
         AccountCommand::Password => {
@@ -122,7 +122,7 @@ pub(super) async fn run(
         AccountCommand::Join { name, decline } => {
             let person = client.answer_workspace_invitation(&name, !decline).await?;
             match (output.json(), decline) {
-                (true, _) => super::describe(&person, output),
+                (true, _) => super::print_person(&person, output),
                 (false, true) => output.talk(format_args!("declined the invitation to {name}")),
                 (false, false) => output.talk(format_args!("joined {name}")),
             }
@@ -133,7 +133,7 @@ pub(super) async fn run(
                 Some(person) => client.sessions_of(place.name(global), &person).await,
                 None => client.sessions().await,
             };
-            list(&sessions.map_err(CliError::from_query)?, output);
+            print_sessions(&sessions.map_err(CliError::from_query)?, output);
         }
         AccountCommand::EndSession { id, others } => {
             let ended = client.end_session(id.as_deref()).await?;
@@ -159,7 +159,7 @@ fn list_invitations(invitations: &[WorkspaceInvitation], output: &mut Output) {
                 "workspace": invitation.name,
                 "profile": invitation.profile,
                 "invited_by": invitation.invited_by,
-                "expires_at": json::time(Some(invitation.expires_at)),
+                "expires_at": json::time_to_json(Some(invitation.expires_at)),
             })
         });
         return output.value(&invitations.collect());
@@ -180,7 +180,7 @@ fn list_invitations(invitations: &[WorkspaceInvitation], output: &mut Output) {
     output.data(table);
 }
 
-fn list(sessions: &[LoginSession], output: &mut Output) {
+fn print_sessions(sessions: &[LoginSession], output: &mut Output) {
     if output.json() {
         let sessions = sessions.iter().map(|session| {
             json!({
@@ -189,9 +189,9 @@ fn list(sessions: &[LoginSession], output: &mut Output) {
                 "client": session.client,
                 "address": session.address,
                 "current": session.current,
-                "created_at": json::time(Some(session.created_at)),
-                "last_used_at": json::time(Some(session.last_used_at)),
-                "expires_at": json::time(Some(session.expires_at)),
+                "created_at": json::time_to_json(Some(session.created_at)),
+                "last_used_at": json::time_to_json(Some(session.last_used_at)),
+                "expires_at": json::time_to_json(Some(session.expires_at)),
             })
         });
         return output.value(&sessions.collect());

@@ -190,7 +190,7 @@ fn save_session(
     if output.json() {
         output.value(&serde_json::json!({
             "person": super::to_json(&person),
-            "expires_at": json::time(Some(session.expires_at)),
+            "expires_at": json::time_to_json(Some(session.expires_at)),
             "credentials_file": file.display().to_string(),
             "recovery_codes": session.recovery_codes,
         }));

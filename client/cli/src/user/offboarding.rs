@@ -1,6 +1,6 @@
 //! The `user` commands that take away a person's access.
 
-use super::{PersonArgs, describe, to_json};
+use super::{PersonArgs, print_person, to_json};
 use crate::exit::CliError;
 use crate::table::{Align, Table};
 use crate::{GlobalOpts, Output};
@@ -97,15 +97,15 @@ pub(super) async fn run(
                 output.value(&value);
             } else {
                 output.talk(format_args!("disabled {} and ended their sessions", person.email));
-                list(&offboarding, false, output);
+                print_offboarding(&offboarding, false, output);
             }
-            warn_unconfirmed(&client, &disabled.unconfirmed_nodes, output).await;
+            warn_unconfirmed_nodes(&client, &disabled.unconfirmed_nodes, output).await;
         }
 
         OffboardingCommand::Enable(PersonArgs { person, place }) => {
             let person = client.enable_person(place.name(global), &person).await?;
             if output.json() {
-                describe(&person, output)
+                print_person(&person, output)
             } else {
                 output.talk(format_args!("enabled {}", person.email))
             }
@@ -126,13 +126,13 @@ pub(super) async fn run(
             } else {
                 output.talk(format_args!("sessions ended: {}", ended.ended));
             }
-            warn_unconfirmed(&client, &ended.unconfirmed_nodes, output).await;
+            warn_unconfirmed_nodes(&client, &ended.unconfirmed_nodes, output).await;
         }
 
         OffboardingCommand::ResetCodes(PersonArgs { person, place }) => {
             let person = client.reset_one_time_codes(place.name(global), &person).await?;
             if output.json() {
-                describe(&person, output)
+                print_person(&person, output)
             } else {
                 output.talk(format_args!(
                     "turned off the one-time codes of {} and ended their sessions",
@@ -169,7 +169,7 @@ async fn report_removal(
             (false, false) => format!("removed {person} from {place}"),
             (false, true) => format!("would remove {person} from {place}"),
         });
-        list(&offboarding, dry_run, output);
+        print_offboarding(&offboarding, dry_run, output);
 
         if !response.remaining_workspaces.is_empty() {
             output.talk(format_args!(
@@ -188,10 +188,10 @@ async fn report_removal(
         }
     }
 
-    warn_unconfirmed(client, &response.unconfirmed_nodes, output).await;
+    warn_unconfirmed_nodes(client, &response.unconfirmed_nodes, output).await;
 }
 
-fn list(offboarding: &Offboarding, dry_run: bool, output: &mut Output) {
+fn print_offboarding(offboarding: &Offboarding, dry_run: bool, output: &mut Output) {
     let ended = if dry_run { "would end" } else { "ended" };
     let tokens = match (offboarding.tokens_revoked, dry_run) {
         (false, _) => "still valid",
@@ -263,7 +263,7 @@ fn offboarding_json(offboarding: &Offboarding, unconfirmed_nodes: &[u64]) -> Val
     })
 }
 
-async fn warn_unconfirmed(client: &Client, nodes: &[u64], output: &mut Output) {
+async fn warn_unconfirmed_nodes(client: &Client, nodes: &[u64], output: &mut Output) {
     if nodes.is_empty() {
         return;
     }

@@ -64,8 +64,8 @@ pub(super) async fn run(
         ("provider only", policy.provider_only.to_string()),
         ("require codes", policy.require_codes.to_string()),
         ("email reset", policy.email_reset.to_string()),
-        ("session length", show::span(policy.session_seconds.into())),
-        ("idle timeout", show::span(policy.idle_seconds.into())),
+        ("session length", show::duration_from_seconds(policy.session_seconds.into())),
+        ("idle timeout", show::duration_from_seconds(policy.idle_seconds.into())),
     ] {
         table.row([setting.to_owned(), value]);
     }

@@ -5,7 +5,7 @@ use crate::{Output, json, show};
 use serde_json::{Map, Value};
 use sojourn_sdk::wire::{AllowList, GetWorkspaceResponse, Workspace, WorkspaceState};
 
-fn state(workspace: &Workspace) -> &'static str {
+fn state_name(workspace: &Workspace) -> &'static str {
     match workspace.state() {
         WorkspaceState::Active | WorkspaceState::Unspecified => "active",
         WorkspaceState::Deleted => "deleted",
@@ -13,9 +13,9 @@ fn state(workspace: &Workspace) -> &'static str {
     }
 }
 
-fn status(workspace: &Workspace) -> String {
+fn status_text(workspace: &Workspace) -> String {
     let sandbox = if workspace.sandbox { " (sandbox)" } else { "" };
-    format!("{}{sandbox}", state(workspace))
+    format!("{}{sandbox}", state_name(workspace))
 }
 
 pub(super) fn list(workspaces: &[Workspace], output: &mut Output) {
@@ -28,7 +28,7 @@ pub(super) fn list(workspaces: &[Workspace], output: &mut Output) {
     let columns = ["name", "title", "time zone", "state"];
     let mut table = Table::new(&columns.map(|name| (name, Align::Left)));
     for one in workspaces {
-        table.row([one.name.as_str(), &one.title, &one.time_zone, &status(one)]);
+        table.row([one.name.as_str(), &one.title, &one.time_zone, &status_text(one)]);
     }
     output.data(table);
 }
@@ -46,7 +46,7 @@ pub(super) fn details(mut found: GetWorkspaceResponse, output: &mut Output) {
     if output.json() {
         let mut value = to_json(&workspace);
         value["usage"] = usage_json(&found);
-        value["resets_at"] = serde_json::json!(json::time(Some(found.resets_at)));
+        value["resets_at"] = serde_json::json!(json::time_to_json(Some(found.resets_at)));
         return output.value(&value);
     }
 
@@ -61,7 +61,7 @@ pub(super) fn details(mut found: GetWorkspaceResponse, output: &mut Output) {
     let restricted =
         |list: Option<&AllowList>| list.map(|_| allow_list_text(list)).unwrap_or_default();
     let rows = [
-        ("state", status(&workspace)),
+        ("state", status_text(&workspace)),
         ("title", workspace.title),
         ("time zone", workspace.time_zone),
         ("locale", workspace.locale),
@@ -90,7 +90,7 @@ pub(super) fn details(mut found: GetWorkspaceResponse, output: &mut Output) {
 
 pub(super) fn quotas(found: &GetWorkspaceResponse, output: &mut Output) {
     if output.json() {
-        let resets_at = json::time(Some(found.resets_at));
+        let resets_at = json::time_to_json(Some(found.resets_at));
         return output
             .value(&serde_json::json!({ "usage": usage_json(found), "resets_at": resets_at }));
     }
@@ -169,7 +169,7 @@ fn to_json(workspace: &Workspace) -> Value {
 
     serde_json::json!({
         "name": workspace.name,
-        "state": state(workspace),
+        "state": state_name(workspace),
         "sandbox": workspace.sandbox,
         "title": workspace.title,
         "time_zone": workspace.time_zone,
@@ -193,8 +193,8 @@ fn to_json(workspace: &Workspace) -> Value {
             "journeys": quotas.journeys,
             "people": quotas.people,
         },
-        "created_at": json::time(workspace.created_at),
-        "deleted_at": json::time(workspace.deleted_at),
-        "erase_at": json::time(workspace.erase_at),
+        "created_at": json::time_to_json(workspace.created_at),
+        "deleted_at": json::time_to_json(workspace.deleted_at),
+        "erase_at": json::time_to_json(workspace.erase_at),
     })
 }

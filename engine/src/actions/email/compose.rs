@@ -99,7 +99,7 @@ impl EmailAction {
     /// # Errors
     /// An address is not valid, or a key has the wrong type of value.
     pub fn read(action: &Action) -> Result<EmailAction, String> {
-        let to = mailbox("to", &action.to)?;
+        let to = parse_mailbox("to", &action.to)?;
         let mut body = action.fields();
         let mut text = |key: &str| match body.remove(key) {
             None | Some(Value::Null) => Ok(None),
@@ -111,7 +111,7 @@ impl EmailAction {
         let reply_to = text("reply_to")?.filter(|address| !address.is_empty());
         Ok(EmailAction {
             to,
-            reply_to: reply_to.map(|address| mailbox("reply_to", &address)).transpose()?,
+            reply_to: reply_to.map(|address| parse_mailbox("reply_to", &address)).transpose()?,
             subject: text("subject")?,
             text: text("text")?,
             html: text("html")?,
@@ -147,7 +147,7 @@ impl EmailAction {
     ///
     /// # Errors
     /// The template does not exist, or a value in it is missing or cannot be computed.
-    pub fn content(
+    pub fn render_content(
         &self,
         templates: &Library,
         to: Option<Recipient<'_>>,
@@ -165,7 +165,7 @@ impl EmailAction {
 
         let Some(saved) = to
             .as_ref()
-            .and_then(|to| templates.choose_for(name, to))
+            .and_then(|to| templates.variant_for_recipient(name, to))
             .or_else(|| templates.get(name))
         else {
             return Err(format!(
@@ -176,8 +176,8 @@ impl EmailAction {
         let name = &saved.journey;
         let fill = || {
             let to = to.ok_or("the customer or their journey no longer exists")?;
-            let content = self.fill(templates, saved, to, budget)?;
-            content.check().map(|()| content)
+            let content = self.render_saved_template(templates, saved, to, budget)?;
+            content.check_no_missing_values().map(|()| content)
         };
         let content = fill().map_err(|error: String| format!("template `{name}`: {error}"))?;
         Ok(RenderedContent {
@@ -188,7 +188,7 @@ impl EmailAction {
         })
     }
 
-    fn fill(
+    fn render_saved_template(
         &self,
         templates: &Library,
         saved: &Arc<CatalogDraft>,
@@ -204,9 +204,9 @@ impl EmailAction {
     }
 
     /// The first value that the template prints and the recipient lacks.
-    pub fn first_missing(&self, templates: &Library, to: Recipient<'_>) -> Option<String> {
-        let saved = templates.choose_for(self.template.as_ref()?, &to)?;
-        let content = self.fill(templates, saved, to, &Budget::default()).ok()?;
+    pub fn first_missing_value(&self, templates: &Library, to: Recipient<'_>) -> Option<String> {
+        let saved = templates.variant_for_recipient(self.template.as_ref()?, &to)?;
+        let content = self.render_saved_template(templates, saved, to, &Budget::default()).ok()?;
         content.missing.into_iter().next()
     }
 
@@ -214,8 +214,8 @@ impl EmailAction {
     /// language.
     ///
     /// # Errors
-    /// As [`EmailAction::content`].
-    pub fn message(
+    /// As [`EmailAction::render_content`].
+    pub fn build_message(
         self,
         relay: &Relay,
         templates: &Library,
@@ -223,13 +223,13 @@ impl EmailAction {
         links: Option<&LinkBuilder<'_>>,
     ) -> Result<(v1::Email, Vec<String>, Delivery), String> {
         let budget = &Budget::default();
-        let mut content = self.content(templates, to, budget)?;
+        let mut content = self.render_content(templates, to, budget)?;
         content.link_pictures(templates, Some(relay))?;
         let header = AddressHeaders {
             from: Some(relay.from().clone()),
             to: Some(self.to),
             reply_to: self.reply_to,
-            unsubscribe: links.map(LinkBuilder::unsubscribe),
+            unsubscribe: links.map(LinkBuilder::unsubscribe_url),
         };
         let omitted = content.omitted.clone();
         let rendered = Delivery {
@@ -257,7 +257,7 @@ impl RenderedContent {
     }
 
     /// Fails if a value is missing.
-    pub fn check(&self) -> Result<(), String> {
+    pub fn check_no_missing_values(&self) -> Result<(), String> {
         match self.missing.first() {
             None => Ok(()),
             Some(first) => Err(format!(
@@ -308,13 +308,14 @@ impl RenderedContent {
             },
         };
 
-        let text = self.text.map(|text| links::finish_text(text, &unsubscribe, budget));
-        let html = self.html.map(|html| links::finish_html(&html, &unsubscribe, tracking, budget));
+        let text = self.text.map(|text| links::fill_text_links(text, &unsubscribe, budget));
+        let html =
+            self.html.map(|html| links::fill_html_links(&html, &unsubscribe, tracking, budget));
         Ok(v1::Email {
             from,
             to: show(header.to),
             reply_to: show(header.reply_to.or(self.reply_to)),
-            subject: one_line(&self.subject),
+            subject: collapse_to_one_line(&self.subject),
             preheader: self.preheader,
             text: text.transpose()?,
             html: html.transpose()?,
@@ -332,9 +333,13 @@ pub fn message_id(idempotency_key: &str) -> String {
 /// Encodes a message as MIME. Its envelope always has the configured sender, `return_path`: bounces
 /// go to one mailbox, and a template's own sender cannot make the relay refuse `MAIL FROM`, which
 /// would pause all email.
-pub(super) fn encode(email: v1::Email, id: &str, return_path: &Address) -> Result<Message, String> {
-    let from = mailbox("from", &email.from)?;
-    let to = mailbox("to", &email.to)?;
+pub(super) fn encode_mime(
+    email: v1::Email,
+    id: &str,
+    return_path: &Address,
+) -> Result<Message, String> {
+    let from = parse_mailbox("from", &email.from)?;
+    let to = parse_mailbox("to", &email.to)?;
     // An explicit envelope has one recipient, whatever the display name holds.
     let envelope = Envelope::new(Some(return_path.clone()), vec![to.email.clone()]);
 
@@ -350,7 +355,7 @@ pub(super) fn encode(email: v1::Email, id: &str, return_path: &Address) -> Resul
         // RFC 3834: no automatic replies.
         .raw_header(header("Auto-Submitted", "auto-generated"));
     if !email.reply_to.is_empty() {
-        let reply_to = mailbox("reply_to", &email.reply_to)?;
+        let reply_to = parse_mailbox("reply_to", &email.reply_to)?;
         message = message.raw_header(address_header::<header::ReplyTo>(reply_to));
     }
     if !email.unsubscribe_url.is_empty() {
@@ -376,14 +381,14 @@ pub(super) fn encode(email: v1::Email, id: &str, return_path: &Address) -> Resul
 /// Parses exactly one address, with an optional display name that need not be quoted:
 /// `Smith, Ann <ann@example.org>`. Several addresses are refused, since a customer's value could
 /// otherwise add recipients.
-pub(super) fn mailbox(key: &str, address: &str) -> Result<Mailbox, String> {
+pub(super) fn parse_mailbox(key: &str, address: &str) -> Result<Mailbox, String> {
     let address = address.trim();
     if address.is_empty() {
         return Err(format!("`{key}` is empty: expected an email address"));
     }
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"@.+-_".contains(&byte);
     let parsed = match address.strip_suffix('>').and_then(|a| a.rsplit_once('<')) {
-        Some((name, email)) => named_mailbox(&one_line(name), email.trim()),
+        Some((name, email)) => named_mailbox(&collapse_to_one_line(name), email.trim()),
         // Fast path for plain addresses: the general parser is slow, and each address is parsed
         // several times.
         None if address.bytes().all(is_plain) => named_mailbox("", address),
@@ -400,7 +405,7 @@ pub(super) fn mailbox(key: &str, address: &str) -> Result<Mailbox, String> {
 
 /// Parses an address without a name. A host name cannot contain `_`, but some mail domains do, so
 /// the relay decides.
-pub(super) fn bare_address(text: &str) -> Option<Address> {
+pub(super) fn parse_bare_address(text: &str) -> Option<Address> {
     let (user, domain) = text.rsplit_once('@')?;
     Address::new(user, domain.replace('_', "x")).ok()?;
     Some(Address::new_dangerous(user, domain))
@@ -413,7 +418,7 @@ fn with_ascii_domain(mailbox: Mailbox) -> Option<Mailbox> {
         return Some(mailbox);
     }
     let url = reqwest::Url::parse(&format!("http://{domain}")).ok()?;
-    let email = bare_address(&format!("{}@{}", mailbox.email.user(), url.domain()?))?;
+    let email = parse_bare_address(&format!("{}@{}", mailbox.email.user(), url.domain()?))?;
     Some(Mailbox::new(mailbox.name, email))
 }
 
@@ -424,7 +429,7 @@ fn named_mailbox(name: &str, email: &str) -> Option<Mailbox> {
         None => name.to_owned(),
     };
     let name = Some(name).filter(|name| !name.trim().is_empty());
-    Some(Mailbox::new(name, bare_address(email)?))
+    Some(Mailbox::new(name, parse_bare_address(email)?))
 }
 
 /// Whether an apparent display name contains another address, as in `a@x.org, Bob <b@x.org>`.
@@ -450,7 +455,7 @@ pub(super) fn unquote(text: &str) -> Option<String> {
 }
 
 /// Collapses a value to a single line, so that it cannot break out of its header.
-pub(super) fn one_line(text: &str) -> String {
+pub(super) fn collapse_to_one_line(text: &str) -> String {
     let spaced = text.replace(char::is_control, " ");
     spaced.split_whitespace().collect::<Vec<_>>().join(" ")
 }
@@ -473,7 +478,7 @@ mod tests {
             ("Ann\r\nBcc: b <a@x.test>", r#""Ann Bcc: b" <a@x.test>"#),
             ("Müller, Jo <a@x.test>", "=?utf-8?b?TcO8bGxlciwgSm8=?= <a@x.test>"),
         ] {
-            let mailbox = mailbox("to", written).expect(written);
+            let mailbox = parse_mailbox("to", written).expect(written);
             let addresses = AddressHeaders {
                 from: Some(mailbox.clone()),
                 to: Some(mailbox.clone()),
@@ -482,7 +487,7 @@ mod tests {
             let email = RenderedContent::default()
                 .into_email(addresses, None, &Budget::default())
                 .expect(written);
-            let message = encode(email, "id", &mailbox.email).expect(written);
+            let message = encode_mime(email, "id", &mailbox.email).expect(written);
 
             let recipients: Vec<_> =
                 message.envelope().to().iter().map(|a| a.to_string()).collect();
@@ -495,7 +500,7 @@ mod tests {
     #[test]
     fn an_international_domain_is_sent_in_its_ascii_form() {
         for written in ["ann@müller.example", "Ann <ann@Müller.example>"] {
-            let email = mailbox("to", written).expect(written).email;
+            let email = parse_mailbox("to", written).expect(written).email;
             assert_eq!(email.to_string(), "ann@xn--mller-kva.example");
         }
     }
@@ -507,7 +512,7 @@ mod tests {
             ("o'neil@x_y.test", "o'neil@x_y.test"),
             ("Ann <a@x_y.müller.test>", "a@x_y.xn--mller-kva.test"),
         ] {
-            let email = mailbox("to", written).expect(written).email;
+            let email = parse_mailbox("to", written).expect(written).email;
             assert_eq!(email.to_string(), sent);
         }
     }
@@ -529,7 +534,7 @@ mod tests {
             "Ann <a@x.test, b@x.test>",
             "Ann <a@x.test>\r\nBcc: b@x.test",
         ] {
-            assert!(mailbox("to", written).is_err(), "{written}");
+            assert!(parse_mailbox("to", written).is_err(), "{written}");
         }
     }
 }

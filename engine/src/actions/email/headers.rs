@@ -52,11 +52,11 @@ fn decode_interpolated_word(text: &str, opening: &str) -> Option<(usize, String)
         if byte.is_ascii_graphic() { char::from(byte).to_string() } else { format!("={byte:02X}") }
     };
     let escaped = String::from_iter(filled.bytes().map(escape));
-    let decoded = decode(&format!("{opening}{escaped}?="))?;
+    let decoded = decode_encoded_word(&format!("{opening}{escaped}?="))?;
     Some((opening.len() + filled.len() + "?=".len(), decoded))
 }
 
-fn decode(word: &str) -> Option<String> {
+fn decode_encoded_word(word: &str) -> Option<String> {
     let line = format!("Subject: {word}");
     let (header, _) = mailparse::parse_header(line.as_bytes()).ok()?;
     Some(header.get_value()).filter(|text| text != word)
@@ -80,7 +80,7 @@ pub(super) fn decode_words_from_source(subject: &str, source: &str) -> String {
         let word = next.split(' ').next().unwrap_or_default();
         let decoded =
             if word.len() <= MAX_LINE_BYTES && word.contains("=?") && source.contains(word) {
-                decode(word).map(|decoded| (word.len(), decoded))
+                decode_encoded_word(word).map(|decoded| (word.len(), decoded))
             } else {
                 None
             };

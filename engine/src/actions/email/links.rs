@@ -5,7 +5,7 @@ mod token;
 
 use super::entities::decode;
 use crate::actions::attempt::Attempt;
-pub(super) use sojourn_journey::customers::contact::message::{PREFERENCES, UNSUBSCRIBE};
+pub(super) use sojourn_journey::customers::contact::message::{PREFERENCES_URL, UNSUBSCRIBE_URL};
 use sojourn_journey::customers::contact::message::{subscribe_topic, subscribe_topics};
 use sojourn_journey::customers::contact::reader::EmailReader;
 use sojourn_journey::data::signal::Identifier;
@@ -21,10 +21,10 @@ pub const PREVIEW_PATH: &str = "/mail/preview";
 /// The query that turns an unsubscribe link into a link to the preference page.
 pub const PREFERENCES_QUERY: &str = "view=preferences";
 /// The key in [`MailLink::about`] that holds when the message was sent.
-const SENT_AT: &str = "sent_at";
+const SENT_AT_KEY: &str = "sent_at";
 /// The bytes charged to the rendering budget for each link's token, in addition to its destination.
 /// Previews have no tokens but are charged too, so that they fail whenever sending would.
-const TOKEN_BYTES: usize = 768;
+const TOKEN_COST_BYTES: usize = 768;
 
 /// What a link is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,7 +50,7 @@ impl LinkKind {
 
 /// What was known about an email's reader when it was sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Provenance {
+pub struct ReaderProvenance {
     /// Who received the email.
     pub reader: EmailReader,
     /// If the customer was erased at or after this time, following the link records nothing about
@@ -72,7 +72,7 @@ pub struct MailLink {
     pub url: String,
     /// What was known about the reader; `None` before feature level 9, where nodes can read neither
     /// this field nor an encrypted link.
-    pub provenance: Option<Provenance>,
+    pub provenance: Option<ReaderProvenance>,
 }
 
 impl MailLink {
@@ -100,7 +100,7 @@ impl MailLink {
     }
 
     /// Reads a token; `None` if this cluster did not create it.
-    pub fn read(cluster_key: &[u8], kind: LinkKind, token: &str) -> Option<MailLink> {
+    pub fn from_token(cluster_key: &[u8], kind: LinkKind, token: &str) -> Option<MailLink> {
         let json = token::open(cluster_key, kind, token)?;
         let Value::List(fields) = Value::from_json(&json).ok()? else {
             return None;
@@ -111,7 +111,7 @@ impl MailLink {
         };
 
         let provenance = match rest {
-            [Value::Int(reader), Value::Int(since), ..] => Some(Provenance {
+            [Value::Int(reader), Value::Int(since), ..] => Some(ReaderProvenance {
                 reader: match reader {
                     1 => EmailReader::Customer,
                     2 => EmailReader::Other,
@@ -133,13 +133,13 @@ impl MailLink {
     }
 
     /// A value of [`MailLink::about`] as text, which is empty if the link does not have it.
-    pub fn text(&self, key: &str) -> String {
+    pub fn about_text(&self, key: &str) -> String {
         self.about.get(key).map(Value::to_text).unwrap_or_default()
     }
 
     /// When the message was sent; `None` in links from earlier versions.
     pub fn sent_at(&self) -> Option<Time> {
-        Time::parse(&self.about.get(SENT_AT)?.to_text()).ok()
+        Time::parse(&self.about.get(SENT_AT_KEY)?.to_text()).ok()
     }
 
     /// The destination as the author meant it. Earlier versions left some character references in
@@ -168,14 +168,14 @@ impl LinkBuilder<'_> {
         url.clone_into(&mut link.url);
         // Only unsubscribing needs the recipient, and only tracking needs the time.
         link.about.remove(match kind {
-            LinkKind::Unsubscribe => SENT_AT,
+            LinkKind::Unsubscribe => SENT_AT_KEY,
             LinkKind::Opened | LinkKind::Clicked => "to",
         });
         let token = link.token(self.cluster_key, kind);
         format!("{}/mail/{}/{token}", self.url, kind.path_segment())
     }
 
-    pub fn unsubscribe(&self) -> String {
+    pub fn unsubscribe_url(&self) -> String {
         self.address(LinkKind::Unsubscribe, "")
     }
 }
@@ -200,25 +200,25 @@ fn subscribe_url(unsubscribe: &str, topic: &str) -> String {
 
 /// Fills in the unsubscribe, preference and subscribe links of the plain-text part. Its other links
 /// are never tracked.
-pub(super) fn finish_text(
+pub(super) fn fill_text_links(
     mut text: String,
     unsubscribe: &str,
     budget: &Budget,
 ) -> Result<String, OverBudget> {
     budget.spend_on_output(text.len())?;
     let mut links = vec![
-        (UNSUBSCRIBE.to_owned(), unsubscribe.to_owned()),
-        (PREFERENCES.to_owned(), preferences_url(unsubscribe)),
+        (UNSUBSCRIBE_URL.to_owned(), unsubscribe.to_owned()),
+        (PREFERENCES_URL.to_owned(), preferences_url(unsubscribe)),
     ];
     let topics =
-        subscribe_topics(&text).into_iter().take(sojourn_journey::limits::TOPICS_PER_POLICY);
+        subscribe_topics(&text).into_iter().take(sojourn_journey::limits::MAX_TOPICS_PER_POLICY);
     links.extend(
         topics.map(|topic| (format!("subscribe:{topic}"), subscribe_url(unsubscribe, topic))),
     );
     for (name, url) in links {
         let placeholder = format!("({name})");
         budget.spend_on_output(
-            text.matches(&placeholder).count().saturating_mul(url.len().max(TOKEN_BYTES)),
+            text.matches(&placeholder).count().saturating_mul(url.len().max(TOKEN_COST_BYTES)),
         )?;
         text = text.replace(&placeholder, &format!("({url})"));
     }
@@ -227,7 +227,7 @@ pub(super) fn finish_text(
 
 /// The HTML part with its unsubscribe link and, with `tracking`, tracked links and the image that
 /// reports an open.
-pub(super) fn finish_html(
+pub(super) fn fill_html_links(
     html: &str,
     unsubscribe: &str,
     tracking: Option<&LinkBuilder<'_>>,
@@ -236,10 +236,10 @@ pub(super) fn finish_html(
     let replacement = |element: &str, href: &str| {
         let decoded = decode(href);
         let href = decoded.trim();
-        if href == UNSUBSCRIBE {
+        if href == UNSUBSCRIBE_URL {
             return Some(unsubscribe.to_owned());
         }
-        if href == PREFERENCES {
+        if href == PREFERENCES_URL {
             return Some(preferences_url(unsubscribe));
         }
         if let Some(topic) = subscribe_topic(href) {
@@ -272,7 +272,7 @@ pub(super) fn finish_html(
         finished.push_str(&tag.rewrite(|attribute| {
             let href = (attribute.name == "href").then_some(attribute.value)?;
             budget.spend(href.len()).ok()?;
-            let price = TOKEN_BYTES + 2 * href.len();
+            let price = TOKEN_COST_BYTES + 2 * href.len();
             budget.spend_on_output(price).ok()?;
             let href = escape_html(&replacement(&tag.name, href)?);
             budget.spend_on_output(href.len().saturating_sub(price)).ok()?;
@@ -308,13 +308,13 @@ pub(super) fn dead_link_warning(html: &str) -> Option<String> {
 }
 
 /// The data for the links of an email that is sent now.
-pub(super) fn link_of(
+pub(super) fn link_for_attempt(
     attempt: &Attempt,
     reader: EmailReader,
     mut about: BTreeMap<String, Value>,
 ) -> MailLink {
     let now = crate::clock::wall();
-    about.insert(SENT_AT.to_owned(), Value::String(now.to_string()));
+    about.insert(SENT_AT_KEY.to_owned(), Value::String(now.to_string()));
 
     // Opens and clicks are counted only for links with a version. Add the version only if sends are
     // counted too, so that no email counts as opened but not sent.
@@ -345,7 +345,7 @@ pub(super) fn link_of(
         url: String::new(),
         provenance: shard
             .is_some_and(|shard| shard.has(Feature::SealedLinks))
-            .then(|| Provenance { reader, known_since: attempt.known_since() }),
+            .then(|| ReaderProvenance { reader, known_since: attempt.known_since() }),
     }
 }
 
@@ -355,14 +355,14 @@ mod tests {
 
     fn link(url: &str) -> MailLink {
         let about =
-            [("journey", "loan"), ("to", "ann@example.org"), (SENT_AT, "2026-01-05T09:00:00Z")];
+            [("journey", "loan"), ("to", "ann@example.org"), (SENT_AT_KEY, "2026-01-05T09:00:00Z")];
         MailLink {
             workspace: "default".into(),
             customer: Identifier::new("id", "ann").expect("an identifier"),
             key: "1-2-1.3.0".into(),
             about: about.map(|(k, v)| (k.into(), Value::String(v.into()))).into(),
             url: url.into(),
-            provenance: Some(Provenance {
+            provenance: Some(ReaderProvenance {
                 reader: EmailReader::Other,
                 known_since: Time(1_767_603_600_000_001),
             }),
@@ -381,18 +381,18 @@ mod tests {
     /// The first link of this kind in a text.
     fn first_link(kind: LinkKind, text: &str) -> Option<MailLink> {
         let (_, rest) = text.split_once(&format!("/mail/{}/", kind.path_segment()))?;
-        MailLink::read(b"key", kind, rest.split('"').next()?)
+        MailLink::from_token(b"key", kind, rest.split('"').next()?)
     }
 
     #[test]
     fn a_token_is_valid_only_for_its_cluster_and_kind() {
         let one = link("https://example.org/?a=1&b=ü");
         let token = one.token(b"key", LinkKind::Clicked);
-        assert_eq!(MailLink::read(b"key", LinkKind::Clicked, &token), Some(one));
-        assert_eq!(MailLink::read(b"other", LinkKind::Clicked, &token), None);
-        assert_eq!(MailLink::read(b"key", LinkKind::Unsubscribe, &token), None);
+        assert_eq!(MailLink::from_token(b"key", LinkKind::Clicked, &token), Some(one));
+        assert_eq!(MailLink::from_token(b"other", LinkKind::Clicked, &token), None);
+        assert_eq!(MailLink::from_token(b"key", LinkKind::Unsubscribe, &token), None);
         for broken in ["", ".", &token[..token.len() - 2], &token[1..]] {
-            assert_eq!(MailLink::read(b"key", LinkKind::Clicked, broken), None, "{broken}");
+            assert_eq!(MailLink::from_token(b"key", LinkKind::Clicked, broken), None, "{broken}");
         }
     }
 
@@ -402,13 +402,13 @@ mod tests {
                      J0byI6ImFubkBleGFtcGxlLm9yZyJ9LCIiXQ.AtoKgb9yrffAA5tNceWwzQ";
         let mut old = link("");
         old.provenance = None;
-        old.about.remove(SENT_AT);
+        old.about.remove(SENT_AT_KEY);
         assert_eq!(old.token(b"key", LinkKind::Unsubscribe), token);
-        assert_eq!(MailLink::read(b"key", LinkKind::Unsubscribe, token), Some(old));
-        assert_eq!(MailLink::read(b"other", LinkKind::Unsubscribe, token), None);
-        assert_eq!(MailLink::read(b"key", LinkKind::Opened, token), None);
+        assert_eq!(MailLink::from_token(b"key", LinkKind::Unsubscribe, token), Some(old));
+        assert_eq!(MailLink::from_token(b"other", LinkKind::Unsubscribe, token), None);
+        assert_eq!(MailLink::from_token(b"key", LinkKind::Opened, token), None);
         let unsigned = &token[..=token.find('.').expect("a signature")];
-        assert_eq!(MailLink::read(b"key", LinkKind::Unsubscribe, unsigned), None);
+        assert_eq!(MailLink::from_token(b"key", LinkKind::Unsubscribe, unsigned), None);
     }
 
     #[test]
@@ -425,7 +425,7 @@ mod tests {
             ("<a href=https://a.test/x>", "https://a.test/x"),
             (r#"<!--[if mso]><v:roundrect href="https://a.test/"><![endif]-->"#, "https://a.test/"),
         ] {
-            let html = finish_html(tag, "", Some(&links()), &Budget::default()).unwrap();
+            let html = fill_html_links(tag, "", Some(&links()), &Budget::default()).unwrap();
             let destination = first_link(LinkKind::Clicked, &html).map(|link| link.destination());
             assert_eq!(destination.as_deref(), Some(expected), "{tag}");
         }
@@ -436,7 +436,8 @@ mod tests {
         let html = "<link href=\"https://a.test/s.css\"><body><a href='mailto:x@y'>b</a>\
                     <a data-href=\"https://a.test/\" href=\"tel:+1\">href=\"https://a.test/\"</a>";
         let finished =
-            finish_html(&format!("{html}</BODY>"), "", Some(&links()), &Budget::default()).unwrap();
+            fill_html_links(&format!("{html}</BODY>"), "", Some(&links()), &Budget::default())
+                .unwrap();
         let pixel = finished.strip_prefix(html).expect(&finished);
         assert!(pixel.starts_with("<img ") && pixel.ends_with("</BODY>"));
         assert!(first_link(LinkKind::Opened, pixel).is_some_and(|link| link.sent_at().is_some()));
@@ -446,13 +447,14 @@ mod tests {
     fn only_the_unsubscribe_link_carries_the_recipient() {
         let html = "<a href='unsubscribe:'>no more</a><a href='https://a.test/'>a</a>";
         let html =
-            finish_html(html, &links().unsubscribe(), Some(&links()), &Budget::default()).unwrap();
+            fill_html_links(html, &links().unsubscribe_url(), Some(&links()), &Budget::default())
+                .unwrap();
         let to = |kind| first_link(kind, &html).expect("a link").about.remove("to");
         let ann = Value::String("ann@example.org".into());
         assert_eq!(to(LinkKind::Unsubscribe), Some(ann));
         assert_eq!((to(LinkKind::Clicked), to(LinkKind::Opened)), (None, None));
         assert_eq!(
-            finish_text("no more (unsubscribe:)".into(), "u", &Budget::default()).unwrap(),
+            fill_text_links("no more (unsubscribe:)".into(), "u", &Budget::default()).unwrap(),
             "no more (u)"
         );
     }
@@ -464,7 +466,7 @@ mod tests {
             for tracking in [None, Some(&links())] {
                 let budget = Budget::default();
                 budget.spend((64 << 20) - 500_000).unwrap();
-                assert_eq!(finish_html(&html, "u", tracking, &budget).is_ok(), fits);
+                assert_eq!(fill_html_links(&html, "u", tracking, &budget).is_ok(), fits);
             }
         }
     }
@@ -473,14 +475,14 @@ mod tests {
     fn rewritten_links_count_against_the_budget() {
         let url = "u".repeat(100_000);
         let text = "<a href='unsubscribe:'>(preferences:)".repeat(1_000);
-        assert!(finish_html(&text, &url, None, &Budget::default()).is_err());
-        assert!(finish_text(text, &url, &Budget::default()).is_err());
+        assert!(fill_html_links(&text, &url, None, &Budget::default()).is_err());
+        assert!(fill_text_links(text, &url, &Budget::default()).is_err());
     }
 
     #[test]
     fn a_broken_link_from_an_earlier_version_is_repaired() {
         let mut old = link("https://a.test/men&#x27;s?a=1&b=2");
-        old.about.remove(SENT_AT);
+        old.about.remove(SENT_AT_KEY);
         assert_eq!(old.destination(), "https://a.test/men's?a=1&b=2");
     }
 }

@@ -17,7 +17,7 @@ pub async fn send(
     email.from = relay.from().to_string();
     email.subject = email.subject.replace(char::is_control, " ");
     let id = compose::message_id(&format!("{workspace} {key} {}", email.to));
-    let message = compose::encode(email.clone(), &id, &relay.from().email)?;
+    let message = compose::encode_mime(email.clone(), &id, &relay.from().email)?;
     match relay.inbox() {
         Some(inbox) => inbox.add(workspace, inbox::message(&id, email)),
         None => relay.send_now(message).await?,

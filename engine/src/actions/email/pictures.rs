@@ -11,10 +11,10 @@ use sojourn_proto::stored::CatalogDraft;
 
 /// Precedes a picture's name where a URL is expected.
 pub const SCHEME: &str = "picture:";
-const NO_PUBLIC_URL: &str = "readers cannot load uploaded pictures without a public URL: add one to the sending settings, or set `listen.public_url`";
+const NO_PUBLIC_URL_ERROR: &str = "readers cannot load uploaded pictures without a public URL: add one to the sending settings, or set `listen.public_url`";
 
 /// The unguessable segment of a new picture's URL: a hash of its content.
-pub fn token(data: &[u8]) -> String {
+pub fn content_token(data: &[u8]) -> String {
     hex::encode(&Sha256::digest(data)[..16])
 }
 
@@ -61,7 +61,7 @@ pub(super) fn resolve_urls(
                 return None;
             };
             if base.is_none() {
-                problem = Some(NO_PUBLIC_URL.to_owned());
+                problem = Some(NO_PUBLIC_URL_ERROR.to_owned());
             }
 
             let url = escape_html(&format!("{}{}", base.unwrap_or_default(), path(picture)));

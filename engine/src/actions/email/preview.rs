@@ -3,7 +3,7 @@
 //! preview never counts as the customer's.
 
 use super::Relay;
-use super::compose::{self, AddressHeaders, EmailAction, RenderedContent, mailbox};
+use super::compose::{self, AddressHeaders, EmailAction, RenderedContent, parse_mailbox};
 use super::inbox;
 use super::links::{LinkBuilder, MailLink, PREVIEW_PATH};
 use super::template::{
@@ -24,7 +24,7 @@ pub const UNSUBSCRIBED_WARNING: &str =
     "the customer has unsubscribed, so this message is skipped unless it is `required`";
 
 /// The message that the preview of a layout shows.
-const SAMPLE: &str = "Subject: Layout preview
+const LAYOUT_SAMPLE_MESSAGE: &str = "Subject: Layout preview
 
 # A heading
 
@@ -49,7 +49,7 @@ pub fn render(
     to.execution.vars.extend(with);
     let customer = to.customer;
 
-    let saved = templates.choose_for(name, &to).filter(|_| text.is_none());
+    let saved = templates.variant_for_recipient(name, &to).filter(|_| text.is_none());
     let (name, source) = match saved {
         Some(saved) => (saved.journey.as_str(), templates.parsed(saved)),
         None => {
@@ -67,8 +67,8 @@ pub fn render(
     };
 
     let budget = &Budget::default();
-    let rendered =
-        source.and_then(|source| Ok((fill(templates, name, &source, &to, budget)?, source)));
+    let rendered = source
+        .and_then(|source| Ok((render_source(templates, name, &source, &to, budget)?, source)));
     let (mut content, source) = match rendered {
         Ok(rendered) => rendered,
         Err(error) => return error_response(error),
@@ -81,14 +81,14 @@ pub fn render(
     let public_url = relay.and_then(Relay::public_url);
     let header = AddressHeaders {
         from: relay.map(|relay| relay.from().clone()),
-        to: address_of(customer).and_then(|address| mailbox("to", &address).ok()),
+        to: address_of(customer).and_then(|address| parse_mailbox("to", &address).ok()),
         reply_to: None,
         unsubscribe: public_url.map(|url| format!("{url}{PREVIEW_PATH}")),
     };
 
     let pictures = content.link_pictures(templates, relay);
     warnings.extend(pictures.clone().err().filter(|_| !content.missing.is_empty()));
-    let error = content.check().and(pictures).err().unwrap_or_default();
+    let error = content.check_no_missing_values().and(pictures).err().unwrap_or_default();
     let missing = content.missing.clone();
 
     let email = match content.into_email(header, None, budget) {
@@ -109,7 +109,7 @@ fn error_response(error: String) -> v1::PreviewTemplateResponse {
     v1::PreviewTemplateResponse { error, ..Default::default() }
 }
 
-fn fill(
+fn render_source(
     templates: &Library,
     name: &str,
     source: &Source,
@@ -119,7 +119,8 @@ fn fill(
     match source {
         Source::Template(template) => templates.render(name, template, to, budget),
         Source::Layout(layout) => {
-            let Source::Template(sample) = Source::read(SAMPLE, Syntax::Liquid)? else {
+            let Source::Template(sample) = Source::read(LAYOUT_SAMPLE_MESSAGE, Syntax::Liquid)?
+            else {
                 unreachable!("the sample has a subject");
             };
             sample.fill(Some(layout), &templates.language(name, &sample, to), to, budget)
@@ -131,8 +132,8 @@ fn fill(
 ///
 /// # Errors
 /// The text is not exactly one address.
-pub fn test_recipient(to: &str) -> Result<String, String> {
-    mailbox("to", to).map(|to| to.to_string())
+pub fn parse_test_recipient(to: &str) -> Result<String, String> {
+    parse_mailbox("to", to).map(|to| to.to_string())
 }
 
 /// Sends a preview at once, outside any journey.
@@ -146,7 +147,7 @@ pub async fn send_test(
 ) -> Result<v1::SendTestEmailResponse, String> {
     let now = crate::clock::wall();
     let id = compose::message_id(&format!("test {} {}", now.0, email.to));
-    let message = compose::encode(email.clone(), &id, &relay.from().email)?;
+    let message = compose::encode_mime(email.clone(), &id, &relay.from().email)?;
     let mut response = v1::SendTestEmailResponse { email: Some(email), ..Default::default() };
     response.reply = match relay.inbox() {
         None => relay.send_now(message).await?,
@@ -172,7 +173,7 @@ pub fn dry_run(
     to: Recipient<'_>,
 ) -> Result<(String, Vec<String>), String> {
     let budget = &Budget::default();
-    let mut content = EmailAction::read(action)?.content(templates, Some(to), budget)?;
+    let mut content = EmailAction::read(action)?.render_content(templates, Some(to), budget)?;
     let warnings = content.warnings();
     content.link_pictures(templates, None)?;
     let email = content.into_email(AddressHeaders::default(), None, budget)?;
@@ -203,18 +204,18 @@ pub fn encode_sample(
         },
     };
 
-    let address = mailbox("to", "sample@example.org")?;
+    let address = parse_mailbox("to", "sample@example.org")?;
     let header = AddressHeaders {
         from: Some(address.clone()),
         to: Some(address.clone()),
         reply_to: None,
-        unsubscribe: Some(links.unsubscribe()),
+        unsubscribe: Some(links.unsubscribe_url()),
     };
 
     let budget = &Budget::default();
     let content = template.fill(layout, &Language::Declared("en".to_owned()), to, budget)?;
     let email = content.into_email(header, Some(&links), budget)?;
-    Ok(compose::encode(email, "sample", &address.email)?.formatted())
+    Ok(compose::encode_mime(email, "sample", &address.email)?.formatted())
 }
 
 /// A sample execution without variables, for a customer who is in no journey.

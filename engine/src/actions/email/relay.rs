@@ -6,10 +6,10 @@ mod setup;
 
 pub use setup::{PASSWORD_SECRET, Password, Relays};
 
-use super::compose::mailbox;
+use super::compose::parse_mailbox;
 use super::inbox::Inbox;
-use super::reply::Fault;
-use super::smtp::{Connection, Security, SendError, SmtpServer};
+use super::reply::SmtpFault;
+use super::smtp::{Connection, SendError, SmtpServer, TlsMode};
 use crate::actions::backoff::Backoff;
 use crate::actions::endpoint_limiter::{AttemptPermit, EndpointLimiter, nonzero_or};
 use crate::actions::priority::Priority;
@@ -126,15 +126,15 @@ impl Relay {
             (_, Some(option)) if !matches!(option, ("tls", "required" | "none")) => {
                 return Err(wrong("has an unknown option"));
             }
-            ("smtps", _) => (465, Security::Implicit),
-            (_, Some((_, "required"))) => (587, Security::Required),
-            (_, Some(_)) => (25, Security::Never),
+            ("smtps", _) => (465, TlsMode::Implicit),
+            (_, Some((_, "required"))) => (587, TlsMode::Required),
+            (_, Some(_)) => (25, TlsMode::Never),
             // A password never crosses the network unencrypted by default.
-            _ if !config.user.is_empty() && !is_local_host(host) => (587, Security::Required),
-            _ => (25, Security::Opportunistic),
+            _ if !config.user.is_empty() && !is_local_host(host) => (587, TlsMode::Required),
+            _ => (25, TlsMode::Opportunistic),
         };
 
-        let from = mailbox("email.from", &config.from)?;
+        let from = parse_mailbox("email.from", &config.from)?;
         if !config.user.is_empty()
             && config.password_env.is_empty() == config.password_file.is_empty()
         {
@@ -176,8 +176,8 @@ impl Relay {
     /// The configured sender is not a valid address.
     pub fn with_inbox(config: RelayConfig) -> Result<Relay, String> {
         let from = match config.from.as_str() {
-            "" => mailbox("email.from", INBOX_SENDER)?,
-            from => mailbox("email.from", from)?,
+            "" => parse_mailbox("email.from", INBOX_SENDER)?,
+            from => parse_mailbox("email.from", from)?,
         };
         let inbox = Destination::Inbox(Arc::default());
         Ok(Relay::assemble(config, "inbox".to_owned(), from, inbox))
@@ -271,7 +271,7 @@ impl Relay {
     }
 
     /// An idle connection, or a new one.
-    pub(super) async fn connection(&self) -> Result<Connection, SendError> {
+    pub(super) async fn reuse_or_connect(&self) -> Result<Connection, SendError> {
         let newest = self.idle.lock().pop();
         if let Some((idle, since)) = newest {
             let idle_for = clock::wall().since(since);
@@ -307,12 +307,12 @@ impl Relay {
                 password.trim_end_matches(['\r', '\n']).to_owned(),
             )
         });
-        Connection::open(target, || self.tls(target), login).await
+        Connection::open(target, || self.tls_parameters(target), login).await
     }
 
     /// The TLS settings, cached after the first success because loading the machine's CA
     /// certificates is slow.
-    fn tls(&self, target: &SmtpServer) -> Result<TlsParameters, String> {
+    fn tls_parameters(&self, target: &SmtpServer) -> Result<TlsParameters, String> {
         if let Some(tls) = self.tls.get() {
             return Ok(tls.clone());
         }
@@ -329,7 +329,7 @@ impl Relay {
     /// Sends a message over `connection`. `proceed` is a final check that runs after `RCPT TO`; if
     /// it fails, the message is abandoned and its error is returned as the inner result. `attempt`
     /// counts from 1.
-    pub(super) async fn transfer<E>(
+    pub(super) async fn transfer_message<E>(
         &self,
         mut connection: Connection,
         message: &Message,
@@ -338,7 +338,7 @@ impl Relay {
     ) -> Result<Result<String, E>, SendError> {
         let [to] = message.envelope().to() else {
             return Err(SendError {
-                fault: Fault::Message,
+                fault: SmtpFault::Message,
                 code: None,
                 text: "a message must have exactly one recipient".to_owned(),
             });
@@ -349,7 +349,7 @@ impl Relay {
         let is_reused = connection.is_reused;
         let within = COMMAND_TIMEOUT.saturating_mul(attempt).min(MAX_COMMAND_TIMEOUT);
         let is_closing =
-            |error: &SendError| error.fault == Fault::RelayDown || error.code == Some(421);
+            |error: &SendError| error.fault == SmtpFault::RelayDown || error.code == Some(421);
 
         let dialogue = async {
             let first = if is_reused { REUSED_CONNECTION_TIMEOUT } else { within };
@@ -376,7 +376,7 @@ impl Relay {
             // Reuse a throttled connection only once, because the relay's limit may apply per
             // connection.
             Err(ref error)
-                if error.fault == Fault::Throttled
+                if error.fault == SmtpFault::Throttled
                     && !is_closing(error)
                     && !connection.was_throttled =>
             {
@@ -399,7 +399,8 @@ impl Relay {
     pub(super) async fn send_now(&self, message: Message) -> Result<String, String> {
         let sending = async {
             let proceed = std::future::ready(Ok::<(), std::convert::Infallible>(()));
-            let Ok(reply) = self.transfer(self.connection().await?, &message, 1, proceed).await?;
+            let Ok(reply) =
+                self.transfer_message(self.reuse_or_connect().await?, &message, 1, proceed).await?;
             Ok(reply)
         };
         sending.await.map_err(|error: SendError| format!("{}: {}", self.limits.url, error.text))

@@ -19,7 +19,7 @@ pub(super) enum SmtpStep {
 
 /// Why a message was not accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Fault {
+pub(super) enum SmtpFault {
     /// The address does not exist.
     HardBounce,
     /// The mailbox exists but cannot take this message.
@@ -36,7 +36,7 @@ pub(super) enum Fault {
     RelayDown,
 }
 
-const MALFORMED_ADDRESS: [&str; 6] = [
+const MALFORMED_ADDRESS_PHRASES: [&str; 6] = [
     "illegal address",
     "illegal character",
     "control or whitespace",
@@ -47,7 +47,7 @@ const MALFORMED_ADDRESS: [&str; 6] = [
 
 /// Classifies a reply. `text` is what follows the code; `recipient` is ignored where the text
 /// quotes it.
-pub(super) fn classify(step: SmtpStep, code: u16, text: &str, recipient: &str) -> Fault {
+pub(super) fn classify(step: SmtpStep, code: u16, text: &str, recipient: &str) -> SmtpFault {
     let text = text.to_lowercase().replace(&recipient.to_lowercase(), "");
     let mentions = |words: &[&str]| words.iter().any(|word| text.contains(word));
     let about_us = mentions(&["sender", "from address", "helo", "ehlo", "authenticat"]);
@@ -67,22 +67,22 @@ pub(super) fn classify(step: SmtpStep, code: u16, text: &str, recipient: &str) -
                 && !mentions(&["denied", "tls"]));
 
     match (code / 100, step, status) {
-        (4, ..) if about_rate && !about_recipient && !about_connection => Fault::Throttled,
+        (4, ..) if about_rate && !about_recipient && !about_connection => SmtpFault::Throttled,
         _ if code == 421 || matches!(step, SmtpStep::Handshake | SmtpStep::Sender) => {
-            Fault::RelayDown
+            SmtpFault::RelayDown
         }
-        (4, SmtpStep::Recipient, None | Some((1 | 2, _))) if !about_us => Fault::RecipientBusy,
-        (5, _, Some((1, 1..=4 | 6 | 10) | (2, 1))) if !about_us => Fault::HardBounce,
+        (4, SmtpStep::Recipient, None | Some((1 | 2, _))) if !about_us => SmtpFault::RecipientBusy,
+        (5, _, Some((1, 1..=4 | 6 | 10) | (2, 1))) if !about_us => SmtpFault::HardBounce,
         // Treat 5.2.2 (mailbox full) as a bounce only after RCPT TO. After DATA, Microsoft 365 also
         // uses it for the sender's own mailbox.
-        (5, SmtpStep::Recipient, Some((2, 2 | 3))) => Fault::SoftBounce,
-        (5, SmtpStep::Data, Some((6, _) | (3, 4) | (2, 3))) => Fault::Message,
+        (5, SmtpStep::Recipient, Some((2, 2 | 3))) => SmtpFault::SoftBounce,
+        (5, SmtpStep::Data, Some((6, _) | (3, 4) | (2, 3))) => SmtpFault::Message,
         (5, SmtpStep::Data, None) if code == 552 && !mentions(&["quota", "daily", "rate"]) => {
-            Fault::Message
+            SmtpFault::Message
         }
         // Amazon SES does not say which address is malformed, so fail the message without blaming
         // the recipient.
-        (5, _, None) if code == 554 && mentions(&MALFORMED_ADDRESS) => Fault::Message,
+        (5, _, None) if code == 554 && mentions(&MALFORMED_ADDRESS_PHRASES) => SmtpFault::Message,
         // These statuses add nothing to the reply code, so classify the reply by its wording.
         (5, SmtpStep::Recipient, None | Some((0 | 5, _) | (1, 0))) if !about_us => {
             let unknown =
@@ -106,13 +106,13 @@ pub(super) fn classify(step: SmtpStep, code: u16, text: &str, recipient: &str) -
                 "account",
             ];
             match code {
-                550..=554 if mentions(&unknown) => Fault::HardBounce,
-                552 if mentions(&["mailbox", "storage"]) => Fault::SoftBounce,
-                501 | 550 | 551 | 553 | 556 if !mentions(&policy) => Fault::HardBounce,
-                _ => Fault::Relay,
+                550..=554 if mentions(&unknown) => SmtpFault::HardBounce,
+                552 if mentions(&["mailbox", "storage"]) => SmtpFault::SoftBounce,
+                501 | 550 | 551 | 553 | 556 if !mentions(&policy) => SmtpFault::HardBounce,
+                _ => SmtpFault::Relay,
             }
         }
-        _ => Fault::Relay,
+        _ => SmtpFault::Relay,
     }
 }
 
@@ -133,7 +133,7 @@ fn enhanced_status(text: &str) -> Option<(u16, u16)> {
 
 #[cfg(test)]
 mod tests {
-    use super::Fault::*;
+    use super::SmtpFault::*;
     use super::SmtpStep::*;
     use super::classify;
 

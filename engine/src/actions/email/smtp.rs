@@ -5,7 +5,7 @@
 //! mistaken for the answer to a later command. Commands are not pipelined, because lettre sends one
 //! line at a time and waits for its reply.
 
-use super::reply::{Fault, SmtpStep, classify};
+use super::reply::{SmtpFault, SmtpStep, classify};
 use lettre::Address;
 use lettre::transport::smtp::Error;
 use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS};
@@ -28,7 +28,7 @@ const MAX_REPLY_CHARS: usize = 400;
 /// A message that was not accepted.
 #[derive(Debug)]
 pub(super) struct SendError {
-    pub fault: Fault,
+    pub fault: SmtpFault,
     pub text: String,
     /// The code of the reply, if the relay refused.
     pub code: Option<u16>,
@@ -36,13 +36,13 @@ pub(super) struct SendError {
 
 impl SendError {
     pub fn relay_down(text: impl Into<String>) -> SendError {
-        SendError { fault: Fault::RelayDown, text: text.into(), code: None }
+        SendError { fault: SmtpFault::RelayDown, text: text.into(), code: None }
     }
 }
 
 /// When a connection is encrypted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Security {
+pub(super) enum TlsMode {
     /// TLS starts as soon as the socket is connected (`smtps`).
     Implicit,
     /// TLS starts with `STARTTLS`, which the relay must offer.
@@ -56,7 +56,7 @@ pub(super) enum Security {
 pub(super) struct SmtpServer {
     pub host: String,
     pub port: u16,
-    pub security: Security,
+    pub security: TlsMode,
     /// The host name to send in `EHLO`.
     pub hello: ClientId,
     /// The longest wait for any reply.
@@ -82,10 +82,11 @@ impl Connection {
         tls: impl Fn() -> Result<TlsParameters, String>,
         login: Option<Credentials>,
     ) -> Result<Connection, SendError> {
-        let failed =
-            |what: &'static str| move |error: Error| refusal(SmtpStep::Handshake, what, &error, "");
+        let failed = |what: &'static str| {
+            move |error: Error| to_send_error(SmtpStep::Handshake, what, &error, "")
+        };
         let handshake = async {
-            let implicit = (target.security == Security::Implicit).then(&tls).transpose();
+            let implicit = (target.security == TlsMode::Implicit).then(&tls).transpose();
             let address = (target.host.as_str(), target.port);
             let connecting = AsyncSmtpConnection::connect_tokio1(
                 address,
@@ -97,10 +98,10 @@ impl Connection {
             let mut smtp = connecting.await.map_err(failed("connecting"))?;
 
             let upgrade = match target.security {
-                Security::Required => Some(tls().map_err(SendError::relay_down)?),
+                TlsMode::Required => Some(tls().map_err(SendError::relay_down)?),
                 // A machine without CA certificates can still use a relay that merely offers TLS.
-                Security::Opportunistic if smtp.can_starttls() => tls().ok(),
-                Security::Opportunistic | Security::Implicit | Security::Never => None,
+                TlsMode::Opportunistic if smtp.can_starttls() => tls().ok(),
+                TlsMode::Opportunistic | TlsMode::Implicit | TlsMode::Never => None,
             };
             if let Some(tls) = upgrade {
                 smtp.starttls(tls, &target.hello).await.map_err(failed("STARTTLS"))?;
@@ -120,7 +121,7 @@ impl Connection {
                 is_reused: false,
                 was_throttled: false,
             }),
-            Err(_) => Err(timed_out("connecting", within)),
+            Err(_) => Err(timeout_error("connecting", within)),
         }
     }
 
@@ -153,7 +154,7 @@ impl Connection {
         ] {
             if needed && !self.smtp.server_info().supports_feature(extension) {
                 return Err(SendError {
-                    fault: Fault::Message,
+                    fault: SmtpFault::Message,
                     code: None,
                     text: format!(
                         "the message to {to} has non-ASCII characters that need {extension}, which the relay lacks"
@@ -210,8 +211,8 @@ async fn expect_reply(
 ) -> Result<String, SendError> {
     let reply = tokio::time::timeout(within, exchange)
         .await
-        .map_err(|_| timed_out(what, within))?
-        .map_err(|error| refusal(step, what, &error, to.as_ref()))?;
+        .map_err(|_| timeout_error(what, within))?
+        .map_err(|error| to_send_error(step, what, &error, to.as_ref()))?;
     let text =
         shorten(&format!("{} {}", reply.code(), reply.message().collect::<Vec<_>>().join(" ")));
     if accepted.iter().any(|code| reply.has_code(*code)) {
@@ -221,7 +222,7 @@ async fn expect_reply(
     }
 }
 
-fn refusal(step: SmtpStep, what: &str, error: &Error, recipient: &str) -> SendError {
+fn to_send_error(step: SmtpStep, what: &str, error: &Error, recipient: &str) -> SendError {
     let Some(code) = error.status().map(u16::from) else {
         return SendError::relay_down(format!(
             "{what} failed: {}",
@@ -238,13 +239,13 @@ fn refusal(step: SmtpStep, what: &str, error: &Error, recipient: &str) -> SendEr
 
 /// Classifies a past SMTP rejection from the error text stored in history. Returns `None` unless
 /// the relay rejected the recipient or the message.
-pub(super) fn recorded_fault(error: &str, recipient: &str) -> Option<Fault> {
+pub(super) fn recorded_fault(error: &str, recipient: &str) -> Option<SmtpFault> {
     let refusal = RelayRefusal::parse(error)?;
     let step = if refusal.of_recipient { SmtpStep::Recipient } else { SmtpStep::Data };
     Some(classify(step, refusal.code, refusal.reply, recipient))
 }
 
-fn timed_out(what: &str, within: Duration) -> SendError {
+fn timeout_error(what: &str, within: Duration) -> SendError {
     SendError::relay_down(format!("{what} timed out after {} s", within.as_secs()))
 }
 

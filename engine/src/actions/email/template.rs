@@ -26,13 +26,13 @@ mod source;
 #[cfg(test)]
 mod tests;
 
-pub use language::{language_tag, split_name, stored_name};
+pub use language::{normalise_template_name, parse_language_tag, split_name};
 pub use layout::Layout;
-pub use library::{Brand, Cache, Library};
+pub use library::{Brand, Library, TemplateCache};
 pub use recipient::Recipient;
 pub use source::{Source, is_layout, layout_name, outdated_syntax_warning, subject};
 
-use super::compose::{RenderedContent, one_line};
+use super::compose::{RenderedContent, collapse_to_one_line};
 use super::headers::decode_words_from_source;
 use colour::Colour;
 use error::{Part, SyntaxError};
@@ -76,7 +76,7 @@ impl Template {
     fn parse(subject: &str, sections: &Sections<'_>) -> Result<Template, SyntaxError> {
         let subject = sections.parse_line(Part::Subject, "the subject", subject)?;
         let preheader = sections.get(HeaderName::Preheader);
-        let language = sections.get(HeaderName::Language).map(language_tag).transpose();
+        let language = sections.get(HeaderName::Language).map(parse_language_tag).transpose();
         let body = sections.parse_body(&[], |_| (Part::Unspecified, "the text"))?;
         let format = Format::of(&body, sections.syntax);
         if format == Format::Document && sections.get(HeaderName::Layout).is_some() {
@@ -141,25 +141,27 @@ impl Template {
         let subject =
             decode_words_from_source(&values.render_plain(&self.subject)?, &self.subject.source);
         let preheader = match &self.preheader {
-            Some(preheader) => one_line(&values.render_plain(preheader)?),
+            Some(preheader) => collapse_to_one_line(&values.render_plain(preheader)?),
             None => String::new(),
         };
-        let mut html = self.document(layout, language, &mut values)?;
+        let mut html = self.render_document(layout, language, &mut values)?;
         let text = plain_text::from_html(&html, budget)?;
         if !preheader.is_empty() {
             layout::add_preheader(&mut html, &preheader);
         }
 
-        let mut sender = self.addresses.sender(&mut values)?;
-        let mut reply_to = self.addresses.reply_to(&mut values)?;
+        let mut sender = self.addresses.render_sender(&mut values)?;
+        let mut reply_to = self.addresses.render_reply_to(&mut values)?;
         if let Some(layout) = layout {
             sender = match sender {
                 Some(own) if own.has_address() => Some(own),
-                Some(own) => Some(own.with_default_address(layout.addresses.sender(&mut values)?)),
-                None => layout.addresses.sender(&mut values)?,
+                Some(own) => {
+                    Some(own.with_default_address(layout.addresses.render_sender(&mut values)?))
+                }
+                None => layout.addresses.render_sender(&mut values)?,
             };
             if reply_to.is_none() {
-                reply_to = layout.addresses.reply_to(&mut values)?;
+                reply_to = layout.addresses.render_reply_to(&mut values)?;
             }
         }
 
@@ -187,7 +189,7 @@ impl Template {
         })
     }
 
-    fn document(
+    fn render_document(
         &self,
         layout: Option<&Layout>,
         language: &Language,
@@ -258,7 +260,7 @@ impl PartEvaluator<'_> {
 
 /// Pairs each marker (the placeholder for a template value) in `marked` with the text that it
 /// stands for.
-fn markers(marked: &MarkedText) -> impl Iterator<Item = (&str, String)> {
+fn marker_texts(marked: &MarkedText) -> impl Iterator<Item = (&str, String)> {
     marked.text.split_inclusive(MARKER_CLOSE).filter_map(|piece| {
         let marker = &piece[piece.rfind(MARKER_OPEN)?..];
         Some((marker, marked.fill_verbatim(marker).ok()?))
@@ -275,7 +277,7 @@ fn link_warning(link: broken_links::BrokenLink) -> String {
 }
 
 /// The error for a template whose layout is not saved.
-pub fn missing_layout(name: &str) -> String {
+pub fn missing_layout_error(name: &str) -> String {
     format!("layout `{name}` does not exist: create it with `sojourn template put {name} FILE`")
 }
 

@@ -8,13 +8,13 @@ use crate::actions::attempt::ActionContext;
 use crate::actions::email::{self, template::Recipient};
 use crate::actions::recipients;
 use crate::catalog::address::normalize;
-use crate::catalog::consent::{ConsentQuery, Objection, addresses_of};
+use crate::catalog::consent::{ConsentObjection, ConsentQuery, addresses_of};
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::broadcast::Exclusion;
 use sojourn_journey::customers::contact::screen::channel;
-use sojourn_journey::customers::contact::{ContactPolicy, EMAIL, message, unconfirmed};
+use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL, message, unconfirmed};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::reading;
 use sojourn_journey::data::time::Time;
@@ -57,14 +57,18 @@ impl From<Exclusion> for Refusal {
     }
 }
 
-impl From<Objection> for Refusal {
-    fn from(objection: Objection) -> Refusal {
+impl From<ConsentObjection> for Refusal {
+    fn from(objection: ConsentObjection) -> Refusal {
         match objection {
-            Objection::Listed(entry) if entry.reason() != SuppressionReason::Unsubscribed => {
+            ConsentObjection::Listed(entry)
+                if entry.reason() != SuppressionReason::Unsubscribed =>
+            {
                 Refusal::new("suppressed", "on the suppression list")
             }
-            Objection::Listed(_) | Objection::Unsubscribed => Exclusion::Unsubscribed.into(),
-            Objection::Topic(_) => Refusal::new("topic", "not subscribed to the topic"),
+            ConsentObjection::Listed(_) | ConsentObjection::Unsubscribed => {
+                Exclusion::Unsubscribed.into()
+            }
+            ConsentObjection::Topic(_) => Refusal::new("topic", "not subscribed to the topic"),
         }
     }
 }
@@ -88,7 +92,7 @@ pub struct Forecast<'a> {
 
 /// The normalised address to which a customer's email goes, if it is valid.
 pub(crate) fn email_address(customer: &Customer) -> Option<String> {
-    let address = email::sender_address(&customer.address(EMAIL)?).ok()?;
+    let address = email::sender_address(&customer.address(EMAIL_CHANNEL)?).ok()?;
     normalize(address.as_ref()).ok()
 }
 
@@ -105,8 +109,8 @@ impl Forecast<'_> {
     /// The customer's history cannot be read.
     pub fn predict_generic_email(&self) -> Result<Prediction, ReadError> {
         let inquiry = ConsentQuery::new(self.customer, self.address(), None);
-        match self.check(&inquiry, true, true) {
-            Ok(()) => self.predict_send_time(EMAIL),
+        match self.check_deliverability(&inquiry, true, true) {
+            Ok(()) => self.predict_send_time(EMAIL_CHANNEL),
             Err(refusal) => Ok(Err(refusal)),
         }
     }
@@ -159,7 +163,7 @@ impl Forecast<'_> {
 
     fn is_message(&self, defined: &compiled::Action, action: Option<&Action>) -> bool {
         if defined.kind.goes_to(Destination::Relay) {
-            return !message::is_internal(defined, self.customer);
+            return !message::is_staff_email(defined, self.customer);
         }
         let declared =
             |action| recipients::declared_recipient(&self.shard.view(), self.workspace, action);
@@ -176,7 +180,7 @@ impl Forecast<'_> {
         action: &Action,
     ) -> Result<Prediction, ReadError> {
         let view = self.shard.view();
-        let audience = audience(defined);
+        let audience = recipient_kind_of(defined);
         let is_email = action.kind.goes_to(Destination::Relay);
         let place = (&*view, self.workspace);
         let checked = consent_inquiry_for_action(
@@ -187,7 +191,7 @@ impl Forecast<'_> {
             audience,
         )
         .map_err(|error| Refusal::unrenderable(&error))
-        .and_then(|inquiry| self.check(&inquiry, is_email, is_email));
+        .and_then(|inquiry| self.check_deliverability(&inquiry, is_email, is_email));
         let departure = match (checked, channel(action)) {
             (Ok(()), Some(channel)) if audience == RecipientKind::Customer => {
                 self.predict_send_time(channel)?
@@ -208,16 +212,16 @@ impl Forecast<'_> {
         let address = self.address().filter(|_| needs_address);
         let mut inquiry =
             ConsentQuery::new(self.customer, address, self.policy().topic_of(&defined.options));
-        inquiry.audience = audience(defined);
+        inquiry.audience = recipient_kind_of(defined);
         if !is_email {
             inquiry.recipients = addresses_of(self.customer, "phone");
         }
-        self.check(&inquiry, is_email, needs_address)
+        self.check_deliverability(&inquiry, is_email, needs_address)
     }
 
     /// Checks consent, the address and the relay, none of which depend on the message's time or
     /// content.
-    fn check(
+    fn check_deliverability(
         &self,
         inquiry: &ConsentQuery<'_>,
         is_email: bool,
@@ -260,6 +264,6 @@ impl Forecast<'_> {
     }
 }
 
-fn audience(defined: &compiled::Action) -> RecipientKind {
+fn recipient_kind_of(defined: &compiled::Action) -> RecipientKind {
     if defined.options.required { RecipientKind::Required } else { RecipientKind::Customer }
 }

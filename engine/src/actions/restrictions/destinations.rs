@@ -3,7 +3,7 @@
 //! Whoever controls a name's DNS records can point it anywhere, so a name allows only public
 //! addresses. Any other address needs an entry for its network.
 
-use super::Domains;
+use super::DomainPattern;
 use crate::actions::outgoing::{self, classify_address};
 use sojourn_proto::v1::Workspace;
 use std::fmt;
@@ -11,12 +11,12 @@ use std::net::IpAddr;
 use url::{Host, Url};
 
 /// The entry that allows every public address.
-const PUBLIC: &str = "public";
+const ANY_PUBLIC_ENTRY: &str = "public";
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Hosts {
+enum HostPattern {
     Public,
-    Named(Domains),
+    Named(DomainPattern),
     /// An address and the length of its prefix.
     Network(IpAddr, u32),
 }
@@ -24,65 +24,65 @@ enum Hosts {
 /// An entry in a workspace's list of allowed destinations.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Destination {
-    hosts: Hosts,
+    hosts: HostPattern,
     port: Option<u16>,
 }
 
 /// Returns an IP address left-aligned in a `u128`, and its length in bits, so that IPv4 and IPv6
 /// prefixes compare in the same way.
-fn bits(address: IpAddr) -> (u128, u32) {
+fn left_aligned_bits(address: IpAddr) -> (u128, u32) {
     match address {
         IpAddr::V4(v4) => (u128::from(u32::from(v4)) << 96, 32),
         IpAddr::V6(v6) => (u128::from(v6), 128),
     }
 }
 
-impl Hosts {
-    fn parse(text: &str) -> Option<Hosts> {
-        if text.eq_ignore_ascii_case(PUBLIC) {
-            return Some(Hosts::Public);
+impl HostPattern {
+    fn parse(text: &str) -> Option<HostPattern> {
+        if text.eq_ignore_ascii_case(ANY_PUBLIC_ENTRY) {
+            return Some(HostPattern::Public);
         }
         let (address, prefix) = text.split_once('/').map_or((text, None), |(a, p)| (a, Some(p)));
         let Ok(address) = address.parse::<IpAddr>() else {
-            return Domains::parse(text).map(Hosts::Named);
+            return DomainPattern::parse(text).map(HostPattern::Named);
         };
-        let (number, length) = bits(address);
+        let (number, length) = left_aligned_bits(address);
         let prefix = prefix.map_or(Some(length), |prefix| prefix.parse().ok())?;
         // Reject a network with host bits set, such as 10.1.2.3/16: either its address or its
         // prefix is wrong.
         let is_start = number.checked_shl(prefix).unwrap_or(0) == 0;
-        (prefix <= length && is_start).then_some(Hosts::Network(address, prefix))
+        (prefix <= length && is_start).then_some(HostPattern::Network(address, prefix))
     }
 
     fn has_network_of(&self, address: IpAddr) -> bool {
-        let Hosts::Network(start, prefix) = *self else {
+        let HostPattern::Network(start, prefix) = *self else {
             return false;
         };
         let address = outgoing::effective_address(address);
-        let differing = bits(start).0 ^ bits(address).0;
+        let differing = left_aligned_bits(start).0 ^ left_aligned_bits(address).0;
         start.is_ipv4() == address.is_ipv4() && differing.leading_zeros() >= prefix
     }
 
     fn has_name(&self, host: &str) -> bool {
         match self {
-            Hosts::Public => true,
-            Hosts::Named(domains) => domains.contains(host),
-            Hosts::Network(..) => false,
+            HostPattern::Public => true,
+            HostPattern::Named(domains) => domains.contains(host),
+            HostPattern::Network(..) => false,
         }
     }
 
-    fn covers(&self, other: &Hosts) -> bool {
+    fn covers(&self, other: &HostPattern) -> bool {
         match (self, other) {
-            (_, Hosts::Named(domains)) => self.has_name(&domains.0),
-            (_, Hosts::Public) => *self == Hosts::Public,
-            (Hosts::Network(_, wide), Hosts::Network(start, narrow)) => {
+            (_, HostPattern::Named(domains)) => self.has_name(&domains.0),
+            (_, HostPattern::Public) => *self == HostPattern::Public,
+            (HostPattern::Network(_, wide), HostPattern::Network(start, narrow)) => {
                 wide <= narrow && self.has_network_of(*start)
             }
             // A larger network may include private addresses, even if it starts with a public one.
-            (Hosts::Public, Hosts::Network(address, prefix)) => {
-                *prefix == bits(*address).1 && classify_address(*address).is_none()
+            (HostPattern::Public, HostPattern::Network(address, prefix)) => {
+                *prefix == left_aligned_bits(*address).1 && classify_address(*address).is_none()
             }
-            (Hosts::Named(_), Hosts::Network(..)) => false,
+            (HostPattern::Named(_), HostPattern::Network(..)) => false,
         }
     }
 }
@@ -112,7 +112,7 @@ impl Destination {
                 },
             };
             Some(Destination {
-                hosts: Hosts::parse(hosts)?,
+                hosts: HostPattern::parse(hosts)?,
                 port: match port {
                     Some(port) => Some(port.parse().ok().filter(|port| *port != 0)?),
                     None => None,
@@ -125,11 +125,11 @@ impl Destination {
              10.1.0.0/16, or `public`, with an optional port but no scheme or path",
         )?;
         match entry.hosts {
-            Hosts::Network(address, _) if outgoing::effective_address(address) != address => {
+            HostPattern::Network(address, _) if outgoing::effective_address(address) != address => {
                 Err("write it as an IPv4 address or network".to_owned())
             }
-            Hosts::Network(address, prefix)
-                if prefix == bits(address).1 && !outgoing::is_allowed(address) =>
+            HostPattern::Network(address, prefix)
+                if prefix == left_aligned_bits(address).1 && !outgoing::is_allowed(address) =>
             {
                 Err("no workspace may send to this address".to_owned())
             }
@@ -141,10 +141,12 @@ impl Destination {
 impl fmt::Display for Destination {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let hosts = match &self.hosts {
-            Hosts::Public => PUBLIC.to_owned(),
-            Hosts::Named(domains) => domains.0.clone(),
-            Hosts::Network(address, prefix) if *prefix == bits(*address).1 => address.to_string(),
-            Hosts::Network(address, prefix) => format!("{address}/{prefix}"),
+            HostPattern::Public => ANY_PUBLIC_ENTRY.to_owned(),
+            HostPattern::Named(domains) => domains.0.clone(),
+            HostPattern::Network(address, prefix) if *prefix == left_aligned_bits(*address).1 => {
+                address.to_string()
+            }
+            HostPattern::Network(address, prefix) => format!("{address}/{prefix}"),
         };
         match self.port {
             None => f.write_str(&hosts),
@@ -156,7 +158,7 @@ impl fmt::Display for Destination {
 
 /// The hosts that a workspace may reach on one port.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Destinations(Vec<Hosts>);
+pub struct Destinations(Vec<HostPattern>);
 
 impl Destinations {
     /// Checks a URL as far as that is possible without resolving its host. Returns what the
@@ -182,7 +184,7 @@ impl Destinations {
             Some(Host::Ipv4(address)) => allowed.allows(host, address.into()),
             Some(Host::Ipv6(address)) => allowed.allows(host, address.into()),
             Some(Host::Domain(name)) => (allowed.0.iter())
-                .any(|hosts| hosts.has_name(name) || matches!(hosts, Hosts::Network(..))),
+                .any(|hosts| hosts.has_name(name) || matches!(hosts, HostPattern::Network(..))),
             None => false,
         };
         if is_possible {

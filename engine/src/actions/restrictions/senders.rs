@@ -1,6 +1,6 @@
 //! The domains and addresses that a workspace's email may come from.
 
-use super::Domains;
+use super::DomainPattern;
 use crate::actions::attempt::ActionContext;
 use crate::actions::email::template::{Library, is_layout, layout_name};
 use crate::actions::email::{Relay, sender_address};
@@ -13,13 +13,15 @@ use std::sync::Arc;
 ///
 /// # Errors
 /// The text is not a domain, a wildcard or an address.
-pub fn sender_entry(text: &str) -> Result<String, String> {
+pub fn parse_sender_entry(text: &str) -> Result<String, String> {
     let entry = if text.contains('@') {
         (sender_address(text).ok())
-            .filter(|address| address.user() != "*" && Domains::parse(address.domain()).is_some())
+            .filter(|address| {
+                address.user() != "*" && DomainPattern::parse(address.domain()).is_some()
+            })
             .map(|address| address.to_string().to_lowercase())
     } else {
-        Domains::parse(text).map(|domains| domains.0)
+        DomainPattern::parse(text).map(|domains| domains.0)
     };
     entry.ok_or_else(|| {
         "expected a domain such as shop.example, its subdomains as *.shop.example, or an email address".to_owned()
@@ -29,7 +31,7 @@ pub fn sender_entry(text: &str) -> Result<String, String> {
 /// Whether one stored entry of the allowed senders allows everything that another does.
 pub fn sender_covers(wide: &str, narrow: &str) -> bool {
     let domains = narrow.rsplit('@').next().unwrap_or(narrow);
-    wide == narrow || (!wide.contains('@') && Domains(wide.to_owned()).contains(domains))
+    wide == narrow || (!wide.contains('@') && DomainPattern(wide.to_owned()).contains(domains))
 }
 
 /// A workspace's allowed senders.
@@ -72,7 +74,7 @@ impl AllowedSenders {
             if entry.contains('@') {
                 from.to_string().to_lowercase() == *entry
             } else {
-                Domains(entry.clone()).contains(from.domain())
+                DomainPattern(entry.clone()).contains(from.domain())
             }
         };
         if entries.iter().any(allows) {

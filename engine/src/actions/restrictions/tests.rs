@@ -71,7 +71,7 @@ fn an_allowed_host_must_resolve_to_a_public_address_unless_its_network_is_listed
 #[test]
 fn a_sender_is_allowed_only_if_its_address_matches_an_entry() {
     let entries = ["Shop.example", "*.müller.example", "Hello@Shared.example"]
-        .map(|text| sender_entry(text).unwrap());
+        .map(|text| parse_sender_entry(text).unwrap());
     let senders = AllowedSenders::for_workspace(&Workspace {
         allowed_senders: Some(list(&entries.join(" "))),
         ..Workspace::default()
@@ -89,6 +89,6 @@ fn a_sender_is_allowed_only_if_its_address_matches_an_entry() {
         assert_eq!(senders.check(from).is_ok(), expected, "{from}");
     }
     for text in ["", "*", "@shop.example", "*@shop.example", "https://shop.example"] {
-        assert!(sender_entry(text).is_err(), "{text}");
+        assert!(parse_sender_entry(text).is_err(), "{text}");
     }
 }

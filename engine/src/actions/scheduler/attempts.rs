@@ -51,7 +51,7 @@ impl Scheduler {
             | Destination::Log => None,
         };
         let behind = || limiter.as_ref().map(EndpointLimiter::count_in_backlog);
-        let entered = self.queues.enter(&queue, who.hash, behind);
+        let entered = self.queues.place_attempt(&queue, who.hash, behind);
         if entered == QueuePlacement::Parked {
             return false;
         }
@@ -76,9 +76,9 @@ impl Scheduler {
             shard: Some(self.context.clone()),
         };
         if entered == QueuePlacement::Waits {
-            self.queues.wait(&queue, attempt, behind());
+            self.queues.push_waiting(&queue, attempt, behind());
         } else {
-            self.spawn(attempt, queue);
+            self.spawn_attempt(attempt, queue);
         }
         true
     }
@@ -110,7 +110,7 @@ impl Scheduler {
         self.runner.limiter(&who.workspace, &action.to)
     }
 
-    fn spawn(&mut self, attempt: Attempt, queue: QueueKey) {
+    fn spawn_attempt(&mut self, attempt: Attempt, queue: QueueKey) {
         let runner = self.runner.clone();
         // Join the endpoint's queue before spawning, because tasks start in any order.
         let limiter = self.limiter(&attempt.customer, &attempt.action);
@@ -138,7 +138,7 @@ impl Scheduler {
 
     /// Forgets an attempt and frees its queue slot, once it has been cancelled or its result has
     /// been handled.
-    pub(super) fn finish(&mut self, action: &ActionId) {
+    pub(super) fn finish_action_attempt(&mut self, action: &ActionId) {
         self.attempting.remove(action);
         self.context.outlet.finish(action);
         self.free_slot(action);
@@ -149,7 +149,7 @@ impl Scheduler {
         if let Some(queue) = self.slots.remove(action)
             && let Some(next) = self.queues.finish_attempt(&queue)
         {
-            self.spawn(next, queue);
+            self.spawn_attempt(next, queue);
         }
     }
 
@@ -167,7 +167,7 @@ impl Scheduler {
             })
         });
         let Some(result) = result else {
-            self.finish(&action);
+            self.finish_action_attempt(&action);
             self.start_without_backoff.insert(action);
             return self.set_due(attempt.customer.hash, Some(DUE_IMMEDIATELY));
         };
@@ -190,7 +190,7 @@ impl Scheduler {
             AttemptResult::Deferred { .. } | AttemptResult::Postponed { .. } => {}
             result => attempt.save_result(result.clone()),
         }
-        self.record(
+        self.submit_attempt_result(
             (attempt.customer, attempt.key),
             Some(id),
             attempt.number,
@@ -200,7 +200,7 @@ impl Scheduler {
     }
 
     /// Records `result` for an action that must no longer run, without queueing an attempt.
-    pub(super) fn withdraw(
+    pub(super) fn withdraw_action(
         &mut self,
         ours: &(CustomerKey, ExecutionKey),
         owed: &PendingAction,
@@ -210,6 +210,6 @@ impl Scheduler {
         self.start_without_backoff.remove(&action);
         self.attempting.insert(action);
         let attempt = owed.attempts.saturating_add(1);
-        self.record(ours.clone(), None, owed.number, attempt, result);
+        self.submit_attempt_result(ours.clone(), None, owed.number, attempt, result);
     }
 }

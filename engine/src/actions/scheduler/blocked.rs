@@ -34,7 +34,7 @@ impl BlockedCustomers {
 }
 
 impl Scheduler {
-    pub(super) fn block(&mut self, who: &CustomerKey) {
+    pub(super) fn block_customer(&mut self, who: &CustomerKey) {
         self.blocked
             .waiting
             .entry(who.workspace.clone())

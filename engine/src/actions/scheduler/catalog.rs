@@ -42,7 +42,7 @@ impl Scheduler {
         }
     }
 
-    /// Wakes a resumed journey: queues an `CustomerInput::Release` for each active execution, and
+    /// Wakes a resumed journey: queues a `CustomerInput::Release` for each active execution, and
     /// reschedules customers with pending actions or queued signals.
     pub(super) fn wake_journey(&mut self, workspace: &str, journey: &str) {
         let mut releases = VecDeque::new();

@@ -27,7 +27,7 @@ const MAX_WAIT_FOR_NOTICE: Span = Span::from_seconds(600);
 impl Scheduler {
     /// Starts the due work of the customers with this hash, and returns when to examine them next.
     /// That time ignores work in progress, whose completion triggers its own examination.
-    pub(super) fn examine(&mut self, hash: u64, now: Time) -> Option<Time> {
+    pub(super) fn examine_bucket(&mut self, hash: u64, now: Time) -> Option<Time> {
         let bucket = match self.context.state.lock().lookup_and_cache(hash) {
             Ok(Lookup::InMemory(bucket)) => bucket,
             Ok(Lookup::Absent | Lookup::Evicted { .. }) => Arc::default(),
@@ -58,7 +58,7 @@ impl Scheduler {
         }
 
         self.lag.finish_examination(hash);
-        if self.board.sync(hash, work) {
+        if self.board.replace_customer_work(hash, work) {
             self.runner.offered();
         }
         next
@@ -110,7 +110,7 @@ impl Scheduler {
             self.retry_delays.get(&ours).map(|left| left.until).filter(|until| *until > now);
         if retry.is_none() && !self.busy.contains(&ours) {
             let execution = ours.1.clone();
-            self.start(ours.0, ours.1, progress, CustomerInput::Release { execution }, false);
+            self.start_input(ours.0, ours.1, progress, CustomerInput::Release { execution }, false);
         }
         retry
     }
@@ -170,7 +170,7 @@ impl Scheduler {
 
             let item = || WorkItem::new(ours.0.clone(), execution, owed);
             if let Some(error) = self.task_refusal(customer, owed, item) {
-                self.withdraw(&ours, owed, AttemptResult::Failed { error });
+                self.withdraw_action(&ours, owed, AttemptResult::Failed { error });
                 continue;
             }
 
@@ -205,16 +205,18 @@ impl Scheduler {
                     if is_work && self.board.contains(&item()) {
                         work.push(item());
                     }
-                    self.block(&ours.0);
+                    self.block_customer(&ours.0);
                 }
                 (SendStatus::Wanted, None) => {
                     let counted = allowance
-                        .filter(|allowance| allowance.has_daily_quota() && quota::is_counted(owed))
+                        .filter(|allowance| {
+                            allowance.has_daily_quota() && quota::uses_action_quota(owed)
+                        })
                         .filter(|_| !self.start_without_backoff.contains(&action))
                         .filter(|_| !is_work || !self.board.contains(&item()));
                     if counted.is_some()
                         && is_exhausted(DailyQuota::Actions)
-                        && !quota::is_congested(execution)
+                        && !quota::is_near_action_limit(execution)
                     {
                         self.park(Some(DailyQuota::Actions), &ours.0, execution);
                         continue;
@@ -226,13 +228,13 @@ impl Scheduler {
                         continue;
                     }
                     if let Some(allowance) = counted {
-                        allowance.count(DailyQuota::Actions, 1, now);
+                        allowance.record_usage(DailyQuota::Actions, 1, now);
                     }
                 }
                 // A worker is already handling the call, so wait for the actual result.
                 _ if is_work && self.board.is_leased(&item()) => work.push(item()),
                 (SendStatus::Queued, _) if !self.context.may_send(&customer.workspace) => {
-                    self.block(&ours.0);
+                    self.block_customer(&ours.0);
                 }
                 // This message waits for an earlier action, whose result triggers another
                 // examination. Also schedule one for the time at which the message stops waiting.
@@ -246,7 +248,7 @@ impl Scheduler {
                 }
                 (SendStatus::Paused(_), _) => later(now.plus(PAUSED_RECHECK_INTERVAL)),
                 (SendStatus::Withdrawn(reason), _) => {
-                    self.withdraw(&ours, owed, AttemptResult::Skipped { reason })
+                    self.withdraw_action(&ours, owed, AttemptResult::Skipped { reason })
                 }
             }
         }
@@ -262,7 +264,7 @@ impl Scheduler {
         } else if owed::needs_release(execution) {
             if self.journey_accepts_inputs(&who, &key) {
                 let input = CustomerInput::Release { execution: key.clone() };
-                self.start(who, key, execution.next, input, false);
+                self.start_input(who, key, execution.next, input, false);
                 return next;
             }
             // The journey is not accepting inputs, so try the release again later. Timers that come
@@ -305,7 +307,7 @@ impl Scheduler {
                 place: timer.place.clone(),
                 round: timer.round,
             };
-            self.start(who, key, execution.next, input, false);
+            self.start_input(who, key, execution.next, input, false);
             self.lag.on_timer_sent(self.counter, timer.due);
         }
         None

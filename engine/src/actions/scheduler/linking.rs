@@ -54,7 +54,7 @@ impl Scheduler {
 
     /// Takes over the merges that routers have started but not completed in time. Returns the time
     /// until the next check.
-    pub(super) fn check_claims(&mut self) -> Duration {
+    pub(super) fn take_over_expired_claims(&mut self) -> Duration {
         while let Some(&(until, hash)) = self.claims.front() {
             let left = until.saturating_duration_since(Instant::now());
             if !left.is_zero() {
@@ -87,7 +87,7 @@ impl Scheduler {
                 let records = records.clone();
                 let detach = detach.clone();
                 self.link_jobs.spawn(async move {
-                    owed::detach(&*records, &job.0, detach).await;
+                    owed::complete_unlink(&*records, &job.0, detach).await;
                     job
                 });
             }
@@ -114,11 +114,11 @@ impl Scheduler {
         let record = Arc::new(record.clone());
         self.link_jobs.spawn(async move {
             let waiting = context.merges.track_pending(&job.0);
-            while let Err(error) = complete_offer(&context, &job.0, &record, &mut offer).await {
+            while let Err(error) = add_state_to_offer(&context, &job.0, &record, &mut offer).await {
                 tracing::error!(error, "cannot prepare a merge");
                 tokio::time::sleep(READ_RETRY_DELAY).await;
             }
-            owed::offer(&*records, &job.0, offer).await;
+            owed::offer_frozen_record(&*records, &job.0, offer).await;
             drop(waiting);
             job
         });
@@ -159,7 +159,7 @@ impl Scheduler {
 
     /// Delivers the result of an attempt once the merge has finished. The action counts as being
     /// attempted until then.
-    pub(super) fn forward(
+    pub(super) fn forward_result_after_merge(
         &mut self,
         (who, key): (CustomerKey, ExecutionKey),
         result: stored::ForwardedResult,
@@ -169,7 +169,7 @@ impl Scheduler {
         let records = self.runner.records();
         self.link_jobs.spawn(async move {
             if let Some(records) = records {
-                owed::forward(&*records, &job.0, result).await;
+                owed::forward_attempt_result(&*records, &job.0, result).await;
             }
             job
         });
@@ -181,7 +181,7 @@ impl Scheduler {
         let (who, job) = job;
         let hash = who.hash;
         match job {
-            LinkJob::Result(key, number) => self.finish(&(who, key, number)),
+            LinkJob::Result(key, number) => self.finish_action_attempt(&(who, key, number)),
             LinkJob::Resubmit(key, number) => return self.resubmit((who, key, number)),
             LinkJob::Offer | LinkJob::Detach(_) => {}
         }
@@ -191,7 +191,7 @@ impl Scheduler {
 
 /// Adds a frozen record's state to its merge offer. History does not move in a merge, so the offer
 /// also lists the signal types and sent messages found in it.
-async fn complete_offer(
+async fn add_state_to_offer(
     context: &Arc<ShardContext>,
     who: &CustomerKey,
     record: &Arc<CustomerState>,
@@ -207,7 +207,7 @@ async fn complete_offer(
         Arc::make_mut(&mut customer).activity.merge(&types);
     }
     if customer.highest_run() > 0 || !record.linking.adopted.is_empty() {
-        offer.sent = contact::sent_so_far(context, who).await?;
+        offer.sent = contact::sent_messages_for_merge(context, who).await?;
     }
     offer.packed = pack_for_merge(customer, record.executions.clone(), record.last_at);
     Ok(())

@@ -3,12 +3,12 @@
 
 use super::Scheduler;
 use crate::catalog::View;
-pub(super) use crate::quota::is_counted;
+pub(super) use crate::quota::uses_action_quota;
 use crate::quota::{Allowance, DailyQuota};
 use crate::request::CustomerKey;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::limits::{PENDING_ACTION_BYTES, PENDING_ACTIONS};
+use sojourn_journey::limits::{MAX_PENDING_ACTION_BYTES, MAX_PENDING_ACTIONS};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
@@ -22,9 +22,10 @@ pub(super) fn allowance<'a>(view: &'a View, workspace: &str) -> Option<&'a Allow
 
 /// Whether an execution is so close to its limit of pending actions that delaying them could cause
 /// its next action to be lost.
-pub(super) fn is_congested(execution: &Execution) -> bool {
+pub(super) fn is_near_action_limit(execution: &Execution) -> bool {
     let bytes = execution.owed.iter().map(|owed| owed.action.body.len());
-    execution.owed.len() > PENDING_ACTIONS / 2 || bytes.sum::<usize>() > PENDING_ACTION_BYTES / 2
+    execution.owed.len() > MAX_PENDING_ACTIONS / 2
+        || bytes.sum::<usize>() > MAX_PENDING_ACTION_BYTES / 2
 }
 
 impl Scheduler {

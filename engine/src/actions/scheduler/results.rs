@@ -14,7 +14,7 @@ use std::time::Duration;
 impl Scheduler {
     /// Sends the result of an attempt to its execution. With the execution's `id`, the result
     /// follows it across a merge.
-    pub(super) fn record(
+    pub(super) fn submit_attempt_result(
         &mut self,
         ours: (CustomerKey, ExecutionKey),
         id: Option<ExecutionId>,
@@ -25,12 +25,12 @@ impl Scheduler {
         let forward = id.map(|id| result_to_proto(id, number, attempt, &result));
         let Some(next) = self.next_event_number(&ours) else {
             if let Some(result) = forward {
-                return self.forward(ours, result);
+                return self.forward_result_after_merge(ours, result);
             }
             // The execution no longer exists, so the result is not needed.
             let (who, key) = ours;
             let hash = who.hash;
-            self.finish(&(who, key, number));
+            self.finish_action_attempt(&(who, key, number));
             self.reschedule(hash);
             return;
         };
@@ -50,19 +50,25 @@ impl Scheduler {
             forward,
             once: false,
         };
-        self.send(sent, input, None);
+        self.send_input(sent, input, None);
     }
 
     /// Submits an action's saved result again. This is safe, because an execution ignores a result
     /// that it already has.
     pub(super) fn resubmit(&mut self, action: ActionId) {
         let Some(known) = self.context.outlet.result(&action) else {
-            self.finish(&action);
+            self.finish_action_attempt(&action);
             return self.reschedule(action.0.hash);
         };
         self.attempting.insert(action.clone());
         let (who, key, number) = action;
-        self.record((who, key), Some(known.execution), number, known.attempt, known.result);
+        self.submit_attempt_result(
+            (who, key),
+            Some(known.execution),
+            number,
+            known.attempt,
+            known.result,
+        );
     }
 
     /// Schedules a saved result to be submitted again, unless it has been applied. Returns whether

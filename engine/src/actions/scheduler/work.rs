@@ -65,7 +65,7 @@ impl Scheduler {
                 forward: None,
                 once: false,
             };
-            self.send(sent, input, None);
+            self.send_input(sent, input, None);
         }
     }
 }

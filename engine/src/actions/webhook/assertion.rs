@@ -7,7 +7,7 @@ use ring::signature::{RSA_PKCS1_SHA256, RsaKeyPair};
 use serde_json::{Value, json};
 use sojourn_journey::language::endpoint::OAuth2;
 
-pub(super) const GRANT: &str = "urn:ietf:params:oauth:grant-type:jwt-bearer";
+pub(super) const JWT_BEARER_GRANT_TYPE: &str = "urn:ietf:params:oauth:grant-type:jwt-bearer";
 /// How long an assertion is valid. Salesforce accepts no more than three minutes.
 const LIFETIME_SECONDS: i64 = 180;
 

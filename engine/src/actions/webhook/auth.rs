@@ -4,7 +4,7 @@ use super::assertion;
 use super::exchange::{self, Exchange, FORM_CONTENT_TYPE};
 use super::{AttemptFailure, unavailable_failure, unsent_failure};
 use crate::actions::tokens::IssuedToken;
-use crate::limits::WEBHOOK_ANSWER_BYTES;
+use crate::limits::MAX_WEBHOOK_ANSWER_BYTES;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
@@ -150,7 +150,7 @@ impl Exchange<'_> {
             Grant::JwtBearer => {
                 signed = assertion::sign(oauth, secret, exchange::seconds_now())?;
                 self.redactor.add(&signed);
-                vec![("grant_type", assertion::GRANT), ("assertion", &*signed)]
+                vec![("grant_type", assertion::JWT_BEARER_GRANT_TYPE), ("assertion", &*signed)]
             }
         };
         // A JWT assertion already identifies the client and contains the scope, so neither is sent
@@ -160,7 +160,7 @@ impl Exchange<'_> {
         form.extend(scope.map(|scope| ("scope", scope)));
         form.extend(oauth.params.iter().map(|(name, value)| (name.as_str(), value.as_str())));
 
-        let mut request = self.start(http::Method::POST, url)?;
+        let mut request = self.request_builder(http::Method::POST, url)?;
         match oauth.client_auth {
             _ if has_assertion => {}
             ClientAuth::Body => {
@@ -184,7 +184,7 @@ impl Exchange<'_> {
 
         let status = response.status();
         let (body, _) =
-            exchange::read_body(response, WEBHOOK_ANSWER_BYTES, self.sender.timeout()).await;
+            exchange::read_body(response, MAX_WEBHOOK_ANSWER_BYTES, self.sender.timeout()).await;
         let body: serde_json::Value = serde_json::from_slice(&body).unwrap_or_default();
         let text = |key: &str| body[key].as_str().filter(|text| !text.is_empty());
         // Some servers refuse with status 200, so the token's presence decides.

@@ -13,7 +13,7 @@ const MAX_REFERENCE_BYTES: usize = 40;
 
 /// Replaces every occurrence of `wanted`, escaped or not. If the search exceeds its budget, the
 /// rest of the text is replaced too, so that no secret can slip through.
-pub(super) fn replace(text: &str, wanted: &str, with: &str) -> String {
+pub(super) fn replace_in_any_encoding(text: &str, wanted: &str, with: &str) -> String {
     let Some(first) = wanted.chars().next() else {
         return text.to_owned();
     };
@@ -22,7 +22,7 @@ pub(super) fn replace(text: &str, wanted: &str, with: &str) -> String {
     let mut steps = STEPS_PER_BYTE * (text.len() + wanted.len());
     for (at, _) in text.match_indices([first, '&', '%', '\\', '+']) {
         if at >= copied
-            && let Some(rest) = strip(&text[at..], wanted, &mut steps)
+            && let Some(rest) = strip_escaped_prefix(&text[at..], wanted, &mut steps)
         {
             replaced.extend([&text[copied..at], with]);
             copied = text.len() - rest.len();
@@ -33,7 +33,7 @@ pub(super) fn replace(text: &str, wanted: &str, with: &str) -> String {
 
 /// Strips the longest possibly escaped form of `wanted` from the start of `text`, and returns the
 /// rest. Returns an empty string if `steps` runs out.
-fn strip<'t>(text: &'t str, wanted: &str, steps: &mut usize) -> Option<&'t str> {
+fn strip_escaped_prefix<'t>(text: &'t str, wanted: &str, steps: &mut usize) -> Option<&'t str> {
     let mut rests = vec![text];
     for character in wanted.chars() {
         let Some(left) = steps.checked_sub(rests.len()) else {
@@ -69,7 +69,7 @@ fn split_first(text: &str) -> Option<(char, &str)> {
     Some((characters.next()?, characters.as_str()))
 }
 
-fn hex(text: &str, digits: usize) -> Option<(u16, &str)> {
+fn parse_hex_prefix(text: &str, digits: usize) -> Option<(u16, &str)> {
     let (number, rest) = text.split_at_checked(digits)?;
     Some((u16::from_str_radix(number, 16).ok()?, rest))
 }
@@ -90,7 +90,7 @@ fn decode_html_escape(text: &str) -> Option<(char, &str)> {
 fn decode_percent_escape(mut text: &str) -> Option<(char, &str)> {
     let mut bytes = [0; 4];
     for length in 1..=4 {
-        let (byte, rest) = hex(text, 2)?;
+        let (byte, rest) = parse_hex_prefix(text, 2)?;
         bytes[length - 1] = byte as u8;
         if let Ok(character) = std::str::from_utf8(&bytes[..length]) {
             return Some((character.parse().ok()?, rest));
@@ -104,11 +104,12 @@ fn decode_backslash_escape(text: &str) -> Option<(char, &str)> {
     let (code, rest) = split_first(text)?;
     let character = match code {
         'u' | 'x' => {
-            let (unit, rest) = hex(rest, if code == 'u' { 4 } else { 2 })?;
+            let (unit, rest) = parse_hex_prefix(rest, if code == 'u' { 4 } else { 2 })?;
             if let Some(character) = char::from_u32(unit.into()) {
                 return Some((character, rest));
             }
-            let (low, rest) = hex(rest.trim_start_matches('\\').strip_prefix('u')?, 4)?;
+            let (low, rest) =
+                parse_hex_prefix(rest.trim_start_matches('\\').strip_prefix('u')?, 4)?;
             return Some((char::decode_utf16([unit, low]).next()?.ok()?, rest));
         }
         'b' => '\x08',

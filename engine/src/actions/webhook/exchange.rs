@@ -113,7 +113,11 @@ impl<'a> Exchange<'a> {
     }
 
     /// Starts a request, if its address is allowed.
-    pub fn start(&self, method: Method, url: Url) -> Result<reqwest::RequestBuilder, String> {
+    pub fn request_builder(
+        &self,
+        method: Method,
+        url: Url,
+    ) -> Result<reqwest::RequestBuilder, String> {
         let request = self.sender.client(&url)?.request(method, url);
         Ok(request.timeout(self.sender.timeout()).header("user-agent", USER_AGENT_VALUE))
     }
@@ -159,7 +163,8 @@ impl<'a> Exchange<'a> {
                 }
                 earlier => earlier.is_none(),
             };
-            let request = self.start(method.clone(), url.clone()).map_err(unsent_failure)?;
+            let request =
+                self.request_builder(method.clone(), url.clone()).map_err(unsent_failure)?;
             let sent = request.headers(headers.clone()).body(body.clone()).send().await;
             self.is_unanswered = sent.as_ref().is_err_and(|error| !error.is_connect());
             let response = sent

@@ -2,12 +2,12 @@
 //! credentials.
 
 use super::exchange::{self, Exchange};
-use super::outcome::header_map;
-use super::retry_after;
+use super::outcome::redacted_headers;
+use super::parse_retry_after;
 use crate::actions::endpoints::EndpointSender;
 use crate::actions::sandbox;
 use crate::clock;
-use crate::limits::WEBHOOK_ANSWER_BYTES;
+use crate::limits::MAX_WEBHOOK_ANSWER_BYTES;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::event::Action;
 use sojourn_journey::language::action_kind::ActionKind;
@@ -59,9 +59,9 @@ impl Notice {
     /// The operation or its inputs do not fit the endpoint's definition.
     pub fn preview(&self, sender: &EndpointSender<'_>) -> Result<CapturedRequest, String> {
         let definition = sender.definition()?;
-        let call = definition.call(&self.action())?;
+        let call = definition.prepare_call(&self.action())?;
         let request = call.request(&self.id, self.body.clone())?;
-        Ok(sandbox::describe(request))
+        Ok(sandbox::to_captured_request(request))
     }
 
     /// Makes one attempt. It bypasses the endpoint's queue, because the notice may be an alert that
@@ -73,7 +73,7 @@ impl Notice {
     pub async fn send(&self, sender: EndpointSender<'_>) -> Result<(), NoticeError> {
         let definition = sender.definition()?;
         let timeout = sender.timeout();
-        let call = definition.call(&self.action())?;
+        let call = definition.prepare_call(&self.action())?;
         let request = call.request(&self.id, self.body.clone())?;
 
         let mut exchange = Exchange::new(sender).map_err(|failed| failed.error)?;
@@ -90,9 +90,9 @@ impl Notice {
             .headers()
             .get(http::header::RETRY_AFTER)
             .and_then(|value| value.to_str().ok())
-            .map_or(Duration::ZERO, |text| retry_after(text, clock::wall()));
-        let headers = header_map(response.headers(), &exchange.redactor);
-        let (bytes, _) = exchange::read_body(response, WEBHOOK_ANSWER_BYTES, timeout).await;
+            .map_or(Duration::ZERO, |text| parse_retry_after(text, clock::wall()));
+        let headers = redacted_headers(response.headers(), &exchange.redactor);
+        let (bytes, _) = exchange::read_body(response, MAX_WEBHOOK_ANSWER_BYTES, timeout).await;
         let text = |_| Value::String(String::from_utf8_lossy(&bytes).into_owned());
         let body = Value::from_json(&bytes).unwrap_or_else(text);
 

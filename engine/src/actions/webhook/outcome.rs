@@ -3,21 +3,21 @@
 use super::exchange::{self, Exchange, IncompleteBody};
 use super::redact::Redactor;
 use super::{
-    AttemptFailure, busy_failure, classify_response, permanent_failure, retry_after, status_line,
-    unavailable_failure, unsent_failure,
+    AttemptFailure, busy_failure, classify_response, parse_retry_after, permanent_failure,
+    status_line, unavailable_failure, unsent_failure,
 };
 use crate::actions::attempt::{ActionContext, Attempt};
 use crate::actions::backoff::DEFAULT_RETRY_PERIOD;
 use crate::actions::breaker::EndpointHealth;
 use crate::clock;
-use crate::limits::{RESPONSE_BYTES, WEBHOOK_ANSWER_BYTES};
+use crate::limits::{MAX_EVALUATED_RESPONSE_BYTES, MAX_WEBHOOK_ANSWER_BYTES};
 use http::header::{CONTENT_TYPE, LOCATION, RETRY_AFTER, SET_COOKIE};
 use http::{HeaderMap, StatusCode};
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::decide::AttemptResult;
 use sojourn_journey::language::endpoint::{Call, Response, ResponseVerdict};
-use sojourn_journey::limits::{FACT_BYTES, VALUE_DEPTH};
+use sojourn_journey::limits::{MAX_FACT_BYTES, MAX_VALUE_DEPTH};
 use sojourn_proto::v1::{Suppression, SuppressionReason};
 use std::time::Duration;
 
@@ -63,9 +63,9 @@ pub(super) async fn interpret(
     let is_needed = status.is_success() && (is_read || call.has_success_rule());
     let headers = std::mem::take(response.headers_mut());
     let (bytes, incomplete) = if is_needed {
-        exchange::read_body(response, RESPONSE_BYTES, exchange.sender.timeout()).await
+        exchange::read_body(response, MAX_EVALUATED_RESPONSE_BYTES, exchange.sender.timeout()).await
     } else {
-        exchange::read_body(response, WEBHOOK_ANSWER_BYTES, OPTIONAL_BODY_TIMEOUT).await
+        exchange::read_body(response, MAX_WEBHOOK_ANSWER_BYTES, OPTIONAL_BODY_TIMEOUT).await
     };
     match incomplete.filter(|_| is_needed) {
         Some(IncompleteBody::Interrupted) => {
@@ -73,7 +73,7 @@ pub(super) async fn interpret(
         }
         Some(IncompleteBody::TooLarge) => {
             let error = format!(
-                "{who} answered {status} with more than {RESPONSE_BYTES} bytes, which is too large to evaluate; \
+                "{who} answered {status} with more than {MAX_EVALUATED_RESPONSE_BYTES} bytes, which is too large to evaluate; \
                  the request may have taken effect"
             );
             return Err(permanent_failure(error, EndpointHealth::Declined));
@@ -96,7 +96,7 @@ pub(super) async fn interpret(
     };
     let response = Response {
         status: status.as_u16(),
-        headers: header_map(&headers, redactor),
+        headers: redacted_headers(&headers, redactor),
         body: redactor.mask_value(body),
     };
     let verdict = call.classify_response(&response);
@@ -107,7 +107,7 @@ pub(super) async fn interpret(
         let status = status_line(status);
         let why = redactor.quote(why);
         let error = format!("{who} answered {status}: {why}");
-        return Err(suppress(context, attempt, address, &error).await);
+        return Err(suppress_opted_out_recipient(context, attempt, address, &error).await);
     }
 
     let has_definition = exchange.sender.has_definition();
@@ -142,7 +142,7 @@ pub(super) async fn interpret(
         (_, quoted) => format!(": {quoted}"),
     };
     let rest = header(RETRY_AFTER)
-        .map_or(Duration::ZERO, |v| retry_after(&v, clock::wall()))
+        .map_or(Duration::ZERO, |v| parse_retry_after(&v, clock::wall()))
         .max(call.retry_after(&response))
         .min(DEFAULT_RETRY_PERIOD);
     let error = format!("{who} answered {}{explanation}", status_line(status));
@@ -162,13 +162,13 @@ pub(super) async fn interpret(
 
 /// Suppresses a recipient who has opted out at the provider. If that fails, the action is retried,
 /// so the opt-out is not lost.
-async fn suppress(
+async fn suppress_opted_out_recipient(
     context: &ActionContext,
     attempt: &Attempt,
     address: String,
     error: &str,
 ) -> AttemptFailure {
-    let entry = opt_out(&attempt.action.to, address);
+    let entry = opt_out_suppression(&attempt.action.to, address);
     let workspace = &attempt.customer.workspace;
     let seen = EndpointHealth::Declined;
     match context.authority.suppress(workspace, entry).await {
@@ -181,7 +181,7 @@ async fn suppress(
 }
 
 /// Builds the suppression list entry for an opt-out that an endpoint has reported.
-pub(super) fn opt_out(endpoint: &str, address: String) -> Suppression {
+pub(super) fn opt_out_suppression(endpoint: &str, address: String) -> Suppression {
     Suppression {
         address,
         reason: SuppressionReason::Unsubscribed.into(),
@@ -190,7 +190,7 @@ pub(super) fn opt_out(endpoint: &str, address: String) -> Suppression {
     }
 }
 
-pub(super) fn header_map(headers: &HeaderMap, redactor: &Redactor) -> Value {
+pub(super) fn redacted_headers(headers: &HeaderMap, redactor: &Redactor) -> Value {
     let entries = headers.iter().filter(|(name, _)| **name != SET_COOKIE).map(|(name, value)| {
         let value = String::from_utf8_lossy(value.as_bytes()).into_owned();
         (name.as_str().to_owned(), Value::String(value))
@@ -199,9 +199,9 @@ pub(super) fn header_map(headers: &HeaderMap, redactor: &Redactor) -> Value {
 }
 
 pub(super) fn check_storable(result: Value) -> Result<Value, String> {
-    if result.size() > FACT_BYTES || result.depth() > VALUE_DEPTH {
+    if result.size() > MAX_FACT_BYTES || result.depth() > MAX_VALUE_DEPTH {
         return Err(format!(
-            "it exceeds {FACT_BYTES} bytes or {VALUE_DEPTH} levels; select a part of it with `result` in the endpoint's definition"
+            "it exceeds {MAX_FACT_BYTES} bytes or {MAX_VALUE_DEPTH} levels; select a part of it with `result` in the endpoint's definition"
         ));
     }
     Ok(result)

@@ -47,7 +47,9 @@ impl Redactor {
         self.0
             .iter()
             .filter(|secret| secret.len() >= shortest)
-            .fold(text.to_owned(), |text, secret| escapes::replace(&text, secret, MASK))
+            .fold(text.to_owned(), |text, secret| {
+                escapes::replace_in_any_encoding(&text, secret, MASK)
+            })
     }
 
     /// Masks every secret in a text, however short.

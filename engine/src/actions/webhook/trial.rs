@@ -2,14 +2,14 @@
 //! their secrets masked.
 
 use super::exchange::{self, Exchange, USER_AGENT_VALUE, UnsignedRequest};
-use super::outcome::{check_storable, header_map, opt_out};
+use super::outcome::{check_storable, opt_out_suppression, redacted_headers};
 use super::redact::{MASK, Redactor};
 use super::{auth, status_line};
 use crate::actions::attempt::ActionContext;
 use crate::actions::endpoints::EndpointSender;
 use crate::actions::{recipients, sandbox};
 use crate::catalog::address::Recipients;
-use crate::limits::RESPONSE_BYTES;
+use crate::limits::MAX_EVALUATED_RESPONSE_BYTES;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::event::Action;
 use sojourn_journey::language::action_kind::ActionKind;
@@ -57,7 +57,7 @@ impl<'a> EndpointTestCall<'a> {
             place: String::new(),
             kind: ActionKind::Webhook,
             to: endpoint.name.clone(),
-            body: body(&definition, operation, inputs)?,
+            body: build_action_body(&definition, operation, inputs)?,
             awaited: None,
             fingerprint: None,
             trace: None,
@@ -66,7 +66,7 @@ impl<'a> EndpointTestCall<'a> {
         #[allow(clippy::disallowed_methods)]
         let id = format!("try-{}", hex::encode(rand::random::<[u8; 12]>()));
         let now = exchange::seconds_now();
-        let call = definition.call(&action)?;
+        let call = definition.prepare_call(&action)?;
         let request = call.request(&id, action.body.clone())?;
         let shown = redacted_request(&sender, &definition, &id, now, request.clone())?;
         Ok(EndpointTestCall {
@@ -87,7 +87,7 @@ impl<'a> EndpointTestCall<'a> {
     /// # Errors
     /// The recipient is a phone number that cannot be read.
     pub fn recipients(&self) -> Result<BTreeSet<String>, String> {
-        let declared = self.definition.call(&self.action)?.recipient();
+        let declared = self.definition.prepare_call(&self.action)?.recipient();
         let declared = Recipients::read(&declared.unwrap_or_default());
         if declared.is_damaged {
             return Err(recipients::UNREADABLE_PHONE_ERROR.to_owned());
@@ -118,7 +118,7 @@ impl<'a> EndpointTestCall<'a> {
             let request = v1::CapturedRequest {
                 kind: ActionKind::Webhook.word().to_owned(),
                 to: self.endpoint.name.clone(),
-                ..sandbox::describe(self.request.clone())
+                ..sandbox::to_captured_request(self.request.clone())
             };
             self.context.capture(self.workspace, &self.id, request);
             return self.response_with(TrialOutcome::Captured, String::new());
@@ -134,7 +134,7 @@ impl<'a> EndpointTestCall<'a> {
     }
 
     async fn exchange(&self) -> Result<v1::TryEndpointResponse, String> {
-        let call = self.definition.call(&self.action)?;
+        let call = self.definition.prepare_call(&self.action)?;
         let sender = self.context.endpoints.sender(self.workspace, self.endpoint);
         let timeout = sender.timeout();
 
@@ -152,8 +152,9 @@ impl<'a> EndpointTestCall<'a> {
 
         let status = response.status();
         let redactor = &exchange.redactor;
-        let headers = header_map(response.headers(), redactor);
-        let (bytes, incomplete) = exchange::read_body(response, RESPONSE_BYTES, timeout).await;
+        let headers = redacted_headers(response.headers(), redactor);
+        let (bytes, incomplete) =
+            exchange::read_body(response, MAX_EVALUATED_RESPONSE_BYTES, timeout).await;
 
         let text = String::from_utf8_lossy(&bytes);
         let mut body = redactor.mask_text(&text);
@@ -225,7 +226,7 @@ impl<'a> EndpointTestCall<'a> {
         let mut warnings = Vec::new();
         if let Some(address) = call.opted_out_recipient(response) {
             outcome = TrialOutcome::Failed;
-            let entry = opt_out(&self.endpoint.name, address);
+            let entry = opt_out_suppression(&self.endpoint.name, address);
             let recorded = self.context.authority.suppress(self.workspace, entry).await;
             warnings.push(match recorded {
                 Ok(()) => {
@@ -247,7 +248,7 @@ impl<'a> EndpointTestCall<'a> {
 
 /// Builds the action body for a test call. Inputs that are declared as lists or maps may be given
 /// as JSON text.
-fn body(
+fn build_action_body(
     definition: &Definition,
     operation: &str,
     mut inputs: BTreeMap<String, Value>,

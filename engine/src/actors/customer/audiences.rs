@@ -28,7 +28,7 @@ impl AwakeCustomer {
         let may_be_behind =
             !audiences.is_current(&record.customer) || record.customer.audiences.due().is_some();
         if may_be_behind
-            && self.state.is_customer()
+            && self.state.is_live_customer()
             && let Response::Decision(draft) = Box::pin(self.catch_up_memberships(force)).await?
         {
             record.customer = draft.changes.customer;
@@ -38,7 +38,7 @@ impl AwakeCustomer {
 
     async fn catch_up_memberships(&mut self, force: bool) -> Result<Response, Reply> {
         let sent = Arc::new(CustomerInput::Audiences);
-        let now = Moment::now(self.state.now());
+        let now = Moment::now(self.state.next_decision_time());
         self.run_turn_at(&sent, turn::TurnInput::CatchUp { force }, now).await
     }
 
@@ -47,11 +47,11 @@ impl AwakeCustomer {
         &mut self,
         sent: &Arc<CustomerInput>,
     ) -> Result<Response, Reply> {
-        let is_merging = |k: &CustomerState| k.linking.is_frozen() || self.awaits_signal(k);
+        let is_merging = |k: &CustomerState| k.linking.is_frozen() || self.awaits_merging_signal(k);
         if self.state.record.as_ref().is_some_and(is_merging) {
             return Err(Reply::Refused("the customer is being merged".into()));
         }
-        if !self.state.is_customer() {
+        if !self.state.is_live_customer() {
             return Ok(Response::unchanged());
         }
 
@@ -78,8 +78,8 @@ impl AwakeCustomer {
 
     /// Whether a signal has just caused a merge but has not been decided itself yet. The signal may
     /// reverse the merge's membership changes, so journeys are not told of them until then.
-    fn awaits_signal(&self, record: &CustomerState) -> bool {
-        let now = self.state.now();
+    fn awaits_merging_signal(&self, record: &CustomerState) -> bool {
+        let now = self.state.next_decision_time();
         record.customer.links.linked.iter().any(|link| {
             let LinkCause::Signal { source, id, .. } = &link.cause else {
                 return false;

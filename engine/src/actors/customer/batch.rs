@@ -3,7 +3,7 @@
 
 use super::AwakeCustomer;
 use super::draft::{DecisionDraft, Response};
-use super::turn::turn_input;
+use super::turn::to_turn_input;
 use crate::batch::mark::MarkSubject;
 use crate::batch::selection::{self, Operation, Selection};
 use crate::bugs::{self, Bug};
@@ -24,7 +24,7 @@ use std::sync::Arc;
 
 /// The answer to a batch item if the record is frozen, no longer has the execution, or has already
 /// processed the item.
-fn known_answer(record: &CustomerState, batch: u64, id: ExecutionId) -> Option<Answer> {
+fn answer_from_record(record: &CustomerState, batch: u64, id: ExecutionId) -> Option<Answer> {
     if record.linking.is_frozen() {
         return Some(Answer::Busy);
     }
@@ -49,7 +49,7 @@ fn known_answer(record: &CustomerState, batch: u64, id: ExecutionId) -> Option<A
 }
 
 /// Why an execution would not receive a signal, although the signal as a whole would be accepted.
-fn refusal_in(draft: &DecisionDraft, execution: &Execution) -> Option<String> {
+fn execution_refusal_reason(draft: &DecisionDraft, execution: &Execution) -> Option<String> {
     let of_journey = draft.changes.parts.iter().filter(|part| part.journey == execution.journey);
     let is_own =
         |part: &DecisionPart| part.run == execution.run && part.instance == execution.instance;
@@ -92,7 +92,7 @@ impl AwakeCustomer {
         if let Operation::Enrol(enrol) = &selection.operation {
             return self.enrol(sent, record, (&view, batch, enrol), id).await;
         }
-        if let Some(answer) = known_answer(record, batch.number, id) {
+        if let Some(answer) = answer_from_record(record, batch.number, id) {
             return Ok(answer.into());
         }
 
@@ -101,7 +101,7 @@ impl AwakeCustomer {
             Ok(input) => Arc::new(input),
             Err(why) => return Ok(Answer::Refused(why).into()),
         };
-        if let Some(answer) = self.settled_answer(batch, &input)? {
+        if let Some(answer) = self.answer_if_settled(batch, &input)? {
             return Ok(answer.into());
         }
         let Some(execution) = execution else {
@@ -109,8 +109,12 @@ impl AwakeCustomer {
         };
 
         let holds = matches!(selection.operation, Operation::Command(CommandKind::Hold));
-        let exclusion =
-            selection.exclusion_reason(&view, &record.customer, execution, self.state.now());
+        let exclusion = selection.exclusion_reason(
+            &view,
+            &record.customer,
+            execution,
+            self.state.next_decision_time(),
+        );
         let response = match exclusion {
             Some(why) => Answer::Skipped(why.to_owned()).into(),
             // Avoid the usual message, which quotes the reason for the hold: an erasure could
@@ -137,7 +141,7 @@ impl AwakeCustomer {
     /// The answer for an item that has already been applied, or whose batch is not running. Looks
     /// up the item's receipt, because a record remembers only a limited number of batch outcomes
     /// and loses them in an unlink.
-    pub(super) fn settled_answer(
+    pub(super) fn answer_if_settled(
         &self,
         batch: &CatalogBatch,
         input: &CustomerInput,
@@ -145,7 +149,7 @@ impl AwakeCustomer {
         let receipt = self
             .state
             .deduplication_key(input)
-            .map(|id| self.state.first_receipt(id, 0))
+            .map(|id| self.state.original_receipt(id, 0))
             .transpose()
             .map_err(Reply::internal)?
             .flatten();
@@ -165,7 +169,7 @@ impl AwakeCustomer {
         sent: &Arc<CustomerInput>,
         targets: &[Arc<Execution>],
     ) -> Result<Response, Reply> {
-        let mut input = turn_input(sent)?;
+        let mut input = to_turn_input(sent)?;
         if let turn::TurnInput::Signal(delivery) = &mut input {
             delivery.only = Some(targets);
         }
@@ -174,7 +178,7 @@ impl AwakeCustomer {
             Response::Decision(draft) => draft,
             answer => return Ok(answer),
         };
-        if let Some(why) = refusal_in(&draft, &targets[0]) {
+        if let Some(why) = execution_refusal_reason(&draft, &targets[0]) {
             self.release_actors();
             return Ok(Answer::Refused(why).into());
         }
@@ -184,7 +188,9 @@ impl AwakeCustomer {
         let mut marks = vec![subject(&targets[0]).mark(BatchOutcome::Done)];
         if input.signal().is_some() {
             marks.push(MarkSubject::customer(batch).mark(BatchOutcome::Done));
-            let reached = targets[1..].iter().filter(|other| refusal_in(&draft, other).is_none());
+            let reached = targets[1..]
+                .iter()
+                .filter(|other| execution_refusal_reason(&draft, other).is_none());
             marks.extend(reached.map(|other| subject(other).indirect_mark()));
         }
         Ok(Response::Decision(with_batch_marks(draft, marks)))
@@ -205,7 +211,7 @@ impl AwakeCustomer {
         }
 
         let view = self.state.context.view();
-        let now = self.state.now();
+        let now = self.state.next_decision_time();
         let excludes = |e: &Execution| selection.exclusion_reason(&view, &record.customer, e, now);
         let mut others = record.executions.to_vec();
         others.retain(|e| !Arc::ptr_eq(e, listed) && excludes(e).is_none());
@@ -218,7 +224,7 @@ impl AwakeCustomer {
         let customer = record.customer.clone();
         let read = self.state.read_blocking(move |shard, hash| {
             for other in others {
-                match selection.matches_past(shard, (hash, &customer), &other) {
+                match selection.matches_history_filters(shard, (hash, &customer), &other) {
                     Err(ReadError::Elsewhere) => return Ok(None),
                     matches => targets.extend(matches?.then_some(other)),
                 }
@@ -309,7 +315,7 @@ impl AwakeCustomer {
             execution: id.to_string(),
             ..Default::default()
         });
-        let draft = self.state.draft(cause, self.state.record.as_ref()?.customer.clone());
+        let draft = self.state.empty_draft(cause, self.state.record.as_ref()?.customer.clone());
         let mark = MarkSubject::execution(batch.number, id).mark(outcome);
         Some(with_batch_marks(draft, vec![mark]))
     }

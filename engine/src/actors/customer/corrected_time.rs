@@ -90,7 +90,7 @@ fn original_consent_time(
     let time = original_time(restored, &state.customer_key.workspace, sent)?;
     if !consent::opts_out(signal) && state.context.env.clock.is_future(time) {
         let note = "this consent first arrived before the restore, while the clock was wrong, so it lifts no opt-out";
-        return Some(CorrectedTime { time: consent::UNKNOWN_TIME, note: note.to_owned() });
+        return Some(CorrectedTime { time: consent::UNKNOWN_CONSENT_TIME, note: note.to_owned() });
     }
 
     // Once the deduplication window has passed, the same ID may belong to a new opt-out, which

@@ -1,7 +1,7 @@
 //! Turns a draft into a decision, proposes it, and advances the pending state.
 
 use super::state::LoadStatus;
-use super::{AwakeCustomer, Fault};
+use super::{AwakeCustomer, FatalTurnError};
 use crate::catalog::WorkspaceView;
 use crate::erasure::RecordId;
 use crate::linking::Answer;
@@ -13,7 +13,7 @@ use crate::shard::replica::customer::CustomerState;
 use crate::shard::replica::send_log;
 use crate::{bugs, event_stream};
 use sojourn_journey::customers::audience::Memberships;
-use sojourn_journey::customers::broadcast::{ENROLLED, broadcast_of_journey};
+use sojourn_journey::customers::broadcast::{ENROLLED_SIGNAL_TYPE, broadcast_of_journey};
 use sojourn_journey::customers::notice::is_internal;
 use sojourn_journey::customers::turn::{Changes, DecisionPart};
 use sojourn_journey::feature::Feature;
@@ -88,7 +88,11 @@ impl AwakeCustomer {
     }
 
     /// Passes a decision to the proposer. The request is answered once it has been applied.
-    pub(super) fn propose(&mut self, request: Request, draft: DecisionDraft) -> Result<(), Fault> {
+    pub(super) fn propose(
+        &mut self,
+        request: Request,
+        draft: DecisionDraft,
+    ) -> Result<(), FatalTurnError> {
         let is_step = matches!(draft.cause, Cause::Link(_));
         if is_step {
             // Release the actors, because the merge step may replace their executions' states.
@@ -119,11 +123,9 @@ impl AwakeCustomer {
             None => LoadStatus::Loaded,
         };
 
-        let audit = request
-            .responder
-            .operation
-            .as_deref()
-            .and_then(|o| crate::audit::shard::row(o, &decision, &self.state.context.history));
+        let audit = request.responder.operation.as_deref().and_then(|o| {
+            crate::audit::shard::row_for_decision(o, &decision, &self.state.context.history)
+        });
         self.state.context.pending.register(id, decision.id_hash, request);
         let proposal = Proposal { audit, decision: Arc::new(decision), bytes };
         if self.state.session.proposals.send(proposal).is_err() {
@@ -220,7 +222,8 @@ impl AwakeCustomer {
             counted.streamed = true;
         }
         if decision.erasure().is_some() {
-            decision.customer = RecordId::from_key(&decision.workspace, &decision.customer).key();
+            decision.customer =
+                RecordId::from_key(&decision.workspace, &decision.customer).anonymous_key();
         }
         decision
     }
@@ -232,14 +235,14 @@ impl AwakeCustomer {
 
         // Enrolments in broadcasts are not customer activity, and every broadcast would lengthen
         // the trace.
-        let is_broadcast_entry = sent.r#type == ENROLLED
+        let is_broadcast_entry = sent.r#type == ENROLLED_SIGNAL_TYPE
             && parts.iter().any(|part| broadcast_of_journey(&part.journey).is_some())
             && context.has(Feature::CompactBroadcasts);
         // Leave out a broadcast's `email.sent` too if only audiences need it, because they read it
         // from history.
         let is_broadcast_send = sent.r#type == SENT_SIGNAL
             && is_about_broadcast(sent)
-            && !workspace.reports_on(SENT_SIGNAL)
+            && !workspace.uses_signal_type(SENT_SIGNAL)
             && context.has(Feature::MessageRecords);
 
         !is_internal(&sent.r#type)

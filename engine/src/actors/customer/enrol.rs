@@ -26,7 +26,7 @@ use std::sync::Arc;
 
 /// The answer if the record is frozen, merged or already enrolled. `entry` is the member's ID in
 /// the batch's list.
-fn known_answer(record: &CustomerState, batch: u64, entry: ExecutionId) -> Option<Answer> {
+fn answer_from_record(record: &CustomerState, batch: u64, entry: ExecutionId) -> Option<Answer> {
     let is_marked =
         |subject: MarkSubject| subject.outcome(&record.customer) == Some(BatchOutcome::Done);
     if record.linking.is_frozen() {
@@ -69,7 +69,7 @@ fn exclusion_reason(
 
 impl AwakeCustomer {
     /// Why this customer is skipped, if the broadcast sends only one email per address.
-    fn address_exclusion(
+    fn address_exclusion_reason(
         &self,
         space: &WorkspaceView,
         enrol: &Enrol,
@@ -80,7 +80,11 @@ impl AwakeCustomer {
         let address = once::address_hash(customer)?;
         let state = self.state.context.state.lock();
         let choices = state.batches.get(batch).map(|list| list.choices.clone());
-        once::exclusion(&choices.unwrap_or_default(), self.state.customer_key.hash, address)
+        once::address_exclusion_reason(
+            &choices.unwrap_or_default(),
+            self.state.customer_key.hash,
+            address,
+        )
     }
 
     /// Records that a broadcast skips this member. The caller gets its answer once that has been
@@ -105,7 +109,7 @@ impl AwakeCustomer {
 
         let cause = messages::exclusion_cause(broadcast, &customer, why);
         let draft = with_batch_marks(
-            self.state.draft(cause, customer),
+            self.state.empty_draft(cause, customer),
             vec![listed.mark(BatchOutcome::Skipped)],
         );
         self.propose_internal(sent.clone(), draft)
@@ -119,7 +123,7 @@ impl AwakeCustomer {
         (view, batch, enrol): (&View, &CatalogBatch, &Enrol),
         entry: ExecutionId,
     ) -> Result<Response, Reply> {
-        if let Some(answer) = known_answer(record, batch.number, entry) {
+        if let Some(answer) = answer_from_record(record, batch.number, entry) {
             return Ok(answer.into());
         }
 
@@ -136,7 +140,7 @@ impl AwakeCustomer {
             return Err(Reply::internal("the signal of an enrolment is not valid"));
         };
 
-        if let Some(answer) = self.settled_answer(batch, sent)? {
+        if let Some(answer) = self.answer_if_settled(batch, sent)? {
             return Ok(answer.into());
         }
         if space.pause(&enrol.journey).entries_wait
@@ -151,11 +155,14 @@ impl AwakeCustomer {
         }
 
         let subject = |id| MarkSubject::execution(batch.number, id);
-        let excluded = exclusion_reason(space, enrol, &record.customer, self.state.now())
-            .or_else(|| self.address_exclusion(space, enrol, &record.customer))
-            .or_else(|| {
-                subject(entry).outcome(&record.customer).map(|_| "left out in an earlier attempt")
-            });
+        let excluded =
+            exclusion_reason(space, enrol, &record.customer, self.state.next_decision_time())
+                .or_else(|| self.address_exclusion_reason(space, enrol, &record.customer))
+                .or_else(|| {
+                    subject(entry)
+                        .outcome(&record.customer)
+                        .map(|_| "left out in an earlier attempt")
+                });
 
         let enrolment =
             Enrolment { audience: &enrol.audience, journey: &enrol.journey, again: enrol.again };
@@ -178,7 +185,8 @@ impl AwakeCustomer {
 
         let done = [subject(entry), MarkSubject::customer(batch.number)];
         let mut marks = Vec::from(done.map(|subject| subject.mark(BatchOutcome::Done)));
-        let address = broadcast.and_then(|broadcast| once::subject(broadcast, &record.customer));
+        let address =
+            broadcast.and_then(|broadcast| once::address_mark_subject(broadcast, &record.customer));
         marks.extend(address.map(|address| address.mark(BatchOutcome::Done)));
         // Mark the new executions so that filters can select them by batch. A broadcast's
         // executions are selected by journey instead.

@@ -24,7 +24,7 @@ fn erased_customer_error() -> Reply {
     Reply::Error(v1::ItemError {
         code: GRPC_FAILED_PRECONDITION,
         message: "its customer has been erased since it occurred, so do not send it again".into(),
-        cause: late::ERASED.into(),
+        cause: late::ERASED_REFUSAL_CAUSE.into(),
         retry_after_ms: 0,
         violations: Vec::new(),
     })
@@ -62,7 +62,7 @@ impl Erasure {
             return Err(Answer::Busy);
         }
 
-        let step = tombstone::step_for(record, state.is_vacant, request);
+        let step = tombstone::erase_step_for(record, state.is_vacant, request);
         let has_changed = request.revision.is_some() && request.revision != step.revision;
         if has_changed || request.inactive_before.is_some_and(|at| !is_inactive(state, Time(at))) {
             return Err(Answer::No);
@@ -76,8 +76,9 @@ impl Erasure {
         state.reloaded_bytes = None;
 
         let step = stored::LinkStep { command_id: String::new(), step: Some(self.step) };
-        let key = RecordId::from_key(&state.customer_key.workspace, &state.customer_key.key).key();
-        state.draft(stored::cause::Cause::Link(step), Customer::new(key).into())
+        let key = RecordId::from_key(&state.customer_key.workspace, &state.customer_key.key)
+            .anonymous_key();
+        state.empty_draft(stored::cause::Cause::Link(step), Customer::new(key).into())
     }
 }
 
@@ -136,7 +137,7 @@ impl<'a> ErasureGuard<'a> {
             _ => return Ok(None),
         };
 
-        let now = self.state.now();
+        let now = self.state.next_decision_time();
         let opts_out = consent::opts_out(signal);
         let time = CorrectedTime::for_wrong_unit(sent, now).map(|c| c.time).or(signal.time);
         let is_late = self.was_erased_since(signal, sent) || self.predates_erasure(sent, time)?;
@@ -228,7 +229,7 @@ impl<'a> ErasureGuard<'a> {
             return Ok(true);
         }
 
-        if self.state.now().since(erased_at) > self.state.context.dedup_window {
+        if self.state.next_decision_time().since(erased_at) > self.state.context.dedup_window {
             return Ok(false);
         }
         let hash = id_hash(self.state.customer_key.hash, &sent.source, &sent.id);

@@ -26,11 +26,12 @@ impl Eviction {
     /// Plans to evict a record that has been idle for the deduplication window, or to expire the
     /// history of an evicted one. Returns `None` if neither is due.
     pub(super) fn plan_if_idle(state: &PendingState) -> Option<Eviction> {
-        let long_ago = Time(state.now().0.saturating_sub(state.context.dedup_window.0));
+        let long_ago =
+            Time(state.next_decision_time().0.saturating_sub(state.context.dedup_window.0));
         let record = state.record.as_ref()?;
         match &state.reloaded_bytes {
             Some(packed) => {
-                retention::remainder(&state.context, packed).map(Eviction::WholeHistory)
+                retention::record_after_expiry(&state.context, packed).map(Eviction::WholeHistory)
             }
             None => (record.is_idle() && record.last_at < long_ago).then_some(Eviction::IdleRecord),
         }
@@ -88,6 +89,6 @@ impl Eviction {
                 LeaveCause { by_age: true, stays, ..LeaveCause::default() }
             }
         };
-        state.draft(Cause::Leave(cause), record.customer)
+        state.empty_draft(Cause::Leave(cause), record.customer)
     }
 }

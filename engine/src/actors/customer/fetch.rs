@@ -5,42 +5,42 @@ use super::state::PendingState;
 use crate::catalog::View;
 use crate::request::Reply;
 use crate::shard::queries::read;
-use sojourn_journey::customers::turn::{FetchedData, Need, Reservation, TurnInput};
+use sojourn_journey::customers::turn::{FetchedData, MissingData, Reservation, TurnInput};
 use sojourn_journey::limits;
 use sojourn_proto::stored;
 use xxhash_rust::xxh3::xxh3_64;
 
-pub(super) async fn fetch(
+pub(super) async fn fetch_needed_data(
     state: &mut PendingState,
-    need: Need,
+    need: MissingData,
     input: TurnInput<'_>,
     view: &View,
     fetched: &mut FetchedData,
 ) -> Result<(), Reply> {
     let workspace = view.workspace_or_empty(&state.customer_key.workspace);
-    if !matches!(need, Need::Place(_)) {
+    if !matches!(need, MissingData::Place(_)) {
         state.await_decision(state.last_decision()).await;
     }
 
     match need {
-        Need::Fill => {
+        MissingData::Fill => {
             let can_wait = !input.accepts_partial_history();
             fetched.fill = Some(
                 state.past_reader().read_audience_measures(&workspace.audiences, can_wait).await?,
             );
         }
-        Need::Activity => {
+        MissingData::Activity => {
             let activity = state.past_reader().read_activity(&workspace.watchers).await?;
             state.cached_activity = Some((view.position, activity));
         }
-        Need::Times(times) => {
+        MissingData::Times(times) => {
             fetched.times = Some(state.past_reader().read_active_times(times).await?)
         }
-        Need::Place(wanted) => {
+        MissingData::Place(wanted) => {
             let is_granted = reserve_entry(state, &wanted).await?;
             fetched.places.push((*wanted, is_granted));
         }
-        Need::Ended(key) => {
+        MissingData::Ended(key) => {
             let record = state.record_or_blank();
             let found = state.read_blocking(move |shard, hash| {
                 let wanted = read::ExecutionSelector {

@@ -6,9 +6,9 @@
 //! that signal, and handling the duplicate fires the rest.
 
 use super::draft::Response;
-use super::{AwakeCustomer, Fault};
+use super::{AwakeCustomer, FatalTurnError};
 use crate::request::{CustomerInput, Reply, Request};
-use sojourn_journey::customers::turn::{self, Replay};
+use sojourn_journey::customers::turn::{self, OverdueReplay};
 use std::sync::Arc;
 
 /// How many timers a customer fires before it waits for them to be applied.
@@ -20,7 +20,7 @@ impl AwakeCustomer {
     pub(super) async fn handle_last_imported_signal(
         &mut self,
         mut request: Request,
-    ) -> Result<(), Fault> {
+    ) -> Result<(), FatalTurnError> {
         let (signal, receipt) = self.internal_request(request.input.clone());
         let (end, finished) = self.internal_request(request.input.clone());
         request.may_be_proposed = true;
@@ -43,15 +43,16 @@ impl AwakeCustomer {
         // first.
         if self.decide_request(signal).await? {
             let response = self.take_turn(&end.input, turn::TurnInput::EndHistory).await;
-            self.respond(end, response)?;
+            self.propose_or_reply(end, response)?;
         }
         Ok(())
     }
 
     /// Fires the overdue timers and releases the queued inputs, proposing one decision for each.
-    pub(super) async fn replay(&mut self, mut replay: Replay) -> Result<(), Reply> {
+    pub(super) async fn replay(&mut self, mut replay: OverdueReplay) -> Result<(), Reply> {
         for taken in 1.. {
-            let Some(overdue) = replay.next(self.state.unsettled_executions(), self.state.now())
+            let Some(overdue) =
+                replay.next(self.state.unsettled_executions(), self.state.next_decision_time())
             else {
                 break;
             };

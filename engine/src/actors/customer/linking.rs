@@ -13,7 +13,7 @@ use crate::convert::linking::{
 };
 use crate::convert::value::identifier_from_proto;
 use crate::convert::{Unreadable, require_field};
-use crate::erasure::mentions::Mentions;
+use crate::erasure::mentions::ErasedRecords;
 use crate::linking::Answer;
 use crate::linking::record::{self, RecordState};
 use crate::past::PastSignalScan;
@@ -76,7 +76,7 @@ impl<'a> Linker<'a> {
             return Ok(answer.into());
         }
 
-        let mentions = Mentions::from(request);
+        let mentions = ErasedRecords::from(request);
         let conflicts = &self.record.customer.links.conflicts;
         if !conflicts
             .iter()
@@ -168,7 +168,7 @@ impl<'a> Linker<'a> {
         // Have the offer retried if either shard's catalog has changed since its record's audiences
         // were updated.
         if theirs.customer.audiences.record().position > view.position
-            || (self.state.is_customer()
+            || (self.state.is_live_customer()
                 && audiences.is_some_and(|a| !a.is_current(&self.record.customer)))
         {
             return Ok(Answer::Busy.into());
@@ -229,9 +229,9 @@ impl<'a> Linker<'a> {
 
         if !watchers.is_current(&before.activity) {
             let mut reading = PastSignalScan::for_activity(context, watchers, &before);
-            reading.include(before.key.clone());
+            reading.include_remote_record(before.key.clone());
             reading
-                .read_others(context, &self.state.customer_key.workspace)
+                .read_other_records(context, &self.state.customer_key.workspace)
                 .await
                 .map_err(read_error_reply)?;
             Arc::make_mut(&mut theirs.customer).activity.merge(&reading.collector.activity);
@@ -239,13 +239,17 @@ impl<'a> Linker<'a> {
 
         if !audiences.is_empty() && !audiences.is_current(&before) {
             let mut reading = PastSignalScan::for_audiences(context, audiences, &theirs);
-            reading.include(before.key.clone());
+            reading.include_remote_record(before.key.clone());
             reading
-                .read_others(context, &self.state.customer_key.workspace)
+                .read_other_records(context, &self.state.customer_key.workspace)
                 .await
                 .map_err(read_error_reply)?;
-            let fill = reading.into_fill(context, &theirs);
-            audiences.catch_up(Arc::make_mut(&mut theirs.customer), fill, self.state.now());
+            let fill = reading.into_backfill(context, &theirs);
+            audiences.catch_up(
+                Arc::make_mut(&mut theirs.customer),
+                fill,
+                self.state.next_decision_time(),
+            );
         }
 
         if !Arc::ptr_eq(&before, &theirs.customer) {
@@ -265,7 +269,7 @@ impl<'a> Linker<'a> {
     ) -> Result<Option<Response>, Unreadable> {
         let view = self.state.context.view();
         let catalog = view.workspace_or_empty(&self.state.customer_key.workspace);
-        let at = self.state.now();
+        let at = self.state.next_decision_time();
 
         let link = Link {
             identifier,
@@ -436,7 +440,8 @@ impl<'a> Linker<'a> {
         let mut record = self.record.clone();
         record::apply(&mut record, &step, &mut Tally::default())?;
 
-        let mut draft = self.state.draft(stored::cause::Cause::Link(step), record.customer.clone());
+        let mut draft =
+            self.state.empty_draft(stored::cause::Cause::Link(step), record.customer.clone());
         draft.record = Some(Box::new(record));
         Ok(Response::Decision(draft))
     }

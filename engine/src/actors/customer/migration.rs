@@ -23,7 +23,7 @@ const fn retry_reply(cause: &'static str) -> Reply {
 
 /// The migration that an input asks for, if any.
 pub(super) fn requested_migration(input: &CustomerInput) -> Option<&Migration> {
-    input.for_turn()?.migration()
+    input.to_turn_input()?.migration()
 }
 
 /// Prepares the migration of an execution that is on the version `old`.

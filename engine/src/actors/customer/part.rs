@@ -2,7 +2,7 @@
 //! that cannot match in the current stage bypasses the actor.
 
 use super::{AwakeCustomer, migration, quota};
-use crate::actors::execution::{ExecutionAnswer, ExecutionRequest, Recovery};
+use crate::actors::execution::{ExecutionAnswer, ExecutionRequest, RecoveryMode};
 use crate::catalog::WorkspaceView;
 use crate::quota::DailyQuota;
 use crate::request::{CustomerInput, ExecutionKey, Reply};
@@ -52,8 +52,11 @@ impl AwakeCustomer {
             )
         };
 
-        let quarantined =
-            self.state.record.as_ref().and_then(|k| k.quarantine(&key.journey, instance, key.run));
+        let quarantined = self
+            .state
+            .record
+            .as_ref()
+            .and_then(|k| k.find_quarantine(&key.journey, instance, key.run));
         if let Some(q) = quarantined {
             let reason = format!("quarantined at log index {}: {}", q.index, q.why);
             return Ok((refused(key, reason), None));
@@ -85,7 +88,7 @@ impl AwakeCustomer {
         let allowance = context.workspace.allowance.as_ref().filter(|_| !context.moment.history);
         let reservation = allowance
             .filter(|allowance| allowance.quotas.moves_per_day > 0 && !context.touched)
-            .filter(|_| pending.as_ref().is_some_and(|e| quota::can_wait(context.input, e)))
+            .filter(|_| pending.as_ref().is_some_and(|e| quota::waits_for_quota(context.input, e)))
             .map(|allowance| allowance.reserve_move(context.moment.at));
         let gate = match journey.state {
             JourneyState::Dropped => JourneyGate::Dropped,
@@ -98,7 +101,7 @@ impl AwakeCustomer {
         let awake = self.actors.iter().position(|(other, _)| *other == key);
         if start.is_none()
             && let Some(state) = &pending
-            && let Some(event) = try_skip(&context, compiled, state, moment)
+            && let Some(event) = unmatched_event_if_skippable(&context, compiled, state, moment)
         {
             if let Some(place) = awake {
                 // Release the actor, because its state would lack this event.
@@ -113,7 +116,7 @@ impl AwakeCustomer {
             Some(place) => place,
             None => {
                 let Some(actor) = self.state.session.executions.acquire().await else {
-                    return until_dropped().await;
+                    return pend_forever().await;
                 };
                 self.actors.push((key.clone(), actor));
                 self.actors.len() - 1
@@ -130,13 +133,13 @@ impl AwakeCustomer {
             start,
             target,
             touched: context.touched,
-            recovery: Recovery::Attempt(1),
+            recovery: RecoveryMode::Attempt(1),
             reply: tx,
         };
         // If the actor has stopped, the message is dropped and `rx` fails below.
         let _ = self.actors[place].1.cast(decide);
         let Ok(answer) = rx.await else {
-            return until_dropped().await;
+            return pend_forever().await;
         };
 
         let has_ended =
@@ -153,7 +156,7 @@ impl AwakeCustomer {
                 if let Some(allowance) = allowance {
                     let is_move = |event: &&Event| matches!(event.what, EventKind::Moved { .. });
                     let moves = events.iter().filter(is_move).count();
-                    allowance.count(DailyQuota::Moves, moves as u64, moment.at);
+                    allowance.record_usage(DailyQuota::Moves, moves as u64, moment.at);
                 }
                 Ok((DecisionPart::new(key, events), after))
             }
@@ -171,7 +174,7 @@ impl AwakeCustomer {
 
 /// The event that records a signal as unmatched, if it cannot match in the execution's stage.
 #[inline]
-fn try_skip(
+fn unmatched_event_if_skippable(
     context: &PartContext<'_>,
     compiled: &CompiledJourney,
     state: &Execution,
@@ -191,6 +194,6 @@ fn try_skip(
 
 /// Never completes. Used when the shard's actor has stopped and the turn is about to be dropped
 /// with its leadership. Returning instead would let the customer's next request overtake this one.
-fn until_dropped<T>() -> impl Future<Output = T> {
+fn pend_forever<T>() -> impl Future<Output = T> {
     std::future::pending()
 }

@@ -8,7 +8,7 @@ use crate::request::Reply;
 use crate::shard::queries::read::ReadError;
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::activity::{
-    ActiveTimes, ActiveTimesCollector, Activity, HistoryCollector, Watchers,
+    ActiveTimes, ActiveTimesCollector, Activity, ActivityWatchers, HistoryCollector,
 };
 use sojourn_journey::customers::audience::{Audiences, TallyBackfill};
 use sojourn_proto::stored;
@@ -27,13 +27,13 @@ pub(super) fn read_error_reply(error: ReadError) -> Reply {
 }
 
 /// Reads the signals of one record, and of the records that were merged into it.
-pub(super) struct PastReader<'a> {
+pub(super) struct PastSignalReader<'a> {
     state: &'a PendingState,
 }
 
-impl<'a> PastReader<'a> {
+impl<'a> PastSignalReader<'a> {
     pub(super) fn new(state: &'a PendingState) -> Self {
-        PastReader { state }
+        PastSignalReader { state }
     }
 
     /// Computes new audience measures from the customer's history. If a shard is unavailable and
@@ -43,18 +43,24 @@ impl<'a> PastReader<'a> {
         audiences: &Audiences,
         can_wait: bool,
     ) -> Result<TallyBackfill, Reply> {
-        let record = self.state.traced_record()?;
+        let record = self.state.record_with_trace()?;
         let reading = PastSignalScan::for_audiences(&self.state.context, audiences, &record);
         let mut reading = self.read_own(reading, &record).await?;
-        match reading.read_others(&self.state.context, &self.state.customer_key.workspace).await {
+        match reading
+            .read_other_records(&self.state.context, &self.state.customer_key.workspace)
+            .await
+        {
             Err(error) if can_wait => Err(read_error_reply(error)),
-            _ => Ok(reading.into_fill(&self.state.context, &record)),
+            _ => Ok(reading.into_backfill(&self.state.context, &record)),
         }
     }
 
     /// Summarises the customer's signals for `watchers`.
-    pub(super) async fn read_activity(&self, watchers: &Arc<Watchers>) -> Result<Activity, Reply> {
-        let record = self.state.traced_record()?;
+    pub(super) async fn read_activity(
+        &self,
+        watchers: &Arc<ActivityWatchers>,
+    ) -> Result<Activity, Reply> {
+        let record = self.state.record_with_trace()?;
         let reading = PastSignalScan::for_activity(&self.state.context, watchers, &record.customer);
         Ok(self.read_all(reading, &record).await?.collector.activity)
     }
@@ -63,7 +69,7 @@ impl<'a> PastReader<'a> {
         &self,
         times: ActiveTimesCollector,
     ) -> Result<ActiveTimes, Reply> {
-        let record = self.state.traced_record()?;
+        let record = self.state.record_with_trace()?;
         let reading = PastSignalScan::new(&self.state.context, times, &record.customer, false);
         Ok(self.read_all(reading, &record).await?.collector.found)
     }
@@ -73,7 +79,7 @@ impl<'a> PastReader<'a> {
         if self.state.unerased_record().is_none() {
             return Ok(Answer::Past(stored::PastPage::default()));
         }
-        let record = self.state.traced_record()?;
+        let record = self.state.record_with_trace()?;
         self.state
             .read_blocking(move |shard, hash| page::read(shard, hash, &record, &request))
             .await
@@ -81,13 +87,13 @@ impl<'a> PastReader<'a> {
     }
 
     /// Feeds `fill` the signals of `record` and of every record that was merged into it.
-    pub(super) async fn refill(
+    pub(super) async fn feed_backfill(
         &self,
         fill: TallyBackfill,
         record: &CustomerState,
     ) -> Result<TallyBackfill, Reply> {
-        let reading = PastSignalScan::for_fill(&self.state.context, fill, record);
-        Ok(self.read_all(reading, record).await?.into_fill(&self.state.context, record))
+        let reading = PastSignalScan::for_backfill(&self.state.context, fill, record);
+        Ok(self.read_all(reading, record).await?.into_backfill(&self.state.context, record))
     }
 
     pub(super) async fn read_all<C: HistoryCollector + Send + 'static>(
@@ -96,8 +102,9 @@ impl<'a> PastReader<'a> {
         record: &CustomerState,
     ) -> Result<PastSignalScan<C>, Reply> {
         let mut reading = self.read_own(reading, record).await?;
-        let read =
-            reading.read_others(&self.state.context, &self.state.customer_key.workspace).await;
+        let read = reading
+            .read_other_records(&self.state.context, &self.state.customer_key.workspace)
+            .await;
         read.map(|()| reading).map_err(read_error_reply)
     }
 
@@ -112,7 +119,7 @@ impl<'a> PastReader<'a> {
         let record = record.clone();
         self.state
             .read_blocking(move |shard, hash| {
-                reading.read_own(shard, hash, &record).map(|()| reading)
+                reading.read_local_record(shard, hash, &record).map(|()| reading)
             })
             .await
     }

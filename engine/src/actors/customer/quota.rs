@@ -20,10 +20,10 @@ use sojourn_journey::language::compiled::Reentry;
 use sojourn_proto::v1;
 
 /// The source of the signals that Sojourn sends itself, such as opt-outs.
-const OWN_SOURCE: &str = "sojourn";
+const INTERNAL_SIGNAL_SOURCE: &str = "sojourn";
 
 /// Whether an input for an existing execution waits while the quota is used up.
-pub(super) fn can_wait(input: &CustomerInput, execution: &Execution) -> bool {
+pub(super) fn waits_for_quota(input: &CustomerInput, execution: &Execution) -> bool {
     match input {
         CustomerInput::Signal { signal, .. } => execution.has_room_for(signal),
         CustomerInput::Timer { .. } => true,
@@ -33,7 +33,7 @@ pub(super) fn can_wait(input: &CustomerInput, execution: &Execution) -> bool {
 }
 
 /// Adds a note to the receipt of a signal that waits because the quota is used up.
-pub(super) fn explain_waiting(
+pub(super) fn add_quota_wait_note(
     workspace: &WorkspaceView,
     input: &CustomerInput,
     changes: &mut Changes,
@@ -42,7 +42,7 @@ pub(super) fn explain_waiting(
         && matches!(input, CustomerInput::Signal { .. })
         && changes.executions.iter().any(|after| needs_release(after))
     {
-        changes.notes.extend(allowance.explain(DailyQuota::Moves, changes.moment.at));
+        changes.notes.extend(allowance.explain_exhaustion(DailyQuota::Moves, changes.moment.at));
     }
 }
 
@@ -82,7 +82,7 @@ impl BacklogGuard {
         // After one rejection, reject this customer's later signals too until the queue drains.
         // They would otherwise overtake the retry of the rejected signal.
         if let Some(key) = &self.backlogged
-            && signal.source != OWN_SOURCE
+            && signal.source != INTERNAL_SIGNAL_SOURCE
         {
             if backlog(&key.journey, &key.instance, key.run).is_some() {
                 return Err(quota_exhausted_reply(allowance, &key.journey, at));
@@ -120,7 +120,7 @@ impl BacklogGuard {
 
 fn quota_exhausted_reply(allowance: &Allowance, journey: &str, now: Time) -> Reply {
     const GRPC_RESOURCE_EXHAUSTED: i32 = 8;
-    let (why, retry_after_ms) = match allowance.explain(DailyQuota::Moves, now) {
+    let (why, retry_after_ms) = match allowance.explain_exhaustion(DailyQuota::Moves, now) {
         Some(why) => (why, allowance.resets_at(now).since(now).0 / 1_000 + 1),
         None => ("they are being processed now".to_owned(), 200),
     };

@@ -7,7 +7,7 @@ use super::eviction::Eviction;
 use super::linking::Linker;
 use super::state::LoadStatus;
 use super::time_repair::TimeRepair;
-use super::turn::turn_input;
+use super::turn::to_turn_input;
 use super::{AwakeCustomer, repeated_rows};
 use crate::convert::linking::result_from_proto;
 use crate::linking::Answer;
@@ -82,7 +82,7 @@ impl AwakeCustomer {
         let state = &mut self.state;
         state.await_decision(state.last_decision()).await;
 
-        let is_applied = state.is_applied().map_err(Reply::internal)?;
+        let is_applied = state.all_decisions_applied().map_err(Reply::internal)?;
         if !is_applied && state.is_vacant {
             // A tombstone can be replaced without going through this awake customer, so reload it
             // for the next request.
@@ -152,6 +152,6 @@ impl AwakeCustomer {
             attempt: result.attempt,
             result: result_from_proto(result),
         });
-        self.take_turn(&sent, turn_input(&sent)?).await
+        self.take_turn(&sent, to_turn_input(&sent)?).await
     }
 }

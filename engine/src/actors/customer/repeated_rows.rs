@@ -94,7 +94,7 @@ pub(super) async fn find_first_copy(
     }
 
     let id = id_hash(state.customer_key.hash, &wanted.source, &wanted.id);
-    let receipt = match state.first_receipt(id, wanted.content).map_err(read_error_reply)? {
+    let receipt = match state.original_receipt(id, wanted.content).map_err(read_error_reply)? {
         None => old_receipt(state, id, wanted.content).await?,
         found => found,
     };
@@ -110,14 +110,16 @@ async fn old_receipt(
         return Ok(None);
     };
     let from = record.history_complete_from();
-    let now = state.now();
+    let now = state.next_decision_time();
     if state.context.old_ids.lock().rules_out(state.customer_key.hash, id, now) {
         return Ok(None);
     }
 
-    let found = state.read_blocking(move |shard, hash| old_ids::find(shard, hash, from, id, now));
+    let found = state.read_blocking(move |shard, hash| {
+        old_ids::find_original_decision(shard, hash, from, id, now)
+    });
     Ok(found.await?.map(|(index, first)| {
         let receipt = receipt::from_decision(&first, state.context.shard, index);
-        receipt::duplicate(receipt, first.content != content)
+        receipt::into_duplicate(receipt, first.content != content)
     }))
 }

@@ -18,7 +18,7 @@ pub(super) fn redirection(state: &PendingState, input: &CustomerInput) -> Option
             signal_redirection(state, signal, routing.as_deref())
         }
         CustomerInput::Audiences => None,
-        _ => input.for_turn().and(state.answer_if_frozen_or_merged()).map(Reply::Link),
+        _ => input.to_turn_input().and(state.answer_if_frozen_or_merged()).map(Reply::Link),
     }
 }
 
@@ -73,13 +73,13 @@ fn state_for_claims(state: &PendingState) -> Option<ResolvedCustomer> {
     let resolved = state.routing_snapshot();
     // Report only a committed revision. A stale revision merely gets the claim declined, but an
     // uncommitted number could later be reused by a different step.
-    let is_committed = resolved.revision == 0 || state.is_applied().unwrap_or(false);
+    let is_committed = resolved.revision == 0 || state.all_decisions_applied().unwrap_or(false);
     (is_committed && state.context.has(Feature::Claims)).then_some(resolved)
 }
 
 /// The offer that arrives with a signal, if its router has [claimed](crate::linking::claim) an
 /// identifier.
-pub(super) fn attached_offer(
+pub(super) fn attached_merge_offer(
     state: &PendingState,
     input: &CustomerInput,
 ) -> Option<Arc<CustomerInput>> {

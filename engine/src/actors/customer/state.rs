@@ -2,7 +2,7 @@
 //! applied.
 
 use super::draft::DecisionDraft;
-use super::past::PastReader;
+use super::past::PastSignalReader;
 use crate::actors::session::LeaderSession;
 use crate::bugs;
 use crate::convert::Unreadable;
@@ -187,8 +187,8 @@ impl PendingState {
     }
 
     /// A reader of the customer's earlier signals.
-    pub(super) fn past_reader(&self) -> PastReader<'_> {
-        PastReader::new(self)
+    pub(super) fn past_reader(&self) -> PastSignalReader<'_> {
+        PastSignalReader::new(self)
     }
 
     /// The committed records of the customer's hash. Unlike the pending record, they have traces.
@@ -227,7 +227,7 @@ impl PendingState {
 
     /// The receipt for a duplicate, if an input with this deduplication key has already been
     /// applied.
-    pub(super) fn first_receipt(
+    pub(super) fn original_receipt(
         &self,
         id: u128,
         content: u64,
@@ -243,20 +243,20 @@ impl PendingState {
         let first = read::original_decision(&*self.context, self.customer_key.hash, id)?;
         Ok(first.map(|first| {
             let receipt = receipt::from_decision(&first.decision, self.context.shard, first.index);
-            receipt::duplicate(receipt, first.content != content)
+            receipt::into_duplicate(receipt, first.content != content)
         }))
     }
 
     /// The time of the next decision, which is never before the record's last decision. Even while
     /// the shard's time is being repaired, a new opt-out must not look older than the consent that
     /// it withdraws.
-    pub(super) fn now(&self) -> Time {
+    pub(super) fn next_decision_time(&self) -> Time {
         let at = self.session.decision_time();
         self.unerased_record().map_or(at, |known| at.max(known.last_at))
     }
 
     /// Whether the record is a live customer, rather than erased, frozen or merged into another.
-    pub(super) fn is_customer(&self) -> bool {
+    pub(super) fn is_live_customer(&self) -> bool {
         self.unerased_record().is_some_and(|known| known.linking.state == RecordState::Customer)
     }
 
@@ -287,7 +287,7 @@ impl PendingState {
     }
 
     /// Whether all of this customer's decisions have been applied by now.
-    pub(super) fn is_applied(&self) -> Result<bool, Unreadable> {
+    pub(super) fn all_decisions_applied(&self) -> Result<bool, Unreadable> {
         let Some(last) = self.last_decision() else {
             return Ok(true);
         };
@@ -304,7 +304,7 @@ impl PendingState {
     /// The pending record, with `trace` and `first_index` copied from the committed one. Those
     /// fields change only when decisions are applied, so the caller must first wait for pending
     /// decisions.
-    pub(super) fn traced_record(&self) -> Result<CustomerState, Reply> {
+    pub(super) fn record_with_trace(&self) -> Result<CustomerState, Reply> {
         let mut record = self.record_or_blank();
         let bucket = self.committed_bucket().map_err(Reply::internal)?;
         if let Some(committed) =
@@ -341,10 +341,10 @@ impl PendingState {
 
     /// Starts an empty draft for a decision that does not run the journey rules, such as an
     /// eviction.
-    pub(super) fn draft(&self, cause: Cause, customer: Arc<Customer>) -> DecisionDraft {
+    pub(super) fn empty_draft(&self, cause: Cause, customer: Arc<Customer>) -> DecisionDraft {
         DecisionDraft {
             cause,
-            changes: Changes::new(customer, Moment::now(self.now())),
+            changes: Changes::new(customer, Moment::now(self.next_decision_time())),
             content: 0,
             catalog: self.context.view().position,
             record: None,
@@ -366,7 +366,7 @@ impl PendingState {
             known.active_at = decision.active_at();
         }
         if let Some(hash) = decision.id_hash {
-            known.remember(RecentSignalId { hash, index: 0 });
+            known.remember_signal_id(RecentSignalId { hash, index: 0 });
         }
 
         Changes::update_unsettled(&mut known.executions, &outcome.executions);

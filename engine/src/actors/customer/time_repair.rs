@@ -11,7 +11,7 @@ use crate::shard::decision::{BACKDATED_CONSENT, Decision, TIME_REPAIR};
 use crate::shard::queries::read::{self, ReadError};
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::contact::consent::{
-    self, RESUBSCRIBED_AT, UNKNOWN_TIME, UNSUBSCRIBED,
+    self, RESUBSCRIBED_AT, UNKNOWN_CONSENT_TIME, UNSUBSCRIBED,
 };
 use sojourn_journey::customers::customer::{Attribute, CustomerChange};
 use sojourn_journey::customers::plan::Catalog;
@@ -48,8 +48,8 @@ impl<'a> TimeRepair<'a> {
         let changes = &mut draft.changes;
         let workspace = view.workspace_or_empty(&self.state.customer_key.workspace);
         changes.moment = Moment::now(now);
-        if self.state.is_customer() {
-            workspace.audiences.rewind(Arc::make_mut(&mut changes.customer), now);
+        if self.state.is_live_customer() {
+            workspace.audiences.rewind_future_times(Arc::make_mut(&mut changes.customer), now);
         }
 
         let customer = changes.customer.clone();
@@ -71,7 +71,7 @@ impl<'a> TimeRepair<'a> {
         }
 
         let mut draft = self.draft_backdating(BACKDATED_CONSENT, None)?;
-        if self.state.is_customer() {
+        if self.state.is_live_customer() {
             let view = self.state.context.view();
             let at = draft.changes.moment.at;
             let audiences = &view.workspace_or_empty(&self.state.customer_key.workspace).audiences;
@@ -91,7 +91,7 @@ impl<'a> TimeRepair<'a> {
         let change =
             self.backdating_change(rewind_to.unwrap_or(self.state.context.env.clock.now()));
         let mut draft =
-            self.state.draft(housekeeping_cause(why, false), self.record.customer.clone());
+            self.state.empty_draft(housekeeping_cause(why, false), self.record.customer.clone());
         draft.changes.change = change.map_err(|error| Reply::Refused(error.to_string()))?;
         draft.changes.change.rewind_to = rewind_to;
         Arc::make_mut(&mut draft.changes.customer).apply(&draft.changes.change);
@@ -107,7 +107,7 @@ impl<'a> TimeRepair<'a> {
             return Ok(change);
         }
 
-        let mut earliest = UNKNOWN_TIME;
+        let mut earliest = UNKNOWN_CONSENT_TIME;
         let mut opt_out = None;
         let context = &*self.state.context;
         read::records_while(context, self.state.customer_key.hash, known.first_index, |record| {
@@ -126,7 +126,7 @@ impl<'a> TimeRepair<'a> {
                 // After a merge, the consent may come from the other record and predate all of
                 // this record's decisions.
                 Cause::Link(stored::LinkStep { step: Some(Step::Adopt(_)), .. }) => {
-                    earliest = UNKNOWN_TIME
+                    earliest = UNKNOWN_CONSENT_TIME
                 }
                 Cause::Signal(sent)
                     if sent.r#type == consent::SUBSCRIBED_SIGNAL

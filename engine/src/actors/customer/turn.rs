@@ -4,7 +4,7 @@
 use super::AwakeCustomer;
 use super::corrected_time::{CorrectedTime, corrected_time};
 use super::draft::{DecisionDraft, Response, housekeeping_cause};
-use super::fetch::fetch;
+use super::fetch::fetch_needed_data;
 use super::part::PartContext;
 use crate::catalog::{View, WorkspaceView};
 use crate::convert::event::author_to_proto;
@@ -15,10 +15,10 @@ use crate::messages::delivery;
 use crate::request::{CustomerInput, Reply};
 use sojourn_journey::customers::notice::is_internal;
 use sojourn_journey::customers::turn::{
-    self, Changes, ExecutionCursor, FetchedData, Need, PreparedTurn, Record, Replay, Turn,
-    TurnContext, TurnOutcome,
+    self, Changes, ExecutionCursor, FetchedData, MissingData, OverdueReplay, PreparedTurn,
+    RecordBeforeTurn, Turn, TurnContext, TurnOutcome,
 };
-use sojourn_journey::data::reason::WOKEN;
+use sojourn_journey::data::reason::WOKEN_COUNT_PREFIX;
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::decide::Moment;
@@ -36,20 +36,21 @@ impl AwakeCustomer {
         sent: &Arc<CustomerInput>,
         input: turn::TurnInput<'_>,
     ) -> Result<Response, Reply> {
-        if let Some(replay) = Replay::needed_before(input, self.state.unsettled_executions()) {
+        if let Some(replay) = OverdueReplay::needed_before(input, self.state.unsettled_executions())
+        {
             let unwoken = |all: &[Arc<Execution>]| all.iter().filter(|e| e.awaits_wake()).count();
             let before = unwoken(self.state.unsettled_executions());
             Box::pin(self.replay(replay)).await?;
             if matches!(input, turn::TurnInput::Wake) {
                 let woken = before.saturating_sub(unwoken(self.state.unsettled_executions()));
                 return Ok(Response::Reply(Reply::Receipt(v1::Receipt {
-                    notes: vec![format!("{WOKEN}{woken}")],
+                    notes: vec![format!("{WOKEN_COUNT_PREFIX}{woken}")],
                     ..v1::Receipt::default()
                 })));
             }
         }
 
-        let moment = Moment::now(self.state.now());
+        let moment = Moment::now(self.state.next_decision_time());
         match corrected_time(&self.state, sent, input, moment.at) {
             None => self.run_turn_at(sent, input, moment).await,
             Some(time) => Box::pin(self.run_turn_with_corrected_time(sent, time, moment)).await,
@@ -72,7 +73,8 @@ impl AwakeCustomer {
             match self.prepare_turn(&view, workspace, input, moment, &fetched) {
                 Ok(prepared) => break prepared,
                 Err(need) => {
-                    Box::pin(fetch(&mut self.state, need, input, &view, &mut fetched)).await?
+                    Box::pin(fetch_needed_data(&mut self.state, need, input, &view, &mut fetched))
+                        .await?
                 }
             }
         };
@@ -89,7 +91,11 @@ impl AwakeCustomer {
                     && !matches!(input, turn::TurnInput::Enrol(..) | turn::TurnInput::Release(_))
                 {
                     self.backlog.check(&self.state, workspace, &turn, signal)?;
-                    check_readable(workspace, &signal.kind, !turn.planned_parts().is_empty())?;
+                    reject_if_journey_unreadable(
+                        workspace,
+                        &signal.kind,
+                        !turn.planned_parts().is_empty(),
+                    )?;
                 }
 
                 // Add an ended execution from history to the pending state only while it decides
@@ -103,7 +109,7 @@ impl AwakeCustomer {
                 }
                 asked?;
 
-                super::quota::explain_waiting(workspace, sent, &mut turn.changes);
+                super::quota::add_quota_wait_note(workspace, sent, &mut turn.changes);
                 turn.finish(&self.state.customer_key.workspace, workspace, input)
             }
         };
@@ -143,13 +149,13 @@ impl AwakeCustomer {
         input: turn::TurnInput<'_>,
         moment: Moment,
         fetched: &FetchedData,
-    ) -> Result<PreparedTurn, Need> {
+    ) -> Result<PreparedTurn, MissingData> {
         let level = self.state.context.level();
         let context = TurnContext {
             workspace: &self.state.customer_key.workspace,
             catalog: workspace,
             key: &self.state.customer_key.key,
-            record: self.state.record.as_ref().map(|known| Record {
+            record: self.state.record.as_ref().map(|known| RecordBeforeTurn {
                 customer: &known.customer,
                 executions: &known.executions,
                 last_at: known.last_at,
@@ -208,7 +214,7 @@ impl AwakeCustomer {
     ) -> Result<Reply, Reply> {
         Ok(match (outcome, input) {
             (TurnOutcome::Unrecorded(notes), CustomerInput::Signal { signal, sent, .. }) => {
-                check_readable(workspace, &signal.kind, false)?;
+                reject_if_journey_unreadable(workspace, &signal.kind, false)?;
                 self.state.context.record_no_match(
                     &self.state.customer_key.workspace,
                     sent,
@@ -309,7 +315,7 @@ impl AwakeCustomer {
             sent.time = Some(time.0);
         }
 
-        let input = turn_input(&corrected)?;
+        let input = to_turn_input(&corrected)?;
         let mut response = self.run_turn_at(&corrected, input, moment).await?;
         match &mut response {
             Response::Decision(draft) => draft.changes.notes.push(note),
@@ -331,14 +337,18 @@ fn internal_signal_input(signal: &Signal) -> Arc<CustomerInput> {
 }
 
 /// Converts an internally built signal, command or action result for the journey rules.
-pub(super) fn turn_input(sent: &CustomerInput) -> Result<turn::TurnInput<'_>, Reply> {
-    sent.for_turn().ok_or_else(|| Reply::internal("the input has no turn"))
+pub(super) fn to_turn_input(sent: &CustomerInput) -> Result<turn::TurnInput<'_>, Reply> {
+    sent.to_turn_input().ok_or_else(|| Reply::internal("the input has no turn"))
 }
 
 /// Rejects a signal that may concern a journey which this build cannot compile. Acknowledging the
 /// signal would lose it, because the sender would not retry.
-fn check_readable(workspace: &WorkspaceView, kind: &str, is_matched: bool) -> Result<(), Reply> {
-    let journey = workspace.unreadable_for(kind, is_matched);
+fn reject_if_journey_unreadable(
+    workspace: &WorkspaceView,
+    kind: &str,
+    is_matched: bool,
+) -> Result<(), Reply> {
+    let journey = workspace.unreadable_journey_for(kind, is_matched);
     let why = journey.map(|journey| journey.unreadable_message());
     why.map_or(Ok(()), |why| Err(Reply::unavailable("unreadable_journey", why, 1_000)))
 }

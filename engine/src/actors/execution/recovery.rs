@@ -25,7 +25,7 @@ impl fmt::Debug for Crash {
 
 /// How an actor is to treat its input. The supervisor advances this after each panic.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Recovery {
+pub enum RecoveryMode {
     /// Decide the input normally. Attempts are numbered from 1.
     Attempt(u8),
     /// Put the execution on hold, and then decide the input as for any held execution.
@@ -35,22 +35,23 @@ pub enum Recovery {
 }
 
 impl ExecutionRequest {
-    /// Decides the input, or puts the execution on hold, depending on the [`Recovery`].
+    /// Decides the input, or puts the execution on hold, depending on the [`RecoveryMode`].
     pub(super) fn answer_or_hold(
         &self,
         state: Option<&Arc<Execution>>,
     ) -> Result<ExecutionAnswer, Refusal> {
-        let (Some(state), Recovery::Hold | Recovery::RecordOnly) = (state, self.recovery) else {
+        let (Some(state), RecoveryMode::Hold | RecoveryMode::RecordOnly) = (state, self.recovery)
+        else {
             crate::bugs::panic_point(format_args!("execution-{}", self.compiled.name));
             return self.run_rules(state);
         };
 
-        let undecided = self.rules_input().filter(|_| self.recovery == Recovery::RecordOnly);
+        let undecided = self.rules_input().filter(|_| self.recovery == RecoveryMode::RecordOnly);
         let (mut events, held) =
             hold_after_panic(&self.compiled, state, &self.customer, undecided, self.moment);
         let mut after = Some(Arc::new(held));
 
-        if self.recovery == Recovery::Hold {
+        if self.recovery == RecoveryMode::Hold {
             crate::bugs::panic_point(format_args!("held-{}", self.compiled.name));
             let decided = self.run_rules(after.as_ref())?;
             events.extend(decided.events);

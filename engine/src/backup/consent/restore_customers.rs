@@ -16,7 +16,7 @@ use crate::shard::replica::state::Verdict;
 use bytes::Bytes;
 use sojourn_cluster::Position;
 use sojourn_journey::customers::contact::consent::{
-    self, RESUBSCRIBED_AT, UNKNOWN_TIME, UNSUBSCRIBED,
+    self, RESUBSCRIBED_AT, UNKNOWN_CONSENT_TIME, UNSUBSCRIBED,
 };
 use sojourn_journey::customers::customer::{Attribute, Customer, CustomerChange};
 use sojourn_journey::data::time::Time;
@@ -89,7 +89,7 @@ fn keep_latest(all: &mut ConsentByRecord, id: RecordId, consent: Consent) {
 ///
 /// # Errors
 /// A record cannot be read.
-pub fn apply(
+pub fn apply_consent_logs(
     shards: &[(Arc<ShardMachine>, Position)],
     logs: &ConsentLogs,
     erasures: &[Erasure],
@@ -123,7 +123,7 @@ pub fn apply(
 
         let (machine, position) = restore.shard(record.id());
         let before = Consent::from_record(&record, (machine.shard.into(), position.index));
-        if let Some(change) = change_of(&record, before, id, &latest) {
+        if let Some(change) = consent_catch_up_change(&record, before, id, &latest) {
             restore.change_consent(&record, packed, change)?;
         }
     }
@@ -133,7 +133,7 @@ pub fn apply(
 /// The change that brings a record's consent up to date with the log; `None` if it already is. The
 /// record's identifiers may have been unlinked since the backup and now disagree. An opt-out by any
 /// of them then wins, as in a merge.
-fn change_of(
+fn consent_catch_up_change(
     record: &CustomerState,
     before: Consent,
     id: RecordId,
@@ -166,8 +166,8 @@ fn change_of(
         // Correct consent that a wrong clock dated in the future. The shard's owner would do so
         // only if the restored shard's own time were in the future too.
         let dated = match Time(at) {
-            at if at == UNKNOWN_TIME || clock::is_future(at.0) => {
-                consent::consent_time_range(UNKNOWN_TIME, clock::wall())
+            at if at == UNKNOWN_CONSENT_TIME || clock::is_future(at.0) => {
+                consent::consent_time_range(UNKNOWN_CONSENT_TIME, clock::wall())
             }
             at => consent::consent_time_range(at, at),
         };
@@ -179,8 +179,8 @@ fn change_of(
 impl Restore<'_> {
     /// Like `record`, but returns a new tombstone if the record does not exist.
     fn record_or_new(&self, id: RecordId) -> Result<(CustomerState, Option<Bytes>), String> {
-        let (record, packed) = self.record(id)?;
-        let vacant = || CustomerState::new(String::new(), Customer::new(id.key()), 0);
+        let (record, packed) = self.read_record(id)?;
+        let vacant = || CustomerState::new(String::new(), Customer::new(id.anonymous_key()), 0);
         Ok((record.unwrap_or_else(vacant), packed))
     }
 
@@ -261,7 +261,7 @@ impl Restore<'_> {
         });
         let who = (record.workspace.as_str(), record.customer.key.clone());
         let customers = machine.state.lock().customers;
-        let verdict = self.decide(who, record.last, cause, change, returned);
+        let verdict = self.apply_as_decision(who, record.last, cause, change, returned);
         let mut state = machine.state.lock();
         // Undo any change to the customer count: a tombstone is counted later, when it becomes a
         // real customer.

@@ -8,9 +8,9 @@
 use super::ConsentLogs;
 use super::list_changes::address_hash;
 use crate::catalog::consent::addresses_of;
-use crate::catalog::erasures::{Erasures, readable_entries};
+use crate::catalog::erasures::{Erasures, find_unhashed_suppressions};
 use crate::catalog::suppressions::Suppressions;
-use crate::catalog::topics::{REASON_JOINED, is_choice};
+use crate::catalog::topics::{REASON_JOINED, is_customer_choice};
 use crate::erasure::HASHED_ADDRESS_PREFIX;
 use crate::shard::queries::read::{self, ReadError};
 use crate::shard::replica::machine::ShardMachine;
@@ -24,9 +24,9 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 const CLOCK_MARGIN_MICROS: i64 = 5_000_000;
 
 /// An entry's workspace, address hash, reason and topic.
-type Key<'a> = (&'a str, u128, i32, &'a str);
+type SuppressionKey<'a> = (&'a str, u128, i32, &'a str);
 
-fn key_of<'a>(workspace: &'a str, entry: &'a LoggedSuppression) -> Key<'a> {
+fn key_of<'a>(workspace: &'a str, entry: &'a LoggedSuppression) -> SuppressionKey<'a> {
     let hash = u128::from(entry.high) << 64 | u128::from(entry.low);
     (workspace, hash, entry.reason, entry.topic.as_str())
 }
@@ -37,22 +37,22 @@ fn hashed_form(hash: u128) -> String {
 
 /// The catalog log index and time at which a suppression was added or removed.
 #[derive(Clone, Copy)]
-struct Stamp {
+struct ChangeStamp {
     index: u64,
     at: i64,
 }
 
-fn any_after(stamps: Option<&Vec<Stamp>>, listed: Stamp) -> bool {
+fn any_after(stamps: Option<&Vec<ChangeStamp>>, listed: ChangeStamp) -> bool {
     stamps.into_iter().flatten().any(|stamp| stamp.index > listed.index && stamp.at >= listed.at)
 }
 
 /// The removals from the suppression list in one cluster's consent log.
 #[derive(Default)]
 struct Removals<'a> {
-    entries: HashMap<Key<'a>, Vec<Stamp>>,
+    entries: HashMap<SuppressionKey<'a>, Vec<ChangeStamp>>,
     /// When each workspace's whole list was cleared or replaced by a snapshot. The empty name
     /// stands for all workspaces.
-    lists: HashMap<&'a str, Vec<Stamp>>,
+    lists: HashMap<&'a str, Vec<ChangeStamp>>,
 }
 
 impl<'a> Removals<'a> {
@@ -62,7 +62,7 @@ impl<'a> Removals<'a> {
             let workspace = change.workspace.as_str();
             let index = change.index;
             let at = change.at;
-            let stamp = Stamp { index, at };
+            let stamp = ChangeStamp { index, at };
             if change.replaces {
                 removals.lists.entry(workspace).or_default().push(stamp);
             }
@@ -74,19 +74,19 @@ impl<'a> Removals<'a> {
         removals
     }
 
-    fn was_list_replaced(&self, workspace: &str, listed: Stamp) -> bool {
+    fn was_list_replaced(&self, workspace: &str, listed: ChangeStamp) -> bool {
         any_after(self.lists.get(workspace), listed) || any_after(self.lists.get(""), listed)
     }
 
-    fn remove(&self, key: Key<'a>, listed: Stamp) -> bool {
+    fn remove(&self, key: SuppressionKey<'a>, listed: ChangeStamp) -> bool {
         any_after(self.entries.get(&key), listed) || self.was_list_replaced(key.0, listed)
     }
 
     /// Whether an entry was explicitly removed at or after `at`. Use this for entries from other
     /// clusters or from erasures: their absence from a snapshot of this cluster's list does not
     /// mean that they were removed.
-    fn was_removed_since(&self, key: Key<'a>, at: i64) -> bool {
-        any_after(self.entries.get(&key), Stamp { index: 0, at })
+    fn was_removed_since(&self, key: SuppressionKey<'a>, at: i64) -> bool {
+        any_after(self.entries.get(&key), ChangeStamp { index: 0, at })
     }
 }
 
@@ -95,7 +95,7 @@ impl<'a> Removals<'a> {
 fn for_each_remaining_entry<'a>(
     log: &'a [ConsentSpan],
     removals: &Removals<'a>,
-    mut each: impl FnMut(Key<'a>, i64, Stamp),
+    mut each: impl FnMut(SuppressionKey<'a>, i64, ChangeStamp),
 ) {
     for change in log.iter().flat_map(|span| &span.list) {
         let index = change.index;
@@ -106,20 +106,20 @@ fn for_each_remaining_entry<'a>(
             // added. A lagging replica can take its snapshot after a removal and still include the
             // entry.
             let since = if change.replaces { entry.at } else { at };
-            if !removals.remove(key, Stamp { index, at: since }) {
-                each(key, entry.at, Stamp { index, at });
+            if !removals.remove(key, ChangeStamp { index, at: since }) {
+                each(key, entry.at, ChangeStamp { index, at });
             }
         }
     }
 }
 
 /// The entries that were added after the backup and are still in force, with their times.
-fn additions<'a>(
+fn additions_since_backup<'a>(
     logs: &'a ConsentLogs,
     removals: &Removals<'a>,
     position: u64,
     erasures: &'a [Erasure],
-) -> BTreeMap<Key<'a>, i64> {
+) -> BTreeMap<SuppressionKey<'a>, i64> {
     let deleted: HashMap<&str, i64> = erasures
         .iter()
         .filter(|e| e.pseudonym.is_empty())
@@ -127,7 +127,7 @@ fn additions<'a>(
         .collect();
 
     let mut added = BTreeMap::new();
-    let mut add = |key: Key<'a>, at: i64, changed_at: i64| {
+    let mut add = |key: SuppressionKey<'a>, at: i64, changed_at: i64| {
         if deleted.get(key.0).is_none_or(|until| *until < changed_at) {
             let known = added.entry(key).or_insert(at);
             *known = at.max(*known);
@@ -173,13 +173,18 @@ fn additions<'a>(
 fn entries_of(list: &Suppressions, workspace: &str, hash: u128) -> Vec<Suppression> {
     let hashed = hashed_form(hash);
     let readable = list.plain_entries_for_hash(workspace, &hashed);
-    list.listed_as(workspace, &hashed).chain(readable).collect()
+    list.for_exact_address(workspace, &hashed).chain(readable).collect()
 }
 
-fn change(list: &mut Suppressions, space: &str, remove: Vec<Suppression>, add: Vec<Suppression>) {
+fn apply_list_change(
+    list: &mut Suppressions,
+    space: &str,
+    remove: Vec<Suppression>,
+    add: Vec<Suppression>,
+) {
     if !remove.is_empty() || !add.is_empty() {
         let workspace = space.to_owned();
-        list.change(SuppressionChange { workspace, add, remove });
+        list.apply_change(SuppressionChange { workspace, add, remove });
     }
 }
 
@@ -197,8 +202,8 @@ pub fn apply(
 
     let workspaces: Vec<String> = list.workspaces().map(str::to_owned).collect();
     let removals = Removals::from_log(&logs.own);
-    let added = additions(logs, &removals, position, erasures);
-    let in_backup = |at| Stamp { index: position, at };
+    let added = additions_since_backup(logs, &removals, position, erasures);
+    let in_backup = |at| ChangeStamp { index: position, at };
     let is_gone = |workspace: &str, entry: &Suppression| {
         let key = (
             workspace,
@@ -213,19 +218,19 @@ pub fn apply(
         if removals.was_list_replaced(workspace, in_backup(i64::MIN)) {
             let all = list.starting_at(workspace, Default::default());
             let gone = all.filter(|entry| is_gone(workspace, entry)).collect();
-            change(list, workspace, gone, Vec::new());
+            apply_list_change(list, workspace, gone, Vec::new());
         }
     }
     for &(workspace, hash, ..) in removals.entries.keys() {
         let mut gone = entries_of(list, workspace, hash);
         gone.retain(|entry| is_gone(workspace, entry));
-        change(list, workspace, gone, Vec::new());
+        apply_list_change(list, workspace, gone, Vec::new());
     }
 
     let mut unnamed = UnresolvedHashes::default();
     for (&(workspace, hash, reason, topic), &at) in &added {
         let known = entries_of(list, workspace, hash);
-        if known.is_empty() && !is_choice(reason) {
+        if known.is_empty() && !is_customer_choice(reason) {
             unnamed.0.insert(hash);
         }
         let entry = match known.iter().find(|entry| entry.reason == reason && entry.topic == topic)
@@ -239,14 +244,14 @@ pub fn apply(
                 ..Suppression::default()
             },
         };
-        change(list, workspace, Vec::new(), vec![Suppression { at, ..entry }]);
+        apply_list_change(list, workspace, Vec::new(), vec![Suppression { at, ..entry }]);
     }
 
     for erasure in erasures {
         let addresses = erasure.addresses.iter().map(String::as_str).collect();
-        let found = readable_entries(&erasure.workspace, list, &addresses);
+        let found = find_unhashed_suppressions(&erasure.workspace, list, &addresses);
         let (readable, hashed) = found.into_iter().unzip();
-        change(list, &erasure.workspace, readable, hashed);
+        apply_list_change(list, &erasure.workspace, readable, hashed);
     }
     unnamed
 }
@@ -284,7 +289,7 @@ impl UnresolvedHashes {
                         let hashed = entries_of(list, workspace, hash);
                         let mut named = hashed.clone();
                         named.iter_mut().for_each(|e| e.address.clone_from(&address));
-                        change(list, workspace, hashed, named);
+                        apply_list_change(list, workspace, hashed, named);
                     }
                 }
             }
@@ -308,7 +313,7 @@ mod tests {
 
     fn list_of(entries: Vec<Suppression>) -> Suppressions {
         let mut list = Suppressions::default();
-        change(&mut list, "shop", Vec::new(), entries);
+        apply_list_change(&mut list, "shop", Vec::new(), entries);
         list
     }
 

@@ -50,7 +50,7 @@ pub(crate) fn may_change_consent(state: &ShardState, decision: &Decision) -> boo
 
 /// The hashes of the customers whose consent may have changed after a log index. If the journal
 /// does not go back that far, these are all customers.
-pub fn candidates(machine: &ShardMachine, after: u64) -> Vec<u64> {
+pub fn possibly_changed_hashes(machine: &ShardMachine, after: u64) -> Vec<u64> {
     let noted = machine.consent_journal.lock().after(after);
     if let Some(mut hashes) = noted {
         hashes.sort_unstable();
@@ -77,7 +77,11 @@ pub fn candidates(machine: &ShardMachine, after: u64) -> Vec<u64> {
 ///
 /// # Errors
 /// The customers or their history cannot be read.
-pub fn collect(machine: &ShardMachine, hash: u64, span: &mut ConsentSpan) -> Result<(), ReadError> {
+pub fn collect_consent_changes(
+    machine: &ShardMachine,
+    hash: u64,
+    span: &mut ConsentSpan,
+) -> Result<(), ReadError> {
     let (bucket, _) = read::bucket(machine, hash)?;
     let after = span.after;
     // Include records that have been merged into another. The surviving record has their consent
@@ -87,7 +91,7 @@ pub fn collect(machine: &ShardMachine, hash: u64, span: &mut ConsentSpan) -> Res
         record.pointer().is_some() && latest.is_some_and(|signal| signal.index > after)
     };
     for record in bucket.iter().filter(|r| has_consent(r) || was_merged(r)) {
-        let mut changes = Changes::default();
+        let mut changes = ConsentChanges::default();
         read::records_while(machine, hash, after + 1, |stored| {
             let decision = Decision::decode(&stored.bytes)?;
             if decision.workspace == record.workspace && decision.customer == record.customer.key {
@@ -95,14 +99,14 @@ pub fn collect(machine: &ShardMachine, hash: u64, span: &mut ConsentSpan) -> Res
             }
             Ok(true)
         })?;
-        changes.log(record, span);
+        changes.append_to_span(record, span);
     }
     Ok(())
 }
 
 /// The consent changes found in one record's decisions.
 #[derive(Default)]
-struct Changes {
+struct ConsentChanges {
     any: bool,
     signals: Vec<stored::ConsentSignal>,
     /// If a signal to this record gave consent: when the consent occurred, and when it was decided.
@@ -111,7 +115,7 @@ struct Changes {
     merged_since: Vec<Identifier>,
 }
 
-impl Changes {
+impl ConsentChanges {
     fn add_decision(&mut self, decision: &Decision) {
         self.any |= sets_consent(decision)
             || is_merge(decision)
@@ -146,7 +150,7 @@ impl Changes {
     /// Logs an entry for each of the record's identifiers, because the backup may not have them
     /// linked yet. An opt-out covers every identifier, but consent covers only the identifiers that
     /// the customer had at the time.
-    fn log(mut self, record: &CustomerState, span: &mut ConsentSpan) {
+    fn append_to_span(mut self, record: &CustomerState, span: &mut ConsentSpan) {
         span.signals.extend(self.signals);
         for link in &record.customer.links.linked {
             if self.merged_since.contains(&link.into) {

@@ -9,7 +9,7 @@ use sojourn_proto::stored::{
 use sojourn_proto::v1::{Grant, LoginPolicy, LoginProvider, Profile, RestoreInfo};
 
 /// The service accounts' tokens. Sessions are left out, because every restore ends them.
-fn tokens(state: &AccessState) -> impl Iterator<Item = &Credential> {
+fn service_tokens(state: &AccessState) -> impl Iterator<Item = &Credential> {
     state
         .credentials()
         .map(|credential| &**credential)
@@ -29,7 +29,7 @@ pub(super) fn snapshot(state: &AccessState) -> Access {
         }),
         ..Default::default()
     });
-    let credentials = tokens(state).map(|token| Credential {
+    let credentials = service_tokens(state).map(|token| Credential {
         id: token.id.clone(),
         expires_at: token.expires_at,
         ..Default::default()
@@ -99,7 +99,7 @@ pub(super) fn restrict(catalog: &mut Catalog, later: Access, info: &mut RestoreI
     let later = AccessState::from_stored(Some(later));
     let narrowed = state.custom_profiles().filter_map(|profile| {
         let before = Permissions::from_names(&profile.permissions);
-        let kept = before & later.profile(&profile.workspace, &profile.name)?;
+        let kept = before & later.profile_permissions(&profile.workspace, &profile.name)?;
         (kept != before).then(|| Profile { permissions: kept.names(), ..Profile::clone(profile) })
     });
     let put_profiles: Vec<Profile> = narrowed.collect();
@@ -119,7 +119,7 @@ pub(super) fn restrict(catalog: &mut Catalog, later: Access, info: &mut RestoreI
             Some(_) => {}
         }
     }
-    for token in tokens(&state) {
+    for token in service_tokens(&state) {
         match later.credential(&token.id).map(|later| later.expires_at) {
             None => change.delete_credentials.push(token.id.clone()),
             Some(Some(at)) if token.expires_at.is_none_or(|before| at < before) => {
@@ -144,7 +144,7 @@ pub(super) fn restrict(catalog: &mut Catalog, later: Access, info: &mut RestoreI
         ),
         (
             "new tokens, which you must replace",
-            tokens(&later).filter(|t| state.credential(&t.id).is_none()).count(),
+            service_tokens(&later).filter(|t| state.credential(&t.id).is_none()).count(),
         ),
     ];
     info.carried.extend(carried.into_iter().filter_map(counted));

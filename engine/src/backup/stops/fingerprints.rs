@@ -5,7 +5,7 @@
 //! that both know, so give a kind a new name if you change how it is hashed.
 
 use crate::access::{ALL_WORKSPACES, AccessState};
-use crate::catalog::retention::LATEST_RUN;
+use crate::catalog::retention::LATEST_RUN_SETTING;
 use crate::catalog::secrets::StoredSecrets;
 use crate::catalog::undecided::{ENDPOINT_KIND, HOOK_KIND};
 use crate::catalog::{CatalogState, TextKind};
@@ -69,32 +69,52 @@ pub(super) fn from_catalog(state: &CatalogState) -> FingerprintsByKind {
     } = state;
 
     let mut all = FingerprintsByKind::new();
-    add(&mut all, "journey", journeys.values().filter_map(journey));
-    add(&mut all, ENDPOINT_KIND, endpoints.values().map(|one| endpoint(one, secrets)));
-    add(&mut all, HOOK_KIND, hooks.to_stored().iter().map(|one| hook(one, secrets)));
-    add(&mut all, "secret", secrets.all().map(secret));
-    add(&mut all, "workspace settings", workspaces.all().map(workspace));
-    add(&mut all, "identity settings", identities.values().map(identity));
-    add(&mut all, "event stream", event_streams.all().map(|one| event_stream(one)));
-    add(&mut all, "path definition", paths.all().map(|one| path_definition(one)));
-    add(&mut all, "view", views.all().map(|one| view(one)));
-    add(&mut all, "alert settings", alerts.all().filter_map(alert_settings));
+    add_fingerprints(&mut all, "journey", journeys.values().filter_map(fingerprint_journey));
+    add_fingerprints(
+        &mut all,
+        ENDPOINT_KIND,
+        endpoints.values().map(|one| fingerprint_endpoint(one, secrets)),
+    );
+    add_fingerprints(
+        &mut all,
+        HOOK_KIND,
+        hooks.to_stored().iter().map(|one| fingerprint_hook(one, secrets)),
+    );
+    add_fingerprints(&mut all, "secret", secrets.all().map(fingerprint_secret));
+    add_fingerprints(&mut all, "workspace settings", workspaces.all().map(fingerprint_workspace));
+    add_fingerprints(&mut all, "identity settings", identities.values().map(fingerprint_identity));
+    add_fingerprints(
+        &mut all,
+        "event stream",
+        event_streams.all().map(|one| fingerprint_event_stream(one)),
+    );
+    add_fingerprints(
+        &mut all,
+        "path definition",
+        paths.all().map(|one| fingerprint_path_definition(one)),
+    );
+    add_fingerprints(&mut all, "view", views.all().map(|one| fingerprint_view(one)));
+    add_fingerprints(
+        &mut all,
+        "alert settings",
+        alerts.all().filter_map(fingerprint_alert_settings),
+    );
 
     let email = email_settings
         .iter()
         .map(Message::encode_to_vec)
         .map(|bytes| fingerprint(ALL_WORKSPACES, "", &[&bytes]));
-    add(&mut all, "email settings", email);
+    add_fingerprints(&mut all, "email settings", email);
 
     let titles = state.workspace_names().into_iter().flat_map(|workspace| {
         let each = titles.in_workspace(workspace);
         each.map(move |(signal, title)| fingerprint(workspace, signal, &[title.as_bytes()]))
     });
-    add(&mut all, "signal title", titles);
+    add_fingerprints(&mut all, "signal title", titles);
 
     for kind in TextKind::ALL {
-        let texts = state.texts(*kind).all().filter_map(|one| text(*kind, one));
-        add(&mut all, kind_name(*kind), texts);
+        let texts = state.texts(*kind).all().filter_map(|one| fingerprint_text(*kind, one));
+        add_fingerprints(&mut all, kind_name(*kind), texts);
     }
     add_logins(&mut all, access);
     all
@@ -136,7 +156,11 @@ fn by_name(kind: &Fingerprints) -> BTreeMap<(&str, &str), u64> {
     kind.all.iter().map(|one| ((one.workspace.as_str(), one.name.as_str()), one.hash)).collect()
 }
 
-fn add(all: &mut FingerprintsByKind, kind: &str, each: impl IntoIterator<Item = Fingerprint>) {
+fn add_fingerprints(
+    all: &mut FingerprintsByKind,
+    kind: &str,
+    each: impl IntoIterator<Item = Fingerprint>,
+) {
     let each = each.into_iter().collect();
     all.insert(kind.to_owned(), Fingerprints { all: each });
 }
@@ -154,7 +178,7 @@ fn encoded(message: Option<&impl Message>) -> Vec<u8> {
     message.map(Message::encode_to_vec).unwrap_or_default()
 }
 
-fn journey(journey: &stored::CatalogJourney) -> Option<Fingerprint> {
+fn fingerprint_journey(journey: &stored::CatalogJourney) -> Option<Fingerprint> {
     let live = journey.versions.iter().find(|v| v.version == journey.live);
     let text = live.map_or(&[][..], |version| &version.sha256[..]);
     let rollout = encoded(journey.rollout.as_ref());
@@ -176,7 +200,7 @@ fn secret_times<'a>(
         .collect()
 }
 
-fn endpoint(saved: &stored::PutEndpoint, secrets: &StoredSecrets) -> Fingerprint {
+fn fingerprint_endpoint(saved: &stored::PutEndpoint, secrets: &StoredSecrets) -> Fingerprint {
     let settings = v1::Endpoint {
         put_at: 0,
         disabled: None,
@@ -187,7 +211,7 @@ fn endpoint(saved: &stored::PutEndpoint, secrets: &StoredSecrets) -> Fingerprint
     fingerprint(&saved.workspace, &saved.name, &[&settings.encode_to_vec(), &times])
 }
 
-fn hook(saved: &stored::CatalogHook, secrets: &StoredSecrets) -> Fingerprint {
+fn fingerprint_hook(saved: &stored::CatalogHook, secrets: &StoredSecrets) -> Fingerprint {
     let settings = v1::Hook::decode(&*saved.hook).unwrap_or_default();
     let files = settings.check.iter().map(|check| &check.secret_file);
     let times = secret_times(secrets, &saved.workspace, files);
@@ -196,34 +220,34 @@ fn hook(saved: &stored::CatalogHook, secrets: &StoredSecrets) -> Fingerprint {
 
 /// Uses the time at which a secret was set, which says nothing about its value and stays the same
 /// when it is encrypted again.
-fn secret(secret: &stored::CatalogSecret) -> Fingerprint {
+fn fingerprint_secret(secret: &stored::CatalogSecret) -> Fingerprint {
     fingerprint(&secret.workspace, &secret.name, &[&secret.at.to_le_bytes()])
 }
 
-fn workspace(record: &v1::Workspace) -> Fingerprint {
+fn fingerprint_workspace(record: &v1::Workspace) -> Fingerprint {
     let settings = v1::Workspace { created_at: None, ..record.clone() };
     fingerprint(&record.name, "", &[&settings.encode_to_vec()])
 }
 
-fn identity(saved: &stored::CatalogIdentity) -> Fingerprint {
+fn fingerprint_identity(saved: &stored::CatalogIdentity) -> Fingerprint {
     fingerprint(&saved.workspace, "", &[&encoded(saved.settings.as_ref())])
 }
 
-fn event_stream(saved: &stored::CatalogEventStream) -> Fingerprint {
+fn fingerprint_event_stream(saved: &stored::CatalogEventStream) -> Fingerprint {
     fingerprint(&saved.workspace, &saved.name, &[&encoded(saved.settings.as_ref())])
 }
 
-fn path_definition(saved: &stored::CatalogPaths) -> Fingerprint {
+fn fingerprint_path_definition(saved: &stored::CatalogPaths) -> Fingerprint {
     let text = saved.versions.last().map_or("", |v| v.text.as_str());
     let active = [u8::from(saved.active)];
     fingerprint(&saved.workspace, &saved.name, &[text.as_bytes(), &active])
 }
 
-fn view(saved: &stored::CatalogView) -> Fingerprint {
+fn fingerprint_view(saved: &stored::CatalogView) -> Fingerprint {
     fingerprint(&saved.workspace, &saved.name, &[saved.address.as_bytes()])
 }
 
-fn alert_settings(alerts: &stored::WorkspaceAlerts) -> Option<Fingerprint> {
+fn fingerprint_alert_settings(alerts: &stored::WorkspaceAlerts) -> Option<Fingerprint> {
     let settings = v1::AlertSettings { revision: 0, ..alerts.settings.clone()? };
     Some(fingerprint(&alerts.workspace, "", &[&settings.encode_to_vec()]))
 }
@@ -243,10 +267,10 @@ fn kind_name(kind: TextKind) -> &'static str {
     }
 }
 
-fn text(kind: TextKind, saved: &CatalogDraft) -> Option<Fingerprint> {
+fn fingerprint_text(kind: TextKind, saved: &CatalogDraft) -> Option<Fingerprint> {
     let of = |parts: &[&[u8]]| fingerprint(&saved.workspace, &saved.journey, parts);
     Some(match kind {
-        TextKind::PrivacySetting if saved.journey == LATEST_RUN => return None,
+        TextKind::PrivacySetting if saved.journey == LATEST_RUN_SETTING => return None,
         // Pictures are too large to hash whenever the catalog changes.
         TextKind::Picture => of(&[&saved.revision.to_le_bytes()]),
         TextKind::DashboardSchedule => of(&[schedule_without_progress(&saved.text).as_bytes()]),
@@ -270,17 +294,17 @@ fn add_logins(all: &mut FingerprintsByKind, access: &AccessState) {
         .iter()
         .map(Message::encode_to_vec)
         .map(|bytes| fingerprint(ALL_WORKSPACES, "", &[&bytes]));
-    add(all, "login policy", policy);
+    add_fingerprints(all, "login policy", policy);
 
     let providers = access
         .logins
         .providers
         .iter()
         .map(|one| fingerprint(ALL_WORKSPACES, &one.name, &[&one.encode_to_vec()]));
-    add(all, "login provider", providers);
+    add_fingerprints(all, "login provider", providers);
 
     let profiles = access
         .custom_profiles()
         .map(|one| fingerprint(&one.workspace, &one.name, &[&one.encode_to_vec()]));
-    add(all, "profile", profiles);
+    add_fingerprints(all, "profile", profiles);
 }

@@ -8,7 +8,7 @@ use sojourn_proto::v1::{AllowList, Workspace};
 use std::collections::BTreeSet;
 
 /// Whether the first entry of a list allows everything that the second does.
-type Covers = fn(&str, &str) -> bool;
+type CoversEntryFn = fn(&str, &str) -> bool;
 
 /// Adds every workspace's restrictions to `stops`.
 pub(super) fn snapshot(state: &CatalogState, stops: &mut Stops) {
@@ -78,14 +78,14 @@ fn tighten(record: &mut Workspace, later: &Workspace) -> Vec<&'static str> {
     let mut kept = Vec::new();
 
     let senders = later.allowed_senders.as_ref();
-    if narrow_list(&mut record.allowed_senders, senders, sender_covers) {
+    if intersect_optional_list(&mut record.allowed_senders, senders, sender_covers) {
         kept.push("the restriction of senders");
     }
     let destinations = later.allowed_destinations.as_ref();
-    if narrow_list(&mut record.allowed_destinations, destinations, destination_covers) {
+    if intersect_optional_list(&mut record.allowed_destinations, destinations, destination_covers) {
         kept.push("the restriction of destinations");
     }
-    if narrow(&mut record.allowed_origins, &later.allowed_origins, origin_covers) {
+    if intersect_entries(&mut record.allowed_origins, &later.allowed_origins, origin_covers) {
         kept.push("the restriction of origins");
     }
     if later.audit_reads && !record.audit_reads {
@@ -99,11 +99,15 @@ fn origin_covers(wide: &str, narrow: &str) -> bool {
     wide == "*" || wide.eq_ignore_ascii_case(narrow)
 }
 
-/// Like [`narrow`], for a list whose absence allows everything.
-fn narrow_list(own: &mut Option<AllowList>, later: Option<&AllowList>, covers: Covers) -> bool {
+/// Like [`intersect_entries`], for a list whose absence allows everything.
+fn intersect_optional_list(
+    own: &mut Option<AllowList>,
+    later: Option<&AllowList>,
+    covers: CoversEntryFn,
+) -> bool {
     match (own.as_mut(), later) {
         (_, None) => false,
-        (Some(own), Some(later)) => narrow(&mut own.entries, &later.entries, covers),
+        (Some(own), Some(later)) => intersect_entries(&mut own.entries, &later.entries, covers),
         (None, Some(later)) => {
             *own = Some(later.clone());
             true
@@ -112,7 +116,7 @@ fn narrow_list(own: &mut Option<AllowList>, later: Option<&AllowList>, covers: C
 }
 
 /// Reduces a list to what the later list allows too, and returns whether that changed it.
-fn narrow(own: &mut Vec<String>, later: &[String], covers: Covers) -> bool {
+fn intersect_entries(own: &mut Vec<String>, later: &[String], covers: CoversEntryFn) -> bool {
     let allows = |list: &[String], entry: &str| list.iter().any(|wide| covers(wide, entry));
     if own.iter().all(|entry| allows(later, entry)) {
         return false;

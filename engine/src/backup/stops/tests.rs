@@ -56,8 +56,8 @@ fn no_broadcast_resumes_automatically_after_a_restore() {
         (Some(7), (Cancelled, 7), Cancelled, false),
     ] {
         let mut all = Vec::from_iter(before.map(|batch| broadcast(Sending, batch)));
-        keep_broadcast(&mut all, broadcast(later.0, later.1));
-        broadcasts::restore(&mut all, &mut None, Time(2));
+        upsert_broadcast(&mut all, broadcast(later.0, later.1));
+        broadcasts::pause_after_restore(&mut all, &mut None, Time(2));
 
         let found = Vec::from_iter(
             all.iter().map(|b| (b.state(), b.batch, b.closed, b.note.contains("get it again"))),
@@ -81,7 +81,7 @@ fn a_rescheduled_broadcast_keeps_its_new_time() {
         ..Default::default()
     };
     let mut all = vec![on(10)];
-    keep_broadcast(&mut all, on(20));
+    upsert_broadcast(&mut all, on(20));
     assert_eq!(all, [on(20)]);
 }
 

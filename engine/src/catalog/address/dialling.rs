@@ -15,7 +15,7 @@ use std::sync::{LazyLock, OnceLock};
 const NORTH_AMERICAN_EXIT_PREFIX: &str = "011";
 /// Mexican and Argentine mobile numbers are written both with and without this digit after the
 /// calling code.
-const MOBILE_DIGITS: [(&str, &str); 2] = [("52", "1"), ("54", "9")];
+const OPTIONAL_MOBILE_DIGITS: [(&str, &str); 2] = [("52", "1"), ("54", "9")];
 /// Brazil added a 9 after the area code of mobile numbers, which older WhatsApp accounts lack.
 const BRAZIL_CALLING_CODE: &str = "55";
 
@@ -33,10 +33,10 @@ static COUNTRIES: LazyLock<Vec<Country>> = LazyLock::new(|| {
 pub struct Country {
     code: String,
     rules: &'static Metadata,
-    patterns: OnceLock<Patterns>,
+    patterns: OnceLock<DiallingPatterns>,
 }
 
-struct Patterns {
+struct DiallingPatterns {
     /// Matches a complete national number without any prefix.
     number: Option<Regex>,
     /// Matches the trunk prefix, which is dialled before a domestic number.
@@ -56,7 +56,7 @@ impl Country {
     }
 
     /// The main country of an international number's calling code, and the digits after that code.
-    fn split(international: &str) -> Option<(&'static Country, &str)> {
+    fn split_calling_code(international: &str) -> Option<(&'static Country, &str)> {
         COUNTRIES
             .iter()
             .find_map(|country| Some((country, international.strip_prefix(&country.code)?)))
@@ -66,14 +66,14 @@ impl Country {
         self.rules.national_prefix().unwrap_or_default()
     }
 
-    fn patterns(&self) -> &Patterns {
+    fn patterns(&self) -> &DiallingPatterns {
         self.patterns.get_or_init(|| {
             let compile =
                 |pattern: &str, end| Regex::new(&format!("(?x-u)^(?:{pattern}){end}")).ok();
             let number = self.rules.descriptors().general().national_number();
             let trunk = self.rules.national_prefix_for_parsing();
             let exit = self.rules.international_prefix();
-            Patterns {
+            DiallingPatterns {
                 number: compile(number.as_str(), "$"),
                 trunk: compile(trunk.map_or(self.trunk_prefix(), |trunk| trunk.as_str()), ""),
                 exit: exit.and_then(|exit| compile(exit.as_str(), "")),
@@ -81,14 +81,14 @@ impl Country {
         })
     }
 
-    fn has_number(&self, digits: &str) -> bool {
+    fn is_valid_national_number(&self, digits: &str) -> bool {
         let number = self.patterns().number.as_ref();
         number.is_some_and(|number| number.is_match(digits))
     }
 
     /// The valid international numbers that someone in this country could mean by these digits.
     fn possible_numbers(&self, digits: &str) -> BTreeSet<String> {
-        let Patterns { trunk, exit, .. } = self.patterns();
+        let DiallingPatterns { trunk, exit, .. } = self.patterns();
         let dialled = trunk.as_ref().and_then(|trunk| {
             let prefix = trunk.captures(digits)?;
             // A rewriting rule applies only if the pattern's last group matched.
@@ -113,14 +113,16 @@ impl Country {
 
     /// The possible national parts (after the calling code) of a number written as `digits`: with
     /// and without the trunk prefix and optional mobile digits.
-    fn variants(&self, digits: &str) -> BTreeSet<String> {
+    fn national_number_variants(&self, digits: &str) -> BTreeSet<String> {
         let mut all = BTreeSet::from([digits.to_owned()]);
         // Italy and a few others have no trunk prefix, and the zero belongs to the number.
         if !self.trunk_prefix().is_empty() {
             all.insert(digits.trim_start_matches('0').to_owned());
             all.extend(digits.strip_prefix(self.trunk_prefix()).map(str::to_owned));
         }
-        if let Some((_, mobile)) = MOBILE_DIGITS.iter().find(|(code, _)| *code == self.code) {
+        if let Some((_, mobile)) =
+            OPTIONAL_MOBILE_DIGITS.iter().find(|(code, _)| *code == self.code)
+        {
             let number = digits.trim_start_matches('0');
             let plain =
                 number.strip_prefix(mobile).filter(|_| number.len() == 11).unwrap_or(number);
@@ -141,7 +143,7 @@ impl Country {
 fn is_valid(international: &str) -> bool {
     COUNTRIES.iter().any(|country| {
         let number = international.strip_prefix(&country.code);
-        number.is_some_and(|number| country.has_number(number))
+        number.is_some_and(|number| country.is_valid_national_number(number))
     })
 }
 
@@ -187,7 +189,7 @@ pub fn equivalent_forms(phone: &Phone, home: Option<&Country>) -> BTreeSet<Strin
 
     for sharing in COUNTRIES.chunk_by(|a, b| a.code == b.code) {
         let code = &sharing[0].code;
-        let mut variants = sharing[0].variants(digits);
+        let mut variants = sharing[0].national_number_variants(digits);
         variants.insert(significant.to_owned());
         for number in variants {
             forms.extend([format!("+{code}{number}"), format!("{code}{number}")]);
@@ -199,12 +201,12 @@ pub fn equivalent_forms(phone: &Phone, home: Option<&Country>) -> BTreeSet<Strin
 /// Adds the ways to write one international number.
 fn add_spellings(forms: &mut BTreeSet<String>, international: &str) {
     forms.extend([format!("+{international}"), international.to_owned()]);
-    let Some((country, rest)) = Country::split(international) else {
+    let Some((country, rest)) = Country::split_calling_code(international) else {
         return;
     };
     let code = &country.code;
     let trunk = country.trunk_prefix();
-    for number in country.variants(rest) {
+    for number in country.national_number_variants(rest) {
         forms.extend([
             format!("+{code}{number}"),
             format!("{code}{number}"),
@@ -288,7 +290,7 @@ mod tests {
             let Some(example) = mobile.and_then(|mobile| mobile.example()) else {
                 continue;
             };
-            assert!(country.has_number(example), "{}", country.rules.id());
+            assert!(country.is_valid_national_number(example), "{}", country.rules.id());
             let national = format!("{}{example}", country.trunk_prefix());
             let full = format!("+{}{example}", country.code);
             for home in [country.rules.id(), ""] {

@@ -92,7 +92,7 @@ fn a_restore_does_not_reopen_a_broadcast_that_had_ended() {
     reopened.total = Some(5);
     let mut batches = Some(CatalogBatches { batches: vec![reopened], last: 1 });
     let mut broadcasts = [news(&state)];
-    restore(&mut broadcasts, &mut batches, Time(3 * HOUR));
+    pause_after_restore(&mut broadcasts, &mut batches, Time(3 * HOUR));
     assert_eq!(broadcasts[0].state(), BroadcastState::Sent);
     assert!(withdrawn_at(&broadcasts[0], 3).is_some());
     assert_eq!(batches.unwrap().batches[0].state(), BatchState::Cancelling);

@@ -13,7 +13,7 @@ use tokio::time::Instant;
 
 /// Reservations and audit rows share one queue for the right to propose, so together they delay
 /// another change by at most one batch.
-const LANE: &str = "bulk";
+const PROPOSAL_LANE: &str = "bulk";
 /// The most reservations in one log entry or request.
 const MAX_RESERVATIONS_PER_BATCH: usize = 2_000;
 /// The most reservations in flight below level 9, where each needs its own log entry and request.
@@ -77,7 +77,7 @@ impl Catalog {
         let known = |wanted: &EntryReservation| self.state().entry_caps.known_result(wanted);
         let mut singles = 1;
         while backlog.has_more() {
-            let turn = self.turns.take(LANE).await;
+            let turn = self.turns.take(PROPOSAL_LANE).await;
 
             let is_batched = self.level.has(Feature::ReservationBatches);
             let limit = if is_batched { MAX_RESERVATIONS_PER_BATCH } else { singles };
@@ -130,7 +130,7 @@ impl Catalog {
         mut backlog: Backlog<Vec<AuditRow>, Result<(), ChangeError>>,
     ) {
         while backlog.has_more() {
-            let turn = self.turns.take(LANE).await;
+            let turn = self.turns.take(PROPOSAL_LANE).await;
             let batch = backlog.take(BATCH_AUDIT_ROWS, |rows| Some(rows.len()));
             if batch.is_empty() {
                 continue;

@@ -1,13 +1,13 @@
 //! Proposes changes to the data of hooks in batches, because their number grows with traffic.
 
-use super::{Catalog, ChangeError, not_owner};
+use super::{Catalog, ChangeError, not_owner_error};
 use crate::catalog::batcher::{Backlog, Batcher};
 use prost::Message;
 use sojourn_proto::stored::{HookDataChange, HookDataChanges, catalog_change::Change};
 use std::sync::Arc;
 use tokio::time::Instant;
 
-const LANE: &str = "hook data";
+const PROPOSAL_LANE: &str = "hook data";
 /// A log entry takes no further changes once it has this many bytes.
 const BATCH_BYTES: usize = 256 << 10;
 
@@ -34,7 +34,7 @@ impl Catalog {
     /// This node does not own the catalog.
     pub async fn await_committed(&self, until: Instant) -> Result<(), ChangeError> {
         let applied = self.group.read_index(until).await;
-        applied.map(drop).map_err(not_owner)
+        applied.map(drop).map_err(not_owner_error)
     }
 
     async fn propose_hook_data(
@@ -42,7 +42,7 @@ impl Catalog {
         mut backlog: Backlog<HookDataChange, Result<(), ChangeError>>,
     ) {
         while backlog.has_more() {
-            let turn = self.turns.take(LANE).await;
+            let turn = self.turns.take(PROPOSAL_LANE).await;
             let mut batch = backlog.take(BATCH_BYTES, |change| Some(change.encoded_len()));
             if batch.is_empty() {
                 continue;

@@ -4,7 +4,7 @@
 //! Each caller prepares its own change from a draft that includes the earlier changes of the batch,
 //! so the results and audit rows are the same as if the changes had been committed one at a time.
 
-use super::{Catalog, ChangeError, not_owner};
+use super::{Catalog, ChangeError, not_owner_error};
 use crate::catalog::CatalogState;
 use crate::catalog::batcher::{Backlog, Batcher};
 use parking_lot::Mutex;
@@ -14,12 +14,12 @@ use std::sync::Arc;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, timeout_at};
 
-const LANE: &str = "suppressions";
+const PROPOSAL_LANE: &str = "suppressions";
 /// A log entry takes no further requests once it has this many suppressions.
 const MAX_SUPPRESSIONS_PER_BATCH: usize = 1_000;
 
 /// Describes a change to the suppression list before it is prepared.
-pub struct ListRequest {
+pub struct SuppressionRequest {
     pub workspace: String,
     /// Whether the change removes entries. Removals and additions never share a log entry, because
     /// the state machine applies all of an entry's removals before its additions.
@@ -28,7 +28,7 @@ pub struct ListRequest {
     pub addresses: usize,
 }
 
-pub(super) type Queue = Batcher<ListRequest, Result<BatchHandle, ChangeError>>;
+pub(super) type Queue = Batcher<SuppressionRequest, Result<BatchHandle, ChangeError>>;
 
 /// The handle through which a caller adds its change to a batch, and learns the outcome.
 #[derive(Clone)]
@@ -55,9 +55,9 @@ impl Catalog {
     ///
     /// # Errors
     /// As for [`ChangeError`].
-    pub async fn change_list(
+    pub async fn change_suppression_list(
         self: &Arc<Self>,
-        request: ListRequest,
+        request: SuppressionRequest,
         until: Instant,
         prepare: impl FnOnce(&CatalogState) -> Result<Option<SuppressionChange>, String>,
     ) -> Result<(), ChangeError> {
@@ -69,7 +69,7 @@ impl Catalog {
             let mut guard = seat.draft.lock();
             let draft = guard.as_mut().ok_or(ChangeError::Busy)?;
             if let Some(latest) = draft.latest.take() {
-                Arc::make_mut(&mut draft.state).suppressions.change(latest);
+                Arc::make_mut(&mut draft.state).suppressions.apply_change(latest);
             }
 
             draft.latest = prepare(&draft.state).map_err(ChangeError::Refused)?;
@@ -93,10 +93,10 @@ impl Catalog {
 
     async fn propose_list_changes(
         self: Arc<Self>,
-        mut backlog: Backlog<ListRequest, Result<BatchHandle, ChangeError>>,
+        mut backlog: Backlog<SuppressionRequest, Result<BatchHandle, ChangeError>>,
     ) {
         while backlog.has_more() {
-            let turn = self.turns.take(LANE).await;
+            let turn = self.turns.take(PROPOSAL_LANE).await;
             let mut kind = None;
             let batch = backlog.take(MAX_SUPPRESSIONS_PER_BATCH, |request| {
                 let (workspace, removes) =
@@ -109,7 +109,7 @@ impl Catalog {
                 continue;
             };
             let confirmed = match self.await_confirmed_time(until).await {
-                Ok(()) => self.group.read_index(until).await.map_err(not_owner),
+                Ok(()) => self.group.read_index(until).await.map_err(not_owner_error),
                 Err(error) => Err(error),
             };
 

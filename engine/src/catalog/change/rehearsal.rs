@@ -15,7 +15,7 @@ use sojourn_proto::stored::{CatalogChange, catalog_change::Change};
 use std::sync::Arc;
 
 /// Rehearsed changes get log indexes after this one, so their revisions differ from all real ones.
-const FIRST_INDEX: u64 = 1 << 62;
+const BASE_LOG_INDEX: u64 = 1 << 62;
 
 tokio::task_local! {
     static CURRENT: Option<Arc<Rehearsal>>;
@@ -38,7 +38,7 @@ impl Rehearsal {
         view: Arc<View>,
         future: F,
     ) -> Result<F::Output, ChangeError> {
-        let index = FIRST_INDEX;
+        let index = BASE_LOG_INDEX;
         let rehearsal = Arc::new(Rehearsal(Mutex::new(CatalogCopy { state, view, index })));
         rehearsal.update_view().await?;
         Ok(CURRENT.scope(Some(rehearsal), future).await)
@@ -97,7 +97,7 @@ pub fn is_active() -> bool {
 }
 
 /// Keeps the current rehearsal, if there is one, for work that will run on another thread.
-pub fn inherit<T>(work: impl FnOnce() -> T) -> impl FnOnce() -> T {
+pub fn with_current_rehearsal<T>(work: impl FnOnce() -> T) -> impl FnOnce() -> T {
     let rehearsal = current();
     move || CURRENT.sync_scope(rehearsal, work)
 }

@@ -8,7 +8,9 @@
 
 use super::{consented_at, has_consented_since};
 use crate::catalog::CatalogState;
-use crate::catalog::topics::{REASON_JOINED, REASON_LEFT, Subscriber, choice_key, is_choice};
+use crate::catalog::topics::{
+    REASON_JOINED, REASON_LEFT, Subscriber, choice_key, is_customer_choice,
+};
 use crate::erasure::{RecordId, hashed_address};
 use sojourn_journey::customers::contact::consent;
 use sojourn_journey::customers::customer::Customer;
@@ -18,11 +20,11 @@ use sojourn_proto::v1::{Suppression, SuppressionReason};
 /// Whether an entry preserves a customer's overall opt-out or consent across an erasure. Such
 /// entries have no topic, and are listed under an identifier's hash rather than an address.
 pub fn outlasts_erasure(entry: &Suppression) -> bool {
-    is_choice(entry.reason) && entry.topic.is_empty()
+    is_customer_choice(entry.reason) && entry.topic.is_empty()
 }
 
 /// The time of the latest inherited opt-out, unless the customer has consented since.
-pub(super) fn latest_in_force(entries: &[Suppression], customer: &Customer) -> Option<i64> {
+pub(super) fn latest_opt_out_time(entries: &[Suppression], customer: &Customer) -> Option<i64> {
     let latest = entries.iter().map(|entry| entry.at).max();
     latest.filter(|at| !has_consented_since(customer, *at))
 }
@@ -40,7 +42,7 @@ pub struct InheritedOptOuts {
 impl CatalogState {
     /// Builds the suppression list entry that preserves a record's opt-out ([`REASON_LEFT`]) or
     /// consent ([`REASON_JOINED`]) across an erasure; `None` if the feature level is too low.
-    pub fn lasting_entry(
+    pub fn entry_outlasting_erasure(
         &self,
         workspace: &str,
         record: RecordId,
@@ -58,24 +60,33 @@ impl CatalogState {
     /// Builds entries that record the customer's consent under each identifier, which permanently
     /// lifts the opt-outs inherited from erased records. The consent on their record is not enough,
     /// because it can stop counting after a later merge.
-    pub fn lasting_consent(&self, workspace: &str, customer: &Customer) -> Vec<Suppression> {
+    pub fn consent_outlasting_erasure(
+        &self,
+        workspace: &str,
+        customer: &Customer,
+    ) -> Vec<Suppression> {
         let entries = customer.owned_identifiers().filter_map(|identifier| {
             let record = RecordId::from_key(workspace, identifier);
-            self.lasting_entry(workspace, record, REASON_JOINED, consented_at(customer)?)
+            self.entry_outlasting_erasure(workspace, record, REASON_JOINED, consented_at(customer)?)
         });
         entries.collect()
     }
 
     /// Whether an erasure must preserve a record's consent, because the suppression list has an
     /// entry that the consent may override. `emails` are hashed addresses.
-    pub fn needs_consent(&self, workspace: &str, record: RecordId, emails: &[String]) -> bool {
+    pub fn must_preserve_consent(
+        &self,
+        workspace: &str,
+        record: RecordId,
+        emails: &[String],
+    ) -> bool {
         let list = &self.suppressions;
-        let mut hashes = self.erasures.emails_of(&record.to_string());
+        let mut hashes = self.erasures.email_hashes_of(&record.to_string());
         hashes.extend_from_slice(emails);
         let key = choice_key(workspace, record);
-        list.listed_as(workspace, &key).any(|entry| outlasts_erasure(&entry))
+        list.for_exact_address(workspace, &key).any(|entry| outlasts_erasure(&entry))
             || hashes.iter().any(|hashed| {
-                let listed = list.listed_as(workspace, hashed);
+                let listed = list.for_exact_address(workspace, hashed);
                 listed.chain(list.plain_entries_for_hash(workspace, hashed)).next().is_some()
             })
     }
@@ -87,7 +98,9 @@ impl CatalogState {
         // Leave out opt-outs that are listed under an address. A copy under the identifier would
         // keep blocking the person after the address was removed from the list.
         lasting.retain(outlasts_erasure);
-        consent::unsubscribed_at(customer).map(|at| at.0).max(latest_in_force(&lasting, customer))
+        consent::unsubscribed_at(customer)
+            .map(|at| at.0)
+            .max(latest_opt_out_time(&lasting, customer))
     }
 
     /// The opt-outs that a person inherits from erased records. Each identifier is checked
@@ -103,22 +116,22 @@ impl CatalogState {
         let is_current = |hashed: &str| {
             who.addresses
                 .iter()
-                .flat_map(|address| self.matching_forms(workspace, address))
+                .flat_map(|address| self.equivalent_address_forms(workspace, address))
                 .any(|form| hashed_address(workspace, &form) == hashed)
         };
 
         for identifier in &who.identifiers {
             let record = RecordId::from_key(workspace, identifier);
             let (left, joined): (Vec<_>, Vec<_>) = list
-                .listed_as(workspace, &choice_key(workspace, record))
+                .for_exact_address(workspace, &choice_key(workspace, record))
                 .filter(outlasts_erasure)
                 .partition(|entry| entry.reason == REASON_LEFT);
             let holds = |entry: &Suppression| joined.iter().all(|consent| consent.at <= entry.at);
             found.opt_outs.extend(left.into_iter().filter(holds));
 
-            for hashed in self.erasures.emails_of(&record.to_string()) {
+            for hashed in self.erasures.email_hashes_of(&record.to_string()) {
                 let listed = list
-                    .listed_as(workspace, &hashed)
+                    .for_exact_address(workspace, &hashed)
                     .chain(list.plain_entries_for_hash(workspace, &hashed));
                 for entry in listed.filter(|entry| {
                     entry.reason() == SuppressionReason::Unsubscribed && entry.topic.is_empty()

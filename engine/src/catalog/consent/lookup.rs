@@ -4,11 +4,11 @@
 //! [`ConsentQuery::objection`] judges it. The steps are separate because the check before sending
 //! gets its listing from the catalog's owner.
 
-use super::{addresses_of, inherited, is_in_force};
+use super::{addresses_of, inherited, suppression_applies};
 use crate::catalog::CatalogState;
 use crate::catalog::topics::Subscriber;
 use sojourn_journey::customers::contact::screen::RecipientKind;
-use sojourn_journey::customers::contact::{ContactPolicy, EMAIL, consent};
+use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL, consent};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_proto::v1::{
     ConsentListing, CustomerConsent, Suppression, SuppressionReason, TopicChoice,
@@ -31,7 +31,7 @@ pub struct ConsentQuery<'a> {
 
 /// Why a message must not be sent.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Objection {
+pub enum ConsentObjection {
     /// The customer has opted out of everything.
     Unsubscribed,
     /// A recipient is on the suppression list, or the customer's email address is listed as
@@ -49,15 +49,15 @@ fn is_opt_out(entry: &Suppression) -> bool {
 /// but a STOP reply covers only its phone number.
 fn is_full_opt_out(entry: &Suppression, customer: &Customer) -> bool {
     is_opt_out(entry)
-        && addresses_of(customer, EMAIL).contains(&entry.address)
-        && is_in_force(entry, customer)
+        && addresses_of(customer, EMAIL_CHANNEL).contains(&entry.address)
+        && suppression_applies(entry, customer)
 }
 
 /// When the customer opted out, on this record or on an erased one, if that still holds.
 fn opted_out_at(customer: &Customer, listing: &ConsentListing) -> Option<i64> {
     consent::unsubscribed_at(customer)
         .map(|at| at.0)
-        .or_else(|| inherited::latest_in_force(&listing.inherited, customer))
+        .or_else(|| inherited::latest_opt_out_time(&listing.inherited, customer))
 }
 
 impl<'a> ConsentQuery<'a> {
@@ -87,10 +87,10 @@ impl<'a> ConsentQuery<'a> {
     }
 
     /// Why the message must not be sent, given the list's entries for [`Self::subscriber`].
-    pub fn objection(&self, listing: &ConsentListing) -> Option<Objection> {
+    pub fn objection(&self, listing: &ConsentListing) -> Option<ConsentObjection> {
         let needs_consent = self.audience == RecipientKind::Customer;
         if needs_consent && opted_out_at(self.customer, listing).is_some() {
-            return Some(Objection::Unsubscribed);
+            return Some(ConsentObjection::Unsubscribed);
         }
         let applies = |entry: &&Suppression| match (
             self.recipients.contains(&entry.address),
@@ -98,17 +98,17 @@ impl<'a> ConsentQuery<'a> {
         ) {
             (is_recipient, false) => is_recipient,
             _ if !needs_consent => false,
-            (true, true) => !self.reaches_customer || is_in_force(entry, self.customer),
+            (true, true) => !self.reaches_customer || suppression_applies(entry, self.customer),
             (false, true) => is_full_opt_out(entry, self.customer),
         };
         // A bounce or complaint is named first, because consent would not lift it.
         let entries = listing.entries.iter().filter(applies);
         if let Some(entry) = entries.min_by_key(|entry| is_opt_out(entry)) {
-            return Some(Objection::Listed(entry.clone()));
+            return Some(ConsentObjection::Listed(entry.clone()));
         }
         let choice_of = |name: &String| listing.topics.iter().find(|one| one.topic == *name);
         let choice = self.topics.iter().find_map(choice_of)?;
-        (needs_consent && !choice.subscribed).then(|| Objection::Topic(choice.clone()))
+        (needs_consent && !choice.subscribed).then(|| ConsentObjection::Topic(choice.clone()))
     }
 
     /// The opt-outs that later consent has replaced, given a listing that raised no objection.
@@ -117,7 +117,7 @@ impl<'a> ConsentQuery<'a> {
             return Vec::new();
         }
         listing.entries.retain(|entry| {
-            !is_in_force(entry, self.customer)
+            !suppression_applies(entry, self.customer)
                 && (entry.address.contains('@') || self.recipients.contains(&entry.address))
         });
         listing.entries
@@ -158,19 +158,19 @@ impl CatalogState {
         workspace: &str,
         policy: &ContactPolicy,
         inquiry: &ConsentQuery<'_>,
-    ) -> Option<Objection> {
+    ) -> Option<ConsentObjection> {
         let policy = (!inquiry.topics.is_empty()).then_some(policy);
         inquiry.objection(&self.consent_listing(workspace, &inquiry.subscriber(), policy))
     }
 
     /// Describes a customer's consent.
-    pub fn consent(&self, workspace: &str, customer: &Customer) -> CustomerConsent {
+    pub fn describe_consent(&self, workspace: &str, customer: &Customer) -> CustomerConsent {
         let any_message = ConsentQuery::new(customer, None, None);
         let listing = self.consent_listing(workspace, &any_message.subscriber(), None);
         let is_stopped = any_message.objection(&listing).is_some();
         let own = opted_out_at(customer, &listing);
         let (opt_outs, blocks): (Vec<_>, Vec<_>) = (listing.entries.into_iter())
-            .filter(|entry| is_in_force(entry, customer))
+            .filter(|entry| suppression_applies(entry, customer))
             .partition(is_opt_out);
         CustomerConsent {
             phone_only: !is_stopped && !opt_outs.is_empty(),

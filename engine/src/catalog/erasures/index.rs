@@ -12,7 +12,7 @@ pub(super) const AFTER_ALL_IDS: &[u8] = &[0xff];
 
 /// A property by which erasures are indexed.
 #[derive(Clone, Copy)]
-pub(super) enum Term<'a> {
+pub(super) enum IndexTerm<'a> {
     Workspace(&'a str),
     Request(&'a str),
     Record(&'a str),
@@ -23,16 +23,16 @@ pub(super) enum Term<'a> {
     BackedUpFrom(i64),
 }
 
-impl Term<'_> {
+impl IndexTerm<'_> {
     fn key(self, id: &[u8]) -> Vec<u8> {
         let hash = |text: &str| xxhash_rust::xxh3::xxh3_64(text.as_bytes());
         let (kind, number) = match self {
-            Term::Workspace(name) => (0, hash(name)),
-            Term::Request(id) => (1, hash(id)),
-            Term::Record(id) => (2, hash(id)),
-            Term::Address(hashed) => (3, hash(hashed)),
-            Term::Candidate(id) => (4, hash(id)),
-            Term::BackedUpFrom(time) => (u8::MAX, time.max(0).cast_unsigned()),
+            IndexTerm::Workspace(name) => (0, hash(name)),
+            IndexTerm::Request(id) => (1, hash(id)),
+            IndexTerm::Record(id) => (2, hash(id)),
+            IndexTerm::Address(hashed) => (3, hash(hashed)),
+            IndexTerm::Candidate(id) => (4, hash(id)),
+            IndexTerm::BackedUpFrom(time) => (u8::MAX, time.max(0).cast_unsigned()),
         };
         [&[kind][..], &number.to_be_bytes(), id].concat()
     }
@@ -43,16 +43,16 @@ fn keys(erasure: &Erasure) -> impl Iterator<Item = Vec<u8>> {
         erasure.erased_at <= 0 || erasure.locations.iter().any(|l| l.recorded_at == 0);
     let backed_up_from = if awaits_backup { i64::MAX } else { erasure.erased_at };
     let terms = [
-        Term::Workspace(&erasure.workspace),
-        Term::Request(&erasure.request_id),
-        Term::BackedUpFrom(backed_up_from),
+        IndexTerm::Workspace(&erasure.workspace),
+        IndexTerm::Request(&erasure.request_id),
+        IndexTerm::BackedUpFrom(backed_up_from),
     ];
-    let records = erasure.records.iter().map(|id| Term::Record(id));
-    let addresses = erasure.addresses.iter().map(|hashed| Term::Address(hashed));
+    let records = erasure.records.iter().map(|id| IndexTerm::Record(id));
+    let addresses = erasure.addresses.iter().map(|hashed| IndexTerm::Address(hashed));
     let terms = terms.into_iter().chain(records).chain(addresses);
     let candidates = erasure.candidates.iter().flat_map(|one| &one.records);
     terms
-        .chain(candidates.map(|id| Term::Candidate(id)))
+        .chain(candidates.map(|id| IndexTerm::Candidate(id)))
         .map(|term| term.key(erasure.id.as_bytes()))
 }
 
@@ -75,7 +75,7 @@ impl Index {
     /// The IDs under a term, from `newest` backwards.
     pub fn find<'a>(
         &'a self,
-        term: Term<'_>,
+        term: IndexTerm<'_>,
         newest: &[u8],
     ) -> impl Iterator<Item = &'a [u8]> + use<'a> {
         let last = term.key(newest);
@@ -85,7 +85,7 @@ impl Index {
 
     /// The IDs of the erasures that a backup made at this time may change.
     pub fn affected_by_backup(&self, at: i64) -> impl Iterator<Item = &[u8]> {
-        let keys = self.0.ascending(&Term::BackedUpFrom(at).key(&[]));
+        let keys = self.0.ascending(&IndexTerm::BackedUpFrom(at).key(&[]));
         keys.map(|(key, _)| &key[PREFIX_BYTES..])
     }
 }

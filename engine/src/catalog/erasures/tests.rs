@@ -32,7 +32,7 @@ fn indexed_lookups_return_the_same_erasures_as_a_full_scan() {
     all.sort_by(|a, b| a.id.cmp(&b.id));
     assert_eq!(Vec::from_iter(erasures.all()), all);
     assert_eq!(erasures.latest().as_ref(), all.last());
-    let open = all.iter().filter(|e| e.settled_at == 0 || !is_recorded(e));
+    let open = all.iter().filter(|e| e.settled_at == 0 || !is_recorded_in_backups(e));
     assert!(erasures.unfinished().eq(open));
     assert!(erasures.erased_until().eq([("w0", 60), ("w1", 60)]));
     let newest = || all.iter().rev().cloned();

@@ -22,7 +22,7 @@ pub struct EventList {
 }
 
 /// The number of events in an entry. A single request can contain several dropped events.
-pub fn events_in(entry: &KeptEvent) -> usize {
+pub fn event_count_in(entry: &KeptEvent) -> usize {
     let request = entry.request.as_ref();
     request.map_or(1, |request| request.dropped.len())
 }
@@ -32,12 +32,12 @@ fn number_from(key: &[u8]) -> Option<u64> {
 }
 
 impl EventList {
-    pub fn entries(&self) -> usize {
+    pub fn entry_count(&self) -> usize {
         self.by_number.len()
     }
 
     /// The number of events in all entries.
-    pub fn events(&self) -> usize {
+    pub fn event_count(&self) -> usize {
         self.events
     }
 
@@ -57,7 +57,7 @@ impl EventList {
     }
 
     /// The entries, newest first.
-    pub fn latest(&self) -> impl Iterator<Item = KeptEvent> {
+    pub fn newest_first(&self) -> impl Iterator<Item = KeptEvent> {
         let all = self.by_number.descending(&u64::MAX.to_be_bytes());
         all.map(|(_, event)| unpack(event))
     }
@@ -69,11 +69,11 @@ impl EventList {
     }
 
     /// Whether an event about this record is about to be delivered.
-    pub fn has_ready_about(&self, key: &[u8]) -> bool {
-        self.numbers_about(key).any(|number| self.ready.get(&number.to_be_bytes()).is_some())
+    pub fn has_ready_for_record(&self, key: &[u8]) -> bool {
+        self.numbers_for_record(key).any(|number| self.ready.get(&number.to_be_bytes()).is_some())
     }
 
-    pub(super) fn numbers_about(&self, key: &[u8]) -> impl Iterator<Item = u64> {
+    pub(super) fn numbers_for_record(&self, key: &[u8]) -> impl Iterator<Item = u64> {
         let later = self.by_record.ascending(key);
         later.map_while(move |(found, _)| number_from(found.strip_prefix(key)?))
     }
@@ -100,7 +100,7 @@ impl EventList {
             self.by_record.insert(&[&key[..], &number[..]].concat(), &[]);
         }
         self.bytes += event.encoded_len();
-        self.events += events_in(event);
+        self.events += event_count_in(event);
         true
     }
 
@@ -114,7 +114,7 @@ impl EventList {
             self.by_record.remove(&[&key[..], &number[..]].concat());
         }
         self.bytes -= event.encoded_len();
-        self.events -= events_in(&event);
+        self.events -= event_count_in(&event);
         Some(event)
     }
 

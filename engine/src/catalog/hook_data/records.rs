@@ -14,7 +14,7 @@ use sojourn_proto::stored::{HookRecord, RecordLink};
 const MAX_LINKS_PER_RECORD: usize = 32;
 
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Records {
+pub(super) struct ExternalRecords {
     all: PackedMap,
     /// An index for expiry. Each key is the time at which a record was last linked, followed by the
     /// record's key.
@@ -50,7 +50,7 @@ fn link_sort_key(link: &RecordLink) -> (i64, bool, Option<(&str, &str)>) {
     (link.time, link.removed, customer)
 }
 
-fn add(links: &mut Vec<RecordLink>, link: RecordLink) {
+fn add_link(links: &mut Vec<RecordLink>, link: RecordLink) {
     if links.contains(&link) {
         return;
     }
@@ -75,7 +75,7 @@ fn add(links: &mut Vec<RecordLink>, link: RecordLink) {
     }
 }
 
-impl Records {
+impl ExternalRecords {
     pub fn len(&self) -> usize {
         self.all.len()
     }
@@ -86,7 +86,7 @@ impl Records {
 
     /// The links to the customers who had the record at `time` or, if nobody did, to its next
     /// holders.
-    pub fn holders(&self, key: &[u8], time: i64) -> Vec<RecordLink> {
+    pub fn holders_at(&self, key: &[u8], time: i64) -> Vec<RecordLink> {
         let record: HookRecord = self.all.get(key).map(unpack).unwrap_or_default();
         let mut holders = Vec::<RecordLink>::new();
         let mut until = time;
@@ -125,7 +125,7 @@ impl Records {
         record.key = new.key;
         record.touched_at = at;
         for link in new.links {
-            add(&mut record.links, link);
+            add_link(&mut record.links, link);
         }
         self.insert(workspace, &record);
     }

@@ -21,7 +21,7 @@ pub struct SearchableEvent<'a> {
 impl SearchableEvent<'_> {
     /// How certainly the event is about `person`, if at all. If it is routed to another customer, a
     /// mention of the person is only a possible match.
-    pub fn concerns(&self, person: &PersonMatcher) -> Option<MatchStrength> {
+    pub fn match_strength(&self, person: &PersonMatcher) -> Option<MatchStrength> {
         let found = person.find_in(&self.content);
         let mut recipients = self.recipients.iter().filter_map(|key| person.find_in(key));
         match self.recipients.len() {
@@ -95,7 +95,9 @@ impl HookData {
                 let found: Vec<_> = people
                     .iter()
                     .filter(|(erasure, _)| kept.event.at <= covered_until(erasure))
-                    .filter_map(|(erasure, person)| Some((&erasure.id, kept.concerns(person)?)))
+                    .filter_map(|(erasure, person)| {
+                        Some((&erasure.id, kept.match_strength(person)?))
+                    })
                     .collect();
                 if found.iter().any(|(_, how)| how.is_certain()) {
                     numbers.entry(kept.hook).or_default().push(kept.event.number);

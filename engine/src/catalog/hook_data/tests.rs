@@ -59,7 +59,7 @@ impl Store {
         let changes =
             vec![HookDataChange { workspace: SPACE.to_owned(), hook: hook.to_owned(), ..change }];
         let changes = stored::HookDataChanges { changes };
-        self.data.change(changes, at, &hooks, &self.erasures);
+        self.data.apply_changes(changes, at, &hooks, &self.erasures);
         assert_eq!(HookData::from_stored(self.data.to_stored()), self.data);
     }
 
@@ -72,7 +72,7 @@ impl Store {
     }
 
     fn lists(&self) -> (usize, usize) {
-        (self.shop().waiting.events(), self.shop().dropped.events())
+        (self.shop().waiting.event_count(), self.shop().dropped.event_count())
     }
 
     fn recipients(&self, record: u8, time: i64) -> String {
@@ -115,7 +115,7 @@ fn repeated_links_do_not_displace_other_customers() {
     store.apply(link(2, "=bob", 50), 100);
     assert_eq!(store.recipients(2, 100), "ann");
 
-    let is_settling = |record, now| store.shop().is_settling(&event(record, 100, "{}"), now);
+    let is_settling = |record, now| store.shop().awaits_more_links(&event(record, 100, "{}"), now);
     assert!(
         is_settling(1, 101) && !is_settling(1, 100 + LINK_SETTLING_MICROS) && !is_settling(2, 101)
     );

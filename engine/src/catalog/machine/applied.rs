@@ -13,7 +13,7 @@ use sojourn_proto::stored::{self, CatalogDraft, paths_change, workspace_change};
 use sojourn_proto::workspace_settings::{Scope, Setting};
 
 /// A definition's updated drift record, and whether the definition still exists after the change.
-pub(super) struct Edit {
+pub(super) struct DefinitionEdit {
     record: CatalogDraft,
     exists: bool,
 }
@@ -32,12 +32,12 @@ impl CatalogState {
         for (id, text) in change.fingerprints {
             let exists = !text.is_empty();
             let record = CatalogDraft { text, ..self.applied_record(&change.workspace, id) };
-            self.note_edits([Edit { record, exists }]);
+            self.note_edits([DefinitionEdit { record, exists }]);
         }
     }
 
-    pub(super) fn note_edits(&mut self, edits: impl IntoIterator<Item = Edit>) {
-        for Edit { record, exists } in edits {
+    pub(super) fn note_edits(&mut self, edits: impl IntoIterator<Item = DefinitionEdit>) {
+        for DefinitionEdit { record, exists } in edits {
             if exists || !record.text.is_empty() {
                 self.applied.put(record)
             } else {
@@ -47,7 +47,7 @@ impl CatalogState {
     }
 
     /// The definitions that a change is about to save or delete.
-    pub(super) fn edits(&self, entry: &stored::CatalogChange) -> Vec<Edit> {
+    pub(super) fn definition_edits_in(&self, entry: &stored::CatalogChange) -> Vec<DefinitionEdit> {
         let is_on = Feature::Drift.is_available_at(self.cluster.level);
         let Some(change) = entry.change.as_ref().filter(|_| is_on) else {
             return Vec::new();
@@ -57,7 +57,7 @@ impl CatalogState {
             let mut record = self.applied_record(workspace, format!("{kind}/{name}"));
             record.actor = entry.actor.clone();
             record.at = entry.at;
-            Edit { record, exists }
+            DefinitionEdit { record, exists }
         };
         let text = |kind: &str, name: &str, c: &stored::DraftChange| {
             edit(&c.workspace, kind, name, c.save.is_some())

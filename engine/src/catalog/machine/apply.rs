@@ -3,8 +3,8 @@
 
 use self::PositionEffect::{Advance, Keep};
 use super::CatalogState;
-use crate::backup::consent::expire_signals;
-use crate::catalog::revised::{ConditionalSave, Texts};
+use crate::backup::consent::expire_original_signal_times;
+use crate::catalog::revised::{ConditionalSave, SavedTexts};
 use crate::catalog::undecided::{ENDPOINT_KIND, HOOK_KIND, is_same_definition, matches_definition};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::feature::Feature;
@@ -25,7 +25,7 @@ impl CatalogState {
         index: u64,
         change: stored::CatalogChange,
     ) -> Option<String> {
-        let edits = self.edits(&change);
+        let edits = self.definition_edits_in(&change);
         let conflict = self.apply(index, change).err();
         if conflict.is_none() {
             self.note_edits(edits);
@@ -70,27 +70,31 @@ impl CatalogState {
             Change::AcceptRestored(c) => self.accept_restored(index, &c),
             Change::Level(c) => self.raise_level(index, at, c),
             Change::Access(c) => self.change_access(index, c),
-            Change::Alerts(c) => self.alerts.change(index, c).map(|_| Keep)?,
+            Change::Alerts(c) => self.alerts.apply_change(index, c).map(|_| Keep)?,
             Change::Erasure(c) => self.change_erasures(c),
             Change::Suppressions(c) => self.change_suppressions(at, c),
             Change::ReserveEntry(c) => self.reserve_entry(c)?,
             Change::ReserveEntries(c) => self.reserve_entries(c),
-            Change::Draft(c) => self.drafts.change(index, at, actor, c.into()).map(|_| Keep)?,
+            Change::Draft(c) => {
+                self.drafts.apply_change(index, at, actor, c.into()).map(|_| Keep)?
+            }
             Change::PathsDraft(c) => {
-                self.paths_drafts.change(index, at, actor, c.into()).map(|_| Keep)?
+                self.paths_drafts.apply_change(index, at, actor, c.into()).map(|_| Keep)?
             }
             Change::DashboardSchedule(c) => {
-                self.dashboard_schedules.change(index, at, actor, c.into()).map(|_| Keep)?
+                self.dashboard_schedules.apply_change(index, at, actor, c.into()).map(|_| Keep)?
             }
-            Change::Picture(c) => self.pictures.change(index, at, actor, c.into()).map(|_| Keep)?,
+            Change::Picture(c) => {
+                self.pictures.apply_change(index, at, actor, c.into()).map(|_| Keep)?
+            }
             Change::ContactPolicy(c) => {
-                self.contact_policies.change(index, at, actor, c.into()).map(|_| Keep)?
+                self.contact_policies.apply_change(index, at, actor, c.into()).map(|_| Keep)?
             }
             Change::Integration(c) => {
-                self.integrations.change(index, at, actor, c.into()).map(|_| Keep)?
+                self.integrations.apply_change(index, at, actor, c.into()).map(|_| Keep)?
             }
             Change::Audience(c) => {
-                self.audiences.change(index, at, actor, c.into()).map(|_| Advance)?
+                self.audiences.apply_change(index, at, actor, c.into()).map(|_| Advance)?
             }
             Change::Dashboard(c) => self.change_dashboard(index, at, actor, c)?,
             Change::DashboardTypes(c) => self.set_dashboard_types(c),
@@ -102,18 +106,18 @@ impl CatalogState {
             Change::EmailSettings(c) => self.change_email_settings(at, actor, c),
             Change::View(c) => self.change_view(index, at, actor, c)?,
             Change::Titles(c) => {
-                self.titles.change(c);
+                self.titles.apply_change(c);
                 Keep
             }
             Change::PrivacySetting(c) => self.change_privacy_setting(index, at, actor, c)?,
             Change::Hook(c) => self.change_hook(index, c),
             Change::HookData(c) => self.change_hook_data(at, c),
             Change::Secret(c) => {
-                self.secrets.change(at, actor, c);
+                self.secrets.apply_change(at, actor, c);
                 Keep
             }
             Change::Key(c) => self.set_key_once(c),
-            Change::Paths(c) => self.paths.change(at, actor, c).map(|_| Advance)?,
+            Change::Paths(c) => self.paths.apply_change(at, actor, c).map(|_| Advance)?,
             Change::Publish(c) => self.publish(index, at, actor, c).map(|_| Advance)?,
             Change::State(c) => {
                 self.set_journey_state(index, at, c);
@@ -165,7 +169,7 @@ impl CatalogState {
             self.erasures.record_backup(&backup);
         }
         if let Some(restored) = &mut self.restored_consent {
-            expire_signals(restored, Time(at));
+            expire_original_signal_times(restored, Time(at));
         }
         self.cluster.last_backup = Some(backup);
         self.cluster.position = index;
@@ -225,7 +229,7 @@ impl CatalogState {
         let unswept: Vec<_> = erasures.filter(|e| is_unswept(&e.id)).collect();
         self.hook_data.erase(&unswept, self.cluster.level);
         self.suppression_feed.erase(&unswept);
-        self.erasures.change(change, &mut self.suppressions);
+        self.erasures.apply_change(change, &mut self.suppressions);
         Keep
     }
 
@@ -235,7 +239,7 @@ impl CatalogState {
         change: stored::SuppressionChange,
     ) -> PositionEffect {
         self.suppression_feed.record_change(&self.event_streams, &self.suppressions, &change, at);
-        self.suppressions.change(change);
+        self.suppressions.apply_change(change);
         Keep
     }
 
@@ -265,11 +269,11 @@ impl CatalogState {
     ) -> Result<PositionEffect, String> {
         let key = (text.workspace.clone(), text.journey.clone());
         let is_deletion = text.save.is_none();
-        let types = |all: &Texts| {
+        let types = |all: &SavedTexts| {
             all.get(&key.0, &key.1).map(|saved| saved.signal_types.clone()).unwrap_or_default()
         };
         let recorded = types(&self.dashboards);
-        self.dashboards.change(index, at, actor, text.into())?;
+        self.dashboards.apply_change(index, at, actor, text.into())?;
         if is_deletion {
             self.dashboard_schedules.remove(&key);
         }
@@ -299,7 +303,7 @@ impl CatalogState {
         text: stored::DraftChange,
     ) -> Result<PositionEffect, String> {
         let save = self.templates.with_history(text);
-        self.templates.change(index, at, actor, save)?;
+        self.templates.apply_change(index, at, actor, save)?;
         Ok(Keep)
     }
 
@@ -311,7 +315,7 @@ impl CatalogState {
     ) -> PositionEffect {
         self.email_settings = change.settings;
         if let Some(password) = change.password {
-            self.secrets.change(at, actor, password);
+            self.secrets.apply_change(at, actor, password);
         }
         Keep
     }
@@ -328,7 +332,7 @@ impl CatalogState {
             expected: view.expected,
             save: view.save,
         };
-        self.views.change(index, at, actor, save)?;
+        self.views.apply_change(index, at, actor, save)?;
         Ok(Keep)
     }
 
@@ -340,7 +344,7 @@ impl CatalogState {
         text: stored::DraftChange,
     ) -> Result<PositionEffect, String> {
         let affects_decisions = text.journey == crate::catalog::retention::HISTORY_SETTING;
-        self.privacy_settings.change(index, at, actor, text.into())?;
+        self.privacy_settings.apply_change(index, at, actor, text.into())?;
         Ok(if affects_decisions { Advance } else { Keep })
     }
 
@@ -357,14 +361,14 @@ impl CatalogState {
         if hook.save.is_none() {
             self.hook_data.remove(&hook.workspace, &hook.name);
         }
-        self.hooks.change(hook);
+        self.hooks.apply_change(hook);
         Keep
     }
 
     fn change_hook_data(&mut self, at: i64, changes: stored::HookDataChanges) -> PositionEffect {
         let hooks = &self.hooks;
         let erasures = &self.erasures;
-        self.hook_data.change(changes, at, hooks, erasures);
+        self.hook_data.apply_changes(changes, at, hooks, erasures);
         Keep
     }
 
@@ -390,7 +394,7 @@ impl CatalogState {
                 self.applied.remove_workspace(&workspace.name);
             }
         }
-        self.workspaces.change(change);
+        self.workspaces.apply_change(change);
         Advance
     }
 
@@ -402,7 +406,7 @@ impl CatalogState {
         change: stored::SendingChange,
     ) -> Result<PositionEffect, String> {
         let was_held = self.sending.holds_timers();
-        self.sending.change(index, at, actor, change)?;
+        self.sending.apply_change(index, at, actor, change)?;
         if was_held
             && !self.sending.holds_timers()
             && let Some(resumed) = &mut self.resumed
@@ -427,7 +431,7 @@ impl CatalogState {
     ) -> Result<PositionEffect, String> {
         let deleted =
             change.save.is_none().then(|| (change.workspace.clone(), change.name.clone()));
-        self.event_streams.change(index, at, actor, change.into())?;
+        self.event_streams.apply_change(index, at, actor, change.into())?;
         if let Some((workspace, name)) = deleted {
             self.suppression_feed.remove_while(&workspace, &name, |_| true);
         }
@@ -448,7 +452,7 @@ impl CatalogState {
         if Feature::TimeRepair.is_available_at(self.cluster.level) {
             self.workspaces.drop_future_usage(&report);
         }
-        self.workspaces.report(report);
+        self.workspaces.apply_usage_report(report);
         Keep
     }
 

@@ -13,7 +13,7 @@ const FORMAT: u8 = 1;
 /// The size of a chunk of the checkpoint.
 const CHUNK_BYTES: usize = 16 << 10;
 /// The uncompressed size of the pieces in which the history store keeps its copy of the catalog.
-const PIECE_BYTES: usize = 256 << 10;
+const HISTORY_PIECE_BYTES: usize = 256 << 10;
 
 fn encode(catalog: &CatalogParts, size: usize) -> impl Iterator<Item = Vec<u8>> + Send + use<> {
     let mut chunks = catalog.encode(size);
@@ -36,7 +36,7 @@ impl CatalogCut {
 
 impl Cut for CatalogCut {
     fn before(&mut self, manifest: &[u8]) -> Result<(), String> {
-        let pieces = encode(&self.state.to_parts(), PIECE_BYTES);
+        let pieces = encode(&self.state.to_parts(), HISTORY_PIECE_BYTES);
         let written = if Feature::CatalogPieces.is_available_at(self.state.cluster.level) {
             self.history.write_catalog_pieces(manifest, pieces)
         } else {

@@ -22,13 +22,13 @@ impl CatalogState {
     }
 
     /// Whether audience conditions interpret values by the earlier or the current rules.
-    pub fn rules(&self) -> ParsingRules {
+    pub fn parsing_rules(&self) -> ParsingRules {
         self.corrected.map_or(ParsingRules::Earlier, |_| ParsingRules::Current)
     }
 
     /// The time from which a journey version's visits use the current rules. A version published
     /// after the upgrade always uses them.
-    pub(in crate::catalog) fn corrected_from(
+    pub(in crate::catalog) fn current_rules_since(
         &self,
         version: &stored::CatalogVersion,
     ) -> Option<Time> {

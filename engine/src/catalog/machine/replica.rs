@@ -15,7 +15,7 @@ use std::sync::atomic::Ordering;
 
 /// For every this many bytes of suppressions, pictures, erasures and hook data, checkpoints are
 /// spaced one base interval further apart.
-const BYTES_PER_INTERVAL: usize = 4 << 20;
+const BYTES_PER_CHECKPOINT_INTERVAL: usize = 4 << 20;
 
 impl Machine for CatalogMachine {
     fn apply(&self, at: Position, kind: EntryKind, body: &Bytes) -> Bytes {
@@ -63,7 +63,7 @@ impl Machine for CatalogMachine {
             + pictures
             + state.erasures.stored_bytes()
             + state.hook_data.stored_bytes();
-        u32::try_from(1 + bytes / BYTES_PER_INTERVAL).unwrap_or(u32::MAX)
+        u32::try_from(1 + bytes / BYTES_PER_CHECKPOINT_INTERVAL).unwrap_or(u32::MAX)
     }
 
     /// Every checkpoint holds the whole catalog, so keeping older checkpoints would only retain
@@ -88,7 +88,7 @@ impl Machine for CatalogMachine {
 
     fn restore_end(&self, at: Option<Position>) -> Result<(), String> {
         let reader = std::mem::take(&mut *self.restoring.lock());
-        self.set(reader.finish()?);
+        self.replace_state(reader.finish()?);
         *self.list_journal.lock() = ListJournal::starting_after(at.map_or(0, |at| at.index));
         Ok(())
     }
@@ -100,7 +100,7 @@ impl Machine for CatalogMachine {
         else {
             return Ok(None);
         };
-        self.set(reader.finish()?);
+        self.replace_state(reader.finish()?);
         // A decoding error is ignored here, because the caller decodes the manifest too and rejects
         // it.
         let at = decode_cover(&manifest).ok().and_then(|cover| cover.at);

@@ -115,7 +115,7 @@ fn replaced_and_removed_entries_leave_no_trace_in_the_encoding() {
     for (workspace, add, remove) in
         [("bank", Vec::new(), bank), ("shop", shop[..1].to_vec(), shop.split_off(5))]
     {
-        parts.suppressions.change(stored::SuppressionChange {
+        parts.suppressions.apply_change(stored::SuppressionChange {
             workspace: workspace.to_owned(),
             add,
             remove,
@@ -138,7 +138,7 @@ fn a_checkpoint_is_restored_from_its_chunks_or_from_history() {
         let machine = CatalogMachine::from_parts(history.clone(), decode(&bytes, 999).unwrap());
         let expected = machine.state();
         let mut cut = machine.cut(at, true);
-        machine.set(CatalogState::default());
+        machine.replace_state(CatalogState::default());
         cut.before(b"manifest").unwrap();
         // At feature level 8, the history store's copy must be a single value, because that is how
         // the older release reads it.

@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 /// Builds each workspace's index. The view must already have its journeys. Unchanged audiences are
 /// reused from `old` instead of being parsed again.
-pub(super) fn add(view: &mut View, state: &CatalogState, old: &View) {
+pub(super) fn add_to_view(view: &mut View, state: &CatalogState, old: &View) {
     for text in state.audiences.all() {
         view.workspaces.entry(text.workspace.clone()).or_default();
     }
@@ -24,7 +24,7 @@ pub(super) fn add(view: &mut View, state: &CatalogState, old: &View) {
         let heard = audiences_with_listeners(workspace);
         let saved = state.audiences.in_workspace(name).filter_map(|text| {
             Some(SavedAudience {
-                audience: parse(text, state.rules(), old)?,
+                audience: parse(text, state.parsing_rules(), old)?,
                 revision: text.revision,
                 at: Time(text.at),
                 has_listeners: heard.contains(text.journey.as_str()),
@@ -33,7 +33,7 @@ pub(super) fn add(view: &mut View, state: &CatalogState, old: &View) {
         let dates = date_entries(name, workspace, state);
         let mut index = Audiences::new(saved.collect(), dates, resumed);
         if let Some(upgrade) = state.corrected.filter(|upgrade| upgrade.position > 0) {
-            index = index.with_upgrade(upgrade.position, Time(upgrade.at));
+            index = index.with_parsing_upgrade(upgrade.position, Time(upgrade.at));
         }
         workspace.audiences = Arc::new(index);
     }

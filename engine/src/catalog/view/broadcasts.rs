@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 /// Adds each broadcast's journey. Like a deleted journey, it is hidden from lists and is not
 /// indexed by signal type.
-pub(super) fn add(view: &mut View, state: &CatalogState, old: &View) {
+pub(super) fn add_to_view(view: &mut View, state: &CatalogState, old: &View) {
     for broadcast in state.broadcasts.all() {
         let workspace = &broadcast.workspace;
         let name = journey_name(&broadcast.name);

@@ -3,7 +3,7 @@
 use super::journeys::JourneyView;
 use crate::hashing::{HashMap, HashSet};
 use crate::quota::Allowance;
-use sojourn_journey::customers::activity::Watchers;
+use sojourn_journey::customers::activity::ActivityWatchers;
 use sojourn_journey::customers::audience::Audiences;
 use sojourn_journey::customers::plan::{Catalog, JourneyState, TypeIndex};
 use sojourn_journey::customers::waiting::JourneyPause;
@@ -57,7 +57,7 @@ pub struct WorkspaceView {
     types: HashSet<String>,
     /// The types and filters that any version watches. Executions may still be on an earlier
     /// version.
-    pub watchers: Arc<Watchers>,
+    pub watchers: Arc<ActivityWatchers>,
     /// Signal types that saved dashboards count.
     pub(super) charted: HashSet<String>,
     pub(super) records_everything: bool,
@@ -75,14 +75,14 @@ impl WorkspaceView {
     }
 
     /// The journeys that accept signals, but whose live version this build cannot compile.
-    pub fn unreadable(&self) -> &[Arc<JourneyView>] {
+    pub fn unreadable_journeys(&self) -> &[Arc<JourneyView>] {
         &self.unreadable
     }
 
     /// Finds a journey that this build cannot compile, and that may need a signal of type `kind`.
     /// If another journey has `matched` the signal, only journeys whose text mentions the type
     /// count.
-    pub fn unreadable_for(&self, kind: &str, matched: bool) -> Option<&Arc<JourneyView>> {
+    pub fn unreadable_journey_for(&self, kind: &str, matched: bool) -> Option<&Arc<JourneyView>> {
         let mentions =
             |journey: &JourneyView| journey.open_versions().any(|v| v.text.contains(kind));
         self.unreadable.iter().find(|journey| !matched || mentions(journey))
@@ -95,7 +95,7 @@ impl WorkspaceView {
     }
 
     /// Whether a journey, path definition or saved card names a signal type.
-    pub fn reports_on(&self, kind: &str) -> bool {
+    pub fn uses_signal_type(&self, kind: &str) -> bool {
         self.mentions_signal_type(kind) || self.is_touchpoint(kind) || self.charted.contains(kind)
     }
 
@@ -195,7 +195,7 @@ impl Catalog for WorkspaceView {
         self.index.looking_back.clone()
     }
 
-    fn watchers(&self) -> &Watchers {
+    fn watchers(&self) -> &ActivityWatchers {
         &self.watchers
     }
 

@@ -15,15 +15,15 @@ fn reading(uptime: i64, ahead: i64) -> ClockReading {
 /// Compares clocks, the node's own first. Returns how far its time is ahead, if it is confirmed.
 fn compare(trust: &mut ClockTrust, uptime: i64, clocks: &[i64], nodes: usize) -> Option<i64> {
     let now = reading(uptime, clocks[0]);
-    let sample = |ahead: &i64| Sample {
+    let sample = |ahead: &i64| PeerClockSample {
         system: reading(uptime, *ahead).system,
         confirmed: None,
         asked: now.steady,
         answered: now.steady,
     };
-    let peers: Vec<Sample> = clocks[1..].iter().map(sample).collect();
+    let peers: Vec<PeerClockSample> = clocks[1..].iter().map(sample).collect();
     let majority = nodes / 2 + 1;
-    trust.compare(now, &peers, Quorum { start: majority, change: majority });
+    trust.compare_with_peers(now, &peers, Quorum { start: majority, change: majority });
     trust.is_confirmed().then(|| trust.offset() / 1_000_000 - BOOT_TIME)
 }
 

@@ -1,7 +1,9 @@
 //! Reads the identifiers and addresses in data of any shape: JSON with its keys, forms, URLs and
 //! free text.
 
-use super::{MIN_LOOSE_MATCH_BYTES, MatchStrength, Term, is_unique, spellings};
+use super::{
+    MIN_LOOSE_MATCH_BYTES, MatchStrength, SearchTermKind, is_long_enough_for_id, phone_spellings,
+};
 use crate::catalog::address::normalize;
 use crate::erasure::fields::{self, AddressHolder, Field};
 use crate::erasure::hashed_address;
@@ -74,8 +76,8 @@ impl SearchableContent {
             let (path, query) = text.split_once('?').unwrap_or(("", text));
             let mut bystander = None;
             for (name, value) in form_urlencoded::parse(query.as_bytes()) {
-                self.add_encoded(["", as_name(&name)], &value, levels - 1);
-                if fields::is_for_bystander(as_name(&name)) {
+                self.add_encoded(["", as_field_name(&name)], &value, levels - 1);
+                if fields::is_for_bystander(as_field_name(&name)) {
                     bystander = Some(name);
                 }
             }
@@ -97,7 +99,7 @@ impl SearchableContent {
             Json::Object(object) => {
                 for (key, value) in object {
                     self.add_text("", key);
-                    self.add_json([names[1], as_name(key)], value, levels);
+                    self.add_json([names[1], as_field_name(key)], value, levels);
                 }
             }
             Json::Array(items) => items.iter().for_each(|item| self.add_json(names, item, levels)),
@@ -109,21 +111,22 @@ impl SearchableContent {
 
     fn add_field(&mut self, [outer, name]: [&str; 2], text: &str) {
         let workspace = &self.workspace;
-        if let Some(stem) = fields::stem(name).or_else(|| fields::stem(outer)) {
-            let named = Term::Named.hash_parts(workspace, &[&stem, text]);
-            if fields::stem(name).is_some() && fields::is_for_bystander(outer) {
+        if let Some(stem) = fields::field_name_stem(name).or_else(|| fields::field_name_stem(outer))
+        {
+            let named = SearchTermKind::Named.hash_parts(workspace, &[&stem, text]);
+            if fields::field_name_stem(name).is_some() && fields::is_for_bystander(outer) {
                 self.loose.insert(named);
             } else {
                 self.identifiers.insert(named);
                 if !text.contains(['@', '+', ' ']) {
-                    self.named.insert((Term::Name.hash_parts(workspace, &[name]), named));
+                    self.named.insert((SearchTermKind::Name.hash_parts(workspace, &[name]), named));
                 }
                 if fields::is_person(&stem) && !fields::is_for_bystander(&stem) {
-                    self.personal.insert(Term::Personal.hash_parts(workspace, &[text]));
+                    self.personal.insert(SearchTermKind::Personal.hash_parts(workspace, &[text]));
                 }
             }
             if !text.contains(['@', '+', ' ']) {
-                self.stems.insert((Term::Stem.hash_parts(workspace, &[&stem]), named));
+                self.stems.insert((SearchTermKind::Stem.hash_parts(workspace, &[&stem]), named));
             }
         }
         self.add_text(&format!("{outer}.{name}"), text);
@@ -140,9 +143,10 @@ impl SearchableContent {
         for value in
             words.chain(phrases).chain([whole]).filter(|one| one.len() >= MIN_LOOSE_MATCH_BYTES)
         {
-            self.loose.insert(Term::Loose.hash_parts(&self.workspace, &[value]));
-            if is_unique(value) && !*is_bystander {
-                self.identifiers.insert(Term::Unique.hash_parts(&self.workspace, &[value]));
+            self.loose.insert(SearchTermKind::Loose.hash_parts(&self.workspace, &[value]));
+            if is_long_enough_for_id(value) && !*is_bystander {
+                self.identifiers
+                    .insert(SearchTermKind::Unique.hash_parts(&self.workspace, &[value]));
             }
         }
 
@@ -151,15 +155,15 @@ impl SearchableContent {
         }
         let relation =
             if *is_bystander { MatchStrength::Bystander } else { MatchStrength::Address };
-        let is_staff = fields::holder(name) == AddressHolder::Staff;
+        let is_staff = fields::address_holder_of(name) == AddressHolder::Staff;
         for address in Field::identifier(name, whole).addresses() {
             let is_evident = !is_staff && !address.contains('@');
             self.add_address(address, is_evident, relation);
         }
-        for address in emails(&text) {
+        for address in find_email_addresses(&text) {
             self.add_address(address, !is_staff, relation);
         }
-        for number in numbers(&text) {
+        for number in find_phone_numbers(&text) {
             self.add_address(number, false, relation);
         }
     }
@@ -167,9 +171,9 @@ impl SearchableContent {
     fn add_address(&mut self, address: String, is_evident: bool, relation: MatchStrength) {
         let workspace = &self.workspace;
         let known = self.addresses.entry(address).or_insert_with_key(|address| {
-            let forms = spellings(address);
+            let forms = phone_spellings(address);
             Address {
-                term: Term::Phone.hash_parts(workspace, &[address]),
+                term: SearchTermKind::Phone.hash_parts(workspace, &[address]),
                 hashes: forms
                     .iter()
                     .chain([address])
@@ -187,11 +191,11 @@ impl SearchableContent {
 /// Whether a text contains an email address or a phone number with a plus sign.
 pub fn has_address(text: &str) -> bool {
     let text = percent_decoded(text);
-    emails(&text).next().is_some()
-        || (text.contains('+') && numbers(&text).iter().any(|one| one.starts_with('+')))
+    find_email_addresses(&text).next().is_some()
+        || (text.contains('+') && find_phone_numbers(&text).iter().any(|one| one.starts_with('+')))
 }
 
-fn as_name(key: &str) -> &str {
+fn as_field_name(key: &str) -> &str {
     if key.len() > MAX_FIELD_NAME_BYTES { "" } else { key }
 }
 
@@ -209,7 +213,7 @@ fn has_enough_digits(text: &str) -> bool {
 
 /// Finds the email addresses anywhere in a text. Skips keys such as `name@odata.type`, which only
 /// look like addresses.
-fn emails(text: &str) -> impl Iterator<Item = String> {
+fn find_email_addresses(text: &str) -> impl Iterator<Item = String> {
     let is_domain = |domain: &str| domain.contains('.') && !domain.starts_with("odata.");
     text.split(|c: char| !c.is_alphanumeric() && !"@._+-'".contains(c))
         .filter_map(|word| word.trim_matches(['.', '\'']).split_once('@'))
@@ -221,14 +225,15 @@ fn emails(text: &str) -> impl Iterator<Item = String> {
 
 /// The long numbers in a text, read as phone numbers. Two numbers may be adjacent, so every space
 /// is tried as a possible end.
-fn numbers(text: &str) -> Vec<String> {
+fn find_phone_numbers(text: &str) -> Vec<String> {
     let text = text.replace('+', ",+");
     let runs = text.split(|c: char| !c.is_numeric() && !" \u{a0}+-.()".contains(c));
     let mut found = Vec::new();
     for run in runs.map(str::trim).filter(|run| has_enough_digits(run)) {
         let spaces = run.match_indices(' ').map(|(at, _)| at).take(MAX_PHONE_GROUPS);
         let phones = spaces.chain([run.len()]).filter_map(|end| Phone::read(&run[..end]));
-        found.extend(phones.map(|phone| phone.to_string()).filter(|one| is_unique(one)));
+        found
+            .extend(phones.map(|phone| phone.to_string()).filter(|one| is_long_enough_for_id(one)));
     }
     found
 }

@@ -5,7 +5,7 @@ use sojourn_proto::v1;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Stands for any spelling of the address that was searched for.
-pub(super) const SEARCHED_ADDRESS: &str = "=";
+pub(super) const SEARCHED_ADDRESS_PLACEHOLDER: &str = "=";
 /// The most values of one kind that are compared.
 const MAX_VALUES_PER_KIND: usize = 16;
 
@@ -41,7 +41,7 @@ impl PersonalDetails {
 
     /// A kind of detail in which two records disagree. `Bo` agrees with `Bo Lee`, but `Cy Lee` does
     /// not.
-    pub fn difference(&self, other: &PersonalDetails) -> Option<&str> {
+    pub fn conflicting_kind(&self, other: &PersonalDetails) -> Option<&str> {
         self.0.iter().find_map(|(kind, own)| {
             let theirs = other.0.get(kind)?;
             (!own.is_subset(theirs) && !theirs.is_subset(own)).then_some(kind.as_str())
@@ -50,6 +50,6 @@ impl PersonalDetails {
 
     /// Whether the record says more about its person than the address that was searched for.
     pub fn is_distinctive(&self) -> bool {
-        self.0.values().flatten().any(|value| value != SEARCHED_ADDRESS)
+        self.0.values().flatten().any(|value| value != SEARCHED_ADDRESS_PLACEHOLDER)
     }
 }

@@ -1,6 +1,6 @@
 //! Recognises the records that carry an identifier, and judges whether each is that person's own.
 
-use super::details::{PersonalDetails, SEARCHED_ADDRESS};
+use super::details::{PersonalDetails, SEARCHED_ADDRESS_PLACEHOLDER};
 use super::{PersonMatcher, SearchableContent, address_of};
 use crate::catalog::address::normalize;
 use crate::convert::value::identifier_to_proto;
@@ -23,7 +23,7 @@ use std::collections::BTreeSet;
 /// However a phone number is formatted, this many trailing digits stay the same.
 const STABLE_PHONE_DIGITS: usize = 7;
 
-type Verdict = (RecordMatch, String);
+type ExplainedMatch = (RecordMatch, String);
 
 /// An identifier to look for.
 pub struct IdentifierSearch<'a> {
@@ -42,9 +42,9 @@ pub struct IdentifierSearch<'a> {
 impl<'a> IdentifierSearch<'a> {
     pub fn new(definitions: Definitions<'a>, identifier: &'a Identifier) -> IdentifierSearch<'a> {
         let Definitions { workspace, state, .. } = definitions;
-        let address =
-            address_of(identifier).and_then(|one| state.listed_form(workspace, &one).ok());
-        let forms = address.iter().flat_map(|one| state.matching_forms(workspace, one));
+        let address = address_of(identifier)
+            .and_then(|one| state.normalize_for_suppression(workspace, &one).ok());
+        let forms = address.iter().flat_map(|one| state.equivalent_address_forms(workspace, one));
         let mut person = PersonMatcher::new(workspace);
         person.add_identifier(identifier);
         if let Some(address) = &address {
@@ -64,7 +64,7 @@ impl<'a> IdentifierSearch<'a> {
     ///
     /// # Errors
     /// The record's history cannot be read.
-    pub fn examine(
+    pub fn examine_record(
         &self,
         replica: &impl Replica,
         hash: u64,
@@ -178,9 +178,10 @@ impl<'a> IdentifierSearch<'a> {
         signal.identifiers.iter().enumerate().any(|(place, sent)| {
             let is_own = place == 0
                 || (self.address.is_some()
-                    && fields::holder(&sent.name) == AddressHolder::Customer);
+                    && fields::address_holder_of(&sent.name) == AddressHolder::Customer);
             is_own
-                && self.find_in(&Field::identifier(&sent.name, &sent.value)) == Some(Likeness::Same)
+                && self.find_in(&Field::identifier(&sent.name, &sent.value))
+                    == Some(AddressLikeness::Same)
         })
     }
 
@@ -192,25 +193,28 @@ impl<'a> IdentifierSearch<'a> {
         self.identity().is_some_and(|settings| settings.rank(name).is_some())
     }
 
-    fn compare(&self, address: &str) -> Option<Likeness> {
+    fn compare(&self, address: &str) -> Option<AddressLikeness> {
         let wanted = self.address.as_deref().filter(|_| self.forms.contains(address))?;
-        let listed =
-            self.definitions.state.listed_form(self.definitions.workspace, address).ok()?;
+        let listed = self
+            .definitions
+            .state
+            .normalize_for_suppression(self.definitions.workspace, address)
+            .ok()?;
         if listed.starts_with('+') && wanted.starts_with('+') {
-            return self.forms.contains(&listed).then_some(Likeness::Same);
+            return self.forms.contains(&listed).then_some(AddressLikeness::Same);
         }
         Some(if listed.trim_start_matches('+') == wanted.trim_start_matches('+') {
-            Likeness::Same
+            AddressLikeness::Same
         } else {
-            Likeness::SameNationally
+            AddressLikeness::SameNationally
         })
     }
 
-    fn find_in(&self, field: &Field) -> Option<Likeness> {
+    fn find_in(&self, field: &Field) -> Option<AddressLikeness> {
         let Some(hint) = &self.hint else {
             let is_same = field.name.eq_ignore_ascii_case(&self.identifier.name)
                 && field.text.trim() == self.identifier.value;
-            return is_same.then_some(Likeness::Same);
+            return is_same.then_some(AddressLikeness::Same);
         };
         if field.text.is_ascii() && !hint.is_match(field.text.as_bytes()) {
             return None;
@@ -218,11 +222,11 @@ impl<'a> IdentifierSearch<'a> {
         field.addresses().iter().filter_map(|one| self.compare(one)).min()
     }
 
-    fn match_field(&self, customer: &Customer, field: &Field) -> Option<Verdict> {
+    fn match_field(&self, customer: &Customer, field: &Field) -> Option<ExplainedMatch> {
         use RecordMatch::{Mention, Own, Possible};
         let likeness = self.find_in(field)?;
         let name = field.name.as_str();
-        let holder = fields::holder(&field.name);
+        let holder = fields::address_holder_of(&field.name);
         let is_owned =
             customer.owned_identifiers().any(|one| one.name == name && one.value == field.text);
         let is_free_text = holder == AddressHolder::Unknown
@@ -244,7 +248,7 @@ impl<'a> IdentifierSearch<'a> {
             && (is_free_text || matches!(holder, AddressHolder::Staff | AddressHolder::ThirdParty))
         {
             (Mention, "")
-        } else if likeness == Likeness::SameNationally {
+        } else if likeness == AddressLikeness::SameNationally {
             (Possible, ", if it is a number in the same country")
         } else if is_shared {
             (Possible, ", which several people may use")
@@ -289,7 +293,7 @@ impl<'a> IdentifierSearch<'a> {
         hash: u64,
         record: &CustomerState,
         has_another: bool,
-    ) -> Result<Option<Verdict>, ReadError> {
+    ) -> Result<Option<ExplainedMatch>, ReadError> {
         let relation = |field: &Field| match fields::nested_holder(&field.name) {
             AddressHolder::Customer | AddressHolder::Unclear if !has_another => {
                 RecordMatch::Possible
@@ -326,18 +330,20 @@ impl<'a> IdentifierSearch<'a> {
         // customer has no main address of that kind.
         let main: Vec<&str> = addresses.iter().map(|one| kind_of(one)).collect();
         for field in fields::from_customer(customer) {
-            if let Some(kind) = fields::personal_detail(&field.name) {
+            if let Some(kind) = fields::personal_detail_kind(&field.name) {
                 for word in field.text.to_lowercase().split([' ', ',']) {
                     details.add(kind, word.trim());
                 }
-            } else if fields::holder(&field.name) == AddressHolder::Customer {
+            } else if fields::address_holder_of(&field.name) == AddressHolder::Customer {
                 let found = field.addresses().into_iter();
                 addresses.extend(found.filter(|one| !main.contains(&kind_of(one))));
             }
         }
 
         for address in &addresses {
-            let value = self.compare(address).map_or(stable_part(address), |_| SEARCHED_ADDRESS);
+            let value = self
+                .compare(address)
+                .map_or(stable_part(address), |_| SEARCHED_ADDRESS_PLACEHOLDER);
             details.add(kind_of(address), value);
         }
         if self.is_linked(&customer.key.name) && address_of(&customer.key).is_none() {
@@ -352,7 +358,7 @@ fn kind_of(address: &str) -> &'static str {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Likeness {
+enum AddressLikeness {
     Same,
     /// Two phone numbers match, except that one of them has no country code.
     SameNationally,

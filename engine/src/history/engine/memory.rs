@@ -15,11 +15,11 @@ pub(crate) type Tables = BTreeMap<Arc<str>, Arc<Table>>;
 /// journal, batches are atomic and keep their order.
 #[derive(Default)]
 pub struct SimulatedDisk {
-    inner: Mutex<Inner>,
+    inner: Mutex<DiskState>,
 }
 
 #[derive(Default)]
-struct Inner {
+struct DiskState {
     current: Tables,
     /// The synced data.
     synced: Tables,
@@ -29,7 +29,7 @@ struct Inner {
     refuses_after: Option<u64>,
 }
 
-fn put(tables: &mut Tables, changes: &[Change]) {
+fn apply_changes(tables: &mut Tables, changes: &[Change]) {
     for (space, key, value) in changes {
         // Ignore writes to a keyspace that has since been dropped.
         let Some(table) = tables.get_mut(space) else {
@@ -43,10 +43,10 @@ fn put(tables: &mut Tables, changes: &[Change]) {
     }
 }
 
-impl Inner {
+impl DiskState {
     fn make_durable(&mut self, batches: usize) {
         for changes in self.unsynced.drain(..batches.min(self.unsynced.len())) {
-            put(&mut self.synced, &changes);
+            apply_changes(&mut self.synced, &changes);
         }
     }
 
@@ -112,7 +112,7 @@ impl SimulatedDisk {
     pub(super) fn commit(&self, changes: Vec<Change>) -> Result<()> {
         let mut inner = self.inner.lock();
         inner.may_write()?;
-        put(&mut inner.current, &changes);
+        apply_changes(&mut inner.current, &changes);
         inner.unsynced.push_back(changes);
         Ok(())
     }

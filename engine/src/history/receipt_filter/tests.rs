@@ -31,13 +31,13 @@ fn checkpoint(store: &Store, day: u32, indexes: Range<u64>) {
         let record = Record { index, sub: 0, bytes: "a decision".into() };
         waiting.push(index % 64, record, Some(hash(index)));
     }
-    let written = store.write(SHARD, day, &waiting.take_for_checkpoint(), &mark);
+    let written = store.write_checkpoint(SHARD, day, &waiting.take_for_checkpoint(), &mark);
     written.expect("it is written");
 }
 
 fn assert_all_found(store: &Store, indexes: Range<u64>) {
     for index in indexes {
-        assert_eq!(store.receipt(SHARD, hash(index)), Ok(Some((index, 0))));
+        assert_eq!(store.receipt_position(SHARD, hash(index)), Ok(Some((index, 0))));
     }
 }
 

@@ -44,7 +44,10 @@ pub(super) struct RangeCompactor<'a> {
 impl RangeCompactor<'_> {
     /// Adds the range of every row, even a deleted one, whose value `matches`. This reads the whole
     /// keyspace.
-    pub(super) fn add_where(&mut self, matches: &dyn Fn(&[u8]) -> bool) -> Result<(), String> {
+    pub(super) fn add_matching_ranges(
+        &mut self,
+        matches: &dyn Fn(&[u8]) -> bool,
+    ) -> Result<(), String> {
         let tables = self.tables();
         let faults = &self.scrub.store.faults;
         let read = faults.run_read(ERROR_CONTEXT, || {
@@ -76,7 +79,7 @@ impl RangeCompactor<'_> {
                 return Ok(());
             }
             for id in affected {
-                self.scrub.with_worker_paused(|| self.rewrite(id))?;
+                self.scrub.with_worker_paused(|| self.rewrite_table(id))?;
                 self.scrub.delete_replaced(self.space)?;
             }
         }
@@ -129,8 +132,8 @@ impl RangeCompactor<'_> {
     }
 
     /// Rewrites a table, unless it has been replaced. The worker must be paused.
-    fn rewrite(&self, id: u64) -> Result<(), String> {
-        let top = self.make_room()?;
+    fn rewrite_table(&self, id: u64) -> Result<(), String> {
+        let top = self.free_upper_levels()?;
         let tree = &self.space.tree;
         let rows = self.replacements(&self.tables(), id)?;
         let level = match self.level_of(id).filter(|_| !rows.is_empty()) {
@@ -143,8 +146,8 @@ impl RangeCompactor<'_> {
         // New tables enter through level 0, so first move its existing tables to a free level above
         // the others.
         let parked = (self.bytes(0) > 0).then(|| top - 2);
-        parked.map_or(Ok(()), |parked| self.shift(0, parked))?;
-        (top..level).try_for_each(|upper| self.shift(upper, upper - 1))?;
+        parked.map_or(Ok(()), |parked| self.move_level(0, parked))?;
+        (top..level).try_for_each(|upper| self.move_level(upper, upper - 1))?;
         self.scrub.write(|| {
             let written = tree.flush_to_tables(rows.into_iter().map(Ok))?;
             let tables = written.map(|new| new.0).unwrap_or_default();
@@ -158,20 +161,20 @@ impl RangeCompactor<'_> {
         self.run(match (1..level).find(|upper| self.bytes(*upper) > 0) {
             None => strategy.with_table_target_size(u64::MAX),
             Some(highest) => {
-                self.shift(0, level - 1)?;
+                self.move_level(0, level - 1)?;
                 let mut ratios = vec![1.0; usize::from(level - highest - 2)];
                 ratios.extend([NO_CAPACITY_RATIO, UNLIMITED_RATIO]);
                 strategy.with_table_target_size(TABLE_BYTES).with_level_ratio_policy(ratios)
             }
         })?;
 
-        parked.map_or(Ok(()), |parked| self.shift(parked, 0))?;
+        parked.map_or(Ok(()), |parked| self.move_level(parked, 0))?;
         self.close_gaps().map(drop)
     }
 
     /// Frees one level above the occupied lower levels, or two if level 0 has tables. Returns the
     /// highest occupied level below level 0.
-    fn make_room(&self) -> Result<u8, String> {
+    fn free_upper_levels(&self) -> Result<u8, String> {
         // Merge away any extra levels that an interrupted scrub left. Tombstones would otherwise
         // have to pass through them all before freeing any space.
         let needed = 2 + (self.space.disk_space() / TOP_LEVEL_CAPACITY_BYTES).max(1).ilog10();
@@ -192,7 +195,7 @@ impl RangeCompactor<'_> {
         for level in (1..=LAST_LEVEL).rev().filter(|level| self.bytes(*level) > 0) {
             top -= 1;
             if level != top {
-                self.shift(level, top)?;
+                self.move_level(level, top)?;
             }
         }
         Ok(top)
@@ -200,7 +203,7 @@ impl RangeCompactor<'_> {
 
     /// Moves a level's tables to an empty level. If they overlap they are merged instead, because
     /// fjall treats moved tables as one sorted run.
-    fn shift(&self, from: u8, to: u8) -> Result<(), String> {
+    fn move_level(&self, from: u8, to: u8) -> Result<(), String> {
         let version = self.space.tree.current_version();
         if version.level(from.into()).is_some_and(|level| level.is_disjoint()) {
             self.run(MoveDown(from, to))
@@ -216,7 +219,7 @@ impl RangeCompactor<'_> {
 
     fn run(&self, strategy: impl CompactionStrategy + 'static) -> Result<(), String> {
         let tree = &self.space.tree;
-        let watermark = self.scrub.watermark();
+        let watermark = self.scrub.compaction_watermark();
         self.scrub.write(|| Ok(tree.compact(Arc::new(strategy), watermark)?))
     }
 

@@ -43,7 +43,7 @@ fn fill(
     levels: &[(u8, u64)],
 ) -> TestResult<BTreeMap<Vec<u8>, Vec<u8>>> {
     let mut rows = BTreeMap::new();
-    let noise = padding();
+    let noise = incompressible_padding();
     let mut next = 0;
     for (level, count) in levels {
         for n in next..next + count {
@@ -89,7 +89,7 @@ fn start(store: &Store) -> TestResult<Scrub<'_>> {
     scrub.timeout = REWRITE_TIMEOUT;
     scrub.repeat_until(IN_USE_ERROR, || {
         scrub.flush(&scrub.marks)?;
-        Ok(scrub.watermark() >= scrub.started)
+        Ok(scrub.compaction_watermark() >= scrub.started)
     })?;
     Ok(scrub)
 }
@@ -108,7 +108,7 @@ fn compacting_by_ranges_removes_old_rows_in_small_steps_while_flushes_continue()
     let scrub = start(&store)?;
     let mut ranges =
         ranges::RangeCompactor { scrub: &scrub, space: &space, prefixes: BTreeSet::new() };
-    ranges.add_where(&|value| value.starts_with(SECRET))?;
+    ranges.add_matching_ranges(&|value| value.starts_with(SECRET))?;
     let mut flushed_midway = false;
     std::thread::scope(|scope| {
         let compacting = scope.spawn(|| ranges.compact());

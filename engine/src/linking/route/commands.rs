@@ -26,7 +26,7 @@ impl Router<'_> {
             return Err(LinkFailure::Refused("there is no identifier to link".into()));
         };
         let freeze = stored::Freeze { cause: Some(cause_to_proto(cause)), ..Default::default() };
-        let conflicts = self.connect(settings, identifiers, &freeze).await?;
+        let conflicts = self.merge_identifiers(settings, identifiers, &freeze).await?;
         loop {
             let key = self.resolve(strongest).await?.customer.key.clone();
             let note = Step::Conflicts(stored::LinkConflicts {

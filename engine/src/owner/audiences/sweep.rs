@@ -54,7 +54,7 @@ fn pending_sweeps(context: &ShardContext) -> (PendingSweeps, u64) {
     let mut from = u64::MAX;
     for name in names.collect::<BTreeSet<_>>() {
         let audiences = view.workspace(name).map(|w| w.audiences.clone()).unwrap_or_default();
-        let sweep = state.audiences.sweep(name);
+        let sweep = state.audiences.latest_sweep(name);
         let is_same = sweep.definitions == audiences.fingerprint();
         if let Some(next) = if is_same { sweep.next } else { Some(0) } {
             from = from.min(next);
@@ -69,8 +69,8 @@ async fn sweep(shard: &Shard, wanted: Arc<PendingSweeps>, from: u64) -> Result<(
     let context = &shard.context;
     // Wait for the decisions made with the earlier definitions, which could otherwise change a
     // record behind the cursor.
-    shard.customers.finish_decisions().await;
-    commit(shard, &wanted, Some(from)).await?;
+    shard.customers.await_running_decisions().await;
+    commit_sweep_cursor(shard, &wanted, Some(from)).await?;
 
     let mut next = Some(from);
     let mut committed = Instant::now();
@@ -101,7 +101,7 @@ async fn sweep(shard: &Shard, wanted: Arc<PendingSweeps>, from: u64) -> Result<(
 
         next = after;
         if next.is_none() || committed.elapsed() >= COMMIT_INTERVAL {
-            commit(shard, &wanted, next).await?;
+            commit_sweep_cursor(shard, &wanted, next).await?;
             committed = Instant::now();
         }
     }
@@ -116,30 +116,35 @@ fn outdated_records(
 ) -> Result<(Vec<CustomerKey>, Option<u64>), ReadError> {
     let now = context.env.clock.now();
     let mut behind = Vec::new();
-    let next = audience::scan_all(context, from, BUCKETS_PER_PAGE, &mut |hash, record| {
-        let audiences = wanted.get(&record.workspace);
-        if let Some(audiences) = audiences.filter(|a| !a.is_current(&record.customer)) {
-            let mut reading = PastSignalScan::for_audiences(context, audiences, record);
-            // Don't read merged records on other shards here, one at a time. Ask the customer to
-            // update itself, so that many such reads run concurrently.
-            if reading.needs_other_records() {
-                behind.push(CustomerKey::from_record(hash, record));
-                return Ok(());
-            }
+    let next =
+        audience::scan_all_customers(context, from, BUCKETS_PER_PAGE, &mut |hash, record| {
+            let audiences = wanted.get(&record.workspace);
+            if let Some(audiences) = audiences.filter(|a| !a.is_current(&record.customer)) {
+                let mut reading = PastSignalScan::for_audiences(context, audiences, record);
+                // Don't read merged records on other shards here, one at a time. Ask the customer
+                // to update itself, so that many such reads run concurrently.
+                if reading.needs_other_records() {
+                    behind.push(CustomerKey::from_record(hash, record));
+                    return Ok(());
+                }
 
-            reading.read_own(context, hash, record)?;
-            let fill = reading.into_fill(context, record);
-            let mut customer = Customer::clone(&record.customer);
-            if audiences.catch_up(&mut customer, fill, now) {
-                behind.push(CustomerKey::from_record(hash, record));
+                reading.read_local_record(context, hash, record)?;
+                let fill = reading.into_backfill(context, record);
+                let mut customer = Customer::clone(&record.customer);
+                if audiences.catch_up(&mut customer, fill, now) {
+                    behind.push(CustomerKey::from_record(hash, record));
+                }
             }
-        }
-        Ok(())
-    })?;
+            Ok(())
+        })?;
     Ok((behind, next))
 }
 
-async fn commit(shard: &Shard, wanted: &PendingSweeps, next: Option<u64>) -> Result<(), String> {
+async fn commit_sweep_cursor(
+    shard: &Shard,
+    wanted: &PendingSweeps,
+    next: Option<u64>,
+) -> Result<(), String> {
     let sweeps = wanted.iter().map(|(workspace, audiences)| {
         let sweep = AudienceSweep {
             definitions: audiences.fingerprint(),

@@ -8,7 +8,7 @@ use crate::level::ClusterLevel;
 use crate::limits;
 use crate::linking::Records;
 use crate::linking::progress::MergeTracker;
-use crate::past::old_ids::OldIds;
+use crate::past::old_ids::OldSignalIdCache;
 use crate::request::CustomerKey;
 use crate::shard::env::ShardEnv;
 use crate::shard::leader::lag::Lag;
@@ -16,7 +16,7 @@ use crate::shard::leader::outlet::AttemptTracker;
 use crate::shard::leader::pending::PendingDecisions;
 use crate::shard::queries::read::Replica;
 use crate::shard::queries::read_stages::StagePaths;
-use crate::shard::queries::read_visits::EarlierStages;
+use crate::shard::queries::read_visits::PreMergeStageCache;
 use crate::shard::replica::machine::ShardMachine;
 use crate::shard::replica::state::SharedState;
 use futures::future::BoxFuture;
@@ -100,8 +100,8 @@ pub struct ShardContext {
     pub env: ShardEnv,
     /// A cache of the stages that executions have visited.
     pub stage_paths: StagePaths,
-    pub(in crate::shard) earlier_stages: EarlierStages,
-    pub(crate) old_ids: Mutex<OldIds>,
+    pub(in crate::shard) earlier_stages: PreMergeStageCache,
+    pub(crate) old_ids: Mutex<OldSignalIdCache>,
     /// The catalog that decisions are made with.
     view: RwLock<Arc<View>>,
     pub(in crate::shard) level: ClusterLevel,
@@ -109,12 +109,12 @@ pub struct ShardContext {
     /// Caches a true result of [`Self::keeps_traces`].
     traces: AtomicBool,
     no_match: AtomicU64,
-    sample: Mutex<VecDeque<NoMatch>>,
+    sample: Mutex<VecDeque<NoMatchSignal>>,
 }
 
 /// A signal that concerned no execution.
 #[derive(Clone)]
-pub struct NoMatch {
+pub struct NoMatchSignal {
     pub workspace: String,
     /// When the signal arrived.
     pub at: Time,
@@ -151,7 +151,7 @@ impl ShardContext {
             level,
             decides_with: watch::channel(0).0,
             stage_paths: StagePaths::default(),
-            earlier_stages: EarlierStages::default(),
+            earlier_stages: PreMergeStageCache::default(),
             old_ids: Mutex::default(),
             traces: AtomicBool::new(false),
             no_match: AtomicU64::new(0),
@@ -217,7 +217,7 @@ impl ShardContext {
         if sample.len() >= limits::NO_MATCH_SAMPLE_SIZE {
             sample.pop_front();
         }
-        sample.push_back(NoMatch {
+        sample.push_back(NoMatchSignal {
             workspace: workspace.to_owned(),
             at,
             signal: kept,
@@ -233,7 +233,7 @@ impl ShardContext {
     }
 
     /// The newest signals that concerned no execution, oldest first.
-    pub fn no_match_sample(&self) -> Vec<NoMatch> {
+    pub fn no_match_sample(&self) -> Vec<NoMatchSignal> {
         self.sample.lock().iter().cloned().collect()
     }
 }

@@ -63,7 +63,7 @@ impl Waiter {
 
 /// The decisions of each proposed log entry, keyed by the leadership's epoch and the entry's
 /// sequence number.
-type Entries = HashMap<(u64, u64), Vec<Arc<Decision>>>;
+type DecisionsByEntry = HashMap<(u64, u64), Vec<Arc<Decision>>>;
 
 /// The waiters, indexed by decision and by customer.
 #[derive(Default)]
@@ -94,7 +94,7 @@ impl Waiters {
 /// The decisions that this process has made but not yet applied.
 #[derive(Default)]
 pub struct PendingDecisions {
-    pub(in crate::shard) entries: Mutex<Entries>,
+    pub(in crate::shard) entries: Mutex<DecisionsByEntry>,
     waiters: Mutex<Waiters>,
     /// Receives the requests that must be decided again.
     retry_channel: Mutex<Option<mpsc::UnboundedSender<(DecisionId, Request)>>>,
@@ -203,7 +203,7 @@ impl PendingDecisions {
 
                 for follower in waiter.duplicates {
                     let differs = follower.content_hash() != content;
-                    let again = receipt::duplicate(receipt.clone(), differs);
+                    let again = receipt::into_duplicate(receipt.clone(), differs);
                     follower.reply(Reply::Receipt(again));
                 }
                 if let Some(request) = waiter.request {

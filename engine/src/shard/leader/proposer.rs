@@ -48,7 +48,7 @@ pub struct Proposal {
 
 /// Briefly collects more decisions while some requests in flight are undecided, because an entry
 /// costs about the same however many it has. A lone decision is not delayed.
-async fn gather(
+async fn gather_more_proposals(
     gathered: &mut Vec<Proposal>,
     proposals: &mut mpsc::UnboundedReceiver<Proposal>,
     pace: &AdaptiveLimit,
@@ -92,7 +92,7 @@ pub async fn run(
         if gathered.len() < MIN_DECISIONS_TO_SKIP_DELAY && next_at > Instant::now() {
             tokio::time::sleep_until(next_at).await;
         }
-        gather(&mut gathered, &mut proposals, &pace).await;
+        gather_more_proposals(&mut gathered, &mut proposals, &pace).await;
 
         let fits = count_that_fit(&gathered);
         let mut batch: Vec<Proposal> = gathered.drain(..fits).collect();

@@ -5,7 +5,7 @@
 //! cost nothing per customer.
 
 use crate::convert::Unreadable;
-use crate::shard::replica::customer::{Bucket, Slot, messages};
+use crate::shard::replica::customer::{Bucket, Slot, bytes_after_header};
 use crate::shard::replica::state::{ShardState, SharedState};
 use parking_lot::MutexGuard;
 use prost::Message;
@@ -30,14 +30,14 @@ pub enum Finding {
     /// An active execution that is past its stage's `stalled_after`.
     Stalled { journey: String, stage: String },
     /// An action that has been given up, or has failed repeatedly.
-    Failing(Target),
+    Failing(ActionTarget),
     /// Any other action that the server has yet to deliver.
-    Waiting(Target),
+    Waiting(ActionTarget),
 }
 
 /// Where an action goes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Target {
+pub enum ActionTarget {
     /// The endpoint with this name.
     Endpoint(String),
     /// The email relay.
@@ -46,25 +46,25 @@ pub enum Target {
     Other(&'static str),
 }
 
-impl Target {
-    fn for_action(action: &Action) -> Target {
+impl ActionTarget {
+    fn for_action(action: &Action) -> ActionTarget {
         match action.kind.destination() {
-            D::Endpoint => Target::Endpoint(action.to.clone()),
-            D::Relay => Target::Relay,
-            D::Person | D::Worker | D::Journeys | D::Log => Target::Other(action.kind.word()),
+            D::Endpoint => ActionTarget::Endpoint(action.to.clone()),
+            D::Relay => ActionTarget::Relay,
+            D::Person | D::Worker | D::Journeys | D::Log => ActionTarget::Other(action.kind.word()),
         }
     }
 }
 
 /// A workspace and a finding in it.
-pub type Key = (String, Finding);
+pub type WorkspaceFinding = (String, Finding);
 
 /// One replica's count of each [`Finding`].
 #[derive(Debug, Default)]
 pub struct Census {
     /// The highest customer hash that has been scanned.
     scanned: Option<u64>,
-    counts: BTreeMap<Key, u64>,
+    counts: BTreeMap<WorkspaceFinding, u64>,
 }
 
 impl Census {
@@ -76,7 +76,7 @@ impl Census {
 
     /// Updates the counts after a change to a bucket that has already been scanned, given its
     /// [`findings`] before and after.
-    pub(crate) fn replace(&mut self, before: Vec<Key>, after: Vec<Key>) {
+    pub(crate) fn replace(&mut self, before: Vec<WorkspaceFinding>, after: Vec<WorkspaceFinding>) {
         if before == after {
             return;
         }
@@ -95,7 +95,7 @@ impl Census {
 }
 
 /// One key for each stalled execution and each failing or waiting action in a bucket.
-pub(crate) fn findings(bucket: &Bucket) -> Vec<Key> {
+pub(crate) fn findings(bucket: &Bucket) -> Vec<WorkspaceFinding> {
     let mut found = Vec::new();
     for customer in bucket {
         let mut add = |finding| found.push((customer.workspace.clone(), finding));
@@ -108,20 +108,20 @@ pub(crate) fn findings(bucket: &Bucket) -> Vec<Key> {
             }
 
             for failed in &execution.failed {
-                match Target::for_action(&failed.action) {
+                match ActionTarget::for_action(&failed.action) {
                     // Ignore emails that failed after few attempts. These are bounces, which occur
                     // in every mailing.
-                    Target::Relay if failed.attempts < FAILING_AFTER_ATTEMPTS => {}
+                    ActionTarget::Relay if failed.attempts < FAILING_AFTER_ATTEMPTS => {}
                     target => add(Finding::Failing(target)),
                 }
             }
 
             for owed in &execution.owed {
-                match Target::for_action(&owed.action) {
+                match ActionTarget::for_action(&owed.action) {
                     target if owed.attempts >= FAILING_AFTER_ATTEMPTS => {
                         add(Finding::Failing(target))
                     }
-                    Target::Other(_) => {}
+                    ActionTarget::Other(_) => {}
                     target => add(Finding::Waiting(target)),
                 }
             }
@@ -138,7 +138,7 @@ pub(crate) fn findings(bucket: &Bucket) -> Vec<Key> {
 pub fn count_findings(
     state: &SharedState,
     until: Instant,
-) -> Result<Option<BTreeMap<Key, u64>>, Unreadable> {
+) -> Result<Option<BTreeMap<WorkspaceFinding, u64>>, Unreadable> {
     loop {
         let mut state = state.lock();
         if state.census.covers(u64::MAX) {
@@ -176,7 +176,7 @@ fn may_have_findings(slot: &Slot) -> bool {
     let Slot::Packed(packed) = slot else {
         return true;
     };
-    let mut rest = messages(packed);
+    let mut rest = bytes_after_header(packed);
     while !rest.is_empty() {
         let Ok(customer) = stored::CustomerFlags::decode_length_delimited(&mut rest) else {
             return true;

@@ -129,7 +129,7 @@ pub struct FoundDecision {
 pub fn receipt(replica: &impl Replica, id: u128) -> Result<Option<(u64, u32)>, ReadError> {
     let waiting = replica.state().lock().history_buffer.receipt(id);
     match waiting {
-        None => Ok(replica.history().receipt(replica.shard(), id)?),
+        None => Ok(replica.history().receipt_position(replica.shard(), id)?),
         found => Ok(found),
     }
 }
@@ -158,7 +158,7 @@ pub fn original_decision(
         Some(index) => Some(index),
         None => replica
             .history()
-            .receipt(replica.shard(), id)?
+            .receipt_position(replica.shard(), id)?
             .map(|(index, _)| index)
             // Ignore entries that this replica has not applied yet.
             .filter(|index| *index <= applied),

@@ -55,7 +55,7 @@ pub(crate) struct BatchReader<'a> {
 
 impl BatchReader<'_> {
     /// Visits the encoded decisions of a hash in log order.
-    pub fn decisions(
+    pub fn visit_decisions(
         &mut self,
         taken: &BucketSnapshot,
         mut visit: impl FnMut(&[u8]) -> Result<(), ReadError>,
@@ -74,7 +74,7 @@ impl BatchReader<'_> {
                 None => visit(decision),
             }
         };
-        self.history.records(taken.hash, |record| once(record.position, record.decision))?;
+        self.history.visit_records(taken.hash, |record| once(record.position, record.decision))?;
         let mut recent = taken.recent.iter();
         recent.try_for_each(|record| once((record.index, record.sub), &record.bytes))
     }
@@ -135,7 +135,7 @@ pub(crate) fn page<T>(
         page.cursor = Some(batch.cursor);
         page.last = batch.is_last;
 
-        prefetch(replica, &mut batch.slots);
+        prefetch_evicted(replica, &mut batch.slots);
         let mut pass = BatchReader {
             applied: batch.applied,
             types: &types,
@@ -176,12 +176,14 @@ pub(crate) fn page<T>(
 
 /// Reads a batch's consecutive evicted customers as one range, which is much cheaper than a lookup
 /// for each.
-fn prefetch(replica: &impl Replica, slots: &mut [BucketSnapshot]) {
+fn prefetch_evicted(replica: &impl Replica, slots: &mut [BucketSnapshot]) {
     // Skip the changed customers at the start of the batch, whose hashes are not consecutive.
     let start = slots.partition_point(|taken| taken.before.next != Some(taken.hash));
     let unread = &mut slots[start..];
-    let stored =
-        super::scan::prefetch(replica, unread.iter().map(|taken| (taken.hash, &taken.slot)));
+    let stored = super::scan::prefetch_evicted(
+        replica,
+        unread.iter().map(|taken| (taken.hash, &taken.slot)),
+    );
     for (hash, packed) in stored {
         if let Ok(at) = unread.binary_search_by_key(&hash, |taken| taken.hash) {
             unread[at].waiting.get_or_insert(packed);
@@ -190,7 +192,7 @@ fn prefetch(replica: &impl Replica, slots: &mut [BucketSnapshot]) {
 }
 
 /// The slots that were copied while the shard's lock was held once.
-struct Batch {
+struct SlotBatch {
     applied: u64,
     cursor: v1::TraceCursor,
     /// The previous cursor was missing or invalid.
@@ -206,7 +208,7 @@ fn take_batch(
     workspace: &str,
     cursor: Option<v1::TraceCursor>,
     types: &mut Vec<String>,
-) -> Batch {
+) -> SlotBatch {
     let mut state = replica.state().lock();
     let journal = state.journals.open(workspace);
     let resumed = cursor.filter(|c| c.journal == journal.id).and_then(|c| {
@@ -257,7 +259,7 @@ fn take_batch(
     let added = state.traces.types().iter().skip(types.len());
     types.extend(added.cloned());
 
-    Batch {
+    SlotBatch {
         applied: state.applied,
         cursor,
         restarted,

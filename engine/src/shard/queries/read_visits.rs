@@ -35,12 +35,12 @@ const REMOTE_READ_TIMEOUT: Duration = Duration::from_secs(1);
 const CACHE_BYTES: usize = 16 << 20;
 
 /// An execution's transitions, keyed by the number of the visit that each one started.
-type Moves = BTreeMap<u32, v1::event::Moved>;
+type MovesByVisit = BTreeMap<u32, v1::event::Moved>;
 
 /// Caches the stages that executions visited before a merge moved them here, so that a scan that
 /// timed out gets further when retried. These stages change only when history is erased or expires.
 #[derive(Default)]
-pub(in crate::shard) struct EarlierStages(Mutex<Cache>);
+pub(in crate::shard) struct PreMergeStageCache(Mutex<Cache>);
 
 #[derive(Default)]
 struct Cache {
@@ -53,7 +53,7 @@ struct Cache {
     erasures: u64,
 }
 
-impl EarlierStages {
+impl PreMergeStageCache {
     /// Drops a workspace's entries after an erasure.
     pub(in crate::shard) fn forget(&self, workspace: &str) {
         let mut cache = self.0.lock();
@@ -156,12 +156,12 @@ fn stages_before_merge(
     let Some(records) = context.remote.records() else { return Err(ReadError::Elsewhere) };
     let Executor::Threads = &context.env.executor else { return Err(ReadError::Elsewhere) };
     let moves = Handle::current().block_on(async {
-        let mut search = Search {
+        let mut search = MoveSearch {
             records: &*records,
             workspace,
             id: &id,
             last: adopted_in,
-            moves: Moves::new(),
+            moves: MovesByVisit::new(),
         };
         search.read(&origin.key).await?;
         if search.is_complete() {
@@ -202,16 +202,16 @@ fn stages_before_merge(
 }
 
 /// Collects an execution's moves from the records that it may have passed through.
-struct Search<'a> {
+struct MoveSearch<'a> {
     records: &'a dyn Records,
     workspace: &'a str,
     id: &'a str,
     /// The number of the last visit to collect.
     last: u32,
-    moves: Moves,
+    moves: MovesByVisit,
 }
 
-impl Search<'_> {
+impl MoveSearch<'_> {
     /// Whether every move has been found. The first visit has no move, so there is one fewer than
     /// the number of visits.
     fn is_complete(&self) -> bool {
@@ -254,7 +254,7 @@ impl Search<'_> {
 
 /// The stages of the visits before `last`. Each has the name under which it was left, since a
 /// migration may have renamed it.
-fn stages_before(moves: &Moves, last: u32) -> Vec<String> {
+fn stages_before(moves: &MovesByVisit, last: u32) -> Vec<String> {
     let mut stages = Vec::new();
     for (&visit, moved) in moves {
         stages.push(moved.from.clone());
@@ -276,7 +276,7 @@ mod tests {
                 v1::event::Moved { from: from.to_owned(), to: to.to_owned(), visit, cause: None };
             (visit, moved)
         };
-        let moves = Moves::from([(2, "a", "b"), (4, "c", "d")].map(moved));
+        let moves = MovesByVisit::from([(2, "a", "b"), (4, "c", "d")].map(moved));
         assert_eq!(stages_before(&moves, 4), ["a", "b", UNKNOWN_STAGE, "c"]);
         assert_eq!(stages_before(&moves, 5), ["a", "b", UNKNOWN_STAGE, "c", "d", UNKNOWN_STAGE]);
     }

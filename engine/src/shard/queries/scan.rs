@@ -30,11 +30,11 @@ impl RecordDetail<'_> {
     /// # Errors
     /// It is malformed.
     pub fn unpack(self, packed: &[u8]) -> Result<Bucket, Unreadable> {
-        unpack_part(packed, |state| self.select(state))
+        unpack_part(packed, |state| self.select_fields(state))
     }
 
     /// Copies the needed fields of a `stored::CustomerState`.
-    fn select(self, state: &[u8]) -> Bytes {
+    fn select_fields(self, state: &[u8]) -> Bytes {
         let audience = match self {
             RecordDetail::Whole => return Bytes::copy_from_slice(state),
             RecordDetail::Verdict(audience) => Some(audience),
@@ -70,7 +70,7 @@ impl RecordDetail<'_> {
 }
 
 /// Copies the first slots in a range. Also returns the next hash in the range, if there is one.
-pub fn slots(
+pub fn copy_slots(
     replica: &impl Replica,
     hashes: RangeInclusive<u64>,
     limit: usize,
@@ -93,13 +93,13 @@ pub fn buckets(
 ) -> impl Iterator<Item = Result<(u64, Arc<Bucket>), ReadError>> {
     let mut next = Some(*hashes.start());
     let batches = std::iter::from_fn(move || {
-        let (batch, after) = slots(replica, next?..=*hashes.end(), SLOTS_PER_LOCK);
+        let (batch, after) = copy_slots(replica, next?..=*hashes.end(), SLOTS_PER_LOCK);
         next = after;
         Some(batch)
     });
 
     batches.flat_map(move |batch| {
-        let stored = prefetch(replica, batch.iter().map(|(hash, slot)| (*hash, slot)));
+        let stored = prefetch_evicted(replica, batch.iter().map(|(hash, slot)| (*hash, slot)));
         batch.into_iter().map(move |(hash, slot)| {
             let unpack = |packed: &[u8]| detail.unpack(packed).map(Arc::new);
             let bucket = match slot {
@@ -122,7 +122,7 @@ pub fn buckets(
 
 /// Reads a batch's evicted customers in one range scan. Errors are ignored, because callers fall
 /// back to single reads, which report them.
-pub(super) fn prefetch<'a>(
+pub(super) fn prefetch_evicted<'a>(
     replica: &impl Replica,
     batch: impl Iterator<Item = (u64, &'a Slot)>,
 ) -> Vec<(u64, Bytes)> {

@@ -147,7 +147,7 @@ pub fn apply(
         customer.first_index = index;
     }
     if let Some(hash) = decision.id_hash {
-        customer.remember(RecentSignalId { hash, index });
+        customer.remember_signal_id(RecentSignalId { hash, index });
     }
 
     let membership_change = (memberships != customer.customer.audiences)
@@ -161,7 +161,7 @@ pub fn apply(
 
     state.count_hourly(decision, hourly_since, notes.occurrences);
     if let Some((before, after)) = membership_change {
-        state.audiences.count(&decision.workspace, &before, &after, decision.at);
+        state.audiences.count_membership_change(&decision.workspace, &before, &after, decision.at);
     }
     state.customers += u64::from(is_new);
     if let Some(customers) = customers_added {

@@ -17,7 +17,7 @@ pub struct AudienceState(pub BTreeMap<String, ShardAudiences>);
 
 impl AudienceState {
     /// Counts a change of a record's memberships.
-    pub(crate) fn count(
+    pub(crate) fn count_membership_change(
         &mut self,
         workspace: &str,
         before: &Memberships,
@@ -66,7 +66,7 @@ impl AudienceState {
     }
 
     /// The latest sweep of a workspace. A workspace that never had audiences counts as swept.
-    pub fn sweep(&self, workspace: &str) -> AudienceSweep {
+    pub fn latest_sweep(&self, workspace: &str) -> AudienceSweep {
         let state = self.0.get(workspace);
         state.and_then(|state| state.sweep).unwrap_or_default()
     }
@@ -74,7 +74,7 @@ impl AudienceState {
     /// Whether the sweep for these audience definitions has finished. Every record is then up to
     /// date, even if it does not store their fingerprint.
     pub fn is_swept(&self, workspace: &str, definitions: u64) -> bool {
-        let sweep = self.sweep(workspace);
+        let sweep = self.latest_sweep(workspace);
         sweep.definitions == definitions && sweep.next.is_none()
     }
 

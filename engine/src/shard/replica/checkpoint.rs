@@ -85,7 +85,9 @@ impl Cut for ShardCut {
             manifest: Bytes::copy_from_slice(manifest),
             meta: self.meta.clone(),
         };
-        self.history.write(self.shard, today, &self.taken, &mark).map_err(|e| e.to_string())?;
+        self.history
+            .write_checkpoint(self.shard, today, &self.taken, &mark)
+            .map_err(|e| e.to_string())?;
         // If the node's clock cannot be trusted, pass time zero so that nothing expires.
         self.history
             .expire(self.shard, now.unwrap_or_default(), self.keep)

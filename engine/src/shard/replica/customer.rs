@@ -6,7 +6,7 @@ mod slot;
 pub use slot::{
     Slot, bucket_chain_hash, idle_since, pack, packed_chain_hash, slot_chain_hash, unpack,
 };
-pub(crate) use slot::{hash_decision_ids, messages, unpack_part};
+pub(crate) use slot::{bytes_after_header, hash_decision_ids, unpack_part};
 
 use crate::convert::linking::{record_from_proto, record_to_proto};
 use crate::convert::state::{
@@ -46,9 +46,9 @@ impl std::fmt::Display for DecisionId {
         let DecisionId { term, node, epoch, counter } = self;
         let mut text = IdText::default();
         for part in [term, node, epoch] {
-            text.hex(*part, 1).separator(b'.');
+            text.push_hex(*part, 1).push_separator(b'.');
         }
-        f.write_str(text.hex(*counter, 1).as_str())
+        f.write_str(text.push_hex(*counter, 1).as_str())
     }
 }
 
@@ -181,7 +181,7 @@ impl CustomerState {
     }
 
     /// Whether an execution is quarantined, and why.
-    pub fn quarantine(
+    pub fn find_quarantine(
         &self,
         journey: &str,
         instance: Option<&str>,
@@ -194,7 +194,8 @@ impl CustomerState {
 
     /// The executions that are not quarantined.
     pub(crate) fn unquarantined_executions(&self) -> impl Iterator<Item = &Arc<Execution>> {
-        let quarantine = |e: &Execution| self.quarantine(&e.journey, e.instance.as_deref(), e.run);
+        let quarantine =
+            |e: &Execution| self.find_quarantine(&e.journey, e.instance.as_deref(), e.run);
         (self.executions.iter()).filter(move |e| quarantine(e).is_none())
     }
 
@@ -219,7 +220,7 @@ impl CustomerState {
         self.first_index.max(expired)
     }
 
-    pub fn remember(&mut self, recent: RecentSignalId) {
+    pub fn remember_signal_id(&mut self, recent: RecentSignalId) {
         if self.recent.len() >= MAX_RECENT_IDS {
             self.recent.pop_front();
             self.recent_overflowed = true;

@@ -111,7 +111,7 @@ impl ShardMachine {
     /// # Errors
     /// History cannot be read.
     pub fn history_ahead_of_log(&self, applied: u64) -> Result<Option<String>, HistoryError> {
-        let Some(mark) = self.history.mark(self.shard)? else {
+        let Some(mark) = self.history.history_mark(self.shard)? else {
             return Ok(None);
         };
         let here = self.state.lock().last_entry;
@@ -173,7 +173,7 @@ impl ShardMachine {
     fn apply_decisions(&self, at: Position, body: &Bytes) {
         let index = at.index;
         let entry = stored::Decisions::decode(body.clone())
-            .unwrap_or_else(|e| stop(self.shard, index, &e.to_string()));
+            .unwrap_or_else(|e| stop_at_unreadable_entry(self.shard, index, &e.to_string()));
         self.check_proposer(at, entry.node);
 
         // Move the decisions out, so that each is freed right after its receipt and the next
@@ -188,18 +188,18 @@ impl ShardMachine {
             for (sub, bytes) in entry.decisions.iter().enumerate() {
                 let decision = match own_decisions.as_mut().and_then(Iterator::next) {
                     Some(decision) => decision,
-                    None => Arc::new(
-                        Decision::decode(bytes)
-                            .unwrap_or_else(|e| stop(self.shard, index, &e.to_string())),
-                    ),
+                    None => Arc::new(Decision::decode(bytes).unwrap_or_else(|e| {
+                        stop_at_unreadable_entry(self.shard, index, &e.to_string())
+                    })),
                 };
 
                 // If this node lost and regained leadership before appending a decision, the
                 // decision counts as lost. Its caller has been told so, or will be.
                 let of_leader = (decision.id.term, decision.id.node) == (at.term, at.node);
                 let verdict = if of_leader {
-                    apply(&mut state, index, sub as u32, &decision, bytes)
-                        .unwrap_or_else(|e| stop(self.shard, index, &e.to_string()))
+                    apply(&mut state, index, sub as u32, &decision, bytes).unwrap_or_else(|e| {
+                        stop_at_unreadable_entry(self.shard, index, &e.to_string())
+                    })
                 } else {
                     state.ignored += 1;
                     Verdict::Ignored
@@ -264,11 +264,11 @@ impl ShardMachine {
 
     fn apply_shard_update(&self, index: u64, body: &Bytes) {
         let entry = stored::CatalogAt::decode(body.clone())
-            .unwrap_or_else(|e| stop(self.shard, index, &e.to_string()));
+            .unwrap_or_else(|e| stop_at_unreadable_entry(self.shard, index, &e.to_string()));
         let owner = crate::convert::tally::tally_from_proto(entry.settle_ways)
-            .unwrap_or_else(|e| stop(self.shard, index, &e.to_string()));
+            .unwrap_or_else(|e| stop_at_unreadable_entry(self.shard, index, &e.to_string()));
         let mut state = self.state.lock();
-        state.counters.settle(&owner);
+        state.counters.adopt_owner_counts(&owner);
         if let Some(step) = entry.batch {
             state.batches.apply(step);
         }
@@ -298,7 +298,7 @@ impl Replica for ShardMachine {
 }
 
 /// Stops the replica at an entry that this release cannot apply, because it must not be skipped.
-fn stop(shard: u16, index: u64, why: &str) -> ! {
+fn stop_at_unreadable_entry(shard: u16, index: u64, why: &str) -> ! {
     panic!("shard {shard} cannot apply log entry {index}: {why}")
 }
 
@@ -306,7 +306,7 @@ fn stop(shard: u16, index: u64, why: &str) -> ! {
 fn replay_record(state: &mut ShardState, record: &Record) -> Result<(), Unreadable> {
     let decision = Decision::decode(&record.bytes)?;
     if let Some(step) = decision.erasure() {
-        tombstone::replace(state, record.index, &decision, step)?;
+        tombstone::write_unchecked(state, record.index, &decision, step)?;
         return Ok(());
     }
 
@@ -387,7 +387,7 @@ impl Machine for ShardMachine {
         let restoring = self.restoring.lock().take().unwrap_or_default();
         let mut state = restoring.finish().map_err(|e| e.to_string())?;
 
-        let mark = self.history.mark(self.shard).map_err(|e| e.to_string())?;
+        let mark = self.history.history_mark(self.shard).map_err(|e| e.to_string())?;
         let up_to = mark.map_or(0, |m| m.up_to);
         if let Some(at) = at
             && up_to < at.index
@@ -416,7 +416,7 @@ impl Machine for ShardMachine {
 
     fn rebuild(&self) -> Result<Option<Rebuilt>, String> {
         self.finish_deletions()?;
-        let Some(mark) = self.history.mark(self.shard).map_err(|e| e.to_string())? else {
+        let Some(mark) = self.history.history_mark(self.shard).map_err(|e| e.to_string())? else {
             return Ok(None);
         };
 
@@ -458,7 +458,7 @@ impl Machine for ShardMachine {
 
     fn history_upto(&self) -> Option<Position> {
         // If the stored position is missing or unreadable, request the whole history again.
-        let mark = self.history.mark(self.shard).ok().flatten()?;
+        let mark = self.history.history_mark(self.shard).ok().flatten()?;
         position_of(self.shard, &mark).ok()
     }
 
@@ -479,7 +479,7 @@ impl Machine for ShardMachine {
 
     fn take_history(&self, piece: &[u8]) -> Result<(), String> {
         let now = self.env.clock.confirmed_now();
-        let days = now.map_or(0..=u32::MAX, |now| self.keep.days(now));
+        let days = now.map_or(0..=u32::MAX, |now| self.keep.retained_receipt_days(now));
         let check = HistoryValidator { shard: self.shard };
         self.history.receive_piece(self.shard, piece, days, &check)
     }

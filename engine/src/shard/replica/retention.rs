@@ -28,7 +28,7 @@ pub(crate) fn expired_customer<'a>(
 }
 
 /// The packed record that remains, if the customer's history has passed the retention period.
-pub fn remainder(context: &ShardContext, packed: &[u8]) -> Option<Bytes> {
+pub fn record_after_expiry(context: &ShardContext, packed: &[u8]) -> Option<Bytes> {
     let mut customer = expired_customer(context, &unpack(packed).ok()?)?.without_trace();
     customer.recent.clear();
     customer.recent_overflowed = false;

@@ -42,7 +42,7 @@ pub(crate) fn capped_channel(
 ) -> Option<String> {
     let name = channel(action)?;
     let defined = compiled.and_then(|c| message::action_at(c, &action.place));
-    let is_internal = defined.is_some_and(|defined| message::is_internal(defined, customer));
+    let is_internal = defined.is_some_and(|defined| message::is_staff_email(defined, customer));
     (!is_internal).then(|| name.to_owned())
 }
 

@@ -64,7 +64,7 @@ impl Traces {
         if self.since == 0 {
             self.since = index;
         }
-        let number = self.number(&signal.r#type);
+        let number = self.intern_signal_type(&signal.r#type);
         let time = decision.occurred.0;
         let dropped = customer.trace.insert(number, time, MAX_EVENTS_PER_TRACE) as u64;
         if dropped > 0 {
@@ -74,11 +74,11 @@ impl Traces {
     }
 
     /// The number of a signal type, or 0 if it has none.
-    pub(crate) fn known_number(&self, name: &str) -> u32 {
+    pub(crate) fn signal_type_number(&self, name: &str) -> u32 {
         self.numbers.get(name).copied().unwrap_or(0)
     }
 
-    fn number(&mut self, name: &str) -> u32 {
+    fn intern_signal_type(&mut self, name: &str) -> u32 {
         if let Some(number) = self.numbers.get(name) {
             return *number;
         }

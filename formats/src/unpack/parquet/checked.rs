@@ -17,8 +17,8 @@ const MAX_PAGE_VALUES: u64 = 8 << 20;
 /// The footer's length and the magic number.
 const TRAILER_BYTES: u64 = 8;
 
-const I32: u8 = 5;
-const STRUCT: u8 = 12;
+const THRIFT_I32: u8 = 5;
+const THRIFT_STRUCT: u8 = 12;
 
 pub(super) struct CheckedSource {
     source: SeekableSource,
@@ -36,7 +36,7 @@ impl CheckedSource {
         };
         let length = u64::from(u32::from_le_bytes([a, b, c, d]));
         let footer = file.source.without_progress().at(end.saturating_sub(length));
-        super::schema::check(BufReader::new(footer.take(length))).map_err(refusal_error)?;
+        super::schema::check_footer(BufReader::new(footer.take(length))).map_err(refusal_error)?;
         Ok(file)
     }
 
@@ -55,9 +55,9 @@ fn check_page(header: &[u8]) -> Result<u64> {
     while let Some(field) = bytes.next() {
         match field & 0x0f {
             // Integers are zigzag-encoded, so halving decodes a non-negative one.
-            I32 if field >> 4 > 0 => numbers.push(varint(&mut bytes) / 2),
-            STRUCT if numbers.len() >= 3 && bytes.next() == Some(0x15) => {
-                if numbers[1] > MAX_PAGE_BYTES || varint(&mut bytes) / 2 > MAX_PAGE_VALUES {
+            THRIFT_I32 if field >> 4 > 0 => numbers.push(read_varint(&mut bytes) / 2),
+            THRIFT_STRUCT if numbers.len() >= 3 && bytes.next() == Some(0x15) => {
+                if numbers[1] > MAX_PAGE_BYTES || read_varint(&mut bytes) / 2 > MAX_PAGE_VALUES {
                     return Err(refusal_error(
                         "a page is larger than 128 MiB or has more than 8 million values",
                     ));
@@ -70,7 +70,7 @@ fn check_page(header: &[u8]) -> Result<u64> {
     Ok(0)
 }
 
-fn varint(bytes: &mut impl Iterator<Item = u8>) -> u64 {
+fn read_varint(bytes: &mut impl Iterator<Item = u8>) -> u64 {
     let mut value = 0;
     for (shift, byte) in (0..64).step_by(7).zip(bytes) {
         value |= u64::from(byte & 0x7f) << shift;

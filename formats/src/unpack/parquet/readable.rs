@@ -14,7 +14,7 @@ pub(super) fn is_interval(column: &Type) -> bool {
 }
 
 /// The same column or group, with its intervals declared as plain bytes.
-pub(super) fn schema(column: &TypePtr) -> io::Result<TypePtr> {
+pub(super) fn with_intervals_as_bytes(column: &TypePtr) -> io::Result<TypePtr> {
     let info = column.get_basic_info();
     let readable = match &**column {
         Type::PrimitiveType { .. } if is_interval(column) => {
@@ -35,7 +35,7 @@ pub(super) fn schema(column: &TypePtr) -> io::Result<TypePtr> {
             }
             Type::GroupType {
                 basic_info: info.clone(),
-                fields: fields.iter().map(schema).collect::<io::Result<_>>()?,
+                fields: fields.iter().map(with_intervals_as_bytes).collect::<io::Result<_>>()?,
             }
         }
     };
@@ -68,7 +68,7 @@ pub(super) fn children(column: &Type) -> &[TypePtr] {
 
 /// An interval as an ISO 8601 duration, such as `P2DT4H5M6.5S`. Its bytes are the months, days and
 /// milliseconds.
-pub(super) fn interval(bytes: &[u8]) -> Option<String> {
+pub(super) fn interval_to_iso_duration(bytes: &[u8]) -> Option<String> {
     let ([months, days, millis], []) = bytes.as_chunks::<4>() else {
         return None;
     };

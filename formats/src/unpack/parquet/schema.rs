@@ -14,23 +14,23 @@ const MAX_TOTAL_PATH_BYTES: u64 = 4 << 20;
 /// How deeply the structs that describe one element may nest.
 const MAX_STRUCT_DEPTH: usize = 8;
 
-const TRUE: u8 = 1;
-const FALSE: u8 = 2;
-const BYTE: u8 = 3;
-const I16: u8 = 4;
-const I32: u8 = 5;
-const I64: u8 = 6;
-const DOUBLE: u8 = 7;
-const BINARY: u8 = 8;
-const LIST: u8 = 9;
-const STRUCT: u8 = 12;
+const THRIFT_TRUE: u8 = 1;
+const THRIFT_FALSE: u8 = 2;
+const THRIFT_BYTE: u8 = 3;
+const THRIFT_I16: u8 = 4;
+const THRIFT_I32: u8 = 5;
+const THRIFT_I64: u8 = 6;
+const THRIFT_DOUBLE: u8 = 7;
+const THRIFT_BINARY: u8 = 8;
+const THRIFT_LIST: u8 = 9;
+const THRIFT_STRUCT: u8 = 12;
 
 const INVALID_FOOTER: &str = "its footer is not valid";
 
 type Result<T> = std::result::Result<T, &'static str>;
 
 /// Checks the schema at the start of a footer, and returns why it is refused.
-pub(super) fn check(footer: impl Read) -> Result<()> {
+pub(super) fn check_footer(footer: impl Read) -> Result<()> {
     let mut footer = ThriftReader(footer);
     // The path's length and the number of children still to come, for the root and each open group.
     let mut groups: Vec<(u64, u64)> = Vec::new();
@@ -67,15 +67,15 @@ struct Element {
 /// The Thrift type that a schema element's field must have, given its path of field IDs. The
 /// `parquet` crate ignores the declared types of these fields, so a false declaration would make it
 /// parse a different schema from the one measured here.
-fn known_type(ids: &[u64]) -> Option<u8> {
+fn expected_thrift_type(ids: &[u64]) -> Option<u8> {
     // Field 10 is the logical type: decimal (5), time (7), timestamp (8), integer (10), variant
     // (16) or a shape (17, 18).
     Some(match ids {
-        [1..=3 | 5..=9] | [10, 5, 1 | 2] | [10, 18, 2] => I32,
-        [4] | [10, 17 | 18, 1] => BINARY,
-        [10, 10 | 16, 1] => BYTE,
-        [10, 7 | 8, 1] | [10, 10, 2] => TRUE,
-        [10] | [10, _] | [10, 7 | 8, 2] | [10, 7 | 8, 2, _] => STRUCT,
+        [1..=3 | 5..=9] | [10, 5, 1 | 2] | [10, 18, 2] => THRIFT_I32,
+        [4] | [10, 17 | 18, 1] => THRIFT_BINARY,
+        [10, 10 | 16, 1] => THRIFT_BYTE,
+        [10, 7 | 8, 1] | [10, 10, 2] => THRIFT_TRUE,
+        [10] | [10, _] | [10, 7 | 8, 2] | [10, 7 | 8, 2, _] => THRIFT_STRUCT,
         _ => return None,
     })
 }
@@ -103,7 +103,7 @@ impl<R: Read> ThriftReader<R> {
 
     /// Reads a signed number, whose sign is its lowest bit, and requires it to be between 0 and
     /// `max`.
-    fn count(&mut self, max: u64) -> Result<u64> {
+    fn read_bounded_count(&mut self, max: u64) -> Result<u64> {
         let value = self.varint()?;
         let is_valid = value.is_multiple_of(2) && value / 2 <= max;
         is_valid.then_some(value / 2).ok_or(INVALID_FOOTER)
@@ -115,15 +115,15 @@ impl<R: Read> ThriftReader<R> {
     }
 
     /// Reads the ID and type of the field after `last`; `None` at the end of the struct.
-    fn field(&mut self, last: u64) -> Result<Option<(u64, u8)>> {
+    fn read_field_header(&mut self, last: u64) -> Result<Option<(u64, u8)>> {
         let header = self.byte()?;
         let kind = match header & 0x0f {
             0 => return Ok(None),
-            FALSE => TRUE,
+            THRIFT_FALSE => THRIFT_TRUE,
             kind => kind,
         };
         Ok(Some(match header >> 4 {
-            0 => (self.count(0x7fff)?, kind),
+            0 => (self.read_bounded_count(0x7fff)?, kind),
             delta => (last + u64::from(delta), kind),
         }))
     }
@@ -131,8 +131,9 @@ impl<R: Read> ThriftReader<R> {
     /// Reads up to the first element. The version comes first, then a list whose length is in its
     /// header or follows it.
     fn schema_length(&mut self) -> Result<u64> {
-        let has_version = self.field(0)? == Some((1, I32)) && self.varint().is_ok();
-        if !has_version || self.field(1)? != Some((2, LIST)) {
+        let has_version =
+            self.read_field_header(0)? == Some((1, THRIFT_I32)) && self.varint().is_ok();
+        if !has_version || self.read_field_header(1)? != Some((2, THRIFT_LIST)) {
             return Err(INVALID_FOOTER);
         }
         let length = match self.byte()? >> 4 {
@@ -148,26 +149,30 @@ impl<R: Read> ThriftReader<R> {
     /// Reads an element, or the struct inside it that `ids` lead to.
     fn read_struct(&mut self, ids: &mut Vec<u64>, element: &mut Element) -> Result<()> {
         let mut last = 0;
-        while let Some((id, kind)) = self.field(last)? {
+        while let Some((id, kind)) = self.read_field_header(last)? {
             ids.push(id);
-            if ids.len() > MAX_STRUCT_DEPTH || known_type(ids).is_some_and(|known| known != kind) {
+            if ids.len() > MAX_STRUCT_DEPTH
+                || expected_thrift_type(ids).is_some_and(|known| known != kind)
+            {
                 return Err(INVALID_FOOTER);
             }
 
             match kind {
-                I32 if *ids == [5] => element.children = self.count(MAX_SCHEMA_ELEMENTS)?,
-                BINARY => {
+                THRIFT_I32 if *ids == [5] => {
+                    element.children = self.read_bounded_count(MAX_SCHEMA_ELEMENTS)?
+                }
+                THRIFT_BINARY => {
                     let length = self.varint()?;
                     self.skip(length)?;
                     if *ids == [4] {
                         element.name_bytes = length;
                     }
                 }
-                TRUE => {}
-                BYTE => _ = self.byte()?,
-                I16 | I32 | I64 => _ = self.varint()?,
-                DOUBLE => _ = self.skip(8)?,
-                STRUCT => self.read_struct(ids, element)?,
+                THRIFT_TRUE => {}
+                THRIFT_BYTE => _ = self.byte()?,
+                THRIFT_I16 | THRIFT_I32 | THRIFT_I64 => _ = self.varint()?,
+                THRIFT_DOUBLE => _ = self.skip(8)?,
+                THRIFT_STRUCT => self.read_struct(ids, element)?,
                 _ => return Err(INVALID_FOOTER),
             }
 

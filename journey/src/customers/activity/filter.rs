@@ -74,8 +74,8 @@ pub(super) fn instance_entry_key(filter: u64, instance: Option<&str>) -> u64 {
 fn reads_only_signal(expression: &Expression) -> bool {
     let mut roots = expression.builtins().iter().filter_map(|path| path.0.first());
     roots.all(|root| root == "signal")
-        && expression.mentions().is_empty()
-        && !expression.uses("customer")
+        && expression.mentioned_facts().is_empty()
+        && !expression.reads_builtin("customer")
 }
 
 /// The time of the customer's latest activity for an `idle` trigger. `certain` and `possible` can

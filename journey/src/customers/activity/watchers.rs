@@ -4,7 +4,7 @@
 //! only once.
 
 use super::filter::IdleFilter;
-use super::{Activity, HistoryCollector, Occurrences, TIMES_ONLY};
+use super::{Activity, HistoryCollector, OccurrenceRange, TIMES_ONLY};
 use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
@@ -19,7 +19,7 @@ type FilterSource = (Arc<CompiledJourney>, usize, usize);
 
 /// The signal types and `idle` filters that every customer's [`Activity`] must track.
 #[derive(Clone, Debug, Default)]
-pub struct Watchers {
+pub struct ActivityWatchers {
     /// The `idle` filters for each watched signal type, keyed by [`IdleFilter::key`].
     by_type: BTreeMap<String, BTreeMap<u64, FilterSource>>,
     /// The upper 32 bits are a hash of the filters, and the lower 32 bits a hash of the signal
@@ -27,9 +27,9 @@ pub struct Watchers {
     hash: u64,
 }
 
-impl Watchers {
-    pub fn none() -> &'static Watchers {
-        static NONE: Watchers = Watchers { by_type: BTreeMap::new(), hash: 0 };
+impl ActivityWatchers {
+    pub fn none() -> &'static ActivityWatchers {
+        static NONE: ActivityWatchers = ActivityWatchers { by_type: BTreeMap::new(), hash: 0 };
         &NONE
     }
 
@@ -77,7 +77,7 @@ impl Watchers {
     }
 
     /// What one signal adds to its customer's [`Activity`].
-    pub(crate) fn observe(&self, signal: &Signal, time: Time, level: u32) -> Activity {
+    pub(crate) fn activity_from_signal(&self, signal: &Signal, time: Time, level: u32) -> Activity {
         let mut activity = Activity::default();
         let has_filters = self.fingerprint(level) != 0;
         self.record_signal(&mut activity, &signal.kind, time, has_filters.then_some(signal));
@@ -88,7 +88,7 @@ impl Watchers {
         let Some(filters) = self.by_type.get(kind) else {
             return;
         };
-        into.record(kind, Occurrences::at(time));
+        into.record(kind, OccurrenceRange::at(time));
         let Some(signal) = signal else { return };
         for (key, (compiled, stage, way)) in filters {
             let filter =
@@ -102,7 +102,7 @@ impl Watchers {
 
 /// Builds an [`Activity`] from a customer's history.
 pub struct ActivityRebuilder {
-    watchers: Arc<Watchers>,
+    watchers: Arc<ActivityWatchers>,
     /// Whether the filters have changed. If only the types have, neither signal data nor merged
     /// records need to be read.
     fills_filters: bool,
@@ -114,7 +114,7 @@ pub struct ActivityRebuilder {
 impl ActivityRebuilder {
     /// Creates an empty summary. `known` is the customer's stored activity, whose fingerprint shows
     /// whether the filters have changed.
-    pub fn new(watchers: Arc<Watchers>, known: &Activity, level: u32) -> ActivityRebuilder {
+    pub fn new(watchers: Arc<ActivityWatchers>, known: &Activity, level: u32) -> ActivityRebuilder {
         let activity = Activity { watchers: watchers.fingerprint(level), ..Activity::default() };
         ActivityRebuilder {
             watchers,

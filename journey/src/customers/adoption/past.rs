@@ -4,10 +4,10 @@ use crate::customers::customer::Run;
 use crate::data::time::Time;
 use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::Status;
-use crate::executions::split::CONVERTED;
+use crate::executions::split::CONVERTED_OUTCOME;
 use crate::language::compiled::{CompiledJourney, Stage};
 use crate::limits;
-use crate::linking::MERGED;
+use crate::linking::MERGED_OUTCOME;
 
 /// A summary of a run and the earlier runs of the same journey and instance. It is empty below
 /// feature level 9.
@@ -19,7 +19,8 @@ pub struct RunHistory {
     /// When this run or an earlier one last ended (processing time), not counting runs that timed
     /// out or were ended by a merge.
     pub settled: Option<Time>,
-    /// The latest goals and conversions, oldest first; at most [`limits::MILESTONES_PER_INSTANCE`].
+    /// The latest goals and conversions, oldest first; at most
+    /// [`limits::MAX_MILESTONES_PER_INSTANCE`].
     pub milestones: Vec<Milestone>,
     /// The event time of the signal that ended this run, if older signals must not start another.
     /// From feature level 10.
@@ -62,10 +63,10 @@ impl RunHistory {
             }
             EventKind::Ended { outcome, lapsed: Some(lapsed), .. } => {
                 self.lapsed = Some(*lapsed);
-                if !lapsed && outcome.as_deref() != Some(MERGED) {
+                if !lapsed && outcome.as_deref() != Some(MERGED_OUTCOME) {
                     self.settled = self.settled.max(Some(event.at));
                 }
-                if outcome.as_deref() == Some(CONVERTED) {
+                if outcome.as_deref() == Some(CONVERTED_OUTCOME) {
                     let stage = None;
                     self.add_milestones([Milestone { occurred, stage }]);
                 }
@@ -79,7 +80,7 @@ impl RunHistory {
         all.extend(milestones);
         all.sort();
         all.dedup();
-        all.drain(..all.len().saturating_sub(limits::MILESTONES_PER_INSTANCE));
+        all.drain(..all.len().saturating_sub(limits::MAX_MILESTONES_PER_INSTANCE));
     }
 }
 
@@ -87,7 +88,8 @@ impl Run {
     /// When this run or an earlier one last ended, other than by timing out or a merge. `version`
     /// is the run's journey version.
     pub(super) fn finished_at(&self, version: Option<&CompiledJourney>) -> Option<Time> {
-        let is_unrecorded = self.past.lapsed.is_none() && self.outcome.as_deref() != Some(MERGED);
+        let is_unrecorded =
+            self.past.lapsed.is_none() && self.outcome.as_deref() != Some(MERGED_OUTCOME);
         let own = self.ended.filter(|_| is_unrecorded && !self.must_have_lapsed(version));
         self.past.settled.max(own)
     }
@@ -108,7 +110,7 @@ impl Run {
                 .filter(|way| way.to.is_some_and(is_the_end))
                 .any(|way| !way.trigger.is_timed())
         };
-        self.outcome.as_deref() != Some(CONVERTED)
+        self.outcome.as_deref() != Some(CONVERTED_OUTCOME)
             && !version.goal.as_ref().is_some_and(|goal| is_the_end(goal.stage))
             && !version.stages.iter().any(is_led_to_by_signal)
     }

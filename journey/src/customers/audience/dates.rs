@@ -3,7 +3,7 @@
 
 use super::ArmedDate;
 use crate::customers::customer::Customer;
-use crate::customers::date_rule::{Calendar, DateRule, Occurrence};
+use crate::customers::date_rule::{DateRule, Occurrence, UpcomingOccurrences};
 use crate::data::draw::is_in_share;
 use crate::data::identifier::hash_of;
 use crate::data::reading::ParsingRules;
@@ -20,7 +20,7 @@ pub struct DateEntries {
     /// Sorted by key. During a rollout, a key can have one entry for each open version.
     entries: Vec<DateEntry>,
     fields: BTreeSet<String>,
-    /// See [`Audiences::with_upgrade`](super::Audiences::with_upgrade).
+    /// See [`Audiences::with_parsing_upgrade`](super::Audiences::with_parsing_upgrade).
     pub(super) upgraded: Option<(u64, Time)>,
 }
 
@@ -52,7 +52,11 @@ impl DateEntry {
         })
     }
 
-    fn calendar(&self, customer: &Customer, fired: Option<Time>) -> Option<Calendar<'_>> {
+    fn calendar(
+        &self,
+        customer: &Customer,
+        fired: Option<Time>,
+    ) -> Option<UpcomingOccurrences<'_>> {
         self.rule.calendar(&self.journey.base, customer, fired)
     }
 
@@ -86,7 +90,7 @@ impl DateEntry {
 
     /// Rereads the customer's date with this release's parsing rules. Keeps the scheduled time if
     /// the old and new rules agree on it; otherwise schedules the next future occurrence.
-    fn upgrade(
+    fn apply_parsing_upgrade(
         &self,
         earlier: &EvalSettings,
         customer: &Customer,
@@ -187,7 +191,7 @@ impl DateEntries {
     }
 
     /// Whether a rule's date or time zone depends on this top-level field of the customer.
-    pub fn reads(&self, attribute: &str) -> bool {
+    pub fn reads_attribute(&self, attribute: &str) -> bool {
         self.fields.contains(attribute)
     }
 
@@ -203,7 +207,7 @@ impl DateEntries {
                 if entry.position > position && entry.position < upgrade {
                     entry.arm(&earlier, customer, dates, entry.since);
                 }
-                entry.upgrade(&earlier, customer, dates, at.max(entry.since));
+                entry.apply_parsing_upgrade(&earlier, customer, dates, at.max(entry.since));
                 seen = upgrade;
             }
             if entry.position > seen {

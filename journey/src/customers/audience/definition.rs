@@ -12,12 +12,12 @@ use crate::problem::{Problem, Severity, nearest, shorten};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-const KEYS: [&str; 7] =
+const TOP_LEVEL_KEYS: [&str; 7] =
     ["audience", "title", "description", "when", "settle", "time_zone", "new_customers"];
 /// The maximum size of an audience file. Every node keeps all audiences in memory.
 const MAX_FILE_BYTES: usize = 16 * 1024;
-const DEFAULT_SETTLE: Span = Span::from_seconds(60);
-const MAX_SETTLE: Span = Span::from_seconds(7 * 86_400);
+const DEFAULT_SETTLE_DELAY: Span = Span::from_seconds(60);
+const MAX_SETTLE_DELAY: Span = Span::from_seconds(7 * 86_400);
 
 /// A parsed and validated audience definition.
 #[derive(Debug)]
@@ -131,21 +131,23 @@ fn problem((line, column): (u32, u32), path: &str, message: String) -> Problem {
 }
 
 /// A file's top-level values, and the problems found in them so far.
-struct Fields<'a> {
+struct TopLevelFields<'a> {
     values: BTreeMap<&'a str, &'a Node>,
     problems: Vec<Problem>,
 }
 
-impl<'a> Fields<'a> {
-    fn from_entries(entries: &'a [(document::Key, Node)]) -> Fields<'a> {
+impl<'a> TopLevelFields<'a> {
+    fn from_entries(entries: &'a [(document::Key, Node)]) -> TopLevelFields<'a> {
         let mut values = BTreeMap::new();
         let mut problems = Vec::new();
         for (key, node) in entries {
             let name = shorten(&key.name);
-            let message = if !KEYS.contains(&key.name.as_str()) {
-                match nearest(&key.name, KEYS) {
+            let message = if !TOP_LEVEL_KEYS.contains(&key.name.as_str()) {
+                match nearest(&key.name, TOP_LEVEL_KEYS) {
                     Some(near) => format!("unknown key `{name}`; did you mean `{near}`?"),
-                    None => format!("unknown key `{name}`; the keys are {}", KEYS.join(", ")),
+                    None => {
+                        format!("unknown key `{name}`; the keys are {}", TOP_LEVEL_KEYS.join(", "))
+                    }
                 }
             } else if values.insert(key.name.as_str(), node).is_some() {
                 format!("the key `{name}` appears twice")
@@ -154,7 +156,7 @@ impl<'a> Fields<'a> {
             };
             problems.push(problem((key.line, key.column), "", message));
         }
-        Fields { values, problems }
+        TopLevelFields { values, problems }
     }
 
     fn optional<T>(&mut self, key: &str, parse: impl Fn(&str) -> Result<T, String>) -> Option<T> {
@@ -188,9 +190,9 @@ fn parse_audience(text: &str, rules: ParsingRules) -> Result<Audience, Vec<Probl
         return Err(vec![problem((root.line, root.column), "", message)]);
     };
 
-    let mut fields = Fields::from_entries(entries);
+    let mut fields = TopLevelFields::from_entries(entries);
     let name = fields.required("audience", parse_name);
-    let zone = fields.optional("time_zone", reading::zone);
+    let zone = fields.optional("time_zone", reading::parse_zone_name);
     let options = AudienceOptions {
         base: EvalSettings {
             zone: zone.unwrap_or(jiff::tz::TimeZone::UTC),
@@ -220,13 +222,13 @@ fn parse_audience(text: &str, rules: ParsingRules) -> Result<Audience, Vec<Probl
     let attributes = names
         .into_iter()
         .flatten()
-        .flat_map(|name| reading::sources_of(name))
+        .flat_map(|name| reading::source_attributes_of(name))
         .map(str::to_owned)
         .collect();
 
     let feature = if fields.values.contains_key("new_customers") {
         Feature::NewCustomers
-    } else if when.measures().iter().any(|m| m.reads_data() && !m.is_total()) {
+    } else if when.measures().iter().any(|m| m.reads_data() && !m.is_count_or_sum()) {
         Feature::HappenedConditions
     } else {
         Feature::Audiences
@@ -237,7 +239,7 @@ fn parse_audience(text: &str, rules: ParsingRules) -> Result<Audience, Vec<Probl
         name,
         title,
         description,
-        settle: settle.unwrap_or(DEFAULT_SETTLE),
+        settle: settle.unwrap_or(DEFAULT_SETTLE_DELAY),
         feature,
         base: options.base,
         attributes,
@@ -267,9 +269,9 @@ fn parse_new_customers(text: &str) -> Result<bool, String> {
 
 fn parse_settle(text: &str) -> Result<Span, String> {
     let span = crate::language::wait::parse_duration(text)?;
-    if (Span(0)..=MAX_SETTLE).contains(&span) {
+    if (Span(0)..=MAX_SETTLE_DELAY).contains(&span) {
         Ok(span)
     } else {
-        Err(format!("must be between 0s and {MAX_SETTLE}"))
+        Err(format!("must be between 0s and {MAX_SETTLE_DELAY}"))
     }
 }

@@ -10,7 +10,7 @@ use super::{
 use crate::customers::broadcast;
 use crate::customers::customer::Customer;
 use crate::customers::plan::Catalog;
-use crate::customers::turn::{ExecutionKey, Need, Record};
+use crate::customers::turn::{ExecutionKey, MissingData, RecordBeforeTurn};
 use crate::data::reading::ParsingRules;
 use crate::data::time::Time;
 use crate::executions::execution::Execution;
@@ -149,14 +149,14 @@ impl Audiences {
     /// A record does not show past memberships. The customer counts as a former member if the run's
     /// entry rules required membership, or if `fill` shows that they joined during the run. Returns
     /// `None` if the record has already been upgraded, or no run needed checking.
-    pub(crate) fn earlier_departures(
+    pub(crate) fn reconstruct_pre_upgrade_departures(
         &self,
         catalog: &dyn Catalog,
-        record: Record<'_>,
+        record: RecordBeforeTurn<'_>,
         fill: Option<&TallyBackfill>,
-    ) -> Result<Option<Vec<Departure>>, Need> {
+    ) -> Result<Option<Vec<Departure>>, MissingData> {
         let memberships = &record.customer.audiences;
-        let Some(upgrade) = self.upgrade_after(memberships.record().position) else {
+        let Some(upgrade) = self.parsing_upgrade_after(memberships.record().position) else {
             return Ok(None);
         };
 
@@ -178,7 +178,7 @@ impl Audiences {
                     continue;
                 }
 
-                let notices = &fill.ok_or(Need::Fill)?.notices;
+                let notices = &fill.ok_or(MissingData::Fill)?.notices;
                 let [came, went] = [&joined_signal_type(audience), kind]
                     .map(|kind| notices.get(kind).copied().flatten());
                 let was_member = version.requires_membership(audience)
@@ -194,7 +194,7 @@ impl Audiences {
         Ok(found)
     }
 
-    /// Adds the result of [`Audiences::earlier_departures`] to a record. Call
+    /// Adds the result of [`Audiences::reconstruct_pre_upgrade_departures`] to a record. Call
     /// [`Audiences::catch_up`] first.
     pub(crate) fn add_departures(&self, customer: &mut Customer, departures: Vec<Departure>) {
         customer.audiences.edit().departures.extend(departures);

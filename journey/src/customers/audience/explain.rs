@@ -124,7 +124,7 @@ impl Audiences {
         let audience = &self.get(name)?.audience;
         Some(MembershipExplanation {
             verdict: audience.verdict(customer, now),
-            parts: audience.when.parts(&audience.base, &Scope::of_customer(customer, now)),
+            parts: audience.when.evaluate_parts(&audience.base, &Scope::of_customer(customer, now)),
             any_part_is_enough: audience.when.any_part_is_enough(),
             membership: customer.audiences.get(audience.key()).copied(),
             known_since: customer.audiences.record().known_since,

@@ -63,7 +63,7 @@ impl Audiences {
 
         let memberships = &customer.audiences;
         let position = memberships.record().position;
-        let upgrade = self.upgrade_after(position);
+        let upgrade = self.parsing_upgrade_after(position);
         let is_new = |measure: &Measure| {
             upgrade.is_some()
                 || (self.tracked[&measure.key].revision > position
@@ -144,7 +144,7 @@ impl HistoryCollector for TallyBackfill {
         for (measure, _) in &self.tallies {
             let from = wanted.entry(measure.signal_type.clone()).or_insert(TIMES_ONLY);
             if measure.reads_data() {
-                *from = measure.kept_from(self.from).min(*from);
+                *from = measure.earliest_retained_time(self.from).min(*from);
             }
         }
         wanted

@@ -80,14 +80,14 @@ impl Audiences {
     /// before its next input, each record recounts its tallies from history and is evaluated as of
     /// that time, without notifying journeys. Unlike a restore, an upgrade keeps pending notices
     /// and scheduled dates.
-    pub fn with_upgrade(self, position: u64, at: Time) -> Audiences {
+    pub fn with_parsing_upgrade(self, position: u64, at: Time) -> Audiences {
         let mut dates = self.dates;
         Arc::make_mut(&mut dates).upgraded = Some((position, at));
         Audiences::build(self.saved, dates, self.resumed)
     }
 
     /// When the parsing rules were upgraded, if that came after the catalog `position`.
-    pub(super) fn upgrade_after(&self, position: u64) -> Option<Time> {
+    pub(super) fn parsing_upgrade_after(&self, position: u64) -> Option<Time> {
         let (upgrade, at) = self.dates.upgraded?;
         (upgrade > position).then_some(at)
     }
@@ -95,7 +95,7 @@ impl Audiences {
     /// Whether records that are up to date with the catalog `position` have no upgrade of the
     /// parsing rules left to apply.
     pub fn is_upgraded_at(&self, position: u64) -> bool {
-        self.upgrade_after(position).is_none()
+        self.parsing_upgrade_after(position).is_none()
     }
 
     /// The index of a workspace without audiences or date entries.
@@ -141,7 +141,7 @@ impl Audiences {
         self.position = self.position.max(saved.revision);
         self.by_key.insert(audience.key(), place);
         for name in audience.attributes() {
-            self.reads_consent |= consent::is_reserved(name);
+            self.reads_consent |= consent::is_consent_attribute(name);
             let readers = self.by_attribute.entry(name.clone()).or_default();
             readers.push(place);
         }
@@ -220,13 +220,15 @@ impl Audiences {
 
     /// Whether a signal could change a membership or a scheduled date. Does not check whether the
     /// signal predates the customer's `known_since`, which can also affect memberships.
-    pub fn may_concern(&self, signal: &Signal) -> bool {
+    pub fn may_be_affected_by(&self, signal: &Signal) -> bool {
         let identifiers = signal.identifiers.iter().map(|i| &i.name);
         let mut names = signal.attributes.keys().chain(identifiers);
         self.reads_consent
             || !self.by_any_attribute.is_empty()
             || self.uses_signal_type(&signal.kind)
-            || names.any(|name| self.by_attribute.contains_key(name) || self.dates.reads(name))
+            || names.any(|name| {
+                self.by_attribute.contains_key(name) || self.dates.reads_attribute(name)
+            })
     }
 
     /// Checks that an audience can be added, or can replace the one with its name.
@@ -257,7 +259,7 @@ impl Audiences {
             .into_iter()
             .chain([new])
             .flat_map(Audience::measures)
-            .filter(|m| m.is_total())
+            .filter(|m| m.is_count_or_sum())
             .map(|m| m.key)
             .collect();
         if totals.len() > MAX_MEASURES {

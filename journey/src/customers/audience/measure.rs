@@ -153,14 +153,14 @@ impl Measure {
     }
 
     /// Whether the measure is a `count` or a `sum`.
-    pub fn is_total(&self) -> bool {
+    pub fn is_count_or_sum(&self) -> bool {
         !matches!(self.kind, MeasureKind::Happened)
     }
 
     /// Whether filling the tally needs every signal, rather than only the latest time from the
     /// record's activity summary.
     pub(super) fn needs_each_signal(&self) -> bool {
-        self.is_total() || self.reads_data()
+        self.is_count_or_sum() || self.reads_data()
     }
 
     /// Whether the measure needs more history than is `kept`. A plain `happened` never does,
@@ -184,12 +184,12 @@ impl Measure {
 
     /// The slot for a signal that occurred at `time`. For `happened`, this is the time itself.
     pub(super) fn slot_of(&self, time: Time) -> i64 {
-        if self.is_total() { time.0.div_euclid(self.slot_width()) } else { time.0 }
+        if self.is_count_or_sum() { time.0.div_euclid(self.slot_width()) } else { time.0 }
     }
 
     /// The first moment at which a slot no longer counts.
     fn slot_expiry(&self, slot: i64) -> Option<Time> {
-        let width = if self.is_total() { self.slot_width() } else { 1 };
+        let width = if self.is_count_or_sum() { self.slot_width() } else { 1 };
         let end = Time(slot.saturating_add(1).saturating_mul(width));
         self.period.map(|period| end.plus(period))
     }
@@ -206,8 +206,8 @@ impl Measure {
 
     /// A lower bound on the event times of the signals that the measure still
     /// [keeps](Measure::retains_signal_at) at `now`.
-    pub(super) fn kept_from(&self, now: Time) -> Time {
-        if !self.is_total() {
+    pub(super) fn earliest_retained_time(&self, now: Time) -> Time {
+        if !self.is_count_or_sum() {
             return Time(i64::MIN);
         }
         let longest = self.period.unwrap_or_default().0.saturating_add(self.slot_width());
@@ -216,7 +216,7 @@ impl Measure {
 
     /// Whether a tally must still keep a signal that occurred at `time`.
     pub(super) fn retains_signal_at(&self, time: Time, now: Time) -> bool {
-        !self.is_total() || self.slot_expiry(self.slot_of(time)) > Some(now)
+        !self.is_count_or_sum() || self.slot_expiry(self.slot_of(time)) > Some(now)
     }
 
     /// Counts a signal that occurred at `time`. `signal` may be `None` unless the measure [reads
@@ -253,7 +253,7 @@ impl Measure {
             return Ok(Some(1));
         };
         let value = value.eval_as_number(base, &scope)?;
-        match reading::number(&value) {
+        match reading::coerce_to_number(&value) {
             Some(Value::Int(number)) => Ok(Some(number.saturating_mul(SUM_SCALE as i64))),
             Some(Value::Double(number)) => Ok(Some((number * SUM_SCALE).round() as i64)),
             _ if is_blank(&value) => Ok(None),
@@ -286,7 +286,7 @@ impl Measure {
     }
 
     pub(super) fn add(&self, tally: &mut Tally, slot: i64, amount: i64) {
-        if !self.is_total() {
+        if !self.is_count_or_sum() {
             let latest = tally.slots.first().map_or(slot, |known| known.0.max(slot));
             tally.slots = vec![(latest, 1)];
             return;
@@ -300,7 +300,7 @@ impl Measure {
     /// Drops the expired slots, and clears `gap` and `failed` once they can no longer affect a
     /// result.
     pub(super) fn prune(&self, tally: &mut Tally, now: Time) {
-        if self.is_total() {
+        if self.is_count_or_sum() {
             let expired = self.expired_slot_count(tally, now);
             tally.slots.drain(..expired);
             tally.gap.take_if(|gap| !self.retains_signal_at(*gap, now));
@@ -351,7 +351,7 @@ impl Measure {
 
     /// The value at `now`. Without a matching signal, it is unknown until the customer has been
     /// known for the whole period.
-    pub(crate) fn read(
+    pub(crate) fn value_at(
         &self,
         memberships: &Memberships,
         now: Time,
@@ -393,7 +393,7 @@ impl Measure {
 
     /// Collects the times at which a comparison with `bound` may change: when the newest slot
     /// expires, and whenever an expiring slot takes the total to, from or across `bound`.
-    fn collect_crossings(&self, slots: &[(i64, i64)], bound: f64, into: &mut Vec<Time>) {
+    fn collect_threshold_crossings(&self, slots: &[(i64, i64)], bound: f64, into: &mut Vec<Time>) {
         let is_count = matches!(self.kind, MeasureKind::Count);
         let units = if is_count { 1.0 } else { SUM_SCALE };
         let mut total = 0_i64;
@@ -427,7 +427,7 @@ impl Measure {
         into.extend(self.complete_from(memberships));
         if let Some(tally) = memberships.tally(self.key) {
             match bound {
-                Some(bound) => self.collect_crossings(&tally.slots, bound, into),
+                Some(bound) => self.collect_threshold_crossings(&tally.slots, bound, into),
                 None => into.extend(tally.slots.iter().filter_map(|slot| self.slot_expiry(slot.0))),
             }
             into.extend(tally.failed.and_then(|time| self.slot_expiry(self.slot_of(time))));
@@ -438,7 +438,7 @@ impl Measure {
     /// The start and amount of each slot that a record keeps. For `happened`, the one slot is the
     /// latest signal.
     pub fn slots(&self, memberships: &Memberships) -> Vec<(Time, f64)> {
-        let width = if self.is_total() { self.slot_width() } else { 1 };
+        let width = if self.is_count_or_sum() { self.slot_width() } else { 1 };
         let units = match self.kind {
             MeasureKind::Sum(_) => SUM_SCALE,
             MeasureKind::Happened | MeasureKind::Count => 1.0,
@@ -463,7 +463,7 @@ impl Measure {
         }
 
         let latest = tally.and_then(|tally| tally.slots.first());
-        match (self.read(memberships, now, GapAssumption::Lowest), latest) {
+        match (self.value_at(memberships, now, GapAssumption::Lowest), latest) {
             (Err(_), _) => match self.complete_from(memberships) {
                 Some(from) => format!(
                     "the result for {signal_type} is unknown until {from}, when the customer's history will cover the period"
@@ -473,7 +473,7 @@ impl Measure {
                 ),
                 None => format!("{text} is unknown"),
             },
-            (Ok(value), _) if self.is_total() && self.has_gap(memberships, now) => format!(
+            (Ok(value), _) if self.is_count_or_sum() && self.has_gap(memberships, now) => format!(
                 "{text} is at least `{}`; part of the customer's history has expired or could not be read",
                 value.to_json()
             ),

@@ -8,7 +8,7 @@ use crate::data::value::Value;
 use std::collections::BTreeMap;
 
 /// The `source` of notice signals.
-pub const SOURCE: &str = "sojourn";
+pub const NOTICE_SOURCE: &str = "sojourn";
 /// A notice or date that is overdue by more than this is dropped, so that an outage does not end in
 /// a burst of messages.
 pub const MAX_NOTICE_DELAY: Span = Span::from_seconds(86_400);
@@ -35,7 +35,7 @@ pub fn parse_notice_type(signal_type: &str) -> Option<(&str, bool)> {
 impl Audiences {
     /// When journeys are to be told of a membership change; `None` if no notice is pending.
     pub fn notice_due(&self, entry: &Membership) -> Option<Time> {
-        let saved = self.by_key(entry.key).filter(|_| entry.is_pending())?;
+        let saved = self.by_key(entry.key).filter(|_| entry.has_pending_notice())?;
         Some(entry.since.plus(saved.audience.settle))
     }
 
@@ -111,7 +111,7 @@ pub(super) fn notice_signal(audience: &str, entry: &Membership) -> Signal {
     let kind = if entry.member { joined_signal_type(audience) } else { left_signal_type(audience) };
     Signal {
         id: format!("{kind}/{}", entry.since.0),
-        source: SOURCE.to_owned(),
+        source: NOTICE_SOURCE.to_owned(),
         kind,
         time: None,
         identifiers: Vec::new(),

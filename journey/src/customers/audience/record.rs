@@ -55,7 +55,7 @@ impl Membership {
     }
 
     /// Whether journeys have yet to be notified of the last change.
-    pub fn is_pending(&self) -> bool {
+    pub fn has_pending_notice(&self) -> bool {
         self.member != self.announced
     }
 }

@@ -39,7 +39,7 @@ impl Audiences {
             self.apply_definitions(customer, fill, now);
         }
         let had_entries = customer.audiences.entries() != before.entries();
-        self.advance(customer, now);
+        self.apply_due_changes(customer, now);
         self.finish_update(customer, &before, now);
         had_entries || !before.record().has_same_contents(customer.audiences.record())
     }
@@ -62,7 +62,7 @@ impl Audiences {
         let before = customer.audiences.clone();
         customer.audiences.edit().known_since.get_or_insert(now);
         for saved in self.all() {
-            evaluate(saved, customer, cause, now);
+            evaluate_membership(saved, customer, cause, now);
         }
         self.rearm(customer, now);
         self.finish_update(customer, &before, now);
@@ -83,7 +83,7 @@ impl Audiences {
 
     /// Moves the times that a wrong clock left in the future back to `now`. Call
     /// [`Audiences::catch_up`] first.
-    pub fn rewind(&self, customer: &mut Customer, now: Time) {
+    pub fn rewind_future_times(&self, customer: &mut Customer, now: Time) {
         if self.is_empty() {
             return;
         }
@@ -115,7 +115,7 @@ impl Audiences {
     ///
     /// Does nothing if the current definitions have not been applied to the record. The caller
     /// allows that only for signals that cannot affect its memberships.
-    pub(crate) fn observe(
+    pub(crate) fn update_for_signal(
         &self,
         customer: &mut Arc<Customer>,
         signal: &Signal,
@@ -137,7 +137,7 @@ impl Audiences {
         for name in names.chain(identifiers) {
             affected.extend(self.by_attribute.get(name).into_iter().flatten().copied());
             affected.extend(self.by_any_attribute.iter().copied());
-            moves_dates |= self.dates.reads(name);
+            moves_dates |= self.dates.reads_attribute(name);
         }
 
         let readers = self.by_type.get(&signal.kind);
@@ -167,7 +167,7 @@ impl Audiences {
         let is_live = !signal.history && signal.kind != IMPORTED && is_recent(occurred, now);
         let cause = if is_live { ChangeCause::Live } else { ChangeCause::Past };
         for place in affected {
-            evaluate(&self.all()[place], customer, cause, now);
+            evaluate_membership(&self.all()[place], customer, cause, now);
         }
         if moves_dates {
             self.rearm(customer, now);
@@ -225,7 +225,7 @@ impl Audiences {
                 set_membership(saved, customer, (!entry.member, None), cause, due);
             }
 
-            evaluate(saved, customer, ChangeCause::Definition, at);
+            evaluate_membership(saved, customer, ChangeCause::Definition, at);
         }
 
         let mut dates = customer.audiences.dates().to_vec();
@@ -253,14 +253,14 @@ impl Audiences {
     }
 
     /// Applies the membership changes that were due by `now`, each as of its due time.
-    fn advance(&self, customer: &mut Customer, now: Time) {
+    fn apply_due_changes(&self, customer: &mut Customer, now: Time) {
         let overdue = |entry: &Membership| {
             let due = entry.next.filter(|due| *due <= now)?;
             Some((self.by_key(entry.key)?, due))
         };
         while let Some((saved, due)) = customer.audiences.entries().iter().find_map(overdue) {
             let cause = cause_of_timed_change(saved, &customer.audiences, due, false);
-            evaluate(saved, customer, cause, due);
+            evaluate_membership(saved, customer, cause, due);
         }
     }
 
@@ -319,7 +319,12 @@ fn cause_of_timed_change(
 }
 
 /// Evaluates one audience as of `at`, and records the result.
-fn evaluate(saved: &SavedAudience, customer: &mut Customer, cause: ChangeCause, at: Time) {
+fn evaluate_membership(
+    saved: &SavedAudience,
+    customer: &mut Customer,
+    cause: ChangeCause,
+    at: Time,
+) {
     let assessed = saved.audience.membership_and_next_change(customer, at);
     set_membership(saved, customer, assessed, cause, at);
 }

@@ -95,13 +95,13 @@ fn broadcasts_never_displace_other_runs() {
         run.status = Status::Completed;
         run.ended = Some(event.at);
     };
-    for n in 0..limits::RUNS_PER_CUSTOMER {
+    for n in 0..limits::MAX_RUNS_PER_CUSTOMER {
         complete(format!("j{n}"), n);
     }
     for n in 0..3 {
-        complete(journey_name(&format!("b{n}")), limits::RUNS_PER_CUSTOMER + n);
+        complete(journey_name(&format!("b{n}")), limits::MAX_RUNS_PER_CUSTOMER + n);
     }
     let kept = customer.runs.iter().filter_map(|r| broadcast_of_journey(&r.journey));
     assert_eq!(Vec::from_iter(kept), ["b2"]);
-    assert_eq!(customer.runs.len(), limits::RUNS_PER_CUSTOMER + 1);
+    assert_eq!(customer.runs.len(), limits::MAX_RUNS_PER_CUSTOMER + 1);
 }

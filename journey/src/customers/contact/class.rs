@@ -1,6 +1,6 @@
 //! The class of an outgoing message, which its record shows and which sets its priority.
 
-use super::message::is_internal;
+use super::message::is_staff_email;
 use crate::customers::broadcast;
 use crate::customers::customer::Customer;
 use crate::language::compiled::Action;
@@ -22,7 +22,7 @@ impl MessageClass {
     pub fn of(journey: &str, action: &Action, customer: &Customer) -> MessageClass {
         if broadcast::broadcast_of_journey(journey).is_some() {
             MessageClass::Broadcast
-        } else if is_internal(action, customer) {
+        } else if is_staff_email(action, customer) {
             MessageClass::Staff
         } else if action.options.required {
             MessageClass::Required

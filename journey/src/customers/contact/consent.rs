@@ -19,14 +19,14 @@ pub const UNSUBSCRIBED_SIGNAL: &str = "email.unsubscribed";
 /// The signal type that records explicit consent.
 pub const SUBSCRIBED_SIGNAL: &str = "email.subscribed";
 /// The signal type that reports a change of topics.
-pub const CHANGED_SIGNAL: &str = "email.preferences.changed";
+pub const PREFERENCES_CHANGED_SIGNAL: &str = "email.preferences.changed";
 /// The time assumed for consent that was recorded while the clock was wrong, if no better lower
 /// bound is known. It precedes every opt-out, so such consent never overrides one.
-pub const UNKNOWN_TIME: Time = Time(0);
+pub const UNKNOWN_CONSENT_TIME: Time = Time(0);
 
 /// Whether this module manages the attribute. Such attributes don't count towards a record's
 /// limits.
-pub(crate) fn is_reserved(name: &str) -> bool {
+pub(crate) fn is_consent_attribute(name: &str) -> bool {
     name == UNSUBSCRIBED || name == RESUBSCRIBED_AT
 }
 
@@ -64,7 +64,7 @@ fn is_opt_out_attribute(name: &str) -> bool {
 ///
 /// # Errors
 /// The value says neither yes nor no.
-fn read(value: &Value) -> Result<Option<bool>, String> {
+fn parse_opt_out(value: &Value) -> Result<Option<bool>, String> {
     match parse_flag(value) {
         OptOutFlag::Yes => Ok(Some(true)),
         OptOutFlag::No => Ok(Some(false)),
@@ -81,11 +81,11 @@ fn opt_out_values(signal: &Signal) -> impl Iterator<Item = &Value> {
 }
 
 /// Refuses a signal whose `unsubscribed` cannot be read, because a guess could lose an opt-out.
-pub(crate) fn validate(signal: &Signal) -> Result<(), String> {
+pub(crate) fn validate_opt_out(signal: &Signal) -> Result<(), String> {
     if opts_out(signal) {
         return Ok(());
     }
-    opt_out_values(signal).try_for_each(|value| read(value).map(drop))
+    opt_out_values(signal).try_for_each(|value| parse_opt_out(value).map(drop))
 }
 
 /// Whether a signal opts its customer out.
@@ -147,7 +147,7 @@ pub(crate) fn may_change_consent(signal: &Signal) -> bool {
 
 /// Adds to `change` what a signal says about consent. Returns a remark for each part of the signal
 /// that was ignored.
-pub(crate) fn apply(
+pub(crate) fn apply_consent_signal(
     customer: &Customer,
     signal: &Signal,
     occurred: Time,

@@ -14,20 +14,21 @@ use crate::language::compiled::{Action, CompiledJourney, Stage};
 use crate::language::lint::flow::{next_stages, reachable};
 use crate::language::place::{Part, Place};
 use crate::language::template::html::{self, Token};
-use crate::linking::MERGED;
+use crate::linking::MERGED_OUTCOME;
 
 /// The URL that authors write for an unsubscribe link.
-pub const UNSUBSCRIBE: &str = "unsubscribe:";
+pub const UNSUBSCRIBE_URL: &str = "unsubscribe:";
 /// The URL that authors write for a link to the preference page, where readers can also
 /// unsubscribe.
-pub const PREFERENCES: &str = "preferences:";
+pub const PREFERENCES_URL: &str = "preferences:";
 /// The start of the URL that authors write for a link that confirms a subscription. The topic
 /// follows it.
-const SUBSCRIBE: &str = "subscribe:";
+const SUBSCRIBE_URL_PREFIX: &str = "subscribe:";
 
 /// The topic of a `subscribe:TOPIC` URL.
 pub fn subscribe_topic(url: &str) -> Option<&str> {
-    url.strip_prefix(SUBSCRIBE).filter(|topic| crate::language::definition::is_slug(topic))
+    url.strip_prefix(SUBSCRIBE_URL_PREFIX)
+        .filter(|topic| crate::language::definition::is_slug(topic))
 }
 
 /// The topics of the `subscribe:` links in plain text, Markdown or HTML.
@@ -39,19 +40,19 @@ pub fn subscribe_topics(source: &str) -> std::collections::BTreeSet<&str> {
         .collect()
 }
 
-/// Whether HTML has a link to [`UNSUBSCRIBE`] or [`PREFERENCES`].
+/// Whether HTML has a link to [`UNSUBSCRIBE_URL`] or [`PREFERENCES_URL`].
 pub fn has_unsubscribe_link(html: &str) -> bool {
     html::tokens(html).any(|token| {
-        matches!(token, Token::Tag(tag) if matches!(tag.attribute("href").map(str::trim), Some(UNSUBSCRIBE | PREFERENCES)))
+        matches!(token, Token::Tag(tag) if matches!(tag.attribute("href").map(str::trim), Some(UNSUBSCRIBE_URL | PREFERENCES_URL)))
     })
 }
 
-/// Whether plain text, Markdown or HTML has a link to [`PREFERENCES`].
+/// Whether plain text, Markdown or HTML has a link to [`PREFERENCES_URL`].
 pub fn has_preferences_link(source: &str) -> bool {
     let mut found = source
-        .match_indices(PREFERENCES)
+        .match_indices(PREFERENCES_URL)
         .filter(|(at, _)| {
-            let after = source[at + PREFERENCES.len()..].trim_start_matches(' ');
+            let after = source[at + PREFERENCES_URL.len()..].trim_start_matches(' ');
             after.is_empty() || after.starts_with([')', '>', '"', '\'', '\r', '\n'])
         })
         .map(|(at, _)| &source[..at]);
@@ -118,7 +119,7 @@ pub fn can_reach_action(
 ///
 /// A computed address counts as the customer's unless the journey says otherwise, because mistaking
 /// a customer for staff would bypass their opt-out.
-pub fn is_internal(action: &Action, customer: &Customer) -> bool {
+pub fn is_staff_email(action: &Action, customer: &Customer) -> bool {
     let fixed_elsewhere = || {
         action
             .to
@@ -184,7 +185,7 @@ fn withdrawal_reason(
     let on_leaving = part == Part::Leave && stage == Some(here);
     let why = match execution.status {
         _ if journey == JourneyState::Dropped => "the journey was deactivated",
-        Status::Stopped if execution.outcome.as_deref() == Some(MERGED) => {
+        Status::Stopped if execution.outcome.as_deref() == Some(MERGED_OUTCOME) => {
             "the customer was merged, which ended the execution"
         }
         Status::Stopped => "the execution was stopped",

@@ -12,12 +12,12 @@ use crate::language::compiled::Action;
 const ADDRESS_WORDS: &str = "email emails mail e address addr";
 /// Words in a field name that are consistent with the customer's own address, as in `work_email`
 /// and `Shop.Order.email`.
-const OWN_WORDS: &str = "customer user subscriber profile own work business home personal private primary secondary \
+const OWN_ADDRESS_WORDS: &str = "customer user subscriber profile own work business home personal private primary secondary \
     main preferred alt alternate alternative new old login signup order cart checkout ticket form id key vars data \
     payload object attributes identifiers traits properties";
 /// Words in a field name that are taken to mean the customer only if they have no email address of
 /// their own. For a seller, `buyer_email` is someone else's.
-const PARTY_WORDS: &str = "client member lead buyer applicant guest";
+const POSSIBLE_CUSTOMER_WORDS: &str = "client member lead buyer applicant guest";
 /// Words in a field name that could mean either the customer or someone else.
 const NEUTRAL_WORDS: &str = "to recipient contact account billing invoice shipping notification";
 /// Words in a field name that mean a member of staff.
@@ -76,7 +76,7 @@ impl EmailReader {
 
         // With a fallback or a condition, any of the values may have supplied the address.
         let has_literal = strip_display_name(&computed.source).contains('@');
-        paths(&computed.source)
+        address_paths(&computed.source)
             .map(judge)
             .chain(has_literal.then_some(EmailReader::Other))
             .reduce(|a, b| if a == b { a } else { EmailReader::Unconfirmed })
@@ -140,7 +140,7 @@ impl AddressOwnerHint {
     /// Classifies each value in an email's `to`, and returns the class least likely to mean the
     /// customer.
     pub(crate) fn of_recipient(source: &str) -> Option<AddressOwnerHint> {
-        paths(source).map(AddressOwnerHint::of_path).max()
+        address_paths(source).map(AddressOwnerHint::of_path).max()
     }
 
     fn of_path(path: &str) -> AddressOwnerHint {
@@ -163,9 +163,9 @@ impl AddressOwnerHint {
         let word = lowercase.trim_end_matches("address").trim_end_matches("email");
         let is_in = |list: &str| list.split(' ').any(|listed| listed == word);
         let mut long_roles = STAFF_ROLE_WORDS.split(' ').filter(|role| role.len() > 4);
-        if word.is_empty() || is_in(ADDRESS_WORDS) || is_in(OWN_WORDS) {
+        if word.is_empty() || is_in(ADDRESS_WORDS) || is_in(OWN_ADDRESS_WORDS) {
             AddressOwnerHint::Own
-        } else if is_in(PARTY_WORDS) {
+        } else if is_in(POSSIBLE_CUSTOMER_WORDS) {
             AddressOwnerHint::Party
         } else if is_in(NEUTRAL_WORDS) {
             AddressOwnerHint::Neutral
@@ -178,15 +178,15 @@ impl AddressOwnerHint {
 }
 
 /// The expressions of a `to`, except those in its display name.
-fn expressions(source: &str) -> impl Iterator<Item = &str> {
+fn address_expressions(source: &str) -> impl Iterator<Item = &str> {
     strip_display_name(source).split("{{").skip(1).filter_map(|rest| rest.split("}}").next())
 }
 
 /// The values that the address in a `to` reads, such as `customer.email` or
 /// `customer["Work email"]`, without method names.
-fn paths(source: &str) -> impl Iterator<Item = &str> {
+fn address_paths(source: &str) -> impl Iterator<Item = &str> {
     let is_part = |c: char| c.is_alphanumeric() || "_.@]".contains(c);
-    let pieces = expressions(source).flat_map(move |expression| {
+    let pieces = address_expressions(source).flat_map(move |expression| {
         let mut in_index = false;
         expression.split_inclusive(move |c| {
             in_index = c == '[' || (in_index && c != ']');

@@ -3,7 +3,7 @@
 
 use super::message::{self, SendStatus};
 use super::queue::postponed_until;
-use super::{EMAIL, consent, unconfirmed};
+use super::{EMAIL_CHANNEL, consent, unconfirmed};
 use crate::customers::address::{ADDRESS_NAMES, is_blank};
 use crate::customers::customer::Customer;
 use crate::customers::plan::Catalog;
@@ -75,7 +75,7 @@ impl ScreeningResult {
 /// it goes to.
 pub fn channel(action: &event::Action) -> Option<&str> {
     match action.kind.destination() {
-        Destination::Relay => Some(EMAIL),
+        Destination::Relay => Some(EMAIL_CHANNEL),
         Destination::Endpoint | Destination::Worker => Some(&action.to),
         Destination::Person | Destination::Journeys | Destination::Log => None,
     }
@@ -116,9 +116,9 @@ impl SendScreen<'_> {
             return ScreeningResult::new(RecipientKind::Customer, paused);
         };
 
-        let recipient = self.recipient(version, defined, action);
+        let recipient = self.updated_recipient(version, defined, action);
         let readdressed = recipient.clone().ok().flatten();
-        let (audience, standing) = if message::is_internal(defined, self.customer) {
+        let (audience, standing) = if message::is_staff_email(defined, self.customer) {
             (RecipientKind::Staff, SendStatus::Wanted)
         } else if defined.options.required {
             let standing = self.send_status(version, defined, owed, recipient.err());
@@ -168,7 +168,9 @@ impl SendScreen<'_> {
             let is_answered = options.only_in_stage.unwrap_or(!options.required)
                 && self.execution.is_action_obsolete(owed.number);
             reminder::outdated_reason(version, execution, self.customer, owed, self.now)
-                .or(self.is_replaced(defined, owed).then_some("a later round has replaced it"))
+                .or(self
+                    .is_replaced_by_later_round(defined, owed)
+                    .then_some("a later round has replaced it"))
                 .or(is_answered.then_some("the customer moved on while its timer was paused"))
                 .or(misaddressed)
         };
@@ -180,7 +182,7 @@ impl SendScreen<'_> {
     }
 
     /// Whether a later round of the same repeat has created this message again.
-    fn is_replaced(&self, defined: &Action, owed: &PendingAction) -> bool {
+    fn is_replaced_by_later_round(&self, defined: &Action, owed: &PendingAction) -> bool {
         let options = &defined.options;
         let in_list = |owed: &PendingAction| Place::parse(&owed.action.place).action();
         let is_successor = |later: &PendingAction| {
@@ -217,7 +219,7 @@ impl SendScreen<'_> {
             let version = self.version_of(earlier);
             let defined =
                 version.as_deref().and_then(|v| message::action_at(v, &earlier.action.place));
-            defined.is_none_or(|defined| message::is_internal(defined, self.customer))
+            defined.is_none_or(|defined| message::is_staff_email(defined, self.customer))
         };
 
         // Don't queue behind a postponed message either. The contact policy will postpone this one
@@ -234,7 +236,7 @@ impl SendScreen<'_> {
 
     /// The new recipient of an email, if it has changed, or why the message can no longer reach the
     /// customer.
-    fn recipient(
+    fn updated_recipient(
         &self,
         version: &CompiledJourney,
         defined: &Action,
@@ -260,7 +262,7 @@ impl SendScreen<'_> {
 
 fn reads_only_customer(expression: &Expression) -> bool {
     let mut roots = expression.builtins().iter().map(|path| path.0.first());
-    expression.mentions().is_empty()
+    expression.mentioned_facts().is_empty()
         && expression.bare_names().is_empty()
         && roots.all(|root| root.is_some_and(|root| root == "customer"))
 }
@@ -314,7 +316,7 @@ fn has_old_address(
         // branch cannot show that the address has changed.
         let is_outdated = |EvaluatedOutput { expressions, value }: &EvaluatedOutput<'_>| {
             expressions.iter().any(|e| reads(e, name) && reads_only_customer(e))
-                && !expressions.iter().any(|e| e.uses("signal"))
+                && !expressions.iter().any(|e| e.reads_builtin("signal"))
                 && match value {
                     Ok(value) if is_blank(value) => is_comparable,
                     Ok(value) if text.needs_liquid() && has_same_address(value) => false,

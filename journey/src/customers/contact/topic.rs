@@ -143,11 +143,11 @@ impl ContactPolicy {
 
     pub(super) fn check_topics(&self) -> Result<(), String> {
         let topics = self.topics();
-        if topics.len() > limits::TOPICS_PER_POLICY {
+        if topics.len() > limits::MAX_TOPICS_PER_POLICY {
             return Err(format!(
                 "{} topics; at most {} are allowed",
                 topics.len(),
-                limits::TOPICS_PER_POLICY
+                limits::MAX_TOPICS_PER_POLICY
             ));
         }
         for (position, topic) in topics.iter().enumerate() {

@@ -1,7 +1,7 @@
 //! Customers who exist only because someone typed their address into a public form, and the
 //! messages that they may get.
 
-use super::consent::{CHANGED_SIGNAL, SUBSCRIBED_SIGNAL};
+use super::consent::{PREFERENCES_CHANGED_SIGNAL, SUBSCRIBED_SIGNAL};
 use crate::customers::customer::{Attribute, Customer};
 use crate::data::signal::{IMPORTED, Signal};
 use crate::data::time::Time;
@@ -43,7 +43,7 @@ pub(crate) fn is_submission(signal: &Signal) -> bool {
 fn confirms_sign_up(signal: &Signal) -> bool {
     match signal.kind.as_str() {
         SUBSCRIBED_SIGNAL | IMPORTED => true,
-        CHANGED_SIGNAL => {
+        PREFERENCES_CHANGED_SIGNAL => {
             matches!(signal.data.get("subscribed"), Some(Value::List(topics)) if !topics.is_empty())
         }
         _ => {

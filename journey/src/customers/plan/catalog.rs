@@ -1,6 +1,6 @@
 //! The workspace definitions needed to process a customer's input.
 
-use crate::customers::activity::Watchers;
+use crate::customers::activity::ActivityWatchers;
 use crate::customers::audience::Audiences;
 use crate::customers::waiting::JourneyPause;
 use crate::data::signal::Identifier;
@@ -64,8 +64,8 @@ pub trait Catalog {
     }
 
     /// The signal types and filters that any journey version uses in `happened` or `idle`.
-    fn watchers(&self) -> &Watchers {
-        Watchers::none()
+    fn watchers(&self) -> &ActivityWatchers {
+        ActivityWatchers::none()
     }
 
     /// The workspace's audiences and date entries.

@@ -1,6 +1,6 @@
 //! Decides whether a member of an audience can be enrolled in a journey.
 
-use super::entry::{Admission, admission, reentry_refusal};
+use super::entry::{Admission, reentry_refusal, try_entry_rules};
 use super::{Catalog, IsCapFull, JourneyState, PlanPart};
 use crate::customers::audience::joined_signal_type;
 use crate::customers::customer::Customer;
@@ -101,7 +101,7 @@ impl Enrolment<'_> {
             address_time: None,
         };
         let has_rule = compiled.entry.iter().any(|rule| rule.on.contains(&notice.kind));
-        let (stage, cap) = match admission(&compiled, customer, &notice, at, is_full) {
+        let (stage, cap) = match try_entry_rules(&compiled, customer, &notice, at, is_full) {
             Ok(Admission::By(rule)) => (rule.stage, rule.cap.clone()),
             Ok(Admission::Closed(_)) => return Err(EnrolmentObstacle::Closed),
             Ok(Admission::NoMatch) if !has_rule => (0, None),
@@ -118,7 +118,9 @@ impl Enrolment<'_> {
         if last.is_some_and(|last| reentry_refusal(compiled.reentry, last, at).is_some()) {
             return Err(EnrolmentObstacle::Reentry);
         }
-        if customer.runs.iter().filter(|run| run.is_active()).count() >= limits::ACTIVE_EXECUTIONS {
+        if customer.runs.iter().filter(|run| run.is_active()).count()
+            >= limits::MAX_ACTIVE_EXECUTIONS
+        {
             return Err(EnrolmentObstacle::TooManyExecutions);
         }
 

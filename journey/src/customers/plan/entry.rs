@@ -64,7 +64,7 @@ pub(super) enum Admission<'c> {
 ///
 /// # Errors
 /// A condition cannot be evaluated.
-pub(super) fn admission<'c>(
+pub(super) fn try_entry_rules<'c>(
     compiled: &'c CompiledJourney,
     customer: &Customer,
     signal: &Signal,

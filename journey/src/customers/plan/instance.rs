@@ -25,7 +25,7 @@ pub(crate) fn instance_of(
     let Some(key) = &compiled.instance_key else {
         return Instance::Known(None);
     };
-    if let Some(instance) = sender::instance(signal, &compiled.name) {
+    if let Some(instance) = sender::sending_instance(signal, &compiled.name) {
         return instance;
     }
 
@@ -45,11 +45,11 @@ pub(crate) fn instance_of(
         }
     };
 
-    if text.is_empty() || text.len() > limits::INSTANCE_KEY_BYTES {
+    if text.is_empty() || text.len() > limits::MAX_INSTANCE_KEY_BYTES {
         return Instance::Invalid(format!(
             "instance_key: {} bytes: expected 1 to {}",
             text.len(),
-            limits::INSTANCE_KEY_BYTES
+            limits::MAX_INSTANCE_KEY_BYTES
         ));
     }
     Instance::Known(Some(text))

@@ -12,7 +12,7 @@ const SECOND: i64 = 1_000_000;
 /// The event time to compare when checking for a late entry; `None` unless the re-entry mode is
 /// `after_exit`. A time of exactly midnight is ignored, because the sender may have known only the
 /// date.
-fn sent_at(compiled: &CompiledJourney, signal: &Signal) -> Option<Time> {
+fn comparable_event_time(compiled: &CompiledJourney, signal: &Signal) -> Option<Time> {
     let compares = matches!(compiled.reentry, Reentry::AfterExit { .. });
     let time = signal.time.filter(|_| compares && !is_internal(&signal.kind))?;
     let instant = jiff::Timestamp::from_microsecond(time.0).ok()?;
@@ -29,13 +29,17 @@ fn sent_at(compiled: &CompiledJourney, signal: &Signal) -> Option<Time> {
 /// also starts the journey: if purchases both end and start runs, one that arrives out of order is
 /// still a valid entry.
 pub(crate) fn ending_time(compiled: &CompiledJourney, signal: &Signal) -> Option<Time> {
-    sent_at(compiled, signal).filter(|_| !compiled.starts_on(&signal.kind))
+    comparable_event_time(compiled, signal).filter(|_| !compiled.starts_on(&signal.kind))
 }
 
 /// The reason to refuse an entry signal that occurred before the signal which ended the `last` run.
-pub(super) fn refusal(compiled: &CompiledJourney, signal: &Signal, last: &Run) -> Option<String> {
+pub(super) fn late_entry_refusal(
+    compiled: &CompiledJourney,
+    signal: &Signal,
+    last: &Run,
+) -> Option<String> {
     let ended = last.past.ended_by.filter(|_| !signal.history)?;
-    let time = sent_at(compiled, signal)?;
+    let time = comparable_event_time(compiled, signal)?;
     // A time with no fraction of a second may have been truncated, so refuse the signal only if it
     // is a full second older.
     let precision = if time.0 % SECOND == 0 { SECOND } else { 1 };

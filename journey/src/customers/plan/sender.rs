@@ -11,8 +11,8 @@ const MESSAGE_SIGNAL_TYPES: [&str; 5] =
     ["email.sent", "email.bounced", "email.complained", "email.opened", "email.clicked"];
 
 /// The instance of this journey that sent the email, if the signal names one.
-pub(super) fn instance(signal: &Signal, journey: &str) -> Option<Instance> {
-    match field(signal, journey, "instance")? {
+pub(super) fn sending_instance(signal: &Signal, journey: &str) -> Option<Instance> {
+    match email_signal_field(signal, journey, "instance")? {
         Value::String(instance) => Some(Instance::Known(Some(instance.clone()))),
         Value::Null => Some(Instance::Known(None)),
         _ => None,
@@ -21,13 +21,13 @@ pub(super) fn instance(signal: &Signal, journey: &str) -> Option<Instance> {
 
 /// The run of this journey that sent the email, if the signal names one.
 pub(super) fn run(signal: &Signal, journey: &str) -> Option<u32> {
-    match field(signal, journey, "run")? {
+    match email_signal_field(signal, journey, "run")? {
         Value::Int(run) => u32::try_from(*run).ok(),
         _ => None,
     }
 }
 
-fn field<'a>(signal: &'a Signal, journey: &str, name: &str) -> Option<&'a Value> {
+fn email_signal_field<'a>(signal: &'a Signal, journey: &str, name: &str) -> Option<&'a Value> {
     let is_ours = MESSAGE_SIGNAL_TYPES.contains(&signal.kind.as_str())
         && matches!(signal.data.get("journey"), Some(Value::String(sender)) if sender == journey);
     is_ours.then(|| signal.data.get(name))?

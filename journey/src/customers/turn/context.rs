@@ -21,7 +21,7 @@ pub struct TurnContext<'a> {
     pub catalog: &'a dyn Catalog,
     pub key: &'a Identifier,
     /// The customer's stored record, if there is one.
-    pub record: Option<Record<'a>>,
+    pub record: Option<RecordBeforeTurn<'a>>,
     /// The time and the feature level.
     pub moment: Moment,
     /// The node's clock; `None` if `moment` cannot be wrong, as in a simulation.
@@ -29,15 +29,16 @@ pub struct TurnContext<'a> {
     /// Whether the background sweep has applied the current audience definitions to every record in
     /// the shard.
     pub is_swept: &'a dyn Fn() -> bool,
-    /// The answer to [`Need::Activity`]. The caller may keep it until the definitions change.
+    /// The answer to [`MissingData::Activity`]. The caller may keep it until the definitions
+    /// change.
     pub activity: Option<&'a Activity>,
-    /// The data fetched for every other [`Need`].
+    /// The data fetched for every other [`MissingData`].
     pub fetched: &'a FetchedData,
 }
 
 /// A customer's state before a turn.
 #[derive(Clone, Copy)]
-pub struct Record<'a> {
+pub struct RecordBeforeTurn<'a> {
     pub customer: &'a Arc<Customer>,
     /// The executions that [are unsettled](Execution::is_unsettled).
     pub executions: &'a [Arc<Execution>],
@@ -49,7 +50,7 @@ pub struct Record<'a> {
 
 /// Data that the caller must add to the [`TurnContext`] before it prepares the turn again.
 #[derive(Debug)]
-pub enum Need {
+pub enum MissingData {
     /// The customer's earlier signals, for audiences that have changed since the record was last
     /// evaluated.
     Fill,
@@ -60,7 +61,7 @@ pub enum Need {
     Times(ActiveTimesCollector),
     /// A reservation under an entry rule's `at_most` or `per_day` cap.
     Place(Box<Reservation>),
-    /// The final state of an ended execution that is no longer in [`Record::executions`].
+    /// The final state of an ended execution that is no longer in [`RecordBeforeTurn::executions`].
     Ended(ExecutionKey),
 }
 
@@ -82,13 +83,13 @@ pub struct Reservation {
 /// The data that has been fetched for one turn.
 #[derive(Default)]
 pub struct FetchedData {
-    /// The answer to [`Need::Fill`].
+    /// The answer to [`MissingData::Fill`].
     pub fill: Option<TallyBackfill>,
-    /// The answer to [`Need::Times`].
+    /// The answer to [`MissingData::Times`].
     pub times: Option<ActiveTimes>,
-    /// Each [`Need::Place`], and whether it was granted.
+    /// Each [`MissingData::Place`], and whether it was granted.
     pub places: Vec<(Reservation, bool)>,
-    /// The answer to [`Need::Ended`], which may be that there is no such execution.
+    /// The answer to [`MissingData::Ended`], which may be that there is no such execution.
     pub ended: Option<Option<Arc<Execution>>>,
 }
 
@@ -106,7 +107,7 @@ impl FetchedData {
 
 impl TurnContext<'_> {
     /// The record, unless it has been erased.
-    pub(super) fn unerased_record(&self) -> Option<Record<'_>> {
+    pub(super) fn unerased_record(&self) -> Option<RecordBeforeTurn<'_>> {
         self.record.filter(|record| !record.is_vacant)
     }
 
@@ -115,7 +116,7 @@ impl TurnContext<'_> {
     pub(super) fn catch_up_memberships(
         &self,
         input: TurnInput<'_>,
-    ) -> Result<Option<Arc<Customer>>, Need> {
+    ) -> Result<Option<Arc<Customer>>, MissingData> {
         let Some(record) = self.record else {
             return Ok(None);
         };
@@ -128,13 +129,16 @@ impl TurnContext<'_> {
             return Ok(Some(customer));
         }
 
-        let departures =
-            audiences.earlier_departures(self.catalog, record, self.fetched.fill.as_ref())?;
+        let departures = audiences.reconstruct_pre_upgrade_departures(
+            self.catalog,
+            record,
+            self.fetched.fill.as_ref(),
+        )?;
         if departures.is_some() || self.has_stale_memberships(record, input) {
             let fill = if audiences.is_empty() || audiences.is_current(&customer) {
                 TallyBackfill::default()
             } else {
-                self.fetched.fill.clone().ok_or(Need::Fill)?
+                self.fetched.fill.clone().ok_or(MissingData::Fill)?
             };
             audiences.catch_up(Arc::make_mut(&mut customer), fill, self.moment.at);
         }
@@ -144,7 +148,7 @@ impl TurnContext<'_> {
         Ok(Some(customer))
     }
 
-    fn has_stale_memberships(&self, record: Record<'_>, input: TurnInput<'_>) -> bool {
+    fn has_stale_memberships(&self, record: RecordBeforeTurn<'_>, input: TurnInput<'_>) -> bool {
         let audiences = self.catalog.audiences();
         let memberships = &record.customer.audiences;
         if audiences.is_empty() {
@@ -156,7 +160,8 @@ impl TurnContext<'_> {
         // correct, and needs updating only for an input that could affect its memberships.
         let concerns = |signal: &Signal| {
             let known_since = memberships.record().known_since.unwrap_or(record.last_at);
-            audiences.may_concern(signal) || signal.time.is_some_and(|time| time < known_since)
+            audiences.may_be_affected_by(signal)
+                || signal.time.is_some_and(|time| time < known_since)
         };
         let needs_stamp = || match input {
             TurnInput::Audiences | TurnInput::CatchUp { force: true } => true,
@@ -187,7 +192,10 @@ impl TurnContext<'_> {
 
     /// Backfills the customer's activity with the signals that arrived before any journey watched
     /// them. Returns the additions.
-    pub(super) fn backfill_activity(&self, customer: &mut Arc<Customer>) -> Result<Activity, Need> {
+    pub(super) fn backfill_activity(
+        &self,
+        customer: &mut Arc<Customer>,
+    ) -> Result<Activity, MissingData> {
         let watchers = self.catalog.watchers();
         if watchers.is_current(&customer.activity) {
             return Ok(Activity::default());
@@ -198,8 +206,8 @@ impl TurnContext<'_> {
             _ if self.unerased_record().is_none() => {
                 Activity { watchers: fingerprint, ..Activity::default() }
             }
-            Some(found) => found.clone().without(&customer.activity),
-            None => return Err(Need::Activity),
+            Some(found) => found.clone().without_known_times(&customer.activity),
+            None => return Err(MissingData::Activity),
         };
         if !missing.is_empty() {
             Arc::make_mut(customer).activity.merge(&missing);
@@ -211,7 +219,11 @@ impl TurnContext<'_> {
     /// reserved first, because an `at_most` reservation would be wasted permanently if the daily
     /// cap then refused the entry. If a cap is full, the turn is planned again and may use another
     /// entry rule.
-    pub(super) fn require_reservations(&self, planned: &[PlanPart], at: Time) -> Result<(), Need> {
+    pub(super) fn require_reservations(
+        &self,
+        planned: &[PlanPart],
+        at: Time,
+    ) -> Result<(), MissingData> {
         for part in planned {
             let PlanPart::Enter { journey, instance, run, cap: total, daily, .. } = part else {
                 continue;
@@ -222,7 +234,7 @@ impl TurnContext<'_> {
                 {
                     let workspace = self.workspace;
                     let instance = instance.as_deref();
-                    return Err(Need::Place(Box::new(Reservation {
+                    return Err(MissingData::Place(Box::new(Reservation {
                         execution: ExecutionId::new(workspace, self.key, journey, instance, *run),
                         journey: journey.clone(),
                         cap: cap.clone(),

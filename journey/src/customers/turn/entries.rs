@@ -2,7 +2,7 @@
 //! once it is active.
 
 use super::{
-    Changes, DecisionPart, EventlessFate, Need, PreparedTurn, Turn, TurnContext, TurnInput,
+    Changes, DecisionPart, EventlessFate, MissingData, PreparedTurn, Turn, TurnContext, TurnInput,
     TurnOutcome, TurnPurpose,
 };
 use crate::customers::audience::{AudienceKey, MAX_NOTICE_DELAY, parse_notice_type};
@@ -94,8 +94,8 @@ pub(super) fn queue_for_paused_journeys(
         let count = sizes().count();
         let bytes = sizes().sum::<usize>() + signal.size();
         let fits = count == 0
-            || (count < limits::WAITING_SIGNALS / share
-                && bytes <= limits::WAITING_SIGNAL_BYTES / share);
+            || (count < limits::MAX_WAITING_SIGNALS / share
+                && bytes <= limits::MAX_WAITING_SIGNAL_BYTES / share);
 
         planned.retain(|part| match part {
             _ if part.journey() != journey => true,
@@ -227,7 +227,11 @@ fn queue_item_for(
 
 /// When a timer would have fired had its journey not been paused, for use as its event time.
 /// Returns `None` unless the customer still has queued signals for this run.
-pub(super) fn timer_time(changes: &Changes, run: &Execution, input: TurnInput<'_>) -> Option<Time> {
+pub(super) fn unpaused_timer_time(
+    changes: &Changes,
+    run: &Execution,
+    input: TurnInput<'_>,
+) -> Option<Time> {
     let next = changes.customer.waiting_for(&run.journey).find(|w| w.is_new_to(run))?;
     let timer = match input {
         TurnInput::Timer { .. } if !changes.moment.history => next_timer(run)?,
@@ -240,11 +244,11 @@ pub(super) fn timer_time(changes: &Changes, run: &Execution, input: TurnInput<'_
 
 /// Releases the next signal that was queued while `journey` was paused, if one can be delivered
 /// now.
-pub(super) fn prepare_release(
+pub(super) fn prepare_queued_signal_release(
     context: &TurnContext<'_>,
     mut customer: Arc<Customer>,
     journey: &str,
-) -> Result<PreparedTurn, Need> {
+) -> Result<PreparedTurn, MissingData> {
     let Moment { at, level, .. } = context.moment;
 
     // The release was scheduled from the stored record, so choose the signal from that too.

@@ -1,8 +1,8 @@
 //! One execution's share of a turn: finds the run that an input is for, and decides its events.
 
 use super::{
-    Changes, DecisionPart, EventlessFate, ExecutionKey, Need, PreparedTurn, Turn, TurnContext,
-    TurnInput, TurnOutcome, TurnPurpose, entries,
+    Changes, DecisionPart, EventlessFate, ExecutionKey, MissingData, PreparedTurn, Turn,
+    TurnContext, TurnInput, TurnOutcome, TurnPurpose, entries,
 };
 use crate::customers::activity::ActiveTimesCollector;
 use crate::customers::customer::{Customer, Run};
@@ -20,7 +20,7 @@ use std::sync::Arc;
 /// A request for one execution to decide its events for the current input. [`answer_question`]
 /// answers it.
 #[derive(Debug)]
-pub struct Question {
+pub struct ExecutionQuestion {
     pub execution: ExecutionKey,
     /// Set if the input starts the execution.
     pub start: Option<ExecutionStart>,
@@ -29,13 +29,13 @@ pub struct Question {
     pub touched: bool,
 }
 
-impl Question {
+impl ExecutionQuestion {
     /// Converts a [`PlanPart`] to a question. A refusal or an ended run needs no decision, so its
     /// result is added to `known` instead.
     pub(super) fn from_plan_part(
         part: PlanPart,
         known: &mut Vec<DecisionPart>,
-    ) -> Option<Question> {
+    ) -> Option<ExecutionQuestion> {
         let (execution, start) = match part {
             PlanPart::Existing { journey, instance, run, .. } => {
                 (ExecutionKey::new(journey, instance, run), None)
@@ -59,7 +59,7 @@ impl Question {
                 return None;
             }
         };
-        Some(Question { execution, start, touched: false })
+        Some(ExecutionQuestion { execution, start, touched: false })
     }
 }
 
@@ -69,7 +69,7 @@ pub(super) fn prepare_for_execution(
     customer: Arc<Customer>,
     key: &ExecutionKey,
     input: TurnInput<'_>,
-) -> Result<PreparedTurn, Need> {
+) -> Result<PreparedTurn, MissingData> {
     let ExecutionKey { journey, instance, .. } = key.clone();
     let unsettled =
         |run| context.record?.executions.iter().find(|e| e.is_run(&journey, &instance, run));
@@ -85,7 +85,8 @@ pub(super) fn prepare_for_execution(
         let shows_end = |r: &Run| key.run < r.run || (key.run == r.run && !r.is_active());
         let is_settled = found.is_none() && key.run > 0 && runs.clone().any(shows_end);
         if is_settled && command.what == CommandKind::ClearIncident {
-            let ended = context.fetched.ended.as_ref().ok_or_else(|| Need::Ended(key.clone()))?;
+            let ended =
+                context.fetched.ended.as_ref().ok_or_else(|| MissingData::Ended(key.clone()))?;
             found = ended.as_ref().map(|e| (e.run, e.version));
         }
 
@@ -133,7 +134,9 @@ pub(super) fn prepare_for_execution(
         changes.change.activity = context.backfill_activity(&mut changes.customer)?;
     }
 
-    if let Some(time) = unsettled(run).and_then(|run| entries::timer_time(&changes, run, input)) {
+    if let Some(time) =
+        unsettled(run).and_then(|run| entries::unpaused_timer_time(&changes, run, input))
+    {
         changes.moment.occurred = time;
     }
     let released = unsettled(run).filter(|_| matches!(input, TurnInput::Release(_))).cloned();
@@ -145,7 +148,8 @@ pub(super) fn prepare_for_execution(
         && let Some(wanted) = ActiveTimesCollector::if_needed(compiled, state, &changes.customer)
     {
         let mut customer = Customer::clone(&changes.customer);
-        customer.activity.times = context.fetched.times.clone().ok_or(Need::Times(wanted))?;
+        customer.activity.times =
+            context.fetched.times.clone().ok_or(MissingData::Times(wanted))?;
         with_times = Some(Arc::new(customer));
     }
 
@@ -164,15 +168,15 @@ pub struct MigrationTarget {
     pub filled: BackfilledValues,
 }
 
-/// An execution's answer to a [`Question`].
+/// An execution's answer to an [`ExecutionQuestion`].
 pub struct ExecutionAnswer {
     pub events: Vec<Event>,
     /// The execution's state after the events; `None` if it has not started.
     pub after: Option<Arc<Execution>>,
 }
 
-/// Answers a [`Question`]. `input` is `None` if [`Question::touched`] is set. A migration also
-/// needs `target`.
+/// Answers an [`ExecutionQuestion`]. `input` is `None` if [`ExecutionQuestion::touched`] is set. A
+/// migration also needs `target`.
 ///
 /// # Errors
 /// The execution refuses a command.

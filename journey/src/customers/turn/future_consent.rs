@@ -2,7 +2,7 @@
 //! it.
 
 use super::Changes;
-use crate::customers::contact::consent::{self, RESUBSCRIBED_AT, UNKNOWN_TIME};
+use crate::customers::contact::consent::{self, RESUBSCRIBED_AT, UNKNOWN_CONSENT_TIME};
 use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
@@ -53,7 +53,7 @@ pub(super) fn date_new_consent(
 /// a better estimate may be on another shard.
 pub fn backdate_merged_consent(customer: &mut Customer, clock: &dyn NodeClock) {
     if future_consent_time(customer, clock).is_some() {
-        let dated = consent::consent_time_range(UNKNOWN_TIME, clock.now());
+        let dated = consent::consent_time_range(UNKNOWN_CONSENT_TIME, clock.now());
         customer.attributes.insert(RESUBSCRIBED_AT.to_owned(), dated);
     }
 }

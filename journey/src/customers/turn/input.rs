@@ -145,7 +145,7 @@ impl<'a> SignalDelivery<'a> {
             let route = settings.route(&signal.identifiers).ok().flatten();
             notes = route.map_or_else(Vec::new, |route| route.notes);
             if !notes.is_empty() {
-                drop(settings.clean(signal.to_mut()));
+                drop(settings.route_and_rewrite_identifiers(signal.to_mut()));
             }
             notes.extend(conflicts.iter().map(Conflict::note));
         }

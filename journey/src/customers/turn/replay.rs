@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 /// Yields the overdue timers one at a time, because firing one can arm the next.
 #[derive(Default)]
-pub struct Replay {
+pub struct OverdueReplay {
     /// Timers due after this time do not fire yet, because more imported signals may precede them.
     until: Option<Time>,
     only: Option<ExecutionKey>,
@@ -40,12 +40,15 @@ impl OverdueTurn {
     }
 }
 
-impl Replay {
+impl OverdueReplay {
     /// The replay that must run before `input`, if a history import has left work pending. Almost
     /// always `None` for live traffic.
-    pub fn needed_before(input: TurnInput<'_>, executions: &[Arc<Execution>]) -> Option<Replay> {
+    pub fn needed_before(
+        input: TurnInput<'_>,
+        executions: &[Arc<Execution>],
+    ) -> Option<OverdueReplay> {
         let mut timers = executions.iter().flat_map(|e| &e.timers);
-        let mut replay = Replay::default();
+        let mut replay = OverdueReplay::default();
         match input {
             TurnInput::Wake => replay.woken = Some(Vec::new()),
             _ if timers.all(|timer| timer.replay_at.is_none()) => return None,

@@ -70,7 +70,7 @@ impl PausedSignalQueue<'_> {
         let mut entering: Vec<Option<String>> = Vec::new();
 
         for (waiting, index) in queue.iter().zip(0..) {
-            let instance = instance(&live, customer, waiting);
+            let instance = instance_of_queued(&live, customer, waiting);
             let follows_entry = entering.iter().any(|i| instance.is_none() || *i == instance);
             let mut stays = follows_entry;
             for (run, version, last_urgent, is_delayed) in &mut runs {
@@ -243,7 +243,7 @@ pub(crate) fn has_queued_move(
 }
 
 /// The instance that a signal names; `None` if the signal applies to all instances.
-fn instance(
+fn instance_of_queued(
     version: &CompiledJourney,
     customer: &Customer,
     waiting: &QueuedSignal,
@@ -261,7 +261,8 @@ fn is_for_run(
     waiting: &QueuedSignal,
 ) -> bool {
     waiting.is_new_to(run)
-        && instance(version, customer, waiting).is_none_or(|named| Some(named) == run.instance)
+        && instance_of_queued(version, customer, waiting)
+            .is_none_or(|named| Some(named) == run.instance)
 }
 
 impl CompiledJourney {

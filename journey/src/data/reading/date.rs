@@ -2,7 +2,7 @@
 //! is not a date.
 
 use super::spelled;
-use super::zone::{ZONES, instant};
+use super::zone::{ZONES, local_to_instant};
 use crate::data::time::Time;
 use crate::data::value::Value;
 use crate::problem::shorten;
@@ -27,7 +27,7 @@ const LAST_UNIX_SECOND: u64 = 253_402_400_000;
 /// The day that some systems write for "never".
 const NEVER_DATE: i64 = 99_991_231;
 /// The days that programming languages and databases write when they have no date.
-const PLACEHOLDERS: [Date; 4] = [
+const PLACEHOLDER_DATES: [Date; 4] = [
     civil::date(1, 1, 1),
     civil::date(1753, 1, 1),
     civil::date(1899, 12, 30),
@@ -90,13 +90,13 @@ impl StoredDate {
         if !self.has_year {
             return Err(DateError::NoYear);
         }
-        let in_zone = || instant(self.local, self.zone.as_ref().unwrap_or(zone));
+        let in_zone = || local_to_instant(self.local, self.zone.as_ref().unwrap_or(zone));
         self.instant.or_else(in_zone).ok_or(DateError::NotADate)
     }
 
     /// Whether the date is what a system writes when it has no date, such as `1900-01-01`.
     pub fn is_placeholder(&self) -> bool {
-        self.instant == Some(Time(0)) || PLACEHOLDERS.contains(&self.local.date())
+        self.instant == Some(Time(0)) || PLACEHOLDER_DATES.contains(&self.local.date())
     }
 
     fn of_day(day: Date) -> StoredDate {
@@ -146,13 +146,13 @@ impl StoredDate {
 ///
 /// # Errors
 /// The value is not a date, or is ambiguous.
-pub fn date(value: &Value, zone: &TimeZone) -> Result<StoredDate, DateError> {
+pub fn parse_stored_date(value: &Value, zone: &TimeZone) -> Result<StoredDate, DateError> {
     let text = match (parse_numeric_date(value, zone), value) {
         (Some(date), _) => return Ok(date),
         (None, Value::String(text)) => text.trim(),
         (None, _) => return Err(DateError::NotADate),
     };
-    match spelled::read(text) {
+    match spelled::parse_spelled_date(text) {
         Some((local, has_time, offset)) => {
             StoredDate::of_local(local, has_time).at_offset(offset, zone).ok_or(DateError::NotADate)
         }
@@ -163,7 +163,7 @@ pub fn date(value: &Value, zone: &TimeZone) -> Result<StoredDate, DateError> {
 
 /// Reads ISO 8601 only, for the times that authors write in definitions. A local time or a day is
 /// in `zone`.
-pub fn iso_time(text: &str, zone: &TimeZone) -> Option<Time> {
+pub fn parse_iso_time(text: &str, zone: &TimeZone) -> Option<Time> {
     let local = || from_iso(&Pieces::parse(text).ok()?, zone)?.time(zone).ok();
     Time::parse(text).ok().or_else(local)
 }
@@ -228,7 +228,7 @@ fn from_text(text: &str, zone: &TimeZone) -> Option<StoredDate> {
     }
     match Pieces::parse(text) {
         Ok(pieces) => from_iso(&pieces, zone),
-        Err(_) => from_fields(text).map(StoredDate::of_day),
+        Err(_) => parse_separated_date(text).map(StoredDate::of_day),
     }
 }
 
@@ -242,7 +242,7 @@ fn from_iso(pieces: &Pieces<'_>, zone: &TimeZone) -> Option<StoredDate> {
 }
 
 /// Reads `1990/05/17`, `1990-5-17` or `17.05.1990`.
-fn from_fields(text: &str) -> Option<Date> {
+fn parse_separated_date(text: &str) -> Option<Date> {
     let fields: Vec<&str> = text.split(['-', '/', '.']).collect();
     let (year, month, day) = match fields[..] {
         [year, month, day] if year.len() == 4 => (year, month, day),

@@ -31,7 +31,7 @@ const TIME_FORMATS: [&str; 8] = [
 ];
 
 /// Returns the date, whether it has a time of day, and its offset.
-pub(super) fn read(text: &str) -> Option<(DateTime, bool, Option<Offset>)> {
+pub(super) fn parse_spelled_date(text: &str) -> Option<(DateTime, bool, Option<Offset>)> {
     if text.len() > MAX_TEXT_BYTES {
         return None;
     }

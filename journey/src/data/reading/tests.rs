@@ -5,8 +5,8 @@ fn json(text: &str) -> Value {
 }
 
 fn in_new_york(rules: ParsingRules, value: &str) -> Result<String, DateError> {
-    let zone = zone("America/New_York").expect("a zone");
-    rules.timestamp(&json(value), &zone).map(|t| t.to_string())
+    let zone = parse_zone_name("America/New_York").expect("a zone");
+    rules.parse_timestamp(&json(value), &zone).map(|t| t.to_string())
 }
 
 #[test]
@@ -21,7 +21,7 @@ fn a_day_starts_at_local_midnight() {
     ] {
         let time = in_new_york(ParsingRules::Current, day);
         assert_eq!(time.as_deref(), Ok("1990-05-17T04:00:00Z"), "{day}");
-        assert!(!date(&json(day), &TimeZone::UTC).expect(day).has_time);
+        assert!(!parse_stored_date(&json(day), &TimeZone::UTC).expect(day).has_time);
     }
 }
 
@@ -69,7 +69,7 @@ fn the_earlier_rules_read_only_seconds_and_iso_8601() {
 
 #[test]
 fn text_with_separators_or_units_is_not_parsed_as_a_number() {
-    let read = |text: &str| number(&Value::String(text.to_owned()));
+    let read = |text: &str| coerce_to_number(&Value::String(text.to_owned()));
     assert_eq!(read(" 150 "), Some(Value::Int(150)));
     assert_eq!(read("-1.50"), Some(Value::Double(-1.5)));
     for text in ["", "1,500", "$5", "NaN", "inf", "1e999"] {

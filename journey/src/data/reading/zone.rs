@@ -24,12 +24,12 @@ pub fn zone_attribute(customer: &Customer) -> Option<(&'static str, &Value)> {
 
 /// A customer's time zone, unless it is missing or invalid.
 pub fn customer_zone(customer: &Customer) -> Option<TimeZone> {
-    zone_or_offset(&zone_attribute(customer)?.1.to_text()).ok()
+    parse_zone_or_offset(&zone_attribute(customer)?.1.to_text()).ok()
 }
 
 /// The attributes that `customer.NAME` may read: `name` itself and, for `time_zone`, also
 /// `timezone`.
-pub(crate) fn sources_of(name: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn source_attributes_of(name: &str) -> impl Iterator<Item = &str> {
     let [usual, other] = ZONE_ATTRIBUTES;
     std::iter::once(name).chain((name == usual).then_some(other))
 }
@@ -38,7 +38,7 @@ pub(crate) fn sources_of(name: &str) -> impl Iterator<Item = &str> {
 ///
 /// # Errors
 /// The text is neither.
-pub fn zone_or_offset(name: &str) -> Result<TimeZone, String> {
+pub fn parse_zone_or_offset(name: &str) -> Result<TimeZone, String> {
     let name = name.trim();
     let (sign, clock) = match name.strip_prefix('-') {
         Some(clock) => (-1, clock),
@@ -56,7 +56,7 @@ pub fn zone_or_offset(name: &str) -> Result<TimeZone, String> {
         });
     match offset {
         Some(offset) => Ok(TimeZone::fixed(offset)),
-        None => zone(name),
+        None => parse_zone_name(name),
     }
 }
 
@@ -64,7 +64,7 @@ pub fn zone_or_offset(name: &str) -> Result<TimeZone, String> {
 ///
 /// # Errors
 /// There is no such zone.
-pub fn zone(name: &str) -> Result<TimeZone, String> {
+pub fn parse_zone_name(name: &str) -> Result<TimeZone, String> {
     ZONES.get(name).map_err(|_| {
         format!(
             "`{}` is not a known time zone; expected a name like `Europe/Amsterdam` or `UTC`",
@@ -75,22 +75,22 @@ pub fn zone(name: &str) -> Result<TimeZone, String> {
 
 /// Converts a local time to an instant. A time that daylight saving skips becomes the next valid
 /// instant, and a repeated time means its first occurrence. Returns `None` if it is out of range.
-pub fn instant(local: DateTime, zone: &TimeZone) -> Option<Time> {
+pub fn local_to_instant(local: DateTime, zone: &TimeZone) -> Option<Time> {
     let timestamp = precise_instant(local, zone).ok()?;
     Some(Time(timestamp.as_microsecond()))
 }
 
-/// Like [`instant`], but a skipped time moves forward by the length of the gap, so 02:30 becomes
-/// 03:30 instead of 03:00. Broadcasts, date entries and quiet hours follow this rule.
-pub(crate) fn shifted_instant(local: DateTime, zone: &TimeZone) -> Option<Time> {
+/// Like [`local_to_instant`], but a skipped time moves forward by the length of the gap, so 02:30
+/// becomes 03:30 instead of 03:00. Broadcasts, date entries and quiet hours follow this rule.
+pub(crate) fn gap_shifted_instant(local: DateTime, zone: &TimeZone) -> Option<Time> {
     let timestamp = zone.to_timestamp(local).ok()?;
     Some(Time(timestamp.as_microsecond()))
 }
 
-/// Like [`shifted_instant`], but a repeated time means its second occurrence once the first has
+/// Like [`gap_shifted_instant`], but a repeated time means its second occurrence once the first has
 /// passed.
 pub(crate) fn upcoming_instant(local: DateTime, zone: &TimeZone, now: Time) -> Option<Time> {
-    let first = shifted_instant(local, zone)?;
+    let first = gap_shifted_instant(local, zone)?;
     if first > now {
         return Some(first);
     }
@@ -98,7 +98,7 @@ pub(crate) fn upcoming_instant(local: DateTime, zone: &TimeZone, now: Time) -> O
     Some(Time(second.as_microsecond()))
 }
 
-/// Like [`instant`], but keeps nanoseconds.
+/// Like [`local_to_instant`], but keeps nanoseconds.
 ///
 /// # Errors
 /// The time is out of range.

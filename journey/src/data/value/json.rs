@@ -175,7 +175,7 @@ pub(super) fn write(value: &Value, out: &mut String) {
             None => out.push_str("null"),
         },
         Value::String(s) => write_string(s, out),
-        Value::Bytes(b) => write_string(&base64(b), out),
+        Value::Bytes(b) => write_string(&encode_base64(b), out),
         Value::List(list) => {
             out.push('[');
             for (i, value) in list.iter().enumerate() {
@@ -220,7 +220,7 @@ fn format_seconds(span: Span) -> String {
 }
 
 /// Encodes bytes as padded Base64 (RFC 4648).
-fn base64(bytes: &[u8]) -> String {
+fn encode_base64(bytes: &[u8]) -> String {
     const DIGITS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     let mut text = String::with_capacity(bytes.len().div_ceil(3) * 4);
     for chunk in bytes.chunks(3) {

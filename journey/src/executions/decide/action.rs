@@ -30,7 +30,7 @@ impl DecisionBuilder<'_> {
 
         // Actions that follow from this result belong to the same trace.
         self.trace = owed.action.trace.as_deref().copied();
-        let is_outdated = self.state.is_outdated(number);
+        let is_outdated = self.state.is_action_superseded(number);
         let postponed = matches!(result, AttemptResult::Postponed { .. });
         let mut given = None;
 
@@ -132,7 +132,7 @@ impl DecisionBuilder<'_> {
             address_time: None,
         };
 
-        if self.must_wait() {
+        if self.must_queue_input() {
             self.queue_or_refuse(&signal);
         } else {
             self.apply_signal(&signal, false);

@@ -67,7 +67,7 @@ impl DecisionBuilder<'_> {
     fn override_to(&mut self, to: &str, run_actions: bool, by: Attribution) -> Result<(), Refusal> {
         let compiled = self.compiled;
         let Some(number) = compiled.by_name.get(to).copied() else {
-            return Err(Refusal::new(unknown_stage(to, &compiled.stages)));
+            return Err(Refusal::new(unknown_stage_message(to, &compiled.stages)));
         };
         let mut transition = None;
         if run_actions {
@@ -134,7 +134,7 @@ pub fn check_outcome(outcome: &str) -> Result<(), Refusal> {
 }
 
 /// Suggests the closest stage name, or lists some valid ones.
-fn unknown_stage(to: &str, stages: &[Stage]) -> String {
+fn unknown_stage_message(to: &str, stages: &[Stage]) -> String {
     let names = || stages.iter().map(|s| s.name.as_str());
     let hint = match crate::problem::nearest(to, names()) {
         Some(near) => format!("did you mean `{near}`?"),

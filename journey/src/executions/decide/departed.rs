@@ -5,7 +5,7 @@ use super::DecisionBuilder;
 use crate::customers::audience::{Departure, DepartureKind};
 use crate::executions::event::EventKind;
 use crate::executions::execution::{Execution, Status};
-use crate::executions::split::CONVERTED;
+use crate::executions::split::CONVERTED_OUTCOME;
 
 /// A snapshot of the decision at the point where the execution must exit. Evaluation continues, but
 /// is rolled back to here at the end.
@@ -45,7 +45,7 @@ impl DecisionBuilder<'_> {
     /// only if a departure's `settle` period has passed.
     pub(super) fn exit_if_departed(&mut self) {
         let marked = self.quiet_exit.take();
-        let is_due = |d: &Departure| d.kind == DepartureKind::Settled && !self.must_wait();
+        let is_due = |d: &Departure| d.kind == DepartureKind::Settled && !self.must_queue_input();
         let Some(exit) = marked.or_else(|| self.find_exit(is_due)) else {
             return;
         };
@@ -54,7 +54,8 @@ impl DecisionBuilder<'_> {
         // as a conversion.
         self.state = exit.state;
         self.by_timer = exit.is_redefined;
-        let outcome = exit.outcome.filter(|outcome| !exit.is_redefined || outcome != CONVERTED);
+        let outcome =
+            exit.outcome.filter(|outcome| !exit.is_redefined || outcome != CONVERTED_OUTCOME);
         self.cancel_tasks();
         self.end(Status::Exited, outcome, None);
     }

@@ -2,7 +2,7 @@
 
 use super::DecisionBuilder;
 use crate::customers::early::{facts_of, facts_within_lookback};
-use crate::data::reason::uncomputable;
+use crate::data::reason::format_uncomputable;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::data::value::Value;
@@ -64,7 +64,7 @@ impl DecisionBuilder<'_> {
         let compiled = self.compiled;
         for variable in &compiled.variables {
             let from = variable.from.as_ref();
-            if from.is_some_and(|f| f.uses("customer") && !f.uses("signal")) {
+            if from.is_some_and(|f| f.reads_builtin("customer") && !f.reads_builtin("signal")) {
                 self.update_variable(variable, None);
             }
         }
@@ -92,7 +92,8 @@ impl DecisionBuilder<'_> {
 
         // A late signal must not overwrite a value copied from a newer one. Accumulators, which
         // read `vars`, are exempt because they must count every signal.
-        let follows = signal.is_some() && from.uses("signal") && !from.uses("vars");
+        let follows =
+            signal.is_some() && from.reads_builtin("signal") && !from.reads_builtin("vars");
         if follows && Some(self.occurred) < self.state.value_since(&variable.name) {
             return;
         }
@@ -102,7 +103,7 @@ impl DecisionBuilder<'_> {
             Ok(value) => value,
             Err(EvalFailure::Unknown(_)) => return,
             Err(EvalFailure::Error(error)) => {
-                self.raise_incident(place, uncomputable(&from.source, &error));
+                self.raise_incident(place, format_uncomputable(&from.source, &error));
                 return;
             }
         };
@@ -169,19 +170,22 @@ impl DecisionBuilder<'_> {
         known: Option<&Value>,
     ) -> Result<(), String> {
         let depth = value.depth();
-        if depth > limits::VALUE_DEPTH {
-            return Err(format!("nests {depth} levels: expected at most {}", limits::VALUE_DEPTH));
+        if depth > limits::MAX_VALUE_DEPTH {
+            return Err(format!(
+                "nests {depth} levels: expected at most {}",
+                limits::MAX_VALUE_DEPTH
+            ));
         }
         let size = value.size();
-        if size > limits::FACT_BYTES {
-            return Err(format!("has {size} bytes: expected at most {}", limits::FACT_BYTES));
+        if size > limits::MAX_FACT_BYTES {
+            return Err(format!("has {size} bytes: expected at most {}", limits::MAX_FACT_BYTES));
         }
         let before = known.map_or(0, |known| name.len() + known.size());
         let after = self.state.size() - before + name.len() + size;
-        if after > limits::EXECUTION_STATE_BYTES {
+        if after > limits::MAX_EXECUTION_STATE_BYTES {
             return Err(format!(
                 "is not taken: the execution would know {after} bytes, at most {} are allowed",
-                limits::EXECUTION_STATE_BYTES
+                limits::MAX_EXECUTION_STATE_BYTES
             ));
         }
         Ok(())
@@ -197,7 +201,7 @@ pub(super) fn convert_to_kind(
 ) -> Result<Value, String> {
     let rules = base.rules_at(state.visit.began.at);
     if matches!(kind, VariableKind::Time)
-        && let Ok(time) = rules.time(&value, &base.zone)
+        && let Ok(time) = rules.parse_time(&value, &base.zone)
     {
         return Ok(Value::Timestamp(time));
     }

@@ -24,7 +24,7 @@ impl DecisionBuilder<'_> {
         if failed.unrendered.is_some() {
             return self.render_again(&failed, by);
         }
-        let is_outdated = self.state.is_outdated(number);
+        let is_outdated = self.state.is_action_superseded(number);
         if let Some(full) = self.pending_limit_error(failed.action.body.len()) {
             return Err(Refusal::new(format_args!(
                 "{full}: retry it when some of them are settled"
@@ -41,7 +41,7 @@ impl DecisionBuilder<'_> {
     pub(super) fn skip_action(&mut self, number: u64, by: Attribution) -> Result<(), Refusal> {
         self.stop_retrying(number, &by, true);
         let failed = self.failed_action(number)?;
-        let is_outdated = self.state.is_outdated(number);
+        let is_outdated = self.state.is_action_superseded(number);
         self.emit(EventKind::Skipped { action: number, by });
         if !is_outdated {
             self.set_action_status(&failed, "skipped");
@@ -75,15 +75,16 @@ impl DecisionBuilder<'_> {
         loop {
             let failed = &self.state.failed;
             let bytes: usize = failed.iter().map(FailedAction::size).sum();
-            let full = failed.len() > limits::FAILED_ACTIONS || bytes > limits::FAILED_ACTION_BYTES;
+            let full = failed.len() > limits::MAX_FAILED_ACTIONS
+                || bytes > limits::MAX_FAILED_ACTION_BYTES;
             let Some(first) = failed.first().filter(|_| full && failed.len() > 1) else {
                 return;
             };
             let action = first.number;
             let reason = format!(
                 "at most {} failed actions or {} bytes of them are kept",
-                limits::FAILED_ACTIONS,
-                limits::FAILED_ACTION_BYTES
+                limits::MAX_FAILED_ACTIONS,
+                limits::MAX_FAILED_ACTION_BYTES
             );
             self.emit(EventKind::Skipped {
                 action,

@@ -30,12 +30,12 @@ impl DecisionBuilder<'_> {
             let stage = (self.has_feature(Feature::ExperimentGoals)).then(|| here.name.clone());
             self.emit(EventKind::GoalReached { within, stage });
         }
-        self.credit_reaching(Some(&here.name));
+        self.credit_goal_reached(Some(&here.name));
     }
 
     /// Counts a success in each experiment whose goal is `stage`, or a conversion if `stage` is
     /// `None`.
-    pub(super) fn credit_reaching(&mut self, stage: Option<&str>) {
+    pub(super) fn credit_goal_reached(&mut self, stage: Option<&str>) {
         let occurred = self.occurred;
         let has_start = self.has_feature(Feature::Corrections);
         self.credit_experiments(|target| {

@@ -33,7 +33,7 @@ pub(super) struct Replay {
 
 impl DecisionBuilder<'_> {
     /// Sets the decision's clock to `time`, but no earlier than the start of the current visit.
-    pub(super) fn rewind(&mut self, time: Time, replay: Replay) {
+    pub(super) fn rewind_clock(&mut self, time: Time, replay: Replay) {
         self.replay = Some(replay);
         self.occurred = time;
         self.at = time.max(self.state.visit.began.at);
@@ -53,7 +53,7 @@ impl DecisionBuilder<'_> {
     pub(super) fn replay_timer(&mut self, timer: &Timer, replay: Replay) {
         let began = self.state.visit.began.at;
         if self.state.visit.number < limits::MAX_IMPORTED_VISITS {
-            self.rewind(timer.replay_at.unwrap_or(timer.due).max(began), replay);
+            self.rewind_clock(timer.replay_at.unwrap_or(timer.due).max(began), replay);
             self.fire(timer);
             self.restart_after_replayed_timer(timer, replay.until);
             return;
@@ -61,7 +61,7 @@ impl DecisionBuilder<'_> {
 
         // Reaching the visit limit suggests a loop of timed transitions. Skip ahead to
         // `replay.until`, as after a long outage.
-        self.rewind(replay.until.max(began), replay);
+        self.rewind_clock(replay.until.max(began), replay);
         let message = format!(
             "the history import reached {} visits, so it skipped the rest of the overdue timers; check the stage",
             limits::MAX_IMPORTED_VISITS

@@ -17,7 +17,7 @@ const FAILURES_BEFORE_INCIDENT: u32 = 8;
 
 /// The cause of an incident, which determines when it ends.
 #[derive(Debug, PartialEq, Eq)]
-enum Cause<'a> {
+enum IncidentCause<'a> {
     /// An action failed. Ends when the action succeeds or is skipped.
     FailedAction,
     /// An action or a value was dropped for good, or a decision panicked. Only a person can clear
@@ -33,17 +33,17 @@ enum Cause<'a> {
     Other,
 }
 
-impl Cause<'_> {
-    fn of(incident: &Incident) -> Cause<'_> {
+impl IncidentCause<'_> {
+    fn of(incident: &Incident) -> IncidentCause<'_> {
         let place = Place::parse(&incident.place);
         match (place.part, place.item, Reason::of(&incident.message)) {
-            _ if incident.action.is_some() => Cause::FailedAction,
+            _ if incident.action.is_some() => IncidentCause::FailedAction,
             (Part::Whole | Part::Facts, ..) | (_, Some(Item::Action(_) | Item::Keep(_)), _) => {
-                Cause::Loss
+                IncidentCause::Loss
             }
-            (Part::Variable(name), ..) => Cause::Variable(name),
-            (.., Reason::Uncomputable(text)) => Cause::Expression(text),
-            _ => Cause::Other,
+            (Part::Variable(name), ..) => IncidentCause::Variable(name),
+            (.., Reason::Uncomputable(text)) => IncidentCause::Expression(text),
+            _ => IncidentCause::Other,
         }
     }
 }
@@ -64,7 +64,7 @@ impl DecisionBuilder<'_> {
             |text: &str| text.strip_prefix(source).is_some_and(|r| r.starts_with('`'));
         let about = |i: &&Incident| {
             i.place == place
-                && matches!(Cause::of(i), Cause::Expression(text) if quotes_source(text))
+                && matches!(IncidentCause::of(i), IncidentCause::Expression(text) if quotes_source(text))
         };
         if let Some(number) = self.state.incident.as_ref().filter(about).map(|i| i.number) {
             self.emit_incident_cleared(number, None);
@@ -73,7 +73,7 @@ impl DecisionBuilder<'_> {
 
     /// Clears the incident, if any, that says this variable could not be set.
     pub(super) fn clear_variable_incident(&mut self, name: &str) {
-        let about = |i: &&Incident| Cause::of(i) == Cause::Variable(name);
+        let about = |i: &&Incident| IncidentCause::of(i) == IncidentCause::Variable(name);
         if let Some(number) = self.state.incident.as_ref().filter(about).map(|i| i.number) {
             self.emit_incident_cleared(number, None);
         }
@@ -85,7 +85,8 @@ impl DecisionBuilder<'_> {
         let Some(incident) = self.state.incident.as_ref() else {
             return;
         };
-        if matches!(Cause::of(incident), Cause::FailedAction | Cause::Loss) {
+        if matches!(IncidentCause::of(incident), IncidentCause::FailedAction | IncidentCause::Loss)
+        {
             return;
         }
         let stage = Place::parse(&incident.place).stage;
@@ -99,10 +100,10 @@ impl DecisionBuilder<'_> {
     /// The incident is raised again if the new version has the same problem.
     pub(super) fn clear_old_version_incident(&mut self) {
         let variables = &self.compiled.variables;
-        let about = |incident: &&Incident| match Cause::of(incident) {
-            Cause::Expression(_) => true,
-            Cause::Variable(name) => variables.iter().all(|variable| variable.name != name),
-            Cause::FailedAction | Cause::Loss | Cause::Other => false,
+        let about = |incident: &&Incident| match IncidentCause::of(incident) {
+            IncidentCause::Expression(_) => true,
+            IncidentCause::Variable(name) => variables.iter().all(|variable| variable.name != name),
+            IncidentCause::FailedAction | IncidentCause::Loss | IncidentCause::Other => false,
         };
         if let Some(number) = self.state.incident.as_ref().filter(about).map(|i| i.number) {
             self.emit_incident_cleared(number, None);

@@ -19,7 +19,7 @@ use crate::executions::task::cancellation_by_merge;
 use crate::feature::Feature;
 use crate::language::compiled::{CompiledJourney, Variable};
 use crate::language::place::Part;
-use crate::linking::MERGED;
+use crate::linking::MERGED_OUTCOME;
 use std::collections::BTreeMap;
 
 /// An execution that a merge ends, in its state before the merge.
@@ -65,7 +65,7 @@ impl MergeContext<'_> {
         for event in tasks.filter_map(|o| cancellation_by_merge(o, &state.visit.stage)) {
             deciding.emit(event);
         }
-        deciding.end(Status::Stopped, Some(MERGED.to_owned()), None);
+        deciding.end(Status::Stopped, Some(MERGED_OUTCOME.to_owned()), None);
         deciding.finish()
     }
 
@@ -99,9 +99,9 @@ impl MergeContext<'_> {
             deciding.set_wake_marker();
         } else if others.is_empty() {
             deciding.handle_customer_change();
-        } else if deciding.must_wait() {
+        } else if deciding.must_queue_input() {
             deciding.keeps_overdue_timers = true;
-            deciding.rearm();
+            deciding.reschedule_changed_timers();
         } else {
             deciding.changed = true;
             deciding.reevaluate();
@@ -219,14 +219,17 @@ impl DecisionBuilder<'_> {
 
         for variable in &compiled.variables {
             match &variable.from {
-                Some(from) if from.uses("vars") => {}
+                Some(from) if from.reads_builtin("vars") => {}
                 Some(from)
-                    if from.uses("signal") && other.value_since(&variable.name) >= earliest =>
+                    if from.reads_builtin("signal")
+                        && other.value_since(&variable.name) >= earliest =>
                 {
                     self.inherit_variable(variable, other);
                 }
-                Some(from) if from.uses("signal") => {}
-                Some(from) if !from.mentions().is_empty() => self.update_variable(variable, None),
+                Some(from) if from.reads_builtin("signal") => {}
+                Some(from) if !from.mentioned_facts().is_empty() => {
+                    self.update_variable(variable, None)
+                }
                 _ => {}
             }
         }

@@ -59,7 +59,7 @@ pub(crate) fn simulate_migration(
     for _ in 0..limits::MAX_CONSECUTIVE_MOVES {
         let due = next_timer(&deciding.state).filter(|timer| timer.due <= moment.at);
         match due.cloned() {
-            Some(timer) if !deciding.must_wait() => deciding.fire(&timer),
+            Some(timer) if !deciding.must_queue_input() => deciding.fire(&timer),
             _ => break,
         }
     }

@@ -1,14 +1,14 @@
 //! Moves between stages, arms the new visit's timers, and follows automatic transitions.
 
 use super::{DecisionBuilder, EvaluationFailed};
-use crate::data::reason::uncomputable;
+use crate::data::reason::format_uncomputable;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::executions::event::{Attribution, Cause, EventKind};
 use crate::executions::execution::{Status, Timer, TimerKind};
 use crate::executions::migration::pins;
 use crate::executions::satisfied::{awaits_condition, is_trigger_satisfied};
-use crate::executions::split::CONVERTED;
+use crate::executions::split::CONVERTED_OUTCOME;
 use crate::feature::Feature;
 use crate::language::compiled::{Transition, Trigger};
 use crate::language::expr::{EvalFailure, Expression};
@@ -100,9 +100,9 @@ impl DecisionBuilder<'_> {
     }
 
     pub(super) fn end(&mut self, status: Status, outcome: Option<String>, by: Option<Attribution>) {
-        let converted = outcome.as_deref() == Some(CONVERTED);
+        let converted = outcome.as_deref() == Some(CONVERTED_OUTCOME);
         if converted {
-            self.credit_reaching(None);
+            self.credit_goal_reached(None);
         }
         let lapsed = self.by_timer && !converted && self.state.goal.is_none();
         let stage = self.state.visit.stage.clone();
@@ -131,7 +131,7 @@ impl DecisionBuilder<'_> {
             // A missing value is not an error; there is just nothing to keep.
             Err(EvalFailure::Unknown(_)) => {}
             Err(EvalFailure::Error(error)) => {
-                self.raise_incident(place(), uncomputable(&expression.source, &error));
+                self.raise_incident(place(), format_uncomputable(&expression.source, &error));
             }
         }
     }
@@ -154,7 +154,7 @@ impl DecisionBuilder<'_> {
         }
         self.needs_reevaluation = false;
         if (self.changed || self.compiled.wakes_on_customer) && !self.state.is_ended() {
-            self.rearm();
+            self.reschedule_changed_timers();
             self.move_if_unblocked();
         }
     }
@@ -227,7 +227,7 @@ impl DecisionBuilder<'_> {
             }
             Err(EvalFailure::Unknown(_)) => Ok(None),
             Err(EvalFailure::Error(error)) => {
-                self.raise_incident(place, uncomputable(source, &error));
+                self.raise_incident(place, format_uncomputable(source, &error));
                 Err(EvaluationFailed)
             }
         }
@@ -271,7 +271,7 @@ impl DecisionBuilder<'_> {
                 Trigger::After(wait) => {
                     self.arm_wait(visit, TimerKind::Delay, &transition.place, wait, from, signal);
                 }
-                Trigger::At(expression) => self.arm_at(transition, expression, signal),
+                Trigger::At(expression) => self.arm_date_trigger(transition, expression, signal),
                 _ => {}
             }
         }
@@ -319,10 +319,15 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    fn arm_at(&mut self, way: &Transition, expression: &Expression, signal: Option<&Signal>) {
+    fn arm_date_trigger(
+        &mut self,
+        way: &Transition,
+        expression: &Expression,
+        signal: Option<&Signal>,
+    ) {
         let place = &way.place;
         let base = &self.compiled.base;
-        let due = way.date(expression, base, &self.scope(signal));
+        let due = way.evaluate_date(expression, base, &self.scope(signal));
         if let Ok(Some(due)) = self.due_or_incident(place, &expression.source, due)
             && !way.skips_due_time(due, self.at)
         {
@@ -357,7 +362,7 @@ impl DecisionBuilder<'_> {
 
     /// Reschedules the timers whose due times have changed with the facts or the customer. No
     /// signal is in scope, so times that were read from the visit's first signal are left alone.
-    pub(super) fn rearm(&mut self) {
+    pub(super) fn reschedule_changed_timers(&mut self) {
         let compiled = self.compiled;
         self.reschedule_for_zone_change();
 
@@ -371,7 +376,7 @@ impl DecisionBuilder<'_> {
                 match &transition.trigger {
                     Trigger::At(expression) => {
                         let due = self.recompute_due_time(visit, place, |base| {
-                            transition.date(expression, base, &self.scope(None))
+                            transition.evaluate_date(expression, base, &self.scope(None))
                         });
                         let is_cleared = due == Err(EvalFailure::Unknown(Vec::new()));
                         match due {
@@ -510,16 +515,16 @@ impl<'a> DecisionBuilder<'a> {
             }
         }
         let otherwise = all.iter().find(|way| way.otherwise);
-        Ok(otherwise.filter(|_| !all.iter().any(|way| self.is_undecided(way))))
+        Ok(otherwise.filter(|_| !all.iter().any(|way| self.blocks_otherwise(way))))
     }
 
     /// Whether `otherwise` must wait for a transition: its date is scheduled, or it tests a result
     /// that is still pending.
-    fn is_undecided(&self, way: &Transition) -> bool {
+    fn blocks_otherwise(&self, way: &Transition) -> bool {
         if matches!(way.trigger, Trigger::At(_)) {
             let base = &self.compiled.base;
             let will_fire = |time: &Expression| {
-                let due = way.date(time, base, &self.scope(None));
+                let due = way.evaluate_date(time, base, &self.scope(None));
                 let has_fired = self.state.patterns.contains_key(&way.place);
                 due.is_ok_and(|due| {
                     due > self.at || !(has_fired || way.skips_due_time(due, self.at))
@@ -541,7 +546,8 @@ impl<'a> DecisionBuilder<'a> {
         let mut paths = way.when.iter().chain(date).flat_map(Expression::builtins);
         paths.any(|path| match path.0.as_slice() {
             [root, name, ..] if root == "action" => self.state.owed.iter().any(|owed| {
-                owed.action.awaited.as_ref() == Some(name) && !self.state.is_outdated(owed.number)
+                owed.action.awaited.as_ref() == Some(name)
+                    && !self.state.is_action_superseded(owed.number)
             }),
             _ => false,
         })

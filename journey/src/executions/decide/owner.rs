@@ -9,7 +9,7 @@ use crate::feature::Feature;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::{Action, Body};
 use crate::language::lint::templates;
-use crate::language::outline::assignee;
+use crate::language::outline::to_login_name;
 
 /// Whether an `on_move` action may describe the latest move, because it reads `execution` or uses a
 /// stored template.
@@ -17,7 +17,7 @@ pub(super) fn describes_move(action: &Action) -> bool {
     let has_template = action.kind.goes_to(Destination::Relay)
         && matches!(&action.body, Body::Map(keys) if keys.contains_key("template"));
     let mut expressions = templates(action).into_iter().flat_map(|t| t.expressions());
-    action.is_on_move() && (has_template || expressions.any(|e| e.uses("execution")))
+    action.is_on_move() && (has_template || expressions.any(|e| e.reads_builtin("execution")))
 }
 
 impl DecisionBuilder<'_> {
@@ -40,7 +40,7 @@ impl DecisionBuilder<'_> {
         {
             self.emit(EventKind::Claimed {
                 action: number,
-                to: assignee(&task.action.to),
+                to: to_login_name(&task.action.to),
                 by: system_attribution("the task is for the owner"),
             });
         }

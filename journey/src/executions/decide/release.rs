@@ -24,7 +24,7 @@ pub fn state_after_backlog(
             break;
         }
         deciding.occurred = first_overdue(&deciding.state).map_or(now, |timer| timer.due.min(now));
-        deciding.release();
+        deciding.release_next_queued_input();
     }
     deciding.state
 }
@@ -32,7 +32,7 @@ pub fn state_after_backlog(
 impl DecisionBuilder<'_> {
     /// Processes the first queued signal or timer. Once the queue is empty, re-evaluates the
     /// conditions.
-    pub(super) fn release(&mut self) {
+    pub(super) fn release_next_queued_input(&mut self) {
         if self.is_ended_or_held() {
             return;
         }
@@ -58,7 +58,7 @@ impl DecisionBuilder<'_> {
             // The signal is processed now, but keeps its event time.
             self.occurred = Moment::of(&signal, now).occurred;
             if signal.history {
-                self.rewind(self.occurred, replay);
+                self.rewind_clock(self.occurred, replay);
             }
             self.emit(EventKind::SignalTaken);
             self.apply_signal(&signal, true);

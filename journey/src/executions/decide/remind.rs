@@ -1,7 +1,7 @@
 //! Arms and fires the timers of reminders, and runs one round of a repeat or reminder.
 
 use super::DecisionBuilder;
-use crate::data::reason::uncomputable;
+use crate::data::reason::format_uncomputable;
 use crate::data::time::Time;
 use crate::executions::event::EventKind;
 use crate::executions::execution::{Timer, TimerKind};
@@ -33,7 +33,7 @@ impl DecisionBuilder<'_> {
 
     /// Schedules the latest overdue round to fire at once, unless it has been sent or the date has
     /// passed.
-    pub(super) fn catch_up(&mut self, reminder: &Reminder, schedule: &Schedule) {
+    pub(super) fn arm_overdue_round(&mut self, reminder: &Reminder, schedule: &Schedule) {
         let sent = reminder.sent_rounds(&self.state, schedule.date);
         let due = schedule.rounds.iter().rfind(|(due, _)| *due <= self.at);
         let unsent = due.filter(|(_, round)| !sent.contains(round) && self.at < schedule.expires);
@@ -44,7 +44,7 @@ impl DecisionBuilder<'_> {
 
     /// Sends the round that is due. After an outage or a hold, only the latest of the missed rounds
     /// is sent, and none once the date has passed.
-    pub(super) fn remind(&mut self, timer: &Timer) {
+    pub(super) fn send_due_reminder(&mut self, timer: &Timer) {
         let reminders = self.stage().map_or(&[][..], |stage| &stage.reminders);
         let Some(reminder) = reminders.iter().find(|r| r.place == timer.place) else {
             return;
@@ -100,7 +100,7 @@ impl DecisionBuilder<'_> {
         let source = &reminder.before.source;
         match reminder.schedule(&self.compiled.base, &self.scope(None)) {
             Err(EvalFailure::Error(error)) => {
-                self.raise_incident(&reminder.place, uncomputable(source, &error));
+                self.raise_incident(&reminder.place, format_uncomputable(source, &error));
                 None
             }
             schedule => {

@@ -3,7 +3,7 @@
 
 use super::DecisionBuilder;
 use super::incident::ACTION_NOT_CREATED_PREFIX;
-use crate::customers::contact::message::is_internal;
+use crate::customers::contact::message::is_staff_email;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::data::value::{MAX_JSON_DEPTH, Value};
@@ -40,7 +40,7 @@ pub(crate) fn notes_path(name: &str) -> String {
 /// signal, the body is hashed instead.
 ///
 /// Receivers compare idempotency keys across releases, so this calculation must never change.
-fn fingerprint(action: &Action, to: &str, body: &[u8], signal: Option<&Signal>) -> u64 {
+fn action_fingerprint(action: &Action, to: &str, body: &[u8], signal: Option<&Signal>) -> u64 {
     let cause = match signal {
         Some(signal) => [signal.source.as_bytes(), signal.id.as_bytes()],
         None => [&[][..], body],
@@ -146,7 +146,7 @@ impl DecisionBuilder<'_> {
 
         let fingerprint = Feature::ActionFingerprints
             .is_available_at(self.level)
-            .then(|| fingerprint(action, &to, &body, signal));
+            .then(|| action_fingerprint(action, &to, &body, signal));
         let trace = signal
             .and_then(|signal| signal.trace)
             .or(self.trace)
@@ -166,13 +166,15 @@ impl DecisionBuilder<'_> {
     pub(super) fn pending_limit_error(&self, more: usize) -> Option<String> {
         let count = self.state.owed.len();
         let bytes = self.state.owed.iter().map(|o| o.action.body.len()).sum::<usize>() + more;
-        (count >= limits::PENDING_ACTIONS || bytes > limits::PENDING_ACTION_BYTES).then(|| {
-            format!(
-                "{count} are owed already, at most {} or {} bytes may be",
-                limits::PENDING_ACTIONS,
-                limits::PENDING_ACTION_BYTES
-            )
-        })
+        (count >= limits::MAX_PENDING_ACTIONS || bytes > limits::MAX_PENDING_ACTION_BYTES).then(
+            || {
+                format!(
+                    "{count} are owed already, at most {} or {} bytes may be",
+                    limits::MAX_PENDING_ACTIONS,
+                    limits::MAX_PENDING_ACTION_BYTES
+                )
+            },
+        )
     }
 }
 
@@ -223,9 +225,12 @@ fn render(
     }
 
     let body = body.to_json().into_bytes();
-    if body.len() > limits::ACTION_BYTES {
-        let text =
-            format!("its body has {} bytes: expected at most {}", body.len(), limits::ACTION_BYTES);
+    if body.len() > limits::MAX_ACTION_BYTES {
+        let text = format!(
+            "its body has {} bytes: expected at most {}",
+            body.len(),
+            limits::MAX_ACTION_BYTES
+        );
         return Err(EvalFailure::Error(text));
     }
     Ok((to, body))
@@ -238,7 +243,7 @@ fn format_settings_for<'b>(
     base: &'b EvalSettings,
     scope: &Scope<'_>,
 ) -> Cow<'b, EvalSettings> {
-    if action.kind.can_be_message() && !is_internal(action, scope.customer) {
+    if action.kind.can_be_message() && !is_staff_email(action, scope.customer) {
         Cow::Borrowed(base)
     } else {
         Cow::Owned(base.clone().for_staff())
@@ -251,7 +256,7 @@ fn add_task_times(body: &mut Value, base: &EvalSettings, now: Time) {
     if let Some(due) = body.get_mut("due") {
         let text = due.to_text();
         let after = wait::parse_cel_duration(&text).ok().map(|span| now.plus(span));
-        if let Some(time) = after.or_else(|| base.newest_rules().time(due, &base.zone).ok()) {
+        if let Some(time) = after.or_else(|| base.newest_rules().parse_time(due, &base.zone).ok()) {
             *due = Value::Timestamp(time);
         }
     }

@@ -45,7 +45,7 @@ pub fn repair_time(
     if !state.is_ended() {
         // Re-arm the reminders and dates that were skipped because the wrong clock made them look
         // past.
-        deciding.rearm();
+        deciding.reschedule_changed_timers();
     }
 
     let unchanged = Execution { next: deciding.state.next, ..state.clone() };
@@ -96,7 +96,7 @@ impl<'a> DecisionBuilder<'a> {
                 deadline.to.is_some() && began >= due
             };
             if has_fired && due > self.at && !pins::blocks_rescheduling(state, place, due) {
-                patterns.insert(pinned_key(place), pins::pin(due, None));
+                patterns.insert(pinned_key(place), pins::encode_pin(due, None));
             }
         }
     }
@@ -109,7 +109,7 @@ impl<'a> DecisionBuilder<'a> {
         let pin = patterns.get_mut(&pinned_key(&timer.place));
         if timer.kind == TimerKind::Repeat {
             if let Some(pin) = pin {
-                *pin = pins::pin(start.min(now), None);
+                *pin = pins::encode_pin(start.min(now), None);
             }
             let base = &self.compiled.base;
             let scope = self.scope(None);
@@ -125,7 +125,7 @@ impl<'a> DecisionBuilder<'a> {
         // offset.
         let due = right.plus(timer.due.since(wrong));
         if let Some(pin) = pin.filter(|_| wrong != right) {
-            *pin = pins::pin(right, Some(due));
+            *pin = pins::encode_pin(right, Some(due));
         }
         Some(due)
     }

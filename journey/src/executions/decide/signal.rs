@@ -3,7 +3,7 @@
 
 use super::{DecisionBuilder, EvaluationFailed, JourneyGate};
 use crate::customers::broadcast;
-use crate::customers::contact::{EMAIL, unconfirmed};
+use crate::customers::contact::{EMAIL_CHANNEL, unconfirmed};
 use crate::customers::plan::SIGNAL_DROPPED_REASON;
 use crate::data::signal::Signal;
 use crate::executions::event::{Cause, EventKind};
@@ -49,7 +49,7 @@ impl DecisionBuilder<'_> {
             return;
         }
 
-        if self.must_wait() || self.waited {
+        if self.must_queue_input() || self.waited {
             self.queue_or_refuse(signal);
             return;
         }
@@ -71,8 +71,8 @@ impl DecisionBuilder<'_> {
                 reason: format!(
                     "held queue full: {} signals wait, at most {} or {} bytes may",
                     self.state.waiting.len(),
-                    limits::WAITING_SIGNALS,
-                    limits::WAITING_SIGNAL_BYTES
+                    limits::MAX_WAITING_SIGNALS,
+                    limits::MAX_WAITING_SIGNAL_BYTES
                 ),
             });
         } else {
@@ -114,7 +114,7 @@ impl DecisionBuilder<'_> {
         let moved = self.try_rules(signal).unwrap_or_default();
 
         if (self.changed || self.customer_updated) && !self.state.is_ended() {
-            self.rearm();
+            self.reschedule_changed_timers();
             self.move_if_unblocked();
         }
         self.customer_updated = false;
@@ -178,7 +178,7 @@ impl DecisionBuilder<'_> {
         if !self.state.is_ended()
             && broadcast::broadcast_of_journey(&self.state.journey).is_some()
             && self.has_feature(Feature::OncePerAddress)
-            && let Some(address) = self.customer.address(EMAIL)
+            && let Some(address) = self.customer.address(EMAIL_CHANNEL)
         {
             self.emit(notes::entry_address_event(address));
         }
@@ -192,9 +192,9 @@ impl DecisionBuilder<'_> {
         }
         if self.is_before_start() || (self.replay.is_some() && self.state.awaits_wake()) {
             self.set_wake_marker();
-        } else if self.must_wait() {
+        } else if self.must_queue_input() {
             self.keeps_overdue_timers = true;
-            self.rearm();
+            self.reschedule_changed_timers();
         } else {
             self.reevaluate();
         }
@@ -358,7 +358,8 @@ impl DecisionBuilder<'_> {
 
         // Record the first signal that arrives before its condition is true, so that `why`
         // can report it.
-        let early = transition.to.is_some() && when.is_some_and(|when| !when.uses("signal"));
+        let early =
+            transition.to.is_some() && when.is_some_and(|when| !when.reads_builtin("signal"));
         Ok(if early && !self.state.patterns.contains_key(place) {
             self.record_step(place, u32::try_from(step).unwrap_or(u32::MAX))
         } else {
@@ -529,11 +530,11 @@ impl DecisionBuilder<'_> {
     }
 
     /// Records that a signal matched `step` of a trigger, first clearing the trigger's progress if
-    /// it has reached [`limits::PATTERN_SIGNALS`].
+    /// it has reached [`limits::MAX_PATTERN_SIGNALS`].
     fn record_step(&self, place: &str, step: u32) -> TriggerMatch {
         let seen = EventKind::Seen { place: place.to_owned(), step };
         let full =
-            self.state.patterns.get(place).is_some_and(|s| s.len() >= limits::PATTERN_SIGNALS);
+            self.state.patterns.get(place).is_some_and(|s| s.len() >= limits::MAX_PATTERN_SIGNALS);
         if full {
             TriggerMatch::Advances(vec![EventKind::Forgotten { place: place.to_owned() }, seen])
         } else {

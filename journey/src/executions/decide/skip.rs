@@ -37,7 +37,7 @@ pub fn skip_if_unmatched(
             Err(EvalFailure::Unknown(_)) => false,
             // Compare values only if the variable does not read the signal. If it does, even an
             // unchanged value records a new event time, so the signal cannot be skipped.
-            Ok(value) if !from.uses("signal") => {
+            Ok(value) if !from.reads_builtin("signal") => {
                 let value = convert_to_kind(variable.kind, value, &compiled.base, state).ok();
                 state
                     .vars

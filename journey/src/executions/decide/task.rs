@@ -43,17 +43,17 @@ impl DecisionBuilder<'_> {
         let result = match result {
             Ok(result) => {
                 let bytes = result.to_json().len();
-                if bytes > limits::FACT_BYTES {
+                if bytes > limits::MAX_FACT_BYTES {
                     return Err(Refusal::new(format_args!(
                         "the result has {bytes} bytes: expected at most {}",
-                        limits::FACT_BYTES
+                        limits::MAX_FACT_BYTES
                     )));
                 }
 
                 let task = Task::from_action(&owed.action);
                 let result = task
                     .as_ref()
-                    .map(|t| t.resolve(self.compiled, result))
+                    .map(|t| t.normalize_result(self.compiled, result))
                     .transpose()?
                     .unwrap_or_else(|| result.clone());
 
@@ -77,7 +77,7 @@ impl DecisionBuilder<'_> {
         if let Some(name) = &owed.action.awaited
             && !notes.is_empty()
             && !self.state.is_ended()
-            && !self.state.is_outdated(number)
+            && !self.state.is_action_superseded(number)
         {
             self.set_fact(notes_path(name), Value::String(notes.to_owned()));
         }
@@ -103,7 +103,7 @@ impl DecisionBuilder<'_> {
         let cancelled: Vec<_> = open
             .filter_map(|o| {
                 let awaited = o.action.awaited.clone();
-                let deciding = awaited.filter(|_| !self.state.is_outdated(o.number));
+                let deciding = awaited.filter(|_| !self.state.is_action_superseded(o.number));
                 Some((cancellation(o, stage)?, deciding))
             })
             .collect();

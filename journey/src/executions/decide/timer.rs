@@ -34,7 +34,7 @@ impl DecisionBuilder<'_> {
             return;
         }
 
-        if self.must_wait() {
+        if self.must_queue_input() {
             self.emit(EventKind::TimerWaits { visit, place: timer.place, round });
             return;
         }
@@ -75,7 +75,7 @@ impl DecisionBuilder<'_> {
         match timer.kind {
             TimerKind::Absent | TimerKind::Delay => self.fire_timed_transition(timer),
             TimerKind::Repeat => self.fire_repeat(timer),
-            TimerKind::Reminder => self.remind(timer),
+            TimerKind::Reminder => self.send_due_reminder(timer),
             TimerKind::Stalled => self.emit(EventKind::Stalled),
             TimerKind::StageDeadline => self.fire_stage_deadline(place),
             TimerKind::JourneyDeadline => self.fire_journey_deadline(place),

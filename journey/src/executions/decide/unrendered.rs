@@ -18,7 +18,7 @@ use crate::language::lint::templates;
 use crate::language::place::{Part, Place};
 use crate::limits;
 
-fn describe(miss: &EvalFailure) -> String {
+fn describe_render_failure(miss: &EvalFailure) -> String {
     match miss {
         EvalFailure::Unknown(missing) => format!("{} has never arrived", missing.join(", ")),
         EvalFailure::Error(error) => error.clone(),
@@ -42,12 +42,12 @@ impl DecisionBuilder<'_> {
         signal: Option<&Signal>,
         miss: &EvalFailure,
     ) {
-        let error = describe(miss);
+        let error = describe_render_failure(miss);
         let message = format!("{ACTION_NOT_CREATED_PREFIX}: {error}");
         let mut expressions = templates(action).into_iter().flat_map(|t| t.expressions());
-        let signal = signal.filter(|_| expressions.any(|e| e.uses("signal")));
+        let signal = signal.filter(|_| expressions.any(|e| e.reads_builtin("signal")));
         if !self.has_feature(Feature::UnrenderedActions)
-            || signal.is_some_and(|signal| signal.size() > limits::ACTION_BYTES)
+            || signal.is_some_and(|signal| signal.size() > limits::MAX_ACTION_BYTES)
         {
             self.raise_incident(&action.place, message);
             return;
@@ -110,7 +110,7 @@ impl DecisionBuilder<'_> {
         let rendered = self.render_action(defined, context.signal.as_ref());
         self.state.set_round(None);
         let mut action = rendered.map_err(|miss| {
-            let why = describe(&miss);
+            let why = describe_render_failure(&miss);
             Refusal::new(format_args!("action {number} still cannot be rendered: {why}"))
         })?;
         if action.kind.goes_to(Destination::Relay) && !action.to.contains('@') {
@@ -123,7 +123,7 @@ impl DecisionBuilder<'_> {
             return Err(Refusal::new(full));
         }
 
-        let decides = !self.state.is_ended() && !self.state.is_outdated(number);
+        let decides = !self.state.is_ended() && !self.state.is_action_superseded(number);
         action.trace = failed.action.trace.clone().or(action.trace);
         action.awaited.take_if(|_| !decides);
         self.emit(EventKind::Retried { action: number, new_key: false, by });
@@ -141,7 +141,11 @@ impl DecisionBuilder<'_> {
     /// within [`limits::LATE_VALUE_WINDOW`].
     pub(super) fn retry_unrendered(&mut self) {
         let is_wanted = matches!(self.state.status, Status::Active | Status::Completed);
-        if self.state.failed.is_empty() || !is_wanted || self.replay.is_some() || self.must_wait() {
+        if self.state.failed.is_empty()
+            || !is_wanted
+            || self.replay.is_some()
+            || self.must_queue_input()
+        {
             return;
         }
         let is_recent = |failed: &&FailedAction| {

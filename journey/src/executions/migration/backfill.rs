@@ -272,5 +272,5 @@ pub(crate) fn new_variables<'a>(
 /// compute it.
 pub(crate) fn needs_signals(variable: &Variable) -> bool {
     let from = variable.from.as_ref();
-    from.is_some_and(|from| from.uses("signal") || from.uses("vars"))
+    from.is_some_and(|from| from.reads_builtin("signal") || from.reads_builtin("vars"))
 }

@@ -87,7 +87,7 @@ impl Execution {
     }
 }
 
-pub(crate) fn apply(state: &mut Execution, migrated: &MigrationEvent) {
+pub(crate) fn apply_migration_event(state: &mut Execution, migrated: &MigrationEvent) {
     let owed = state.owed.iter_mut().map(|o| (&o.action, &mut o.carried));
     let failed = state.failed.iter_mut().map(|f| (&f.action, &mut f.carried));
     for (action, carried) in owed.chain(failed) {

@@ -13,7 +13,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 /// Each part of the new version, in order, with its counterpart in the old one.
-pub(crate) type Pairs<'a, T> = Vec<(Option<&'a T>, &'a T)>;
+pub(crate) type CounterpartPairs<'a, T> = Vec<(Option<&'a T>, &'a T)>;
 
 /// The properties used to match a transition, deadline, repeat or reminder across versions.
 struct MatchProfile {
@@ -30,7 +30,7 @@ impl MigrationVersions<'_> {
         &self,
         old: &'t [Transition],
         new: &'t [Transition],
-    ) -> Pairs<'t, Transition> {
+    ) -> CounterpartPairs<'t, Transition> {
         let profile = |transition: &Transition, target: Option<&str>| {
             let kind = match &transition.trigger {
                 Trigger::Any(_) => "on".to_owned(),
@@ -46,7 +46,7 @@ impl MigrationVersions<'_> {
             };
             let trigger = match &transition.trigger {
                 Trigger::At(time) => time.source.clone(),
-                _ => crate::language::graph::trigger(transition),
+                _ => crate::language::graph::describe_trigger(transition),
             };
             let kept: Vec<_> =
                 transition.keep.iter().map(|(name, value)| (name, &value.source)).collect();
@@ -55,8 +55,8 @@ impl MigrationVersions<'_> {
                 group: Some(format!("{kind} {target:?}")),
                 fields: vec![
                     trigger,
-                    source(transition.where_.as_ref()),
-                    source(transition.when.as_ref()),
+                    source_or_empty(transition.where_.as_ref()),
+                    source_or_empty(transition.when.as_ref()),
                     format!("{kept:?}"),
                     actions_text(&transition.actions),
                 ],
@@ -64,7 +64,7 @@ impl MigrationVersions<'_> {
             }
         };
 
-        let mut pairs = pair(
+        let mut pairs = pair_by_similarity(
             (old, |t: &Transition| profile(t, self.new_stage_name(t.to))),
             (new, |t: &Transition| profile(t, stage_name(self.new, t.to))),
         );
@@ -89,13 +89,13 @@ impl MigrationVersions<'_> {
         &self,
         old: &'t [Deadline],
         new: &'t [Deadline],
-    ) -> Pairs<'t, Deadline> {
+    ) -> CounterpartPairs<'t, Deadline> {
         let profile = |deadline: &Deadline, target: Option<&str>| MatchProfile {
             group: target.map(str::to_owned),
             fields: vec![deadline.after.source.clone(), actions_text(&deadline.escalate)],
             hours: business_hour_fields(Some(&deadline.after)),
         };
-        pair(
+        pair_by_similarity(
             (old, |d: &Deadline| profile(d, self.new_stage_name(d.to))),
             (new, |d: &Deadline| profile(d, stage_name(self.new, d.to))),
         )
@@ -113,7 +113,8 @@ pub(crate) fn is_same_trigger(old: &Transition, new: &Transition) -> bool {
     let counts_same = match (&old.trigger, &new.trigger) {
         (Trigger::All { .. }, Trigger::All { .. })
         | (Trigger::Sequence { .. }, Trigger::Sequence { .. }) => {
-            crate::language::graph::trigger(old) == crate::language::graph::trigger(new)
+            crate::language::graph::describe_trigger(old)
+                == crate::language::graph::describe_trigger(new)
         }
         // The period is not compared, because timers are migrated separately.
         (
@@ -125,7 +126,7 @@ pub(crate) fn is_same_trigger(old: &Transition, new: &Transition) -> bool {
         }
         _ => false,
     };
-    counts_same && source(old.where_.as_ref()) == source(new.where_.as_ref())
+    counts_same && source_or_empty(old.where_.as_ref()) == source_or_empty(new.where_.as_ref())
 }
 
 /// Whether a migration keeps a trigger's progress instead of replaying the visit. Business hours
@@ -136,31 +137,37 @@ pub(crate) fn keeps_progress(old: &Transition, new: &Transition) -> bool {
             || business_hour_fields(old.trigger.wait()) == business_hour_fields(new.trigger.wait()))
 }
 
-pub(crate) fn pair_repeats<'t>(old: &'t [Repeat], new: &'t [Repeat]) -> Pairs<'t, Repeat> {
+pub(crate) fn pair_repeats<'t>(
+    old: &'t [Repeat],
+    new: &'t [Repeat],
+) -> CounterpartPairs<'t, Repeat> {
     let profile = |repeat: &Repeat| MatchProfile {
         group: None,
         fields: vec![
             repeat.every.source.clone(),
             format!("{:?}", repeat.at_most),
-            source(repeat.when.as_ref()),
+            source_or_empty(repeat.when.as_ref()),
             actions_text(&repeat.actions),
         ],
         hours: business_hour_fields(Some(&repeat.every)),
     };
-    pair((old, profile), (new, profile))
+    pair_by_similarity((old, profile), (new, profile))
 }
 
-pub(crate) fn pair_reminders<'t>(old: &'t [Reminder], new: &'t [Reminder]) -> Pairs<'t, Reminder> {
+pub(crate) fn pair_reminders<'t>(
+    old: &'t [Reminder],
+    new: &'t [Reminder],
+) -> CounterpartPairs<'t, Reminder> {
     let profile = |reminder: &Reminder| MatchProfile {
         group: None,
         fields: vec![
             reminder.describe(),
-            source(reminder.when.as_ref()),
+            source_or_empty(reminder.when.as_ref()),
             actions_text(&reminder.actions),
         ],
         hours: Vec::new(),
     };
-    pair((old, profile), (new, profile))
+    pair_by_similarity((old, profile), (new, profile))
 }
 
 /// The number that a round of the `old` reminder has in the `new` one.
@@ -171,7 +178,7 @@ pub(crate) fn map_round(old: &Reminder, new: &Reminder, round: u32) -> Option<u3
         fields: vec![lead.source.clone()],
         hours: Vec::new(),
     };
-    let pairs = pair((&old.leads[..], profile), (&new.leads[..], profile));
+    let pairs = pair_by_similarity((&old.leads[..], profile), (&new.leads[..], profile));
     pairs
         .into_iter()
         .zip(1..)
@@ -193,16 +200,16 @@ fn business_hour_fields(wait: Option<&Wait>) -> Vec<String> {
     ]
 }
 
-fn source(expression: Option<&Expression>) -> String {
+fn source_or_empty(expression: Option<&Expression>) -> String {
     expression.map(|e| e.source.clone()).unwrap_or_default()
 }
 
 /// Pairs old and new items that have the same [`MatchProfile::group`], most similar first. Items
 /// without a group are paired if they are equal, or if only one is left on each side.
-fn pair<'t, T>(
+fn pair_by_similarity<'t, T>(
     (old, old_profile): (&'t [T], impl Fn(&T) -> MatchProfile),
     (new, new_profile): (&'t [T], impl Fn(&T) -> MatchProfile),
-) -> Pairs<'t, T> {
+) -> CounterpartPairs<'t, T> {
     let before: Vec<MatchProfile> = old.iter().map(old_profile).collect();
     let after: Vec<MatchProfile> = new.iter().map(new_profile).collect();
 

@@ -7,7 +7,7 @@ use crate::language::compiled::{CompiledJourney, Stage, Trigger};
 use std::collections::BTreeSet;
 
 /// Describes what the executions in a stage of the old version may lose.
-pub fn losses(versions: MigrationVersions<'_>, stage: &str) -> Vec<String> {
+pub fn describe_losses(versions: MigrationVersions<'_>, stage: &str) -> Vec<String> {
     let MigrationVersions { old, new, .. } = versions;
     let mut found = Vec::new();
 

@@ -14,7 +14,7 @@ pub(crate) fn is_pin_key(key: &str) -> bool {
     Place::parse(key).item == Some(Item::Pinned)
 }
 
-pub(crate) fn pin(time: Time, kept: Option<Time>) -> Vec<RecentSignal> {
+pub(crate) fn encode_pin(time: Time, kept: Option<Time>) -> Vec<RecentSignal> {
     std::iter::once(time).chain(kept).zip(0..).map(|(at, step)| RecentSignal { step, at }).collect()
 }
 

@@ -79,7 +79,7 @@ pub fn describe_timer(compiled: &CompiledJourney, place: &str) -> Option<String>
         Part::Deadline(n) => deadline("deadline", stage()?.deadlines.get(n)?),
         Part::Transition(n) => {
             let found = stage()?.transitions.get(n)?;
-            crate::language::graph::trigger(found) + &target(found.to)
+            crate::language::graph::describe_trigger(found) + &target(found.to)
         }
         Part::Repeat(n) => format!("repeat every {}", stage()?.repeats.get(n)?.every.source),
         Part::Remind(n) => format!("reminder {}", stage()?.reminders.get(n)?.describe()),

@@ -9,7 +9,7 @@ use crate::language::compiled::{
     Trigger, Variable,
 };
 use crate::language::expr::Expression;
-use crate::language::graph::trigger;
+use crate::language::graph::describe_trigger;
 use crate::language::wait::{BusinessHours, WEEKDAYS, Wait};
 use crate::problem::shorten;
 use std::fmt::Write;
@@ -66,7 +66,7 @@ pub(super) fn journey_parts(journey: &CompiledJourney) -> Vec<Vec<Part>> {
         let within = goal.within.as_ref();
         let text = within.map_or_else(String::new, |w| format!(" within {}", w.source));
         let text = format!("to reach `{}`{text}", name(goal.stage));
-        Part::new("goal", "goal", vec![plain_field(text), business_hours(within)])
+        Part::new("goal", "goal", vec![plain_field(text), business_hours_field(within)])
     });
     let key = journey
         .instance_key
@@ -93,7 +93,7 @@ pub(super) fn journey_parts(journey: &CompiledJourney) -> Vec<Vec<Part>> {
         vec![Part::new("title", "title", vec![plain_field(journey.title.clone())])],
         vec![Part::new("stages", "first stage", vec![plain_field(format!("`{first}`"))])],
         goal.collect(),
-        deadlines(journey, &journey.deadlines),
+        deadline_parts(journey, &journey.deadlines),
         vec![Part::new(
             "identify_by",
             "order of identifiers",
@@ -107,10 +107,10 @@ pub(super) fn journey_parts(journey: &CompiledJourney) -> Vec<Vec<Part>> {
         setting("currency", &journey.base.formats.currency),
         lookback.into_iter().collect(),
         Vec::from_iter(owner.map(|owner| Part::new("owner", "owner", vec![owner]))),
-        actions("every move", &journey.on_move),
-        journey.variables.iter().map(variable).collect(),
-        journey.entry.iter().enumerate().map(|(n, rule)| entry(journey, n, rule)).collect(),
-        journey.exit.iter().enumerate().map(exit).collect(),
+        action_parts("every move", &journey.on_move),
+        journey.variables.iter().map(variable_part).collect(),
+        journey.entry.iter().enumerate().map(|(n, rule)| entry_part(journey, n, rule)).collect(),
+        journey.exit.iter().enumerate().map(exit_part).collect(),
     ]
 }
 
@@ -130,7 +130,7 @@ pub(super) fn stage_parts(journey: &CompiledJourney, stage: &Stage) -> Vec<Vec<P
             plain_field(most.unwrap_or_default()),
             condition_field("when", repeat.when.as_ref()),
             actions_field(&repeat.actions),
-            business_hours(Some(&repeat.every)),
+            business_hours_field(Some(&repeat.every)),
         ];
         Part::new(&repeat.place, format!("repetition {}", n + 1), fields)
     });
@@ -145,7 +145,7 @@ pub(super) fn stage_parts(journey: &CompiledJourney, stage: &Stage) -> Vec<Vec<P
     });
 
     let stalled = stage.stalled_after.iter().map(|wait| {
-        let fields = vec![plain_field(wait.source.clone()), business_hours(Some(wait))];
+        let fields = vec![plain_field(wait.source.clone()), business_hours_field(Some(wait))];
         Part::new(&place, "time after which it is stalled", fields)
     });
     let metrics = stage.split.iter().flat_map(|split| &split.metrics);
@@ -156,18 +156,18 @@ pub(super) fn stage_parts(journey: &CompiledJourney, stage: &Stage) -> Vec<Vec<P
         own("outcome", stage.end.as_ref().map(|end| format!("`{end}`"))),
         own("split", stage.split.as_ref().map(|s| format!("`{}`", s.name))),
         group_parts(journey, stage).into_iter().map(|(_, part)| part).collect(),
-        metrics.map(|one| metric(&place, one)).collect(),
-        actions("entering", &stage.enter),
-        actions("leaving", &stage.leave),
+        metrics.map(|one| metric_part(&place, one)).collect(),
+        action_parts("entering", &stage.enter),
+        action_parts("leaving", &stage.leave),
         repeats.collect(),
         reminders.collect(),
         stalled.collect(),
-        deadlines(journey, &stage.deadlines),
+        deadline_parts(journey, &stage.deadlines),
         transition_parts(journey, stage).into_iter().map(|(_, part)| part).collect(),
     ]
 }
 
-fn metric(place: &str, metric: &Metric) -> Part {
+fn metric_part(place: &str, metric: &Metric) -> Part {
     let title = Field { value: metric.title.clone(), text: String::new() };
     let quoted = |word: &str, source: Option<&String>| Field {
         value: source.cloned().unwrap_or_default(),
@@ -195,7 +195,7 @@ pub(super) fn transition_parts<'a>(
     let ways = stage.transitions.iter().enumerate();
     let of = |(n, way): (usize, &Transition)| {
         let to = way.to.and_then(|to| journey.stages.get(to));
-        (to.map_or("", |s| s.name.as_str()), transition(journey, n, way))
+        (to.map_or("", |s| s.name.as_str()), transition_part(journey, n, way))
     };
     ways.map(of).collect()
 }
@@ -229,13 +229,13 @@ pub(super) fn targeted_deadline_parts<'a>(
     let to = |d: &Deadline| d.to.and_then(|to| journey.stages.get(to));
     list.iter()
         .map(|d| to(d).map_or("", |s| s.name.as_str()))
-        .zip(deadlines(journey, list))
+        .zip(deadline_parts(journey, list))
         .collect()
 }
 
-fn transition(journey: &CompiledJourney, number: usize, way: &Transition) -> Part {
+fn transition_part(journey: &CompiledJourney, number: usize, way: &Transition) -> Part {
     let to = way.to.and_then(|to| journey.stages.get(to));
-    let opens = match (&way.trigger, trigger(way)) {
+    let opens = match (&way.trigger, describe_trigger(way)) {
         (Trigger::Condition, _) if !way.otherwise => {
             plain_field("as soon as its condition holds".to_owned())
         }
@@ -263,26 +263,26 @@ fn transition(journey: &CompiledJourney, number: usize, way: &Transition) -> Par
         condition_field("when", way.when.as_ref()),
         labelled_field("keeping ", keeps.join(", ")),
         actions_field(&way.actions),
-        business_hours(way.trigger.wait()),
+        business_hours_field(way.trigger.wait()),
     ];
     Part::new(&way.place, format!("transition {}", number + 1), fields)
 }
 
-fn deadlines(journey: &CompiledJourney, deadlines: &[Deadline]) -> Vec<Part> {
+fn deadline_parts(journey: &CompiledJourney, deadlines: &[Deadline]) -> Vec<Part> {
     let parts = deadlines.iter().enumerate().map(|(n, deadline)| {
         let to = deadline.to.and_then(|to| journey.stages.get(to));
         let fields = vec![
             plain_field(format!("after {}", deadline.after.source)),
             plain_field(to.map_or_else(String::new, |to| format!("to `{}`", to.name))),
             actions_field(&deadline.escalate),
-            business_hours(Some(&deadline.after)),
+            business_hours_field(Some(&deadline.after)),
         ];
         Part::new(&deadline.place, format!("deadline {}", n + 1), fields)
     });
     parts.collect()
 }
 
-fn entry(journey: &CompiledJourney, number: usize, rule: &CompiledEntry) -> Part {
+fn entry_part(journey: &CompiledJourney, number: usize, rule: &CompiledEntry) -> Part {
     let stage = journey.stages.get(rule.stage).filter(|_| rule.stage > 0);
     let [from, until, at_most, per_day] = rule.describe_limits();
     let fields = vec![
@@ -298,10 +298,10 @@ fn entry(journey: &CompiledJourney, number: usize, rule: &CompiledEntry) -> Part
     Part::new(&rule.place, format!("entry rule {}", number + 1), fields)
 }
 
-fn exit((number, rule): (usize, &Exit)) -> Part {
+fn exit_part((number, rule): (usize, &Exit)) -> Part {
     let outcome = rule.outcome.as_ref();
     let fields = vec![
-        labelled_field("on ", notice::describe_any(&rule.on)),
+        labelled_field("on ", notice::describe_signal_types(&rule.on)),
         plain_field(outcome.map_or_else(String::new, |o| format!("with outcome `{o}`"))),
         condition_field("where", rule.where_.as_ref()),
         condition_field("when", rule.when.as_ref()),
@@ -309,7 +309,7 @@ fn exit((number, rule): (usize, &Exit)) -> Part {
     Part::new(&rule.place, format!("exit rule {}", number + 1), fields)
 }
 
-fn variable(variable: &Variable) -> Part {
+fn variable_part(variable: &Variable) -> Part {
     let kind = format!("{:?}", variable.kind).to_lowercase();
     let from = variable.from.as_ref().map(quote_expression).unwrap_or_default();
     let named = |value: String, text: String| Field { value, text };
@@ -323,7 +323,7 @@ fn variable(variable: &Variable) -> Part {
     Part::new(&place, format!("variable `{}`", variable.name), fields)
 }
 
-fn actions(when: &str, actions: &[Action]) -> Vec<Part> {
+fn action_parts(when: &str, actions: &[Action]) -> Vec<Part> {
     let parts = actions.iter().enumerate().map(|(n, action)| {
         let fields = vec![
             plain_field(format!("`{}`", action.kind)),
@@ -341,7 +341,7 @@ fn actions_field(actions: &[Action]) -> Field {
     let mut value = String::new();
     let texts = actions.iter().map(|action| {
         let to = recipient_field(action);
-        value.push_str(&content(action));
+        value.push_str(&action_content(action));
         value.push_str(&options_field(action).value);
         let space = if to.text.is_empty() { "" } else { " " };
         format!("`{}`{space}{}", action.kind, to.text)
@@ -352,7 +352,7 @@ fn actions_field(actions: &[Action]) -> Field {
 }
 
 /// What an action sends and to whom, without the options that decide when it may be sent.
-pub(super) fn content(action: &Action) -> String {
+pub(super) fn action_content(action: &Action) -> String {
     format!("{} {} {}\n", action.kind, recipient_field(action).value, body_field(action).value)
 }
 
@@ -439,7 +439,7 @@ fn quote_expression(expression: &Expression) -> String {
 }
 
 /// The settings of a business wait that its `source` leaves out.
-fn business_hours(wait: Option<&Wait>) -> Field {
+fn business_hours_field(wait: Option<&Wait>) -> Field {
     let Some(open) = wait.and_then(Wait::business_hours) else {
         return plain_field(String::new());
     };

@@ -1,6 +1,6 @@
 //! Validates actions and compiles their text into templates.
 
-use super::{Builder, MAX_LIST_ITEMS};
+use super::{JourneyCompiler, MAX_LIST_ITEMS};
 use crate::customers::contact::message::MessageOptions;
 use crate::data::value::Value;
 use crate::feature::Feature;
@@ -14,10 +14,10 @@ use crate::language::template::Template;
 use crate::problem::{Code, nearest};
 use std::collections::{BTreeMap, BTreeSet};
 
-impl Builder<'_> {
+impl JourneyCompiler<'_> {
     /// Compiles a list of actions. `place` identifies the list within the journey, as in
     /// `stage/offer/enter`.
-    pub(super) fn actions(
+    pub(super) fn compile_actions(
         &mut self,
         place: Place<'_>,
         list: Option<&Vec<definition::Action>>,
@@ -38,7 +38,8 @@ impl Builder<'_> {
                 self.texts.in_email = action.kind.goes_to(Destination::Relay);
                 self.texts.has_receiver = action.kind.goes_to(Destination::Endpoint)
                     || action.kind.goes_to(Destination::Worker);
-                let compiled = self.action(place.with_item(Item::Action(i)).to_string(), action);
+                let compiled =
+                    self.compile_action(place.with_item(Item::Action(i)).to_string(), action);
                 self.texts.has_receiver = false;
                 let mut compiled = compiled?;
                 self.address_to_owner(&mut compiled, &action.place);
@@ -85,7 +86,7 @@ impl Builder<'_> {
         None
     }
 
-    fn action(&mut self, place: String, action: &definition::Action) -> Option<Action> {
+    fn compile_action(&mut self, place: String, action: &definition::Action) -> Option<Action> {
         let kind = action.kind;
         let entries = match &action.body.node.kind {
             NodeKind::Map(entries) => {
@@ -116,7 +117,7 @@ impl Builder<'_> {
                 return None;
             }
             _ => {
-                let body = self.body(&action.body)?;
+                let body = self.compile_body(&action.body)?;
                 return Some(Action {
                     place,
                     kind,
@@ -129,15 +130,15 @@ impl Builder<'_> {
         };
 
         let awaited = match entries.get("await") {
-            Some((node, at)) => self.await_name(kind, node, at)?,
+            Some((node, at)) => self.parse_await_name(kind, node, at)?,
             None => None,
         };
         let options = self.message_options(kind, &place, &entries);
         if kind.goes_to(Destination::Person) {
-            self.task_options(&entries);
+            self.check_task_options(&entries);
         }
         if kind.has_body_key() {
-            return self.webhook(place, action, &entries, awaited, options);
+            return self.compile_webhook(place, action, &entries, awaited, options);
         }
 
         let to = match entries.get("to") {
@@ -152,7 +153,7 @@ impl Builder<'_> {
             if name == "to" || name == "await" {
                 continue;
             }
-            match self.body(&EndpointBody { node: node.clone(), place: at }) {
+            match self.compile_body(&EndpointBody { node: node.clone(), place: at }) {
                 Some(Body::Text(html)) if kind.goes_to(Destination::Relay) && name == "html" => {
                     rest.insert(name.to_owned(), Body::Html(html));
                 }
@@ -199,7 +200,7 @@ impl Builder<'_> {
     }
 
     /// Compiles a webhook, which sends the value of `body` to an endpoint.
-    fn webhook(
+    fn compile_webhook(
         &mut self,
         place: String,
         action: &definition::Action,
@@ -222,7 +223,7 @@ impl Builder<'_> {
 
         let body = match entries.get("body") {
             Some((node, at)) => {
-                self.body(&EndpointBody { node: (*node).clone(), place: at.clone() })
+                self.compile_body(&EndpointBody { node: (*node).clone(), place: at.clone() })
             }
             None => Some(Body::Map(BTreeMap::new())),
         };
@@ -260,7 +261,7 @@ impl Builder<'_> {
 
     /// Reads `await`, which gives the name in `action.<name>.status`. With `await: true`, the name
     /// is the action's kind. The outer `None` means that the value is invalid.
-    fn await_name(
+    fn parse_await_name(
         &mut self,
         kind: ActionKind,
         node: &Node,
@@ -288,10 +289,10 @@ impl Builder<'_> {
                 return None;
             }
         };
-        self.template(&Prose { text, place: at.clone() })
+        self.compile_template(&Prose { text, place: at.clone() })
     }
 
-    fn body(&mut self, body: &EndpointBody) -> Option<Body> {
+    fn compile_body(&mut self, body: &EndpointBody) -> Option<Body> {
         let plain = |value| Some(Body::Plain(value));
         match &body.node.kind {
             NodeKind::Null => plain(Value::Null),
@@ -306,8 +307,8 @@ impl Builder<'_> {
                 None
             }
             NodeKind::Text(text) => {
-                let template =
-                    self.template(&Prose { text: text.clone(), place: body.place.clone() })?;
+                let template = self
+                    .compile_template(&Prose { text: text.clone(), place: body.place.clone() })?;
                 Some(if template.is_plain() {
                     Body::Plain(Value::String(template.source))
                 } else {
@@ -320,7 +321,7 @@ impl Builder<'_> {
                     .enumerate()
                     .map(|(i, node)| {
                         let place = Location::of(node, &format!("{}[{i}]", body.place.path));
-                        self.body(&EndpointBody { node: node.clone(), place })
+                        self.compile_body(&EndpointBody { node: node.clone(), place })
                     })
                     .collect();
                 bodies.into_iter().collect::<Option<_>>().map(Body::List)
@@ -330,7 +331,7 @@ impl Builder<'_> {
                 let mut whole = true;
                 for (key, node) in entries {
                     let place = child_location(&body.place, &key.name, node);
-                    match self.body(&EndpointBody { node: node.clone(), place }) {
+                    match self.compile_body(&EndpointBody { node: node.clone(), place }) {
                         Some(value) => {
                             if map.insert(key.name.clone(), value).is_none() {
                                 continue;

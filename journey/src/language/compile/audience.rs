@@ -1,15 +1,15 @@
 //! Compiles `joins` and `leaves` to the internal signal types that announce membership changes, and
 //! checks that the audiences exist.
 
-use super::Builder;
+use super::JourneyCompiler;
 use crate::customers::audience;
 use crate::feature::Feature;
 use crate::language::definition::{Location, Several, SignalType, Slug, Step};
 use crate::problem::{Code, nearest, shorten};
 
-impl Builder<'_> {
+impl JourneyCompiler<'_> {
     /// The signal types of a rule's `on`, `joins` or `leaves`.
-    pub(super) fn triggers(
+    pub(super) fn trigger_signal_types(
         &mut self,
         on: Option<&Several<SignalType>>,
         (joins, leaves): (Option<&Several<Slug>>, Option<&Several<Slug>>),

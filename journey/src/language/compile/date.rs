@@ -1,6 +1,6 @@
 //! Compiles the schedule of an entry rule with `date`.
 
-use super::Builder;
+use super::JourneyCompiler;
 use super::wait::parse_time_of_day;
 use crate::customers::date_rule::{DateRule, Recurrence};
 use crate::data::identifier::hash_of;
@@ -16,11 +16,11 @@ use std::sync::Arc;
 
 const DAY: Span = Span::from_seconds(86_400);
 
-impl Builder<'_> {
+impl JourneyCompiler<'_> {
     /// Compiles a rule's schedule, if it has one. `earlier` collects the journey's schedules. Rules
     /// with the same schedule share a signal, so the first of them that matches admits the
     /// customer.
-    pub(super) fn date_rule(
+    pub(super) fn compile_date_rule(
         &mut self,
         journey: &str,
         rule: &definition::Entry,
@@ -52,7 +52,7 @@ impl Builder<'_> {
                 "write an offset such as `-3d`, or remove `at` to count from the date's own time",
             );
         }
-        let zone = rule.zone.as_ref().and_then(|zone| self.date_zone(zone));
+        let zone = rule.zone.as_ref().and_then(|zone| self.compile_date_zone(zone));
 
         let source = written.text.trim();
         let number = earlier.iter().filter(|r| r.date.source.trim() == source).count().to_string();
@@ -98,11 +98,11 @@ impl Builder<'_> {
         key: &str,
         example: &str,
     ) -> Option<Expression> {
-        let value = self.expression(written)?;
+        let value = self.compile_expression(written)?;
         let mut paths = value.builtins().iter();
         let reads_only_fields = !value.builtins().is_empty()
             && paths.all(|path| path.0.len() > 1 && path.0[0] == "customer")
-            && value.mentions().is_empty()
+            && value.mentioned_facts().is_empty()
             && value.bare_names().is_empty()
             && value.happened_signal_types().is_empty()
             && value.audiences().is_empty();
@@ -118,10 +118,10 @@ impl Builder<'_> {
         Some(value)
     }
 
-    fn date_zone(&mut self, written: &Prose) -> Option<Zone> {
+    fn compile_date_zone(&mut self, written: &Prose) -> Option<Zone> {
         // A dot or bracket marks an expression; a zone's name has neither.
         if !written.text.contains(['.', '[']) {
-            let zone = self.parse_or_report(Some(written), reading::zone_or_offset)?;
+            let zone = self.parse_or_report(Some(written), reading::parse_zone_or_offset)?;
             return Some(Zone::Fixed(written.text.clone(), zone));
         }
         let written = Condition { text: written.text.clone(), place: written.place.clone() };

@@ -1,6 +1,6 @@
 //! Compiles entry rules, with their starting stages, dates and caps.
 
-use super::{Builder, MAX_LIST_ITEMS, items_or_empty};
+use super::{JourneyCompiler, MAX_LIST_ITEMS, items_or_empty};
 use crate::customers::date_rule::DateRule;
 use crate::data::reading;
 use crate::feature::Feature;
@@ -22,8 +22,11 @@ struct EarlierRules {
     dates: Vec<Arc<DateRule>>,
 }
 
-impl Builder<'_> {
-    pub(super) fn entry(&mut self, journey: &definition::Journey) -> Option<Vec<CompiledEntry>> {
+impl JourneyCompiler<'_> {
+    pub(super) fn compile_entry_rules(
+        &mut self,
+        journey: &definition::Journey,
+    ) -> Option<Vec<CompiledEntry>> {
         let rules = items_or_empty(journey.entry.as_ref());
         self.check_limit(rules.len(), MAX_LIST_ITEMS, "entry rules", &journey.place);
         let mut earlier = EarlierRules::default();
@@ -31,13 +34,13 @@ impl Builder<'_> {
             .iter()
             .enumerate()
             .map(|(number, rule)| {
-                self.entry_rule(&journey.journey.text, number, rule, &mut earlier)
+                self.compile_entry_rule(&journey.journey.text, number, rule, &mut earlier)
             })
             .collect();
         entries.into_iter().collect()
     }
 
-    fn entry_rule(
+    fn compile_entry_rule(
         &mut self,
         journey: &str,
         number: usize,
@@ -46,8 +49,8 @@ impl Builder<'_> {
     ) -> Option<CompiledEntry> {
         self.require_keys(rule);
         let audiences = (rule.joins.as_ref(), rule.leaves.as_ref());
-        let mut on = self.triggers(rule.on.as_ref(), audiences, &rule.place);
-        let date = self.date_rule(journey, rule, &mut earlier.dates);
+        let mut on = self.trigger_signal_types(rule.on.as_ref(), audiences, &rule.place);
+        let date = self.compile_date_rule(journey, rule, &mut earlier.dates);
         on.extend(date.iter().map(|date| date.signal_type.clone()));
         let where_ = self.compile_condition(rule.where_.as_ref());
         let when = self.compile_condition(rule.when.as_ref());
@@ -56,8 +59,8 @@ impl Builder<'_> {
             None => Some(0),
         };
 
-        let from = self.entry_date(rule.from.as_ref(), false);
-        let until = self.entry_date(rule.until.as_ref(), true);
+        let from = self.parse_entry_date(rule.from.as_ref(), false);
+        let until = self.parse_entry_date(rule.until.as_ref(), true);
         if let Some(from) = &from
             && let Some(until) = &until
             && let Some(written) = &rule.until
@@ -133,7 +136,7 @@ impl Builder<'_> {
     }
 
     /// Reads `from` or `until`. With `whole_day`, a date without a time means the end of that day.
-    fn entry_date(&mut self, text: Option<&Prose>, whole_day: bool) -> Option<EntryDate> {
+    fn parse_entry_date(&mut self, text: Option<&Prose>, whole_day: bool) -> Option<EntryDate> {
         let zone = self.zone.clone().unwrap_or(TimeZone::UTC);
         self.parse_or_report(text, |text| {
             let source = text.trim();
@@ -141,9 +144,9 @@ impl Builder<'_> {
             let parsed = match source.parse::<civil::Date>() {
                 Ok(date) if is_date && whole_day => {
                     let next = date.tomorrow().ok();
-                    next.and_then(|next| reading::iso_time(&next.to_string(), &zone))
+                    next.and_then(|next| reading::parse_iso_time(&next.to_string(), &zone))
                 }
-                _ => reading::iso_time(source, &zone),
+                _ => reading::parse_iso_time(source, &zone),
             };
             let time = parsed.ok_or_else(|| {
                 format!(

@@ -1,14 +1,14 @@
 //! Compiles the trigger `idle`.
 
-use super::Builder;
+use super::JourneyCompiler;
 use crate::feature::Feature;
 use crate::language::compiled::{CompiledJourney, Trigger};
 use crate::language::definition::{self, Several, SignalType};
 use crate::language::wait::WaitKind;
 use crate::problem::Code;
 
-impl Builder<'_> {
-    pub(super) fn idle(
+impl JourneyCompiler<'_> {
+    pub(super) fn compile_idle_trigger(
         &mut self,
         way: &definition::Transition,
         types: &Several<SignalType>,
@@ -33,7 +33,7 @@ impl Builder<'_> {
             }
             return None;
         };
-        let period = self.wait(written)?;
+        let period = self.compile_wait(written)?;
 
         let is_duration = match &period.kind {
             WaitKind::Exact(span) | WaitKind::Business { span, .. } => span.0 > 0,

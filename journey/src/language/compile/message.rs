@@ -1,6 +1,6 @@
 //! The keys that control when a message may be sent.
 
-use super::Builder;
+use super::JourneyCompiler;
 use crate::customers::contact::message::MessageOptions;
 use crate::feature::Feature;
 use crate::language::action_kind::{ActionKind, Destination};
@@ -9,7 +9,7 @@ use crate::language::document::{Node, NodeKind};
 use crate::language::place::{Part, Place};
 use std::collections::BTreeMap;
 
-impl Builder<'_> {
+impl JourneyCompiler<'_> {
     /// Reads `required`, `internal`, `topic` and `only_in_stage` of the action at `place`.
     pub(super) fn message_options(
         &mut self,
@@ -41,7 +41,7 @@ impl Builder<'_> {
             only_in_stage: flag("only_in_stage"),
             ..MessageOptions::default()
         };
-        self.message_topic(kind, entries, &mut options);
+        self.add_message_topic(kind, entries, &mut options);
 
         // Earlier releases reject `required` and `only_in_stage` on a webhook, and silently ignore
         // `internal` and `only_in_stage` on other actions, so these uses need the feature.

@@ -1,6 +1,6 @@
 //! Compiles a journey's `owner`, and addresses emails and tasks to it.
 
-use super::Builder;
+use super::JourneyCompiler;
 use crate::customers::contact::reader::names_own_address;
 use crate::feature::Feature;
 use crate::language::action_kind::Destination;
@@ -8,9 +8,9 @@ use crate::language::compiled::Action;
 use crate::language::definition::{Location, Prose};
 use crate::language::template::Template;
 
-impl Builder<'_> {
+impl JourneyCompiler<'_> {
     /// Compiles `owner`, which is an expression, a fixed address, or a template.
-    pub(super) fn owner(&mut self, written: &Prose) -> Option<Template> {
+    pub(super) fn compile_owner(&mut self, written: &Prose) -> Option<Template> {
         self.features.insert(Feature::Owners);
         let text = written.text.trim();
         let is_address =
@@ -20,7 +20,7 @@ impl Builder<'_> {
             text: if is_text { text.to_owned() } else { format!("{{{{ {text} }}}}") },
             place: written.place.clone(),
         };
-        let owner = self.template(&prose)?;
+        let owner = self.compile_template(&prose)?;
 
         if owner.may_print(&names_own_address) {
             self.problems.error_with_help(
@@ -31,7 +31,7 @@ impl Builder<'_> {
         }
         for expression in owner.expressions() {
             let mut paths = expression.builtins().iter();
-            let (message, help) = if expression.uses("signal") {
+            let (message, help) = if expression.reads_builtin("signal") {
                 (
                     "the owner cannot be read from `signal`, because timers also move customers",
                     "keep the value in a variable, and write `owner: vars.NAME`",
@@ -63,7 +63,7 @@ impl Builder<'_> {
         }
         match self.owner.take() {
             Some(owner) => {
-                action.to = self.template(&owner);
+                action.to = self.compile_template(&owner);
                 if is_email {
                     action.options.internal.get_or_insert(true);
                 }

@@ -1,7 +1,7 @@
 //! Compiles a stage's reminders.
 
 use super::wait::{is_expression, parse_time_of_day};
-use super::{Builder, MAX_LIST_ITEMS};
+use super::{JourneyCompiler, MAX_LIST_ITEMS};
 use crate::data::reading;
 use crate::data::time::Span;
 use crate::executions::reminder::{LeadTime, Reminder, Zone};
@@ -14,31 +14,35 @@ use std::collections::BTreeSet;
 
 const DAY: Span = Span::from_seconds(86_400);
 
-impl Builder<'_> {
-    pub(super) fn reminders(&mut self, stage: &definition::Stage) -> Option<Vec<Reminder>> {
+impl JourneyCompiler<'_> {
+    pub(super) fn compile_reminders(&mut self, stage: &definition::Stage) -> Option<Vec<Reminder>> {
         let list = definition::items(stage.remind.as_ref());
         self.check_limit(list.len(), MAX_LIST_ITEMS, "reminders", &stage.place);
         let reminders: Vec<_> = list
             .iter()
             .enumerate()
             .map(|(i, reminder)| {
-                self.reminder(Part::Remind(i).place_in(&*stage.stage.text), reminder)
+                self.compile_reminder(Part::Remind(i).place_in(&*stage.stage.text), reminder)
             })
             .collect();
         reminders.into_iter().collect()
     }
 
-    fn reminder(&mut self, place: Place<'_>, written: &definition::Reminder) -> Option<Reminder> {
+    fn compile_reminder(
+        &mut self,
+        place: Place<'_>,
+        written: &definition::Reminder,
+    ) -> Option<Reminder> {
         self.features.insert(Feature::Reminders);
         let before = self.time_expression(&written.before);
         self.reject_transient_values(&written.before, before.as_ref());
         let zone = written.zone.as_ref().map(|zone| self.reminder_zone(zone));
         let when = self.compile_condition(written.when.as_ref());
-        let actions = self.actions(place, Some(&written.actions));
+        let actions = self.compile_actions(place, Some(&written.actions));
 
         let by = &written.by.0;
         self.check_limit(by.len(), MAX_LIST_ITEMS, "times in `by`", &written.place);
-        let leads: Vec<_> = by.iter().map(|lead| self.lead_time(lead)).collect();
+        let leads: Vec<_> = by.iter().map(|lead| self.compile_lead_time(lead)).collect();
         let leads: Vec<LeadTime> = leads.into_iter().collect::<Option<_>>()?;
         let mut seen = BTreeSet::new();
         for lead in leads.iter().filter(|lead| !seen.insert(&lead.source)) {
@@ -63,7 +67,7 @@ impl Builder<'_> {
     /// later, when both would have different values.
     fn reject_transient_values(&mut self, written: &Condition, expression: Option<&Expression>) {
         for name in ["signal", "now"] {
-            if expression.is_some_and(|expression| expression.uses(name)) {
+            if expression.is_some_and(|expression| expression.reads_builtin(name)) {
                 self.problems.error_with_help(
                     &written.place,
                     format!("the date and zone of a reminder cannot use `{name}`, because they are read again later"),
@@ -75,16 +79,19 @@ impl Builder<'_> {
 
     fn reminder_zone(&mut self, written: &Prose) -> Option<Zone> {
         if !is_expression(written) {
-            let zone = self.parse_or_report(Some(written), reading::zone_or_offset)?;
+            let zone = self.parse_or_report(Some(written), reading::parse_zone_or_offset)?;
             return Some(Zone::Fixed(written.text.clone(), zone));
         }
         let written = Condition { text: written.text.clone(), place: written.place.clone() };
-        let zone = self.expression(&written);
+        let zone = self.compile_expression(&written);
         self.reject_transient_values(&written, zone.as_ref());
         zone.map(|zone| Zone::Computed(Box::new(zone)))
     }
 
-    fn lead_time(&mut self, written: &Shorthand<Prose, definition::Lead>) -> Option<LeadTime> {
+    fn compile_lead_time(
+        &mut self,
+        written: &Shorthand<Prose, definition::Lead>,
+    ) -> Option<LeadTime> {
         let (lead, place) = match written {
             Shorthand::Short(text) => (self.duration_lead_time(text)?, &text.place),
             Shorthand::Full(map) => (self.calendar_lead_time(map)?, &map.place),

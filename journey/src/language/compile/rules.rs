@@ -1,6 +1,6 @@
 //! Compiles journey-level settings: exit, goal, deadlines, re-entry and variables.
 
-use super::{Builder, MAX_LIST_ITEMS, MAX_VARIABLES, items_or_empty};
+use super::{JourneyCompiler, MAX_LIST_ITEMS, MAX_VARIABLES, items_or_empty};
 use crate::data::time::Span;
 use crate::language::compiled::{Deadline, Exit, Goal, Reentry, Variable, VariableKind};
 use crate::language::definition::{self, Several};
@@ -9,8 +9,11 @@ use crate::limits;
 use crate::problem::{Code, nearest};
 use std::collections::BTreeSet;
 
-impl Builder<'_> {
-    pub(super) fn exit(&mut self, journey: &definition::Journey) -> Option<Vec<Exit>> {
+impl JourneyCompiler<'_> {
+    pub(super) fn compile_exit_rules(
+        &mut self,
+        journey: &definition::Journey,
+    ) -> Option<Vec<Exit>> {
         let rules = items_or_empty(journey.exit.as_ref());
         self.check_limit(rules.len(), MAX_LIST_ITEMS, "exit rules", &journey.place);
         let exits: Vec<_> = rules
@@ -18,7 +21,7 @@ impl Builder<'_> {
             .enumerate()
             .map(|(i, rule)| {
                 let audiences = (rule.joins.as_ref(), rule.leaves.as_ref());
-                let on = self.triggers(rule.on.as_ref(), audiences, &rule.place);
+                let on = self.trigger_signal_types(rule.on.as_ref(), audiences, &rule.place);
                 let where_ = self.compile_condition(rule.where_.as_ref());
                 let when = self.compile_condition(rule.when.as_ref());
 
@@ -41,7 +44,7 @@ impl Builder<'_> {
         exits.into_iter().collect()
     }
 
-    pub(super) fn goal(&mut self, journey: &definition::Journey) -> Option<Option<Goal>> {
+    pub(super) fn compile_goal(&mut self, journey: &definition::Journey) -> Option<Option<Goal>> {
         let Some(goal) = &journey.goal else {
             return Some(None);
         };
@@ -51,7 +54,7 @@ impl Builder<'_> {
     }
 
     /// Compiles the deadlines of `stage`, or of the whole journey if `stage` is `None`.
-    pub(super) fn deadlines(
+    pub(super) fn compile_deadlines(
         &mut self,
         stage: Option<&str>,
         list: Option<&Several<definition::Deadline>>,
@@ -70,8 +73,8 @@ impl Builder<'_> {
             .enumerate()
             .map(|(i, deadline)| {
                 let place = Part::Deadline(i).place_in(stage);
-                let after = self.wait(&deadline.after);
-                let escalate = self.actions(place, deadline.escalate.as_ref());
+                let after = self.compile_wait(&deadline.after);
+                let escalate = self.compile_actions(place, deadline.escalate.as_ref());
                 let to = match &deadline.to {
                     Some(name) => Some(self.stage_named(name)?),
                     None => None,
@@ -82,7 +85,7 @@ impl Builder<'_> {
         deadlines.into_iter().collect()
     }
 
-    pub(super) fn identify_by(&mut self, journey: &definition::Journey) -> Vec<String> {
+    pub(super) fn compile_identify_by(&mut self, journey: &definition::Journey) -> Vec<String> {
         let mut seen = BTreeSet::new();
         let names = items_or_empty(journey.identify_by.as_ref());
         self.check_limit(names.len(), MAX_LIST_ITEMS, "identifiers", &journey.place);
@@ -93,7 +96,8 @@ impl Builder<'_> {
             }
         }
         let texts: Vec<String> = names.iter().map(|name| name.text.clone()).collect();
-        let difference = self.known.identity.as_ref().and_then(|s| s.differs_from(&texts));
+        let difference =
+            self.known.identity.as_ref().and_then(|s| s.describe_identify_by_mismatch(&texts));
         if let Some(message) = difference
             && let Some(first) = names.first()
         {
@@ -103,14 +107,17 @@ impl Builder<'_> {
         texts
     }
 
-    pub(super) fn reentry(&mut self, rule: Option<&definition::Reentry>) -> Option<Reentry> {
+    pub(super) fn compile_reentry(
+        &mut self,
+        rule: Option<&definition::Reentry>,
+    ) -> Option<Reentry> {
         let Some(rule) = rule else {
             return Some(Reentry::AfterExit { wait: Span(0) });
         };
 
         let wait = match &rule.wait {
             Some(wait) => {
-                let exact = self.wait(wait)?.fixed_duration();
+                let exact = self.compile_wait(wait)?.fixed_duration();
                 if exact.is_none() {
                     self.problems.error(
                         wait.place(),
@@ -154,7 +161,7 @@ impl Builder<'_> {
         Some(made)
     }
 
-    pub(super) fn lookback(&mut self, text: Option<&definition::Prose>) -> Option<Span> {
+    pub(super) fn parse_lookback(&mut self, text: Option<&definition::Prose>) -> Option<Span> {
         let Some(text) = text else {
             return Some(Span(0));
         };
@@ -172,7 +179,10 @@ impl Builder<'_> {
         None
     }
 
-    pub(super) fn variables(&mut self, journey: &definition::Journey) -> Option<Vec<Variable>> {
+    pub(super) fn compile_variables(
+        &mut self,
+        journey: &definition::Journey,
+    ) -> Option<Vec<Variable>> {
         let pairs = journey.variables.as_ref().map_or(&[][..], |pairs| pairs.0.as_slice());
         self.check_limit(pairs.len(), MAX_VARIABLES, "variables", &journey.place);
         let variables: Vec<_> = pairs

@@ -1,6 +1,6 @@
 //! Compiles split stages.
 
-use super::{Builder, MAX_LIST_ITEMS};
+use super::{JourneyCompiler, MAX_LIST_ITEMS};
 use crate::data::draw::DRAW_BUCKETS;
 use crate::executions::split::{Group, Split};
 use crate::feature::Feature;
@@ -12,9 +12,9 @@ use std::ops::RangeInclusive;
 /// The number of groups that a split may have.
 const GROUP_COUNT_RANGE: RangeInclusive<usize> = 2..=10;
 
-impl Builder<'_> {
+impl JourneyCompiler<'_> {
     /// The stage's split, if it has one. The outer `None` means that it has errors.
-    pub(super) fn split(&mut self, stage: &definition::Stage) -> Option<Option<Split>> {
+    pub(super) fn compile_split(&mut self, stage: &definition::Stage) -> Option<Option<Split>> {
         let Some(split) = &stage.split else {
             return Some(None);
         };
@@ -31,7 +31,7 @@ impl Builder<'_> {
             })
         });
         let groups: Vec<Option<Group>> = groups.collect();
-        let metrics = self.metrics(split);
+        let metrics = self.compile_metrics(split);
         Some(Some(Split {
             name: split.name.text.clone(),
             groups: groups.into_iter().collect::<Option<_>>()?,

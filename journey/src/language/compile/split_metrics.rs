@@ -1,7 +1,7 @@
 //! Compiles the metrics of a split. They never affect an execution, so the journey does not listen
 //! to their signals.
 
-use super::{Builder, MAX_LIST_ITEMS, items_or_empty};
+use super::{JourneyCompiler, MAX_LIST_ITEMS, items_or_empty};
 use crate::data::time::Span;
 use crate::executions::split::Metric;
 use crate::feature::Feature;
@@ -13,9 +13,9 @@ const MAX_METRICS: usize = 8;
 /// The longest title, in characters.
 const MAX_TITLE_CHARS: usize = 80;
 
-impl Builder<'_> {
+impl JourneyCompiler<'_> {
     /// Returns `None` if any metric has errors.
-    pub(super) fn metrics(&mut self, split: &definition::Split) -> Option<Vec<Metric>> {
+    pub(super) fn compile_metrics(&mut self, split: &definition::Split) -> Option<Vec<Metric>> {
         if split.metrics.is_some() {
             self.features.insert(Feature::SplitMetrics);
         }
@@ -34,11 +34,11 @@ impl Builder<'_> {
                 self.problems.error(place, message);
             }
         }
-        let compiled: Vec<_> = metrics.iter().map(|metric| self.metric(metric)).collect();
+        let compiled: Vec<_> = metrics.iter().map(|metric| self.compile_metric(metric)).collect();
         compiled.into_iter().collect()
     }
 
-    fn metric(&mut self, metric: &definition::Metric) -> Option<Metric> {
+    fn compile_metric(&mut self, metric: &definition::Metric) -> Option<Metric> {
         let kinds = &metric.on.0;
         if kinds.is_empty() {
             let message = "a metric needs at least one signal type in `on`";
@@ -69,10 +69,10 @@ impl Builder<'_> {
         let Some(source) = source else {
             return Some(None);
         };
-        let expression = self.expression(source)?;
+        let expression = self.compile_expression(source)?;
         let mut roots = expression.builtins().iter().map(|path| path.0.first());
-        if expression.mentions().is_empty()
-            && !expression.uses("customer")
+        if expression.mentioned_facts().is_empty()
+            && !expression.reads_builtin("customer")
             && roots.all(|root| root.is_some_and(|root| root == "signal"))
         {
             return Some(Some(source.text.clone()));

@@ -1,6 +1,6 @@
 //! Compiles stages and their transitions.
 
-use super::{Builder, MAX_LIST_ITEMS, MAX_TRANSITIONS, items_or_empty};
+use super::{JourneyCompiler, MAX_LIST_ITEMS, MAX_TRANSITIONS, items_or_empty};
 use crate::executions::execution::ROUND;
 use crate::feature::Feature;
 use crate::language::compiled::{Repeat, Stage, Transition, Trigger};
@@ -9,29 +9,29 @@ use crate::language::place::{Part, Place};
 use crate::problem::{Code, shorten};
 use std::collections::BTreeSet;
 
-impl Builder<'_> {
-    pub(super) fn stage(&mut self, stage: &definition::Stage) -> Option<Stage> {
+impl JourneyCompiler<'_> {
+    pub(super) fn compile_stage(&mut self, stage: &definition::Stage) -> Option<Stage> {
         let name = stage.stage.text.clone();
-        let enter = self.actions(Part::Enter.place_in(&*name), stage.enter.as_ref());
-        let leave = self.actions(Part::Leave.place_in(&*name), stage.leave.as_ref());
-        let repeats = self.repeats(stage);
-        let reminders = self.reminders(stage);
+        let enter = self.compile_actions(Part::Enter.place_in(&*name), stage.enter.as_ref());
+        let leave = self.compile_actions(Part::Leave.place_in(&*name), stage.leave.as_ref());
+        let repeats = self.compile_repeats(stage);
+        let reminders = self.compile_reminders(stage);
         let stalled_after = self.optional_wait(stage.stalled_after.as_ref());
-        let deadlines = self.deadlines(Some(&name), stage.deadline.as_ref());
+        let deadlines = self.compile_deadlines(Some(&name), stage.deadline.as_ref());
 
         let ways = items_or_empty(stage.transitions.as_ref());
         self.check_limit(ways.len(), MAX_TRANSITIONS, "transitions", &stage.place);
         let transitions: Vec<_> = ways
             .iter()
             .enumerate()
-            .map(|(i, way)| self.transition(Part::Transition(i).place_in(&*name), way))
+            .map(|(i, way)| self.compile_transition(Part::Transition(i).place_in(&*name), way))
             .collect();
         for extra in ways.iter().filter(|way| way.otherwise == Some(true)).skip(1) {
             let message = "a stage can have only one `otherwise`";
             self.problems.error(&extra.place, message);
         }
 
-        let split = self.split(stage);
+        let split = self.compile_split(stage);
         if stage.end.is_some() {
             self.check_end_stage_keys(stage);
         }
@@ -78,7 +78,7 @@ impl Builder<'_> {
         }
     }
 
-    fn repeats(&mut self, stage: &definition::Stage) -> Option<Vec<Repeat>> {
+    fn compile_repeats(&mut self, stage: &definition::Stage) -> Option<Vec<Repeat>> {
         let list = definition::items(stage.repeat.as_ref());
         if let Some(one_too_many) = list.get(MAX_LIST_ITEMS) {
             self.check_limit(list.len(), MAX_LIST_ITEMS, "repeats", &one_too_many.place);
@@ -90,7 +90,7 @@ impl Builder<'_> {
             .map(|(i, repeat)| {
                 let place = Part::Repeat(i).place_in(&*stage.stage.text);
                 let every = self.repeat_interval(&repeat.every);
-                let actions = self.actions(place, Some(&repeat.actions));
+                let actions = self.compile_actions(place, Some(&repeat.actions));
                 let when = self.compile_condition(repeat.when.as_ref());
 
                 let reads_round = actions
@@ -115,13 +115,17 @@ impl Builder<'_> {
         repeats.into_iter().collect()
     }
 
-    fn transition(&mut self, place: Place<'_>, way: &definition::Transition) -> Option<Transition> {
+    fn compile_transition(
+        &mut self,
+        place: Place<'_>,
+        way: &definition::Transition,
+    ) -> Option<Transition> {
         let to = match &way.to {
             Some(to) => self.stage_named(to).map(Some),
             None => self.check_stay_transition(way).then_some(None),
         };
-        let trigger = self.trigger(way);
-        let skips_past = self.skips_past(way);
+        let trigger = self.compile_trigger(way);
+        let skips_past = self.parse_if_past(way);
         let date_options = self.date_options(way);
         let where_ = self.compile_condition(way.where_.as_ref());
         let when = self.compile_condition(way.when.as_ref());
@@ -130,12 +134,12 @@ impl Builder<'_> {
             .as_ref()
             .map_or(&[][..], |pairs| pairs.0.as_slice())
             .iter()
-            .map(|(name, value)| Some((name.text.clone(), self.expression(value)?)))
+            .map(|(name, value)| Some((name.text.clone(), self.compile_expression(value)?)))
             .collect();
         self.check_limit(keep.len(), MAX_LIST_ITEMS, "kept values", &way.place);
 
         self.staying = way.to.is_none();
-        let actions = self.actions(place, way.actions.as_ref());
+        let actions = self.compile_actions(place, way.actions.as_ref());
         self.staying = false;
 
         let trigger = trigger?;
@@ -152,7 +156,7 @@ impl Builder<'_> {
         let when = when?;
         if matches!(trigger, Trigger::Condition)
             && let Some(when) = &when
-            && when.uses("now")
+            && when.reads_builtin("now")
         {
             let at = way.when.as_ref().map_or(&way.place, |when| &when.place);
             self.problems.error_with_help(
@@ -177,7 +181,7 @@ impl Builder<'_> {
     }
 
     /// Reads `if_past`.
-    fn skips_past(&mut self, way: &definition::Transition) -> Option<bool> {
+    fn parse_if_past(&mut self, way: &definition::Transition) -> Option<bool> {
         let Some(word) = &way.if_past else {
             return Some(false);
         };
@@ -239,7 +243,7 @@ impl Builder<'_> {
         }
     }
 
-    fn trigger(&mut self, way: &definition::Transition) -> Option<Trigger> {
+    fn compile_trigger(&mut self, way: &definition::Transition) -> Option<Trigger> {
         let delay = if way.absent.is_none() { way.after.as_ref() } else { None };
         let present: Vec<&str> = [
             ("on", way.on.is_some()),
@@ -303,24 +307,24 @@ impl Builder<'_> {
         }
         if way.joins.is_some() || way.leaves.is_some() {
             let audiences = (way.joins.as_ref(), way.leaves.as_ref());
-            return Some(Trigger::Any(self.triggers(None, audiences, &way.place)));
+            return Some(Trigger::Any(self.trigger_signal_types(None, audiences, &way.place)));
         }
         if let Some(all) = &way.all {
-            let (kinds, filters) = self.steps(all, "all", &way.place)?;
+            let (kinds, filters) = self.compile_pattern_steps(all, "all", &way.place)?;
             return Some(Trigger::All { kinds, filters, within: within? });
         }
         if let Some(sequence) = &way.sequence {
-            let (kinds, filters) = self.steps(sequence, "sequence", &way.place)?;
+            let (kinds, filters) = self.compile_pattern_steps(sequence, "sequence", &way.place)?;
             return Some(Trigger::Sequence { kinds, filters, within: within? });
         }
         if let Some(absent) = &way.absent {
             return self.absent_trigger(way, absent, within);
         }
         if let Some(idle) = &way.idle {
-            return self.idle(way, idle);
+            return self.compile_idle_trigger(way, idle);
         }
         if let Some(delay) = delay {
-            return self.wait(delay).map(Trigger::After);
+            return self.compile_wait(delay).map(Trigger::After);
         }
         if let Some(at) = &way.at {
             return self.time_expression(at).map(Trigger::At);

@@ -1,6 +1,6 @@
 //! Compiles the entries of `all` and `sequence` triggers.
 
-use super::{Builder, MAX_LIST_ITEMS};
+use super::{JourneyCompiler, MAX_LIST_ITEMS};
 use crate::feature::Feature;
 use crate::language::definition::{Location, Shorthand, SignalType, Step};
 use crate::language::expr::Expression;
@@ -8,8 +8,8 @@ use crate::language::expr::Expression;
 /// The signal type of each entry, and its own `where`.
 type Steps = (Vec<String>, Vec<Option<Expression>>);
 
-impl Builder<'_> {
-    pub(super) fn steps(
+impl JourneyCompiler<'_> {
+    pub(super) fn compile_pattern_steps(
         &mut self,
         written: &[Shorthand<SignalType, Step>],
         key: &str,

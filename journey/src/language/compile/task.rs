@@ -1,16 +1,16 @@
 //! Validates the keys of a `task` that control how it ends.
 
-use super::{Builder, MAX_LIST_ITEMS};
-use crate::executions::task::{CANCEL_ON_LEAVE, OUTCOMES, normalize_outcome};
+use super::{JourneyCompiler, MAX_LIST_ITEMS};
+use crate::executions::task::{CANCEL_ON_LEAVE, OUTCOMES_KEY, normalize_outcome};
 use crate::feature::Feature;
 use crate::language::definition::Location;
 use crate::language::document::{Node, NodeKind};
 use std::collections::{BTreeMap, BTreeSet};
 
-impl Builder<'_> {
+impl JourneyCompiler<'_> {
     /// Validates `cancel_on_leave` and `outcomes`. Problems are warnings, because a task accepts
     /// any key and published journeys may use these as plain data.
-    pub(super) fn task_options(&mut self, entries: &BTreeMap<&str, (&Node, Location)>) {
+    pub(super) fn check_task_options(&mut self, entries: &BTreeMap<&str, (&Node, Location)>) {
         if let Some((node, at)) = entries.get(CANCEL_ON_LEAVE) {
             if matches!(node.kind, NodeKind::Bool(_)) {
                 self.features.insert(Feature::TaskOutcomes);
@@ -23,7 +23,7 @@ impl Builder<'_> {
             }
         }
 
-        let Some((node, at)) = entries.get(OUTCOMES) else {
+        let Some((node, at)) = entries.get(OUTCOMES_KEY) else {
             return;
         };
         let text = |node: &Node| match &node.kind {
@@ -45,7 +45,7 @@ impl Builder<'_> {
         let Some(outcomes) = outcomes else {
             self.problems.warning(
                 at,
-                format!("`{OUTCOMES}` is ignored because it is not a list of 1 to {MAX_LIST_ITEMS} plain values"),
+                format!("`{OUTCOMES_KEY}` is ignored because it is not a list of 1 to {MAX_LIST_ITEMS} plain values"),
                 "write `outcomes: [won, lost]`",
             );
             return;
@@ -56,7 +56,7 @@ impl Builder<'_> {
         if let Some(twice) = outcomes.iter().find(|outcome| !seen.insert(*outcome)) {
             self.problems.warning(
                 at,
-                format!("`{OUTCOMES}` lists `{}` twice", crate::problem::shorten(twice)),
+                format!("`{OUTCOMES_KEY}` lists `{}` twice", crate::problem::shorten(twice)),
                 "outcomes are matched in any letter case, so give each a different name",
             );
         }

@@ -1,7 +1,7 @@
 //! Compiles and counts a journey's expressions and templates, collects the names that they use, and
 //! locates their problems in the document.
 
-use super::{Builder, MAX_EXPRESSION_BYTES, MAX_EXPRESSIONS};
+use super::{JourneyCompiler, MAX_EXPRESSION_BYTES, MAX_EXPRESSIONS};
 use crate::data::value::Value;
 use crate::feature::Feature;
 use crate::language::compiled::FactPath;
@@ -36,7 +36,7 @@ pub(super) fn is_outline_field(path: &FactPath) -> bool {
     matches!(&path.0[..], [root, field] if root == "execution" && crate::language::outline::FIELDS.contains(&field.as_str()))
 }
 
-impl Builder<'_> {
+impl JourneyCompiler<'_> {
     /// The settings that all of the journey's expressions and templates share.
     pub(super) fn evaluation_settings(&mut self, definition: &definition::Journey) -> EvalSettings {
         let mut base =
@@ -45,14 +45,14 @@ impl Builder<'_> {
         base.formats.zone.clone_from(&self.zone);
         base.formats.language = self.parse_or_report(definition.language.as_ref(), language::parse);
         base.formats.currency =
-            self.parse_or_report(definition.currency.as_ref(), language::currency);
+            self.parse_or_report(definition.currency.as_ref(), language::parse_currency_code);
         if definition.language.is_some() || definition.currency.is_some() {
             self.features.insert(Feature::Liquid);
         }
         base
     }
 
-    pub(super) fn expression(&mut self, condition: &Condition) -> Option<Expression> {
+    pub(super) fn compile_expression(&mut self, condition: &Condition) -> Option<Expression> {
         if !self.count_expression(condition.text.len(), &condition.place) {
             return None;
         }
@@ -64,7 +64,7 @@ impl Builder<'_> {
                 Some(expression)
             }
             Err(refused) => {
-                self.refuse(&condition.place, "the expression", &refused);
+                self.report_expression_error(&condition.place, "the expression", &refused);
                 None
             }
         }
@@ -74,10 +74,13 @@ impl Builder<'_> {
     /// subtraction.
     pub(super) fn time_expression(&mut self, condition: &Condition) -> Option<Expression> {
         let text = condition.text.trim();
-        if crate::data::reading::iso_time(text, &TimeZone::UTC).is_none() {
-            return self.expression(condition);
+        if crate::data::reading::parse_iso_time(text, &TimeZone::UTC).is_none() {
+            return self.compile_expression(condition);
         }
-        self.expression(&Condition { text: format!("'{text}'"), place: condition.place.clone() })
+        self.compile_expression(&Condition {
+            text: format!("'{text}'"),
+            place: condition.place.clone(),
+        })
     }
 
     pub(super) fn optional_expression(
@@ -85,7 +88,7 @@ impl Builder<'_> {
         condition: Option<&Condition>,
     ) -> Option<Option<Expression>> {
         match condition {
-            Some(condition) => self.expression(condition).map(Some),
+            Some(condition) => self.compile_expression(condition).map(Some),
             None => Some(None),
         }
     }
@@ -113,7 +116,7 @@ impl Builder<'_> {
         Some(test)
     }
 
-    pub(super) fn template(&mut self, prose: &Prose) -> Option<Template> {
+    pub(super) fn compile_template(&mut self, prose: &Prose) -> Option<Template> {
         let syntax = self.known.syntax;
         let has_tags = has_tags(&prose.text);
         if has_tags && syntax == Syntax::Placeholders {
@@ -140,10 +143,10 @@ impl Builder<'_> {
                     self.features.insert(Feature::Liquid);
                 }
 
-                if let Some((message, help)) = template.ambiguous_hyphen() {
+                if let Some((message, help)) = template.ambiguous_hyphen_warning() {
                     self.problems.warning(&prose.place, message, help);
                 }
-                if let Some((message, help)) = template.relay_tag() {
+                if let Some((message, help)) = template.relay_tag_warning() {
                     self.problems.warning(&prose.place, message, help);
                     // Nodes at feature level 9 accept a relay's merge tag except in emails and
                     // Liquid templates, so only those need the feature.
@@ -153,7 +156,7 @@ impl Builder<'_> {
                     }
                 }
                 if let Some(merge_tag) = &template.merge_tag {
-                    let (place, message) = self.locate(prose, merge_tag);
+                    let (place, message) = self.locate_template_error(prose, merge_tag);
                     let help = "ignore this if the receiver fills in the tag";
                     if self.texts.in_email {
                         self.problems.error(&place, message)
@@ -164,7 +167,7 @@ impl Builder<'_> {
                 Some(template)
             }
             Err(refused) => {
-                let (place, message) = self.locate(prose, &refused);
+                let (place, message) = self.locate_template_error(prose, &refused);
                 self.problems.error(&place, message);
                 None
             }
@@ -190,7 +193,11 @@ impl Builder<'_> {
 
     /// Maps an error in a template to its position in the journey file. If YAML folding or escapes
     /// make that impossible, the message gives the line number within the template instead.
-    fn locate(&self, prose: &Prose, refused: &ExpressionError) -> (Location, String) {
+    fn locate_template_error(
+        &self,
+        prose: &Prose,
+        refused: &ExpressionError,
+    ) -> (Location, String) {
         let mut place = prose.place.clone();
         let mut message = format!("the text {}", refused.message);
         let Some((line, column)) = refused.place.filter(|_| prose.text.contains('\n')) else {
@@ -212,7 +219,7 @@ impl Builder<'_> {
     fn record_mentions(&mut self, expression: &Expression, place: &Location) {
         if self.known.seen.is_some() {
             let paths = expression
-                .mentions()
+                .mentioned_facts()
                 .iter()
                 .chain(expression.builtins())
                 .map(|path| (path.clone(), place.clone()));
@@ -224,7 +231,7 @@ impl Builder<'_> {
             self.texts.uses.numbers.extend(numbers);
         }
 
-        self.texts.facts.extend(expression.mentions().iter().cloned());
+        self.texts.facts.extend(expression.mentioned_facts().iter().cloned());
         for kind in expression.happened_signal_types() {
             self.texts.happened.insert(kind.clone());
             self.texts.uses.happened.push((kind.clone(), place.clone()));
@@ -269,7 +276,7 @@ impl Builder<'_> {
         has
     }
 
-    fn refuse(&mut self, place: &Location, what: &str, refused: &ExpressionError) {
+    fn report_expression_error(&mut self, place: &Location, what: &str, refused: &ExpressionError) {
         let mut place = place.clone();
         if let Some(inner) = place.inner
             && let Some((line, column)) = refused.place

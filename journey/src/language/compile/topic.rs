@@ -1,6 +1,6 @@
 //! Compiles the `topic` key of journeys and messages.
 
-use super::Builder;
+use super::JourneyCompiler;
 use crate::customers::contact::message::{MessageOptions, has_preferences_link, subscribe_topics};
 use crate::customers::contact::topic::check_name;
 use crate::feature::Feature;
@@ -9,8 +9,8 @@ use crate::language::definition::{Location, Slug};
 use crate::language::document::{Node, NodeKind};
 use std::collections::BTreeMap;
 
-impl Builder<'_> {
-    pub(super) fn journey_topic(&mut self, topic: Option<&Slug>) {
+impl JourneyCompiler<'_> {
+    pub(super) fn set_journey_topic(&mut self, topic: Option<&Slug>) {
         if let Some(topic) = topic {
             self.use_topic(&topic.text, &topic.place);
             self.topic = Some(topic.text.clone());
@@ -18,7 +18,7 @@ impl Builder<'_> {
     }
 
     /// Adds a message's topic to its other options.
-    pub(super) fn message_topic(
+    pub(super) fn add_message_topic(
         &mut self,
         kind: ActionKind,
         entries: &BTreeMap<&str, (&Node, Location)>,

@@ -1,6 +1,6 @@
 //! Compiles durations and points in time.
 
-use super::Builder;
+use super::JourneyCompiler;
 use crate::data::reading;
 use crate::feature::Feature;
 use crate::language::definition::{Calendar, Condition, Count, Location, Prose, Span, Transition};
@@ -12,9 +12,9 @@ use std::collections::BTreeSet;
 /// The keys that select the form of a wait, for error messages.
 const WAIT_FORMS: &str = "one of: days, weeks, months, years; date; field; business; weekdays";
 
-impl Builder<'_> {
+impl JourneyCompiler<'_> {
     /// Compiles a wait in any form.
-    pub(super) fn wait(&mut self, span: &Span) -> Option<Wait> {
+    pub(super) fn compile_wait(&mut self, span: &Span) -> Option<Wait> {
         match span {
             Span::Exact(text) => {
                 let kind = self.exact_duration(text)?;
@@ -33,7 +33,7 @@ impl Builder<'_> {
                 let before = self.problems.count();
                 let weekdays = calendar.weekdays.as_ref().filter(|_| calendar.business.is_none());
                 let local = self.local_options(calendar.zone.as_ref(), weekdays, &calendar.place);
-                let kind = self.calendar(calendar, &local)?;
+                let kind = self.compile_calendar_wait(calendar, &local)?;
                 (self.problems.count() == before).then(|| Wait {
                     source: describe_calendar(calendar),
                     kind,
@@ -45,14 +45,14 @@ impl Builder<'_> {
 
     pub(super) fn optional_wait(&mut self, span: Option<&Span>) -> Option<Option<Wait>> {
         match span {
-            Some(span) => self.wait(span).map(Some),
+            Some(span) => self.compile_wait(span).map(Some),
             None => Some(None),
         }
     }
 
     /// Compiles a repeat's interval, which must not be zero.
     pub(super) fn repeat_interval(&mut self, span: &Span) -> Option<Wait> {
-        let wait = self.wait(span)?;
+        let wait = self.compile_wait(span)?;
         let refused = match wait.kind {
             WaitKind::Exact(span) if span.0 <= 0 => "the interval must be at least a second",
             WaitKind::Point(_) | WaitKind::Date { .. } | WaitKind::Field { .. } => {
@@ -83,7 +83,7 @@ impl Builder<'_> {
                 "put them inside the wait, as in `after: { days: 1, weekdays: [mon] }`",
             );
         }
-        let on = weekdays.map(|days| format!(" on {}", day_list(days)));
+        let on = weekdays.map(|days| format!(" on {}", format_day_list(days)));
         let within = zone.map(|zone| format!(" in {}", zone.text));
         Some(DateOptions {
             source: on.into_iter().chain(within).collect(),
@@ -95,7 +95,7 @@ impl Builder<'_> {
     /// The time zone that `zone` names. If it is omitted or is an expression, falls back to the
     /// journey's zone, and then to UTC.
     fn fixed_zone(&mut self, zone: Option<&Prose>) -> jiff::tz::TimeZone {
-        self.parse_or_report(zone.filter(|zone| !is_expression(zone)), reading::zone)
+        self.parse_or_report(zone.filter(|zone| !is_expression(zone)), reading::parse_zone_name)
             .or_else(|| self.zone.clone())
             .unwrap_or(jiff::tz::TimeZone::UTC)
     }
@@ -117,14 +117,14 @@ impl Builder<'_> {
         }
         LocalOptions {
             zone: zone.and_then(|zone| self.computed_zone(zone)).map(Box::new),
-            weekdays: weekdays.map(|names| self.weekdays(names)),
+            weekdays: weekdays.map(|names| self.parse_weekdays(names)),
         }
     }
 
     fn computed_zone(&mut self, written: &Prose) -> Option<Expression> {
         let written = Condition { text: written.text.clone(), place: written.place.clone() };
-        let zone = self.expression(&written)?;
-        for name in ["signal", "now"].into_iter().filter(|name| zone.uses(name)) {
+        let zone = self.compile_expression(&written)?;
+        for name in ["signal", "now"].into_iter().filter(|name| zone.reads_builtin(name)) {
             self.problems.error_with_help(
                 &written.place,
                 format!("the zone of a wait cannot use `{name}`, because it is read again later"),
@@ -134,17 +134,17 @@ impl Builder<'_> {
         Some(zone)
     }
 
-    fn weekdays(&mut self, names: &[Prose]) -> [bool; 7] {
+    fn parse_weekdays(&mut self, names: &[Prose]) -> [bool; 7] {
         let mut weekdays = [false; 7];
         for name in names {
-            if let Some(day) = self.parse_or_report(Some(name), weekday) {
+            if let Some(day) = self.parse_or_report(Some(name), parse_weekday) {
                 weekdays[day] = true;
             }
         }
         weekdays
     }
 
-    fn calendar(&mut self, c: &Calendar, local: &LocalOptions) -> Option<WaitKind> {
+    fn compile_calendar_wait(&mut self, c: &Calendar, local: &LocalOptions) -> Option<WaitKind> {
         let zone = self.fixed_zone(c.zone.as_ref());
         let at = self.parse_or_report(c.at.as_ref(), parse_time_of_day);
 
@@ -208,7 +208,7 @@ impl Builder<'_> {
                     .error(&business.place, "business time must be between 0 and 10000 hours");
                 return None;
             }
-            return Some(WaitKind::Business { span, open: self.business_hours(c, zone)? });
+            return Some(WaitKind::Business { span, open: self.compile_business_hours(c, zone)? });
         }
 
         let number = |count: &Option<Count>| i64::from(count.as_ref().map_or(0, |c| c.number));
@@ -241,11 +241,15 @@ impl Builder<'_> {
         }
     }
 
-    fn business_hours(&mut self, c: &Calendar, zone: jiff::tz::TimeZone) -> Option<BusinessHours> {
+    fn compile_business_hours(
+        &mut self,
+        c: &Calendar,
+        zone: jiff::tz::TimeZone,
+    ) -> Option<BusinessHours> {
         let hours = self.parse_or_report(c.hours.as_ref(), parse_opening_hours);
         let (from, to) = hours.unwrap_or((civil::time(9, 0, 0, 0), civil::time(17, 0, 0, 0)));
         let weekdays = match &c.weekdays {
-            Some(names) => self.weekdays(names),
+            Some(names) => self.parse_weekdays(names),
             None => [true, true, true, true, true, false, false],
         };
         if !weekdays.contains(&true) {
@@ -317,7 +321,7 @@ fn parse_opening_hours(text: &str) -> Result<(civil::Time, civil::Time), String>
     if from < to { Ok((from, to)) } else { Err(refuse()) }
 }
 
-fn weekday(text: &str) -> Result<usize, String> {
+fn parse_weekday(text: &str) -> Result<usize, String> {
     wait::WEEKDAYS.iter().position(|day| *day == text).ok_or_else(|| {
         format!(
             "`{}` is not a day of the week; expected mon, tue, wed, thu, fri, sat or sun",
@@ -326,7 +330,7 @@ fn weekday(text: &str) -> Result<usize, String> {
     })
 }
 
-fn day_list(days: &[Prose]) -> String {
+fn format_day_list(days: &[Prose]) -> String {
     let days: Vec<&str> = days.iter().map(|day| day.text.as_str()).collect();
     days.join("/")
 }
@@ -347,7 +351,7 @@ fn describe_calendar(c: &Calendar) -> String {
         && c.business.is_none()
     {
         let lead = if parts.is_empty() { "the next" } else { "on" };
-        parts.push(format!("{lead} {}", day_list(days)));
+        parts.push(format!("{lead} {}", format_day_list(days)));
     }
     parts.extend(c.at.as_ref().map(|at| format!("at {}", at.text)));
     parts.extend(c.zone.as_ref().map(|zone| format!("in {}", zone.text)));

@@ -92,7 +92,12 @@ pub(crate) struct EndpointBody {
 
 /// The text of a scalar, with numbers and booleans as they are written. Reports anything else as
 /// not what is `wanted`.
-fn scalar(node: &Node, path: &str, wanted: &str, problems: &mut Problems) -> Option<Prose> {
+fn read_scalar_text(
+    node: &Node,
+    path: &str,
+    wanted: &str,
+    problems: &mut Problems,
+) -> Option<Prose> {
     let text = match &node.kind {
         NodeKind::Text(text) => Some(text.clone()),
         NodeKind::Bool(_) | NodeKind::Int(_) | NodeKind::Double(_) => node.plain.clone(),
@@ -126,13 +131,13 @@ fn report_invalid_name(text: &str, place: &Location, problems: &mut Problems) {
 
 impl Read for Prose {
     fn read(node: &Node, path: &str, problems: &mut Problems) -> Option<Self> {
-        scalar(node, path, "a text", problems)
+        read_scalar_text(node, path, "a text", problems)
     }
 }
 
 impl Read for Slug {
     fn read(node: &Node, path: &str, problems: &mut Problems) -> Option<Self> {
-        let Prose { text, place } = scalar(node, path, "a name", problems)?;
+        let Prose { text, place } = read_scalar_text(node, path, "a name", problems)?;
         if !is_slug(&text) {
             report_invalid_name(&text, &place, problems);
             return None;
@@ -143,11 +148,11 @@ impl Read for Slug {
 
 impl Read for SignalType {
     fn read(node: &Node, path: &str, problems: &mut Problems) -> Option<Self> {
-        let Prose { text, place } = scalar(node, path, "a signal type", problems)?;
+        let Prose { text, place } = read_scalar_text(node, path, "a signal type", problems)?;
         if !crate::data::identifier::is_name(&text) {
             problems.error(
                 &place,
-                format!("`{}` is not a valid signal type; expected 1 to {} letters, digits, `_`, `.` and `-`, like `web.form.submitted`", shorten(&text), crate::limits::SIGNAL_TYPE_BYTES),
+                format!("`{}` is not a valid signal type; expected 1 to {} letters, digits, `_`, `.` and `-`, like `web.form.submitted`", shorten(&text), crate::limits::MAX_SIGNAL_TYPE_BYTES),
             );
             return None;
         }
@@ -157,7 +162,7 @@ impl Read for SignalType {
 
 impl Read for Condition {
     fn read(node: &Node, path: &str, problems: &mut Problems) -> Option<Self> {
-        let Prose { text, place } = scalar(node, path, "an expression", problems)?;
+        let Prose { text, place } = read_scalar_text(node, path, "an expression", problems)?;
         Some(Condition { text, place })
     }
 }
@@ -189,7 +194,7 @@ impl Read for Span {
             return Calendar::read(node, path, problems).map(|c| Span::Calendar(Box::new(c)));
         }
         let wanted = "a duration like `90s` or `3d`, or a map";
-        scalar(node, path, wanted, problems).map(Span::Exact)
+        read_scalar_text(node, path, wanted, problems).map(Span::Exact)
     }
 }
 

@@ -1,7 +1,7 @@
 //! Matches an action to an operation and validates its inputs.
 
-use super::shape::Values;
-use super::{Definition, Input, InputKind, OPERATION, Operation, suggest};
+use super::shape::TemplateValues;
+use super::{Definition, Input, InputKind, OPERATION, Operation, suggest_known_name};
 use crate::data::value::Value;
 use crate::executions::event::Action;
 use crate::language::action_kind::ActionKind;
@@ -58,7 +58,7 @@ impl Operation {
                 "the operation `{}` has no input `{}`; {}",
                 self.name,
                 shorten(name),
-                suggest(name, "inputs", known)
+                suggest_known_name(name, "inputs", known)
             )
         })
     }
@@ -81,7 +81,7 @@ impl Definition {
         let wanted = name.unwrap_or(kind.word());
         let Some(operation) = self.operation(wanted) else {
             let known = self.operations.iter().map(|op| op.name.as_str());
-            let help = suggest(wanted, "operations", known);
+            let help = suggest_known_name(wanted, "operations", known);
             return Err(match name {
                 Some(name) => format!("the endpoint has no operation `{}`; {help}", shorten(name)),
                 None => format!(
@@ -101,7 +101,7 @@ impl Definition {
     ///
     /// # Errors
     /// The operation does not exist, or an input is unknown, missing or of the wrong type.
-    pub fn call(&self, action: &Action) -> Result<Call<'_>, String> {
+    pub fn prepare_call(&self, action: &Action) -> Result<Call<'_>, String> {
         let mut call = Call { definition: self, operation: None, inputs: BTreeMap::new() };
         if self.operations.is_empty() {
             return Ok(call);
@@ -155,10 +155,10 @@ impl Call<'_> {
 /// `convert` and `tag` actions use their `record` and `id` keys.
 pub fn record_key(definition: Option<&Definition>, action: &Action) -> Option<Vec<String>> {
     if let Some(definition) = definition {
-        let call = definition.call(action).ok()?;
+        let call = definition.prepare_call(action).ok()?;
         if let Some(operation) = call.operation.filter(|op| !op.order_by.is_empty()) {
             let bindings = call.bindings();
-            let values = Values { bindings: &bindings };
+            let values = TemplateValues { bindings: &bindings };
             return operation
                 .order_by
                 .iter()

@@ -4,7 +4,7 @@ mod auth;
 
 use super::request::IDEMPOTENCY_KEY;
 use super::response::RESPONSE_NAMES;
-use super::shape::{JsonTemplate, Piece, TextTemplate, expression};
+use super::shape::{JsonTemplate, Piece, TextTemplate, parse_restricted_expression};
 use super::{
     Auth, Definition, Encoding, Input, InputKind, MAX_OPERATIONS, OPERATION, Operation,
     ResponseRules,
@@ -34,7 +34,7 @@ fn error_at(node: &Node, message: impl std::fmt::Display) -> String {
     format!("line {}: {message}", node.line)
 }
 
-fn entries(node: &Node) -> Result<Entries<'_>, String> {
+fn read_entries(node: &Node) -> Result<Entries<'_>, String> {
     let map = match &node.kind {
         NodeKind::Map(map) => map.as_slice(),
         NodeKind::Null => &[],
@@ -51,7 +51,7 @@ fn entries(node: &Node) -> Result<Entries<'_>, String> {
     }
 }
 
-fn text(node: &Node) -> Result<String, String> {
+fn read_text(node: &Node) -> Result<String, String> {
     match (&node.kind, &node.plain) {
         (NodeKind::Text(text), _) | (_, Some(text)) => Ok(text.clone()),
         (NodeKind::Map(_), _) => Err(error_at(
@@ -62,7 +62,7 @@ fn text(node: &Node) -> Result<String, String> {
     }
 }
 
-fn value(node: &Node) -> Result<Value, String> {
+fn read_value(node: &Node) -> Result<Value, String> {
     node.clone().value().map_err(|why| error_at(node, why))
 }
 
@@ -74,10 +74,10 @@ fn deserialize_value<T: DeserializeOwned>(node: &Node, value: &Value) -> Result<
 
 impl<'a> Fields<'a> {
     fn read(node: &'a Node, keys: &[&str]) -> Result<Fields<'a>, String> {
-        let all = entries(node)?;
+        let all = read_entries(node)?;
         match all.iter().find(|(key, _)| !keys.contains(key)) {
             Some((key, value)) => {
-                let help = super::suggest(key, "keys", keys.iter().copied());
+                let help = super::suggest_known_name(key, "keys", keys.iter().copied());
                 Err(error_at(value, format!("unknown key `{}`; {help}", shorten(key))))
             }
             None => Ok(Fields(all)),
@@ -90,11 +90,11 @@ impl<'a> Fields<'a> {
     }
 
     fn text(&self, key: &str) -> Result<Option<String>, String> {
-        self.get(key).map(text).transpose()
+        self.get(key).map(read_text).transpose()
     }
 
     fn entries(&self, key: &str) -> Result<Entries<'a>, String> {
-        self.get(key).map_or(Ok(Vec::new()), entries)
+        self.get(key).map_or(Ok(Vec::new()), read_entries)
     }
 
     fn flag(&self, key: &str) -> Result<bool, String> {
@@ -105,11 +105,13 @@ impl<'a> Fields<'a> {
         }
     }
 
-    fn rules(&self, inputs: &[&str]) -> Result<ResponseRules, String> {
+    fn parse_response_rules(&self, inputs: &[&str]) -> Result<ResponseRules, String> {
         let names = [&RESPONSE_NAMES[..], inputs].concat();
         let rule = |key| {
-            let read =
-                |node: &Node| expression(&text(node)?, &names).map_err(|why| error_at(node, why));
+            let read = |node: &Node| {
+                parse_restricted_expression(&read_text(node)?, &names)
+                    .map_err(|why| error_at(node, why))
+            };
             self.get(key).map(read).transpose()
         };
         Ok(ResponseRules {
@@ -124,7 +126,7 @@ impl<'a> Fields<'a> {
     }
 }
 
-pub(super) fn definition(source: &str) -> Result<Definition, String> {
+pub(super) fn parse_definition(source: &str) -> Result<Definition, String> {
     let root = document::read(source)
         .map_err(|unreadable| format!("line {}: {}", unreadable.line, unreadable.message))?;
     let keys = [
@@ -147,10 +149,10 @@ pub(super) fn definition(source: &str) -> Result<Definition, String> {
     let mut query = Vec::new();
     for (name, node) in fields.entries("headers")? {
         check_header(name, auth.as_ref()).map_err(|why| error_at(node, why))?;
-        headers.push((name.to_ascii_lowercase(), constant(node)?));
+        headers.push((name.to_ascii_lowercase(), read_constant(node)?));
     }
     for (name, node) in fields.entries("query")? {
-        query.push((name.to_owned(), constant(node)?));
+        query.push((name.to_owned(), read_constant(node)?));
     }
 
     let written = fields.entries("operations")?;
@@ -160,7 +162,7 @@ pub(super) fn definition(source: &str) -> Result<Definition, String> {
     }
     let mut operations = Vec::new();
     for (name, node) in written {
-        operations.push(operation(name, node, auth.as_ref())?);
+        operations.push(parse_operation(name, node, auth.as_ref())?);
     }
 
     Ok(Definition {
@@ -168,31 +170,31 @@ pub(super) fn definition(source: &str) -> Result<Definition, String> {
         auth,
         operations,
         secret_url: fields.flag("secret_url")?,
-        has_options: has_options(&fields),
+        has_options: uses_level_9_options(&fields),
         headers,
         query,
-        rules: fields.rules(&[])?,
+        rules: fields.parse_response_rules(&[])?,
     })
 }
 
 /// Whether the definition has a key that nodes at feature level 8 would reject, whatever its value.
-fn has_options(root: &Fields<'_>) -> bool {
+fn uses_level_9_options(root: &Fields<'_>) -> bool {
     let has = |node: &Node, key: &str| {
-        entries(node).is_ok_and(|all| all.iter().any(|(name, _)| *name == key))
+        read_entries(node).is_ok_and(|all| all.iter().any(|(name, _)| *name == key))
     };
     let has_rule = |fields: &Fields<'_>| fields.get("busy").or(fields.get("retry_after")).is_some();
     let mut operations = root.entries("operations").unwrap_or_default().into_iter();
     has_rule(root)
-        || root.get("auth").is_some_and(auth::has_options)
+        || root.get("auth").is_some_and(auth::uses_level_9_auth)
         || operations.any(|(_, node)| {
-            let fields = Fields(entries(node).unwrap_or_default());
+            let fields = Fields(read_entries(node).unwrap_or_default());
             let inputs = fields.entries("inputs").unwrap_or_default();
             has_rule(&fields) || inputs.iter().any(|(_, input)| has(input, "slashes"))
         })
 }
 
-fn constant(node: &Node) -> Result<String, String> {
-    let text = text(node)?;
+fn read_constant(node: &Node) -> Result<String, String> {
+    let text = read_text(node)?;
     if text.contains("{{") || text.contains(char::is_control) {
         let message = "expected a single line of fixed text; only operations can use `{{ }}`";
         return Err(error_at(node, message));
@@ -238,7 +240,7 @@ fn check_name(what: &str, name: &str, node: &Node) -> Result<(), String> {
     Err(error_at(node, message))
 }
 
-fn input(name: &str, node: &Node) -> Result<Input, String> {
+fn parse_input(name: &str, node: &Node) -> Result<Input, String> {
     check_name("input", name, node)?;
     if RESERVED_INPUT_NAMES.contains(&name) {
         return Err(error_at(node, format!("`{name}` is reserved; rename the input")));
@@ -262,18 +264,18 @@ fn input(name: &str, node: &Node) -> Result<Input, String> {
     input.slashes = fields.flag("slashes")?;
     input.description = fields.text("description")?.unwrap_or_default();
     if let Some(kind) = fields.get("type") {
-        input.kind = deserialize_value(kind, &value(kind)?)?;
+        input.kind = deserialize_value(kind, &read_value(kind)?)?;
     }
     if let Some(default) = fields.get("default") {
-        let converted = input.convert(value(default)?);
+        let converted = input.convert(read_value(default)?);
         input.default = Some(converted.map_err(|why| error_at(default, why))?);
     }
     input.optional = fields.flag("optional")? || input.default.is_some();
     Ok(input)
 }
 
-fn path(node: &Node, names: &[&str]) -> Result<TextTemplate, String> {
-    let path = TextTemplate::read(&text(node)?, names).map_err(|why| error_at(node, why))?;
+fn parse_path_template(node: &Node, names: &[&str]) -> Result<TextTemplate, String> {
+    let path = TextTemplate::read(&read_text(node)?, names).map_err(|why| error_at(node, why))?;
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "/-._~:@!$&'()*+,;=".contains(c);
     let is_valid = |piece: &Piece| match piece {
         Piece::Literal(literal) => literal.chars().all(is_plain),
@@ -288,17 +290,18 @@ fn path(node: &Node, names: &[&str]) -> Result<TextTemplate, String> {
 }
 
 /// A body or query: a map or list of templates, or one expression.
-fn shape(node: &Node, names: &[&str]) -> Result<JsonTemplate, String> {
-    let read = match value(node)? {
+fn parse_json_template(node: &Node, names: &[&str]) -> Result<JsonTemplate, String> {
+    let read = match read_value(node)? {
         Value::String(source) if !source.trim_start().starts_with("{{") => {
-            expression(&source, names).map(|whole| JsonTemplate::Value(Box::new(whole)))
+            parse_restricted_expression(&source, names)
+                .map(|whole| JsonTemplate::Value(Box::new(whole)))
         }
         other => JsonTemplate::read(other, names),
     };
     read.map_err(|why| error_at(node, why))
 }
 
-fn operation(name: &str, node: &Node, auth: Option<&Auth>) -> Result<Operation, String> {
+fn parse_operation(name: &str, node: &Node, auth: Option<&Auth>) -> Result<Operation, String> {
     check_name("operation", name, node)?;
     let keys = [
         "description",
@@ -323,7 +326,7 @@ fn operation(name: &str, node: &Node, auth: Option<&Auth>) -> Result<Operation, 
 
     let mut inputs = Vec::new();
     for (name, node) in fields.entries("inputs")? {
-        inputs.push(input(name, node)?);
+        inputs.push(parse_input(name, node)?);
     }
     let declared: Vec<&str> = inputs.iter().map(|input| input.name.as_str()).collect();
     let names = [&declared[..], &[IDEMPOTENCY_KEY][..]].concat();
@@ -341,14 +344,14 @@ fn operation(name: &str, node: &Node, auth: Option<&Auth>) -> Result<Operation, 
         _ if method == "GET" => {
             return Err(error_at(node, "a GET request has no body; use `query`"));
         }
-        (Some(json), None) => Some((Encoding::Json, shape(json, &names)?)),
-        (None, Some(form)) => Some((Encoding::Form, shape(form, &names)?)),
+        (Some(json), None) => Some((Encoding::Json, parse_json_template(json, &names)?)),
+        (None, Some(form)) => Some((Encoding::Form, parse_json_template(form, &names)?)),
     };
 
     let mut headers = Vec::new();
     for (name, node) in fields.entries("headers")? {
         check_header(name, auth).map_err(|why| error_at(node, why))?;
-        let value = JsonTemplate::read(Value::String(text(node)?), &names);
+        let value = JsonTemplate::read(Value::String(read_text(node)?), &names);
         headers.push((name.to_ascii_lowercase(), value.map_err(|why| error_at(node, why))?));
     }
 
@@ -368,7 +371,7 @@ fn operation(name: &str, node: &Node, auth: Option<&Auth>) -> Result<Operation, 
     }
 
     let path = match fields.get("path") {
-        Some(node) => path(node, &names)?,
+        Some(node) => parse_path_template(node, &names)?,
         None => TextTemplate::read("", &names)?,
     };
     let is_in_path = |name: &str| {
@@ -388,13 +391,13 @@ fn operation(name: &str, node: &Node, auth: Option<&Auth>) -> Result<Operation, 
         recipient,
         path,
         query: match fields.get("query") {
-            Some(node) => shape(node, &names)?,
+            Some(node) => parse_json_template(node, &names)?,
             None => JsonTemplate::Map(BTreeMap::new()),
         },
         headers,
         body,
         order_by,
-        rules: fields.rules(&declared)?,
+        rules: fields.parse_response_rules(&declared)?,
         inputs,
     })
 }
@@ -409,6 +412,9 @@ fn ordering_keys(written: Option<&Node>, declared: &[&str]) -> Result<Vec<Expres
         },
     };
     keys.iter()
-        .map(|key| expression(&text(key)?, declared).map_err(|why| error_at(key, why)))
+        .map(|key| {
+            parse_restricted_expression(&read_text(key)?, declared)
+                .map_err(|why| error_at(key, why))
+        })
         .collect()
 }

@@ -1,7 +1,7 @@
 //! Builds the request of a call. Inputs only ever become values: they cannot change the host, leave
 //! the operation's path or add a header.
 
-use super::shape::{Piece, Values};
+use super::shape::{Piece, TemplateValues};
 use super::{Call, Encoding, Operation};
 use crate::data::value::Value;
 use crate::language::template::url::escape;
@@ -52,11 +52,11 @@ impl Call<'_> {
         let key = Value::String(idempotency_key.to_owned());
         let mut bindings = self.bindings();
         bindings.push((IDEMPOTENCY_KEY, &key));
-        let values = Values { bindings: &bindings };
+        let values = TemplateValues { bindings: &bindings };
 
         request.method.clone_from(&operation.method);
-        request.path = path(operation, &values)?;
-        let query = fields("query", operation.query.fill(&values)?)?;
+        request.path = render_path(operation, &values)?;
+        let query = to_form_fields("query", operation.query.fill(&values)?)?;
         request.query.extend(query);
         for (name, shape) in &operation.headers {
             let Some(value) = shape.fill(&values)?.map(|value| value.to_text()) else {
@@ -72,7 +72,9 @@ impl Call<'_> {
 
         request.payload = match &operation.body {
             None => Payload::Empty,
-            Some((Encoding::Form, shape)) => Payload::Form(fields("form", shape.fill(&values)?)?),
+            Some((Encoding::Form, shape)) => {
+                Payload::Form(to_form_fields("form", shape.fill(&values)?)?)
+            }
             Some((Encoding::Json, shape)) => {
                 let json = shape.fill(&values)?.map(|value| value.to_json());
                 Payload::Json(json.unwrap_or_else(|| "{}".to_owned()).into_bytes())
@@ -82,7 +84,7 @@ impl Call<'_> {
     }
 }
 
-fn path(operation: &Operation, values: &Values<'_>) -> Result<String, String> {
+fn render_path(operation: &Operation, values: &TemplateValues<'_>) -> Result<String, String> {
     let mut path = String::new();
     for piece in &operation.path.pieces {
         match piece {
@@ -119,8 +121,12 @@ fn path(operation: &Operation, values: &Values<'_>) -> Result<String, String> {
 }
 
 /// Flattens a map into form fields, writing nested values as `a[b]` and `a[0]`.
-fn fields(what: &str, value: Option<Value>) -> Result<Vec<(String, String)>, String> {
-    fn add(name: String, value: Value, fields: &mut Vec<(String, String)>) -> Result<(), String> {
+fn to_form_fields(what: &str, value: Option<Value>) -> Result<Vec<(String, String)>, String> {
+    fn add_form_field(
+        name: String,
+        value: Value,
+        fields: &mut Vec<(String, String)>,
+    ) -> Result<(), String> {
         match value {
             Value::Map(map) => map.into_iter().try_for_each(|(key, value)| {
                 if key.contains(['[', ']']) {
@@ -129,10 +135,10 @@ fn fields(what: &str, value: Option<Value>) -> Result<Vec<(String, String)>, Str
                         shorten(&key)
                     ));
                 }
-                add(format!("{name}[{key}]"), value, fields)
+                add_form_field(format!("{name}[{key}]"), value, fields)
             }),
             Value::List(list) => (list.into_iter().enumerate())
-                .try_for_each(|(n, value)| add(format!("{name}[{n}]"), value, fields)),
+                .try_for_each(|(n, value)| add_form_field(format!("{name}[{n}]"), value, fields)),
             scalar => {
                 fields.push((name, scalar.to_text()));
                 Ok(())
@@ -145,7 +151,7 @@ fn fields(what: &str, value: Option<Value>) -> Result<Vec<(String, String)>, Str
         None => {}
         Some(Value::Map(map)) => {
             for (name, value) in map {
-                add(name, value, &mut fields)?;
+                add_form_field(name, value, &mut fields)?;
             }
         }
         Some(other) => return Err(format!("`{what}` must be a map, found {}", other.kind())),

@@ -31,23 +31,26 @@ pub(super) enum JsonTemplate {
 }
 
 /// The values that templates can read.
-pub(super) struct Values<'a> {
+pub(super) struct TemplateValues<'a> {
     pub bindings: &'a Bindings<'a>,
 }
 
 /// Parses an expression that may read only `names`.
-pub(super) fn expression(source: &str, names: &[&str]) -> Result<Expression, String> {
+pub(super) fn parse_restricted_expression(
+    source: &str,
+    names: &[&str],
+) -> Result<Expression, String> {
     let parsed = Expression::read(source.trim())
         .map_err(|refused| format!("`{}` {}", shorten(source), refused.message))?;
     let unknown = parsed.roots().into_iter().find(|root| !names.contains(root));
     if let Some(name) = unknown {
-        let help = super::suggest(name, "available names", names.iter().copied());
+        let help = super::suggest_known_name(name, "available names", names.iter().copied());
         return Err(format!("`{}` is not defined; {help}", shorten(name)));
     }
     Ok(parsed)
 }
 
-impl Values<'_> {
+impl TemplateValues<'_> {
     /// The expression's value, or `None` if it needs an optional input that the action omitted.
     pub fn eval(&self, expression: &Expression) -> Result<Option<Value>, String> {
         let is_omitted = |root: &str| self.bindings.iter().all(|(name, _)| *name != root);
@@ -73,7 +76,7 @@ impl TextTemplate {
             if !literal.is_empty() {
                 pieces.push(Piece::Literal(literal.to_owned()));
             }
-            pieces.push(Piece::Value(Box::new(expression(&inner[..end], names)?)));
+            pieces.push(Piece::Value(Box::new(parse_restricted_expression(&inner[..end], names)?)));
             rest = &inner[end + 2..];
         }
         if !rest.is_empty() {
@@ -82,7 +85,7 @@ impl TextTemplate {
         Ok(TextTemplate { source: source.to_owned(), pieces })
     }
 
-    fn fill(&self, values: &Values<'_>) -> Result<Option<String>, String> {
+    fn fill(&self, values: &TemplateValues<'_>) -> Result<Option<String>, String> {
         let mut text = String::new();
         for piece in &self.pieces {
             match piece {
@@ -133,7 +136,7 @@ impl JsonTemplate {
 
     /// Fills in the values. Entries that need an omitted input are left out, as is a list or map
     /// that loses all of its entries.
-    pub fn fill(&self, values: &Values<'_>) -> Result<Option<Value>, String> {
+    pub fn fill(&self, values: &TemplateValues<'_>) -> Result<Option<Value>, String> {
         Ok(match self {
             JsonTemplate::Constant(value) => Some(value.clone()),
             JsonTemplate::Value(expression) => values.eval(expression)?,

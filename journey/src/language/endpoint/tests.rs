@@ -57,7 +57,7 @@ fn update(id: &str, more: &str) -> Action {
 }
 
 fn request(action: &Action) -> Result<Request, String> {
-    crm().call(action)?.request("key", Vec::new())
+    crm().prepare_call(action)?.request("key", Vec::new())
 }
 
 fn pairs(list: &[(&str, &str)]) -> Vec<(String, String)> {
@@ -110,7 +110,7 @@ fn an_input_with_slashes_spans_segments_but_cannot_leave_the_path() {
     let definition = Definition::parse(text).unwrap();
     let path = |record: &str| {
         let body = serde_json::json!({ "record": record, "id": "a/b" }).to_string();
-        let call = definition.call(&action(ActionKind::Create, &body))?;
+        let call = definition.prepare_call(&action(ActionKind::Create, &body))?;
         call.request("key", Vec::new()).map(|request| request.path)
     };
     assert_eq!(path("portal/a b?").as_deref(), Ok("/v1/portal/a%20b%3F/a%2Fb"));
@@ -156,7 +156,7 @@ fn a_definition_reports_the_credentials_and_feature_level_it_needs() {
 fn response_rules_choose_between_success_retry_and_failure() {
     let crm = crm();
     let judge = |action: &Action, status, body: &str| {
-        crm.call(action).unwrap().classify_response(&Response {
+        crm.prepare_call(action).unwrap().classify_response(&Response {
             status,
             headers: Value::Null,
             body: Value::from_json(body.as_bytes()).unwrap(),

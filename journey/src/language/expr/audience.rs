@@ -135,7 +135,8 @@ pub(super) fn compile_happened(
     call: HappenedCall,
     options: &AudienceOptions,
 ) -> Result<Measure, String> {
-    let condition = call.condition.map(|source| parse_signal_argument(happened::NAME, &source));
+    let condition =
+        call.condition.map(|source| parse_signal_argument(happened::FUNCTION_NAME, &source));
     Ok(Measure::new(MeasureKind::Happened, call.kind, call.within, condition.transpose()?, options))
 }
 
@@ -166,8 +167,8 @@ pub(super) fn compile_total(call: &CallExpr, options: &AudienceOptions) -> Resul
 
     Ok(Measure::new(
         kind,
-        happened::signal_type(name, unquoted(signal_type))?,
-        Some(happened::period(name, unquoted(period))?),
+        happened::validate_signal_type(name, unquoted(signal_type))?,
+        Some(happened::parse_period(name, unquoted(period))?),
         condition.map(|source| of_signal(source)).transpose()?,
         options,
     ))
@@ -419,7 +420,7 @@ impl Expression {
     ) -> Result<bool, EvalFailure> {
         let mut eval = Evaluator::new(base, scope);
         eval.reading = reading;
-        eval.condition(&self.node, "when")
+        eval.eval_condition(&self.node, "when")
     }
 
     /// The times at which an audience's condition may change without new data, for example when a
@@ -431,7 +432,7 @@ impl Expression {
     ) -> Vec<Time> {
         let memberships = &scope.customer.audiences;
         let mut times = Vec::new();
-        if self.measures().is_empty() && !self.uses("now") {
+        if self.measures().is_empty() && !self.reads_builtin("now") {
             return times;
         }
         let mut pending = vec![&self.node];

@@ -65,7 +65,13 @@ impl EvaluationBatch {
     }
 
     /// The positions of the elements whose `field` may equal `key`, in order.
-    fn find(&self, path: &Path, list: &[Value], field: &str, key: &Key) -> Option<Vec<usize>> {
+    fn find_candidate_positions(
+        &self,
+        path: &Path,
+        list: &[Value],
+        field: &str,
+        key: &IndexKey,
+    ) -> Option<Vec<usize>> {
         if list.len() < MIN_INDEXED_LENGTH || !self.constants.contains(&path.name.as_str()) {
             return None;
         }
@@ -89,16 +95,16 @@ impl EvaluationBatch {
 }
 
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Key {
+enum IndexKey {
     Int(i64),
     Text(String),
 }
 
-impl Key {
-    fn of(value: &Value) -> Option<Key> {
+impl IndexKey {
+    fn of(value: &Value) -> Option<IndexKey> {
         match value {
-            Value::Int(number) => Some(Key::Int(*number)),
-            Value::String(text) => Some(Key::Text(text.clone())),
+            Value::Int(number) => Some(IndexKey::Int(*number)),
+            Value::String(text) => Some(IndexKey::Text(text.clone())),
             _ => None,
         }
     }
@@ -106,7 +112,7 @@ impl Key {
 
 #[derive(Debug, Default)]
 struct Index {
-    by_key: BTreeMap<Key, Vec<usize>>,
+    by_key: BTreeMap<IndexKey, Vec<usize>>,
     /// The positions of the elements whose field is not an integer or a string. They are always
     /// evaluated, because comparing them may give unknown or an error, or may succeed across types,
     /// as in `1.0 == 1`.
@@ -118,7 +124,7 @@ impl Index {
         let mut index = Index::default();
         for (position, element) in list.iter().enumerate() {
             let key = match element {
-                Value::Map(map) => map.get(field).and_then(Key::of),
+                Value::Map(map) => map.get(field).and_then(IndexKey::of),
                 _ => None,
             };
             match key {
@@ -161,11 +167,11 @@ impl<'a> Evaluator<'a> {
         let Cow::Borrowed(Value::List(list)) = self.resolve(path)? else {
             return None;
         };
-        let key = Key::of(self.resolve(wanted)?.as_ref())?;
-        if let Key::Text(text) = &key {
+        let key = IndexKey::of(self.resolve(wanted)?.as_ref())?;
+        if let IndexKey::Text(text) = &key {
             self.charge_bytes(text.len()).ok()?;
         }
-        let positions = batch.find(path, list, field, &key)?.into_iter();
+        let positions = batch.find_candidate_positions(path, list, field, &key)?.into_iter();
         Some(positions.map(|at| Cow::Borrowed(&list[at])).collect())
     }
 }

@@ -10,7 +10,7 @@ impl Expression {
     /// The constants that `path` is compared with, using `==`, `!=` or `in`.
     pub(crate) fn constants_compared_with(&self, path: &str) -> Vec<Value> {
         let mut found = Vec::new();
-        collect(&self.node, path, &mut found);
+        collect_compared_constants(&self.node, path, &mut found);
         found
     }
 
@@ -45,7 +45,7 @@ fn collect_numeric(node: &Node, found: &mut Vec<FactPath>) {
     }
 }
 
-fn collect(node: &Node, path: &str, found: &mut Vec<Value>) {
+fn collect_compared_constants(node: &Node, path: &str, found: &mut Vec<Value>) {
     let operands: &[Node] = match node {
         Node::And(operands) | Node::Or(operands) => operands,
         Node::If(operands) => &operands[..],
@@ -71,7 +71,7 @@ fn collect(node: &Node, path: &str, found: &mut Vec<Value>) {
     };
 
     for operand in operands {
-        collect(operand, path, found);
+        collect_compared_constants(operand, path, found);
     }
 }
 

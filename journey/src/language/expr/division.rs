@@ -27,7 +27,7 @@ pub(super) fn find_truncating(
             && may_be_whole(node, fractional)
             && reads_data(node)
         {
-            found.push((quote(&sides[0]), quote(&sides[1])));
+            found.push((describe_operand(&sides[0]), describe_operand(&sides[1])));
         }
         let is_int = matches!(node, Node::Call(Function::ToInt, _));
         let operands = operands(node).into_iter().rev();
@@ -95,7 +95,7 @@ pub(super) fn operands(node: &Node) -> Vec<&Node> {
 }
 
 /// An operand as written if it is a name or a number, and `…` otherwise.
-fn quote(node: &Node) -> String {
+fn describe_operand(node: &Node) -> String {
     match node {
         Node::Literal(value) => value.to_json(),
         Node::Path(path) => path.text.clone(),

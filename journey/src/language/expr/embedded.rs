@@ -94,9 +94,12 @@ impl Expression {
         scope: &Scope<'a>,
     ) -> Option<Cow<'a, Value>> {
         match &self.node {
-            Node::Path(path) => {
-                lookup::path(scope, &lookup::JourneyFields::of(base), base.rules(scope), path)
-            }
+            Node::Path(path) => lookup::resolve_path(
+                scope,
+                &lookup::JourneyFields::of(base),
+                base.rules(scope),
+                path,
+            ),
             _ => None,
         }
     }

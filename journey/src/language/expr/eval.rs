@@ -80,7 +80,8 @@ impl<'a> Evaluator<'a> {
 
     pub(super) fn resolve(&self, path: &Path) -> Option<Cow<'a, Value>> {
         let Some(bindings) = self.bindings else {
-            let global = |path: &Path| lookup::path(&self.scope, &self.journey, self.rules, path);
+            let global =
+                |path: &Path| lookup::resolve_path(&self.scope, &self.journey, self.rules, path);
             return match &self.embedded {
                 Some(embedded) => embedded.resolve(path, global),
                 None if self.reads_attributes => {
@@ -125,13 +126,13 @@ impl<'a> Evaluator<'a> {
     }
 
     /// Evaluates an operand that must be a number.
-    fn number(&mut self, node: &'a Node) -> EvalResult<'a> {
-        let value = self.amount(node)?;
-        if self.is_lenient { lenient::number(node, value) } else { Ok(value) }
+    fn eval_numeric_operand(&mut self, node: &'a Node) -> EvalResult<'a> {
+        let value = self.eval_as_number(node)?;
+        if self.is_lenient { lenient::coerce_numeric_text(node, value) } else { Ok(value) }
     }
 
     /// Evaluates a node whose value is used as a number.
-    pub(super) fn amount(&mut self, node: &'a Node) -> EvalResult<'a> {
+    pub(super) fn eval_as_number(&mut self, node: &'a Node) -> EvalResult<'a> {
         let value = self.eval(node)?;
         self.reevaluate_as_sum(node, value)
     }
@@ -143,17 +144,19 @@ impl<'a> Evaluator<'a> {
         match node {
             _ if !self.is_lenient || !matches!(*value, Value::String(_)) => Ok(value),
             Node::If(parts) => {
-                if self.condition(&parts[0], "?")? {
+                if self.eval_condition(&parts[0], "?")? {
                     self.reevaluate_as_sum(&parts[1], value)
                 } else {
                     self.reevaluate_as_sum(&parts[2], value)
                 }
             }
-            Node::Binary(Op::Add, sides) if lenient::is_data(node) => {
-                let left = self.amount(&sides[0])?;
-                let right = self.amount(&sides[1])?;
-                match reading::number(&left).zip(reading::number(&right)) {
-                    Some((left, right)) => self.binary(Op::Add, &left, &right).map(Cow::Owned),
+            Node::Binary(Op::Add, sides) if lenient::reads_data_field(node) => {
+                let left = self.eval_as_number(&sides[0])?;
+                let right = self.eval_as_number(&sides[1])?;
+                match reading::coerce_to_number(&left).zip(reading::coerce_to_number(&right)) {
+                    Some((left, right)) => {
+                        self.apply_binary_operator(Op::Add, &left, &right).map(Cow::Owned)
+                    }
                     // Otherwise "10" + "20" + "" would be read as 1020.
                     None if is_blank(&right) => Ok(left),
                     None if is_blank(&left) => Ok(right),
@@ -170,7 +173,7 @@ impl<'a> Evaluator<'a> {
         if self.is_lenient { lenient::require_non_blank(node, value) } else { Ok(value) }
     }
 
-    fn operation(&mut self, op: Op, sides: &'a [Node; 2]) -> EvalResult<'a> {
+    fn eval_operation(&mut self, op: Op, sides: &'a [Node; 2]) -> EvalResult<'a> {
         let [left, right] = sides;
         let values = if self.is_lenient && !sides.iter().any(lenient::has_null_literal) {
             (self.eval(left), self.eval(right))
@@ -182,7 +185,7 @@ impl<'a> Evaluator<'a> {
                 if self.is_lenient
                     && lenient::prefers_numbers(op, sides, [a.as_ref(), b.as_ref()]) =>
             {
-                lenient::operands(
+                lenient::coerce_operands(
                     op,
                     sides,
                     [self.reevaluate_as_sum(left, a)?, self.reevaluate_as_sum(right, b)?],
@@ -191,29 +194,29 @@ impl<'a> Evaluator<'a> {
             (Ok(left), Ok(right)) => [left, right],
             (a, b) => return Err(operand_failure(a, b)),
         };
-        self.binary(op, &left, &right).map(Cow::Owned)
+        self.apply_binary_operator(op, &left, &right).map(Cow::Owned)
     }
 
-    fn call(&mut self, function: Function, nodes: &'a [Node]) -> EvalResult<'a> {
+    fn eval_call(&mut self, function: Function, nodes: &'a [Node]) -> EvalResult<'a> {
         let args = match (function, nodes) {
             (Function::ToInt | Function::ToDouble, [node]) if self.is_lenient => {
-                vec![lenient::number(node, self.eval(node)?)?]
+                vec![lenient::coerce_numeric_text(node, self.eval(node)?)?]
             }
             (Function::ToTime | Function::ToDuration | Function::ToBool, [node, rest @ ..])
                 if self.is_lenient =>
             {
                 let mut args = vec![self.eval_non_blank(node)?];
-                args.extend(self.args(rest)?);
+                args.extend(self.eval_arguments(rest)?);
                 args
             }
-            _ => self.args(nodes)?,
+            _ => self.eval_arguments(nodes)?,
         };
         if let Function::Contains = function
             && let [list, item] = &args[..]
             && self.is_lenient
             && matches!(**list, Value::List(_))
         {
-            return self.binary(Op::In, item, list).map(Cow::Owned);
+            return self.apply_binary_operator(Op::In, item, list).map(Cow::Owned);
         }
         functions::call(self, function, &args).map(Cow::Owned)
     }
@@ -225,7 +228,7 @@ impl<'a> Evaluator<'a> {
             Node::Path(path) => match self.resolve(path) {
                 Some(value) => {
                     if let Cow::Owned(made) = &value {
-                        self.charge(size(made))?;
+                        self.charge(budgeted_size(made))?;
                     }
                     Ok(value)
                 }
@@ -236,7 +239,7 @@ impl<'a> Evaluator<'a> {
                 // it evaluates its body.
                 let value = self.locals.last().cloned().unwrap_or(Cow::Owned(Value::Null));
                 if let Cow::Owned(made) = &value {
-                    self.charge(size(made))?;
+                    self.charge(budgeted_size(made))?;
                 }
                 Ok(value)
             }
@@ -255,20 +258,20 @@ impl<'a> Evaluator<'a> {
                 Err(EvalFailure::Unknown(_)) => Ok(bool_value(false)),
                 Err(error) => Err(error),
             },
-            Node::Not(operand) => Ok(bool_value(!self.condition(operand, "!")?)),
+            Node::Not(operand) => Ok(bool_value(!self.eval_condition(operand, "!")?)),
             Node::Negate(operand) => {
-                operators::negate(self.number(operand)?.as_ref()).map(Cow::Owned)
+                operators::negate(self.eval_numeric_operand(operand)?.as_ref()).map(Cow::Owned)
             }
             Node::And(operands) => self.eval_and_or(operands, false),
             Node::Or(operands) => self.eval_and_or(operands, true),
             Node::If(parts) => {
                 let [condition, yes, no] = parts.as_ref();
-                if self.condition(condition, "?")? { self.eval(yes) } else { self.eval(no) }
+                if self.eval_condition(condition, "?")? { self.eval(yes) } else { self.eval(no) }
             }
-            Node::Binary(op, sides) => self.operation(*op, sides),
-            Node::List(elements) => Ok(Cow::Owned(Value::List(self.values(elements)?))),
-            Node::Map(entries) => self.map(entries),
-            Node::Call(function, args) => self.call(*function, args),
+            Node::Binary(op, sides) => self.eval_operation(*op, sides),
+            Node::List(elements) => Ok(Cow::Owned(Value::List(self.eval_to_values(elements)?))),
+            Node::Map(entries) => self.eval_map(entries),
+            Node::Call(function, args) => self.eval_call(*function, args),
             Node::Matches(text, regex) => {
                 let text = self.eval(text)?;
                 match text.as_ref() {
@@ -285,7 +288,7 @@ impl<'a> Evaluator<'a> {
             Node::Macro(call) => self.eval_macro(call),
             Node::Measure(measure) => {
                 let Scope { customer, now, .. } = self.scope;
-                let value = measure.read(&customer.audiences, now, self.reading);
+                let value = measure.value_at(&customer.audiences, now, self.reading);
                 value.map(Cow::Owned)
             }
             Node::InAudience(key) => {
@@ -300,11 +303,11 @@ impl<'a> Evaluator<'a> {
     }
 
     /// Evaluates an operand that must be a boolean.
-    pub(super) fn condition(&mut self, node: &'a Node, by: &str) -> Result<bool, EvalFailure> {
+    pub(super) fn eval_condition(&mut self, node: &'a Node, by: &str) -> Result<bool, EvalFailure> {
         let value = self.eval_non_blank(node)?;
         if let Value::String(text) = value.as_ref()
             && self.is_lenient
-            && let Some(truth) = reading::boolean(text)
+            && let Some(truth) = reading::parse_boolean(text)
         {
             return Ok(truth);
         }
@@ -322,7 +325,7 @@ impl<'a> Evaluator<'a> {
     fn eval_and_or(&mut self, operands: &'a [Node], decides: bool) -> EvalResult<'a> {
         let mut miss = None;
         for operand in operands {
-            match self.condition(operand, if decides { "||" } else { "&&" }) {
+            match self.eval_condition(operand, if decides { "||" } else { "&&" }) {
                 Ok(value) if value == decides => return Ok(bool_value(decides)),
                 Ok(_) => {}
                 Err(other) => miss = Some(combine_failures(miss, other)),
@@ -331,7 +334,7 @@ impl<'a> Evaluator<'a> {
         miss.map_or(Ok(bool_value(!decides)), Err)
     }
 
-    fn args(&mut self, nodes: &'a [Node]) -> Result<Vec<Cow<'a, Value>>, EvalFailure> {
+    fn eval_arguments(&mut self, nodes: &'a [Node]) -> Result<Vec<Cow<'a, Value>>, EvalFailure> {
         let mut values = Vec::with_capacity(nodes.len());
         let mut miss = None;
         for node in nodes {
@@ -343,23 +346,23 @@ impl<'a> Evaluator<'a> {
         miss.map_or(Ok(values), Err)
     }
 
-    fn values(&mut self, nodes: &'a [Node]) -> Result<Vec<Value>, EvalFailure> {
-        let values = self.args(nodes)?;
+    fn eval_to_values(&mut self, nodes: &'a [Node]) -> Result<Vec<Value>, EvalFailure> {
+        let values = self.eval_arguments(nodes)?;
         let mut owned = Vec::with_capacity(values.len());
         for value in values {
-            self.charge(size(&value))?;
+            self.charge(budgeted_size(&value))?;
             owned.push(value.into_owned());
         }
         Ok(owned)
     }
 
-    fn map(&mut self, entries: &'a [(Node, Node)]) -> EvalResult<'a> {
+    fn eval_map(&mut self, entries: &'a [(Node, Node)]) -> EvalResult<'a> {
         let mut map = BTreeMap::new();
         let mut miss = None;
         for (key, value) in entries {
             match (self.eval(key), self.eval(value)) {
                 (Ok(key), Ok(value)) => {
-                    self.charge(size(&value))?;
+                    self.charge(budgeted_size(&value))?;
                     let Value::String(key) = key.into_owned() else {
                         return Err(EvalFailure::Error(
                             "the keys of a map must be texts".to_owned(),
@@ -377,14 +380,19 @@ impl<'a> Evaluator<'a> {
         miss.map_or(Ok(Cow::Owned(Value::Map(map))), Err)
     }
 
-    fn binary(&mut self, op: Op, left: &Value, right: &Value) -> Result<Value, EvalFailure> {
+    fn apply_binary_operator(
+        &mut self,
+        op: Op,
+        left: &Value,
+        right: &Value,
+    ) -> Result<Value, EvalFailure> {
         Ok(Value::Bool(match op {
             Op::Equal => self.equal(left, right)?,
             Op::NotEqual => !self.equal(left, right)?,
-            Op::Less => operators::order(left, right)?.is_lt(),
-            Op::LessOrEqual => operators::order(left, right)?.is_le(),
-            Op::Greater => operators::order(left, right)?.is_gt(),
-            Op::GreaterOrEqual => operators::order(left, right)?.is_ge(),
+            Op::Less => operators::compare_values(left, right)?.is_lt(),
+            Op::LessOrEqual => operators::compare_values(left, right)?.is_le(),
+            Op::Greater => operators::compare_values(left, right)?.is_gt(),
+            Op::GreaterOrEqual => operators::compare_values(left, right)?.is_ge(),
             Op::In => match right {
                 Value::List(list) => {
                     for element in list {
@@ -407,7 +415,7 @@ impl<'a> Evaluator<'a> {
             },
             Op::Add | Op::Subtract | Op::Multiply | Op::Divide | Op::Modulo => {
                 let made = operators::arithmetic(op, left, right)?;
-                self.charge(size(&made))?;
+                self.charge(budgeted_size(&made))?;
                 return Ok(made);
             }
         }))
@@ -445,12 +453,12 @@ impl<'a> Evaluator<'a> {
                 a == b
             }
             (Value::Int(_), Value::Double(_)) | (Value::Double(_), Value::Int(_)) => {
-                operators::order(left, right)?.is_eq()
+                operators::compare_values(left, right)?.is_eq()
             }
             (text @ Value::String(_), other) | (other, text @ Value::String(_))
                 if self.is_lenient =>
             {
-                self.charge(size(text))?;
+                self.charge(budgeted_size(text))?;
                 lenient::text_represents(text, other)
             }
             _ => left == right,
@@ -458,7 +466,7 @@ impl<'a> Evaluator<'a> {
     }
 }
 
-/// Adds the name of the missing value to a [`EvalFailure::Unknown`] from `select` or `index_into`.
+/// Adds the name of the missing value to an [`EvalFailure::Unknown`] from `select` or `index_into`.
 fn name_missing_value(miss: EvalFailure, node: &Node) -> EvalFailure {
     match miss {
         EvalFailure::Unknown(paths) if paths.is_empty() => {
@@ -500,12 +508,14 @@ fn operand_failure(a: EvalResult<'_>, b: EvalResult<'_>) -> EvalFailure {
 }
 
 /// A value's size for budgeting.
-pub(super) fn size(value: &Value) -> usize {
+pub(super) fn budgeted_size(value: &Value) -> usize {
     match value {
         Value::String(s) => 1 + s.len() / 64,
         Value::Bytes(b) => 1 + b.len() / 64,
-        Value::List(list) => 1 + list.iter().map(size).sum::<usize>(),
-        Value::Map(map) => 1 + map.iter().map(|(k, v)| 1 + k.len() / 64 + size(v)).sum::<usize>(),
+        Value::List(list) => 1 + list.iter().map(budgeted_size).sum::<usize>(),
+        Value::Map(map) => {
+            1 + map.iter().map(|(k, v)| 1 + k.len() / 64 + budgeted_size(v)).sum::<usize>()
+        }
         _ => 1,
     }
 }

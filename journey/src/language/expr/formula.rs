@@ -11,15 +11,15 @@ const ONLY_ARITHMETIC: &str = "can only have names, numbers, parentheses and the
 #[derive(Clone, Debug)]
 pub struct Formula {
     names: Vec<String>,
-    root: Part,
+    root: FormulaNode,
 }
 
 #[derive(Clone, Debug)]
-enum Part {
+enum FormulaNode {
     Number(f64),
     /// A position in the formula's names.
     Name(usize),
-    Operation(fn(f64, f64) -> f64, Box<[Part; 2]>),
+    Operation(fn(f64, f64) -> f64, Box<[FormulaNode; 2]>),
 }
 
 impl Formula {
@@ -33,7 +33,7 @@ impl Formula {
             return Err(expression_error(ONLY_ARITHMETIC));
         }
         let mut names = Vec::new();
-        let root = Part::new(&Expression::parse(source)?.node, &mut names)
+        let root = FormulaNode::new(&Expression::parse(source)?.node, &mut names)
             .ok_or_else(|| expression_error(ONLY_ARITHMETIC))?;
         Ok(Formula { names, root })
     }
@@ -50,31 +50,32 @@ impl Formula {
     }
 }
 
-impl Part {
-    fn new(node: &Node, names: &mut Vec<String>) -> Option<Part> {
+impl FormulaNode {
+    fn new(node: &Node, names: &mut Vec<String>) -> Option<FormulaNode> {
         Some(match node {
-            Node::Literal(Value::Int(number)) => Part::Number(*number as f64),
-            Node::Literal(Value::Double(number)) => Part::Number(*number),
+            Node::Literal(Value::Int(number)) => FormulaNode::Number(*number as f64),
+            Node::Literal(Value::Double(number)) => FormulaNode::Number(*number),
             Node::Path(path) if path.fields.is_empty() => {
                 if !names.contains(&path.name) {
                     names.push(path.name.clone());
                 }
-                Part::Name(names.iter().position(|name| *name == path.name)?)
+                FormulaNode::Name(names.iter().position(|name| *name == path.name)?)
             }
             Node::Negate(operand) => {
-                let operands = [Part::Number(-1.0), Part::new(operand, names)?];
-                Part::Operation(|a, b| a * b, Box::new(operands))
+                let operands = [FormulaNode::Number(-1.0), FormulaNode::new(operand, names)?];
+                FormulaNode::Operation(|a, b| a * b, Box::new(operands))
             }
             Node::Binary(op, sides) => {
                 let operation: fn(f64, f64) -> f64 = match op {
-                    Op::Add => add,
-                    Op::Subtract => |a, b| add(a, -b),
+                    Op::Add => add_with_cancellation,
+                    Op::Subtract => |a, b| add_with_cancellation(a, -b),
                     Op::Multiply => |a, b| a * b,
                     Op::Divide => |a, b| a / b,
                     _ => return None,
                 };
-                let operands = [Part::new(&sides[0], names)?, Part::new(&sides[1], names)?];
-                Part::Operation(operation, Box::new(operands))
+                let operands =
+                    [FormulaNode::new(&sides[0], names)?, FormulaNode::new(&sides[1], names)?];
+                FormulaNode::Operation(operation, Box::new(operands))
             }
             _ => return None,
         })
@@ -82,9 +83,9 @@ impl Part {
 
     fn evaluate(&self, values: &[Option<f64>]) -> Option<f64> {
         let value = match self {
-            Part::Number(number) => *number,
-            Part::Name(at) => (*values.get(*at)?)?,
-            Part::Operation(operation, sides) => {
+            FormulaNode::Number(number) => *number,
+            FormulaNode::Name(at) => (*values.get(*at)?)?,
+            FormulaNode::Operation(operation, sides) => {
                 operation(sides[0].evaluate(values)?, sides[1].evaluate(values)?)
             }
         };
@@ -96,7 +97,7 @@ impl Part {
 /// Adds two numbers, rounding the result to zero if they cancel out, as in 0.3 - 0.1 - 0.2.
 /// Otherwise, dividing by the leftover rounding error would give a huge number instead of no
 /// result.
-fn add(a: f64, b: f64) -> f64 {
+fn add_with_cancellation(a: f64, b: f64) -> f64 {
     let sum = a + b;
     if sum.abs() < a.abs() * 1e-13 { 0.0 } else { sum }
 }

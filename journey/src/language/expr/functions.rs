@@ -88,7 +88,7 @@ pub(super) fn find(name: &str) -> Option<(Function, usize, usize)> {
 }
 
 /// Suggests a function for a misspelt name.
-pub(super) fn nearest(name: &str) -> Option<&'static str> {
+pub(super) fn suggest_function(name: &str) -> Option<&'static str> {
     let names = FUNCTIONS.iter().map(|f| f.0).chain([
         "matches",
         "happened",
@@ -155,11 +155,15 @@ pub(super) fn call(
             }
         },
         (Function::ToText, [value]) => Value::String(value.to_text()),
-        (Function::ToTime, [value]) => time(eval.rules, value, &eval.zone)?,
+        (Function::ToTime, [value]) => to_timestamp(eval.rules, value, &eval.zone)?,
         (Function::ToTime, [value, Value::String(zone)])
             if eval.rules == ParsingRules::Current || matches!(value, Value::String(_)) =>
         {
-            time(eval.rules, value, &reading::zone_or_offset(zone).map_err(EvalFailure::Error)?)?
+            to_timestamp(
+                eval.rules,
+                value,
+                &reading::parse_zone_or_offset(zone).map_err(EvalFailure::Error)?,
+            )?
         }
         (Function::ToDuration, [value]) => match value {
             Value::Duration(d) => Value::Duration(*d),
@@ -190,7 +194,7 @@ pub(super) fn call(
             time_part(*t, part, eval.home_zone.clone())?
         }
         (Function::Part(part), [Value::Timestamp(t), Value::String(zone)]) => {
-            time_part(*t, part, reading::zone_or_offset(zone).map_err(EvalFailure::Error)?)?
+            time_part(*t, part, reading::parse_zone_or_offset(zone).map_err(EvalFailure::Error)?)?
         }
         (Function::Part(part), [Value::Duration(d)]) => {
             duration_part(*d, part).ok_or_else(refuse)?
@@ -242,12 +246,12 @@ fn conversion_error(value: &Value, wanted: &str) -> EvalFailure {
     })
 }
 
-fn time(
+fn to_timestamp(
     rules: ParsingRules,
     value: &Value,
     zone: &jiff::tz::TimeZone,
 ) -> Result<Value, EvalFailure> {
-    match rules.timestamp(value, zone) {
+    match rules.parse_timestamp(value, zone) {
         Ok(time) => Ok(Value::Timestamp(time)),
         Err(DateError::NotADate) => {
             Err(conversion_error(value, "a time like 2026-03-01T09:00:00Z"))

@@ -7,7 +7,7 @@ use crate::problem::shorten;
 use cel::common::ast::CallExpr;
 use std::borrow::Cow;
 
-pub(super) const NAME: &str = "happened";
+pub(super) const FUNCTION_NAME: &str = "happened";
 
 /// The arguments of one call. They are literals, so that the types to record are known when a
 /// journey is published.
@@ -27,7 +27,7 @@ fn is_condition(argument: &str) -> bool {
 /// CEL without them.
 pub(super) fn quote_arguments(source: &str) -> Cow<'_, str> {
     let is_bare = |c: char| c.is_ascii_alphanumeric() || "_.-".contains(c);
-    rewrite_arguments(source, &[NAME], |place, argument| match argument.trim() {
+    rewrite_arguments(source, &[FUNCTION_NAME], |place, argument| match argument.trim() {
         bare if !bare.is_empty() && bare.chars().all(is_bare) => format!("\"{bare}\""),
         text if place > 0 && is_condition(text) => serde_json::Value::from(text).to_string(),
         _ => argument.to_owned(),
@@ -51,14 +51,14 @@ pub(super) fn lower(call: &CallExpr) -> Result<HappenedCall, String> {
         }
     };
     Ok(HappenedCall {
-        kind: signal_type(NAME, kind)?,
-        within: within.map(|text| period(NAME, text)).transpose()?,
+        kind: validate_signal_type(FUNCTION_NAME, kind)?,
+        within: within.map(|text| parse_period(FUNCTION_NAME, text)).transpose()?,
         condition: condition.map(str::to_owned),
     })
 }
 
 /// Validates the signal type in a call of `function`.
-pub(super) fn signal_type(function: &str, kind: &str) -> Result<String, String> {
+pub(super) fn validate_signal_type(function: &str, kind: &str) -> Result<String, String> {
     let root = kind.split('.').next().unwrap_or_default();
     if !crate::data::identifier::is_name(kind)
         || crate::limits::RESERVED_APPLICATIONS.contains(&root)
@@ -72,7 +72,7 @@ pub(super) fn signal_type(function: &str, kind: &str) -> Result<String, String> 
 }
 
 /// Parses the period in a call of `function`.
-pub(super) fn period(function: &str, text: &str) -> Result<Span, String> {
+pub(super) fn parse_period(function: &str, text: &str) -> Result<Span, String> {
     let period = crate::language::wait::parse_duration(text).ok().filter(|span| span.0 > 0);
     period.ok_or_else(|| {
         format!(

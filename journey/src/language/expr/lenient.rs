@@ -28,15 +28,15 @@ pub(super) fn has_null_literal(node: &Node) -> bool {
 /// Whether the string `text` represents the number or boolean `other`.
 pub(super) fn text_represents(text: &Value, other: &Value) -> bool {
     match (text, other) {
-        (Value::String(text), Value::Bool(truth)) => reading::boolean(text) == Some(*truth),
-        _ => reading::number(text).is_some_and(|number| number.same(other)),
+        (Value::String(text), Value::Bool(truth)) => reading::parse_boolean(text) == Some(*truth),
+        _ => reading::coerce_to_number(text).is_some_and(|number| number.same(other)),
     }
 }
 
 /// Converts a numeric string to a number. A blank string counts as missing, a formatted amount such
 /// as `$40` is an error, and other values are returned unchanged.
-pub(super) fn number<'a>(node: &Node, value: Cow<'a, Value>) -> EvalResult<'a> {
-    match reading::number(&value) {
+pub(super) fn coerce_numeric_text<'a>(node: &Node, value: Cow<'a, Value>) -> EvalResult<'a> {
+    match reading::coerce_to_number(&value) {
         Some(number) => Ok(Cow::Owned(number)),
         None if is_formatted_amount(&value) => Err(EvalFailure::Error(format!(
             "`{}` is text with separators or a currency; store it as a number such as 1500.00",
@@ -59,10 +59,10 @@ fn is_formatted_amount(value: &Value) -> bool {
 }
 
 /// Whether a node reads a field, or combines fields with `+`.
-pub(super) fn is_data(node: &Node) -> bool {
+pub(super) fn reads_data_field(node: &Node) -> bool {
     match node {
         Node::Path(_) | Node::Select(..) | Node::Index(..) | Node::Local => true,
-        Node::Binary(Op::Add, sides) => sides.iter().all(is_data),
+        Node::Binary(Op::Add, sides) => sides.iter().all(reads_data_field),
         _ => false,
     }
 }
@@ -81,14 +81,14 @@ pub(super) fn prefers_numbers(op: Op, nodes: &[Node; 2], values: [&Value; 2]) ->
         // is already a number.
         Op::Equal | Op::NotEqual | Op::Add => has_number,
         Op::Multiply | Op::Divide | Op::Modulo => true,
-        _ => has_number || nodes.iter().all(is_data),
+        _ => has_number || nodes.iter().all(reads_data_field),
     }
 }
 
 /// Converts the operands of an operation that [prefers numbers](prefers_numbers). `*`, `/` and `%`
 /// always convert them, `in` never does, and other operators do so only if at least one operand is
 /// a number or a numeric string.
-pub(super) fn operands<'a>(
+pub(super) fn coerce_operands<'a>(
     op: Op,
     nodes: &[Node; 2],
     values: [Cow<'a, Value>; 2],
@@ -96,11 +96,11 @@ pub(super) fn operands<'a>(
     let is_numeric = match op {
         Op::In => false,
         Op::Multiply | Op::Divide | Op::Modulo => true,
-        _ => values.iter().any(|value| reading::number(value).is_some()),
+        _ => values.iter().any(|value| reading::coerce_to_number(value).is_some()),
     };
     if !is_numeric {
         return Ok(values);
     }
     let [left, right] = values;
-    Ok([number(&nodes[0], left)?, number(&nodes[1], right)?])
+    Ok([coerce_numeric_text(&nodes[0], left)?, coerce_numeric_text(&nodes[1], right)?])
 }

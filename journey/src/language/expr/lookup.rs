@@ -34,7 +34,7 @@ impl JourneyFields {
 }
 
 /// The value at a path, or `None` if it is not set.
-pub(super) fn path<'a>(
+pub(super) fn resolve_path<'a>(
     scope: &Scope<'a>,
     journey: &JourneyFields,
     rules: ParsingRules,
@@ -42,14 +42,14 @@ pub(super) fn path<'a>(
 ) -> Option<Cow<'a, Value>> {
     let fields = path.fields.as_slice();
     match path.root {
-        Root::Signal => signal(scope, scope.signal?, fields),
+        Root::Signal => resolve_signal_path(scope, scope.signal?, fields),
         Root::Customer if rules == ParsingRules::Current && fields == [ZONE_ATTRIBUTES[0]] => {
             match reading::zone_attribute(scope.customer) {
                 Some((_, zone)) => Some(Cow::Borrowed(zone)),
-                None => customer(scope, fields),
+                None => resolve_customer_path(scope, fields),
             }
         }
-        Root::Customer => customer(scope, fields),
+        Root::Customer => resolve_customer_path(scope, fields),
         Root::Vars => {
             let vars = &scope.execution?.vars;
             match fields.split_first() {
@@ -57,7 +57,7 @@ pub(super) fn path<'a>(
                 Some((name, rest)) => nested_value(vars.get(name)?, rest).map(Cow::Borrowed),
             }
         }
-        Root::Execution => execution(scope, journey, fields),
+        Root::Execution => resolve_execution_path(scope, journey, fields),
         Root::Now => fields.is_empty().then_some(Cow::Owned(Value::Timestamp(scope.now))),
         // An awaited action's status and result are each stored as one fact. The result may have
         // nested fields.
@@ -88,7 +88,11 @@ pub(super) fn nested_value<'v>(value: &'v Value, fields: &[String]) -> Option<&'
     })
 }
 
-fn signal<'a>(scope: &Scope<'a>, signal: &'a Signal, fields: &[String]) -> Option<Cow<'a, Value>> {
+fn resolve_signal_path<'a>(
+    scope: &Scope<'a>,
+    signal: &'a Signal,
+    fields: &[String],
+) -> Option<Cow<'a, Value>> {
     let text = |s: &str| Some(Cow::Owned(Value::String(s.to_owned())));
     let time = || Value::Timestamp(signal.time.map_or(scope.now, |t| t.min(scope.now)));
     let Some((name, rest)) = fields.split_first() else {
@@ -116,7 +120,7 @@ fn signal<'a>(scope: &Scope<'a>, signal: &'a Signal, fields: &[String]) -> Optio
 /// started, even after a merge. All other fields come from [`Customer::field`].
 ///
 /// [`Customer::field`]: crate::customers::customer::Customer::field
-fn customer<'a>(scope: &Scope<'a>, fields: &[String]) -> Option<Cow<'a, Value>> {
+fn resolve_customer_path<'a>(scope: &Scope<'a>, fields: &[String]) -> Option<Cow<'a, Value>> {
     let customer = scope.customer;
     let origin = scope.execution.and_then(|e| e.origin.as_deref());
     let id = || Value::String(origin.map_or(&customer.key, |o| &o.key).value.clone());
@@ -140,7 +144,7 @@ fn customer<'a>(scope: &Scope<'a>, fields: &[String]) -> Option<Cow<'a, Value>> 
     }
 }
 
-fn execution<'a>(
+fn resolve_execution_path<'a>(
     scope: &Scope<'a>,
     journey: &JourneyFields,
     fields: &[String],

@@ -63,7 +63,7 @@ impl Lowering {
         Lowering { audience: Some(options.clone()), ..Lowering::new() }
     }
 
-    fn measure(&mut self, measure: Measure) -> Node {
+    fn register_measure(&mut self, measure: Measure) -> Node {
         let measure = Arc::new(measure);
         self.found.measures.push(measure.clone());
         Node::Measure(measure)
@@ -80,7 +80,7 @@ impl Lowering {
             return Err(format!("nests deeper than {MAX_DEPTH} levels"));
         }
 
-        if let Some(path) = self.path(expr)? {
+        if let Some(path) = self.lower_path(expr)? {
             return Ok(path);
         }
         match &expr.expr {
@@ -104,7 +104,7 @@ impl Lowering {
                 }
                 Ok(Node::Map(entries))
             }
-            Expr::Call(call) => self.call(call, depth),
+            Expr::Call(call) => self.lower_call(call, depth),
             Expr::Struct(made) => Err(format!(
                 "`{}{{…}}` would create a message; only maps {{\"key\": value}} are supported",
                 made.type_name
@@ -125,7 +125,7 @@ impl Lowering {
 
     /// Lowers a path such as `a.b["c"]`. Returns `None` if `expr` is not such a path, or starts
     /// with a macro's loop variable.
-    fn path(&mut self, expr: &IdedExpr) -> Result<Option<Node>, String> {
+    fn lower_path(&mut self, expr: &IdedExpr) -> Result<Option<Node>, String> {
         let mut segments = Vec::new();
         let mut at = expr;
         loop {
@@ -181,7 +181,7 @@ impl Lowering {
         Node::Path(Path { root, name, fields, text })
     }
 
-    fn call(&mut self, call: &CallExpr, depth: usize) -> LowerResult {
+    fn lower_call(&mut self, call: &CallExpr, depth: usize) -> LowerResult {
         let args = &call.args;
         if call.target.is_none() {
             match (call.func_name.as_str(), args.as_slice()) {
@@ -204,7 +204,7 @@ impl Lowering {
                 }
                 (operators::HAS, [a]) => return Ok(Node::Has(self.lower_boxed(a, depth)?)),
                 (name, [a, b]) => {
-                    if let Some(op) = operator(name) {
+                    if let Some(op) = parse_operator(name) {
                         return Ok(Node::Binary(
                             op,
                             Box::new([self.lower(a, depth + 1)?, self.lower(b, depth + 1)?]),
@@ -218,12 +218,12 @@ impl Lowering {
         if let Some(target) = &call.target
             && let Some(kind) = MacroKind::from_name(&call.func_name)
         {
-            return self.macro_call(kind, target, args, depth);
+            return self.lower_macro_call(kind, target, args, depth);
         }
-        self.function(call, depth)
+        self.lower_function(call, depth)
     }
 
-    fn macro_call(
+    fn lower_macro_call(
         &mut self,
         kind: MacroKind,
         target: &IdedExpr,
@@ -249,13 +249,13 @@ impl Lowering {
         Ok(Node::Macro(Box::new(Macro { kind, range, filter: filter?, body: body? })))
     }
 
-    fn function(&mut self, call: &CallExpr, depth: usize) -> LowerResult {
+    fn lower_function(&mut self, call: &CallExpr, depth: usize) -> LowerResult {
         let name = call.func_name.as_str();
-        if name == happened::NAME {
+        if name == happened::FUNCTION_NAME {
             let call = happened::lower(call)?;
             if let Some(options) = &self.audience {
                 let measure = audience::compile_happened(call, options)?;
-                return Ok(self.measure(measure));
+                return Ok(self.register_measure(measure));
             }
             if call.condition.is_some() {
                 return Err("calls `happened` with a condition, which only an audience can use; save it as an audience, and \
@@ -273,7 +273,7 @@ impl Lowering {
                 ));
             };
             let measure = audience::compile_total(call, options)?;
-            return Ok(self.measure(measure));
+            return Ok(self.register_measure(measure));
         }
 
         if name == audience::IN_AUDIENCE {
@@ -306,7 +306,7 @@ impl Lowering {
             .map(|decoder| (Function::Decode(decoder), 1, 1))
             .or_else(|| functions::find(name))
         else {
-            let near = functions::nearest(name)
+            let near = functions::suggest_function(name)
                 .map(|n| format!("; did you mean `{n}`?"))
                 .unwrap_or_default();
             return Err(format!("there is no function `{name}`{near}"));
@@ -331,7 +331,7 @@ impl Lowering {
     }
 }
 
-fn operator(name: &str) -> Option<Op> {
+fn parse_operator(name: &str) -> Option<Op> {
     Some(match name {
         operators::EQUALS => Op::Equal,
         operators::NOT_EQUALS => Op::NotEqual,

@@ -30,8 +30,8 @@ pub(super) fn observe(
     scope: &Scope<'_>,
 ) -> ObservedValues {
     let observer = Observer { base, scope };
-    if let Some((subject, relation, other)) = comparison(node) {
-        return observer.comparison(subject, relation, other, holds);
+    if let Some((subject, relation, other)) = split_comparison(node) {
+        return observer.observe_comparison(subject, relation, other, holds);
     }
 
     let (operand, expected) = match node {
@@ -41,7 +41,7 @@ pub(super) fn observe(
     match operand {
         Node::Path(_) => {
             let expected = Node::Literal(Value::Bool(expected));
-            observer.comparison(operand, "", &expected, holds)
+            observer.observe_comparison(operand, "", &expected, holds)
         }
         Node::Happened(call) => {
             let latest = scope.customer.activity.latest(&call.kind, scope.now);
@@ -61,7 +61,7 @@ pub(super) fn observe(
 
 /// Splits a comparison into the side that reads data, the words for its operator, and the other
 /// side.
-fn comparison(node: &Node) -> Option<(&Node, &'static str, &Node)> {
+fn split_comparison(node: &Node) -> Option<(&Node, &'static str, &Node)> {
     let Node::Binary(op, sides) = node else {
         return None;
     };
@@ -95,7 +95,7 @@ impl Observer<'_> {
         Some(value.into_owned())
     }
 
-    fn comparison(
+    fn observe_comparison(
         &self,
         subject: &Node,
         relation: &str,
@@ -119,8 +119,8 @@ impl Observer<'_> {
         let state = |actual: &str| {
             if is_null { "has no value".to_owned() } else { format!("is `{actual}`") }
         };
-        let actual = actual.map(|value| display(&value, quote));
-        let other = other.map(|value| display(&value, quote));
+        let actual = actual.map(|value| format_observed_value(&value, quote));
+        let other = other.map(|value| format_observed_value(&value, quote));
         let detail = match (&actual, &other) {
             (Some(actual), Some(other)) if !holds => {
                 format!("{}, expected {relation}`{other}`", state(actual))
@@ -153,9 +153,9 @@ impl Observer<'_> {
     /// Lists the known values that an expression reads.
     fn list_values(&self, node: &Node, into: &mut Vec<String>) {
         let found = match node {
-            Node::Path(path) => self
-                .value(node)
-                .map(|value| format!("{} is `{}`", path.text, display(&value, false))),
+            Node::Path(path) => self.value(node).map(|value| {
+                format!("{} is `{}`", path.text, format_observed_value(&value, false))
+            }),
             Node::Happened(call) => {
                 Some(format!("{} {}", call.kind, self.describe_occurrence(&call.kind)))
             }
@@ -175,7 +175,7 @@ impl Observer<'_> {
 
 /// A value on one line. Text is quoted if its bare form would hide something, such as a trailing
 /// space.
-fn display(value: &Value, quote: bool) -> String {
+fn format_observed_value(value: &Value, quote: bool) -> String {
     let is_plain = |text: &str| {
         !text.is_empty()
             && text.trim() == text

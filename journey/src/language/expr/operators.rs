@@ -11,7 +11,7 @@ fn error(text: impl Into<String>) -> EvalFailure {
 }
 
 /// Compares two values of the same type. Integers and doubles are compared exactly.
-pub(super) fn order(left: &Value, right: &Value) -> Result<Ordering, EvalFailure> {
+pub(super) fn compare_values(left: &Value, right: &Value) -> Result<Ordering, EvalFailure> {
     Ok(match (left, right) {
         (Value::Int(a), Value::Int(b)) => a.cmp(b),
         // Values are never NaN, so the comparison always succeeds.

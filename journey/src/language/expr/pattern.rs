@@ -30,13 +30,13 @@ pub(super) struct Pattern {
 impl Pattern {
     /// Compiles an RE2 pattern, or says what is wrong with it.
     pub fn compile(pattern: &str) -> Result<Pattern, String> {
-        let translated = translate(pattern);
-        let written = build(pattern, MAX_NESTING)?;
+        let translated = translate_from_re2(pattern);
+        let written = build_regex(pattern, MAX_NESTING)?;
         let needs_translation = written.is_err();
         let regex = match written {
             Ok(regex) if translated == pattern => regex,
-            _ => build(&translated, MAX_NESTING + ADDED_NESTING)?
-                .map_err(|error| explain(pattern, &error))?,
+            _ => build_regex(&translated, MAX_NESTING + ADDED_NESTING)?
+                .map_err(|error| explain_pattern_error(pattern, &error))?,
         };
         Ok(Pattern { regex, needs_translation })
     }
@@ -46,7 +46,7 @@ impl Pattern {
     }
 }
 
-fn explain(pattern: &str, error: &BuildError) -> String {
+fn explain_pattern_error(pattern: &str, error: &BuildError) -> String {
     let pattern = shorten(pattern);
     let Some(error) = error.syntax_error() else {
         return format!(
@@ -62,7 +62,7 @@ fn explain(pattern: &str, error: &BuildError) -> String {
 
 /// Compiles a regex and charges it to the definition's allowance, even if compilation fails. The
 /// outer error means that the allowance has run out.
-fn build(pattern: &str, nesting: u32) -> Result<Result<Regex, BuildError>, String> {
+fn build_regex(pattern: &str, nesting: u32) -> Result<Result<Regex, BuildError>, String> {
     let limits = Regex::config()
         .nfa_size_limit(Some(MAX_COMPILED_PATTERN_BYTES))
         .hybrid_cache_capacity(MAX_COMPILED_PATTERN_BYTES);
@@ -89,7 +89,7 @@ fn ascii_class(escape: char) -> Option<&'static str> {
 }
 
 /// Rewrites an RE2 pattern so that the `regex` crate gives it the same meaning.
-fn translate(pattern: &str) -> String {
+fn translate_from_re2(pattern: &str) -> String {
     let mut out = String::with_capacity(pattern.len());
     let mut rest = pattern;
     let mut open_classes = 0_usize;

@@ -10,14 +10,14 @@ pub(super) enum Connective {
 
 /// Splits `source`, or returns it as a single part. Redundant parentheses are ignored, so
 /// `a && (b && c)` has three parts.
-pub(super) fn parts(source: &str) -> (Connective, Vec<&str>) {
+pub(super) fn split_condition(source: &str) -> (Connective, Vec<&str>) {
     let (joined, parts) = split_outermost(source);
     if parts.len() < 2 {
         return (joined, parts);
     }
     let mut flat = Vec::new();
     for part in parts {
-        match self::parts(part) {
+        match split_condition(part) {
             (inner, more) if inner == joined && more.len() > 1 => flat.extend(more),
             _ => flat.push(part),
         }
@@ -130,7 +130,7 @@ fn strip_outer_parentheses(source: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use super::{Connective, parts};
+    use super::{Connective, split_condition};
 
     #[test]
     fn a_condition_splits_at_its_outermost_operator() {
@@ -152,7 +152,7 @@ mod tests {
             ("a // && b\n && c", Connective::All, &["a // && b", "c"]),
         ];
         for (source, joined, expected) in cases {
-            assert_eq!(parts(source), (*joined, expected.to_vec()), "{source}");
+            assert_eq!(split_condition(source), (*joined, expected.to_vec()), "{source}");
         }
     }
 }

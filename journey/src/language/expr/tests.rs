@@ -371,7 +371,7 @@ fn each_top_level_operand_of_a_condition_is_evaluated_separately() {
     let parts = |source: &str| -> Vec<String> {
         let expression = Expression::parse(source).unwrap();
         expression
-            .parts(&EvalSettings::default(), &scope)
+            .evaluate_parts(&EvalSettings::default(), &scope)
             .into_iter()
             .map(|p| format!("{} -> {:?}", p.source, p.state))
             .collect()
@@ -406,14 +406,15 @@ fn mentions_lists_the_facts_that_are_read() {
          && vars.amount > 1 && [1].any(x, x.y == Z.z) && lonely == 1",
     )
     .unwrap();
-    let mentions: Vec<String> = expression.mentions().iter().map(ToString::to_string).collect();
+    let mentions: Vec<String> =
+        expression.mentioned_facts().iter().map(ToString::to_string).collect();
     assert_eq!(
         mentions,
         ["A.B.lines", "A.B.name", "Books.Invoice.Status", "Desk.T[\"Due Date\"]", "Z.z"]
     );
-    assert!(expression.uses("vars") && !expression.uses("now"));
+    assert!(expression.reads_builtin("vars") && !expression.reads_builtin("now"));
     assert_eq!(expression.bare_names().iter().collect::<Vec<_>>(), ["lonely"]);
-    for path in expression.mentions() {
+    for path in expression.mentioned_facts() {
         assert_eq!(path.to_string().parse::<FactPath>().as_ref(), Ok(path));
     }
     for text in ["", ".a", "a.", "a..b", "a[b]", "a[\"b\"", "a[\"b\"]c", "a b", "1a"] {

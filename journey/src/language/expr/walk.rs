@@ -2,13 +2,13 @@
 //! `all` and `any` ignore an unknown element if another one decides the result.
 
 use super::EvalFailure;
-use super::eval::{EvalResult, Evaluator, bool_value, combine_failures, size};
+use super::eval::{EvalResult, Evaluator, bool_value, budgeted_size, combine_failures};
 use super::tree::{Macro, MacroKind};
 use crate::data::value::Value;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-/// The longest list that a macro may walk outside a [`EvaluationBatch`](super::EvaluationBatch).
+/// The longest list that a macro may walk outside an [`EvaluationBatch`](super::EvaluationBatch).
 pub const MAX_LIST_LENGTH: usize = 1_000;
 /// In a batch, a macro is charged one step up front for every this many elements, even if it then
 /// stops early.
@@ -50,7 +50,7 @@ impl<'a> Evaluator<'a> {
         result: &mut MacroAccumulator,
     ) -> Result<bool, EvalFailure> {
         let wanted = match &call.filter {
-            Some(filter) => self.condition(filter, "map"),
+            Some(filter) => self.eval_condition(filter, "map"),
             None => Ok(true),
         };
 
@@ -59,23 +59,23 @@ impl<'a> Evaluator<'a> {
             (_, Ok(false)) => {}
             (MacroKind::Map, Ok(true)) => match self.eval(&call.body) {
                 Ok(value) => {
-                    self.charge(size(&value))?;
+                    self.charge(budgeted_size(&value))?;
                     result.list.push(value.into_owned());
                 }
                 Err(miss) => result.record_failure(miss)?,
             },
-            (MacroKind::Filter, Ok(true)) => match self.condition(&call.body, "filter") {
+            (MacroKind::Filter, Ok(true)) => match self.eval_condition(&call.body, "filter") {
                 Ok(true) => {
                     if let Some(element) = self.locals.last() {
                         let element = element.clone();
-                        self.charge(size(&element))?;
+                        self.charge(budgeted_size(&element))?;
                         result.list.push(element.into_owned());
                     }
                 }
                 Ok(false) => {}
                 Err(miss) => result.record_failure(miss)?,
             },
-            (MacroKind::All, Ok(true)) => match self.condition(&call.body, "all") {
+            (MacroKind::All, Ok(true)) => match self.eval_condition(&call.body, "all") {
                 Ok(false) => {
                     result.decided = true;
                     return Ok(true);
@@ -83,7 +83,7 @@ impl<'a> Evaluator<'a> {
                 Ok(true) => {}
                 Err(miss) => result.record_failure(miss)?,
             },
-            (MacroKind::Exists, Ok(true)) => match self.condition(&call.body, "any") {
+            (MacroKind::Exists, Ok(true)) => match self.eval_condition(&call.body, "any") {
                 Ok(true) => {
                     result.decided = true;
                     return Ok(true);
@@ -91,7 +91,8 @@ impl<'a> Evaluator<'a> {
                 Ok(false) => {}
                 Err(miss) => result.record_failure(miss)?,
             },
-            (MacroKind::ExistsOne, Ok(true)) => match self.condition(&call.body, "exists_one") {
+            (MacroKind::ExistsOne, Ok(true)) => match self.eval_condition(&call.body, "exists_one")
+            {
                 Ok(held) => result.count += usize::from(held),
                 Err(miss) => result.record_failure(miss)?,
             },

@@ -59,7 +59,8 @@ fn attribute_required_by_all_branches(compiled: &CompiledJourney, stage: &Stage)
 /// arrival.
 fn is_preempted(stage: &Stage, way: &Transition) -> bool {
     let delays = |way: &Transition| {
-        matches!(way.trigger, Trigger::At(_)) || way.when.iter().any(|when| when.uses("action"))
+        matches!(way.trigger, Trigger::At(_))
+            || way.when.iter().any(|when| when.reads_builtin("action"))
     };
     stage.transitions.iter().any(|way| way.otherwise)
         && !stage.transitions.iter().any(delays)

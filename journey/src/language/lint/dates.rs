@@ -34,10 +34,12 @@ pub(crate) fn lint(
         for (written, way) in written.transitions.iter().flatten().zip(&stage.transitions) {
             let (date, help) = match &way.trigger {
                 Trigger::At(time) if !way.skips_past => (
-                    past(way.date(time, base, &scope).ok()),
+                    past(way.evaluate_date(time, base, &scope).ok()),
                     "choose a later date, or add `if_past: skip`",
                 ),
-                Trigger::At(time) => (past(way.date(time, base, &scope).ok()), LATER_DATE_ADVICE),
+                Trigger::At(time) => {
+                    (past(way.evaluate_date(time, base, &scope).ok()), LATER_DATE_ADVICE)
+                }
                 Trigger::After(wait) | Trigger::Absent { within: wait, .. } => {
                     (end_of(wait), LATER_DATE_ADVICE)
                 }

@@ -3,7 +3,7 @@
 
 use super::actions;
 use crate::customers::contact::broken_links::{self, BrokenLink};
-use crate::customers::contact::message::{PREFERENCES, UNSUBSCRIBE, has_unsubscribe_link};
+use crate::customers::contact::message::{PREFERENCES_URL, UNSUBSCRIBE_URL, has_unsubscribe_link};
 use crate::customers::contact::reader::AddressOwnerHint;
 use crate::data::value::Value;
 use crate::language::action_kind::Destination;
@@ -106,5 +106,6 @@ fn missing_link(email: &Action, known: &CompileContext) -> Option<(String, &'sta
     let remedy = "end the text with `Unsubscribe (unsubscribe:)`";
     let text = source("text")?;
     let has_link = |url: &str| text.contains(&format!("({url})"));
-    (!has_link(UNSUBSCRIBE) && !has_link(PREFERENCES)).then(|| ("this email".to_owned(), remedy))
+    (!has_link(UNSUBSCRIBE_URL) && !has_link(PREFERENCES_URL))
+        .then(|| ("this email".to_owned(), remedy))
 }

@@ -8,7 +8,7 @@ use crate::language::expr::Expression;
 
 const SIGNALS: [&str; 2] = ["email.opened", "email.clicked"];
 /// The fields of open and click signals that tell emails apart.
-const FIELDS: [&str; 4] = ["journey", "place", "template", "url"];
+const EMAIL_IDENTIFYING_FIELDS: [&str; 4] = ["journey", "place", "template", "url"];
 
 pub(super) fn lint(
     definition: &definition::Journey,
@@ -59,7 +59,7 @@ pub(super) fn lint(
 }
 
 fn names_email(test: &Expression) -> bool {
-    test.builtins()
-        .iter()
-        .any(|path| FIELDS.iter().any(|field| path.0 == ["signal", "data", *field]))
+    test.builtins().iter().any(|path| {
+        EMAIL_IDENTIFYING_FIELDS.iter().any(|field| path.0 == ["signal", "data", *field])
+    })
 }

@@ -28,11 +28,11 @@ pub(super) fn lint(
         lint.check_waits(&written.place, stage.repeats.iter().map(|r| &r.every));
         let repeats = written.repeat.iter().flat_map(|several| &several.0);
         for (written, repeat) in repeats.zip(&stage.repeats) {
-            lint.round_condition(written.when.as_ref(), repeat.when.as_ref());
+            lint.check_round_condition(written.when.as_ref(), repeat.when.as_ref());
         }
         let reminders = written.remind.iter().flat_map(|several| &several.0);
         for (written, reminder) in reminders.zip(&stage.reminders) {
-            lint.round_condition(written.when.as_ref(), reminder.when.as_ref());
+            lint.check_round_condition(written.when.as_ref(), reminder.when.as_ref());
             for expression in reminder.timing_expressions() {
                 lint.check_expression(expression, &written.place);
             }
@@ -64,7 +64,7 @@ struct NameLinter<'a> {
 }
 
 /// The valid fields of `signal` and `execution`.
-const FIELDS: [(&str, &[&str]); 2] = [
+const BUILTIN_FIELDS: [(&str, &[&str]); 2] = [
     ("signal", &["id", "type", "source", "time", "data"]),
     (
         "execution",
@@ -133,7 +133,7 @@ impl<'a> NameLinter<'a> {
             );
             if rule.on.is_empty()
                 && let Some(when) = &rule.when
-                && when.uses("now")
+                && when.reads_builtin("now")
             {
                 self.problems.warning(
                     &written.place,
@@ -183,7 +183,7 @@ impl<'a> NameLinter<'a> {
         }
     }
 
-    fn round_condition(&mut self, written: Option<&Condition>, when: Option<&Expression>) {
+    fn check_round_condition(&mut self, written: Option<&Condition>, when: Option<&Expression>) {
         if let Some(written) = written
             && let Some(when) = when
         {
@@ -244,8 +244,9 @@ impl<'a> NameLinter<'a> {
     /// Warns if an expression that runs before the execution starts reads variables, facts, action
     /// results or `execution`.
     fn check_usable_before_start(&mut self, expression: &Expression, place: &Location, what: &str) {
-        let early = ["vars", "execution", "action"].into_iter().find(|root| expression.uses(root));
-        let fact = expression.mentions().first().map(ToString::to_string);
+        let early =
+            ["vars", "execution", "action"].into_iter().find(|root| expression.reads_builtin(root));
+        let fact = expression.mentioned_facts().first().map(ToString::to_string);
         if let Some(name) = early.map(|root| format!("{root}.…")).or(fact) {
             self.problems.warning(
                 place,
@@ -282,7 +283,7 @@ impl<'a> NameLinter<'a> {
         for path in expression.builtins() {
             self.check_builtin(path, place);
         }
-        for path in expression.mentions() {
+        for path in expression.mentioned_facts() {
             self.check_fact(path, place);
         }
 
@@ -333,7 +334,8 @@ impl<'a> NameLinter<'a> {
                 }
             }
             root => {
-                let Some((_, fields)) = FIELDS.iter().find(|(name, _)| *name == root) else {
+                let Some((_, fields)) = BUILTIN_FIELDS.iter().find(|(name, _)| *name == root)
+                else {
                     return;
                 };
                 if !fields.contains(&field.as_str()) {

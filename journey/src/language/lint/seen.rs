@@ -2,7 +2,7 @@
 //! of text that is compared with a number.
 
 use crate::customers::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED};
-use crate::data::reading::sources_of;
+use crate::data::reading::source_attributes_of;
 use crate::data::value::Value;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::{Body, CompiledJourney, FactPath};
@@ -46,12 +46,12 @@ pub(crate) fn lint(
         .iter()
         .chain(&uses.happened)
         .filter(|_| has_signals)
-        .map(|(kind, place)| (lint.signal_type(kind), place));
+        .map(|(kind, place)| (lint.check_signal_type(kind), place));
     let paths = uses
         .paths
         .iter()
         .filter(|(path, _)| has_signals || path.0.first().is_some_and(|root| root == "customer"))
-        .map(|(path, place)| (lint.path(path, place), place));
+        .map(|(path, place)| (lint.check_path(path, place), place));
 
     let mut reported = BTreeSet::new();
     for (finding, place) in types.chain(paths) {
@@ -59,7 +59,7 @@ pub(crate) fn lint(
             continue;
         };
         if reported.insert(message.clone()) {
-            problems.warning(place, message, help(similar));
+            problems.warning(place, message, unseen_name_help(similar));
         }
     }
 
@@ -71,7 +71,7 @@ pub(crate) fn lint(
     }
 }
 
-fn help(similar: Option<String>) -> String {
+fn unseen_name_help(similar: Option<String>) -> String {
     match similar {
         Some(name) => format!("did you mean `{name}`?"),
         None => "check the spelling, or ignore this if it has not been sent yet".to_owned(),
@@ -90,21 +90,22 @@ impl SeenNames {
         }
         let paths = BTreeSet::from_iter(expressions.into_iter().flat_map(Expression::builtins));
         let findings = paths.into_iter().filter_map(|path| match &path.0[..] {
-            [root, rest @ ..] if root == "customer" => self.attribute(rest),
+            [root, rest @ ..] if root == "customer" => self.check_attribute(rest),
             _ => None,
         });
         let mut found = Vec::from_iter(
-            findings.take(MAX_UNSET_ATTRIBUTES).map(|f| (f.message, help(f.similar))),
+            findings.take(MAX_UNSET_ATTRIBUTES).map(|f| (f.message, unseen_name_help(f.similar))),
         );
         found.dedup();
         found
     }
 
-    fn attribute(&self, path: &[String]) -> Option<Finding> {
+    fn check_attribute(&self, path: &[String]) -> Option<Finding> {
         let name = path.first()?.as_str();
         if self.incomplete
             || ["id", UNSUBSCRIBED, RESUBSCRIBED_AT].contains(&name)
-            || sources_of(name).any(|other| other != name && self.customer.paths.contains(other))
+            || source_attributes_of(name)
+                .any(|other| other != name && self.customer.paths.contains(other))
         {
             return None;
         }
@@ -153,7 +154,7 @@ impl<'a> UnseenNameLinter<'a> {
         UnseenNameLinter { uses, compiled, seen, own_types, own_attributes }
     }
 
-    fn signal_type(&self, kind: &str) -> Option<Finding> {
+    fn check_signal_type(&self, kind: &str) -> Option<Finding> {
         if self.seen.incomplete
             || self.seen.types.contains_key(kind)
             || self.own_types.contains(kind)
@@ -168,11 +169,11 @@ impl<'a> UnseenNameLinter<'a> {
         })
     }
 
-    fn path(&self, path: &FactPath, place: &Location) -> Option<Finding> {
+    fn check_path(&self, path: &FactPath, place: &Location) -> Option<Finding> {
         let (root, rest) = path.0.split_first()?;
         match (root.as_str(), rest) {
             ("customer", [name, ..]) if self.own_attributes.contains(name.as_str()) => None,
-            ("customer", _) => self.seen.attribute(rest),
+            ("customer", _) => self.seen.check_attribute(rest),
             ("signal", [data, field @ ..]) if data == "data" => self.check_data_field(field, place),
             _ if self.compiled.facts.paths.contains(path) => self.check_fact(path),
             _ => None,

@@ -16,7 +16,7 @@ pub(super) fn lint(
     for (written, rule) in definition.exit.iter().flatten().zip(&compiled.exit) {
         if rule.on.is_empty()
             && let Some(when) = &rule.when
-            && when.uses("signal")
+            && when.reads_builtin("signal")
         {
             lint.problems.warning(
                 &written.place,
@@ -158,8 +158,12 @@ impl SignalUseLinter<'_> {
             path.0.len() > object.len() && object.iter().zip(&path.0).all(same)
         };
         let elsewhere = |path: &FactPath| !kinds.iter().all(|kind| brings(kind, path));
-        let may_come_later = when.mentions().iter().any(elsewhere) || when.uses("action");
-        if when.uses("signal") || !may_come_later || stage.transitions.iter().any(takes_all) {
+        let may_come_later =
+            when.mentioned_facts().iter().any(elsewhere) || when.reads_builtin("action");
+        if when.reads_builtin("signal")
+            || !may_come_later
+            || stage.transitions.iter().any(takes_all)
+        {
             return;
         }
         let place = written.when.as_ref().map_or(&written.place, |w| &w.place);
@@ -175,7 +179,7 @@ impl SignalUseLinter<'_> {
     fn check_pattern(&mut self, written: &definition::Transition, way: &Transition) {
         let Some(when) = &way.when else { return };
         let place = written.when.as_ref().map_or(&written.place, |w| &w.place);
-        if when.uses("signal") {
+        if when.reads_builtin("signal") {
             self.problems.warning(
                 place,
                 "this condition uses `signal`, so it can be true only at the moment when one of the pattern's signals arrives",
@@ -183,7 +187,7 @@ impl SignalUseLinter<'_> {
             );
             return;
         }
-        if when.uses("now") {
+        if when.reads_builtin("now") {
             self.problems.warning(
                 place,
                 "`now` is used in a pattern's condition, but nothing re-evaluates it as time passes",
@@ -235,11 +239,11 @@ impl SignalUseLinter<'_> {
         never: &str,
         perhaps: &str,
     ) {
-        const HELP: &str = "keep what is needed in a variable, and use `vars.…`";
+        const USE_VARIABLE_ADVICE: &str = "keep what is needed in a variable, and use `vars.…`";
         if surely {
-            self.problems.error_with_help(place, never, HELP);
-        } else if expression.uses("signal") {
-            self.problems.warning(place, perhaps, HELP);
+            self.problems.error_with_help(place, never, USE_VARIABLE_ADVICE);
+        } else if expression.reads_builtin("signal") {
+            self.problems.warning(place, perhaps, USE_VARIABLE_ADVICE);
         }
     }
 }

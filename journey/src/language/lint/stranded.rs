@@ -65,7 +65,9 @@ fn is_always_left_by_timer(stage: &Stage) -> bool {
 fn signal_can_leave_stage(compiled: &CompiledJourney, stage: &Stage, kind: &String) -> bool {
     let is_of_its_object = |when: &Expression| {
         let object = kind.rsplit_once('.').map_or("", |(object, _)| object);
-        when.mentions().iter().any(|fact| fact.to_string().starts_with(&format!("{object}.")))
+        when.mentioned_facts()
+            .iter()
+            .any(|fact| fact.to_string().starts_with(&format!("{object}.")))
     };
     let reacts = |way: &Transition| match &way.trigger {
         Trigger::Any(kinds) | Trigger::All { kinds, .. } | Trigger::Sequence { kinds, .. } => {

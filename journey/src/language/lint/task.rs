@@ -2,7 +2,7 @@
 //! results that share a name.
 
 use crate::data::value::Value;
-use crate::executions::task::OUTCOMES;
+use crate::executions::task::OUTCOMES_KEY;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::{Action, Body, CompiledJourney};
 use crate::language::definition::{self, Problems};
@@ -101,7 +101,7 @@ fn outcomes(action: &Action) -> Option<Vec<&Value>> {
         return None;
     }
     let Body::Map(keys) = &action.body else { return None };
-    let Some(Body::List(list)) = keys.get(OUTCOMES) else {
+    let Some(Body::List(list)) = keys.get(OUTCOMES_KEY) else {
         return None;
     };
     let plain = list.iter().map(|outcome| match outcome {

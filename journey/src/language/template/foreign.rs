@@ -5,7 +5,7 @@ use crate::problem::shorten;
 use regex::{Match, Regex};
 use std::sync::LazyLock;
 
-const PATTERNS: [&str; 11] = [
+const MERGE_TAG_PATTERNS: [&str; 11] = [
     // Mailchimp
     r"\*\|[A-Za-z_][A-Za-z0-9_]*(?::[^|\n]*)?\|\*",
     // Salesforce Marketing Cloud and Pardot
@@ -30,7 +30,7 @@ const PATTERNS: [&str; 11] = [
 ];
 
 static MERGE_TAG: LazyLock<Regex> =
-    LazyLock::new(|| Regex::new(&PATTERNS.join("|")).expect("the patterns are valid"));
+    LazyLock::new(|| Regex::new(&MERGE_TAG_PATTERNS.join("|")).expect("the patterns are valid"));
 
 /// The prefixes of the merge tags that SMTP relays fill in.
 const RELAY_TAGS: [&str; 6] = [
@@ -75,7 +75,7 @@ pub(crate) fn is_altered_relay_tag(url: &str) -> bool {
 
 /// Finds the first merge tag that no SMTP relay would fill in. Returns its offset and an error
 /// message that suggests a replacement.
-pub(super) fn find(text: &str) -> Option<(usize, String)> {
+pub(super) fn find_unsupported_merge_tag(text: &str) -> Option<(usize, String)> {
     let found = first_merge_tag(text, false)?;
     let message = format!(
         "has `{}`, a merge tag of another product; write {}, or put it between `{{% raw %}}` and `{{% endraw %}}` to send it unchanged",

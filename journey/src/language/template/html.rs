@@ -137,7 +137,7 @@ pub fn tokens(html: &str) -> impl Iterator<Item = Token<'_>> {
             return None;
         }
         let token = match raw_text_of.take() {
-            Some(element) => Token::RawText(&rest[..end_tag(rest, &element)]),
+            Some(element) => Token::RawText(&rest[..find_end_tag(rest, &element)]),
             None => next_token(rest),
         };
         if let Token::Tag(tag) = &token
@@ -178,7 +178,7 @@ fn starts_markup(html: &str) -> bool {
 }
 
 /// The position of an element's end tag, or the end of the input.
-fn end_tag(html: &str, element: &str) -> usize {
+fn find_end_tag(html: &str, element: &str) -> usize {
     let found = html.match_indices("</").map(|(at, _)| at).find(|at| {
         let name = html.get(at + 2..at + 2 + element.len());
         name.is_some_and(|name| name.eq_ignore_ascii_case(element))

@@ -25,7 +25,7 @@ impl Template {
             let starts_url = starts.contains(expression.source.trim());
             let is_url = |text: &str| {
                 let word = text.rsplit(char::is_whitespace).next().unwrap_or_default();
-                starts_url || url::occurs_in(word) || url::is_link(word)
+                starts_url || url::occurs_in(word) || url::has_safe_link_scheme(word)
             };
             !is_tested(*at) && expression.appends_value(&is_url)
         });

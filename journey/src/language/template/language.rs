@@ -8,7 +8,7 @@ use crate::language::expr::EvalSettings;
 use jiff::tz::TimeZone;
 
 /// The attributes that name a customer's language, in order of precedence.
-pub const ATTRIBUTES: [&str; 2] = ["language", "locale"];
+pub const LANGUAGE_ATTRIBUTES: [&str; 2] = ["language", "locale"];
 /// The maximum length of a language tag, in bytes.
 const MAX_TAG_BYTES: usize = 35;
 
@@ -39,7 +39,7 @@ impl Formats {
 impl EvalSettings {
     /// Adds a workspace's time zone and locale. Either may be empty.
     pub fn in_workspace(mut self, time_zone: &str, locale: &str) -> EvalSettings {
-        self.formats.workspace_zone = reading::zone(time_zone).ok();
+        self.formats.workspace_zone = reading::parse_zone_name(time_zone).ok();
         self.formats.workspace_language = normalize(locale);
         self
     }
@@ -86,7 +86,7 @@ impl EvalSettings {
 
 /// The customer's own language. With `language: de` and `locale: de-CH`, it is `de-CH`.
 pub fn of_customer(customer: &Customer) -> Option<String> {
-    let tags = ATTRIBUTES.iter().filter_map(|name| normalize(attribute(customer, name)?));
+    let tags = LANGUAGE_ATTRIBUTES.iter().filter_map(|name| normalize(attribute(customer, name)?));
     tags.reduce(|first, next| if is_variant_of_language(&next, &first) { next } else { first })
 }
 
@@ -129,7 +129,7 @@ pub(crate) fn parse(tag: &str) -> Result<String, String> {
 ///
 /// # Errors
 /// The text is not three letters.
-pub fn currency(code: &str) -> Result<String, String> {
+pub fn parse_currency_code(code: &str) -> Result<String, String> {
     if code.len() == 3 && code.bytes().all(|b| b.is_ascii_alphabetic()) {
         return Ok(code.to_ascii_uppercase());
     }

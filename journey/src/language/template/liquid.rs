@@ -33,7 +33,7 @@ const MAX_NESTING: usize = 32;
 const MAX_BRACKETS: usize = 16;
 /// The maximum number of tags and outputs in one template.
 const MAX_TAGS: usize = 5_000;
-/// The work that rendering one template may take, in steps. See [`values::weight`].
+/// The work that rendering one template may take, in steps. See [`values::copy_cost`].
 const MAX_STEPS: u64 = 1_000_000;
 /// The number of bytes that count as one step when they are read or copied.
 pub(super) const BYTES_PER_STEP: usize = 32;

@@ -46,7 +46,7 @@ pub struct FilledHtml {
 }
 
 /// A value with the author's text that follows it, up to the next value.
-type Slot<'a> = (&'a PrintedValue, &'a str);
+type ValueWithFollowingText<'a> = (&'a PrintedValue, &'a str);
 
 impl MarkedText {
     pub(super) fn from_fragments(fragments: impl IntoIterator<Item = Fragment>) -> MarkedText {
@@ -88,7 +88,7 @@ impl MarkedText {
     /// # Errors
     /// The message exceeds its budget.
     pub fn fill_url(&self, marked: &str) -> Result<String, OverBudget> {
-        Ok(self.url(marked, str::to_owned)?.0)
+        Ok(self.fill_url_tracking_scheme(marked, str::to_owned)?.0)
     }
 
     /// Replaces the markers in `marked` with their values, without escaping them.
@@ -142,7 +142,7 @@ impl MarkedText {
     fn fill_in_context(
         &self,
         marked: &str,
-        mut put: impl FnMut(&str, Slot<'_>) -> Result<String, OverBudget>,
+        mut put: impl FnMut(&str, ValueWithFollowingText<'_>) -> Result<String, OverBudget>,
     ) -> Result<String, OverBudget> {
         let mut pieces = marked.split(MARKER_OPEN);
         let mut text = pieces.next().unwrap_or_default().to_owned();
@@ -185,7 +185,7 @@ impl MarkedText {
     }
 
     /// Fills in a URL's markers. Also returns whether a value could determine the URL's scheme.
-    fn url(
+    fn fill_url_tracking_scheme(
         &self,
         marked: &str,
         escape: impl Fn(&str) -> String,
@@ -237,7 +237,7 @@ impl MarkedText {
         let image = IMAGE_ATTRIBUTES.contains(&name);
 
         let value = if image || LINK_ATTRIBUTES.contains(&name) {
-            let (url, chosen) = self.url(&marked, escape_html)?;
+            let (url, chosen) = self.fill_url_tracking_scheme(&marked, escape_html)?;
             if !url::is_allowed(&url, chosen, image) {
                 warnings.push(format!(
                     "the URL {:?} was left out: a URL that is built from values must start with https:, http:, mailto:, tel: or sms:",

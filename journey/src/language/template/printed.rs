@@ -91,9 +91,9 @@ impl PrintedValue {
     /// mail clients would turn into links. `None` means that it can be printed as it is.
     pub fn encode_autolinks(&self) -> Option<PrintedValue> {
         let link = self.link.as_ref()?;
-        let is_one_link = url::is_link(link) && !link.contains(char::is_whitespace);
+        let is_one_link = url::has_safe_link_scheme(link) && !link.contains(char::is_whitespace);
         let Some(parts) = self.parts.as_ref().filter(|_| !is_one_link) else {
-            let has_link = url::is_link(link) || link.contains("://");
+            let has_link = url::has_safe_link_scheme(link) || link.contains("://");
             return has_link.then(|| PrintedValue::new(link.clone(), self.encoded));
         };
         let mut text = String::new();
@@ -125,7 +125,8 @@ impl PrintedValue {
         // A URL inside another URL's parameter is decoded once before it is followed, so start from
         // the form whose own values are already encoded.
         let is_followed = |link: &&String| {
-            url::is_link(link) || url::encode(before, link, after).ends_with(&url::normalize(link))
+            url::has_safe_link_scheme(link)
+                || url::encode(before, link, after).ends_with(&url::normalize(link))
         };
         let link = self.link.as_ref().filter(is_followed);
         let mut text = link.unwrap_or(&self.text).clone();

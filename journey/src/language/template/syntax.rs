@@ -79,14 +79,14 @@ impl Template {
             merge_tag,
         };
         if syntax == Syntax::Placeholders {
-            return Ok(template(Content::Pieces(pieces(source)?), false, None));
+            return Ok(template(Content::Pieces(parse_pieces(source)?), false, None));
         }
 
         let as_liquid = |only_placeholders| match liquid::parse(source, slots, only_placeholders) {
             Ok(program) => Ok(Content::Liquid(Box::new(program))),
             Err(mistake) => Err(error_at(source, mistake)),
         };
-        let Some(Ok(pieces)) = (!has_tags(source)).then(|| pieces(source)) else {
+        let Some(Ok(pieces)) = (!has_tags(source)).then(|| parse_pieces(source)) else {
             return Ok(template(as_liquid(false)?, true, None));
         };
 
@@ -99,7 +99,7 @@ impl Template {
                 let inner = crate::problem::shorten(inner);
                 Some((span.text.len(), format!("`{{{{ {inner} }}}}` {why}")))
             };
-            let (at, why) = foreign::find(span.text).or_else(quoted)?;
+            let (at, why) = foreign::find_unsupported_merge_tag(span.text).or_else(quoted)?;
             Some(Box::new(error_at(source, (span.at + at, why))))
         });
 
@@ -125,7 +125,7 @@ impl Template {
     }
 
     /// A warning and a hint, if the template has a merge tag that only some SMTP relays fill in.
-    pub fn relay_tag(&self) -> Option<(String, String)> {
+    pub fn relay_tag_warning(&self) -> Option<(String, String)> {
         let tag = if self.needs_liquid {
             liquid::relay_tag(&self.source)
         } else {
@@ -142,7 +142,7 @@ impl Template {
 
     /// A warning and a hint, if a template without tags has a hyphen that could be a minus sign or
     /// whitespace control, as in `{{- x }}`.
-    pub(crate) fn ambiguous_hyphen(&self) -> Option<(String, String)> {
+    pub(crate) fn ambiguous_hyphen_warning(&self) -> Option<(String, String)> {
         let is_ambiguous =
             |inner: &&str| inner.starts_with('-') && Placeholder::read(inner).is_ok();
         if !self.needs_liquid || self.source.contains("{%") {
@@ -197,7 +197,7 @@ fn spans(source: &str) -> impl Iterator<Item = Span<'_>> {
     })
 }
 
-fn pieces(source: &str) -> Result<Vec<Piece>, ExpressionError> {
+fn parse_pieces(source: &str) -> Result<Vec<Piece>, ExpressionError> {
     let mut pieces = Vec::new();
     for Span { text, braces, .. } in spans(source) {
         if text.contains("{{") {

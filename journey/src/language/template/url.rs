@@ -20,7 +20,7 @@ pub fn split_scheme(url: &str) -> Option<(String, &str)> {
 }
 
 /// Whether a URL's scheme is safe for a link that comes from data.
-pub fn is_link(url: &str) -> bool {
+pub fn has_safe_link_scheme(url: &str) -> bool {
     split_scheme(url).is_some_and(|(scheme, _)| LINK_SCHEMES.contains(&scheme.as_str()))
 }
 
@@ -28,7 +28,7 @@ pub fn is_link(url: &str) -> bool {
 /// scheme.
 pub(super) fn is_allowed(url: &str, chosen: bool, image: bool) -> bool {
     let url = normalize(url).to_ascii_lowercase();
-    if is_link(&url) || (image && IMAGE_PREFIXES.iter().any(|p| url.starts_with(p))) {
+    if has_safe_link_scheme(&url) || (image && IMAGE_PREFIXES.iter().any(|p| url.starts_with(p))) {
         return true;
     }
     !chosen && split_scheme(&url).is_none_or(|(s, _)| !SCRIPT_SCHEMES.contains(&s.as_str()))

@@ -20,7 +20,7 @@ pub(crate) struct DateOptions {
 impl Transition {
     /// Evaluates `date`, the expression of the transition's `at`. A blank result gives
     /// [`EvalFailure::Unknown`] with an empty list of paths.
-    pub(crate) fn date(
+    pub(crate) fn evaluate_date(
         &self,
         date: &Expression,
         base: &EvalSettings,
@@ -36,7 +36,7 @@ impl Transition {
         }
         let time = base
             .rules(scope)
-            .time(&value, zone)
+            .parse_time(&value, zone)
             .map_err(|why| EvalFailure::Error(why.explain(&value)))?;
         match options.filter(|options| options.local.weekdays.is_some()) {
             Some(options) => {

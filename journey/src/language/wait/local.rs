@@ -2,7 +2,7 @@
 //! weekdays on which it may end.
 
 use super::{instant, out_of_range_error};
-use crate::data::reading::zone_or_offset;
+use crate::data::reading::parse_zone_or_offset;
 use crate::data::time::Time;
 use crate::language::expr::{EvalFailure, EvalSettings, Expression, Scope};
 use jiff::civil::DateTime;
@@ -22,7 +22,7 @@ impl LocalOptions {
     /// not a time zone.
     pub(crate) fn zone(&self, base: &EvalSettings, scope: &Scope<'_>) -> Option<TimeZone> {
         let name = self.zone.as_ref()?.eval(base, scope).ok()?.to_text();
-        zone_or_offset(&name).ok()
+        parse_zone_or_offset(&name).ok()
     }
 
     /// The instant of a local time, moved forward by whole days until it is on one of the weekdays

@@ -39,7 +39,7 @@ fn due(kind: WaitKind, from: &str) -> String {
 }
 
 fn amsterdam() -> TimeZone {
-    reading::zone("Europe/Amsterdam").unwrap()
+    reading::parse_zone_name("Europe/Amsterdam").unwrap()
 }
 
 #[test]

@@ -8,7 +8,7 @@ use super::{Distribution, JourneyTally, Tally};
 
 impl<D: Distribution> Tally<D> {
     /// The counts of one version on which replicas may still differ, to be passed to
-    /// [`Tally::settle`] on all of them.
+    /// [`Tally::adopt_owner_counts`] on all of them.
     pub fn next_unsettled(&self) -> Option<Tally<D>> {
         let (key, counts) = self.0.iter().find(|(_, counts)| {
             let agreed = counts.agreed_ways.values().flat_map(|ways| ways.values());
@@ -25,7 +25,7 @@ impl<D: Distribution> Tally<D> {
 
     /// Replaces this replica's counts of the moves before feature level 8 with the shard owner's.
     /// Only the first call for a version has an effect.
-    pub fn settle(&mut self, owner: &Tally<D>) {
+    pub fn adopt_owner_counts(&mut self, owner: &Tally<D>) {
         for (key, theirs) in &owner.0 {
             let Some(ours) = self.0.get_mut(key).filter(|ours| !ours.ways_settled) else {
                 continue;

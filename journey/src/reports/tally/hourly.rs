@@ -10,7 +10,7 @@ use crate::data::reason::Reason;
 use crate::data::time::Time;
 use crate::executions::event::{ActionOutcome, Event, EventKind};
 use crate::executions::execution::Execution;
-use crate::executions::split::CONVERTED;
+use crate::executions::split::CONVERTED_OUTCOME;
 use crate::language::action_kind::Destination;
 use std::collections::BTreeMap;
 
@@ -62,11 +62,11 @@ pub struct HourlyTally {
 pub struct HourlyEvent {
     journey: String,
     at: Time,
-    kind: Kind,
+    kind: HourlyEventKind,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Kind {
+enum HourlyEventKind {
     Entered,
     Exited { converted: bool },
     Sent { email: bool },
@@ -82,7 +82,7 @@ impl HourlyEvent {
         HourlyEvent {
             journey: engagement.journey.clone(),
             at,
-            kind: Kind::Engaged { opened, clicked },
+            kind: HourlyEventKind::Engaged { opened, clicked },
         }
     }
 
@@ -100,12 +100,12 @@ impl HourlyEvent {
             let (at, kind) = match &event.what {
                 // Use the same times as the execution filters `started` and `ended`, so that counts
                 // and searches agree.
-                EventKind::Started { .. } => (event.occurred, Kind::Entered),
+                EventKind::Started { .. } => (event.occurred, HourlyEventKind::Entered),
                 EventKind::Ended { outcome, .. } => {
-                    let converted = outcome.as_deref() == Some(CONVERTED);
+                    let converted = outcome.as_deref() == Some(CONVERTED_OUTCOME);
                     (
                         if by_event_time { event.occurred } else { event.at },
-                        Kind::Exited { converted },
+                        HourlyEventKind::Exited { converted },
                     )
                 }
                 EventKind::Settled { action, outcome, .. } => {
@@ -113,9 +113,9 @@ impl HourlyEvent {
                     let email = action.kind.goes_to(Destination::Relay);
                     let kind = match outcome {
                         _ if !action.kind.can_be_message() => return None,
-                        ActionOutcome::Done { .. } => Kind::Sent { email },
+                        ActionOutcome::Done { .. } => HourlyEventKind::Sent { email },
                         ActionOutcome::Skipped { reason } => match Reason::of(reason) {
-                            Reason::HistoryImport => Kind::Imported,
+                            Reason::HistoryImport => HourlyEventKind::Imported,
                             _ => return None,
                         },
                         ActionOutcome::Failed { .. } => return None,
@@ -150,27 +150,27 @@ impl HourlyTally {
 }
 
 impl JourneyHours {
-    fn add(&mut self, at: Time, kind: Kind) {
+    fn add(&mut self, at: Time, kind: HourlyEventKind) {
         let bump = |count: &mut u32, yes: bool| *count = count.saturating_add(yes.into());
         match kind {
-            Kind::Entered => bump(&mut self.hour(at).entered, true),
-            Kind::Exited { converted } => {
+            HourlyEventKind::Entered => bump(&mut self.hour(at).entered, true),
+            HourlyEventKind::Exited { converted } => {
                 let hour = self.hour(at);
                 bump(&mut hour.exited, true);
                 bump(&mut hour.converted, converted);
             }
-            Kind::Sent { email } => {
+            HourlyEventKind::Sent { email } => {
                 self.first_message_at.get_or_insert(at);
                 if email {
                     bump(&mut self.hour(at).sent, true);
                 }
             }
-            Kind::Engaged { opened, clicked } => {
+            HourlyEventKind::Engaged { opened, clicked } => {
                 let hour = self.hour(at);
                 bump(&mut hour.opened, opened);
                 bump(&mut hour.clicked, clicked);
             }
-            Kind::Imported => self.imported += 1,
+            HourlyEventKind::Imported => self.imported += 1,
         }
     }
 

@@ -129,7 +129,7 @@ impl Engagement {
             FEEDBACK => ("feedback", false),
             _ if signal.source != "sojourn" => return None,
             "email.opened" | "email.clicked" => (kind, true),
-            broadcast::OPTED_OUT => (kind, false),
+            broadcast::OPTED_OUT_SIGNAL_TYPE => (kind, false),
             _ => return None,
         };
 
@@ -162,7 +162,7 @@ impl Engagement {
             place: place.clone(),
             opened: is_open && is_first("opened"),
             clicked: kind == "email.clicked" && is_first("clicked"),
-            opted_out: kind == broadcast::OPTED_OUT && is_first("opted out"),
+            opted_out: kind == broadcast::OPTED_OUT_SIGNAL_TYPE && is_first("opted out"),
             bounced: kind == FEEDBACK && !is_complaint && is_first("bounced"),
             complained: kind == FEEDBACK && is_complaint && is_first("complained"),
         };

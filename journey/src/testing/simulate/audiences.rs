@@ -111,7 +111,7 @@ impl Simulation<'_> {
     }
 
     /// Reschedules a customer for their next membership change, audience notice or date entry.
-    pub(super) fn schedule(&mut self, key: &Identifier) {
+    pub(super) fn schedule_audience_wake(&mut self, key: &Identifier) {
         let Some(record) = self.customers.get_mut(key) else {
             return;
         };

@@ -1,6 +1,6 @@
 //! A simulation's catalog, in which the latest version of every journey is live.
 
-use crate::customers::activity::Watchers;
+use crate::customers::activity::ActivityWatchers;
 use crate::customers::audience::{self, Audience, Audiences, DateEntries, SavedAudience};
 use crate::customers::plan::{Catalog, DateCounters, JourneyState, TypeIndex};
 use crate::customers::waiting::JourneyPause;
@@ -19,7 +19,7 @@ pub(super) struct Journeys {
     pub pauses: BTreeMap<String, JourneyPause>,
     pub identity: Option<Settings>,
     pub audiences: Audiences,
-    pub watchers: Arc<Watchers>,
+    pub watchers: Arc<ActivityWatchers>,
     /// Increases with each published version or saved audience, like the log position of a server's
     /// catalog.
     position: u64,
@@ -63,7 +63,7 @@ impl Catalog for Journeys {
         &self.audiences
     }
 
-    fn watchers(&self) -> &Watchers {
+    fn watchers(&self) -> &ActivityWatchers {
         &self.watchers
     }
 
@@ -141,7 +141,7 @@ impl Journeys {
 
     /// Maps an entry cap's counter name in the live version to the name under which its count is
     /// stored across versions. A `per_day` counter ends with `@` and the date.
-    pub(super) fn counter(&self, journey: &str, compiled: &str) -> String {
+    pub(super) fn stored_counter_name(&self, journey: &str, compiled: &str) -> String {
         let mut counters = DateCounters::default();
         for version in self.by_name.get(journey).into_iter().flatten() {
             counters.add(version, false);

@@ -88,7 +88,7 @@ impl Simulation<'_> {
             let leaving =
                 self.records_of(&detached).flat_map(|record| record.activity.signals.keys());
             let types = Vec::from_iter(leaving.cloned());
-            customer.activity.forget(&types);
+            customer.activity.forget_signal_types(&types);
             self.recount(&mut customer, &types);
             self.recount(&mut detached, &types);
         }
@@ -98,7 +98,7 @@ impl Simulation<'_> {
             (self.audiences()).reevaluate(&mut customer, ChangeCause::Merge, self.now());
             let key = customer.key.clone();
             self.record_mut(&key).customer = Arc::new(customer);
-            self.schedule(&key);
+            self.schedule_audience_wake(&key);
         }
         self.deliver();
         Ok(())
@@ -208,7 +208,7 @@ impl Simulation<'_> {
         for state in &moving {
             self.unqueue(state);
         }
-        self.schedule(from);
+        self.schedule_audience_wake(from);
         self.pointers.insert(from.clone(), into.clone());
 
         let positions: Vec<RunPosition> = self
@@ -262,7 +262,7 @@ impl Simulation<'_> {
 
         let input = signal.map_or(ExecutionInput::Customer, ExecutionInput::Signal);
         self.commit(*changes, &input, None);
-        self.settle(into);
+        self.run_immediate_work(into);
         self.release_queues(into);
     }
 }

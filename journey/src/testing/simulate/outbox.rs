@@ -1,7 +1,7 @@
 //! Simulates message delivery. Messages stay pending until they pass the same checks as on a
 //! server, and the outbox records what was sent to whom.
 
-use super::{Key, MAX_TIMERS_PER_INSTANT, SIMULATED, Simulation};
+use super::{Key, MAX_TIMERS_PER_INSTANT, SIMULATED_SKIP_REASON, Simulation};
 use crate::customers::contact::message::SendStatus;
 use crate::customers::contact::queue::QueuePosition;
 use crate::customers::contact::screen::{RecipientKind, ScreeningResult, SendScreen, channel};
@@ -187,7 +187,7 @@ impl Simulation<'_> {
                         let name = channel(&message.action).unwrap_or_default().to_owned();
                         outbox.sent.entry(customer.clone()).or_default().push((name, message.at));
                     }
-                    let detail = SIMULATED.to_owned();
+                    let detail = SIMULATED_SKIP_REASON.to_owned();
                     match message.withdrawn {
                         Some(reason) => (key, message.number, AttemptResult::Skipped { reason }),
                         None if message.action.awaited.is_none() => {

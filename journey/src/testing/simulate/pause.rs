@@ -37,9 +37,11 @@ impl Simulation<'_> {
         let entries = ExecutionKey::new(journey.to_owned(), None, 0);
         while self.customer(key).is_some_and(|c| {
             can_release(&self.journeys, c, journey, self.unsettled_executions(key))
-        }) && self.turn(key, TurnInput::Release(&entries), Moment::now(self.now())).is_ok()
+        }) && self
+            .run_turn(key, TurnInput::Release(&entries), Moment::now(self.now()))
+            .is_ok()
         {
-            self.settle(key);
+            self.run_immediate_work(key);
         }
         // `advance` drops timers that become due while the journey is paused or the execution is
         // still processing queued signals. Storing each execution again requeues its next timer.

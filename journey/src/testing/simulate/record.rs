@@ -1,7 +1,7 @@
 //! The state of one simulated customer, including what a server would read from history.
 
 use super::{PartOutcome, Simulation};
-use crate::customers::activity::{Activity, ActivityRebuilder, HistoryCollector, Occurrences};
+use crate::customers::activity::{Activity, ActivityRebuilder, HistoryCollector, OccurrenceRange};
 use crate::customers::audience::TallyBackfill;
 use crate::customers::customer::Customer;
 use crate::customers::turn::ExecutionKey;
@@ -116,7 +116,7 @@ impl Simulation<'_> {
         let record = self.record_mut(key);
         record.receipts.insert(id_hash(signal), parts.to_vec());
         if !crate::customers::notice::is_internal(&signal.kind) {
-            (record.activity).record(&signal.kind, Occurrences::at(occurred));
+            (record.activity).record(&signal.kind, OccurrenceRange::at(occurred));
             (record.signals).extend(keeps_data.then(|| (occurred, signal.clone())));
         }
     }

@@ -1,7 +1,7 @@
 //! Commits the changes that an input causes in a simulation, and gives the new actions their
 //! simulated results.
 
-use super::{Key, RecordedAction, SIMULATED, Simulation, WatchedEvent};
+use super::{Key, RecordedAction, SIMULATED_SKIP_REASON, Simulation, WatchedEvent};
 use crate::customers::plan::Catalog;
 use crate::customers::turn::{Changes, ExecutionKey, TurnInput};
 use crate::data::signal::{Identifier, Signal};
@@ -65,7 +65,7 @@ impl Simulation<'_> {
             }
         }
 
-        self.schedule(&customer);
+        self.schedule_audience_wake(&customer);
         self.check_messages(&customer);
     }
 
@@ -88,7 +88,7 @@ impl Simulation<'_> {
 
     /// Does the work that a server's scheduler would start at once: resolves new actions, and
     /// releases the inputs that waited for a hold to end.
-    pub(super) fn settle(&mut self, customer: &Identifier) {
+    pub(super) fn run_immediate_work(&mut self, customer: &Identifier) {
         self.settle_actions();
         let waiting = self.unsettled_executions(customer).iter().filter(|e| needs_release(e));
         for key in Vec::from_iter(waiting.map(|e| Key::of(e))) {
@@ -99,7 +99,7 @@ impl Simulation<'_> {
                 && last.replace(state.next) != Some(state.next)
             {
                 let now = Moment::now(self.now());
-                let _ = self.turn(customer, TurnInput::Release(&key.slot()), now);
+                let _ = self.run_turn(customer, TurnInput::Release(&key.slot()), now);
                 self.settle_actions();
             }
         }
@@ -137,7 +137,7 @@ impl Simulation<'_> {
             };
             // Ignore a refusal: an action from imported history is already settled, and its
             // execution may have ended.
-            let _ = self.turn(&customer, input, Moment::now(self.now()));
+            let _ = self.run_turn(&customer, input, Moment::now(self.now()));
         }
     }
 
@@ -151,7 +151,7 @@ impl Simulation<'_> {
         {
             return Some(AttemptResult::Failed { error });
         }
-        let skipped = || AttemptResult::Skipped { reason: SIMULATED.to_owned() };
+        let skipped = || AttemptResult::Skipped { reason: SIMULATED_SKIP_REASON.to_owned() };
         let waits = recorded.action.awaited.is_some() || self.is_for_outbox(&recorded.action);
         (!waits).then(skipped)
     }

@@ -4,8 +4,8 @@
 use super::{Notice, PartOutcome, SignalOutcome, Simulation};
 use crate::customers::plan::Catalog;
 use crate::customers::turn::{
-    self, DecisionPart, FetchedData, Need, PreparedTurn, Question, Record, Replay, Reservation,
-    SignalDelivery, Turn, TurnContext, TurnInput, TurnOutcome,
+    self, DecisionPart, ExecutionQuestion, FetchedData, MissingData, OverdueReplay, PreparedTurn,
+    RecordBeforeTurn, Reservation, SignalDelivery, Turn, TurnContext, TurnInput, TurnOutcome,
 };
 use crate::data::signal::Identifier;
 use crate::executions::decide::{JourneyGate, Moment, Refusal};
@@ -18,14 +18,16 @@ impl Simulation<'_> {
         key: &Identifier,
         input: TurnInput<'_>,
     ) -> Result<SignalOutcome, Refusal> {
-        if let Some(mut replay) = Replay::needed_before(input, self.unsettled_executions(key)) {
+        if let Some(mut replay) =
+            OverdueReplay::needed_before(input, self.unsettled_executions(key))
+        {
             while let Some(overdue) = replay.next(self.unsettled_executions(key), self.now()) {
-                self.turn(key, overdue.input(), overdue.moment)?;
-                self.settle(key);
+                self.run_turn(key, overdue.input(), overdue.moment)?;
+                self.run_immediate_work(key);
             }
         }
-        let outcome = self.turn(key, input, Moment::now(self.now()));
-        self.settle(key);
+        let outcome = self.run_turn(key, input, Moment::now(self.now()));
+        self.run_immediate_work(key);
         self.release_queues(key);
         outcome
     }
@@ -39,7 +41,7 @@ impl Simulation<'_> {
     }
 
     /// Processes one input for a customer, and commits the changes.
-    pub(super) fn turn(
+    pub(super) fn run_turn(
         &mut self,
         key: &Identifier,
         input: TurnInput<'_>,
@@ -106,7 +108,7 @@ impl Simulation<'_> {
                 workspace: &self.workspace,
                 catalog: &self.journeys,
                 key,
-                record: record.map(|record| Record {
+                record: record.map(|record| RecordBeforeTurn {
                     customer: &record.customer,
                     executions: &record.unsettled,
                     last_at: moment.at,
@@ -121,22 +123,22 @@ impl Simulation<'_> {
 
             match turn::prepare(&context, input) {
                 Ok(prepared) => return prepared,
-                Err(Need::Activity) => {
+                Err(MissingData::Activity) => {
                     activity = record.map(|r| self.activity_summary(&r.customer))
                 }
-                Err(Need::Fill) => {
+                Err(MissingData::Fill) => {
                     fetched.fill = record.map(|r| self.backfill_tallies(&r.customer))
                 }
-                Err(Need::Times(mut times)) => {
+                Err(MissingData::Times(mut times)) => {
                     if let Some(record) = record {
                         self.collect_history(&record.customer, &mut times);
                     }
                     fetched.times = Some(times.found);
                 }
-                Err(Need::Ended(key)) => {
+                Err(MissingData::Ended(key)) => {
                     fetched.ended = record.map(|r| r.executions.get(&key).cloned())
                 }
-                Err(Need::Place(wanted)) => {
+                Err(MissingData::Place(wanted)) => {
                     let is_granted = self.reserve_entry(&wanted);
                     fetched.places.push((*wanted, is_granted));
                 }
@@ -146,7 +148,7 @@ impl Simulation<'_> {
 
     fn reserve_entry(&mut self, wanted: &Reservation) -> bool {
         let counters = self.entries.entry(wanted.journey.clone()).or_default();
-        let name = |compiled: &str| self.journeys.counter(&wanted.journey, compiled);
+        let name = |compiled: &str| self.journeys.stored_counter_name(&wanted.journey, compiled);
         let total = wanted.day.and(wanted.total.as_ref());
         if total.is_some_and(|total| counters.get(&name(&total.counter)) >= Some(&total.at_most)) {
             return true;
@@ -160,7 +162,7 @@ impl Simulation<'_> {
     fn ask_execution(
         &self,
         turn: &mut Turn,
-        question: Question,
+        question: ExecutionQuestion,
         input: TurnInput<'_>,
     ) -> Result<(), Refusal> {
         let key = question.execution;
@@ -186,7 +188,7 @@ impl Simulation<'_> {
         let target = input
             .migration()
             .zip(state)
-            .map(|(to, state)| self.target(to, &compiled, state, &customer))
+            .map(|(to, state)| self.prepare_migration_target(to, &compiled, state, &customer))
             .transpose()?;
         let input = (!question.touched).then_some(input);
         let target = target.as_ref();

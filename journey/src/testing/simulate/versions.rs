@@ -50,7 +50,7 @@ impl Simulation<'_> {
 
     /// Looks up a migration's target version, and backfills the values that it needs from the
     /// execution's timeline.
-    pub(super) fn target(
+    pub(super) fn prepare_migration_target(
         &self,
         migration: &Migration,
         old: &Arc<CompiledJourney>,

@@ -1,7 +1,7 @@
 //! Compares a step's expectations with its results.
 
 use super::form::{Expect, Step};
-use super::{StepEffects, TestRun, span, time};
+use super::{StepEffects, TestRun, parse_span, parse_time};
 use crate::data::value::Value;
 use crate::executions::execution::Execution;
 use crate::executions::owed::next_due;
@@ -50,7 +50,8 @@ impl TestRun<'_> {
             );
         }
         if let Some(due) = &expect.due {
-            let expected = time(due).or_else(|_| span(due).map(|s| self.start.plus(s)))?;
+            let expected =
+                parse_time(due).or_else(|_| parse_span(due).map(|s| self.start.plus(s)))?;
             let found =
                 state.and_then(next_due).map_or_else(|| "no timer".to_owned(), |t| t.to_string());
             differs("due", &expected.to_string(), &found);

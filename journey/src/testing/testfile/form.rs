@@ -203,7 +203,7 @@ pub(super) fn read(text: &str) -> Result<File, Problem> {
         let line = place.map_or(1, |l| l.line());
         let column = place.map_or(1, |l| l.column());
         // Omit the parser's source snippet, because `Problem` has its own location.
-        let message = document::with_advice(error.without_snippet().to_string());
+        let message = document::with_quoting_advice(error.without_snippet().to_string());
         problem(line, column, message)
     })
 }

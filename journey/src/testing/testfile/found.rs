@@ -59,9 +59,11 @@ impl TestRun<'_> {
         if let Some(state) = state {
             let (vars, facts, kept) = relevant_values(state, entries, expected);
             let facts = facts.map(|(path, f)| (path, &f.value));
-            for (name, values) in
-                [("vars", object(vars)), ("facts", object(facts)), ("kept", object(kept))]
-            {
+            for (name, values) in [
+                ("vars", to_expressible_json(vars)),
+                ("facts", to_expressible_json(facts)),
+                ("kept", to_expressible_json(kept)),
+            ] {
                 if !values.is_empty() {
                     found.push((name, values.into()));
                 }
@@ -148,7 +150,9 @@ fn select_named<'a, V>(
 }
 
 /// Keeps only the values that a test file can express. A timestamp would be read back as a string.
-fn object<'a>(values: impl Iterator<Item = (&'a String, &'a Value)>) -> Map<String, Json> {
+fn to_expressible_json<'a>(
+    values: impl Iterator<Item = (&'a String, &'a Value)>,
+) -> Map<String, Json> {
     values
         .filter_map(|(name, value)| {
             let json = value.to_json();

@@ -1,7 +1,7 @@
 //! The steps that concern more than one execution: migrations, links, merges and imports.
 
 use super::form::{Migrate, Step};
-use super::{TestRun, identifiers, time};
+use super::{TestRun, parse_identifiers, parse_time};
 use crate::data::signal::Identifier;
 use crate::executions::migration::Migration;
 use crate::testing::simulate::Key;
@@ -55,7 +55,7 @@ impl TestRun<'_> {
             .simulation
             .identity()
             .ok_or_else(|| format!("`{key}` needs `identity` at the top of the file"))?;
-        match identifiers(named, &self.compiled, Some(identity))?.as_slice() {
+        match parse_identifiers(named, &self.compiled, Some(identity))?.as_slice() {
             [one] => Ok(one.clone()),
             _ => Err(format!("`{key}` takes one identifier, such as {{ email: ann@example.org }}")),
         }
@@ -71,7 +71,7 @@ impl TestRun<'_> {
             let (Some(kind), Some(when), true) = (&row.signal, &row.time, is_plain) else {
                 return Err("a row of `history` needs `signal` and `time`, and can have only the keys of a signal".to_owned());
             };
-            let when = time(when)?;
+            let when = parse_time(when)?;
             if when > now {
                 return Err(format!(
                     "a row of `history` has the time {when}, but the clock is only at {now}"

@@ -16,7 +16,7 @@ use crate::executions::why::{Explanation, why};
 use crate::language::compiled::CompiledJourney;
 use crate::problem::Problem;
 use crate::testing::simulate::{
-    ActionCheck, Key, PartOutcome, RecordedAction, SIMULATED, WatchedEvent,
+    ActionCheck, Key, PartOutcome, RecordedAction, SIMULATED_SKIP_REASON, WatchedEvent,
 };
 use serde_saphyr::Spanned;
 use std::cell::RefCell;
@@ -138,7 +138,7 @@ impl DecisionLog {
         self.bytes += event_size(event);
         if let ExecutionInput::ActionResult { result: AttemptResult::Skipped { reason }, .. } =
             input
-            && reason == SIMULATED
+            && reason == SIMULATED_SKIP_REASON
         {
             // The simulator produced this event, not the journey.
             return;
@@ -214,7 +214,7 @@ pub fn run_trial<S>(
         };
         let ended = TestRun::begin(test, text, &setting).and_then(|mut running| {
             tried.start = running.start;
-            write::test(&mut again, &test.value);
+            write::write_test_header(&mut again, &test.value);
             running.observations.borrow_mut().decisions =
                 Some(DecisionLog { entries: Vec::new(), bytes });
             let noted = Rc::clone(&running.observations);
@@ -233,7 +233,7 @@ pub fn run_trial<S>(
                 match done {
                     Ok((shown, expect)) => {
                         tried.steps.push(shown);
-                        write::step(&mut again, &step.value, text, &expect);
+                        write::write_step(&mut again, &step.value, text, &expect);
                         last = Some(&step.value);
                     }
                     Err(message) => {

@@ -18,17 +18,17 @@ pub(super) fn file_header(text: &str) -> String {
     out + "tests:\n"
 }
 
-pub(super) fn test(out: &mut String, test: &Test) {
+pub(super) fn write_test_header(out: &mut String, test: &Test) {
     if !out.ends_with("tests:\n") {
         out.push('\n');
     }
     // Writing to a String does not fail.
-    let _ = writeln!(out, "  - test: {}", scalar(&test.test));
+    let _ = writeln!(out, "  - test: {}", format_yaml_string(&test.test));
     if let Some(start) = &test.start {
-        let _ = writeln!(out, "    start: {}", scalar(start));
+        let _ = writeln!(out, "    start: {}", format_yaml_string(start));
     }
     if let Some(version) = &test.version {
-        let _ = writeln!(out, "    version: {}", scalar(version));
+        let _ = writeln!(out, "    version: {}", format_yaml_string(version));
     }
     let _ = writeln!(out, "    customer: {}", flow_style(&string_map(&test.customer)));
     if !test.groups.is_empty() {
@@ -38,7 +38,7 @@ pub(super) fn test(out: &mut String, test: &Test) {
 }
 
 /// A step's keys, except `expect`. `text` is the file that the step was read from.
-fn fields(step: &Step, text: &str) -> Fields {
+fn step_fields(step: &Step, text: &str) -> Fields {
     let mut fields = Fields::new();
     let mut word = |name, value: &Option<String>| {
         fields.extend(value.clone().map(|v| (name, v.into())));
@@ -81,7 +81,7 @@ fn fields(step: &Step, text: &str) -> Fields {
     }
     fields.extend(step.topics.as_ref().map(|t| ("topics", serde_json::json!(t))));
     if let Some(rows) = &step.history {
-        let rows = rows.iter().map(|row| Json::from_iter(self::fields(row, text)));
+        let rows = rows.iter().map(|row| Json::from_iter(step_fields(row, text)));
         fields.push(("history", rows.collect()));
     }
     for (name, is_set) in [("retry", step.retry), ("wake", step.wake)] {
@@ -100,8 +100,8 @@ fn fields(step: &Step, text: &str) -> Fields {
     fields
 }
 
-pub(super) fn step(out: &mut String, step: &Step, text: &str, expect: &Fields) {
-    let fields = fields(step, text);
+pub(super) fn write_step(out: &mut String, step: &Step, text: &str, expect: &Fields) {
+    let fields = step_fields(step, text);
     for (number, (name, value)) in fields.iter().enumerate() {
         let lead = if number == 0 { "      - " } else { "        " };
         let _ = writeln!(out, "{lead}{name}: {}", flow_style(value));
@@ -120,7 +120,7 @@ fn string_map(map: &BTreeMap<String, String>) -> Json {
 /// Formats a value on one line, in YAML flow style.
 fn flow_style(value: &Json) -> String {
     match value {
-        Json::String(text) => scalar(text),
+        Json::String(text) => format_yaml_string(text),
         Json::Array(list) => {
             let list: Vec<String> = list.iter().map(flow_style).collect();
             format!("[{}]", list.join(", "))
@@ -129,7 +129,7 @@ fn flow_style(value: &Json) -> String {
         Json::Object(map) => {
             let map: Vec<String> = map
                 .iter()
-                .map(|(name, value)| format!("{}: {}", scalar(name), flow_style(value)))
+                .map(|(name, value)| format!("{}: {}", format_yaml_string(name), flow_style(value)))
                 .collect();
             format!("{{ {} }}", map.join(", "))
         }
@@ -142,7 +142,7 @@ const YAML_KEYWORDS: [&str; 11] =
     ["true", "false", "null", "yes", "no", "on", "off", "y", "n", "nan", "inf"];
 
 /// Formats a string, quoting it only if necessary.
-fn scalar(text: &str) -> String {
+fn format_yaml_string(text: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "_-./@+ ".contains(c);
     let word = text.starts_with(|c: char| c.is_ascii_alphabetic())
         && !text.ends_with(' ')

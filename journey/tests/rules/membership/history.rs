@@ -81,7 +81,7 @@ fn a_join_is_not_announced_if_only_an_expiring_history_gap_causes_it() {
         audiences.catch_up(&mut customer, fill, now);
         let entry = customer.audiences.get(AudienceKey::from_name("a")).expect(when);
         assert!(entry.member, "{when}");
-        assert_eq!(entry.is_pending(), is_announced, "{when}");
+        assert_eq!(entry.has_pending_notice(), is_announced, "{when}");
     }
 }
 
@@ -113,5 +113,5 @@ fn a_gap_in_a_deleted_audience_does_not_silence_a_join_of_another() {
     fill.add_expired("shop.order", at("5d"));
     audiences.catch_up(&mut customer, fill, now);
     let entry = customer.audiences.get(AudienceKey::from_name("a")).expect("an entry");
-    assert!(entry.member && entry.is_pending(), "{entry:?}");
+    assert!(entry.member && entry.has_pending_notice(), "{entry:?}");
 }

@@ -1,13 +1,13 @@
 //! Service accounts.
 
-use super::{refused, validate_line, validate_names, validate_slug, workspace_or_wildcard};
+use super::{refusal_status, validate_line, validate_names, validate_slug, workspace_or_wildcard};
 use crate::limits;
-use sojourn_engine::access::{ALL_WORKSPACES, AccessState, EXTERNAL, expiry};
+use sojourn_engine::access::{ALL_WORKSPACES, AccessState, EXTERNAL, credential_expires_at};
 use sojourn_engine::clock;
 use sojourn_node_runtime::access;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::fields::actor;
+use sojourn_node_runtime::fields::validate_actor;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::{AccessChange, Account, Principal};
 use sojourn_proto::v1;
@@ -38,7 +38,7 @@ fn describe_accounts(state: &AccessState, space: &str) -> Vec<v1::ServiceAccount
     let mut accounts: BTreeMap<_, _> = state.accounts(space).map(|p| (p.id, to_proto(p))).collect();
     for token in state.credentials() {
         if let Some(account) = accounts.get_mut(&token.principal) {
-            account.tokens += u32::from(expiry(token).is_none_or(|at| at > now));
+            account.tokens += u32::from(credential_expires_at(token).is_none_or(|at| at > now));
             account.last_used_at = account.last_used_at.max(token.last_used_at);
         }
     }
@@ -60,8 +60,8 @@ pub(crate) async fn list(
 /// Validates the grants of an account of `space`, and fills in their workspace.
 fn validate_grants(space: &str, given: &[v1::Grant]) -> Result<Vec<v1::Grant>, Status> {
     let invalid = |text: String| Err(errors::invalid_field("account.grants", text));
-    if given.len() > limits::ACCESS_LIST_ITEMS {
-        return invalid(format!("expected at most {}", limits::ACCESS_LIST_ITEMS));
+    if given.len() > limits::MAX_ACCESS_LIST_ITEMS {
+        return invalid(format!("expected at most {}", limits::MAX_ACCESS_LIST_ITEMS));
     }
     let mut grants = Vec::new();
     for grant in given {
@@ -91,7 +91,7 @@ pub(crate) async fn put(
     request: &v1::PutAccountRequest,
 ) -> Result<v1::PutAccountResponse, Status> {
     let space = workspace_or_wildcard(&request.workspace)?;
-    let by = actor(&request.actor)?;
+    let by = validate_actor(&request.actor)?;
     let given = request.account.clone().unwrap_or_default();
     let name = validate_slug("account.name", &given.name)?;
     validate_line("account.description", &given.description)?;
@@ -99,7 +99,7 @@ pub(crate) async fn put(
     validate_names("account.certificate_names", &given.certificate_names)?;
     let grants = validate_grants(space, &given.grants)?;
 
-    let changed = access::change(api, call, by, |state| {
+    let changed = access::commit_access_change(api, call, by, |state| {
         let old = state.account(space, name);
         if let Some(old) = old {
             if request.create_only {
@@ -108,10 +108,10 @@ pub(crate) async fn put(
                 );
                 return Err(with_reason(Code::AlreadyExists, "exists", text));
             }
-            call.caller.may_grant(state, &old.grants)?;
+            call.caller.check_may_grant(state, &old.grants)?;
         }
 
-        call.caller.may_grant(state, &grants)?;
+        call.caller.check_may_grant(state, &grants)?;
         let is_new = |grant: &&v1::Grant| old.is_none_or(|old| !old.grants.contains(grant));
         for grant in grants.iter().filter(is_new) {
             if grant.workspace != ALL_WORKSPACES {
@@ -122,7 +122,7 @@ pub(crate) async fn put(
         let id = old.map_or_else(|| state.next_principal_id(), |old| old.id);
         let is_taken = |name: &&String| state.certificate_holder(name).is_some_and(|by| by != id);
         if let Some(taken) = given.certificate_names.iter().find(is_taken) {
-            return Err(refused(format!(
+            return Err(refusal_status(format!(
                 "the certificate name {taken} already identifies another service account"
             )));
         }
@@ -166,13 +166,13 @@ pub(crate) async fn delete(
     request: &v1::DeleteAccountRequest,
 ) -> Result<v1::DeleteAccountResponse, Status> {
     let space = workspace_or_wildcard(&request.workspace)?;
-    let by = actor(&request.actor)?;
+    let by = validate_actor(&request.actor)?;
     let mut deleted = false;
-    let changed = access::change(api, call, by, |state| {
+    let changed = access::commit_access_change(api, call, by, |state| {
         let Some(account) = state.account(space, &request.name) else {
             return Ok(None);
         };
-        call.caller.may_grant(state, &account.grants)?;
+        call.caller.check_may_grant(state, &account.grants)?;
         deleted = true;
         Ok(Some(AccessChange { delete_principals: vec![account.id], ..AccessChange::default() }))
     });

@@ -12,7 +12,7 @@ pub(crate) use register::register;
 use crate::limits;
 use sojourn_engine::access::{ALL_WORKSPACES, Permission, Permissions};
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
 use sojourn_proto::v1;
@@ -45,13 +45,13 @@ impl AccessService {
 fn workspace_or_wildcard(name: &str) -> Result<&str, Status> {
     match name {
         ALL_WORKSPACES => Ok(name),
-        _ => workspace(name),
+        _ => validate_workspace(name),
     }
 }
 
 /// Validates the name of an account or profile, which has the same form as a workspace's.
 fn validate_slug<'a>(field: &str, name: &'a str) -> Result<&'a str, Status> {
-    if name.is_empty() || workspace(name).is_err() {
+    if name.is_empty() || validate_workspace(name).is_err() {
         let text =
             "expected a lower-case letter followed by letters, digits, _ and -, at most 64 in all";
         return Err(errors::invalid_field(field, text));
@@ -61,7 +61,7 @@ fn validate_slug<'a>(field: &str, name: &'a str) -> Result<&'a str, Status> {
 
 /// Validates a label or description.
 fn validate_line(field: &str, text: &str) -> Result<(), Status> {
-    let most = limits::ACCESS_TEXT_BYTES;
+    let most = limits::MAX_ACCESS_TEXT_BYTES;
     if text.len() > most || text.chars().any(char::is_control) {
         let text = format!("expected one line of at most {most} bytes");
         return Err(errors::invalid_field(field, text));
@@ -71,7 +71,7 @@ fn validate_line(field: &str, text: &str) -> Result<(), Status> {
 
 /// Validates a list of names.
 fn validate_names(field: &str, names: &[String]) -> Result<(), Status> {
-    let most = limits::ACCESS_LIST_ITEMS;
+    let most = limits::MAX_ACCESS_LIST_ITEMS;
     if names.len() > most || names.iter().any(String::is_empty) {
         let text = format!("expected at most {most} names, none of them empty");
         return Err(errors::invalid_field(field, text));
@@ -88,6 +88,6 @@ fn parse_permissions(field: &str, list: &[String]) -> Result<Permissions, Status
     Ok(Permissions::from_names(list))
 }
 
-fn refused(text: String) -> Status {
+fn refusal_status(text: String) -> Status {
     with_reason(Code::FailedPrecondition, "refused", text)
 }

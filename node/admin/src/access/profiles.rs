@@ -1,6 +1,8 @@
 //! Built-in and custom profiles. A custom profile of `*` can be granted in every workspace.
 
-use super::{parse_permissions, refused, validate_line, validate_slug, workspace_or_wildcard};
+use super::{
+    parse_permissions, refusal_status, validate_line, validate_slug, workspace_or_wildcard,
+};
 use crate::limits;
 use sojourn_engine::access::{
     ALL_WORKSPACES, AccessState, BUILT_IN_PROFILES, Permission, Permissions, built_in_permissions,
@@ -8,7 +10,7 @@ use sojourn_engine::access::{
 use sojourn_node_runtime::access;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::actor;
+use sojourn_node_runtime::fields::validate_actor;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::AccessChange;
 use sojourn_proto::v1;
@@ -53,20 +55,20 @@ fn find_editable<'a>(
     name: &str,
 ) -> Result<Option<&'a v1::Profile>, Status> {
     if built_in_permissions(name).is_some() {
-        return Err(refused(format!(
+        return Err(refusal_status(format!(
             "{name} is a built-in profile, which cannot be changed or deleted"
         )));
     }
     for profile in state.custom_profiles().filter(|p| p.name == name) {
         if profile.workspace == space {
             let held = Permissions::from_names(&profile.permissions);
-            call.caller.may_delegate(state, held, space)?;
+            call.caller.check_may_delegate(state, held, space)?;
             return Ok(Some(profile));
         }
         // A workspace's profile would hide a cluster-wide one of the same name.
         if profile.workspace == ALL_WORKSPACES || space == ALL_WORKSPACES {
             let owner = &profile.workspace;
-            return Err(refused(format!("the profile {name} belongs to {owner}")));
+            return Err(refusal_status(format!("the profile {name} belongs to {owner}")));
         }
     }
     Ok(None)
@@ -78,7 +80,7 @@ pub(crate) async fn put(
     request: &v1::PutProfileRequest,
 ) -> Result<v1::PutProfileResponse, Status> {
     let space = workspace_or_wildcard(&request.workspace)?;
-    let by = actor(&request.actor)?;
+    let by = validate_actor(&request.actor)?;
     let given = request.profile.clone().unwrap_or_default();
     validate_slug("profile.name", &given.name)?;
     validate_line("profile.description", &given.description)?;
@@ -96,12 +98,12 @@ pub(crate) async fn put(
     let profile =
         v1::Profile { permissions: names, built_in: false, workspace: space.to_owned(), ..given };
 
-    let changed = access::change(api, call, by, |state| {
+    let changed = access::commit_access_change(api, call, by, |state| {
         let old = find_editable(state, call, space, &profile.name)?;
-        call.caller.may_delegate(state, wanted, space)?;
+        call.caller.check_may_delegate(state, wanted, space)?;
         let existing = state.custom_profiles().filter(|p| p.workspace == space);
         if old.is_none() && existing.count() >= limits::MAX_PROFILES_PER_WORKSPACE {
-            return Err(refused(format!(
+            return Err(refusal_status(format!(
                 "{space} has reached the limit of {} custom profiles; delete some first",
                 limits::MAX_PROFILES_PER_WORKSPACE
             )));
@@ -123,11 +125,11 @@ pub(crate) async fn delete(
     request: &v1::DeleteProfileRequest,
 ) -> Result<v1::DeleteProfileResponse, Status> {
     let space = workspace_or_wildcard(&request.workspace)?;
-    let by = actor(&request.actor)?;
+    let by = validate_actor(&request.actor)?;
     let name = request.name.as_str();
     let mut deleted = false;
 
-    let changed = access::change(api, call, by, |state| {
+    let changed = access::commit_access_change(api, call, by, |state| {
         let Some(profile) = find_editable(state, call, space, name)? else {
             return Ok(None);
         };
@@ -136,7 +138,7 @@ pub(crate) async fn delete(
             grant.profile == name && (space == ALL_WORKSPACES || grant.workspace == space)
         };
         if let Some(holder) = state.principals().find(|p| p.grants.iter().any(uses)) {
-            return Err(refused(format!(
+            return Err(refusal_status(format!(
                 "{} still has the profile {name}; give them another profile first",
                 holder.name
             )));

@@ -1,13 +1,13 @@
 //! Describes the caller and the state of access control, and turns access control on.
 
-use super::refused;
+use super::refusal_status;
 use sojourn_engine::access::ALL_WORKSPACES;
 use sojourn_engine::access::token::TokenKind;
 use sojourn_engine::clock;
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::access::{self, AuthMethod};
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::fields::actor;
+use sojourn_node_runtime::fields::validate_actor;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::listeners::exposure;
 use sojourn_proto::stored::AccessChange;
@@ -22,7 +22,7 @@ pub(crate) async fn who_am_i(
 ) -> Result<v1::WhoAmIResponse, Status> {
     let state = api.catalog.access();
     let caller = call.caller;
-    let principal = caller.record(&state);
+    let principal = caller.principal_record(&state);
     let credential = caller.credential(&state);
 
     let kind = match principal {
@@ -55,12 +55,12 @@ pub(crate) async fn who_am_i(
         credential: credential.map(|c| c.id.clone()).unwrap_or_default(),
         expires_at: credential.and_then(|c| c.expires_at),
         workspaces: workspaces.collect(),
-        sources: caller.sources(&state).unwrap_or_default(),
+        sources: caller.allowed_sources(&state).unwrap_or_default(),
     })
 }
 
 /// Collects what an operator needs to know before turning access control on.
-async fn report(api: &ApiContext, call: &CallContext) -> v1::AccessReport {
+async fn build_access_report(api: &ApiContext, call: &CallContext) -> v1::AccessReport {
     let state = api.catalog.access();
     let accounts = state.principals().filter(|p| p.account.is_some()).count();
     let is_token = |id: &str| TokenKind::of(id) == Some(TokenKind::Service);
@@ -77,7 +77,7 @@ async fn report(api: &ApiContext, call: &CallContext) -> v1::AccessReport {
         return report;
     }
 
-    if let Err(status) = api.require(Feature::AccessControl) {
+    if let Err(status) = api.require_feature(Feature::AccessControl) {
         report.obstacles.push(status.message().to_owned());
     }
 
@@ -87,7 +87,7 @@ async fn report(api: &ApiContext, call: &CallContext) -> v1::AccessReport {
     let names = api.topology.cluster().names();
     let on_node = |node, obstacle: &String| format!("on {}, {obstacle}", names.node(node));
     report.obstacles.extend(own.map(|obstacle| on_node(api.membership.me, obstacle)));
-    for (node, response) in access::ask_nodes(api, call, request).await {
+    for (node, response) in access::fetch_peer_access_states(api, call, request).await {
         match response {
             Some(response) => {
                 seen.extend(response.anonymous_callers);
@@ -126,7 +126,7 @@ pub(crate) async fn get(
     call: CallContext,
     _: v1::GetAccessStateRequest,
 ) -> Result<v1::GetAccessStateResponse, Status> {
-    Ok(v1::GetAccessStateResponse { report: Some(report(api, &call).await) })
+    Ok(v1::GetAccessStateResponse { report: Some(build_access_report(api, &call).await) })
 }
 
 pub(crate) async fn enable(
@@ -134,15 +134,15 @@ pub(crate) async fn enable(
     call: &CallContext,
     request: &v1::EnableAccessRequest,
 ) -> Result<v1::EnableAccessResponse, Status> {
-    let by = actor(&request.actor)?;
-    let mut report = report(api, call).await;
+    let by = validate_actor(&request.actor)?;
+    let mut report = build_access_report(api, call).await;
     let mut response = v1::EnableAccessResponse::default();
     if !request.dry_run && !report.guarded {
         if !report.obstacles.is_empty() {
             let obstacles = report.obstacles.join("; ");
-            return Err(refused(format!("access control was not enabled: {obstacles}")));
+            return Err(refusal_status(format!("access control was not enabled: {obstacles}")));
         }
-        let changed = access::change(api, call, by, |state| {
+        let changed = access::commit_access_change(api, call, by, |state| {
             response.enabled = !state.guarded;
             Ok(response.enabled.then(|| AccessChange { guard: true, ..AccessChange::default() }))
         });

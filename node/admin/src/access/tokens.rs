@@ -1,16 +1,18 @@
 //! The tokens of service accounts. Whoever manages a token must have all of its account's
 //! permissions.
 
-use super::{parse_permissions, refused, validate_line, validate_names, workspace_or_wildcard};
+use super::{
+    parse_permissions, refusal_status, validate_line, validate_names, workspace_or_wildcard,
+};
 use crate::limits;
 use sojourn_engine::access::token::{self, CredentialId, TokenKind};
-use sojourn_engine::access::{ALL_WORKSPACES, AccessState, Permissions, expiry};
+use sojourn_engine::access::{ALL_WORKSPACES, AccessState, Permissions, credential_expires_at};
 use sojourn_engine::clock;
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::access;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::fields::actor;
+use sojourn_node_runtime::fields::validate_actor;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::{AccessChange, Credential, Principal};
 use sojourn_proto::v1;
@@ -33,7 +35,7 @@ fn to_proto(account: &Principal, token: &Credential) -> v1::ApiToken {
         expires_at: token.expires_at,
         last_used_at: token.last_used_at,
         replaced_by: token.replaced_by.clone(),
-        expired: expiry(token).is_some_and(|at| at <= clock::wall().0),
+        expired: credential_expires_at(token).is_some_and(|at| at <= clock::wall().0),
     }
 }
 
@@ -62,7 +64,7 @@ fn require_account<'a>(
 }
 
 /// Validates a token's ID. The error does not repeat it, because it may be a whole token.
-fn token_id(id: &str) -> Result<&str, Status> {
+fn validate_token_id(id: &str) -> Result<&str, Status> {
     let text = "expected a token's ID, which is its first 16 characters";
     CredentialId::new(id).map(|_| id).ok_or_else(|| errors::invalid_field("id", text))
 }
@@ -76,7 +78,11 @@ fn seconds_to_micros(field: &str, seconds: u64) -> Result<i64, Status> {
 }
 
 /// The requested lifetime in microseconds, or `None` for a token that never expires.
-fn lifetime(seconds: u64, never: bool, default: Option<i64>) -> Result<Option<i64>, Status> {
+fn requested_lifetime_micros(
+    seconds: u64,
+    never: bool,
+    default: Option<i64>,
+) -> Result<Option<i64>, Status> {
     match (seconds, never) {
         (0, false) => Ok(default),
         (0, true) => Ok(None),
@@ -88,7 +94,7 @@ fn lifetime(seconds: u64, never: bool, default: Option<i64>) -> Result<Option<i6
 }
 
 /// The person who is responsible for a new token, if the cluster can store that.
-fn issuer(api: &ApiContext, call: &CallContext, state: &AccessState) -> u64 {
+fn issuer_id(api: &ApiContext, call: &CallContext, state: &AccessState) -> u64 {
     if api.catalog.level().has(Feature::Offboarding) { call.caller.issuer(state) } else { 0 }
 }
 
@@ -102,15 +108,15 @@ fn issue(
 ) -> Result<Credential, Status> {
     let now = clock::wall().0;
     let tokens = state.credentials_of(account.id);
-    let unexpired = tokens.filter(|token| expiry(token).is_none_or(|at| at > now));
+    let unexpired = tokens.filter(|token| credential_expires_at(token).is_none_or(|at| at > now));
     if unexpired.count() >= limits::MAX_TOKENS_PER_ACCOUNT {
-        return Err(refused(format!(
+        return Err(refusal_status(format!(
             "service account {} has reached the limit of {} tokens; revoke some first",
             account.name,
             limits::MAX_TOKENS_PER_ACCOUNT
         )));
     }
-    let record = token::credential(secret, account.id, now);
+    let record = token::new_credential(secret, account.id, now);
     Ok(Credential {
         created_by: by.to_owned(),
         expires_at: lifetime.map(|lifetime| now + lifetime),
@@ -186,22 +192,23 @@ pub(crate) async fn create(
     request: &v1::CreateTokenRequest,
 ) -> Result<v1::CreateTokenResponse, Status> {
     let space = workspace_or_wildcard(&request.workspace)?;
-    let by = actor(&request.actor)?;
+    let by = validate_actor(&request.actor)?;
     validate_line("name", &request.name)?;
     let default = seconds_to_micros("lifetime_seconds", DEFAULT_LIFETIME_SECONDS)?;
-    let lifetime = lifetime(request.lifetime_seconds, request.never_expires, Some(default))?;
+    let lifetime =
+        requested_lifetime_micros(request.lifetime_seconds, request.never_expires, Some(default))?;
     let scope = request.scope.clone().unwrap_or_default();
 
     let secret = token::generate(TokenKind::Service);
     let mut created = None;
-    let changed = access::change(api, call, by, |state| {
+    let changed = access::commit_access_change(api, call, by, |state| {
         let account = require_account(state, space, &request.account)?;
-        call.caller.may_grant(state, &account.grants)?;
+        call.caller.check_may_grant(state, &account.grants)?;
         check_scope(state, account, &scope)?;
 
         let token = Credential {
             name: request.name.clone(),
-            issuer: issuer(api, call, state),
+            issuer: issuer_id(api, call, state),
             scope: Some(scope).filter(|scope| *scope != v1::TokenScope::default()),
             ..issue(state, &secret, account, lifetime, by)?
         };
@@ -221,32 +228,33 @@ pub(crate) async fn rotate(
     request: &v1::RotateTokenRequest,
 ) -> Result<v1::RotateTokenResponse, Status> {
     let space = workspace_or_wildcard(&request.workspace)?;
-    let by = actor(&request.actor)?;
-    let id = token_id(&request.id)?;
+    let by = validate_actor(&request.actor)?;
+    let id = validate_token_id(&request.id)?;
     let overlap = request.overlap_seconds.unwrap_or(DEFAULT_OVERLAP_SECONDS);
     let overlap = seconds_to_micros("overlap_seconds", overlap)?;
 
     let secret = token::generate(TokenKind::Service);
     let mut response = v1::RotateTokenResponse::default();
-    let changed = access::change(api, call, by, |state| {
+    let changed = access::commit_access_change(api, call, by, |state| {
         let Some((account, old)) = find(state, space, id) else {
             let text =
                 format!("there is no token {id} in {space}; list them with `sojourn token list`");
             return Err(with_reason(Code::NotFound, "not_found", text));
         };
-        call.caller.may_grant(state, &account.grants)?;
+        call.caller.check_may_grant(state, &account.grants)?;
         if !old.replaced_by.is_empty() {
-            return Err(refused(format!(
+            return Err(refusal_status(format!(
                 "token {id} has already been replaced by {}; rotate that one, or create a new token",
                 old.replaced_by
             )));
         }
 
         let inherited = old.expires_at.map(|at| at - old.created_at);
-        let lifetime = lifetime(request.lifetime_seconds, request.never_expires, inherited)?;
+        let lifetime =
+            requested_lifetime_micros(request.lifetime_seconds, request.never_expires, inherited)?;
         let new = Credential {
             name: old.name.clone(),
-            issuer: issuer(api, call, state),
+            issuer: issuer_id(api, call, state),
             scope: old.scope.clone(),
             ..issue(state, &secret, account, lifetime, by)?
         };
@@ -274,14 +282,14 @@ pub(crate) async fn revoke(
     request: &v1::RevokeTokenRequest,
 ) -> Result<v1::RevokeTokenResponse, Status> {
     let space = workspace_or_wildcard(&request.workspace)?;
-    let by = actor(&request.actor)?;
-    let id = token_id(&request.id)?;
+    let by = validate_actor(&request.actor)?;
+    let id = validate_token_id(&request.id)?;
     let mut revoked = false;
-    let changed = access::change(api, call, by, |state| {
+    let changed = access::commit_access_change(api, call, by, |state| {
         let Some((account, _)) = find(state, space, id) else {
             return Ok(None);
         };
-        call.caller.may_grant(state, &account.grants)?;
+        call.caller.check_may_grant(state, &account.grants)?;
         revoked = true;
         Ok(Some(AccessChange {
             delete_credentials: vec![id.to_owned()],

@@ -6,7 +6,7 @@ mod register;
 
 pub(crate) use register::register;
 
-use self::reader::Reader;
+use self::reader::AuditReader;
 use futures::StreamExt as _;
 use futures::stream::{self, BoxStream};
 use sojourn_engine::clock;
@@ -37,14 +37,14 @@ impl AuditService {
         request: v1::ListAuditRequest,
     ) -> Result<v1::ListAuditResponse, Status> {
         let mut reader =
-            Reader::new(&self.api, &request.workspace, request.filter, request.oldest_first)?;
+            AuditReader::new(&self.api, &request.workspace, request.filter, request.oldest_first)?;
         reader.resume("page_token", &request.page_token)?;
         sojourn_node_runtime::audit::flush(&self.api).await?;
         let limit = match request.limit {
             0 => DEFAULT_PAGE_ROWS,
             limit => limit.min(PAGE_ROWS_MAX),
         };
-        let (rows, more) = reader.next(&call, limit).await?;
+        let (rows, more) = reader.next_page(&call, limit).await?;
         let next_page_token = if more { reader.token() } else { String::new() };
         Ok(v1::ListAuditResponse { rows, next_page_token })
     }
@@ -55,7 +55,7 @@ impl AuditService {
         request: v1::WatchAuditRequest,
     ) -> Result<BoxStream<'static, Result<v1::WatchAuditResponse, Status>>, Status> {
         let permit = self.stream_permit()?;
-        let mut reader = Reader::new(&self.api, &request.workspace, request.filter, true)?;
+        let mut reader = AuditReader::new(&self.api, &request.workspace, request.filter, true)?;
         reader.resume("resume_token", &request.resume_token)?;
         if request.resume_token.is_empty() && reader.filter().since.is_none() {
             reader.skip_to_end(&call).await?;
@@ -64,7 +64,7 @@ impl AuditService {
         let first = v1::WatchAuditResponse { rows: Vec::new(), resume_token: reader.token() };
         let rest = stream::try_unfold((reader, permit), |(mut reader, permit)| async move {
             let rows = loop {
-                match reader.next(&CallContext::internal(), PAGE_ROWS_MAX).await {
+                match reader.next_page(&CallContext::internal(), PAGE_ROWS_MAX).await {
                     Ok((rows, _)) if !rows.is_empty() => break rows,
                     Ok((_, true)) => continue,
                     // A chain without an owner only delays its rows.
@@ -86,7 +86,7 @@ impl AuditService {
         request: v1::ExportAuditRequest,
     ) -> Result<BoxStream<'static, Result<v1::ExportAuditResponse, Status>>, Status> {
         let permit = self.stream_permit()?;
-        let reader = Reader::new(&self.api, &request.workspace, request.filter, true)?;
+        let reader = AuditReader::new(&self.api, &request.workspace, request.filter, true)?;
         sojourn_node_runtime::audit::flush(&self.api).await?;
         let mut writer = Writer::default();
         let lines =
@@ -95,7 +95,7 @@ impl AuditService {
             let Some((mut reader, mut writer, permit)) = state else {
                 return Ok::<_, Status>(None);
             };
-            let (rows, more) = reader.next(&CallContext::internal(), PAGE_ROWS_MAX).await?;
+            let (rows, more) = reader.next_page(&CallContext::internal(), PAGE_ROWS_MAX).await?;
             let mut lines: String = rows.into_iter().map(|row| writer.row(row)).collect();
             if !more {
                 lines += &writer.trailer();

@@ -2,7 +2,7 @@
 //! one keeps its name until its rows have expired.
 
 use sojourn_engine::access::{ALL_WORKSPACES, AccessState};
-use sojourn_engine::audit::{USER, query};
+use sojourn_engine::audit::{USER_OBJECT_TYPE, query};
 use sojourn_engine::clock;
 use sojourn_node_runtime::access;
 use sojourn_node_runtime::context::ApiContext;
@@ -92,7 +92,7 @@ pub(super) fn actor_ids(access: &AccessState, place: &str, name: &str) -> Result
 }
 
 /// Fills in the names of the rows' actors, and of the people that they are about.
-pub(super) fn fill_in(access: &AccessState, rows: &mut [AuditRow]) {
+pub(super) fn fill_in_names(access: &AccessState, rows: &mut [AuditRow]) {
     if rows.is_empty() {
         return;
     }
@@ -108,12 +108,12 @@ pub(super) fn fill_in(access: &AccessState, rows: &mut [AuditRow]) {
     for row in rows {
         if row.principal != 0 {
             let is_account = matches!(row.via.as_str(), "token" | "certificate");
-            row.actor = name(row.principal, if is_account { "account" } else { USER });
+            row.actor = name(row.principal, if is_account { "account" } else { USER_OBJECT_TYPE });
         }
-        if row.object_type == USER
+        if row.object_type == USER_OBJECT_TYPE
             && let Ok(id) = row.object.parse()
         {
-            row.object_name = name(id, USER);
+            row.object_name = name(id, USER_OBJECT_TYPE);
         }
     }
 }
@@ -123,12 +123,14 @@ pub(super) async fn forget_expired(api: Arc<ApiContext>) {
     let mut owner = OwnerLoop::every(&api.membership, NAME_EXPIRY_INTERVAL);
     loop {
         owner.next_turn().await;
-        let Some(before) = expired_before(&api).await else {
+        let Some(before) = name_expiry_cutoff(&api).await else {
             continue;
         };
         let change = AccessChange { forget_names_before: Some(before), ..AccessChange::default() };
         let call = CallContext::internal();
-        if let Err(status) = access::change(&api, &call, "", |_| Ok(Some(change))).await {
+        if let Err(status) =
+            access::commit_access_change(&api, &call, "", |_| Ok(Some(change))).await
+        {
             tracing::debug!(%status, "could not forget the names of deleted people and accounts");
         }
     }
@@ -137,7 +139,7 @@ pub(super) async fn forget_expired(api: Arc<ApiContext>) {
 /// The time before which deleted principals have no rows left, if any was deleted before it. Rows
 /// are deleted only from the start of a chain, and a deletion has a row in the catalog's, so this
 /// holds even if `audit.keep_days` has changed.
-async fn expired_before(api: &ApiContext) -> Option<i64> {
+async fn name_expiry_cutoff(api: &ApiContext) -> Option<i64> {
     let first_deletion = api.catalog.access().former_principals().first()?.deleted_at;
     let history = api.catalog.history().clone();
     let request = ReadChainRequest { oldest_first: true, limit: 1, ..Default::default() };

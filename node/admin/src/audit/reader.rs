@@ -9,7 +9,7 @@ use sojourn_engine::audit::{pseudonym_text, query};
 use sojourn_node_runtime::audit::chains;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::{identifier, workspace};
+use sojourn_node_runtime::fields::{parse_identifier, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::page_token::{PageToken as _, Protobuf};
 use sojourn_proto::cluster::{ReadChainRequest, ReadChainResponse};
@@ -26,7 +26,7 @@ const MAX_CONCURRENT_CHAIN_READS: usize = 16;
 const MAX_FILTER_BYTES: usize = 256;
 
 /// A query, and how far it has got.
-pub(super) struct Reader {
+pub(super) struct AuditReader {
     api: Arc<ApiContext>,
     workspace: String,
     filter: AuditFilter,
@@ -34,7 +34,7 @@ pub(super) struct Reader {
     cursor: AuditCursor,
 }
 
-impl Reader {
+impl AuditReader {
     /// Validates a query, and replaces the names and identifiers in its filter with the IDs and
     /// pseudonyms that rows have.
     pub fn new(
@@ -42,8 +42,8 @@ impl Reader {
         place: &str,
         filter: Option<AuditFilter>,
         oldest_first: bool,
-    ) -> Result<Reader, Status> {
-        let place = if place == ALL_WORKSPACES { place } else { workspace(place)? };
+    ) -> Result<AuditReader, Status> {
+        let place = if place == ALL_WORKSPACES { place } else { validate_workspace(place)? };
         let mut filter = filter.unwrap_or_default();
 
         for (field, text) in [
@@ -72,7 +72,7 @@ impl Reader {
                 let why = "pseudonyms differ between workspaces; search in one workspace";
                 return Err(errors::invalid_field("filter.customer", why));
             }
-            let customer = identifier("filter.customer", Some(customer))?;
+            let customer = parse_identifier("filter.customer", Some(customer))?;
             // Without a key no row has a pseudonym, and any key gives one that matches nothing.
             filter.pseudonym =
                 pseudonym_text(Some(state.hooks.key().unwrap_or_default()), place, &customer);
@@ -86,7 +86,7 @@ impl Reader {
             filter.object = ids;
         }
 
-        Ok(Reader {
+        Ok(AuditReader {
             api: api.clone(),
             workspace: place.to_owned(),
             filter,
@@ -127,7 +127,7 @@ impl Reader {
     }
 
     /// Returns the next rows, and whether more may follow. After an error, the cursor is unchanged.
-    pub async fn next(
+    pub async fn next_page(
         &mut self,
         call: &CallContext,
         limit: u32,
@@ -185,7 +185,7 @@ impl Reader {
         }
         page.sort_unstable_by_key(|(rank, _)| *rank);
         let mut rows: Vec<_> = page.into_iter().map(|(_, row)| row).collect();
-        names::fill_in(&self.api.catalog.access(), &mut rows);
+        names::fill_in_names(&self.api.catalog.access(), &mut rows);
         Ok((rows, end.is_some()))
     }
 

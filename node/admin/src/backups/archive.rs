@@ -106,7 +106,7 @@ impl Archive {
     pub(super) async fn newest(&self) -> Result<Option<Manifest>, BackupError> {
         let listing = self.list().await?;
         for id in listing.ids().into_iter().rev() {
-            match self.manifest(id).await {
+            match self.read_manifest(id).await {
                 Err(BackupError::Damaged(_)) => {}
                 found => return found.map(Some),
             }
@@ -117,7 +117,7 @@ impl Archive {
     /// Makes a node encrypt what it adds between backups for the key of the newest backup, which
     /// the node need not have. If that backup is unencrypted, the node's own key applies only to
     /// its scheduled location. Returns that backup's public key.
-    pub(super) async fn adopt_key(
+    pub(super) async fn adopt_newest_backup_key(
         &mut self,
         is_scheduled: bool,
     ) -> Result<Option<String>, BackupError> {
@@ -135,7 +135,7 @@ impl Archive {
     }
 
     /// Encrypts a file, if this location is encrypted.
-    async fn seal(&self, plain: Vec<u8>) -> Result<Vec<u8>, BackupError> {
+    async fn encrypt_if_enabled(&self, plain: Vec<u8>) -> Result<Vec<u8>, BackupError> {
         let Some(recipient) = self.recipient.clone() else {
             return Ok(plain);
         };
@@ -204,7 +204,7 @@ impl Archive {
         let mut file = message.encode_to_vec();
         let checksum = crc32c::crc32c(&file).to_le_bytes();
         file.splice(..0, checksum);
-        self.write(name, self.seal(file).await?).await
+        self.write(name, self.encrypt_if_enabled(file).await?).await
     }
 
     /// Reads what [`Self::write_message`] wrote; `None` if it is damaged or gone.
@@ -256,7 +256,7 @@ impl Archive {
 
     /// Writes pages as a new object.
     pub async fn put(&self, stem: &str, pages: Vec<u8>) -> Result<Object, BackupError> {
-        let pages = self.seal(pages).await?;
+        let pages = self.encrypt_if_enabled(pages).await?;
         let suffix = self.recipient.as_ref().map_or(PAGES_SUFFIX, |_| ENCRYPTED_PAGES_SUFFIX);
         let (sha256, pages) =
             tokio::task::spawn_blocking(|| (hex::encode(Sha256::digest(&pages)), pages))
@@ -284,12 +284,12 @@ impl Archive {
     }
 
     /// Reads a backup's catalog, and returns it with its hash.
-    pub(super) async fn catalog(
+    pub(super) async fn read_catalog(
         &self,
         manifest: &Manifest,
         mut decoder: CatalogDecoder,
     ) -> Result<(CatalogParts, u128), BackupError> {
-        self.keys.require(manifest)?;
+        self.keys.require_key_for(manifest)?;
         for object in &manifest.catalog.state {
             let pages = self.get(object).await?;
             import::decode_catalog_pages(&mut decoder, &pages).map_err(BackupError::Damaged)?;
@@ -302,7 +302,7 @@ impl Archive {
     pub(super) async fn oldest_of(&self, cluster: &str) -> Result<Option<Manifest>, BackupError> {
         let listing = self.list().await?;
         for id in listing.ids() {
-            match self.manifest(id).await {
+            match self.read_manifest(id).await {
                 Ok(manifest) if manifest.cluster == cluster => return Ok(Some(manifest)),
                 Ok(_) | Err(BackupError::Damaged(_)) => {}
                 Err(error) => return Err(error),
@@ -322,7 +322,7 @@ impl Archive {
     }
 
     /// Reads the manifest of a backup.
-    pub async fn manifest(&self, id: &str) -> Result<Manifest, BackupError> {
+    pub async fn read_manifest(&self, id: &str) -> Result<Manifest, BackupError> {
         let name = Self::manifest_name(id);
         let manifest: Manifest = serde_json::from_slice(&self.read(&name).await?)
             .map_err(|e| BackupError::Damaged(format!("{name} cannot be read: {e}")))?;
@@ -336,7 +336,7 @@ impl Archive {
     }
 
     /// Deletes the files of a failed backup.
-    pub async fn discard(&self, stem: &str) -> Result<(), BackupError> {
+    pub async fn discard_failed_backup(&self, stem: &str) -> Result<(), BackupError> {
         for name in self.list().await?.0.keys().filter(|name| name.starts_with(stem)) {
             self.delete(name).await?;
         }
@@ -363,7 +363,7 @@ impl Archive {
         let mut old = Vec::new();
         let mut needed = BTreeSet::new();
         for id in listing.ids() {
-            let manifest = self.manifest(id).await?;
+            let manifest = self.read_manifest(id).await?;
             let has_expired = is_old(id) && is_older(id, promised_days(&manifest));
             if has_expired && manifest.cluster == newest.cluster && id != newest.id {
                 old.push(id.to_owned());

@@ -11,7 +11,7 @@ use sojourn_cluster::transport::dial::describe_error_chain;
 use sojourn_node_runtime::config::BucketCredentials as Source;
 
 /// The source of credentials that a setting selects, if any.
-fn source_of(key: &Key) -> Option<Source> {
+fn credential_source_for(key: &Key) -> Option<Source> {
     match key {
         Key::AccessKeyId | Key::SecretAccessKey | Key::Token => Some(Source::Keys),
         Key::WebIdentityTokenFile | Key::RoleArn => Some(Source::WebIdentity),
@@ -26,7 +26,8 @@ fn from_environment(source: Source) -> AmazonS3Builder {
     let settings = std::env::vars_os().filter_map(|(name, value)| {
         let name = name.to_str().filter(|name| name.starts_with("AWS_"))?;
         let key: Key = name.to_ascii_lowercase().parse().ok()?;
-        let applies = source_of(&key).is_none_or(|of| of == source && !value.is_empty());
+        let applies =
+            credential_source_for(&key).is_none_or(|of| of == source && !value.is_empty());
         applies.then_some((key, value.into_string().ok()?))
     });
     settings.fold(AmazonS3Builder::new(), |builder, (key, value)| builder.with_config(key, value))

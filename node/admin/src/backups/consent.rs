@@ -16,9 +16,9 @@ pub(super) use files::prune;
 /// A shard, or `None` for the catalog.
 type GroupKey = Option<u32>;
 /// A log index for each group.
-type Positions = std::collections::BTreeMap<GroupKey, u64>;
+type GroupLogIndexes = std::collections::BTreeMap<GroupKey, u64>;
 
-fn positions_of(backup: &super::manifest::Manifest) -> Positions {
+fn positions_of(backup: &super::manifest::Manifest) -> GroupLogIndexes {
     (0..)
         .map(Some)
         .zip(&backup.shards)

@@ -42,7 +42,7 @@ pub async fn write_to_location(
         .is_some_and(|location| location.name() == place);
     let key_file = plan.key_file.as_deref();
     let mut archive = Archive::open(place, is_scheduled, plan.credentials, key_file)?;
-    let mut key = archive.adopt_key(is_scheduled).await?;
+    let mut key = archive.adopt_newest_backup_key(is_scheduled).await?;
     if !is_scheduled && archive.oldest_of(cluster).await?.is_none() {
         return Err(BackupError::Store(format!("{place} has no backup of this cluster")));
     }
@@ -52,7 +52,7 @@ pub async fn write_to_location(
             archive.write_message(&file_name_of(erasure), erasure).await?;
         }
         // A backup that changed the key meanwhile may have missed these files.
-        let newest = archive.adopt_key(is_scheduled).await?;
+        let newest = archive.adopt_newest_backup_key(is_scheduled).await?;
         if newest == key {
             return Ok(());
         }
@@ -75,7 +75,8 @@ pub async fn encrypt_again(archive: &Archive) -> Result<(), BackupError> {
 
 /// Writes the erasures of a new backup's catalog that its location does not have yet.
 pub async fn write_from_backup(archive: &Archive, manifest: &Manifest) -> Result<(), BackupError> {
-    let (catalog, _) = archive.catalog(manifest, CatalogDecoder::without_suppressions()).await?;
+    let (catalog, _) =
+        archive.read_catalog(manifest, CatalogDecoder::without_suppressions()).await?;
     if catalog.erasures.count() == 0 {
         return Ok(());
     }
@@ -88,7 +89,7 @@ pub async fn write_from_backup(archive: &Archive, manifest: &Manifest) -> Result
 }
 
 /// The first cluster in the line of restores that led to a catalog's.
-pub fn origin_of(catalog: &CatalogParts) -> String {
+pub fn original_cluster_id(catalog: &CatalogParts) -> String {
     match (catalog.erasures.origin.as_str(), &catalog.rest.bootstrap) {
         ("", Some(facts)) => facts.cluster.clone(),
         (origin, _) => origin.to_owned(),
@@ -114,7 +115,7 @@ pub async fn read_newer(
         })
     });
     let mut erasures: Vec<Erasure> = reads.buffered(READS_AT_ONCE).try_collect().await?;
-    let origin = origin_of(catalog);
+    let origin = original_cluster_id(catalog);
     erasures.retain(|erasure| erasure.origin == origin);
     Ok(erasures)
 }
@@ -122,7 +123,7 @@ pub async fn read_newer(
 /// Adds the erasures that a restored catalog lacks. Returns those whose customers may still be in
 /// shards of the time `at`.
 pub fn merge(catalog: &mut CatalogParts, newer: Vec<Erasure>, at: i64) -> Vec<Erasure> {
-    let origin = origin_of(catalog);
+    let origin = original_cluster_id(catalog);
     let CatalogParts { rest, erasures, .. } = catalog;
     let workspaces: BTreeSet<&String> = newer.iter().map(|e| &e.workspace).collect();
     for endpoint in &mut rest.endpoints {
@@ -139,9 +140,9 @@ pub fn merge(catalog: &mut CatalogParts, newer: Vec<Erasure>, at: i64) -> Vec<Er
         erasures.all().filter(|e| is_recent(e) && !ids.contains(&e.id)).chain(newer).collect();
     due.sort_by(|a, b| a.id.cmp(&b.id));
     for erasure in &due {
-        erasures.put(restart(erasure.clone()));
+        erasures.put(reset_for_restored_cluster(erasure.clone()));
     }
-    if due.iter().any(needs_matching) {
+    if due.iter().any(needs_erasure_matching_feature) {
         rest.level = rest.level.max(Feature::ErasureMatching.min_level());
     }
 
@@ -170,7 +171,7 @@ pub fn merge(catalog: &mut CatalogParts, newer: Vec<Erasure>, at: i64) -> Vec<Er
 
 /// Whether an erasure has fields that the original cluster stored after reaching
 /// [`Feature::ErasureMatching`].
-fn needs_matching(erasure: &Erasure) -> bool {
+fn needs_erasure_matching_feature(erasure: &Erasure) -> bool {
     !erasure.terms.is_empty()
         || !erasure.emails.is_empty()
         || erasure.others > 0
@@ -179,7 +180,7 @@ fn needs_matching(erasure: &Erasure) -> bool {
 
 /// An erasure as the restored cluster continues it: the new node has yet to purge, and the old ones
 /// are out of reach.
-fn restart(erasure: Erasure) -> Erasure {
+fn reset_for_restored_cluster(erasure: Erasure) -> Erasure {
     if erasure.settled_at > 0 {
         return erasure;
     }

@@ -75,7 +75,7 @@ impl Keys {
     }
 
     /// Fails unless a backup is unencrypted or one of these keys opens it.
-    pub fn require(&self, backup: &Manifest) -> Result<(), BackupError> {
+    pub fn require_key_for(&self, backup: &Manifest) -> Result<(), BackupError> {
         let mut own = self.identities.iter();
         match &backup.encrypted_for {
             Some(key) if !own.any(|identity| identity.recipient.to_string() == *key) => {

@@ -26,7 +26,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(60);
 /// How often it checks whether the backups that it has found are still there.
 const CHECK_EVERY: Duration = Duration::from_secs(3);
 
-struct Leftover {
+struct LeftoverBackup {
     id: String,
     /// When its oldest files were written.
     full_at: i64,
@@ -35,9 +35,9 @@ struct Leftover {
 
 /// What this node has seen in the backup locations.
 #[derive(Default)]
-pub(crate) struct Leftovers {
+pub(crate) struct LeftoverBackups {
     /// The backups of related clusters, oldest first, by location and cluster.
-    found: Mutex<BTreeMap<(String, String), Vec<Leftover>>>,
+    found: Mutex<BTreeMap<(String, String), Vec<LeftoverBackup>>>,
     /// The locations that it could not list.
     unreachable: Mutex<BTreeSet<String>>,
 }
@@ -53,7 +53,7 @@ fn delete_command(place: &str, cluster: &str) -> String {
     format!("`sojourn backup delete --from {place} --cluster {cluster}`")
 }
 
-impl Leftovers {
+impl LeftoverBackups {
     /// A notice for each cluster and location with backups that are past their retention.
     pub(super) fn notices(&self) -> Vec<v1::HealthProblem> {
         let mut notices = Vec::new();
@@ -134,11 +134,13 @@ impl Leftovers {
             self.found.lock().retain(|(place, _), _| places.contains(place));
 
             for place in places {
-                let is_current =
-                    match listed.get(&place).filter(|(_, until)| Instant::now() < *until) {
-                        Some((Some(archive), _)) => !self.has_lost_any(archive, &place).await,
-                        known => known.is_some(),
-                    };
+                let is_current = match listed
+                    .get(&place)
+                    .filter(|(_, until)| Instant::now() < *until)
+                {
+                    Some((Some(archive), _)) => !self.was_any_backup_deleted(archive, &place).await,
+                    known => known.is_some(),
+                };
                 if !is_current {
                     let archive = self
                         .list(&node, &plan, &place)
@@ -161,7 +163,7 @@ impl Leftovers {
     }
 
     /// Whether a cluster's first backup to expire is gone. [`delete`] removes that one last.
-    async fn has_lost_any(&self, archive: &Archive, place: &str) -> bool {
+    async fn was_any_backup_deleted(&self, archive: &Archive, place: &str) -> bool {
         let mut names = Vec::new();
         for ((own, _), backups) in self.found.lock().iter() {
             let first = backups.iter().min_by_key(|one| one.expires_at).filter(|_| own == place);
@@ -208,11 +210,13 @@ impl Leftovers {
                 .or(backup.restored_from.is_none().then_some(&backup.cluster));
             // A cluster counts as related unless both origins are known to differ.
             if origin.zip(theirs).is_none_or(|(ours, theirs)| ours == theirs) {
-                all.entry((place.to_owned(), backup.cluster.clone())).or_default().push(Leftover {
-                    id: backup.id.clone(),
-                    full_at: backup.full_at.as_microsecond(),
-                    expires_at: expiry(backup, plan.keep_days),
-                });
+                all.entry((place.to_owned(), backup.cluster.clone())).or_default().push(
+                    LeftoverBackup {
+                        id: backup.id.clone(),
+                        full_at: backup.full_at.as_microsecond(),
+                        expires_at: expiry(backup, plan.keep_days),
+                    },
+                );
             }
         }
         Ok(archive)
@@ -220,7 +224,7 @@ impl Leftovers {
 }
 
 /// The backups that [`delete`] removes, and those that stay.
-pub struct Deletion {
+pub struct DeletionPlan {
     /// The full ID of the cluster.
     pub cluster: String,
     /// When it last wrote its consent log. A running cluster does so every 30 seconds.
@@ -238,12 +242,12 @@ pub async fn plan_deletion(
     cluster: &str,
     all: bool,
     default_days: u16,
-) -> Result<Deletion, BackupError> {
-    let cluster = Backups::read(archive).await?.cluster(cluster)?.to_owned();
+) -> Result<DeletionPlan, BackupError> {
+    let cluster = Backups::read(archive).await?.cluster_by_prefix(cluster)?.to_owned();
     let mut chosen = Vec::new();
     let mut kept = Vec::new();
     for id in archive.list().await?.ids() {
-        let backup = archive.manifest(id).await?;
+        let backup = archive.read_manifest(id).await?;
         if backup.cluster == cluster && (all || expiry(&backup, default_days) < clock::wall().0) {
             chosen.push(backup);
         } else {
@@ -253,13 +257,13 @@ pub async fn plan_deletion(
     chosen.sort_by_key(|backup| expiry(backup, default_days));
     let mut logs = files::list(archive, CONSENT_FOLDER).await?.into_iter();
     let active_at = logs.rfind(|file| file.cluster == cluster).map(|file| file.written_at);
-    Ok(Deletion { active_at, cluster, chosen, kept })
+    Ok(DeletionPlan { active_at, cluster, chosen, kept })
 }
 
 /// Deletes backups, but no record of erasures or consent. Each manifest goes after its files, so an
 /// interrupted deletion can be repeated.
-pub async fn delete(archive: &Archive, deletion: &Deletion) -> Result<(), BackupError> {
-    let Deletion { cluster, chosen, kept, .. } = deletion;
+pub async fn delete(archive: &Archive, deletion: &DeletionPlan) -> Result<(), BackupError> {
+    let DeletionPlan { cluster, chosen, kept, .. } = deletion;
     let mut unneeded = archive.list().await?.objects();
     for object in kept.iter().flat_map(Manifest::objects) {
         unneeded.remove(&object.name);

@@ -14,7 +14,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// An object is written once it has this many bytes.
-const OBJECT_BYTES: usize = 16 << 20;
+const TARGET_OBJECT_BYTES: usize = 16 << 20;
 /// The rate limit for reading from a node.
 const BYTES_PER_SECOND: f64 = (64 << 20) as f64;
 /// Shards that are marked at the same time.
@@ -67,7 +67,7 @@ pub async fn make(
     // A forgotten or wrong key must not silently change how a location is encrypted.
     let newest = archive.newest().await?;
     if let Some(newest) = &newest {
-        archive.keys.require(newest)?;
+        archive.keys.require_key_for(newest)?;
     }
     let is_new_key = key.is_some() && newest.is_none_or(|newest| newest.encrypted_for != key);
 
@@ -77,7 +77,7 @@ pub async fn make(
     let mut base = None;
     for id in ids.iter().rev().filter(|_| !full) {
         if let Some(last) = archive
-            .manifest(id)
+            .read_manifest(id)
             .await
             .ok()
             .filter(|last| last.cluster == status.cluster)
@@ -158,8 +158,13 @@ async fn copy_with_retries(
         // never run this.
         #[allow(clippy::disallowed_methods)]
         let session = rand::random();
-        let attempt =
-            Attempt { client, archive, session, id: manifest::id_of(now), base: base.as_ref() };
+        let attempt = BackupAttempt {
+            client,
+            archive,
+            session,
+            id: manifest::id_of(now),
+            base: base.as_ref(),
+        };
         let failure = match attempt.copy_all(status).await {
             Ok(manifest) => return Ok((session, manifest)),
             Err(failure) => failure,
@@ -168,7 +173,7 @@ async fn copy_with_retries(
         // Cleanup is best effort: anything left over is released and deleted later.
         let brief = client.with_deadline(Duration::from_secs(2));
         drop(brief.backup_finish(v1::FinishBackupRequest { session, made: None }).await);
-        drop(archive.discard(&attempt.object_prefix()).await);
+        drop(archive.discard_failed_backup(&attempt.object_prefix()).await);
 
         attempts += 1;
         match failure {
@@ -193,7 +198,7 @@ impl<E: Into<BackupError>> From<E> for Failure {
     }
 }
 
-struct Attempt<'a> {
+struct BackupAttempt<'a> {
     client: &'a Client,
     archive: &'a Archive,
     session: u64,
@@ -204,7 +209,7 @@ struct Attempt<'a> {
 /// A shard, or none for the catalog, with its mark.
 type GroupMark = (Option<u32>, v1::MarkBackupResponse);
 
-impl Attempt<'_> {
+impl BackupAttempt<'_> {
     /// The prefix of this backup's object names.
     fn object_prefix(&self) -> String {
         format!("{}/{:016x}", self.id, self.session)
@@ -319,7 +324,7 @@ impl Attempt<'_> {
         let last = loop {
             let asked = Instant::now();
             let page = self.client.backup_read(request).await?;
-            if page.history != is_history || pages.len() >= OBJECT_BYTES {
+            if page.history != is_history || pages.len() >= TARGET_OBJECT_BYTES {
                 put(is_history, std::mem::take(&mut pages)).await?;
             }
             is_history = page.history;

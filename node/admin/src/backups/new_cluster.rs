@@ -6,10 +6,10 @@ use super::BackupError;
 use serde::Serialize;
 use sojourn_cluster::{GroupId, Host, HostConfig, Machine, NodeId, Position, ShardId};
 use sojourn_engine::access::token::TokenKind;
-use sojourn_engine::backup::{hash_text, repeats, stops};
+use sojourn_engine::backup::{format_hash, repeats, stops};
 use sojourn_engine::batch::{self, list::BatchLists};
 use sojourn_engine::catalog::{CatalogMachine, CatalogParts, broadcasts};
-use sojourn_engine::erasure::mentions::Mentions;
+use sojourn_engine::erasure::mentions::ErasedRecords;
 use sojourn_engine::erasure::{RecordId, offline};
 use sojourn_engine::history::Store;
 use sojourn_engine::shard::replica::machine::ShardMachine;
@@ -100,23 +100,23 @@ pub async fn create_data_directory(
 
 /// What a restore does with people, service accounts and their credentials.
 #[derive(Clone, Copy, Debug)]
-pub enum Access {
+pub enum AccessOnRestore {
     /// Keeps everything except sessions, which may have been ended after the backup was made.
     Keep,
     /// Creates an open cluster without any of them.
     Drop,
 }
 
-impl Access {
+impl AccessOnRestore {
     fn restore(self, mut stored: stored::Access) -> stored::Access {
         match self {
-            Access::Keep => {
+            AccessOnRestore::Keep => {
                 let is_token = |id: &str| TokenKind::of(id) == Some(TokenKind::Service);
                 stored.credentials.retain(|found| is_token(&found.id));
                 stored
             }
             // The audit trail still refers to the old principals' IDs.
-            Access::Drop => stored::Access {
+            AccessOnRestore::Drop => stored::Access {
                 position: stored.position,
                 last_principal: stored.last_principal,
                 ..stored::Access::default()
@@ -130,7 +130,7 @@ pub struct NewCluster {
     /// The history of all shards.
     pub history: Arc<Store>,
     host: Host,
-    access: Access,
+    access: AccessOnRestore,
     shards: Vec<RestoredShard>,
     sent: Vec<stored::RepeatedSignal>,
     batch_lists: Vec<BatchLists>,
@@ -140,7 +140,7 @@ pub struct NewCluster {
 
 impl NewCluster {
     /// Creates the stores in an empty directory.
-    pub async fn open(dir: &Path, access: Access) -> Result<NewCluster, BackupError> {
+    pub async fn open(dir: &Path, access: AccessOnRestore) -> Result<NewCluster, BackupError> {
         let history =
             Store::open(&dir.join("history")).map_err(|e| BackupError::Damaged(e.to_string()))?;
         NewCluster::with_history(dir, Arc::new(history), access).await
@@ -150,7 +150,7 @@ impl NewCluster {
     pub(super) async fn with_history(
         dir: &Path,
         history: Arc<Store>,
-        access: Access,
+        access: AccessOnRestore,
     ) -> Result<NewCluster, BackupError> {
         let host = Host::open(HostConfig {
             dir: dir.to_owned(),
@@ -182,7 +182,7 @@ impl NewCluster {
     }
 
     /// Stores the next shard, which is at `position`; `at` is the stated time.
-    pub fn add(
+    pub fn add_shard(
         &mut self,
         machine: &ShardMachine,
         position: Position,
@@ -200,7 +200,7 @@ impl NewCluster {
         self.shards.push(RestoredShard {
             shard: machine.shard,
             position: position.index,
-            hash: hash_text(machine.hash()),
+            hash: format_hash(machine.hash()),
             customers,
             from_node: None,
         });
@@ -214,7 +214,7 @@ impl NewCluster {
         index: u64,
         mut info: v1::RestoreInfo,
     ) -> Result<RestoreOutcome, BackupError> {
-        let cluster = folder::uuid();
+        let cluster = folder::generate_cluster_id();
         let mut catalog = parts.rest;
         // The node announces its addresses when it first starts.
         let node = stored::CatalogNode {
@@ -236,7 +236,7 @@ impl NewCluster {
                 self.erased.extend(erasure.records.iter().filter_map(|id| RecordId::parse(id)));
             }
         }
-        let mut mentions = Mentions::default();
+        let mut mentions = ErasedRecords::default();
         for linked in &catalog.identities {
             for erasure in parts.erasures.of_workspace(&linked.workspace, None) {
                 mentions.add(&erasure.records, offline::erased_until(&erasure));
@@ -262,10 +262,18 @@ impl NewCluster {
             pause.holds_timers = false;
             !pause.only_for_hold
         });
-        let mut batches = batch::restore::pause(catalog.batches, &self.batch_lists);
-        broadcasts::restore(&mut catalog.broadcasts, &mut batches, Time(node.joined_at));
+        let mut batches =
+            batch::restore::pause_restored_batches(catalog.batches, &self.batch_lists);
+        broadcasts::pause_after_restore(
+            &mut catalog.broadcasts,
+            &mut batches,
+            Time(node.joined_at),
+        );
         let ends = Vec::from_iter(self.shards.iter().map(|shard| shard.position));
-        sojourn_engine::catalog::event_streams::restore(&mut catalog.event_streams, &ends);
+        sojourn_engine::catalog::event_streams::rewind_cursors_after_restore(
+            &mut catalog.event_streams,
+            &ends,
+        );
 
         let catalog = stored::Catalog {
             bootstrap: catalog.bootstrap.map(|facts| stored::Bootstrap {

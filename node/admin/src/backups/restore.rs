@@ -4,11 +4,11 @@
 use super::BackupError::{self, Damaged};
 use super::archive::Archive;
 use super::manifest::{Group, Manifest, Object};
-use super::new_cluster::{Access, NewCluster, RestoreOutcome, create_data_directory};
+use super::new_cluster::{AccessOnRestore, NewCluster, RestoreOutcome, create_data_directory};
 use super::{consent, erasures};
 use sojourn_cluster::{Machine, Position};
 use sojourn_engine::backup::consent::{restore_customers, restore_list};
-use sojourn_engine::backup::{hash_text, import, stops};
+use sojourn_engine::backup::{format_hash, import, stops};
 use sojourn_engine::catalog::CatalogDecoder;
 use sojourn_engine::shard::replica::machine::ShardMachine;
 use sojourn_journey::feature::{Feature, NEWEST_LEVEL};
@@ -21,7 +21,7 @@ pub async fn restore(
     archive: &Archive,
     manifest: &Manifest,
     dir: &Path,
-    access: Access,
+    access: AccessOnRestore,
 ) -> Result<RestoreOutcome, BackupError> {
     let source = format!("backup {}", manifest.id);
     if manifest.level > NEWEST_LEVEL {
@@ -30,14 +30,14 @@ pub async fn restore(
         )));
     }
 
-    let compare = |what: &str, hash: u128, group: &Group| match hash_text(hash) {
+    let compare = |what: &str, hash: u128, group: &Group| match format_hash(hash) {
         found if found == group.hash => Ok(()),
         found => Err(Damaged(format!(
             "{what} of {source} does not match: hash {found}, expected {}",
             group.hash
         ))),
     };
-    let (mut catalog, hash) = archive.catalog(manifest, CatalogDecoder::default()).await?;
+    let (mut catalog, hash) = archive.read_catalog(manifest, CatalogDecoder::default()).await?;
     compare("the catalog", hash, &manifest.catalog)?;
     let shards = catalog.rest.bootstrap.as_ref().map_or(0, |facts| facts.shards as usize);
     if manifest.shards.len() != shards {
@@ -49,7 +49,7 @@ pub async fn restore(
 
     let at = manifest.at.as_microsecond();
     let position = manifest.catalog.position;
-    let origin = erasures::origin_of(&catalog);
+    let origin = erasures::original_cluster_id(&catalog);
     let log = consent::read::read(archive, manifest, &origin).await?;
     let mut info = v1::RestoreInfo {
         source: source.clone(),
@@ -62,7 +62,7 @@ pub async fn restore(
     if let Some(mut later) =
         consent::stops::read(archive, manifest, &origin, &mut info.lost).await?
     {
-        if matches!(access, Access::Drop) {
+        if matches!(access, AccessOnRestore::Drop) {
             later.access = None;
         }
         stops::apply(&mut catalog.rest, later, &mut info);
@@ -110,7 +110,7 @@ pub async fn restore(
                 })?;
             compare(&format!("shard {shard}"), machine.hash(), group)?;
             if erasures.is_empty() && !has_changes {
-                cluster.add(&machine, mark, at)?;
+                cluster.add_shard(&machine, mark, at)?;
             } else {
                 // A customer's records may be in any shard.
                 held.push((Arc::new(machine), mark));
@@ -118,12 +118,12 @@ pub async fn restore(
         }
 
         cluster.apply_erasures(&held, &erasures)?;
-        restore_customers::apply(&held, &log.logs, &erasures).map_err(Damaged)?;
+        restore_customers::apply_consent_logs(&held, &log.logs, &erasures).map_err(Damaged)?;
         for (machine, mark) in held {
             unnamed
                 .resolve_from_shard(&machine, &mut catalog.suppressions, &catalog.erasures)
                 .map_err(|e| Damaged(e.to_string()))?;
-            cluster.add(&machine, mark, at)?;
+            cluster.add_shard(&machine, mark, at)?;
         }
         cluster.finish(catalog, position, info).await
     }))

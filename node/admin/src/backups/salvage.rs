@@ -9,7 +9,7 @@ mod newest;
 mod survivor;
 
 use super::BackupError::{self, Damaged, Usage};
-use super::new_cluster::{Access, NewCluster, RestoreOutcome, create_data_directory};
+use super::new_cluster::{AccessOnRestore, NewCluster, RestoreOutcome, create_data_directory};
 use gaps::Coverage;
 use newest::{ChosenReplica, ReplicaSelector};
 use sojourn_cluster::Position;
@@ -46,10 +46,10 @@ pub fn is_data_directory(path: &Path) -> bool {
 pub async fn salvage(
     from: &[PathBuf],
     dir: &Path,
-    access: Access,
+    access: AccessOnRestore,
 ) -> Result<RestoreOutcome, BackupError> {
     let mut unreadable = Vec::new();
-    let folders = lock(from, &mut unreadable)?;
+    let folders = lock_data_directories(from, &mut unreadable)?;
     require_one_cluster(&folders)?;
 
     create_data_directory(dir, async || {
@@ -102,7 +102,10 @@ fn is_fixable(error: &io::Error) -> bool {
 
 /// Locks the directories, so that no node can start on them. Adds the reason to `unreadable` for
 /// each one whose own files are damaged.
-fn lock(from: &[PathBuf], unreadable: &mut Vec<String>) -> Result<Vec<Folder>, BackupError> {
+fn lock_data_directories(
+    from: &[PathBuf],
+    unreadable: &mut Vec<String>,
+) -> Result<Vec<Folder>, BackupError> {
     let mut seen = BTreeSet::new();
     let mut folders = Vec::new();
     for path in from {
@@ -169,11 +172,11 @@ async fn fill_from_survivors(
     mut cluster: NewCluster,
 ) -> Result<RestoreOutcome, BackupError> {
     let mut selection = ReplicaSelector::new(survivors, cluster.history.clone(), unreadable);
-    let catalog = selection.catalog()?;
+    let catalog = selection.select_catalog()?;
     let state = catalog.machine.state();
     let count = state.bootstrap.as_ref().map_or(0, |facts| facts.shards);
     let chosen: Vec<_> =
-        (0..count as u16).map(|shard| selection.shard(shard)).collect::<Result<_, _>>()?;
+        (0..count as u16).map(|shard| selection.select_shard(shard)).collect::<Result<_, _>>()?;
 
     let coverage = coverage(&selection, &catalog, &chosen);
     let gaps = gaps::find(&state.cluster, &coverage);
@@ -211,7 +214,7 @@ async fn fill_from_survivors(
     cluster.apply_erasures(&shards, &erasures)?;
     lacks.extend(one_sided_merges(&shards)?);
     for (machine, position) in shards {
-        cluster.add(&machine, position, at)?;
+        cluster.add_shard(&machine, position, at)?;
     }
 
     let info = v1::RestoreInfo {
@@ -237,7 +240,7 @@ fn coverage(
     catalog: &ChosenReplica<CatalogMachine>,
     shards: &[Option<ChosenReplica<ShardMachine>>],
 ) -> Coverage {
-    let of_shard = |chosen: &ChosenReplica<ShardMachine>| gaps::Shard {
+    let of_shard = |chosen: &ChosenReplica<ShardMachine>| gaps::SurvivingShard {
         holders: chosen.holders.clone(),
         last_at: chosen.machine.state.lock().last_at.0,
     };

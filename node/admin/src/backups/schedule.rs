@@ -82,7 +82,7 @@ async fn back_up_if_due(
         if due > latest_due(plan) {
             continue;
         }
-        if archive.manifest(id).await.is_ok_and(|recent| recent.cluster == cluster) {
+        if archive.read_manifest(id).await.is_ok_and(|recent| recent.cluster == cluster) {
             return Ok(due);
         }
     }

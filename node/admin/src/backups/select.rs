@@ -36,7 +36,7 @@ impl Backups {
     pub async fn read(archive: &Archive) -> Result<Backups, BackupError> {
         let mut all = Vec::new();
         for id in archive.list().await?.ids() {
-            let manifest = match archive.manifest(id).await {
+            let manifest = match archive.read_manifest(id).await {
                 Ok(manifest) => Some(manifest),
                 Err(BackupError::Damaged(_)) => None,
                 Err(error) => return Err(error),
@@ -59,7 +59,7 @@ impl Backups {
     }
 
     /// The newest backup of each cluster, newest first.
-    fn clusters(&self) -> Vec<&Manifest> {
+    fn newest_per_cluster(&self) -> Vec<&Manifest> {
         let mut newest: Vec<&Manifest> = Vec::new();
         for manifest in self.intact().rev() {
             if newest.iter().all(|seen| seen.cluster != manifest.cluster) {
@@ -71,7 +71,7 @@ impl Backups {
 
     fn describe_clusters(&self) -> String {
         let mut text = String::new();
-        for newest in self.clusters() {
+        for newest in self.newest_per_cluster() {
             let cluster = &newest.cluster;
             let id = &newest.id;
             let _ = write!(text, "\n  cluster {cluster}: newest backup {id}");
@@ -83,8 +83,8 @@ impl Backups {
     }
 
     /// Lists the clusters and asks for a choice, if there are several.
-    pub fn ambiguity(&self) -> Option<String> {
-        (self.clusters().len() > 1).then(|| {
+    pub fn ambiguous_cluster_message(&self) -> Option<String> {
+        (self.newest_per_cluster().len() > 1).then(|| {
             format!(
                 "{} holds backups of several clusters; choose one with --cluster ID:{}",
                 self.place,
@@ -107,7 +107,7 @@ impl Backups {
             )));
         }
 
-        let cluster = cluster.map(|start| self.cluster(start)).transpose()?;
+        let cluster = cluster.map(|start| self.cluster_by_prefix(start)).transpose()?;
         // A damaged backup may belong to any cluster. It stays a candidate, so that an older one is
         // never used silently.
         let may_be_of = |manifest: Option<&Manifest>, cluster: Option<&str>| {
@@ -131,8 +131,8 @@ impl Backups {
     }
 
     /// The one cluster whose ID starts with `start`.
-    pub(super) fn cluster(&self, start: &str) -> Result<&str, BackupError> {
-        let mut found = self.clusters();
+    pub(super) fn cluster_by_prefix(&self, start: &str) -> Result<&str, BackupError> {
+        let mut found = self.newest_per_cluster();
         found.retain(|newest| newest.cluster.starts_with(&start.to_ascii_lowercase()));
         match found[..] {
             [newest] => Ok(&newest.cluster),

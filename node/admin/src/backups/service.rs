@@ -7,7 +7,7 @@ use sojourn_engine::backup::export::{self, BackupPages};
 use sojourn_engine::owner::Shard;
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::every_node::{self, Peers};
+use sojourn_node_runtime::every_node::{self, PeerSelection};
 use sojourn_node_runtime::fields::validate_shard;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::CallKind;
@@ -31,7 +31,7 @@ const DISCARDED_TYPES_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// What this node holds for backups, by session.
 #[derive(Default)]
-pub struct Exports(Mutex<HashMap<u64, Session>>);
+pub struct BackupSessions(Mutex<HashMap<u64, Session>>);
 
 struct Session {
     used: Instant,
@@ -64,7 +64,7 @@ impl PageReader {
     }
 }
 
-impl Exports {
+impl BackupSessions {
     fn hold(&self, request: &v1::MarkBackupRequest, pages: BackupPages) {
         let mut sessions = self.0.lock();
         let session = sessions
@@ -91,7 +91,7 @@ impl Exports {
 }
 
 /// Releases the shards of abandoned backups, until the node stops.
-pub(super) async fn expire(exports: Arc<Exports>) {
+pub(super) async fn expire_idle_sessions(exports: Arc<BackupSessions>) {
     loop {
         tokio::time::sleep(SESSION_IDLE_TIMEOUT / 10).await;
         let mut sessions = exports.0.lock();
@@ -103,7 +103,7 @@ fn unavailable_error(why: String) -> Status {
     with_reason(Code::Unavailable, "busy", why)
 }
 
-fn refused(why: String) -> Status {
+fn refusal_status(why: String) -> Status {
     with_reason(Code::FailedPrecondition, "refused", why)
 }
 
@@ -114,7 +114,7 @@ async fn checkpoint(shard: &Shard) -> Result<(), Status> {
 
 service!(BackupsService {
     /// The shards that this node holds for backups in progress.
-    exports: Arc<Exports>,
+    exports: Arc<BackupSessions>,
     /// The configured retention.
     keep_days: u16,
 });
@@ -158,7 +158,7 @@ impl BackupsService {
         let api = &self.api;
         let Some(shard) = request.shard else {
             let here = || async {
-                signal_types::sync::pull(&api.membership, DISCARDED_TYPES_TIMEOUT).await;
+                signal_types::sync::pull_from_peers(&api.membership, DISCARDED_TYPES_TIMEOUT).await;
                 let discarded = api.shards.signal_types.discarded_types();
                 let (mark, pages) = export::mark_catalog(&api.catalog, &discarded, call.until)
                     .await
@@ -205,7 +205,7 @@ impl BackupsService {
         .map_err(unavailable_error)?;
         mark.merge_steps = export::resume_merges(&shard);
         if mark.merge_steps > 0 && !request.paused {
-            return Err(refused(
+            return Err(refusal_status(
                 "this cluster links identifiers, and an earlier version of `sojourn backup` could lose merged \
                  customers; use the cluster's version"
                     .into(),
@@ -217,14 +217,14 @@ impl BackupsService {
             verify::replica_hash(&self.api.membership, node, shard.number, mark.position, until)
         });
         let hashes = futures::future::join_all(hashes).await;
-        verify::record(&self.api.membership, shard.number, mark.position, &hashes);
+        verify::record_comparison(&self.api.membership, shard.number, mark.position, &hashes);
         let agreeing = hashes.iter().filter(|other| other.hash == mark.hash);
         let is_majority = agreeing.count() * 2 > hashes.len();
         let mut reported = hashes.iter().filter(|other| !other.hash.is_empty());
         if let Some(other) = reported.find(|other| other.hash != mark.hash)
             && !is_majority
         {
-            return Err(refused(format!(
+            return Err(refusal_status(format!(
                 "the replicas of shard {0} on {1} and {2} differ, and no majority agrees with its owner, {1}; \
                  find the replicas that agree with `sojourn cluster verify`, then make one of them the owner with \
                  `sojourn cluster transfer {0} --to NODE`",
@@ -269,7 +269,7 @@ impl BackupsService {
         let reading =
             self.exports.reader_for(&request).ok_or_else(|| gone("no longer has this backup"))?;
         let page = tokio::task::spawn_blocking(move || reading.lock().page(request.page)).await;
-        page.map_err(|e| Status::internal(e.to_string()))?.map_err(refused)
+        page.map_err(|e| Status::internal(e.to_string()))?.map_err(refusal_status)
     }
 
     pub(crate) async fn finish(
@@ -282,22 +282,29 @@ impl BackupsService {
         if !call.forwarded {
             let release = v1::FinishBackupRequest { session: request.session, made: None };
             // A node that misses this request releases the session after a timeout.
-            every_node::forward(api, &call, &release, rpc::backups::Finish, Peers::Reachable, None)
-                .await;
+            every_node::forward(
+                api,
+                &call,
+                &release,
+                rpc::backups::Finish,
+                PeerSelection::Reachable,
+                None,
+            )
+            .await;
         }
 
         let Some(made) = &request.made else {
             return Ok(v1::FinishBackupResponse {});
         };
-        if made.id.len() + made.place.len() > limits::BACKUP_NAME_BYTES {
+        if made.id.len() + made.place.len() > limits::MAX_BACKUP_NAME_BYTES {
             return Err(errors::invalid_field(
                 "made",
-                format!("expected at most {} bytes", limits::BACKUP_NAME_BYTES),
+                format!("expected at most {} bytes", limits::MAX_BACKUP_NAME_BYTES),
             ));
         }
 
         let here = || async {
-            api.require(Feature::Backups)?;
+            api.require_feature(Feature::Backups)?;
             api.catalog
                 .change_cluster("", call.time_left(), |_| Ok(Some(Change::Backup(made.clone()))))
                 .await

@@ -3,7 +3,7 @@
 //! [`sojourn_node_runtime::membership::cancel`] cleans up the affected groups.
 
 use sojourn_cluster::NodeId;
-use sojourn_engine::catalog::cluster::{change_state, state_of};
+use sojourn_engine::catalog::cluster::{state_of, state_of_change};
 use sojourn_engine::catalog::{ChangeError, ClusterState};
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::membership::{ClusterContext, cancel};
@@ -74,7 +74,7 @@ async fn cancel(
     let Some(was) = cluster.change_in_progress().filter(|c| c.id == request.id) else {
         return set_change_state(membership, request, within, Cancelled, (note, None)).await;
     };
-    let was = change_state(was);
+    let was = state_of_change(was);
 
     let mut cluster =
         set_change_state(membership, request, within, Paused, (note.clone(), None)).await?;
@@ -137,7 +137,7 @@ async fn set_change_state(
                 ));
             }
         };
-        if change_state(change) == state {
+        if state_of_change(change) == state {
             return Ok(None);
         }
         if cluster.change_in_progress().is_none() {

@@ -13,7 +13,7 @@ use sojourn_cluster::NodeId;
 use sojourn_engine::access::ALL_WORKSPACES;
 use sojourn_engine::erasure::quotes::remove_quote;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::fields::actor;
+use sojourn_node_runtime::fields::validate_actor;
 use sojourn_node_runtime::fields::validate_shard;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::membership::status::{self, change_to_proto, topology};
@@ -48,7 +48,7 @@ impl ClusterService {
         let membership = &self.api.membership;
         let away = auto_rebalance::unreachable_nodes(membership);
         let voters = catalog_voters(membership);
-        let id = auto_rebalance::change_id();
+        let id = auto_rebalance::new_change_id();
         let mut begun = false;
         let seen = status::cluster_status(membership);
 
@@ -222,7 +222,7 @@ impl ClusterService {
         _: &CallContext,
         request: &v1::FinishUpgradeRequest,
     ) -> Result<(), Status> {
-        actor(&request.actor)?;
+        validate_actor(&request.actor)?;
         upgrade::check_nodes(&self.api.membership)
     }
 

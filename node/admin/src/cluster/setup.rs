@@ -49,7 +49,7 @@ impl SetupService {
         if !state.cluster.is_suspended() {
             return Ok(v1::BeginRestoredResponse::default());
         }
-        self.api.require(Feature::Backups)?;
+        self.api.require_feature(Feature::Backups)?;
 
         // Resend these in order, before any client's signals. If this call is retried, they are
         // deduplicated.
@@ -129,11 +129,11 @@ impl SetupService {
     async fn resend_signal(&self, repeat: &RepeatedSignal) -> Result<(), Status> {
         let (customer, input) =
             CustomerInput::signal(&repeat.workspace, repeat.signal.clone().unwrap_or_default())
-                .map_err(|wrong| errors::invalid(&wrong))?;
+                .map_err(|wrong| errors::invalid_fields(&wrong))?;
         match self.api.actions.signals.send(customer, input).await {
             Reply::Receipt(_) | Reply::Refused(_) => Ok(()),
             reply if sojourn_engine::erasure::late::is_customer_erased(&reply) => Ok(()),
-            other => Err(errors::status_of(other)),
+            other => Err(errors::reply_to_status(other)),
         }
     }
 }

@@ -107,7 +107,7 @@ async fn mark_data_directory(
 ) -> Result<(), Status> {
     let marked = async {
         if node == membership.me {
-            return level::mark_folder(membership, NEWEST_LEVEL)
+            return level::lock_out_older_releases(membership, NEWEST_LEVEL)
                 .await
                 .map_err(|error| error.to_string());
         }

@@ -6,13 +6,13 @@ mod register;
 pub(crate) use register::register;
 
 use crate::limits;
-use crate::secrets::{keys, refused};
+use crate::secrets::{keys, refusal_status};
 use sojourn_engine::access::ALL_WORKSPACES;
 use sojourn_engine::actions::email::{PASSWORD_SECRET, Password, Relay, preview};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_node_runtime::cluster_key::ensure_cluster_key;
 use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
-use sojourn_node_runtime::fields::actor;
+use sojourn_node_runtime::fields::validate_actor;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::listeners::exposure;
 use sojourn_node_runtime::service;
@@ -27,7 +27,7 @@ use url::Url;
 
 /// The maximum length of each setting.
 const MAX_SETTING_BYTES: usize = 512;
-const NEEDS_PASSWORD: &str =
+const PASSWORD_REQUIRED_MESSAGE: &str =
     "enter the password; a saved one is kept only while the relay and the user stay the same";
 const RELAY_CONFIGURED_MESSAGE: &str = "the configuration has a relay, which takes precedence; change it there, or remove `email.relay`";
 const INBOX_MODE_MESSAGE: &str =
@@ -35,7 +35,7 @@ const INBOX_MODE_MESSAGE: &str =
 
 service!(EmailSetupService);
 
-fn change(settings: Option<EmailSettings>, password: Option<Step>) -> Change {
+fn settings_change(settings: Option<EmailSettings>, password: Option<Step>) -> Change {
     let password = password
         .map(|step| SecretChange { workspace: ALL_WORKSPACES.to_owned(), step: Some(step) });
     Change::EmailSettings(EmailSettingsChange { settings, password })
@@ -57,7 +57,7 @@ fn validate_line(field: &str, text: &str) -> Result<String, Status> {
     Ok(text.to_owned())
 }
 
-fn public_url(text: &str) -> Result<String, Status> {
+fn validate_public_url(text: &str) -> Result<String, Status> {
     let text = validate_line("settings.public_url", text)?;
     match Url::parse(&text) {
         _ if text.is_empty() => Ok(text),
@@ -93,8 +93,10 @@ impl EmailSetupService {
     ) -> Result<(EmailSettings, Arc<Relay>), Status> {
         let relays = &self.api.actions.relays;
         match relays.status().source() {
-            Source::Configuration => return Err(refused(RELAY_CONFIGURED_MESSAGE.to_owned())),
-            Source::Inbox => return Err(refused(INBOX_MODE_MESSAGE.to_owned())),
+            Source::Configuration => {
+                return Err(refusal_status(RELAY_CONFIGURED_MESSAGE.to_owned()));
+            }
+            Source::Inbox => return Err(refusal_status(INBOX_MODE_MESSAGE.to_owned())),
             Source::Saved | Source::Unspecified => {}
         }
 
@@ -102,15 +104,15 @@ impl EmailSetupService {
             relay: validate_line("settings.relay", &given.relay)?,
             from: validate_line("settings.from", &given.from)?,
             user: validate_line("settings.user", &given.user)?,
-            public_url: public_url(&given.public_url)?,
+            public_url: validate_public_url(&given.public_url)?,
             tracking: given.tracking,
         };
-        if preview::test_recipient(&settings.from).is_err() {
+        if preview::parse_test_recipient(&settings.from).is_err() {
             let why = "expected one address, such as Shop <shop@example.org>";
             return Err(invalid_field("settings.from", why));
         }
-        if password.len() > limits::SECRET_BYTES {
-            let why = format!("expected at most {} bytes", limits::SECRET_BYTES);
+        if password.len() > limits::MAX_SECRET_BYTES {
+            let why = format!("expected at most {} bytes", limits::MAX_SECRET_BYTES);
             return Err(invalid_field("password", why));
         }
 
@@ -121,7 +123,7 @@ impl EmailSetupService {
                 return Err(invalid_field("settings.user", "a password needs a user name"));
             }
             (_, "") if keeps_password(&state, &settings) => relays.stored_password(&state),
-            (_, "") => return Err(invalid_field("password", NEEDS_PASSWORD)),
+            (_, "") => return Err(invalid_field("password", PASSWORD_REQUIRED_MESSAGE)),
             (_, password) => Password::Entered(password.to_owned()),
         };
 
@@ -152,7 +154,7 @@ impl EmailSetupService {
         call: &CallContext,
         request: &v1::PutEmailSetupRequest,
     ) -> Result<EmailSetupStatus, Status> {
-        let by = actor(&request.actor)?;
+        let by = validate_actor(&request.actor)?;
         let given = request.settings.clone().unwrap_or_default();
         let (settings, _) = self.validate(&given, &request.password)?;
 
@@ -163,16 +165,16 @@ impl EmailSetupService {
             let keyring =
                 keys::load_shared_keyring(&self.api, call, keys::RequiredNodes::Reachable).await?;
             let sealed = keyring.seal(ALL_WORKSPACES, &name, request.password.as_bytes());
-            Some(Step::Set(SealedSecret { sealed: sealed.map_err(refused)?.into(), name }))
+            Some(Step::Set(SealedSecret { sealed: sealed.map_err(refusal_status)?.into(), name }))
         };
 
         // This key signs the links in emails.
         ensure_cluster_key(&self.api, call).await?;
         let prepare = |state: &CatalogState| {
             if password.is_none() && !keeps_password(state, &settings) {
-                return Err(NEEDS_PASSWORD.to_owned());
+                return Err(PASSWORD_REQUIRED_MESSAGE.to_owned());
             }
-            Ok(Some(change(Some(settings), password)))
+            Ok(Some(settings_change(Some(settings), password)))
         };
         self.api
             .catalog
@@ -187,9 +189,9 @@ impl EmailSetupService {
         call: &CallContext,
         request: &v1::DeleteEmailSetupRequest,
     ) -> Result<EmailSetupStatus, Status> {
-        let by = actor(&request.actor)?;
+        let by = validate_actor(&request.actor)?;
         let prepare = |state: &CatalogState| {
-            let deletion = change(None, Some(Step::Remove(PASSWORD_SECRET.to_owned())));
+            let deletion = settings_change(None, Some(Step::Remove(PASSWORD_SECRET.to_owned())));
             Ok(state.email_settings.is_some().then_some(deletion))
         };
         self.api
@@ -209,7 +211,8 @@ impl EmailSetupService {
             let text = format!("the test email was not sent: {why}");
             with_reason(Code::FailedPrecondition, reason, text)
         };
-        let to = preview::test_recipient(&request.to).map_err(|why| invalid_field("to", why))?;
+        let to =
+            preview::parse_test_recipient(&request.to).map_err(|why| invalid_field("to", why))?;
         let candidate = match &request.settings {
             Some(settings) => Some(self.validate(settings, &request.password)?.1),
             None => self.api.actions.relays.real(),

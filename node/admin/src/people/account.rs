@@ -1,7 +1,7 @@
 //! The handlers for a person's own account.
 
 use super::record::PersonRecord;
-use super::{PeopleService, commit, fields, login, refused, sessions};
+use super::{PeopleService, commit, fields, login, refusal_status, sessions};
 use crate::people::codes;
 use sojourn_engine::access::token::TokenKind;
 use sojourn_journey::feature::Feature;
@@ -48,7 +48,7 @@ pub(crate) async fn change_password(
     let before = PersonRecord::of_caller(&api.catalog.access(), &call.caller)?;
     if let Some(identity) = &before.person.identity {
         let text = format!("you log in through {}; change your password there", identity.provider);
-        return Err(refused("no_password", text));
+        return Err(refusal_status("no_password", text));
     }
 
     let wrong = || invalid_field("current_password", "this is not your current password");
@@ -79,12 +79,12 @@ pub(crate) async fn create_login_code(
 ) -> Result<v1::CreateLoginCodeResponse, Status> {
     // Otherwise a token could renew itself forever.
     if sessions::current(&call.caller, TokenKind::Session).is_none() {
-        return Err(refused("not_a_browser", "only the console can create a login code"));
+        return Err(refusal_status("not_a_browser", "only the console can create a login code"));
     }
     let created = commit(&service.api, call, |state, change| {
         let mut record = PersonRecord::of_caller(state, &call.caller)?;
         let code = codes::generate();
-        let stored = codes::record(&code, LOGIN_CODE_LIFETIME_MICROS);
+        let stored = codes::new_record(&code, LOGIN_CODE_LIFETIME_MICROS);
         let expires_at = stored.expires_at;
         record.person.login_code = Some(stored);
         record.save(change);
@@ -133,7 +133,7 @@ pub(crate) async fn logout(
         .filter_map(|kind| sessions::current(&call.caller, kind))
         .collect();
     if session.is_empty() {
-        return Err(refused("not_a_person", "this call does not belong to a login session"));
+        return Err(refusal_status("not_a_person", "this call does not belong to a login session"));
     }
     let here = || async {
         let ended = commit(api, call, |_, change| {

@@ -5,7 +5,7 @@
 //! one.
 
 use super::record::PersonRecord;
-use super::{PeopleService, commit, fields, login, qr, refused, sessions, totp};
+use super::{PeopleService, commit, fields, login, qr, refusal_status, sessions, totp};
 use sojourn_engine::access::AccessState;
 use sojourn_engine::clock;
 use sojourn_engine::secrets::Keyring;
@@ -32,7 +32,7 @@ pub(super) struct SecondFactor<'a> {
 
 /// Checks the second factor of someone who has proved the first. Returns their recovery codes if it
 /// set up a key.
-pub(super) fn check_login(
+pub(super) fn check_second_factor(
     service: &PeopleService,
     call: &CallContext,
     state: &AccessState,
@@ -53,7 +53,7 @@ pub(super) fn check_login(
     }
 
     if !proof.new_key.is_empty() {
-        service.require(Feature::LoginSecurity)?;
+        service.require_feature(Feature::LoginSecurity)?;
         return set_key(service, record, "authenticator_key", proof)?.ok_or_else(wrong);
     }
     if state.login_policy().require_codes {
@@ -80,8 +80,8 @@ fn use_code(
         errors::overloaded("login_throttled", wait)
     })?;
 
-    let accepted = if totp::is_code(typed) {
-        let step = totp::step_of(&key_of(service, record)?, typed, clock::wall().0);
+    let accepted = if totp::is_authenticator_code(typed) {
+        let step = totp::matching_time_step(&key_of(service, record)?, typed, clock::wall().0);
         let unused = step.filter(|step| *step > record.person.last_code_step);
         record.person.last_code_step = unused.unwrap_or(record.person.last_code_step);
         unused.is_some()
@@ -120,7 +120,7 @@ fn key_unavailable(why: &str) -> Status {
     tracing::error!(why, "cannot encrypt or decrypt the key for one-time codes");
     let text = "the server cannot read its encryption key; use a recovery code if you have one, and ask an \
                 administrator to check the server's log";
-    refused("no_secrets_key", text)
+    refusal_status("no_secrets_key", text)
 }
 
 /// Gives a person a new key and returns new recovery codes, or `None` if the code does not belong
@@ -133,7 +133,7 @@ fn set_key(
 ) -> Result<Option<Vec<String>>, Status> {
     let invalid = || invalid_field(field, "expected a key from Logins.GenerateKey");
     let key = totp::decode_key(proof.new_key).ok_or_else(invalid)?;
-    let Some(step) = totp::step_of(&key, proof.code, clock::wall().0) else {
+    let Some(step) = totp::matching_time_step(&key, proof.code, clock::wall().0) else {
         return Ok(None);
     };
     let keys = api.catalog.secret_keys();
@@ -163,7 +163,7 @@ pub(super) fn clear(record: &mut PersonRecord) {
 
 /// Seals every key that is not yet sealed under the ring's current key, and returns how many there
 /// were. A key that the ring cannot open stays as it is.
-pub(crate) async fn reseal(
+pub(crate) async fn reseal_keys(
     api: &ApiContext,
     call: &CallContext,
     ring: &Keyring,
@@ -178,7 +178,8 @@ pub(crate) async fn reseal(
                 sealed => ring.open(SEALING_SCOPE, &id.to_string(), sealed).ok(),
             };
             if let Some(key) = key {
-                let sealed = seal(ring, id, &key).map_err(|why| refused("no_secrets_key", why))?;
+                let sealed =
+                    seal(ring, id, &key).map_err(|why| refusal_status("no_secrets_key", why))?;
                 record.person.authenticator = Some(sealed);
                 record.save(change);
             }
@@ -209,7 +210,7 @@ pub(crate) async fn generate_key(
     Ok(v1::AuthenticatorKey { qr_rows: qr::encode(&uri), key, uri })
 }
 
-fn describe(state: &AccessState, record: &PersonRecord) -> v1::OneTimeCodes {
+fn one_time_code_status(state: &AccessState, record: &PersonRecord) -> v1::OneTimeCodes {
     v1::OneTimeCodes {
         enabled: record.person.authenticator.is_some(),
         required: state.login_policy().require_codes && record.person.identity.is_none(),
@@ -223,7 +224,7 @@ pub(crate) async fn get(
     _: v1::GetOneTimeCodesRequest,
 ) -> Result<v1::OneTimeCodes, Status> {
     let state = service.api.catalog.access();
-    Ok(describe(&state, &PersonRecord::of_caller(&state, &call.caller)?))
+    Ok(one_time_code_status(&state, &PersonRecord::of_caller(&state, &call.caller)?))
 }
 
 /// Changes the caller's one-time codes. A session is not enough for that: it takes their password,
@@ -238,7 +239,7 @@ async fn change_callers_codes<T>(
     if let Some(identity) = &before.person.identity {
         let provider = &identity.provider;
         let text = format!("you log in through {provider}; set up a second factor there");
-        return Err(refused("no_password", text));
+        return Err(refusal_status("no_password", text));
     }
     let hash = &before.person.password_hash;
     if !login::check_password(service, call, before.email(), password, hash).await? {
@@ -280,11 +281,11 @@ pub(crate) async fn disable(
     let disabled = change_callers_codes(service, call, given, |state, change, mut record| {
         if state.login_policy().require_codes {
             let text = "this cluster requires one-time codes, so you cannot turn them off";
-            return Err(refused("codes_required", text));
+            return Err(refusal_status("codes_required", text));
         }
         clear(&mut record);
         record.save(change);
-        Ok(describe(state, &record))
+        Ok(one_time_code_status(state, &record))
     });
     disabled.await
 }
@@ -297,7 +298,7 @@ pub(crate) async fn renew_recovery_codes(
     let given = (request.password.as_str(), "code", request.code.as_str());
     let renewed = change_callers_codes(service, call, given, |_, change, mut record| {
         if record.person.authenticator.is_none() {
-            return Err(refused("no_codes", "set up one-time codes first"));
+            return Err(refusal_status("no_codes", "set up one-time codes first"));
         }
         let codes = new_recovery_codes(&mut record);
         record.save(change);

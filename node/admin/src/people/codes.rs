@@ -16,7 +16,7 @@ pub fn generate() -> String {
 }
 
 /// The record of a code that is valid for `lifetime` microseconds from now.
-pub fn record(code: &str, lifetime: i64) -> OneTimeCode {
+pub fn new_record(code: &str, lifetime: i64) -> OneTimeCode {
     OneTimeCode {
         sha256: token::hash(code).to_vec().into(),
         expires_at: clock::wall().0 + lifetime,

@@ -1,9 +1,9 @@
 //! Validates the fields of the People service's requests.
 
 use sojourn_engine::access::ALL_WORKSPACES;
-use sojourn_engine::actions::email::preview::test_recipient;
+use sojourn_engine::actions::email::preview::parse_test_recipient;
 use sojourn_node_runtime::errors::invalid_field;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_proto::v1;
 use tonic::Status;
 
@@ -20,19 +20,19 @@ const TIME_FORMATS: &[&str] = &["24h", "12h"];
 
 /// A workspace, or `*`.
 pub(super) fn workspace_or_wildcard(name: &str) -> Result<&str, Status> {
-    if name == ALL_WORKSPACES { Ok(name) } else { workspace(name) }
+    if name == ALL_WORKSPACES { Ok(name) } else { validate_workspace(name) }
 }
 
 /// The form in which addresses are stored and compared.
-pub(super) fn normalise(email: &str) -> String {
+pub(super) fn normalise_email(email: &str) -> String {
     email.trim().to_lowercase()
 }
 
 pub(super) fn validate_email(given: &str) -> Result<String, Status> {
-    let email = normalise(given);
+    let email = normalise_email(given);
     let is_bare =
         !email.contains(|c: char| c.is_whitespace() || c.is_control() || "<>\"".contains(c));
-    if email.len() <= MAX_EMAIL_BYTES && is_bare && test_recipient(&email).is_ok() {
+    if email.len() <= MAX_EMAIL_BYTES && is_bare && parse_test_recipient(&email).is_ok() {
         return Ok(email);
     }
     Err(invalid_field("email", "expected an email address, such as ada@example.com"))
@@ -74,7 +74,7 @@ pub(super) fn validate_settings(
 
     let time_zone = match given.time_zone.as_str() {
         "" => String::new(),
-        name => (sojourn_journey::data::reading::zone(name).ok())
+        name => (sojourn_journey::data::reading::parse_zone_name(name).ok())
             .and_then(|zone| zone.iana_name().map(str::to_owned))
             .ok_or_else(|| {
                 invalid_field(

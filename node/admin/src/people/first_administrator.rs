@@ -36,7 +36,7 @@ pub fn current_code(state: &AccessState) -> Option<&OneTimeCode> {
 
 /// Keeps a valid code in the data directory of the node that issued it, for as long as one is
 /// needed. Never returns.
-pub async fn maintain(api: Arc<ApiContext>, directory: PathBuf) {
+pub async fn maintain_setup_code(api: Arc<ApiContext>, directory: PathBuf) {
     let path = directory.join(CODE_FILE);
     let mut changes = api.catalog.watch_access();
     loop {
@@ -52,21 +52,21 @@ pub async fn maintain(api: Arc<ApiContext>, directory: PathBuf) {
         }
         let missing = is_needed(&state) && current_code(&state).is_none();
         if missing && api.membership.owns_catalog() {
-            issue(&api, &path).await;
+            issue_setup_code(&api, &path).await;
         }
         let pause = if missing { RETRY_EVERY } else { RECHECK_EVERY };
         let _ = tokio::time::timeout(pause, changes.changed()).await;
     }
 }
 
-async fn issue(api: &ApiContext, path: &Path) {
+async fn issue_setup_code(api: &ApiContext, path: &Path) {
     let code = codes::generate();
     let call = CallContext::internal();
-    let changed = access::change(api, &call, "sojourn", |state| {
+    let changed = access::commit_access_change(api, &call, "sojourn", |state| {
         let missing = is_needed(state) && current_code(state).is_none();
         Ok(missing.then(|| AccessChange {
             logins: Some(LoginSettings {
-                first_administrator: Some(codes::record(&code, CODE_LIFETIME_MICROS)),
+                first_administrator: Some(codes::new_record(&code, CODE_LIFETIME_MICROS)),
                 ..state.logins.clone()
             }),
             ..AccessChange::default()

@@ -2,9 +2,9 @@
 //! ending its sessions or one-time codes. The caller must manage all of the person's access.
 
 use super::issued::DepartingPerson;
-use super::members::member;
+use super::members::find_member;
 use super::record::PersonRecord;
-use super::{PeopleService, authenticator, commit, fields, refused, removal, sessions};
+use super::{PeopleService, authenticator, commit, fields, refusal_status, removal, sessions};
 use sojourn_engine::access::{AccessState, Permission};
 use sojourn_node_runtime::access::Caller;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -17,7 +17,7 @@ fn find_managed_person(
     workspace: &str,
     person: &str,
 ) -> Result<PersonRecord, Status> {
-    let record = member(state, caller, fields::workspace_or_wildcard(workspace)?, person)?;
+    let record = find_member(state, caller, fields::workspace_or_wildcard(workspace)?, person)?;
     record.require_managed_by(state, caller)?;
     Ok(record)
 }
@@ -37,13 +37,13 @@ pub(crate) async fn disable(
     let disabled = commit(service, call, |state, change| {
         let mut record = find_managed_person(state, caller, &request.workspace, &request.person)?;
         if record.principal.id == caller.principal {
-            return Err(refused("locks_out", "you cannot disable your own account"));
+            return Err(refusal_status("locks_out", "you cannot disable your own account"));
         }
         record.principal.disabled = true;
         let leaver = DepartingPerson { record: &record, leaves: &administers };
         let offboarding =
             leaver.end_invitations_and_tokens(state, change, caller, request.revoke_tokens)?;
-        let person = record.seen_by(state, caller);
+        let person = record.to_proto_for_administrator(state, caller);
         sessions::end_all(state, change, record, None);
         Ok((person, offboarding))
     });
@@ -69,7 +69,7 @@ pub(crate) async fn enable(
         if std::mem::take(&mut record.principal.disabled) {
             record.save(change);
         }
-        Ok(record.seen_by(state, &call.caller))
+        Ok(record.to_proto_for_administrator(state, &call.caller))
     });
     Ok(enabled.await?.result)
 }
@@ -113,14 +113,14 @@ pub(crate) async fn reset_codes(
             find_managed_person(state, &call.caller, &request.workspace, &request.person)?;
         if record.principal.id == call.caller.principal {
             let text = "you cannot reset your own one-time codes; use a recovery code, or ask another administrator";
-            return Err(refused("own_account", text));
+            return Err(refusal_status("own_account", text));
         }
         if record.person.authenticator.is_none() {
             let text = format!("{} has not set up one-time codes", record.email());
-            return Err(refused("no_codes", text));
+            return Err(refusal_status("no_codes", text));
         }
         authenticator::clear(&mut record);
-        let person = record.seen_by(state, &call.caller);
+        let person = record.to_proto_for_administrator(state, &call.caller);
         sessions::end_all(state, change, record, None);
         Ok(person)
     });

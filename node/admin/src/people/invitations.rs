@@ -3,7 +3,7 @@
 use super::authenticator::SecondFactor;
 use super::record::PersonRecord;
 use super::sessions::{self, Device};
-use super::{commit, fields, issued, login, policy, refused, reset};
+use super::{commit, fields, issued, login, policy, refusal_status, reset};
 use crate::people::codes::{self, HOUR_MICROS};
 use crate::people::first_administrator;
 use sojourn_engine::access::{ALL_WORKSPACES, AccessState, Permission, SUPER_ADMIN};
@@ -27,7 +27,7 @@ pub(super) fn is_cluster_administrator(state: &AccessState, caller: &Caller) -> 
 
 /// The relay for emails about accounts. The inbox of `dev` delivers nothing, and other people can
 /// read it.
-pub(super) fn relay(api: &ApiContext) -> Option<std::sync::Arc<Relay>> {
+pub(super) fn account_email_relay(api: &ApiContext) -> Option<std::sync::Arc<Relay>> {
     let relay = api.actions.relays.real();
     relay.filter(|relay| relay.inbox().is_none())
 }
@@ -38,7 +38,7 @@ pub(super) async fn send(
     email: v1::Email,
     within: Duration,
 ) -> Result<(), String> {
-    let relay = relay(api).ok_or("the server has no email relay")?;
+    let relay = account_email_relay(api).ok_or("the server has no email relay")?;
     // An account belongs to no workspace, so only the cluster's pause applies.
     if api.catalog.state().sending.is_paused(ALL_WORKSPACES) {
         return Err("sending is paused for the cluster".to_owned());
@@ -65,7 +65,7 @@ impl<'a> InvitationLink<'a> {
             api,
             call,
             code: codes::generate(),
-            by_email: !link_only && relay(api).is_some(),
+            by_email: !link_only && account_email_relay(api).is_some(),
         }
     }
 
@@ -83,9 +83,10 @@ impl<'a> InvitationLink<'a> {
         };
         let keeps_issuer = self.api.catalog.level().has(Feature::Offboarding);
         record.person.invitation = Some(OneTimeCode {
-            issuer: keeps_issuer.then(|| issued::issuer(state, caller, &record.principal.grants)),
+            issuer: keeps_issuer
+                .then(|| issued::invitation_issuer_id(state, caller, &record.principal.grants)),
             confirms: self.by_email || is_cluster_administrator(state, caller),
-            ..codes::record(&self.code, hours * HOUR_MICROS)
+            ..codes::new_record(&self.code, hours * HOUR_MICROS)
         });
         Ok(())
     }
@@ -96,7 +97,7 @@ impl<'a> InvitationLink<'a> {
         let api = self.api;
         let call = self.call;
         let mut response = v1::InviteResponse {
-            person: Some(record.seen_by(&api.catalog.access(), &call.caller)),
+            person: Some(record.to_proto_for_administrator(&api.catalog.access(), &call.caller)),
             ..Default::default()
         };
         if !record.is_pending() {
@@ -118,7 +119,7 @@ impl<'a> InvitationLink<'a> {
             let replaced = commit(api, call, |state, change| {
                 let mut record = PersonRecord::by_id(state, record.principal.id)
                     .filter(PersonRecord::is_pending)
-                    .ok_or_else(unknown_code)?;
+                    .ok_or_else(unknown_code_error)?;
                 fallback.attach(state, &mut record)?;
                 record.save(change);
                 Ok(())
@@ -138,7 +139,7 @@ impl<'a> InvitationLink<'a> {
         let sender = self
             .call
             .caller
-            .record(&self.api.catalog.access())
+            .principal_record(&self.api.catalog.access())
             .map(|p| p.name.clone())
             .unwrap_or_else(|| "An administrator".to_owned());
         let url = self.url();
@@ -170,7 +171,7 @@ impl<'a> InvitationLink<'a> {
     }
 }
 
-fn unknown_code() -> Status {
+fn unknown_code_error() -> Status {
     let text = "this link has expired, been used or been replaced; ask for a new one";
     with_reason(Code::NotFound, "unknown_invitation", text)
 }
@@ -183,16 +184,19 @@ fn take_link(state: &AccessState, code: &str) -> Result<(PersonRecord, OneTimeCo
         matches(person.invitation.as_ref())
             || (allows_reset && matches(person.password_reset.as_ref()))
     });
-    let mut record = found.ok_or_else(unknown_code)?;
+    let mut record = found.ok_or_else(unknown_code_error)?;
     let links = [record.person.invitation.take(), record.person.password_reset.take()];
-    let link =
-        links.into_iter().flatten().find(|link| matches(Some(link))).ok_or_else(unknown_code)?;
+    let link = links
+        .into_iter()
+        .flatten()
+        .find(|link| matches(Some(link)))
+        .ok_or_else(unknown_code_error)?;
     // Whoever saw a link could use it themselves after a demotion. One that was emailed may cover
     // other workspaces too.
     let is_covered = |grant: &v1::Grant| issued::could_grant(state, link.issuer(), grant);
     let grants = &record.principal.grants;
     if !(grants.iter().all(is_covered) || (link.confirms && grants.iter().any(is_covered))) {
-        return Err(unknown_code());
+        return Err(unknown_code_error());
     }
     record.person.confirmed = link.confirms;
     Ok((record, link))
@@ -204,11 +208,11 @@ pub(super) fn redeem(state: &AccessState, code: &str) -> Result<PersonRecord, St
     // Otherwise the link alone would get past the second factor.
     if record.person.authenticator.is_some() {
         let text = "your account has one-time codes; ask an administrator to reset them before you switch to a provider";
-        return Err(refused("has_codes", text));
+        return Err(refusal_status("has_codes", text));
     }
     if !record.is_pending() {
         let text = "this link is only for choosing a password; to switch to a provider, ask an administrator for a link";
-        return Err(refused("password_link", text));
+        return Err(refusal_status("password_link", text));
     }
     Ok(record)
 }
@@ -247,7 +251,7 @@ fn invitee(
 ) -> Result<(PersonRecord, bool), Status> {
     if first_administrator_code(state, &request.code).is_none() {
         let (record, _) = take_link(state, &request.code)?;
-        if !request.email.is_empty() && fields::normalise(&request.email) != record.email() {
+        if !request.email.is_empty() && fields::normalise_email(&request.email) != record.email() {
             return Err(invalid_field(
                 "email",
                 format!("this invitation is for {}", record.email()),
@@ -261,7 +265,7 @@ fn invitee(
         let text = format!(
             "{email} already has an account; use another address, or run `sojourn user grant` over the admin socket"
         );
-        return Err(refused("email_taken", text));
+        return Err(refusal_status("email_taken", text));
     }
 
     let mut record = PersonRecord::new(state, &email, "", "");

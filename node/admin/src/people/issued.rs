@@ -2,7 +2,7 @@
 //! person's access.
 
 use super::record::PersonRecord;
-use sojourn_engine::access::{AccessState, Permission, expiry};
+use sojourn_engine::access::{AccessState, Permission, credential_expires_at};
 use sojourn_engine::clock;
 use sojourn_node_runtime::access::Caller;
 use sojourn_proto::stored::{AccessChange, Person, Principal};
@@ -22,7 +22,7 @@ pub(super) fn could_grant(state: &AccessState, issuer: u64, grant: &Grant) -> bo
 
 /// The issuer to record for a new invitation. A token that has outlasted its creator's access acts
 /// for nobody.
-pub(super) fn issuer(state: &AccessState, caller: &Caller, grants: &[Grant]) -> u64 {
+pub(super) fn invitation_issuer_id(state: &AccessState, caller: &Caller, grants: &[Grant]) -> u64 {
     let issuer = caller.issuer(state);
     let is_responsible =
         issuer == caller.principal || grants.iter().all(|grant| could_grant(state, issuer, grant));
@@ -59,10 +59,10 @@ impl DepartingPerson<'_> {
             if let Some(account) = &holder.account
                 && self.is_issuer(Some(token.issuer).filter(|id| *id != 0), &token.created_by)
                 && (self.leaves)(&account.workspace)
-                && expiry(token).is_none_or(|at| at > now)
+                && credential_expires_at(token).is_none_or(|at| at > now)
             {
                 if revoke_tokens {
-                    caller.may_grant(state, &holder.grants)?;
+                    caller.check_may_grant(state, &holder.grants)?;
                     change.delete_credentials.push(token.id.clone());
                 }
                 ended.tokens.push(OffboardingItem {

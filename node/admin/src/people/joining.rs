@@ -21,7 +21,10 @@ fn is_open(offer: &WorkspaceOffer) -> bool {
 }
 
 /// A person's unexpired invitation to a workspace.
-pub(super) fn find<'a>(record: &'a PersonRecord, workspace: &str) -> Option<&'a WorkspaceOffer> {
+pub(super) fn find_open_offer<'a>(
+    record: &'a PersonRecord,
+    workspace: &str,
+) -> Option<&'a WorkspaceOffer> {
     record
         .person
         .workspace_invitations
@@ -30,7 +33,7 @@ pub(super) fn find<'a>(record: &'a PersonRecord, workspace: &str) -> Option<&'a 
 }
 
 /// Deletes a person's invitation to a workspace, and any that have expired.
-pub(super) fn withdraw(record: &mut PersonRecord, workspace: &str) {
+pub(super) fn withdraw_offer(record: &mut PersonRecord, workspace: &str) {
     let offers = &mut record.person.workspace_invitations;
     offers.retain(|offer| offer.workspace != workspace && is_open(offer));
 }
@@ -44,15 +47,15 @@ fn grant_of(offer: &WorkspaceOffer) -> v1::Grant {
 }
 
 /// Invites a person, in place of an earlier invitation to the same workspace.
-pub(super) fn offer(
+pub(super) fn add_offer(
     state: &AccessState,
     caller: &Caller,
     record: &mut PersonRecord,
     grant: v1::Grant,
 ) -> WorkspaceOffer {
-    withdraw(record, &grant.workspace);
+    withdraw_offer(record, &grant.workspace);
     let offer = WorkspaceOffer {
-        issuer: issued::issuer(state, caller, std::slice::from_ref(&grant)),
+        issuer: issued::invitation_issuer_id(state, caller, std::slice::from_ref(&grant)),
         workspace: grant.workspace,
         profile: grant.profile,
         invited_by: caller.name(state).unwrap_or_default(),
@@ -63,7 +66,7 @@ pub(super) fn offer(
 }
 
 /// An invited person as the inviting workspace sees them.
-pub(super) fn describe(email: &str, offer: &WorkspaceOffer) -> v1::Person {
+pub(super) fn to_invited_person(email: &str, offer: &WorkspaceOffer) -> v1::Person {
     v1::Person {
         email: email.to_owned(),
         settings: Some(Default::default()),
@@ -80,7 +83,7 @@ pub(super) fn describe(email: &str, offer: &WorkspaceOffer) -> v1::Person {
 }
 
 /// Tells a person about a committed invitation, or returns the link with which the caller can.
-pub(super) async fn deliver(
+pub(super) async fn deliver_offer(
     api: &ApiContext,
     call: &CallContext,
     (email, offer): (&str, &WorkspaceOffer),
@@ -88,12 +91,12 @@ pub(super) async fn deliver(
 ) -> v1::InviteResponse {
     let link = format!("{}/login/join", api.console_url);
     let mut response = v1::InviteResponse {
-        person: Some(describe(email, offer)),
+        person: Some(to_invited_person(email, offer)),
         needs_acceptance: true,
         ..Default::default()
     };
 
-    if !link_only && invitations::relay(api).is_some() {
+    if !link_only && invitations::account_email_relay(api).is_some() {
         let sender = &offer.invited_by;
         let workspace = &offer.workspace;
         let text = format!(
@@ -145,15 +148,15 @@ pub(crate) async fn answer(
         let mut record = PersonRecord::of_caller(state, &call.caller)?;
         // The profile may have been deleted since, or the issuer demoted.
         let is_usable = |offer: &&WorkspaceOffer| {
-            state.profile(&offer.workspace, &offer.profile).is_some()
+            state.profile_permissions(&offer.workspace, &offer.profile).is_some()
                 && issued::could_grant(state, offer.issuer, &grant_of(offer))
         };
-        let offer = find(&record, &request.name);
+        let offer = find_open_offer(&record, &request.name);
         let grant = offer.filter(|offer| !request.accept || is_usable(offer)).map(grant_of).ok_or_else(|| {
             let text = "you have no valid invitation to this workspace; ask its administrator for a new one";
             with_reason(Code::NotFound, "unknown_invitation", text)
         })?;
-        withdraw(&mut record, &request.name);
+        withdraw_offer(&mut record, &request.name);
         if request.accept {
             workspaces::require_open(service, &grant.workspace)?;
             record.set_grant(grant);

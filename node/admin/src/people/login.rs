@@ -19,7 +19,7 @@ use sojourn_proto::stored::AccessChange;
 use sojourn_proto::v1;
 use tonic::{Code, Status};
 
-type Outcome = Result<v1::LoginResponse, Status>;
+type LoginResult = Result<v1::LoginResponse, Status>;
 
 /// Records a failed login and returns its error. `person` is 0 if it is not known who tried.
 pub(super) fn record_failure(
@@ -60,14 +60,15 @@ async fn start_session<'a, R: Rpc<Shape = Unary, Response = v1::LoginResponse>>(
     call: &CallContext,
     (method, request): (R, &R::Request),
     wants_cookie: bool,
-    here: impl Fn() -> BoxFuture<'a, Outcome> + Sync,
-) -> Outcome {
+    here: impl Fn() -> BoxFuture<'a, LoginResult> + Sync,
+) -> LoginResult {
     let sets_cookie = wants_cookie && !call.forwarded;
     if sets_cookie && !cookie::is_available() {
         let why = "only the console's own pages can use the cookie; leave this off to get a token";
         return Err(errors::invalid_field("cookie", why));
     }
-    let mut response = at_owner(api, call, (method, Feature::AccessControl), request, here).await?;
+    let mut response =
+        run_on_catalog_owner(api, call, (method, Feature::AccessControl), request, here).await?;
     if sets_cookie {
         let seconds = api.catalog.access().login_policy().session_seconds;
         cookie::set(&std::mem::take(&mut response.token), seconds.into());
@@ -76,7 +77,7 @@ async fn start_session<'a, R: Rpc<Shape = Unary, Response = v1::LoginResponse>>(
 }
 
 /// Runs a handler on the catalog's owner, for a caller who is not logged in.
-pub(super) async fn at_owner<R, F>(
+pub(super) async fn run_on_catalog_owner<R, F>(
     api: &PeopleService,
     call: &CallContext,
     (method, needs): (R, Feature),
@@ -120,7 +121,7 @@ pub(crate) async fn login(
     service: &PeopleService,
     call: CallContext,
     request: v1::LoginRequest,
-) -> Outcome {
+) -> LoginResult {
     let api = service;
     let call = &call;
     let request = &request;
@@ -140,9 +141,9 @@ async fn log_in_with_password(
     call: &CallContext,
     request: &v1::LoginRequest,
     device: Device<'_>,
-) -> Outcome {
+) -> LoginResult {
     policy::require_passwords(&api.catalog.access())?;
-    let email = fields::normalise(&request.email);
+    let email = fields::normalise_email(&request.email);
     let known = PersonRecord::by_email(&api.catalog.access(), &email);
     let (id, hash) = known.map(|r| (r.principal.id, r.person.password_hash)).unwrap_or_default();
     let wrong = || {
@@ -176,10 +177,10 @@ pub(super) fn start_with_password(
     change: &mut AccessChange,
     mut record: PersonRecord,
     (proof, device): (SecondFactor<'_>, Device<'_>),
-) -> Outcome {
+) -> LoginResult {
     policy::require_passwords(state)?;
     record.require_enabled()?;
-    let recovery_codes = authenticator::check_login(api, call, state, &mut record, proof)?;
+    let recovery_codes = authenticator::check_second_factor(api, call, state, &mut record, proof)?;
     Ok(v1::LoginResponse { recovery_codes, ..sessions::start(state, change, record, device)? })
 }
 
@@ -188,7 +189,7 @@ async fn log_in_with_code(
     call: &CallContext,
     code: &str,
     device: Device<'_>,
-) -> Outcome {
+) -> LoginResult {
     // Otherwise a browser session could renew itself forever.
     if device.browser {
         return Err(errors::invalid_field("cookie", "a login code is only for the command line"));
@@ -216,7 +217,7 @@ pub(crate) async fn accept_invitation(
     service: &PeopleService,
     call: CallContext,
     request: v1::AcceptInvitationRequest,
-) -> Outcome {
+) -> LoginResult {
     let api = service;
     let call = &call;
     let request = &request;
@@ -231,7 +232,7 @@ pub(crate) async fn finish(
     service: &PeopleService,
     call: CallContext,
     request: v1::FinishLoginRequest,
-) -> Outcome {
+) -> LoginResult {
     let api = service;
     let call = &call;
     let request = &request;

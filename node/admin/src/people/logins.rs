@@ -6,7 +6,7 @@ use super::{oidc, password, throttle};
 #[derive(Default)]
 pub struct Logins {
     /// Hashes and verifies passwords.
-    pub passwords: password::Passwords,
+    pub passwords: password::PasswordHashPool,
     /// Counts failed attempts. Passwords are checked on the catalog's owner, so the count covers
     /// the whole cluster.
     pub throttle: throttle::Throttle,
@@ -15,5 +15,5 @@ pub struct Logins {
     /// Counts the password reset links that are sent to each address.
     pub reset_throttle: throttle::Throttle,
     /// Talks to OpenID Connect providers.
-    pub providers: oidc::Providers,
+    pub providers: oidc::ProviderClient,
 }

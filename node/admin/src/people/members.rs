@@ -2,7 +2,7 @@
 
 use super::invitations::{InvitationLink, is_cluster_administrator};
 use super::record::PersonRecord;
-use super::{PeopleService, commit, fields, joining, refused, sessions};
+use super::{PeopleService, commit, fields, joining, refusal_status, sessions};
 use sojourn_engine::access::{ALL_WORKSPACES, AccessState, EXTERNAL};
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::access::Caller;
@@ -19,13 +19,13 @@ fn is_member(principal: &Principal, place: &str) -> bool {
 
 /// Finds a person by address or ID. Only a cluster-wide administrator finds those outside the
 /// workspace.
-pub(super) fn member(
+pub(super) fn find_member(
     state: &AccessState,
     caller: &Caller,
     place: &str,
     person: &str,
 ) -> Result<PersonRecord, Status> {
-    let email = fields::normalise(person);
+    let email = fields::normalise_email(person);
     let anywhere = is_cluster_administrator(state, caller);
     let id = email.parse::<u64>().ok();
     let found = PersonRecord::find(state, |principal, _| {
@@ -50,7 +50,7 @@ fn check_grant(
 ) -> Result<bool, Status> {
     let old = record.principal.grants.iter().find(|old| old.workspace == grant.workspace);
     let involved: Vec<_> = old.into_iter().chain([grant]).cloned().collect();
-    caller.may_grant(state, &involved)?;
+    caller.check_may_grant(state, &involved)?;
 
     if grant.profile == EXTERNAL {
         if !record.person.password_hash.is_empty() || state.logins.providers.is_empty() {
@@ -75,13 +75,13 @@ fn check_grant(
              a super administrator must first run `sojourn user reset-password {0}`, or delete the account",
             record.email()
         );
-        return Err(refused("unconfirmed_email", text));
+        return Err(refusal_status("unconfirmed_email", text));
     }
     Ok(true)
 }
 
 /// Gives a person a profile in a workspace, in place of their current one there.
-fn assign(
+fn assign_profile(
     state: &AccessState,
     caller: &Caller,
     link: &InvitationLink<'_>,
@@ -91,7 +91,7 @@ fn assign(
     if !check_grant(state, caller, record, &grant)? {
         return Ok(());
     }
-    joining::withdraw(record, &grant.workspace);
+    joining::withdraw_offer(record, &grant.workspace);
     record.set_grant(grant);
     // Whoever issued the previous link must not gain the new grant.
     if record.is_pending() {
@@ -116,12 +116,14 @@ pub(crate) async fn list(
     let state = service.api.catalog.access();
     let place = fields::workspace_or_wildcard(&request.workspace)?;
     let members = PersonRecord::filter(&state, |principal, _| is_member(principal, place));
-    let mut people: Vec<_> = members.map(|record| record.seen_by(&state, &call.caller)).collect();
+    let mut people: Vec<_> =
+        members.map(|record| record.to_proto_for_administrator(&state, &call.caller)).collect();
     let invited = PersonRecord::filter(&state, |principal, person| {
         !person.workspace_invitations.is_empty() && !is_member(principal, place)
     });
     people.extend(invited.filter_map(|record| {
-        joining::find(&record, place).map(|offer| joining::describe(record.email(), offer))
+        joining::find_open_offer(&record, place)
+            .map(|offer| joining::to_invited_person(record.email(), offer))
     }));
     people.sort_by(|a, b| a.email.cmp(&b.email));
     Ok(v1::ListPeopleResponse { people })
@@ -134,7 +136,8 @@ pub(crate) async fn get(
 ) -> Result<v1::Person, Status> {
     let state = service.api.catalog.access();
     let place = fields::workspace_or_wildcard(&request.workspace)?;
-    Ok(member(&state, &call.caller, place, &request.person)?.seen_by(&state, &call.caller))
+    Ok(find_member(&state, &call.caller, place, &request.person)?
+        .to_proto_for_administrator(&state, &call.caller))
 }
 
 pub(crate) async fn invite(
@@ -172,9 +175,9 @@ pub(crate) async fn invite(
         let mut offer = None;
         if can_ask && is_stranger {
             check_grant(state, &call.caller, &record, &grant)?;
-            offer = Some(joining::offer(state, &call.caller, &mut record, grant));
+            offer = Some(joining::add_offer(state, &call.caller, &mut record, grant));
         } else {
-            assign(state, &call.caller, &link, &mut record, grant)?;
+            assign_profile(state, &call.caller, &link, &mut record, grant)?;
         }
         record.save(change);
         Ok((record, offer))
@@ -182,7 +185,7 @@ pub(crate) async fn invite(
 
     Ok(match invited.await?.result {
         (_, Some(offer)) => {
-            joining::deliver(service, call, (&email, &offer), request.link_only).await
+            joining::deliver_offer(service, call, (&email, &offer), request.link_only).await
         }
         (record, None) => link.deliver(&record).await,
     })
@@ -196,8 +199,8 @@ pub(crate) async fn grant(
     let grant = new_grant(&request.workspace, &request.profile)?;
     let link = InvitationLink::new(&service.api, call, false);
     let granted = commit(&service.api, call, |state, change| {
-        let mut record = member(state, &call.caller, &grant.workspace, &request.person)?;
-        assign(state, &call.caller, &link, &mut record, grant)?;
+        let mut record = find_member(state, &call.caller, &grant.workspace, &request.person)?;
+        assign_profile(state, &call.caller, &link, &mut record, grant)?;
         record.save(change);
         Ok(record)
     });
@@ -214,7 +217,7 @@ pub(crate) async fn reset_password(
     let link = InvitationLink::new(&service.api, call, request.link_only);
 
     let reset = commit(&service.api, call, |state, change| {
-        let mut record = member(state, &call.caller, place, &request.person)?;
+        let mut record = find_member(state, &call.caller, place, &request.person)?;
         // Even an emailed reset locks the person out of all their workspaces.
         record.require_managed_by(state, &call.caller)?;
         if let Some(identity) = record.person.identity.take()
@@ -225,7 +228,7 @@ pub(crate) async fn reset_password(
                 record.email(),
                 identity.provider
             );
-            return Err(refused("no_password", text));
+            return Err(refusal_status("no_password", text));
         }
 
         record.principal.grants.iter_mut().for_each(|grant| grant.permissions.clear());

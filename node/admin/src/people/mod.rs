@@ -26,7 +26,7 @@ mod sessions;
 pub mod throttle;
 mod totp;
 
-pub(crate) use authenticator::reseal;
+pub(crate) use authenticator::reseal_keys;
 pub(crate) use register::register;
 pub use sojourn_node_runtime::access::cookie;
 
@@ -63,10 +63,10 @@ async fn commit<T>(
 ) -> Result<CommitOutcome<T>, Status> {
     let actor = call.caller.name(&api.catalog.access()).unwrap_or_default();
     let mut result = None;
-    let changed = access::change(api, call, &actor, |state| {
+    let changed = access::commit_access_change(api, call, &actor, |state| {
         let mut change = AccessChange::default();
         result = Some(prepare(state, &mut change)?);
-        policy::keep_defaults(api, state, &mut change);
+        policy::persist_default_policy(api, state, &mut change);
         if let Some(logins) = &change.logins {
             policy::check_settings(logins)?;
         }
@@ -79,6 +79,6 @@ async fn commit<T>(
     Ok(CommitOutcome { result, unconfirmed })
 }
 
-fn refused(reason: &str, text: impl Into<String>) -> Status {
+fn refusal_status(reason: &str, text: impl Into<String>) -> Status {
     with_reason(Code::FailedPrecondition, reason, text)
 }

@@ -16,7 +16,7 @@ pub use claims::Claims;
 pub use http::is_safe_for_secrets;
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
-use http::{Http, Object};
+use http::{JsonObject, ProviderHttpClient};
 use id_token::Verifier;
 use reqwest::Method;
 use reqwest::header::CONTENT_TYPE;
@@ -36,7 +36,7 @@ const USER_INFO_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// One trip to a provider and back.
 #[derive(Clone, Copy)]
-pub struct Attempt<'a> {
+pub struct LoginAttempt<'a> {
     /// The provider's settings.
     pub provider: &'a LoginProvider,
     /// The secret that the client holds.
@@ -46,7 +46,7 @@ pub struct Attempt<'a> {
     pub is_test: bool,
 }
 
-impl Attempt<'_> {
+impl LoginAttempt<'_> {
     /// Whether a redirect belongs to this attempt.
     pub fn has_state(&self, state: &str) -> bool {
         !self.secret.is_empty() && bool::from(self.state().as_bytes().ct_eq(state.as_bytes()))
@@ -54,15 +54,15 @@ impl Attempt<'_> {
 
     /// The console's callback page recognises a test by the prefix.
     fn state(&self) -> String {
-        format!("{}{}", self.prefix(), self.derive("state"))
+        format!("{}{}", self.state_prefix(), self.derive("state"))
     }
 
-    fn prefix(&self) -> &'static str {
+    fn state_prefix(&self) -> &'static str {
         if self.is_test { "test." } else { "" }
     }
 
     fn derive(&self, purpose: &str) -> String {
-        let purpose = format!("{}{purpose}", self.prefix());
+        let purpose = format!("{}{purpose}", self.state_prefix());
         let parts = [purpose.as_str(), self.provider.name.as_str()];
         BASE64_URL_SAFE_NO_PAD.encode(keyed_hash(self.secret.as_bytes(), &parts))
     }
@@ -71,7 +71,7 @@ impl Attempt<'_> {
 /// What is needed to talk to a provider. It is fetched for each login, so key rotation needs no
 /// handling.
 struct Configuration {
-    discovery: Object,
+    discovery: JsonObject,
     keys: Vec<Value>,
     client_secret: Option<String>,
 }
@@ -91,7 +91,7 @@ impl Configuration {
     }
 }
 
-fn endpoint(discovery: &Object, name: &str) -> Result<Url, String> {
+fn endpoint(discovery: &JsonObject, name: &str) -> Result<Url, String> {
     let url = discovery
         .get(name)
         .and_then(Value::as_str)
@@ -106,11 +106,11 @@ fn endpoint(discovery: &Object, name: &str) -> Result<Url, String> {
 /// A node's connection to login providers. Errors are clauses about the provider, for
 /// administrators.
 #[derive(Default)]
-pub struct Providers {
-    http: Http,
+pub struct ProviderClient {
+    http: ProviderHttpClient,
 }
 
-impl Providers {
+impl ProviderClient {
     /// Checks that the provider can be reached and that its client secret can be read.
     ///
     /// # Errors
@@ -120,7 +120,7 @@ impl Providers {
         provider: &LoginProvider,
         secrets: SecretReader,
     ) -> Result<(), String> {
-        let configuration = self.configuration(provider, secrets).await?;
+        let configuration = self.fetch_configuration(provider, secrets).await?;
         configuration.endpoint("authorization_endpoint")?;
         configuration.endpoint("token_endpoint").map(drop)
     }
@@ -128,14 +128,14 @@ impl Providers {
     /// Returns the provider's page that the browser must visit.
     ///
     /// # Errors
-    /// As for [`Providers::check`].
+    /// As for [`ProviderClient::check`].
     pub async fn begin(
         &self,
-        attempt: Attempt<'_>,
+        attempt: LoginAttempt<'_>,
         secrets: SecretReader,
     ) -> Result<String, String> {
         let provider = attempt.provider;
-        let configuration = self.configuration(provider, secrets).await?;
+        let configuration = self.fetch_configuration(provider, secrets).await?;
         let mut url = configuration.endpoint("authorization_endpoint")?;
         let mut scopes = vec!["openid", "email", "profile"];
         for scope in &provider.scopes {
@@ -163,20 +163,20 @@ impl Providers {
     /// The provider cannot be reached or refuses the code, or its response is invalid.
     pub async fn finish(
         &self,
-        attempt: Attempt<'_>,
+        attempt: LoginAttempt<'_>,
         secrets: SecretReader,
         code: &str,
         deadline: Instant,
     ) -> Result<Claims, String> {
         let provider = attempt.provider;
-        let configuration = self.configuration(provider, secrets).await?;
+        let configuration = self.fetch_configuration(provider, secrets).await?;
         let tokens = self.redeem(attempt, &configuration, code).await?;
         let token = |name: &str| tokens.get(name).and_then(Value::as_str);
         let verifier = Verifier { provider, configuration: &configuration };
         let id_token = token("id_token").ok_or("it returned no ID token")?;
         let now = clock::wall().0 as f64 / 1e6;
         let mut claims = verifier
-            .id_token(id_token, &attempt.derive("nonce"), now)
+            .verify_id_token(id_token, &attempt.derive("nonce"), now)
             .map_err(|why| format!("its ID token is invalid: {why}"))?;
         claims.chosen_claim.clone_from(&provider.email_claim);
 
@@ -189,7 +189,8 @@ impl Providers {
             return Ok(claims);
         }
         let deadline = deadline.min(Instant::now() + USER_INFO_TIMEOUT);
-        let info = timeout_at(deadline, self.user_info(verifier, token("access_token"))).await;
+        let info =
+            timeout_at(deadline, self.fetch_user_info(verifier, token("access_token"))).await;
         match info.unwrap_or_else(|_| Err("it did not respond in time".to_owned())) {
             Ok(info) if is_needed => claims.add_user_info(info)?,
             Ok(info) => claims.unused_user_info = info,
@@ -199,7 +200,7 @@ impl Providers {
         Ok(claims)
     }
 
-    async fn configuration(
+    async fn fetch_configuration(
         &self,
         provider: &LoginProvider,
         secrets: SecretReader,
@@ -250,10 +251,10 @@ impl Providers {
     /// Exchanges a code for tokens.
     async fn redeem(
         &self,
-        attempt: Attempt<'_>,
+        attempt: LoginAttempt<'_>,
         configuration: &Configuration,
         code: &str,
-    ) -> Result<Object, String> {
+    ) -> Result<JsonObject, String> {
         const BASIC: &str = "client_secret_basic";
         let provider = attempt.provider;
         let secret = configuration.client_secret.as_deref();
@@ -288,22 +289,22 @@ impl Providers {
         if basic && supports("client_secret_post") && response.refuses_client() {
             response = self.http.send(request(false)?).await?;
         }
-        response.object().map_err(|why| format!("it did not accept the code: {why}"))
+        response.parse_json_object().map_err(|why| format!("it did not accept the code: {why}"))
     }
 
     /// Fetches the user info, which always has a subject.
-    async fn user_info(
+    async fn fetch_user_info(
         &self,
         verifier: Verifier<'_>,
         access_token: Option<&str>,
-    ) -> Result<Object, String> {
+    ) -> Result<JsonObject, String> {
         let access_token = access_token.ok_or("it returned no access token")?;
         let url = verifier.configuration.endpoint("userinfo_endpoint")?;
         let request = self.http.request(Method::GET, url)?;
         let response = self.http.send(request.bearer_auth(access_token)).await?;
         let info = match response.jwt() {
-            Some(signed) => verifier.user_info(signed)?,
-            None => response.object()?,
+            Some(signed) => verifier.verify_user_info(signed)?,
+            None => response.parse_json_object()?,
         };
         if info.get("sub").is_none_or(Value::is_null) {
             return Err("the response has no `sub` claim".to_owned());

@@ -21,21 +21,21 @@ const CONCURRENT_HASHES: usize = 2;
 const QUEUED_HASHES: usize = 64;
 
 /// A node's capacity for password work.
-pub struct Passwords {
+pub struct PasswordHashPool {
     running: Arc<Semaphore>,
     queued: Semaphore,
 }
 
-impl Default for Passwords {
+impl Default for PasswordHashPool {
     fn default() -> Self {
-        Passwords {
+        PasswordHashPool {
             running: Arc::new(Semaphore::new(CONCURRENT_HASHES)),
             queued: Semaphore::new(QUEUED_HASHES),
         }
     }
 }
 
-impl Passwords {
+impl PasswordHashPool {
     /// Returns the hash of a new password. `names` are the person's own, which make a password
     /// easier to guess.
     ///
@@ -124,7 +124,7 @@ mod tests {
 
     #[tokio::test]
     async fn only_the_right_password_matches_its_hash() {
-        let passwords = Passwords::default();
+        let passwords = PasswordHashPool::default();
         let password = "walrus tandem copper fjord";
         let hash = passwords.hash("password", password, &[]).await.unwrap();
         assert!(hash.starts_with("$argon2id$v=19$m=19456,t=2,p=1$"), "{hash}");

@@ -1,7 +1,7 @@
 //! The cluster's login policy: which ways to log in are allowed, and how long sessions last.
 
 use super::record::PersonRecord;
-use super::{PeopleService, commit, refused, sessions};
+use super::{PeopleService, commit, refusal_status, sessions};
 use sojourn_engine::access::AccessState;
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
@@ -20,14 +20,18 @@ pub(super) fn require_passwords(state: &AccessState) -> Result<(), Status> {
     if state.login_policy().provider_only {
         let text = "passwords are turned off; log in through your provider, in the console or with \
                     `sojourn login --browser`";
-        return Err(refused("provider_only", text));
+        return Err(refusal_status("provider_only", text));
     }
     Ok(())
 }
 
 /// Saves the default policy along with a cluster's first person, whose arrival would otherwise
 /// change it.
-pub(super) fn keep_defaults(api: &ApiContext, state: &AccessState, change: &mut AccessChange) {
+pub(super) fn persist_default_policy(
+    api: &ApiContext,
+    state: &AccessState,
+    change: &mut AccessChange,
+) {
     let policy = state.login_policy();
     if state.logins.policy.is_none()
         && policy.email_reset
@@ -44,13 +48,13 @@ pub(super) fn check_settings(logins: &LoginSettings) -> Result<(), Status> {
     if logins.providers.is_empty() && logins.policy.is_some_and(|policy| policy.provider_only) {
         let text = "nobody could log in, because passwords would be turned off without a login provider; add a \
                     provider, or allow passwords with `sojourn user policy --provider-only false`";
-        return Err(refused("no_provider", text));
+        return Err(refusal_status("no_provider", text));
     }
     Ok(())
 }
 
 /// Whether the policy lets a person log in as they do now.
-fn admits(policy: &LoginPolicy, person: &Person) -> bool {
+fn allows_login(policy: &LoginPolicy, person: &Person) -> bool {
     person.identity.is_some()
         || (!policy.provider_only && (!policy.require_codes || person.authenticator.is_some()))
 }
@@ -90,18 +94,18 @@ pub(crate) async fn update(
         }
 
         let caller = PersonRecord::by_id(state, call.caller.principal);
-        if caller.is_some_and(|caller| !admits(&new, &caller.person)) {
+        if caller.is_some_and(|caller| !allows_login(&new, &caller.person)) {
             let text = if new.provider_only {
                 "you log in with a password, so this would lock you out; make this change while logged in through a \
                  provider, or over the admin socket"
             } else {
                 "set up one-time codes for your own account before you require them"
             };
-            return Err(refused("locks_out", text));
+            return Err(refusal_status("locks_out", text));
         }
 
         change.logins = Some(LoginSettings { policy: Some(new), ..state.logins.clone() });
-        enforce(state, change, &new);
+        enforce_on_sessions(state, change, &new);
         Ok(new)
     });
     Ok(updated.await?.result)
@@ -109,11 +113,11 @@ pub(crate) async fn update(
 
 /// Ends the sessions that a policy would not have started, and shortens those that it would have
 /// ended sooner.
-fn enforce(state: &AccessState, change: &mut AccessChange, policy: &LoginPolicy) {
+fn enforce_on_sessions(state: &AccessState, change: &mut AccessChange, policy: &LoginPolicy) {
     let (lifetime, idle) = sessions::timeouts_in_micros(policy);
     for record in PersonRecord::filter(state, |_, _| true) {
         let open = sessions::unexpired_for(state, record.principal.id);
-        if !admits(policy, &record.person) {
+        if !allows_login(policy, &record.person) {
             if !open.is_empty() || record.person.login_code.is_some() {
                 sessions::end_all(state, change, record, None);
             }

@@ -7,14 +7,14 @@ pub(super) use log_in::{begin_login, finish_login};
 
 use super::fields::{self, MAX_NAME_BYTES};
 use super::record::PersonRecord;
-use super::{PeopleService, commit, oidc, refused, sessions};
+use super::{PeopleService, commit, oidc, refusal_status, sessions};
 use crate::limits::MAX_LOGIN_PROVIDERS;
 use sojourn_engine::access::{ALL_WORKSPACES, AccessState, built_in_permissions};
 use sojourn_engine::clock;
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{invalid_field, with_reason};
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::{AccessChange, Person};
 use sojourn_proto::v1::{self, LoginProvider};
@@ -62,7 +62,7 @@ fn validate(api: &ApiContext, given: &LoginProvider) -> Result<LoginProvider, St
     };
 
     let name = given.name.clone();
-    if name.is_empty() || workspace(&name).is_err() {
+    if name.is_empty() || validate_workspace(&name).is_err() {
         return Err(invalid(
             "name",
             "expected a lower-case letter, then up to 63 letters, digits, _ and -",
@@ -139,18 +139,18 @@ fn check_rules(
         if rule.workspace != ALL_WORKSPACES {
             sojourn_node_runtime::workspaces::require_open(api, &rule.workspace)?;
         }
-        let permissions = state.profile(&rule.workspace, &rule.profile).filter(|p| !p.is_empty() && p.without(limit).is_empty()).ok_or_else(|| {
+        let permissions = state.profile_permissions(&rule.workspace, &rule.profile).filter(|p| !p.is_empty() && p.without(limit).is_empty()).ok_or_else(|| {
             let why = "expected admin, standard, developer, or another profile with at most the permissions of admin";
             invalid_field(&format!("provider.rules[{at}].profile"), why)
         })?;
-        call.caller.may_delegate(&state, permissions, &rule.workspace)?;
+        call.caller.check_may_delegate(&state, permissions, &rule.workspace)?;
     }
     Ok(())
 }
 
 /// Ends the sessions of everyone who logs in through a provider that is being deleted or pointed at
 /// another issuer.
-fn disconnect(
+fn disconnect_people(
     state: &AccessState,
     change: &mut AccessChange,
     old: &LoginProvider,
@@ -167,7 +167,7 @@ fn disconnect(
             "{} logs in through {}, and no other super administrator could log in; first make sure that one can, with a password or another provider",
             last.name, old.name
         );
-        return Err(refused("refused", text));
+        return Err(refusal_status("refused", text));
     }
     for record in PersonRecord::filter(state, |_, person| uses_it(person)) {
         if !sessions::unexpired_for(state, record.principal.id).is_empty() {
@@ -185,7 +185,7 @@ pub(crate) async fn check_level(
 ) -> Result<(), Status> {
     match &request.provider {
         Some(given) if !given.trusted_audiences.is_empty() || !given.email_claim.is_empty() => {
-            service.api.require(Feature::ProviderClaims)
+            service.api.require_feature(Feature::ProviderClaims)
         }
         _ => Ok(()),
     }
@@ -206,11 +206,11 @@ pub(crate) async fn put(
     if find_provider(&api.catalog.access(), &provider.name).map(connection)
         != Some(connection(&provider))
     {
-        let secrets = api.catalog.secrets(ALL_WORKSPACES);
+        let secrets = api.catalog.secret_reader(ALL_WORKSPACES);
         with_provider_timeout(call, service.logins.providers.check(&provider, secrets))
             .await
             .map_err(|why| {
-                refused("provider_failed", format!("the provider was not saved: {why}"))
+                refusal_status("provider_failed", format!("the provider was not saved: {why}"))
             })?;
     }
 
@@ -218,7 +218,7 @@ pub(crate) async fn put(
         if let Some(old) =
             find_provider(state, &provider.name).filter(|old| old.issuer != provider.issuer)
         {
-            disconnect(state, change, old)?;
+            disconnect_people(state, change, old)?;
         }
 
         let mut logins = state.logins.clone();
@@ -233,7 +233,7 @@ pub(crate) async fn put(
             let text = format!(
                 "the cluster has reached its limit of {MAX_LOGIN_PROVIDERS} login providers; delete one first"
             );
-            return Err(refused("refused", text));
+            return Err(refusal_status("refused", text));
         }
 
         logins.providers.push(provider.clone());
@@ -262,7 +262,7 @@ pub(crate) async fn delete(
         let Some(old) = find_provider(state, &request.name) else {
             return Ok(false);
         };
-        disconnect(state, change, old)?;
+        disconnect_people(state, change, old)?;
         let mut logins = state.logins.clone();
         logins.providers.retain(|other| other.name != old.name);
         change.logins = Some(logins);

@@ -63,9 +63,12 @@ impl PersonRecord {
 
     /// The person who is calling.
     pub fn of_caller(state: &AccessState, caller: &Caller) -> Result<PersonRecord, Status> {
-        caller.check(state, clock::wall().0)?;
+        caller.check_still_valid(state, clock::wall().0)?;
         PersonRecord::by_id(state, caller.principal).ok_or_else(|| {
-            super::refused("not_a_person", "this needs a personal login; run `sojourn login`")
+            super::refusal_status(
+                "not_a_person",
+                "this needs a personal login; run `sojourn login`",
+            )
         })
     }
 
@@ -109,7 +112,7 @@ impl PersonRecord {
     /// get hold of the account.
     pub fn require_managed_by(&self, state: &AccessState, caller: &Caller) -> Result<(), Status> {
         // The detailed error would name workspaces that the caller cannot see.
-        caller.may_grant(state, &self.principal.grants).map_err(|_| {
+        caller.check_may_grant(state, &self.principal.grants).map_err(|_| {
             let text = format!(
                 "{} has access that you don't manage, here or in another workspace; ask a super administrator",
                 self.email()
@@ -140,7 +143,7 @@ impl PersonRecord {
             id: self.principal.id,
             email: self.email().to_owned(),
             settings: Some(person.settings.clone().unwrap_or_default()),
-            grants: grants.iter().map(|grant| describe(state, grant)).collect(),
+            grants: grants.iter().map(|grant| describe_grant(state, grant)).collect(),
             status: status.to_owned(),
             provider: (person.identity.as_ref()).map_or_else(String::new, |id| id.provider.clone()),
             created_at: self.principal.created_at,
@@ -152,7 +155,7 @@ impl PersonRecord {
     }
 
     /// The person as an administrator sees them.
-    pub fn seen_by(&self, state: &AccessState, caller: &Caller) -> v1::Person {
+    pub fn to_proto_for_administrator(&self, state: &AccessState, caller: &Caller) -> v1::Person {
         let mut person = self.to_proto(state);
         // Until their first login, the name is what another workspace's administrator may have
         // typed.
@@ -173,7 +176,7 @@ impl PersonRecord {
 }
 
 /// Names a mapped grant after the profile that has exactly its permissions.
-fn describe(state: &AccessState, grant: &v1::Grant) -> v1::PersonGrant {
+fn describe_grant(state: &AccessState, grant: &v1::Grant) -> v1::PersonGrant {
     let external = grant.profile == EXTERNAL;
     let permissions = state.granted_permissions(grant);
     let mut names = BUILT_IN_PROFILES
@@ -181,7 +184,10 @@ fn describe(state: &AccessState, grant: &v1::Grant) -> v1::PersonGrant {
         .map(|profile| profile.name)
         .chain(state.custom_profiles().map(|profile| profile.name.as_str()));
     let equal = external
-        .then(|| names.find(|name| state.profile(&grant.workspace, name) == Some(permissions)))
+        .then(|| {
+            names
+                .find(|name| state.profile_permissions(&grant.workspace, name) == Some(permissions))
+        })
         .flatten();
     v1::PersonGrant {
         workspace: grant.workspace.clone(),

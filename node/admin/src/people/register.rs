@@ -66,6 +66,6 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
     });
 
     let context = (registry.api.clone(), registry.config.data.dir.clone());
-    let maintain = |(api, dir)| first_administrator::maintain(api, dir);
+    let maintain = |(api, dir)| first_administrator::maintain_setup_code(api, dir);
     registry.add_job(Job::restartable("first_administrator", &context, maintain));
 }

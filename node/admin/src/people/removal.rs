@@ -1,9 +1,9 @@
 //! Removes a person from a workspace, together with whatever would outlast their access.
 
 use super::issued::DepartingPerson;
-use super::members::member;
+use super::members::find_member;
 use super::record::PersonRecord;
-use super::{PeopleService, commit, fields, joining, refused};
+use super::{PeopleService, commit, fields, joining, refusal_status};
 use futures::StreamExt as _;
 use sojourn_engine::access::{ALL_WORKSPACES, AccessState, Permission};
 use sojourn_engine::catalog::staff;
@@ -40,28 +40,28 @@ impl Removal {
         request: &v1::RemovePersonRequest,
     ) -> Result<Removal, Status> {
         let place = fields::workspace_or_wildcard(&request.workspace)?.to_owned();
-        let known = PersonRecord::by_email(state, &fields::normalise(&request.person));
+        let known = PersonRecord::by_email(state, &fields::normalise_email(&request.person));
         if let Some(mut record) = known.filter(|_| !request.delete_account)
             && !record.principal.grants.iter().any(|grant| grant.workspace == place)
-            && joining::find(&record, &place).is_some()
+            && joining::find_open_offer(&record, &place).is_some()
         {
-            joining::withdraw(&mut record, &place);
+            joining::withdraw_offer(&mut record, &place);
             return Ok(Removal { record, place, deletes_account: false, was_only_invited: true });
         }
 
-        let mut record = member(state, caller, &place, &request.person)?;
+        let mut record = find_member(state, caller, &place, &request.person)?;
         if request.delete_account {
             record.require_managed_by(state, caller)?;
             record.principal.grants.clear();
         } else if let Some(at) = (record.principal.grants.iter()).position(|g| g.workspace == place)
         {
-            caller.may_grant(state, &[record.principal.grants.remove(at)])?;
+            caller.check_may_grant(state, &[record.principal.grants.remove(at)])?;
         } else {
             let text = format!(
                 "{} has no profile of their own in {place}; see `sojourn user show` for where they have one",
                 record.email()
             );
-            return Err(refused("no_grant", text));
+            return Err(refusal_status("no_grant", text));
         }
 
         Ok(Removal {
@@ -73,7 +73,7 @@ impl Removal {
     }
 
     /// Whether the person loses a workspace, or `*`, that the caller administers.
-    fn leaves(&self, state: &AccessState, caller: &Caller, workspace: &str) -> bool {
+    fn loses_workspace(&self, state: &AccessState, caller: &Caller, workspace: &str) -> bool {
         let covers = |place: &str| place == ALL_WORKSPACES || place == workspace;
         let mut remaining = self.record.principal.grants.iter();
         !self.was_only_invited
@@ -102,9 +102,9 @@ impl Removal {
 
         let leaver = DepartingPerson {
             record: &self.record,
-            leaves: &|workspace: &str| self.leaves(state, caller, workspace),
+            leaves: &|workspace: &str| self.loses_workspace(state, caller, workspace),
         };
-        let seen = self.record.seen_by(state, caller);
+        let seen = self.record.to_proto_for_administrator(state, caller);
         let visible = seen.grants.into_iter();
         Ok(v1::RemovePersonResponse {
             account_deleted: self.deletes_account,
@@ -136,7 +136,7 @@ fn check(
     access::purge_and_validate(state, change)?;
     let offboarding = response.offboarding.get_or_insert_default();
     for found in service.subscriptions.for_address(&catalog, removal.record.email()) {
-        if removal.leaves(state, caller, &found.workspace) {
+        if removal.loses_workspace(state, caller, &found.workspace) {
             let (list, id) = match found.subject {
                 Subject::Report(dashboard) => (&mut offboarding.reports, dashboard),
                 Subject::Alerts => (&mut offboarding.alerts, String::new()),
@@ -160,8 +160,9 @@ async fn unsubscribe(
     let mut found = true;
     while found {
         let changed = catalog.change_without_awaiting_view(&actor, call.time_left(), |state| {
-            let ends =
-                |one: &Subscription| removal.leaves(&state.access, &call.caller, &one.workspace);
+            let ends = |one: &Subscription| {
+                removal.loses_workspace(&state.access, &call.caller, &one.workspace)
+            };
             let all = service.subscriptions.for_address(state, removal.record.email());
             let next = all.into_iter().filter(ends).find_map(|one| one.cancel);
             found = next.is_some();
@@ -180,7 +181,7 @@ fn mentions(text: &str, email: &str) -> bool {
 
 /// Adds the journeys that name an address and the reports that go to external ones, in these
 /// workspaces.
-fn add_definitions(
+fn add_definitions_to_review(
     service: &PeopleService,
     caller: &Caller,
     email: &str,
@@ -233,7 +234,7 @@ pub(super) async fn add_items_to_review(
     let catalog = service.api.catalog.state();
     let mut names = workspaces::names(service, &catalog);
     names.retain(|name| is_wanted(name));
-    add_definitions(service, &call.caller, email, &names, offboarding);
+    add_definitions_to_review(service, &call.caller, email, &names, offboarding);
 
     // A forwarded call would read only this node's shards.
     let own_call = CallContext::internal().with_timeout(call.time_left() / 2);
@@ -275,7 +276,7 @@ pub(crate) async fn preview(
 ) -> Result<v1::RemovePersonResponse, Status> {
     let state = service.api.catalog.access();
     let (removal, mut response) = check(service, &call.caller, &request)?;
-    let leaves = |workspace: &str| removal.leaves(&state, &call.caller, workspace);
+    let leaves = |workspace: &str| removal.loses_workspace(&state, &call.caller, workspace);
     let offboarding = response.offboarding.get_or_insert_default();
     add_items_to_review(service, &call, removal.record.email(), leaves, offboarding).await;
     Ok(response)
@@ -287,7 +288,7 @@ pub(crate) async fn remove(
     request: &v1::RemovePersonRequest,
 ) -> Result<v1::RemovePersonResponse, Status> {
     // A new owner may not have applied its predecessor's last changes yet.
-    access::change(service, call, "", |_| Ok(None)).await?;
+    access::commit_access_change(service, call, "", |_| Ok(None)).await?;
     let before = service.api.catalog.access();
     let (removal, checked) = check(service, &call.caller, request)?;
     // The subscriptions end first, because a removal that fails halfway can be repeated only while
@@ -304,7 +305,7 @@ pub(crate) async fn remove(
     let offboarding = response.offboarding.get_or_insert_default();
     offboarding.reports = ended.reports;
     offboarding.alerts = ended.alerts;
-    let leaves = |workspace: &str| removal.leaves(&before, &call.caller, workspace);
+    let leaves = |workspace: &str| removal.loses_workspace(&before, &call.caller, workspace);
     add_items_to_review(service, call, removal.record.email(), leaves, offboarding).await;
     Ok(response)
 }

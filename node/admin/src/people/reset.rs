@@ -2,7 +2,7 @@
 
 use super::codes::{self, HOUR_MICROS};
 use super::record::PersonRecord;
-use super::{PeopleService, commit, fields, invitations, login, refused};
+use super::{PeopleService, commit, fields, invitations, login, refusal_status};
 use sojourn_engine::access::AccessState;
 use sojourn_engine::{audit, clock};
 use sojourn_journey::feature::Feature;
@@ -26,12 +26,12 @@ pub(super) fn is_allowed(state: &AccessState) -> bool {
 /// Whether people can ask for a link.
 pub(super) fn is_available(api: &ApiContext) -> bool {
     api.catalog.level().has(Feature::LoginSecurity)
-        && invitations::relay(api).is_some()
+        && invitations::account_email_relay(api).is_some()
         && is_allowed(&api.catalog.access())
 }
 
 /// The person with this address, if they have a password and were not sent a link just now.
-fn recipient(state: &AccessState, email: &str) -> Option<PersonRecord> {
+fn eligible_recipient(state: &AccessState, email: &str) -> Option<PersonRecord> {
     let is_recent = |link: &OneTimeCode| {
         link.expires_at - LINK_LIFETIME_MICROS + MIN_RESEND_INTERVAL_MICROS > clock::wall().0
     };
@@ -52,12 +52,12 @@ pub(crate) async fn request(
     let here = || async move {
         if !is_available(service) {
             let text = "passwords cannot be reset by email here; ask an administrator";
-            return Err(refused("no_email_reset", text));
+            return Err(refusal_status("no_email_reset", text));
         }
 
         // Neither the response nor its timing may depend on the account, so the rest happens
         // afterwards.
-        if recipient(&service.api.catalog.access(), email).is_some()
+        if eligible_recipient(&service.api.catalog.access(), email).is_some()
             && service.logins.reset_throttle.attempt_without_delay(email)
         {
             let api = service.api.clone();
@@ -73,17 +73,17 @@ pub(crate) async fn request(
     };
 
     let method = (rpc::logins::RequestReset, Feature::LoginSecurity);
-    login::at_owner(service, call, method, &request, here).await
+    login::run_on_catalog_owner(service, call, method, &request, here).await
 }
 
 async fn send(api: &ApiContext, call: &CallContext, email: &str) -> Result<(), String> {
     let code = codes::generate();
     let issued = commit(api, call, |state, change| {
-        let Some(mut record) = recipient(state, email) else {
+        let Some(mut record) = eligible_recipient(state, email) else {
             return Ok(false);
         };
         record.person.password_reset =
-            Some(OneTimeCode { confirms: true, ..codes::record(&code, LINK_LIFETIME_MICROS) });
+            Some(OneTimeCode { confirms: true, ..codes::new_record(&code, LINK_LIFETIME_MICROS) });
         record.save(change);
         Ok(true)
     });

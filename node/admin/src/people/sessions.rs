@@ -3,7 +3,7 @@
 use super::fields;
 use super::record::PersonRecord;
 use sojourn_engine::access::token::{self, TokenKind};
-use sojourn_engine::access::{AccessState, expiry};
+use sojourn_engine::access::{AccessState, credential_expires_at};
 use sojourn_engine::clock;
 use sojourn_node_runtime::access::{AuthMethod, Caller};
 use sojourn_proto::stored::{AccessChange, Credential, Session};
@@ -37,7 +37,7 @@ pub(super) fn unexpired_for(state: &AccessState, person: u64) -> Vec<&Credential
     state
         .credentials_of(person)
         .map(|found| &**found)
-        .filter(|session| expiry(session).is_none_or(|at| at > now))
+        .filter(|session| credential_expires_at(session).is_none_or(|at| at > now))
         .collect()
 }
 
@@ -83,7 +83,7 @@ pub(super) fn start(
     let now = clock::wall().0;
     let kind = if device.browser { TokenKind::Session } else { TokenKind::Login };
     let token = token::generate(kind);
-    let credential = token::credential(&token, id, now)
+    let credential = token::new_credential(&token, id, now)
         .map_err(|_| Status::internal("internal error: a new token is malformed"))?;
     change.put_credentials.push(Credential {
         expires_at: Some(now + lifetime),

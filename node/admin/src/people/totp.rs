@@ -51,7 +51,7 @@ pub(super) fn decode_key(text: &str) -> Option<Vec<u8>> {
     Some(key)
 }
 
-fn code(key: &[u8], step: i64) -> String {
+fn compute_code(key: &[u8], step: i64) -> String {
     let key = hmac::Key::new(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, key);
     let signature = hmac::sign(&key, &step.to_be_bytes());
     let tag = signature.as_ref();
@@ -61,17 +61,17 @@ fn code(key: &[u8], step: i64) -> String {
 }
 
 /// Whether the text has the form of an app's code, rather than a recovery code's.
-pub(super) fn is_code(typed: &str) -> bool {
+pub(super) fn is_authenticator_code(typed: &str) -> bool {
     normalise_code(typed).len() == DIGITS
 }
 
 /// The time step of a code. The steps just before and after `now` count too, to allow for slow
 /// typing and clock drift.
-pub(super) fn step_of(key: &[u8], typed: &str, now: i64) -> Option<i64> {
+pub(super) fn matching_time_step(key: &[u8], typed: &str, now: i64) -> Option<i64> {
     let typed = normalise_code(typed);
     let current = now / TIME_STEP_MICROS;
     (current - 1..=current + 1)
-        .rfind(|step| code(key, *step).as_bytes().ct_eq(typed.as_bytes()).into())
+        .rfind(|step| compute_code(key, *step).as_bytes().ct_eq(typed.as_bytes()).into())
 }
 
 /// Generates a recovery code, such as `abcd-efgh-ijkl-mnop`.
@@ -101,7 +101,7 @@ mod tests {
             (1_234_567_890, "005 924"),
             (20_000_000_000, "353130"),
         ] {
-            let at = |offset: i64| step_of(&key, code, (seconds + offset) * 1_000_000);
+            let at = |offset: i64| matching_time_step(&key, code, (seconds + offset) * 1_000_000);
             assert_eq!([at(-30), at(0), at(30)], [Some(seconds / 30); 3]);
             assert_eq!(at(60), None);
         }

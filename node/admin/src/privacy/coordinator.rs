@@ -1,7 +1,7 @@
 //! Advances erasures on the catalog's owner. Each stage reads what is left to do from the catalog
 //! and is safe to repeat, so a new owner continues where the last one stopped.
 
-use super::{copies, last_change, peer, purged_at, records, retention};
+use super::{copies, last_membership_change_id, peer, purged_at, records, retention};
 use crate::backups::erasures;
 use crate::limits;
 use crate::privacy::service::PrivacyService;
@@ -57,7 +57,7 @@ pub(super) fn first_batch<'a>(
 }
 
 /// Changes erasures as they are now stored, and proposes those that differ.
-pub(super) async fn update(
+pub(super) async fn update_erasures(
     api: &PrivacyService,
     ids: &[String],
     mut change: impl FnMut(&mut Erasure, &CatalogState) -> ErasureChange,
@@ -112,7 +112,9 @@ async fn remove(api: &PrivacyService, mut erasure: Erasure) -> Result<(), Status
     loop {
         let call = CallContext::internal().with_timeout(INSPECTION_TIMEOUT);
         let workspace = erasure.workspace.clone();
-        let found = records::find(api, &call, &workspace, &erasure.records, erasure.at).await?;
+        let found =
+            records::inspect_with_linked(api, &call, &workspace, &erasure.records, erasure.at)
+                .await?;
         let is_done = records::left_to_erase(&found, erasure.at).is_empty();
         if is_done {
             let stored = api.catalog.state().erasures.get(&erasure.id);
@@ -126,9 +128,9 @@ async fn remove(api: &PrivacyService, mut erasure: Erasure) -> Result<(), Status
             if is_done && stored.removed_at == 0 {
                 stored.removed_at = clock::wall().0.max(stored.at);
             }
-            records::hide_addresses(stored, state)
+            records::hash_suppressions_change(stored, state)
         };
-        update(api, &ids, absorb).await?;
+        update_erasures(api, &ids, absorb).await?;
 
         if is_done {
             return Ok(());
@@ -243,14 +245,14 @@ async fn sweep(api: &PrivacyService, batch: &[Erasure]) -> Result<(), Status> {
         }
         ErasureChange { workspace: workspace.to_owned(), lift_all: is_whole, ..Default::default() }
     };
-    update(api, &ids_of(batch), finish).await
+    update_erasures(api, &ids_of(batch), finish).await
 }
 
 /// Records that a node has purged.
 pub(super) async fn note_purge(api: &PrivacyService, purged: &NodePurged) -> Result<(), Status> {
     let mut is_current = true;
     let note = |erasure: &mut Erasure, state: &CatalogState| {
-        is_current = last_change(&state.cluster).as_ref() == Some(&purged.change);
+        is_current = last_membership_change_id(&state.cluster).as_ref() == Some(&purged.change);
         if is_current && erasure.settled_at == 0 {
             erasure.nodes.retain(|listed| listed.node != purged.node);
             erasure.nodes.push(stored::ErasureNode {
@@ -261,7 +263,7 @@ pub(super) async fn note_purge(api: &PrivacyService, purged: &NodePurged) -> Res
         }
         ErasureChange::default()
     };
-    update(api, &purged.erasures, note).await?;
+    update_erasures(api, &purged.erasures, note).await?;
     if is_current {
         return Ok(());
     }
@@ -270,13 +272,13 @@ pub(super) async fn note_purge(api: &PrivacyService, purged: &NodePurged) -> Res
 }
 
 fn all_have_purged(erasure: &Erasure, state: &CatalogState) -> bool {
-    let change = last_change(&state.cluster);
+    let change = last_membership_change_id(&state.cluster);
     let mut nodes = state.cluster.members();
     nodes.all(|node| purged_at(erasure, node.id, change.as_deref()).is_some())
 }
 
 /// Marks the erasures that every node has purged.
-pub(super) async fn settle(service: PrivacyService) {
+pub(super) async fn settle_purged_erasures(service: PrivacyService) {
     let api = &service;
     let mut owner = OwnerLoop::every(&api.membership, POLL_INTERVAL);
     loop {
@@ -292,7 +294,7 @@ pub(super) async fn settle(service: PrivacyService) {
             ErasureChange::default()
         };
         if !purged.is_empty() {
-            log_failure(update(api, &ids_of(&purged), settle).await);
+            log_failure(update_erasures(api, &ids_of(&purged), settle).await);
         }
     }
 }
@@ -330,7 +332,7 @@ pub(super) async fn record_in_backups(service: PrivacyService) {
                 }
                 ErasureChange::default()
             };
-            log_failure(update(api, &ids_of(&missing), note).await);
+            log_failure(update_erasures(api, &ids_of(&missing), note).await);
         }
     }
 }

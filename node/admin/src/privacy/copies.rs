@@ -22,11 +22,11 @@ pub(super) fn record_search_terms(
     state: &CatalogState,
 ) {
     if Feature::ErasureMatching.is_available_at(state.cluster.level) {
-        add_terms(erasure, found);
+        add_search_terms(erasure, found);
     }
 }
 
-fn add_terms(erasure: &mut Erasure, found: &InspectedRecords) {
+fn add_search_terms(erasure: &mut Erasure, found: &InspectedRecords) {
     let mut person = PersonMatcher::erased_by(erasure);
     for record in found.values().filter(|record| record.erased_at < erasure.at) {
         person.extend(&record.terms, &[]);
@@ -43,7 +43,7 @@ pub(super) async fn erase_events_early(
 ) {
     if erasure.terms.is_empty() {
         let mut erasure = erasure.clone();
-        add_terms(&mut erasure, found);
+        add_search_terms(&mut erasure, found);
         // The erasure has started, so the request must not fail. Verification reports what remains.
         if let Err(error) = erase_events(api, vec![erasure]).await {
             tracing::warn!(%error, "an erased customer's waiting hook events could not be deleted");
@@ -103,7 +103,7 @@ pub(super) fn forget_fields(api: &PrivacyService, erasures: &[Erasure]) {
 }
 
 /// Adds what remains of an erased person to a node's search. Blocks.
-pub(super) fn verify(
+pub(super) fn find_remaining_copies(
     state: &CatalogState,
     types: &[v1::SignalType],
     erasure: &Erasure,
@@ -114,7 +114,7 @@ pub(super) fn verify(
     let until = covered_until(erasure);
     let mut counts: BTreeMap<(&str, bool), u64> = BTreeMap::new();
     for kept in state.hook_data.events(workspace) {
-        if let Some(how) = kept.concerns(person) {
+        if let Some(how) = kept.match_strength(person) {
             *counts.entry((kept.hook, how.is_certain() && kept.event.at <= until)).or_default() +=
                 1;
         }

@@ -5,7 +5,7 @@ use super::settings;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_node_runtime::audit::downloads::{self, RESTRICTION_SETTING, is_restricted};
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::rpc::{self, Rpc as _};
 use sojourn_proto::v1::{self, DownloadList};
@@ -18,7 +18,7 @@ pub(super) async fn get_settings(
     _: &CallContext,
     request: &v1::GetDownloadSettingsRequest,
 ) -> Result<v1::DownloadSettings, Status> {
-    let restricted = is_restricted(&api.catalog.state(), workspace(&request.workspace)?);
+    let restricted = is_restricted(&api.catalog.state(), validate_workspace(&request.workspace)?);
     Ok(v1::DownloadSettings { restricted })
 }
 
@@ -27,12 +27,13 @@ pub(super) async fn set_settings(
     call: &CallContext,
     request: &v1::SetDownloadSettingsRequest,
 ) -> Result<v1::DownloadSettings, Status> {
-    let space = workspace(&request.workspace)?;
-    let by = actor(&request.actor)?;
+    let space = validate_workspace(&request.workspace)?;
+    let by = validate_actor(&request.actor)?;
     let restricted = request.restricted;
     let text = restricted.then(|| "restricted".to_owned());
-    let prepare =
-        |state: &CatalogState| Ok(settings::change(state, space, RESTRICTION_SETTING, text));
+    let prepare = |state: &CatalogState| {
+        Ok(settings::change_if_different(state, space, RESTRICTION_SETTING, text))
+    };
     api.catalog
         .change_without_awaiting_view(by, call.time_left(), prepare)
         .await
@@ -59,8 +60,9 @@ pub(super) async fn start(
     let is_name = |byte: u8| byte.is_ascii_alphanumeric() || b"_-.".contains(&byte);
     let name = Some(request.name.as_str())
         .filter(|name| name.len() <= MAX_NAME_BYTES && name.bytes().all(is_name));
-    let place = (rpc::downloads::Start::PATH, workspace(&request.workspace)?);
-    downloads::start(api, &call.caller, place, list, name.unwrap_or_default()).await?;
+    let place = (rpc::downloads::Start::PATH, validate_workspace(&request.workspace)?);
+    downloads::authorize_and_record(api, &call.caller, place, list, name.unwrap_or_default())
+        .await?;
     Ok(v1::StartDownloadResponse {})
 }
 
@@ -69,8 +71,8 @@ pub(super) async fn start_paths(
     call: CallContext,
     request: v1::StartPathsDownloadRequest,
 ) -> Result<v1::StartDownloadResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let place = (rpc::downloads::StartPaths::PATH, space);
-    downloads::start(api, &call.caller, place, "path customers", "").await?;
+    downloads::authorize_and_record(api, &call.caller, place, "path customers", "").await?;
     Ok(v1::StartDownloadResponse {})
 }

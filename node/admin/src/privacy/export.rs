@@ -60,7 +60,7 @@ pub(crate) async fn export(
         return first_page(&subject, &call, token.trim_start_matches(SCAN_TOKEN_PREFIX)).await;
     }
     let queue = match token.strip_prefix(QUEUE_TOKEN_PREFIX) {
-        Some(queue) => Queue::decode(queue).ok_or_else(page_token::invalid)?,
+        Some(queue) => Queue::decode(queue).ok_or_else(page_token::invalid_token_error)?,
         None => Queue { customers: List(vec![subject.id()]), position: page_token::read(token)? },
     };
     next_page(&subject, &call, queue).await
@@ -86,7 +86,7 @@ async fn first_page(
             if status.code() == Code::InvalidArgument
                 && !catalog.level().has(Feature::ErasureReview) =>
         {
-            subject.without_search(call).await?
+            subject.select_without_search(call).await?
         }
         Err(status) => return Err(status),
     };
@@ -113,9 +113,9 @@ async fn first_page(
 
     let queue = Queue { customers: List(selection.covered.clone()), position: None };
     let mut page = next_page(subject, call, queue).await?;
-    let topics = lines::topics(&catalog.state(), subject.workspace, found.keys());
+    let topics = lines::topic_lines(&catalog.state(), subject.workspace, found.keys());
     let addresses = found.into_values().flat_map(|record| record.readable);
-    let mut listed = lines::suppressions(&catalog.state(), subject.workspace, addresses);
+    let mut listed = lines::suppression_lines(&catalog.state(), subject.workspace, addresses);
     listed.retain(|line| !page.lines.contains(line));
     listed.extend(topics);
     let after_customer = page.lines.len().min(1);
@@ -149,7 +149,8 @@ async fn next_page(
         Some(_) => return Err(links_changed_error()),
     };
 
-    let key = Some(identifier_to_proto(keys.get(number).ok_or_else(page_token::invalid)?));
+    let key =
+        Some(identifier_to_proto(keys.get(number).ok_or_else(page_token::invalid_token_error)?));
     let step = Step::Export(ExportRecord { key, cursor, without_suppressions: true });
     let page = peer::run_step(api, call, space, step).await?.page.unwrap_or_default();
 
@@ -201,11 +202,11 @@ mod tests {
             number: 1,
             cursor: cursor.to_owned(),
         };
-        page_token::assert_text(token(""), "77338955e20cc5eb/1/");
-        page_token::assert_text(token("h.70.2"), "77338955e20cc5eb/1/h.70.2");
-        page_token::assert_text(Cursor::Start, "");
-        page_token::assert_text(Cursor::Active(3), "a.3");
-        page_token::assert_text(Cursor::Ended(255, 1), "e.255.1");
-        page_token::assert_text(Cursor::History(70, 2), "h.70.2");
+        page_token::assert_round_trip(token(""), "77338955e20cc5eb/1/");
+        page_token::assert_round_trip(token("h.70.2"), "77338955e20cc5eb/1/h.70.2");
+        page_token::assert_round_trip(Cursor::Start, "");
+        page_token::assert_round_trip(Cursor::Active(3), "a.3");
+        page_token::assert_round_trip(Cursor::Ended(255, 1), "e.255.1");
+        page_token::assert_round_trip(Cursor::History(70, 2), "h.70.2");
     }
 }

@@ -3,7 +3,7 @@
 
 use super::request;
 use super::service::PrivacyService;
-use super::subject::{DataSubject, Selection};
+use super::subject::{DataSubject, RecordSelection};
 use sojourn_engine::erasure::matcher::address_of;
 use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_runtime::errors;
@@ -83,7 +83,7 @@ pub(super) async fn erase(
 /// What should happen to a row, with the erasure that has dealt with it before and an explanation.
 fn decide_row_outcome(
     subject: &DataSubject<'_>,
-    selection: &Selection,
+    selection: &RecordSelection,
     id: &str,
     allow_unknown: bool,
 ) -> (RowOutcome, Option<Erasure>, Option<String>) {
@@ -110,7 +110,7 @@ fn decide_row_outcome(
 
     let by_address = || {
         let address = address_of(&subject.identifier)?;
-        let hashes = super::records::hashes(&state, subject.workspace, &address);
+        let hashes = super::records::address_hashes(&state, subject.workspace, &address);
         hashes.iter().find_map(|hash| state.erasures.of_address(hash).next())
     };
     let by_key = state.erasures.of_record(&subject.id()).next();
@@ -121,7 +121,7 @@ fn decide_row_outcome(
     }
 }
 
-fn describe_omissions(selection: &Selection) -> Option<String> {
+fn describe_omissions(selection: &RecordSelection) -> Option<String> {
     match selection.uncovered_count() {
         _ if selection.is_partial => Some("the search for other records did not finish".to_owned()),
         0 => None,

@@ -30,7 +30,7 @@ mod subject;
 
 pub(crate) use register::register;
 
-use crate::backups::leftovers::Leftovers;
+use crate::backups::leftovers::LeftoverBackups;
 use parking_lot::Mutex;
 use sojourn_engine::catalog::cluster::ClusterState;
 use sojourn_engine::history::Store;
@@ -56,7 +56,7 @@ pub struct Privacy {
     dir: PathBuf,
     history: Arc<Store>,
     backup: config::Backup,
-    leftovers: Arc<Leftovers>,
+    leftovers: Arc<LeftoverBackups>,
     /// Why this node's last purge failed; empty if it did not.
     problem: Mutex<String>,
     /// Whether this node has, or is claiming, the turn to purge.
@@ -68,7 +68,7 @@ pub struct Privacy {
 }
 
 impl Privacy {
-    fn new(registry: &Registry<'_>, leftovers: Arc<Leftovers>) -> Privacy {
+    fn new(registry: &Registry<'_>, leftovers: Arc<LeftoverBackups>) -> Privacy {
         Privacy {
             dir: registry.config.data.dir.clone(),
             history: registry.api.catalog.history().clone(),
@@ -85,7 +85,7 @@ impl Privacy {
 /// The ID of the latest membership change; `None` while it is in progress. Moving a replica can
 /// copy erased data from a node that has not purged to one that has, so a purge counts only until
 /// the next change.
-fn last_change(cluster: &ClusterState) -> Option<String> {
+fn last_membership_change_id(cluster: &ClusterState) -> Option<String> {
     match &cluster.change {
         None => Some(String::new()),
         Some(change) => (change.ended_at > 0).then(|| change.id.clone()),

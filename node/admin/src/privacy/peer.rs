@@ -25,7 +25,7 @@ impl Rpc for Ask {
     type Response = ErasureAnswer;
 }
 
-pub(super) fn record_id(text: &str) -> Result<RecordId, Status> {
+pub(super) fn parse_record_id(text: &str) -> Result<RecordId, Status> {
     RecordId::parse(text).ok_or_else(|| errors::invalid_field("record", "expected a record ID"))
 }
 
@@ -40,8 +40,8 @@ pub(super) async fn run_step(
     let request = ErasureRequest { workspace: workspace.to_owned(), step: Some(step.clone()) };
     let mut answer = ErasureAnswer::default();
     let number = match &step {
-        Step::Inspect(record) => api.shards.shard_of(record_id(record)?.hash),
-        Step::Erase(erase) => api.shards.shard_of(record_id(&erase.record)?.hash),
+        Step::Inspect(record) => api.shards.shard_of(parse_record_id(record)?.hash),
+        Step::Erase(erase) => api.shards.shard_of(parse_record_id(&erase.record)?.hash),
         Step::Export(export) => {
             api.shards.shard_of(RecordId::from_stored_key(workspace, export.key.as_ref()).hash)
         }
@@ -72,11 +72,11 @@ pub(super) async fn run_step(
         }
     };
 
-    let here = |replica, _| at_owner(api, call, replica, workspace, &step);
+    let here = |replica, _| run_step_on_owner(api, call, replica, workspace, &step);
     api.owners.read(call, number, &request, None, here, Ask).await
 }
 
-async fn at_owner(
+async fn run_step_on_owner(
     api: &PrivacyService,
     call: &CallContext,
     replica: Arc<Shard>,
@@ -86,22 +86,24 @@ async fn at_owner(
     let mut answer = ErasureAnswer::default();
     match step {
         Step::Inspect(record) => {
-            answer.inspection =
-                Some(shard::inspect(api, replica, workspace.to_owned(), record_id(record)?).await?);
+            answer.inspection = Some(
+                shard::inspect(api, replica, workspace.to_owned(), parse_record_id(record)?)
+                    .await?,
+            );
         }
         Step::Erase(erase) => answer.erased = shard::erase(replica, call, workspace, erase).await?,
         Step::Sweep(sweep) => {
             answer.swept = Some(shard::sweep(replica, call, workspace, sweep).await?)
         }
         Step::Export(record) => {
-            answer.page = Some(export::record::page(api, replica, workspace, record).await?)
+            answer.page = Some(export::record::read_page(api, replica, workspace, record).await?)
         }
         Step::Find(find) => {
-            let found = scan::at_owner(api, replica, workspace.to_owned(), find.clone());
+            let found = scan::scan_on_owner(api, replica, workspace.to_owned(), find.clone());
             answer.carriers = Some(found.await?);
         }
         Step::Inactive(find) => {
-            let found = retention::search::at_owner(api, replica, workspace.to_owned(), *find);
+            let found = retention::search::scan_on_owner(api, replica, workspace.to_owned(), *find);
             answer.inactive = Some(found.await?);
         }
         Step::Purged(_) | Step::Status(_) | Step::Search(_) => {

@@ -2,7 +2,7 @@
 //! due.
 
 use super::coordinator::first_batch;
-use super::{MIN_PURGE_DELAY, copies, last_change, peer, purge_turn, purged_at};
+use super::{MIN_PURGE_DELAY, copies, last_membership_change_id, peer, purge_turn, purged_at};
 use crate::privacy::service::PrivacyService;
 use sojourn_engine::clock;
 use sojourn_engine::erasure::{RecordId, offline};
@@ -89,7 +89,7 @@ pub(super) async fn clear_memory(service: PrivacyService) {
 /// is due.
 fn due_erasures(api: &PrivacyService) -> Option<(Vec<Erasure>, String)> {
     let state = api.catalog.state();
-    let change = last_change(&state.cluster)?;
+    let change = last_membership_change_id(&state.cluster)?;
     let is_pending = |erasure: &&Erasure| {
         let has_purged = purged_at(erasure, api.membership.me, Some(&change)).is_some();
         erasure.erased_at > 0 && erasure.settled_at == 0 && !has_purged
@@ -222,8 +222,9 @@ async fn purge(api: &PrivacyService, erasures: &[Erasure]) -> Result<(), String>
     host.release_applied().await?;
 
     let identities = api.catalog.state().identities.clone();
-    let mentions =
-        offline::mentions(erasures.iter().filter(|e| identities.contains_key(&e.workspace)));
+    let mentions = offline::collect_erased_records(
+        erasures.iter().filter(|e| identities.contains_key(&e.workspace)),
+    );
     let records = erasures.iter().flat_map(|erasure| &erasure.records);
     let has_workspace = erasures.iter().any(|erasure| erasure.pseudonym.is_empty());
     let erased =

@@ -1,6 +1,6 @@
 //! Turns a stored erasure into its receipt.
 
-use super::{MAX_PURGE_DELAY, Privacy, last_change, purged_at};
+use super::{MAX_PURGE_DELAY, Privacy, last_membership_change_id, purged_at};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::cluster::{ClusterState, state_of};
 use sojourn_node_runtime::errors::with_reason;
@@ -10,7 +10,11 @@ use sojourn_proto::v1::{self, ErasureState};
 use tonic::{Code, Status};
 
 /// An erasure of a workspace, or `NOT_FOUND`.
-pub(crate) fn find(state: &CatalogState, workspace: &str, id: &str) -> Result<Erasure, Status> {
+pub(crate) fn find_erasure(
+    state: &CatalogState,
+    workspace: &str,
+    id: &str,
+) -> Result<Erasure, Status> {
     state.erasures.get(id).filter(|e| e.workspace == workspace).ok_or_else(|| {
         let text = format!(
             "workspace {workspace} has no such erasure; list them with `sojourn customer erasures`"
@@ -25,8 +29,8 @@ fn nonzero_time(micros: i64) -> Option<i64> {
 
 /// The nodes that must purge: those that the cluster had when the erasure was requested, and those
 /// that have joined before it settled.
-fn nodes(erasure: &Erasure, cluster: &ClusterState) -> Vec<v1::ErasureNode> {
-    let change = last_change(cluster);
+fn nodes_to_purge(erasure: &Erasure, cluster: &ClusterState) -> Vec<v1::ErasureNode> {
+    let change = last_membership_change_id(cluster);
     let joined = cluster.members().filter(|_| erasure.settled_at == 0);
     let listed = erasure.nodes.iter().map(|listed| listed.node);
     let mut ids: Vec<u64> = listed.chain(joined.map(|node| node.id)).collect();
@@ -50,7 +54,7 @@ fn nodes(erasure: &Erasure, cluster: &ClusterState) -> Vec<v1::ErasureNode> {
 }
 
 /// Describes the records that may still carry the customer's identifier.
-fn other_records(erasure: &Erasure) -> Option<String> {
+fn describe_other_records(erasure: &Erasure) -> Option<String> {
     let finding = match erasure.left_out {
         _ if erasure.unsearched => {
             "The search for other records that carry the identifier did not finish.".to_owned()
@@ -70,7 +74,7 @@ fn other_records(erasure: &Erasure) -> Option<String> {
 
 /// What the cluster cannot do by itself.
 fn manual_steps(erasure: &Erasure, nodes: &[v1::ErasureNode]) -> Vec<String> {
-    let mut todo = Vec::from_iter(other_records(erasure).filter(|_| erasure.needs_review));
+    let mut todo = Vec::from_iter(describe_other_records(erasure).filter(|_| erasure.needs_review));
     for node in nodes.iter().filter(|node| node.removed && node.purged_at.is_none()) {
         todo.push(format!(
             "Wipe the disk of {}, which was removed before it had purged.",
@@ -93,7 +97,8 @@ fn manual_steps(erasure: &Erasure, nodes: &[v1::ErasureNode]) -> Vec<String> {
 }
 
 fn notes(erasure: &Erasure, cluster: &ClusterState, nodes: &[v1::ErasureNode]) -> Vec<String> {
-    let mut notes = Vec::from_iter(other_records(erasure).filter(|_| !erasure.needs_review));
+    let mut notes =
+        Vec::from_iter(describe_other_records(erasure).filter(|_| !erasure.needs_review));
     if erasure.others > 0 {
         let kept = match erasure.others {
             1 => "1 other customer shares or mentions the identifier, and was kept".to_owned(),
@@ -129,7 +134,7 @@ fn notes(erasure: &Erasure, cluster: &ClusterState, nodes: &[v1::ErasureNode]) -
         ));
     }
 
-    if erasure.settled_at == 0 && last_change(cluster).is_none() {
+    if erasure.settled_at == 0 && last_membership_change_id(cluster).is_none() {
         notes.push(
             "The nodes will purge once the membership change in progress has ended.".to_owned(),
         );
@@ -144,7 +149,7 @@ fn notes(erasure: &Erasure, cluster: &ClusterState, nodes: &[v1::ErasureNode]) -
 
 /// The receipt of an erasure.
 pub(crate) fn build(privacy: &Privacy, erasure: &Erasure, cluster: &ClusterState) -> v1::Erasure {
-    let nodes = nodes(erasure, cluster);
+    let nodes = nodes_to_purge(erasure, cluster);
     let todo = manual_steps(erasure, &nodes);
     let state = match (erasure.removed_at, erasure.settled_at) {
         (0, _) => ErasureState::Erasing,

@@ -5,7 +5,7 @@ use crate::privacy::service::PrivacyService;
 use futures::future::try_join_all;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::consent::outlasts_erasure;
-use sojourn_engine::catalog::erasures::readable_entries;
+use sojourn_engine::catalog::erasures::find_unhashed_suppressions;
 use sojourn_engine::catalog::topics::{REASON_JOINED, REASON_LEFT, choice_key};
 use sojourn_engine::erasure::RecordId;
 use sojourn_engine::erasure::{hashed_address, is_hashed};
@@ -41,7 +41,7 @@ pub(super) async fn inspect(
 /// Inspects some records and all that are linked with them, at a moment when no merge or unlink is
 /// changing them. The links of a record that was erased at `at` or later belong to a new customer,
 /// and are not followed.
-pub(super) async fn find(
+pub(super) async fn inspect_with_linked(
     api: &PrivacyService,
     call: &CallContext,
     workspace: &str,
@@ -92,12 +92,12 @@ fn extend(list: &mut Vec<String>, more: &[String]) {
 }
 
 /// The hashes of an address, and of each spelling of it that the suppression list has.
-pub(super) fn hashes(state: &CatalogState, workspace: &str, address: &str) -> Vec<String> {
+pub(super) fn address_hashes(state: &CatalogState, workspace: &str, address: &str) -> Vec<String> {
     let forms = state
         .suppressions_of(workspace, address)
         .into_iter()
         .map(|entry| entry.address)
-        .chain(state.listed_form(workspace, address))
+        .chain(state.normalize_for_suppression(workspace, address))
         .chain([address.to_owned()]);
     let hash =
         |form: String| if is_hashed(&form) { form } else { hashed_address(workspace, &form) };
@@ -133,7 +133,7 @@ pub(super) fn copy_into_erasure(
         let spellings: Vec<String> = record
             .readable
             .iter()
-            .flat_map(|address| hashes(state, &erasure.workspace, address))
+            .flat_map(|address| address_hashes(state, &erasure.workspace, address))
             .collect();
         extend(&mut erasure.addresses, &spellings);
 
@@ -150,8 +150,9 @@ pub(super) fn copy_into_erasure(
             customer.consented_at.map(|at| (REASON_JOINED, at))
         };
         if let Some((id, (reason, at))) = RecordId::parse(id).zip(choice)
-            && (has_opted_out || state.needs_consent(&erasure.workspace, id, &customer.emails))
-            && let Some(entry) = state.lasting_entry(&erasure.workspace, id, reason, at)
+            && (has_opted_out
+                || state.must_preserve_consent(&erasure.workspace, id, &customer.emails))
+            && let Some(entry) = state.entry_outlasting_erasure(&erasure.workspace, id, reason, at)
         {
             keep_latest(&mut erasure.suppressions, entry);
         }
@@ -192,17 +193,20 @@ pub(super) fn keep_latest(entries: &mut Vec<Suppression>, entry: Suppression) {
 
 /// The change that replaces the customer's suppression entries with hashed ones, which the erasure
 /// also keeps.
-pub(super) fn hide_addresses(erasure: &mut Erasure, state: &CatalogState) -> ErasureChange {
+pub(super) fn hash_suppressions_change(
+    erasure: &mut Erasure,
+    state: &CatalogState,
+) -> ErasureChange {
     let workspace = erasure.workspace.as_str();
     let addresses: BTreeSet<&str> = erasure.addresses.iter().map(String::as_str).collect();
-    let readable = readable_entries(workspace, &state.suppressions, &addresses);
+    let readable = find_unhashed_suppressions(workspace, &state.suppressions, &addresses);
     let (mut lift, mut hashed): (Vec<_>, Vec<_>) = readable.into_iter().unzip();
 
     // The customer's subscriptions end. The topics that they left stay closed to every address that
     // they had.
     let records = erasure.records.iter().filter_map(|id| RecordId::parse(id));
-    for choice in
-        records.flat_map(|id| state.suppressions.listed_as(workspace, &choice_key(workspace, id)))
+    for choice in records
+        .flat_map(|id| state.suppressions.for_exact_address(workspace, &choice_key(workspace, id)))
     {
         if outlasts_erasure(&choice) {
             hashed.push(choice);
@@ -222,8 +226,9 @@ pub(super) fn hide_addresses(erasure: &mut Erasure, state: &CatalogState) -> Era
     }
 
     // An earlier erasure of the same address may have left a later entry.
-    let earlier =
-        addresses.iter().flat_map(|address| state.suppressions.listed_as(workspace, address));
+    let earlier = addresses
+        .iter()
+        .flat_map(|address| state.suppressions.for_exact_address(workspace, address));
     for entry in hashed.into_iter().chain(earlier) {
         keep_latest(&mut erasure.suppressions, entry);
     }

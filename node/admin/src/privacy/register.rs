@@ -4,13 +4,16 @@ use super::service::PrivacyService;
 use super::{
     Privacy, coordinator, downloads, export, lists, peer, purge, request, retention, subject,
 };
-use crate::backups::leftovers::Leftovers;
+use crate::backups::leftovers::LeftoverBackups;
 use sojourn_node_runtime::jobs::Job;
 use sojourn_node_runtime::registry::Registry;
 use sojourn_node_runtime::rpcs;
 use std::sync::Arc;
 
-pub(crate) fn register(registry: &mut Registry<'_>, leftovers: Arc<Leftovers>) -> PrivacyService {
+pub(crate) fn register(
+    registry: &mut Registry<'_>,
+    leftovers: Arc<LeftoverBackups>,
+) -> PrivacyService {
     let service = PrivacyService {
         api: registry.api.clone(),
         privacy: Arc::new(Privacy::new(registry, leftovers)),
@@ -51,7 +54,7 @@ pub(crate) fn register(registry: &mut Registry<'_>, leftovers: Arc<Leftovers>) -
     let jobs = [
         Job::restartable("erasure_records", &service, coordinator::remove_records),
         Job::restartable("erasure_sweeps", &service, coordinator::sweep_shards),
-        Job::restartable("erasure_receipts", &service, coordinator::settle),
+        Job::restartable("erasure_receipts", &service, coordinator::settle_purged_erasures),
         Job::restartable("erasure_backups", &service, coordinator::record_in_backups),
         Job::restartable("customer_retention", &service, retention::run::run),
         Job::restartable("erasure_memory", &service, purge::clear_memory),

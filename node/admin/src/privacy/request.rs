@@ -1,7 +1,7 @@
 //! Starts and confirms erasures, on the catalog's owner.
 
 use super::service::PrivacyService;
-use super::subject::{DataSubject, Selection};
+use super::subject::{DataSubject, RecordSelection};
 use super::{copies, receipt, records};
 use crate::backups::archive::Location;
 use sojourn_engine::audit::pseudonym_text;
@@ -12,7 +12,7 @@ use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::cluster_key::ensure_cluster_key;
 use sojourn_node_runtime::context::SUSPENDED_REPLY;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::{self, Erasure, ErasureChange, catalog_change::Change};
 use sojourn_proto::v1;
@@ -53,12 +53,12 @@ pub(crate) async fn erase(
         DataSubject::new(api, &request.workspace, request.customer.clone(), request.scope)?;
     let space = subject.workspace;
     let customer = &subject.identifier;
-    let by = actor(&request.actor)?;
-    let id = require_text("id", &request.id, sojourn_journey::limits::SIGNAL_ID_BYTES)?;
+    let by = validate_actor(&request.actor)?;
+    let id = require_text("id", &request.id, sojourn_journey::limits::MAX_SIGNAL_ID_BYTES)?;
     let reason = require_text("reason", &request.reason, MAX_REASON_BYTES)?;
     reject_identifier_in_reason(reason, &customer.value)?;
     if api.topology.is_suspended() {
-        return Err(errors::status_of(SUSPENDED_REPLY));
+        return Err(errors::reply_to_status(SUSPENDED_REPLY));
     }
 
     ensure_cluster_key(api, call).await?;
@@ -76,13 +76,13 @@ pub(crate) async fn erase(
     let (started, selection) = match earlier {
         Some(earlier) => (earlier, None),
         None => {
-            let selection = select(&subject, call, request).await?;
+            let selection = select_records(&subject, call, request).await?;
             let found = subject.inspect(call, &selection).await?;
             let mut draft = draft.clone();
             if api.catalog.level().has(Feature::ErasureReview) {
                 note_omissions(&mut draft, &subject, &selection);
             }
-            let started = start(api, call, draft.clone(), &found).await?;
+            let started = start_erasure(api, call, draft.clone(), &found).await?;
             if started.pseudonym == draft.pseudonym {
                 copies::erase_events_early(api, &started, &found).await;
             }
@@ -121,11 +121,11 @@ fn reject_identifier_in_reason(reason: &str, value: &str) -> Result<(), Status> 
 }
 
 /// Chooses the records to erase.
-async fn select(
+async fn select_records(
     subject: &DataSubject<'_>,
     call: &CallContext,
     request: &v1::EraseCustomerRequest,
-) -> Result<Selection, Status> {
+) -> Result<RecordSelection, Status> {
     let mut scan = subject.scan(&request.search_token).map_err(|_| {
         errors::invalid_field(
             "search_token",
@@ -141,7 +141,7 @@ async fn select(
         // A large workspace or an unavailable shard must not prevent erasing a customer by their
         // key.
         unfinished => {
-            let selection = subject.without_search(call).await?;
+            let selection = subject.select_without_search(call).await?;
             if selection.covered.is_empty() && !request.allow_unknown {
                 let text = "nothing was erased, because the search for the customer's records ran out of time; pass the \
                             search token of ListRecords, as `sojourn customer erase` does";
@@ -153,12 +153,12 @@ async fn select(
     };
 
     if !subject.is_known(&selection)? && !request.allow_unknown {
-        return Err(unknown_customer(subject, &selection));
+        return Err(unknown_customer_error(subject, &selection));
     }
     Ok(selection)
 }
 
-fn note_omissions(erasure: &mut Erasure, subject: &DataSubject<'_>, selection: &Selection) {
+fn note_omissions(erasure: &mut Erasure, subject: &DataSubject<'_>, selection: &RecordSelection) {
     erasure.left_out = selection.uncovered_count() as u32;
     if subject.api.catalog.level().has(Feature::ErasureMatching) {
         // Separate people need no review, so the receipt only notes them.
@@ -182,7 +182,7 @@ fn note_omissions(erasure: &mut Erasure, subject: &DataSubject<'_>, selection: &
     erasure.needs_review = is_about_person && !are_all_separate;
 }
 
-fn unknown_customer(subject: &DataSubject<'_>, selection: &Selection) -> Status {
+fn unknown_customer_error(subject: &DataSubject<'_>, selection: &RecordSelection) -> Status {
     let earlier = subject.api.catalog.state().erasures.of_record(&subject.id()).next();
     let text = match earlier {
         Some(erasure) => {
@@ -207,7 +207,7 @@ pub async fn erase_workspace(
     workspace: &str,
     actor: &str,
 ) -> Result<v1::Erasure, Status> {
-    api.require(Feature::Erasure)?;
+    api.require_feature(Feature::Erasure)?;
     // A restore can reopen the workspace, which may then be deleted again.
     let state = api.catalog.state();
     let deleted_at = state.workspaces.get(workspace).and_then(|w| w.deleted_at);
@@ -218,7 +218,7 @@ pub async fn erase_workspace(
         reason: "the workspace was deleted".to_owned(),
         ..Erasure::default()
     };
-    let erasure = start(api, call, draft, &records::InspectedRecords::new()).await?;
+    let erasure = start_erasure(api, call, draft, &records::InspectedRecords::new()).await?;
     Ok(receipt::build(&api.privacy, &erasure, &api.catalog.state().cluster))
 }
 
@@ -256,7 +256,7 @@ pub(super) fn schedule(api: &PrivacyService, erasure: &mut Erasure, state: &Cata
 }
 
 /// Stores a new erasure, unless the same request has done so.
-async fn start(
+async fn start_erasure(
     api: &PrivacyService,
     call: &CallContext,
     mut erasure: Erasure,
@@ -271,7 +271,7 @@ async fn start(
         schedule(api, &mut erasure, state);
         copies::record_search_terms(&mut erasure, found, state);
         records::copy_into_erasure(&mut erasure, found, state);
-        let change = records::hide_addresses(&mut erasure, state);
+        let change = records::hash_suppressions_change(&mut erasure, state);
         Ok(Some(Change::Erasure(ErasureChange { request: Some(erasure.clone()), ..change })))
     };
     api.catalog
@@ -288,13 +288,13 @@ pub(crate) async fn confirm(
     call: &CallContext,
     request: &v1::ConfirmErasureRequest,
 ) -> Result<v1::Erasure, Status> {
-    let space = workspace(&request.workspace)?;
-    let by = actor(&request.actor)?;
+    let space = validate_workspace(&request.workspace)?;
+    let by = validate_actor(&request.actor)?;
     let reason = require_text("reason", &request.reason, MAX_REASON_BYTES)?;
-    receipt::find(&api.catalog.state(), space, &request.id)?;
+    receipt::find_erasure(&api.catalog.state(), space, &request.id)?;
 
     let prepare = |state: &CatalogState| {
-        let mut erasure = receipt::find(state, space, &request.id)
+        let mut erasure = receipt::find_erasure(state, space, &request.id)
             .map_err(|status| status.message().to_owned())?;
         match receipt::build(&api.privacy, &erasure, &state.cluster).state() {
             v1::ErasureState::ActionNeeded => {}
@@ -325,5 +325,9 @@ pub(crate) async fn confirm(
         .await
         .map_err(errors::change_failed)?;
     let state = api.catalog.state();
-    Ok(receipt::build(&api.privacy, &receipt::find(&state, space, &request.id)?, &state.cluster))
+    Ok(receipt::build(
+        &api.privacy,
+        &receipt::find_erasure(&state, space, &request.id)?,
+        &state.cluster,
+    ))
 }

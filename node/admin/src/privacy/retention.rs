@@ -15,7 +15,7 @@ use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::retention::{CUSTOMERS_SETTING, HISTORY_SETTING, RetentionPeriod};
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::health::problems::Kind;
 use sojourn_proto::v1;
@@ -77,7 +77,7 @@ pub(super) async fn get(
     _: &CallContext,
     request: &v1::GetRetentionRequest,
 ) -> Result<v1::RetentionPolicy, Status> {
-    Ok(policy(&api.catalog.state(), workspace(&request.workspace)?, CUSTOMERS_SETTING))
+    Ok(policy(&api.catalog.state(), validate_workspace(&request.workspace)?, CUSTOMERS_SETTING))
 }
 
 pub(super) async fn set(
@@ -85,17 +85,17 @@ pub(super) async fn set(
     call: &CallContext,
     request: &v1::SetRetentionRequest,
 ) -> Result<v1::RetentionPolicy, Status> {
-    change(api, call, request, CUSTOMERS_SETTING).await
+    change_period(api, call, request, CUSTOMERS_SETTING).await
 }
 
-async fn change(
+async fn change_period(
     api: &PrivacyService,
     call: &CallContext,
     request: &v1::SetRetentionRequest,
     setting: &str,
 ) -> Result<v1::RetentionPolicy, Status> {
-    let space = workspace(&request.workspace)?;
-    let by = actor(&request.actor)?;
+    let space = validate_workspace(&request.workspace)?;
+    let by = validate_actor(&request.actor)?;
     let days = request.days;
     let access = api.catalog.access();
     if days > 0 {
@@ -117,9 +117,9 @@ async fn change(
         }
         let text = (days > 0).then(|| format!("{days} days"));
         Ok(if erases_more {
-            Some(settings::save(state, space, setting, text))
+            Some(settings::unconditional_change(state, space, setting, text))
         } else {
-            settings::change(state, space, setting, text)
+            settings::change_if_different(state, space, setting, text)
         })
     };
 

@@ -2,7 +2,7 @@
 //! progress is a token.
 
 use super::export::lines;
-use super::peer::{self, record_id};
+use super::peer::{self, parse_record_id};
 use super::service::PrivacyService;
 use futures::future::try_join_all;
 use sojourn_engine::convert::value::{identifier_from_proto, identifier_to_proto};
@@ -42,7 +42,7 @@ sojourn_node_runtime::page_token! {
 }
 
 sojourn_node_runtime::page_token! {
-    /// A [`Scan`] between requests. Its records are examined again before they are used.
+    /// An [`IdentifierScan`] between requests. Its records are examined again before they are used.
     struct Token {
         subject: Hex<16>,
         pending: Option<List<Position, '.'>>,
@@ -52,7 +52,7 @@ sojourn_node_runtime::page_token! {
 }
 
 /// A scan of all shards.
-pub(super) struct Scan<'a> {
+pub(super) struct IdentifierScan<'a> {
     api: &'a PrivacyService,
     workspace: &'a str,
     identifier: &'a Identifier,
@@ -61,32 +61,36 @@ pub(super) struct Scan<'a> {
     mentions: Vec<String>,
 }
 
-fn items<T>(list: Option<List<T, '.'>>) -> Vec<T> {
+fn list_or_empty<T>(list: Option<List<T, '.'>>) -> Vec<T> {
     list.map_or_else(Vec::new, |list| list.0)
 }
 
-impl<'a> Scan<'a> {
+impl<'a> IdentifierScan<'a> {
     /// Continues the scan of a token, or starts one if the token is empty.
     pub fn resume(
         api: &'a PrivacyService,
         workspace: &'a str,
         identifier: &'a Identifier,
         token: &str,
-    ) -> Result<Scan<'a>, Status> {
+    ) -> Result<IdentifierScan<'a>, Status> {
         let subject = Hex(customer_hash(workspace, identifier));
         let (pending, carriers, mentions) = match page_token::read_if(token, |t: &Token| {
             t.subject == subject
         })? {
-            Some(token) => (items(token.pending), items(token.carriers), items(token.mentions)),
+            Some(token) => (
+                list_or_empty(token.pending),
+                list_or_empty(token.carriers),
+                list_or_empty(token.mentions),
+            ),
             None => {
                 let shards = (0..api.shards.count()).map(|shard| Position { shard, after: None });
                 (shards.collect(), Vec::new(), Vec::new())
             }
         };
         if carriers.len() > MAX_MATCHING_RECORDS || mentions.len() > MAX_MENTIONS {
-            return Err(page_token::invalid());
+            return Err(page_token::invalid_token_error());
         }
-        Ok(Scan { api, workspace, identifier, pending, carriers, mentions })
+        Ok(IdentifierScan { api, workspace, identifier, pending, carriers, mentions })
     }
 
     pub fn into_token(self) -> String {
@@ -152,7 +156,9 @@ impl<'a> Scan<'a> {
         let shards = &self.api.shards;
         let mut requests: Vec<_> = (0..shards.count()).map(|shard| self.request(shard)).collect();
         for id in self.carriers.iter().chain(&self.mentions) {
-            requests[usize::from(shards.shard_of(record_id(id)?.hash))].records.push(id.clone());
+            requests[usize::from(shards.shard_of(parse_record_id(id)?.hash))]
+                .records
+                .push(id.clone());
         }
         let asked: Vec<_> =
             requests.into_iter().map(|request| self.query_shard(call, request)).collect();
@@ -168,7 +174,7 @@ impl<'a> Scan<'a> {
     pub async fn key_of(&self, call: &CallContext, id: &str) -> Result<Option<Identifier>, Status> {
         let request = FindCarriers {
             records: vec![id.to_owned()],
-            ..self.request(self.api.shards.shard_of(record_id(id)?.hash))
+            ..self.request(self.api.shards.shard_of(parse_record_id(id)?.hash))
         };
         let found = self.query_shard(call, request).await?.carriers.pop();
         Ok(found.and_then(|one| one.record?.key).map(identifier_from_proto))
@@ -193,7 +199,7 @@ impl<'a> Scan<'a> {
 }
 
 /// Answers a request on the shard's owner.
-pub(super) async fn at_owner(
+pub(super) async fn scan_on_owner(
     api: &PrivacyService,
     shard: Arc<Shard>,
     workspace: String,
@@ -214,7 +220,7 @@ pub(super) async fn at_owner(
                 Instant::now() + SCAN_TIME_SLICE,
             )
         } else {
-            examine(&shard, &workspace, &wanted, &request.records)
+            examine_records(&shard, &workspace, &wanted, &request.records)
         };
         found.map_err(|error| read_error_status(&error))
     })
@@ -233,7 +239,7 @@ pub(super) fn scan_replica(
     let mut mentions = Vec::new();
     let is_late = || Instant::now() >= until;
     let next = read_links::each_record(shard, workspace, after, is_late, |hash, record| {
-        if let Some(found) = wanted.examine(shard, hash, record)? {
+        if let Some(found) = wanted.examine_record(shard, hash, record)? {
             match found.record.as_ref().map(|record| record.relation()) {
                 Some(RecordMatch::Mention) if mentions.len() >= MAX_MENTIONS => {}
                 Some(RecordMatch::Mention) => mentions.push(found),
@@ -249,7 +255,7 @@ pub(super) fn scan_replica(
     Ok(CarriersFound { carriers, next, signals: Vec::new() })
 }
 
-fn examine(
+fn examine_records(
     shard: &Shard,
     workspace: &str,
     wanted: &IdentifierSearch<'_>,
@@ -259,7 +265,7 @@ fn examine(
     for id in records.iter().filter_map(|id| RecordId::parse(id)) {
         let (bucket, _) = read::bucket(shard, id.hash)?;
         if let Some(record) = tombstone::find(&bucket, id).filter(|r| r.workspace == workspace) {
-            found.carriers.extend(wanted.examine(shard, id.hash, record)?);
+            found.carriers.extend(wanted.examine_record(shard, id.hash, record)?);
         }
     }
     for sampled in shard.context.no_match_sample() {
@@ -267,7 +273,7 @@ fn examine(
             && sampled.workspace == workspace
             && wanted.is_sender_of(&sampled.signal)
         {
-            found.signals.push(lines::signal(sampled.at, &sampled.signal));
+            found.signals.push(lines::signal_line(sampled.at, &sampled.signal));
         }
     }
     Ok(found)

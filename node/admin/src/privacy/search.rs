@@ -4,7 +4,7 @@ use super::copies;
 use super::scan::{MAX_MATCHING_RECORDS, scan_replica};
 use sojourn_engine::audit::pseudonym_text;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::erasures::readable_entries;
+use sojourn_engine::catalog::erasures::find_unhashed_suppressions;
 use sojourn_engine::convert::value::identifier_from_proto;
 use sojourn_engine::erasure::addresses::Definitions;
 use sojourn_engine::erasure::matcher::{IdentifierSearch, PersonMatcher, address_of, differs_from};
@@ -46,7 +46,7 @@ pub(super) async fn search_this_node(
 
         let mut person = PersonMatcher::erased_by(&erasure);
         person.add_identifier(&identifier);
-        copies::verify(&state, &types, &erasure, &person, &mut found);
+        copies::find_remaining_copies(&state, &types, &erasure, &person, &mut found);
 
         let carried = IdentifierSearch::new(
             Definitions { workspace, state: &state, view: &view },
@@ -72,7 +72,7 @@ pub(super) async fn search_this_node(
                         if found.notes.len() < MAX_MATCHING_RECORDS {
                             found.notes.push(format!(
                                 "{} (only a mention: {})",
-                                super::subject::name(&record),
+                                super::subject::record_label(&record),
                                 record.why
                             ));
                         }
@@ -129,7 +129,8 @@ pub(super) async fn search_this_node(
 /// Counts the entries from before the erasure whose address is still readable.
 fn search_suppressions(state: &CatalogState, erasure: &Erasure, found: &mut v1::ErasureSearch) {
     let addresses: BTreeSet<&str> = erasure.addresses.iter().map(String::as_str).collect();
-    let mut listed = readable_entries(&erasure.workspace, &state.suppressions, &addresses);
+    let mut listed =
+        find_unhashed_suppressions(&erasure.workspace, &state.suppressions, &addresses);
     listed.retain(|(entry, _)| entry.at <= erasure.removed_at);
 
     if !listed.is_empty() {

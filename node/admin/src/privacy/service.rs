@@ -6,7 +6,7 @@ use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::erasure::RecordId;
 use sojourn_engine::erasure::matcher::address_of;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::{identifier, workspace};
+use sojourn_node_runtime::fields::{parse_identifier, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::page_token;
 use sojourn_node_runtime::service;
@@ -33,9 +33,9 @@ impl PrivacyService {
         request: &v1::GetErasureRequest,
     ) -> Result<v1::GetErasureResponse, Status> {
         let api = self;
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let state = api.catalog.state();
-        let stored = receipt::find(&state, space, &request.id)?;
+        let stored = receipt::find_erasure(&state, space, &request.id)?;
         let mut erasure = receipt::build(&self.privacy, &stored, &state.cluster);
 
         let brief =
@@ -56,9 +56,9 @@ impl PrivacyService {
 
         let mut searches = Vec::new();
         if request.verify.is_some() {
-            let customer = identifier("verify", request.verify.clone())?;
-            let hashes =
-                address_of(&customer).map(|address| records::hashes(&state, space, &address));
+            let customer = parse_identifier("verify", request.verify.clone())?;
+            let hashes = address_of(&customer)
+                .map(|address| records::address_hashes(&state, space, &address));
             let is_covered =
                 stored.records.contains(&RecordId::from_key(space, &customer).to_string())
                     || hashes.iter().flatten().any(|hash| stored.addresses.contains(hash));
@@ -93,14 +93,14 @@ impl PrivacyService {
         _: &CallContext,
         request: &v1::ListErasuresRequest,
     ) -> Result<v1::ListErasuresResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let size = match request.page_size as usize {
             0 => DEFAULT_PAGE_SIZE,
             size => size.min(MAX_PAGE_SIZE),
         };
         let state = self.api.catalog.state();
         // The token is the ID of the page's first receipt.
-        let exists = |id: &String| receipt::find(&state, space, id).is_ok();
+        let exists = |id: &String| receipt::find_erasure(&state, space, id).is_ok();
         let first = page_token::read_if(&request.page_token, exists)?;
         let mut rest = state.erasures.of_workspace(space, first.as_deref());
         let page = rest.by_ref().take(size);

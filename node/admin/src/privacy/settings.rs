@@ -5,18 +5,19 @@ use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{CatalogDraft, DraftChange};
 
 /// The change that gives a setting this text, or removes it; `None` if it is that way already.
-pub(super) fn change(
+pub(super) fn change_if_different(
     state: &CatalogState,
     workspace: &str,
     name: &str,
     text: Option<String>,
 ) -> Option<Change> {
     let old = state.privacy_settings.get(workspace, name);
-    (old.map(|old| &old.text) != text.as_ref()).then(|| save(state, workspace, name, text))
+    (old.map(|old| &old.text) != text.as_ref())
+        .then(|| unconditional_change(state, workspace, name, text))
 }
 
 /// Like [`change`], but makes a new revision even if the text is the same.
-pub(super) fn save(
+pub(super) fn unconditional_change(
     state: &CatalogState,
     workspace: &str,
     name: &str,

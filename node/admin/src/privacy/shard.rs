@@ -1,10 +1,10 @@
 //! The steps of an erasure that run on a shard's owner.
 
-use super::peer::record_id;
+use super::peer::parse_record_id;
 use super::service::PrivacyService;
 use sojourn_engine::clock;
 use sojourn_engine::erasure::addresses::Definitions;
-use sojourn_engine::erasure::mentions::Mentions;
+use sojourn_engine::erasure::mentions::ErasedRecords;
 use sojourn_engine::erasure::{self, RecordId, tombstone};
 use sojourn_engine::linking::Step;
 use sojourn_engine::owner::Shard;
@@ -61,7 +61,7 @@ async fn submit(
     match tokio::time::timeout_at(call.until, reply).await {
         Ok(Ok(Reply::Receipt(_))) => Ok(true),
         Ok(Ok(Reply::Link(_))) => Ok(false),
-        Ok(Ok(reply)) => Err(errors::status_of(reply)),
+        Ok(Ok(reply)) => Err(errors::reply_to_status(reply)),
         Ok(Err(_)) | Err(_) => Err(errors::unknown_outcome("the record did not answer in time")),
     }
 }
@@ -73,13 +73,14 @@ pub(super) async fn erase(
     workspace: &str,
     step: &EraseRecord,
 ) -> Result<bool, Status> {
-    let id = record_id(&step.record)?;
+    let id = parse_record_id(&step.record)?;
     let replica = shard.clone();
     // The key of an identifier that has no record is not known, so an actor with its anonymous key
     // stands in.
     let key = run_blocking_read(move || {
         let (bucket, _) = read::bucket(&*replica, id.hash).map_err(|e| read_error_status(&e))?;
-        Ok(tombstone::find(&bucket, id).map_or_else(|| id.key(), |r| r.customer.key.clone()))
+        Ok(tombstone::find(&bucket, id)
+            .map_or_else(|| id.anonymous_key(), |r| r.customer.key.clone()))
     });
     let record = (workspace, key.await?);
     submit(&shard, call, record, Step::Erase(step.clone())).await
@@ -94,7 +95,7 @@ pub(super) async fn sweep(
 ) -> Result<ShardSwept, Status> {
     let mut swept = ShardSwept::default();
     if request.conflicts.is_some() || request.erase_all.is_some() {
-        let mentions = request.conflicts.as_ref().map(Mentions::from);
+        let mentions = request.conflicts.as_ref().map(ErasedRecords::from);
         let replica = shard.clone();
         let space = workspace.to_owned();
         let after = request.after;
@@ -105,7 +106,7 @@ pub(super) async fn sweep(
             let next =
                 read_links::each_customer(&*replica, &space, after, is_late, |_, customer| {
                     let conflicts = &customer.links.conflicts;
-                    let has = |mentions: &Mentions| {
+                    let has = |mentions: &ErasedRecords| {
                         conflicts.iter().any(|c| mentions.concerns(&space, c))
                     };
                     if mentions.as_ref().is_none_or(has) {

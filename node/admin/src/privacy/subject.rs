@@ -2,7 +2,7 @@
 //! named, but is covered only on request.
 
 use super::records::{self, InspectedRecords};
-use super::scan::{MAX_MATCHING_RECORDS, Scan};
+use super::scan::{IdentifierScan, MAX_MATCHING_RECORDS};
 use super::service::PrivacyService;
 use sojourn_engine::convert::value::{identifier_from_proto, identifier_to_proto};
 use sojourn_engine::erasure::matcher::{
@@ -13,7 +13,7 @@ use sojourn_journey::data::signal::Identifier;
 use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_journeys::linking::customer_or_empty;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::fields::{identifier, workspace};
+use sojourn_node_runtime::fields::{parse_identifier, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::cluster::{CarrierIdentity, CarriersFound};
 use sojourn_proto::stored::Erasure;
@@ -36,7 +36,7 @@ pub(super) struct DataSubject<'a> {
 
 /// The records that a request concerns.
 #[derive(Default)]
-pub(super) struct Selection {
+pub(super) struct RecordSelection {
     /// One for each customer, the closest match first.
     pub records: Vec<FoundRecord>,
     /// The ID of one record of each covered customer.
@@ -72,8 +72,8 @@ impl<'a> DataSubject<'a> {
     ) -> Result<DataSubject<'a>, Status> {
         Ok(DataSubject {
             api,
-            workspace: workspace(space)?,
-            identifier: identifier("customer", customer)?,
+            workspace: validate_workspace(space)?,
+            identifier: parse_identifier("customer", customer)?,
             scope: RecordScope::try_from(scope)
                 .map_err(|_| errors::invalid_field("scope", "expected a known scope"))?,
         })
@@ -84,16 +84,16 @@ impl<'a> DataSubject<'a> {
         RecordId::from_key(self.workspace, &self.identifier).to_string()
     }
 
-    pub fn scan(&self, token: &str) -> Result<Scan<'_>, Status> {
-        Scan::resume(self.api, self.workspace, &self.identifier, token)
+    pub fn scan(&self, token: &str) -> Result<IdentifierScan<'_>, Status> {
+        IdentifierScan::resume(self.api, self.workspace, &self.identifier, token)
     }
 
     /// Continues a scan, and chooses among its records once it has finished.
     pub async fn search(
         &self,
         call: &CallContext,
-        scan: &mut Scan<'_>,
-    ) -> Result<Option<Selection>, Status> {
+        scan: &mut IdentifierScan<'_>,
+    ) -> Result<Option<RecordSelection>, Status> {
         if self.scope == RecordScope::KeyOnly {
             return self.select(call, CarriersFound::default(), false).await.map(Some);
         }
@@ -104,7 +104,10 @@ impl<'a> DataSubject<'a> {
     }
 
     /// The selection when a search has failed: only the customer whom the identifier leads to.
-    pub async fn without_search(&self, call: &CallContext) -> Result<Selection, Status> {
+    pub async fn select_without_search(
+        &self,
+        call: &CallContext,
+    ) -> Result<RecordSelection, Status> {
         self.select(call, CarriersFound::default(), true).await
     }
 
@@ -113,7 +116,7 @@ impl<'a> DataSubject<'a> {
         call: &CallContext,
         found: CarriersFound,
         is_partial: bool,
-    ) -> Result<Selection, Status> {
+    ) -> Result<RecordSelection, Status> {
         let mut candidates = Vec::from_iter(self.find_by_key(call).await?);
         let mut identities = BTreeMap::new();
         let mut ids = BTreeMap::<String, Vec<String>>::new();
@@ -123,10 +126,10 @@ impl<'a> DataSubject<'a> {
             if carrier.is_pointer {
                 record.key = Some(self.resolve_pointer(call, &key).await?);
             } else {
-                identities.insert(name(&record), carrier.identity.unwrap_or_default());
+                identities.insert(record_label(&record), carrier.identity.unwrap_or_default());
             }
             let id = RecordId::from_key(self.workspace, &key).to_string();
-            ids.entry(name(&record)).or_default().push(id.clone());
+            ids.entry(record_label(&record)).or_default().push(id.clone());
             candidates.push(Candidate {
                 id,
                 record,
@@ -140,9 +143,9 @@ impl<'a> DataSubject<'a> {
         }
 
         let differences = conflicting_detail(&candidates);
-        candidates.sort_by_cached_key(|one| (one.record.relation, name(&one.record)));
+        candidates.sort_by_cached_key(|one| (one.record.relation, record_label(&one.record)));
         let mut seen = BTreeSet::new();
-        candidates.retain(|one| seen.insert(name(&one.record)));
+        candidates.retain(|one| seen.insert(record_label(&one.record)));
         let doubt = self.reason_for_doubt(&candidates, is_partial).or(differences);
 
         let erased_at = self
@@ -159,15 +162,15 @@ impl<'a> DataSubject<'a> {
         let named = candidates
             .iter()
             .find(|one| one.record.relation() == RecordMatch::Key)
-            .and_then(|one| identities.get(&name(&one.record)));
+            .and_then(|one| identities.get(&record_label(&one.record)));
         let is_rival = |record: &FoundRecord| {
             named
-                .zip(identities.get(&name(record)))
+                .zip(identities.get(&record_label(record)))
                 .is_some_and(|(named, own)| own.apart.iter().any(|key| named.owned.contains(key)))
         };
 
         let mut selection =
-            Selection { signals: found.signals, is_partial, ..Selection::default() };
+            RecordSelection { signals: found.signals, is_partial, ..RecordSelection::default() };
         if (doubt.is_some() || !separate.is_empty()) && self.scope != RecordScope::All {
             selection.is_shared = true;
             selection.signals.clear();
@@ -181,7 +184,7 @@ impl<'a> DataSubject<'a> {
             let doubt = doubt.as_deref().or(was_left.then_some("an earlier erasure left it"));
             let apart = separate.get(&id).map(String::as_str);
             if doubt.is_none() && apart.is_some() && self.scope != RecordScope::All {
-                selection.separate.extend(ids.remove(&name(&record)));
+                selection.separate.extend(ids.remove(&record_label(&record)));
             }
 
             let has_it_too = record.relation() == RecordMatch::Own || is_rival(&record);
@@ -191,7 +194,7 @@ impl<'a> DataSubject<'a> {
                 record.set_relation(RecordMatch::Possible);
                 record.why = format!("{}, but {doubt}", record.why);
             }
-            record.covered = is_certain(&record)
+            record.covered = is_certain_match(&record)
                 || (record.relation() == RecordMatch::Possible && self.scope == RecordScope::All);
             if has_it_too && !record.covered {
                 selection.is_shared = true;
@@ -201,23 +204,24 @@ impl<'a> DataSubject<'a> {
             selection.records.push(record);
         }
 
-        selection.has_only_events = selection.covered.is_empty() && self.has_events().await?;
+        selection.has_only_events = selection.covered.is_empty() && self.has_hook_events().await?;
         Ok(selection)
     }
 
-    fn person(&self) -> PersonMatcher {
+    fn person_matcher(&self) -> PersonMatcher {
         let mut person = PersonMatcher::new(self.workspace);
         person.add_identifier(&self.identifier);
         person
     }
 
-    async fn has_events(&self) -> Result<bool, Status> {
+    async fn has_hook_events(&self) -> Result<bool, Status> {
         let state = self.api.catalog.state();
-        let person = self.person();
+        let person = self.person_matcher();
         let workspace = self.workspace.to_owned();
         run_blocking_read(move || {
             let mut events = state.hook_data.events(&workspace);
-            Ok(events.any(|kept| kept.concerns(&person).is_some_and(MatchStrength::is_certain)))
+            Ok(events
+                .any(|kept| kept.match_strength(&person).is_some_and(MatchStrength::is_certain)))
         })
         .await
     }
@@ -228,7 +232,7 @@ impl<'a> DataSubject<'a> {
             return Vec::new();
         };
         let state = self.api.catalog.state();
-        let hashes = records::hashes(&state, self.workspace, &address);
+        let hashes = records::address_hashes(&state, self.workspace, &address);
         hashes
             .iter()
             .flat_map(|hash| state.erasures.of_address(hash).take(MAX_CUSTOMERS_PER_ADDRESS))
@@ -268,7 +272,7 @@ impl<'a> DataSubject<'a> {
     fn reason_for_doubt(&self, candidates: &[Candidate], is_partial: bool) -> Option<String> {
         // Any other identifier may name a company or a device.
         let most = address_of(&self.identifier).map_or(1, |_| MAX_CUSTOMERS_PER_ADDRESS);
-        let count = candidates.iter().filter(|one| is_certain(&one.record)).count();
+        let count = candidates.iter().filter(|one| is_certain_match(&one.record)).count();
         (count > most || is_partial).then(|| "several people may share it".to_owned())
     }
 
@@ -276,11 +280,12 @@ impl<'a> DataSubject<'a> {
     pub async fn inspect(
         &self,
         call: &CallContext,
-        selection: &Selection,
+        selection: &RecordSelection,
     ) -> Result<InspectedRecords, Status> {
         let start = [selection.covered.as_slice(), &[self.id()]].concat();
-        let mut found = records::find(self.api, call, self.workspace, &start, i64::MAX).await?;
-        let mut person = self.person();
+        let mut found =
+            records::inspect_with_linked(self.api, call, self.workspace, &start, i64::MAX).await?;
+        let mut person = self.person_matcher();
         selection.others.iter().for_each(|key| person.add_other_persons_key(key));
         let own = found.entry(self.id()).or_default();
         own.readable.extend(address_of(&self.identifier));
@@ -292,7 +297,7 @@ impl<'a> DataSubject<'a> {
     ///
     /// # Errors
     /// The only records that carry the identifier may be someone else's.
-    pub fn is_known(&self, selection: &Selection) -> Result<bool, Status> {
+    pub fn is_known(&self, selection: &RecordSelection) -> Result<bool, Status> {
         if selection.covered.is_empty() && selection.uncovered_count() > 0 {
             let text = format!(
                 "the records that carry {} may be other people's: {}; name the right ones by their keys, or use --all if \
@@ -317,7 +322,7 @@ impl<'a> DataSubject<'a> {
     }
 
     /// Says that nobody has the identifier.
-    pub fn not_found_message(&self, selection: &Selection) -> String {
+    pub fn not_found_message(&self, selection: &RecordSelection) -> String {
         let text =
             format!("no customer {} exists in workspace {}", self.identifier, self.workspace);
         match selection.names(RecordMatch::Mention).as_str() {
@@ -327,7 +332,7 @@ impl<'a> DataSubject<'a> {
     }
 }
 
-impl Selection {
+impl RecordSelection {
     /// How many customers carry the identifier but are not covered.
     pub fn uncovered_count(&self) -> usize {
         self.records
@@ -351,18 +356,18 @@ impl Selection {
         let first: Vec<String> = all
             .by_ref()
             .take(MAX_RECORDS_IN_ERROR)
-            .map(|one| format!("{} ({})", name(one), one.why))
+            .map(|one| format!("{} ({})", record_label(one), one.why))
             .collect();
         let more = all.next().map_or("", |_| " and more");
         format!("{}{more}", first.join(", "))
     }
 }
 
-fn is_certain(record: &FoundRecord) -> bool {
+fn is_certain_match(record: &FoundRecord) -> bool {
     matches!(record.relation(), RecordMatch::Key | RecordMatch::Own)
 }
 
-pub(super) fn name(record: &FoundRecord) -> String {
+pub(super) fn record_label(record: &FoundRecord) -> String {
     let key = record.key.clone().unwrap_or_default();
     format!("{}={}", key.name, key.value)
 }
@@ -375,13 +380,13 @@ fn find_separate_people(
     erased_holders: &[Erasure],
 ) -> BTreeMap<String, String> {
     let unknown = CarrierIdentity::default();
-    let certain = candidates.iter().filter(|one| is_certain(&one.record));
+    let certain = candidates.iter().filter(|one| is_certain_match(&one.record));
     // With more customers than this, all of them are in doubt anyway.
     let each = certain.take(MAX_CUSTOMERS_PER_ADDRESS).filter_map(|one| {
         let member = HouseholdMember {
             key: one.record.key.as_ref()?,
             is_named: one.record.relation() == RecordMatch::Key,
-            identity: identities.get(&name(&one.record)).unwrap_or(&unknown),
+            identity: identities.get(&record_label(&one.record)).unwrap_or(&unknown),
         };
         Some((one, member))
     });
@@ -407,9 +412,9 @@ fn find_separate_people(
 
 /// A detail that suggests that the customers who have the identifier are not one person.
 fn conflicting_detail(candidates: &[Candidate]) -> Option<String> {
-    let certain = || candidates.iter().filter(|one| is_certain(&one.record));
+    let certain = || candidates.iter().filter(|one| is_certain_match(&one.record));
     let kind = certain()
-        .find_map(|one| certain().find_map(|other| one.details.difference(&other.details)))?;
+        .find_map(|one| certain().find_map(|other| one.details.conflicting_kind(&other.details)))?;
     Some(format!("the records differ in {kind}"))
 }
 

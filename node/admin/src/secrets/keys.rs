@@ -1,13 +1,13 @@
 //! Checks that the nodes share a key, and moves the stored secrets to a new one.
 
-use super::{SecretsService, change, refused};
+use super::{SecretsService, change, refusal_status};
 use sojourn_cluster::blocking;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::secrets::Keyring;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::every_node;
-use sojourn_node_runtime::fields::actor;
+use sojourn_node_runtime::fields::validate_actor;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::secret_change::Step;
 use sojourn_proto::stored::{SealedSecret, SealedSecrets};
@@ -50,7 +50,7 @@ pub(crate) async fn load_shared_keyring(
         .catalog
         .secret_keys()
         .load()
-        .map_err(|why| refused(format!("{this_node} cannot encrypt secrets: {why}")))?;
+        .map_err(|why| refusal_status(format!("{this_node} cannot encrypt secrets: {why}")))?;
     let id = keyring.current_id();
 
     let request = v1::GetNodeKeysRequest {};
@@ -61,13 +61,13 @@ pub(crate) async fn load_shared_keyring(
         let node = names.node(node);
         match response {
             Some(response) if !response.key_ids.contains(&id) => {
-                return Err(refused(format!(
+                return Err(refusal_status(format!(
                     "{node} lacks the key {id}, with which {this_node} encrypts secrets; an operator must give every \
                      node the same `secrets.key_file`"
                 )));
             }
             None if confirm == RequiredNodes::All => {
-                return Err(refused(format!(
+                return Err(refusal_status(format!(
                     "{node} has not confirmed that it has the key {id}; start it or remove it, then try again"
                 )));
             }
@@ -83,7 +83,7 @@ pub(super) async fn create(
     request: &v1::CreateSecretsKeyRequest,
 ) -> Result<v1::CreateSecretsKeyResponse, Status> {
     let catalog = &service.api.catalog;
-    let by = actor(&request.actor)?;
+    let by = validate_actor(&request.actor)?;
     let mut file = String::new();
     // The catalog's turn keeps out other requests for a key, and nodes that join.
     let create = |state: &CatalogState| {
@@ -109,7 +109,7 @@ pub(super) async fn rekey(
     request: &v1::RekeySecretsRequest,
 ) -> Result<v1::RekeySecretsResponse, Status> {
     let catalog = &service.api.catalog;
-    let by = actor(&request.actor)?;
+    let by = validate_actor(&request.actor)?;
     let keyring = load_shared_keyring(&service.api, call, RequiredNodes::All).await?;
     let mut response =
         v1::RekeySecretsResponse { key_id: keyring.current_id(), ..Default::default() };
@@ -150,7 +150,7 @@ pub(super) async fn rekey(
             .map_err(errors::change_failed)?;
     }
 
-    response.encrypted += crate::people::reseal(&service.api, call, &keyring).await?;
+    response.encrypted += crate::people::reseal_keys(&service.api, call, &keyring).await?;
     let access = catalog.access();
     let left = access.sealed_values();
     if let count @ 1.. = left.filter(|sealed| !keyring.is_current(sealed)).count() {

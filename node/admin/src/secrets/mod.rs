@@ -14,7 +14,7 @@ use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::secrets::{key_id_of, validate_name};
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
 use sojourn_proto::stored::catalog_change::Change;
@@ -25,7 +25,7 @@ use tonic::{Code, Status};
 
 service!(SecretsService);
 
-pub(crate) fn refused(why: String) -> Status {
+pub(crate) fn refusal_status(why: String) -> Status {
     with_reason(Code::FailedPrecondition, "refused", why)
 }
 
@@ -33,7 +33,7 @@ fn change(scope: &str, step: Step) -> Change {
     Change::Secret(SecretChange { workspace: scope.to_owned(), step: Some(step) })
 }
 
-fn valid_name(name: &str) -> Result<&str, Status> {
+fn validate_secret_name(name: &str) -> Result<&str, Status> {
     validate_name(name).map_err(|why| errors::invalid_field("name", why))?;
     Ok(name)
 }
@@ -43,7 +43,7 @@ impl SecretsService {
     fn describe(&self, scope: &str) -> Vec<v1::Secret> {
         let catalog = &self.api.catalog;
         let state = catalog.state();
-        let reader = catalog.secrets(scope);
+        let reader = catalog.secret_reader(scope);
         let mut named = uses::by_secret(&state, scope);
         for secret in state.secrets.in_workspace(scope) {
             named.entry(secret.name.clone()).or_default();
@@ -64,7 +64,7 @@ impl SecretsService {
     }
 
     fn list_in(&self, scope: &str) -> v1::ListSecretsResponse {
-        let unavailable = match self.api.require(Feature::StoredSecrets) {
+        let unavailable = match self.api.require_feature(Feature::StoredSecrets) {
             Ok(()) => self.api.catalog.secret_keys().load().err(),
             Err(status) => Some(status.message().to_owned()),
         };
@@ -81,17 +81,17 @@ impl SecretsService {
         value: &str,
         by: &str,
     ) -> Result<v1::Secret, Status> {
-        let name = valid_name(name)?;
-        let by = actor(by)?;
-        if value.trim().is_empty() || value.len() > limits::SECRET_BYTES {
+        let name = validate_secret_name(name)?;
+        let by = validate_actor(by)?;
+        if value.trim().is_empty() || value.len() > limits::MAX_SECRET_BYTES {
             let why = format!(
                 "expected text of at most {} bytes that is not blank",
-                limits::SECRET_BYTES
+                limits::MAX_SECRET_BYTES
             );
             return Err(errors::invalid_field("value", why));
         }
         if let Some(endpoint) = uses::signed_endpoint(&self.api.catalog.state(), scope, name)
-            && let Err(why) = signature::keys(value)
+            && let Err(why) = signature::derive_signing_keys(value)
         {
             let why = format!("endpoint {endpoint} signs its requests with this secret, and {why}");
             return Err(errors::invalid_field("value", why));
@@ -102,7 +102,7 @@ impl SecretsService {
         let sealed = keyring.seal(scope, name, value.as_bytes());
         let step = Step::Set(SealedSecret {
             name: name.to_owned(),
-            sealed: sealed.map_err(refused)?.into(),
+            sealed: sealed.map_err(refusal_status)?.into(),
         });
 
         let prepare = |state: &CatalogState| {
@@ -134,8 +134,8 @@ impl SecretsService {
         force: bool,
         by: &str,
     ) -> Result<v1::RemoveSecretResponse, Status> {
-        let name = valid_name(name)?;
-        let by = actor(by)?;
+        let name = validate_secret_name(name)?;
+        let by = validate_actor(by)?;
 
         let mut removed = false;
         let prepare = |state: &CatalogState| {
@@ -168,7 +168,7 @@ impl SecretsService {
         _: CallContext,
         request: v1::ListSecretsRequest,
     ) -> Result<v1::ListSecretsResponse, Status> {
-        Ok(self.list_in(workspace(&request.workspace)?))
+        Ok(self.list_in(validate_workspace(&request.workspace)?))
     }
 
     async fn list_cluster(
@@ -184,7 +184,7 @@ impl SecretsService {
         call: &CallContext,
         request: &v1::SetSecretRequest,
     ) -> Result<v1::Secret, Status> {
-        let secret = (workspace(&request.workspace)?, request.name.as_str());
+        let secret = (validate_workspace(&request.workspace)?, request.name.as_str());
         self.set_in(call, secret, &request.value, &request.actor).await
     }
 
@@ -202,7 +202,7 @@ impl SecretsService {
         call: &CallContext,
         request: &v1::RemoveSecretRequest,
     ) -> Result<v1::RemoveSecretResponse, Status> {
-        let secret = (workspace(&request.workspace)?, request.name.as_str());
+        let secret = (validate_workspace(&request.workspace)?, request.name.as_str());
         self.remove_in(call, secret, request.force, &request.actor).await
     }
 

@@ -3,7 +3,7 @@
 use super::WorkspacesService;
 use sojourn_engine::access::{AccessState, Permission};
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::AppliedChange;
 use sojourn_proto::stored::catalog_change::Change;
@@ -38,7 +38,7 @@ impl WorkspacesService {
         call: &CallContext,
         request: &v1::ListAppliedRequest,
     ) -> Result<v1::ListAppliedResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let state = self.api.catalog.state();
         let mut response = v1::ListAppliedResponse::default();
         for record in state.applied.in_workspace(space) {
@@ -59,8 +59,8 @@ impl WorkspacesService {
         call: &CallContext,
         request: &v1::RecordAppliedRequest,
     ) -> Result<v1::RecordAppliedResponse, Status> {
-        let space = workspace(&request.workspace)?;
-        let by = actor(&request.actor)?;
+        let space = validate_workspace(&request.workspace)?;
+        let by = validate_actor(&request.actor)?;
         let mut fingerprints = request.fingerprints.clone();
         if fingerprints.iter().any(|(id, new)| id.len() + new.len() > MAX_RECORD_BYTES) {
             let why = format!("expected at most {MAX_RECORD_BYTES} bytes in each entry");

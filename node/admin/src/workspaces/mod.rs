@@ -18,7 +18,7 @@ use sojourn_journey::data::time::Span;
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::access;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_node_runtime::service;
@@ -63,7 +63,7 @@ impl WorkspacesService {
         call: CallContext,
         request: v1::GetWorkspaceRequest,
     ) -> Result<v1::GetWorkspaceResponse, Status> {
-        let name = workspace(&request.workspace)?;
+        let name = validate_workspace(&request.workspace)?;
         let state = self.api.catalog.state();
         let view = self.api.catalog.newest_view();
         if !has_access(&call, &state, name) {
@@ -91,12 +91,12 @@ impl WorkspacesService {
         if request.workspace.is_empty() {
             return Err(errors::invalid_field("workspace", "a name is required"));
         }
-        let name = workspace(&request.workspace)?;
+        let name = validate_workspace(&request.workspace)?;
 
         let mut new = with_defaults(name);
         new.sandbox = request.settings.as_ref().and_then(|s| s.sandbox) == Some(true);
         if new.sandbox {
-            self.api.require(Feature::Sandboxes)?;
+            self.api.require_feature(Feature::Sandboxes)?;
         }
         settings::apply(&mut new, request.settings.as_ref())?;
 
@@ -135,7 +135,7 @@ impl WorkspacesService {
     /// An older owner would ignore a setting that it does not know.
     fn check_level(&self, settings: Option<&v1::WorkspaceSettings>) -> Result<(), Status> {
         if settings.is_some_and(v1::WorkspaceSettings::record_everything) {
-            self.api.require(Feature::Recording)?;
+            self.api.require_feature(Feature::Recording)?;
         }
         Ok(())
     }
@@ -145,7 +145,7 @@ impl WorkspacesService {
         call: &CallContext,
         request: &v1::UpdateWorkspaceRequest,
     ) -> Result<Workspace, Status> {
-        let name = workspace(&request.workspace)?;
+        let name = validate_workspace(&request.workspace)?;
         let update = |state: &CatalogState| {
             let mut record = self.find_active(state, name)?;
             settings::apply(&mut record, request.settings.as_ref())?;
@@ -159,7 +159,7 @@ impl WorkspacesService {
         call: &CallContext,
         request: &v1::SetQuotasRequest,
     ) -> Result<Workspace, Status> {
-        let name = workspace(&request.workspace)?;
+        let name = validate_workspace(&request.workspace)?;
         let set = |state: &CatalogState| {
             let mut record = self.find_active(state, name)?;
             settings::apply_quotas(record.quotas.get_or_insert_default(), request)?;
@@ -173,7 +173,7 @@ impl WorkspacesService {
         call: &CallContext,
         request: &v1::DeleteWorkspaceRequest,
     ) -> Result<Workspace, Status> {
-        let name = workspace(&request.workspace)?;
+        let name = validate_workspace(&request.workspace)?;
         if name == DEFAULT {
             let text = "workspace default cannot be deleted, because requests that name no workspace use it";
             return Err(with_reason(Code::FailedPrecondition, "refused", text));
@@ -205,7 +205,7 @@ impl WorkspacesService {
         call: &CallContext,
         request: &v1::RestoreWorkspaceRequest,
     ) -> Result<Workspace, Status> {
-        let name = workspace(&request.workspace)?;
+        let name = validate_workspace(&request.workspace)?;
         let restore = |state: &CatalogState| {
             if !workspaces::exists(&self.api, state, name) {
                 return Err(access::workspace_not_found(name));
@@ -243,7 +243,7 @@ impl WorkspacesService {
         prepare: impl FnOnce(&CatalogState) -> Result<Workspace, Status>,
     ) -> Result<Workspace, Status> {
         let mut result = Ok(Workspace::default());
-        let changed = self.api.catalog.change(actor(by)?, call.time_left(), |state| {
+        let changed = self.api.catalog.change(validate_actor(by)?, call.time_left(), |state| {
             result = prepare(state);
             let Ok(record) = &result else {
                 return Ok(None);

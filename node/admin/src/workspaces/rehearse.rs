@@ -19,7 +19,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(1);
 
 /// The RPCs that can be rehearsed. Their handlers must change nothing but the catalog, and only
 /// from their own task.
-pub(super) const METHODS: &[&str] = &[
+pub(super) const REHEARSABLE_METHODS: &[&str] = &[
     rpc::alerts::PutSettings::PATH,
     rpc::audiences::Delete::PATH,
     rpc::audiences::Put::PATH,
@@ -52,7 +52,7 @@ pub(super) const METHODS: &[&str] = &[
 ];
 
 service!(RehearsalService {
-    /// Runs the handlers of [`METHODS`].
+    /// Runs the handlers of [`REHEARSABLE_METHODS`].
     rehearser: Rehearser,
     /// Limits the rehearsals that run at once.
     turns: Arc<Semaphore>,

@@ -2,7 +2,7 @@
 
 use super::WorkspacesService;
 use sojourn_engine::actions::restrictions::{
-    AllowedSenders, Destination, Destinations, sender_entry,
+    AllowedSenders, Destination, Destinations, parse_sender_entry,
 };
 use sojourn_engine::catalog::CatalogState;
 use sojourn_journey::language::endpoint::Definition;
@@ -12,7 +12,7 @@ use sojourn_node_journeys::journeys::endpoints::definition::destinations;
 use sojourn_node_runtime::access;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::invalid_field;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::workspaces;
 use sojourn_proto::stored::workspace_change::Kind;
@@ -31,7 +31,7 @@ impl WorkspacesService {
         call: &CallContext,
         request: &v1::SetRestrictionsRequest,
     ) -> Result<v1::SetRestrictionsResponse, Status> {
-        let name = workspace(&request.workspace)?;
+        let name = validate_workspace(&request.workspace)?;
         let restrict = |state: &CatalogState| {
             // Restricting a mistyped name would leave the intended workspace open.
             if !workspaces::exists(&self.api, state, name) {
@@ -40,12 +40,12 @@ impl WorkspacesService {
 
             let mut record = self.find_active(state, name)?;
             if let Some(change) = &request.senders {
-                apply(&mut record.allowed_senders, change, sender_entry)
+                apply_list_change(&mut record.allowed_senders, change, parse_sender_entry)
                     .map_err(|why| invalid_field("senders", why))?;
             }
             if let Some(change) = &request.destinations {
                 let normalize = |text: &str| Destination::parse(text).map(|one| one.to_string());
-                apply(&mut record.allowed_destinations, change, normalize)
+                apply_list_change(&mut record.allowed_destinations, change, normalize)
                     .map_err(|why| invalid_field("destinations", why))?;
             }
             Ok(record)
@@ -68,7 +68,7 @@ impl WorkspacesService {
     }
 }
 
-fn apply(
+fn apply_list_change(
     list: &mut Option<AllowList>,
     change: &AllowListChange,
     normalize: impl Fn(&str) -> Result<String, String>,

@@ -74,16 +74,16 @@ pub(super) fn apply_quotas(
 
 fn validate_line(field: &str, text: &str) -> Result<String, Status> {
     let text = text.trim();
-    if text.len() > limits::WORKSPACE_TEXT_BYTES || text.chars().any(char::is_control) {
+    if text.len() > limits::MAX_WORKSPACE_TEXT_BYTES || text.chars().any(char::is_control) {
         let expected =
-            format!("expected one line of at most {} bytes", limits::WORKSPACE_TEXT_BYTES);
+            format!("expected one line of at most {} bytes", limits::MAX_WORKSPACE_TEXT_BYTES);
         return Err(invalid_field(field, expected));
     }
     Ok(text.to_owned())
 }
 
 fn validate_time_zone(name: &str) -> Result<String, Status> {
-    let zone = sojourn_journey::data::reading::zone(name.trim()).ok();
+    let zone = sojourn_journey::data::reading::parse_zone_name(name.trim()).ok();
     zone.as_ref().and_then(TimeZone::iana_name).map(str::to_owned).ok_or_else(|| {
         let expected = "expected an IANA time zone, such as Europe/Amsterdam or UTC";
         invalid_field("settings.time_zone", expected)
@@ -116,8 +116,8 @@ fn validate_company(details: &v1::Company) -> Result<v1::Company, Status> {
         .lines()
         .map(|text| validate_line("settings.company.address", text))
         .collect::<Result<Vec<_>, _>>()?;
-    if lines.len() > limits::ADDRESS_LINES {
-        let expected = format!("expected at most {} lines", limits::ADDRESS_LINES);
+    if lines.len() > limits::MAX_ADDRESS_LINES {
+        let expected = format!("expected at most {} lines", limits::MAX_ADDRESS_LINES);
         return Err(invalid_field("settings.company.address", expected));
     }
 
@@ -134,14 +134,14 @@ fn validate_company(details: &v1::Company) -> Result<v1::Company, Status> {
         let expected = "expected an email address, such as hello@example.com";
         return Err(invalid_field("settings.company.email", expected));
     }
-    if !company.website.is_empty() && web_url(&company.website).is_none() {
+    if !company.website.is_empty() && parse_web_url(&company.website).is_none() {
         let expected = "expected a URL that starts with https:// or http://";
         return Err(invalid_field("settings.company.website", expected));
     }
     Ok(company)
 }
 
-fn web_url(text: &str) -> Option<Url> {
+fn parse_web_url(text: &str) -> Option<Url> {
     let url = Url::parse(text).ok()?;
     matches!(url.scheme(), "http" | "https").then_some(url)
 }
@@ -174,7 +174,7 @@ fn parse_origin(text: &str) -> Option<String> {
     if text == "*" {
         return Some(text.to_owned());
     }
-    let url = web_url(text).filter(|_| !text.contains('*'))?;
+    let url = parse_web_url(text).filter(|_| !text.contains('*'))?;
     let origin = url.origin().ascii_serialization();
     (url.as_str() == format!("{origin}/")).then_some(origin)
 }

@@ -2,7 +2,7 @@
 //! count per period.
 
 use super::rules::OVERRIDES_PERIOD_MAX_SECONDS;
-use super::{MICROS_PER_SECOND, micros};
+use super::{MICROS_PER_SECOND, seconds_to_micros};
 use sojourn_proto::stored::{OverrideHistory, SignalCadence, TimedAmount};
 
 const MICROS_PER_HOUR: i64 = 3_600 * MICROS_PER_SECOND;
@@ -18,7 +18,7 @@ const MAX_OVERRIDE_INCREASES_PER_JOURNEY: usize = 200;
 
 /// The longest silence that is normal for a type, in microseconds; `None` until the type is
 /// expected.
-pub(super) fn learned_period(cadence: &SignalCadence) -> Option<i64> {
+pub(super) fn longest_normal_silence(cadence: &SignalCadence) -> Option<i64> {
     let last_seen = cadence.last_seen.filter(|_| cadence.arrivals >= MIN_ARRIVALS_TO_LEARN)?;
     let longest = cadence.gaps.first().map_or(0, |gap| gap.amount);
     // Until a whole week has been seen, allow for a long weekend.
@@ -36,7 +36,7 @@ pub(super) fn note_arrival(cadence: &mut SignalCadence, at: i64, exact: bool) {
             return;
         }
         // One outage can at most double the period.
-        let gap = (at - last).min(learned_period(cadence).unwrap_or(i64::MAX));
+        let gap = (at - last).min(longest_normal_silence(cadence).unwrap_or(i64::MAX));
         let amount = gap.unsigned_abs();
         let gaps = &mut cadence.gaps;
         gaps.retain(|old| old.amount > amount && old.at > at - GAP_RETENTION_MICROS);
@@ -62,7 +62,7 @@ pub(super) fn note_overrides(
         Some(last) if now - last.at < period / 100 => last.amount += amount,
         _ => increases.push(TimedAmount { at: now, amount }),
     }
-    increases.retain(|one| one.at > now - micros(OVERRIDES_PERIOD_MAX_SECONDS));
+    increases.retain(|one| one.at > now - seconds_to_micros(OVERRIDES_PERIOD_MAX_SECONDS));
     increases.drain(..increases.len().saturating_sub(MAX_OVERRIDE_INCREASES_PER_JOURNEY));
     increases.iter().filter(|one| one.at > now - period).map(|one| one.amount).sum()
 }
@@ -78,13 +78,13 @@ mod tests {
         let mut late = Vec::new();
         for hour in hours {
             let silence = hour * MICROS_PER_HOUR - cadence.last_seen.unwrap_or(0);
-            if learned_period(&cadence).is_some_and(|period| silence >= period) {
+            if longest_normal_silence(&cadence).is_some_and(|period| silence >= period) {
                 late.push(hour);
             }
             note_arrival(&mut cadence, hour * MICROS_PER_HOUR, false);
             assert!(cadence.gaps.len() <= MAX_GAPS_PER_TYPE);
         }
-        (late, learned_period(&cadence).map(|period| period / MICROS_PER_HOUR))
+        (late, longest_normal_silence(&cadence).map(|period| period / MICROS_PER_HOUR))
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Collects the counts of stalled customers, failing actions and overrides from the shards' owners.
 
 use sojourn_engine::owner::Shard;
-use sojourn_engine::shard::queries::census::{self, Finding, Target};
+use sojourn_engine::shard::queries::census::{self, ActionTarget, Finding};
 use sojourn_node_journeys::executions::{read_error_status, run_blocking_read};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::every_shard::every_shard;
@@ -78,10 +78,10 @@ async fn count_in_shard(
             Finding::Stalled { journey, stage } => {
                 (AlertKind::Stalled, format!("{journey}/{stage}"), None)
             }
-            Finding::Failing(target) => (AlertKind::Failures, subject_of(&target), None),
+            Finding::Failing(target) => (AlertKind::Failures, target_subject_name(&target), None),
             Finding::Waiting(target) => {
-                let health = health(api, &workspace, &target);
-                (AlertKind::Failures, subject_of(&target), Some(health))
+                let health = destination_health(api, &workspace, &target);
+                (AlertKind::Failures, target_subject_name(&target), Some(health))
             }
         };
         let is_counted = health.is_none_or(|health| health == DestinationHealth::Failing);
@@ -106,11 +106,11 @@ async fn count_in_shard(
     Ok(GetAlertCountsResponse { counts, incomplete })
 }
 
-fn subject_of(target: &Target) -> String {
+fn target_subject_name(target: &ActionTarget) -> String {
     match target {
-        Target::Endpoint(name) => format!("endpoint/{name}"),
-        Target::Relay => "email".to_owned(),
-        Target::Other(kind) => (*kind).to_owned(),
+        ActionTarget::Endpoint(name) => format!("endpoint/{name}"),
+        ActionTarget::Relay => "email".to_owned(),
+        ActionTarget::Other(kind) => (*kind).to_owned(),
     }
 }
 
@@ -123,18 +123,22 @@ enum DestinationHealth {
     Untried,
 }
 
-fn health(api: &ApiContext, workspace: &str, target: &Target) -> DestinationHealth {
+fn destination_health(
+    api: &ApiContext,
+    workspace: &str,
+    target: &ActionTarget,
+) -> DestinationHealth {
     let known = match target {
-        Target::Endpoint(name) => {
+        ActionTarget::Endpoint(name) => {
             let state =
                 api.endpoints.states(workspace).into_iter().find(|state| state.name == *name);
             state.map(|s| (s.disabled || s.failing_since.is_some(), s.done))
         }
-        Target::Relay => {
+        ActionTarget::Relay => {
             let state = api.actions.relays.real().map(|relay| relay.state());
             state.map(|s| (s.failing_since.is_some(), s.sent))
         }
-        Target::Other(_) => None,
+        ActionTarget::Other(_) => None,
     };
     match known {
         Some((true, _)) => DestinationHealth::Failing,

@@ -3,8 +3,8 @@
 //! If the owner fails between sending and recording, its successor sends the notification again
 //! with the same ID.
 
-use super::text::{describe, kind_name};
-use super::{ACTOR, MICROS_PER_SECOND, POLL_INTERVAL, is_deleted};
+use super::text::{kind_name, with_title_and_description};
+use super::{MICROS_PER_SECOND, POLL_INTERVAL, SYSTEM_ACTOR, is_deleted};
 use crate::limits;
 use crate::notify::{self, Message};
 use serde_json::{Map, Value, json};
@@ -65,7 +65,7 @@ impl NotificationContent {
         alert: &Alert,
         resolved: bool,
     ) -> NotificationContent {
-        let alert = describe(&api.catalog.state(), workspace, alert);
+        let alert = with_title_and_description(&api.catalog.state(), workspace, alert);
         let (event, label) =
             if resolved { ("alert.resolved", "Resolved") } else { ("alert.fired", "Alert") };
         let fields = json!({
@@ -201,7 +201,7 @@ async fn deliver(api: &ApiContext, due: &DueNotification) {
     // Giving up here would send the notification again.
     while api.membership.is_coordinator() {
         let changed = api.catalog.change_without_awaiting_view(
-            ACTOR,
+            SYSTEM_ACTOR,
             limits::DEFAULT_REQUEST_DEADLINE,
             |state| Ok(record(state)),
         );
@@ -221,7 +221,7 @@ async fn attempt_delivery(api: &ApiContext, due: &DueNotification) -> AlertNotif
 
     let record = api.catalog.state().alerts.for_workspace(workspace);
     let is_recipient = record.settings.iter().any(|s| s.recipients.contains(&to));
-    let allowed = api.catalog.state().check_staff(workspace, &to.email);
+    let allowed = api.catalog.state().check_staff_recipient(workspace, &to.email);
 
     // Retries go on for about a day.
     let backoff = Backoff::new(36, 1_000, 3_600_000);
@@ -254,7 +254,7 @@ async fn attempt_delivery(api: &ApiContext, due: &DueNotification) -> AlertNotif
     AlertNotification {
         state: state.into(),
         at: clock::wall().0 + i64::try_from(pause.as_micros()).unwrap_or(0),
-        error: error.chars().take(limits::ALERT_TEXT_BYTES).collect(),
+        error: error.chars().take(limits::MAX_ALERT_TEXT_BYTES).collect(),
         ..notification
     }
 }

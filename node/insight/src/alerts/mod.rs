@@ -23,7 +23,7 @@ pub(crate) mod validate;
 pub(crate) use register::register;
 
 use crate::limits;
-use readings::Observation;
+use readings::WorkspaceObservation;
 use sojourn_cluster::NodeId;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::workspaces::is_closed;
@@ -51,13 +51,13 @@ const DEFAULT_CHECK_INTERVAL: Duration = Duration::from_secs(15);
 /// How long other nodes have to say which signals they have received.
 const PEER_SIGNALS_TIMEOUT: Duration = Duration::from_secs(2);
 /// The actor of these changes.
-const ACTOR: &str = "sojourn";
+const SYSTEM_ACTOR: &str = "sojourn";
 /// One second, in microseconds.
 const MICROS_PER_SECOND: i64 = 1_000_000;
 
 /// What an unbroken run of complete checks has seen. Losing it only delays the next transition.
 #[derive(Default)]
-struct Checker {
+struct AlertChecker {
     streaks: BTreeMap<String, StreakStarts>,
     /// When each unreachable node was first missed.
     unreachable_since: BTreeMap<NodeId, i64>,
@@ -68,13 +68,13 @@ fn is_deleted(state: &CatalogState, workspace: &str) -> bool {
 }
 
 /// Checks for alerts until the node stops.
-async fn watch((api, checks): (Arc<ApiContext>, Arc<metrics::CheckCounters>)) {
+async fn run_alert_checks((api, checks): (Arc<ApiContext>, Arc<metrics::CheckCounters>)) {
     api.catalog.level().wait_for(Feature::Alerts).await;
     let mut owner = OwnerLoop::every(&api.membership, POLL_INTERVAL);
-    let mut checker = Checker::default();
+    let mut checker = AlertChecker::default();
     let mut last: Option<Instant> = None;
     loop {
-        owner.next_turn_or_else(|| (checker, last) = (Checker::default(), None)).await;
+        owner.next_turn_or_else(|| (checker, last) = (AlertChecker::default(), None)).await;
         if last.is_some_and(|at| at.elapsed() < check_interval(&api.catalog.state())) {
             continue;
         }
@@ -83,7 +83,7 @@ async fn watch((api, checks): (Arc<ApiContext>, Arc<metrics::CheckCounters>)) {
         checks.count(checked.is_ok());
         if let Err(status) = checked {
             tracing::debug!(error = status.message(), "an alert check was skipped");
-            checker = Checker::default();
+            checker = AlertChecker::default();
         }
     }
 }
@@ -100,12 +100,13 @@ fn check_interval(state: &CatalogState) -> Duration {
         .fold(DEFAULT_CHECK_INTERVAL, Duration::min)
 }
 
-impl Checker {
+impl AlertChecker {
     async fn check(&mut self, api: &ApiContext) -> Result<(), Status> {
         let mut counts = counts::count_in_cluster(api).await?;
         // A signal that arrives during the exchange must not count as silence.
         let now = clock::wall().0;
-        let missing = signal_types::sync::pull(&api.membership, PEER_SIGNALS_TIMEOUT).await;
+        let missing =
+            signal_types::sync::pull_from_peers(&api.membership, PEER_SIGNALS_TIMEOUT).await;
         let since = |node| (node, self.unreachable_since.get(&node).copied().unwrap_or(now));
         self.unreachable_since = missing.into_iter().map(since).collect();
 
@@ -120,7 +121,7 @@ impl Checker {
             let view = api.catalog.newest_view();
             counts.extend(audiences::entry_limit_counts(&state, &view, workspace, Time(now)));
             counts.extend(broadcasts::stopped_broadcast_counts(&state, workspace, Time(now)));
-            let observation = Observation {
+            let observation = WorkspaceObservation {
                 now,
                 counts,
                 last_seen: &last_seen,
@@ -135,7 +136,11 @@ impl Checker {
                 // This node's copy may be behind, so decide again on the committed state.
                 let prepare = |state: &CatalogState| Ok(decide(state).0.map(Change::Alerts));
                 api.catalog
-                    .change_without_awaiting_view(ACTOR, limits::DEFAULT_REQUEST_DEADLINE, prepare)
+                    .change_without_awaiting_view(
+                        SYSTEM_ACTOR,
+                        limits::DEFAULT_REQUEST_DEADLINE,
+                        prepare,
+                    )
                     .await
                     .map_err(errors::change_failed)?;
             }
@@ -149,7 +154,7 @@ fn evaluate_workspace(
     api: &ApiContext,
     state: &CatalogState,
     workspace: &str,
-    observation: &Observation<'_>,
+    observation: &WorkspaceObservation<'_>,
     streaks: &StreakStarts,
 ) -> (Option<AlertsChange>, StreakStarts) {
     let record = state.alerts.for_workspace(workspace);
@@ -181,6 +186,6 @@ fn evaluate_workspace(
     ((!is_empty).then_some(change), outcome.streaks)
 }
 
-fn micros(seconds: u64) -> i64 {
+fn seconds_to_micros(seconds: u64) -> i64 {
     i64::try_from(seconds).map_or(i64::MAX, |seconds| seconds.saturating_mul(MICROS_PER_SECOND))
 }

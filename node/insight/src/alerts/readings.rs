@@ -1,9 +1,9 @@
 //! Compares what a check has observed in a workspace with the workspace's rules.
 
-use super::baselines::{learned_period, note_arrival, note_overrides};
+use super::baselines::{longest_normal_silence, note_arrival, note_overrides};
 use super::counts::{AlertSubject, SubjectCount};
 use super::rules::effective_rule;
-use super::{MICROS_PER_SECOND, micros};
+use super::{MICROS_PER_SECOND, seconds_to_micros};
 use crate::limits;
 use sojourn_engine::catalog::{JourneyView, WorkspaceView};
 use sojourn_journey::customers::plan::JourneyState;
@@ -12,7 +12,7 @@ use sojourn_proto::v1::{AlertKind, AlertRule, WatchedSignal};
 use std::collections::BTreeMap;
 
 /// What one check has found out about a workspace.
-pub(super) struct Observation<'a> {
+pub(super) struct WorkspaceObservation<'a> {
     pub now: i64,
     pub counts: BTreeMap<AlertSubject, SubjectCount>,
     /// When a signal of a type last arrived.
@@ -33,7 +33,7 @@ pub(super) enum SubjectHealth {
 
 /// The state of one watched subject. The numbers are those of `v1::Alert`.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Reading {
+pub(super) struct SubjectReading {
     pub condition: SubjectHealth,
     pub count: u64,
     pub threshold: u64,
@@ -42,7 +42,7 @@ pub(super) struct Reading {
 }
 
 /// A subject that is missing is not watched, or has nothing to count and no firing alert.
-pub(super) type Readings = BTreeMap<AlertSubject, Reading>;
+pub(super) type Readings = BTreeMap<AlertSubject, SubjectReading>;
 
 /// A workspace's rules and journeys.
 struct WorkspaceRules<'a> {
@@ -54,7 +54,7 @@ struct WorkspaceRules<'a> {
 pub(super) fn take_readings(
     record: &WorkspaceAlerts,
     view: Option<&WorkspaceView>,
-    observation: &Observation<'_>,
+    observation: &WorkspaceObservation<'_>,
 ) -> (Readings, AlertBaselines) {
     let watch = WorkspaceRules::new(record, view);
     let now = observation.now;
@@ -85,7 +85,7 @@ pub(super) fn take_readings(
     for journey in watch.journeys() {
         let subject = (AlertKind::Overrides, journey.name.clone());
         let rule = effective_rule(watch.rules, subject.0, &subject.1);
-        let period = micros(rule.period_seconds);
+        let period = seconds_to_micros(rule.period_seconds);
         let total = counts.get(&subject).map_or(0, |total| total.count);
         // The earlier overrides of a journey that is first seen at some age have unknown times.
         let is_new = journey.versions.values().all(|v| v.at > now - period);
@@ -120,7 +120,7 @@ pub(super) fn take_readings(
                 _ if observation.blind_until.is_none_or(is_late) => SubjectHealth::Problem,
                 _ => SubjectHealth::Unclear,
             };
-            let reading = Reading {
+            let reading = SubjectReading {
                 condition,
                 period_seconds: (period / MICROS_PER_SECOND).unsigned_abs(),
                 last_signal,
@@ -163,9 +163,9 @@ pub(crate) fn watched_signals(
 /// In microseconds. A type that has never arrived is expected only if a rule names it.
 fn allowed_silence(rule: &AlertRule, cadence: &SignalCadence) -> Option<i64> {
     match rule.period_seconds {
-        0 => learned_period(cadence),
+        0 => longest_normal_silence(cadence),
         _ if rule.subject.is_empty() && cadence.last_seen.is_none() => None,
-        seconds => Some(micros(seconds)),
+        seconds => Some(seconds_to_micros(seconds)),
     }
 }
 
@@ -174,7 +174,7 @@ fn allowed_silence(rule: &AlertRule, cadence: &SignalCadence) -> Option<i64> {
 fn compare_with_threshold(
     SubjectCount { count, unverified }: SubjectCount,
     rule: &AlertRule,
-) -> Reading {
+) -> SubjectReading {
     let condition = if count >= rule.threshold {
         SubjectHealth::Problem
     } else if count > rule.threshold / 2 || unverified {
@@ -182,7 +182,7 @@ fn compare_with_threshold(
     } else {
         SubjectHealth::Healthy
     };
-    Reading {
+    SubjectReading {
         condition,
         count,
         threshold: rule.threshold,

@@ -1,7 +1,7 @@
 //! Registers the RPCs, jobs and metrics of alerts.
 
 use super::service::AlertsService;
-use super::{deliver, metrics, recipients, watch};
+use super::{deliver, metrics, recipients, run_alert_checks};
 use sojourn_node_runtime::jobs::Job;
 use sojourn_node_runtime::registry::Registry;
 use sojourn_node_runtime::rpcs;
@@ -18,7 +18,11 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
     });
     registry.subscriptions.add(recipients::subscriptions);
     let checks = Arc::<metrics::CheckCounters>::default();
-    registry.add_job(Job::restartable("alert_checks", &(api.clone(), checks.clone()), watch));
+    registry.add_job(Job::restartable(
+        "alert_checks",
+        &(api.clone(), checks.clone()),
+        run_alert_checks,
+    ));
     registry.add_job(Job::restartable("alert_notifications", &api, deliver::run));
     registry.add_metrics(move |scrape| metrics::collect(scrape, &api, &checks));
 }

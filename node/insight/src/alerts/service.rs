@@ -5,7 +5,7 @@ use crate::alerts::deliver::NotificationContent;
 use crate::alerts::{counts, readings, rules, text};
 use sojourn_engine::clock;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
 use sojourn_proto::stored::AlertsChange;
@@ -22,14 +22,14 @@ impl AlertsService {
         _: CallContext,
         request: v1::ListAlertsRequest,
     ) -> Result<v1::ListAlertsResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let state = self.api.catalog.state();
         let record = state.alerts.for_workspace(space);
         let mut alerts: Vec<_> = record
             .alerts
             .iter()
             .filter(|alert| request.include_resolved || alert.resolved_at.is_none())
-            .map(|alert| text::describe(&state, space, alert))
+            .map(|alert| text::with_title_and_description(&state, space, alert))
             .collect();
         alerts.sort_by_key(|alert| (alert.resolved_at.map(Reverse), Reverse(alert.id)));
         Ok(v1::ListAlertsResponse { alerts })
@@ -40,7 +40,7 @@ impl AlertsService {
         _: &CallContext,
         request: &v1::GetAlertSettingsRequest,
     ) -> Result<v1::AlertSettingsResponse, Status> {
-        Ok(self.settings(workspace(&request.workspace)?))
+        Ok(self.settings(validate_workspace(&request.workspace)?))
     }
 
     pub(super) async fn put_settings(
@@ -48,11 +48,14 @@ impl AlertsService {
         call: &CallContext,
         request: &v1::PutAlertSettingsRequest,
     ) -> Result<v1::AlertSettingsResponse, Status> {
-        let space = workspace(&request.workspace)?;
-        let by = actor(&request.actor)?;
+        let space = validate_workspace(&request.workspace)?;
+        let by = validate_actor(&request.actor)?;
         let missing = || errors::invalid_field("settings", "this field is required");
-        let new =
-            validate::settings(&self.api, space, request.settings.clone().ok_or_else(missing)?)?;
+        let new = validate::normalize_settings(
+            &self.api,
+            space,
+            request.settings.clone().ok_or_else(missing)?,
+        )?;
 
         let mut conflict = false;
         let changed =
@@ -86,7 +89,7 @@ impl AlertsService {
         request: &v1::SendTestAlertRequest,
     ) -> Result<v1::SendTestAlertResponse, Status> {
         let api = &*self.api;
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let settings = api.catalog.state().alerts.for_workspace(space).settings.clone();
         let recipients = settings.unwrap_or_default().recipients;
         if recipients.is_empty() {

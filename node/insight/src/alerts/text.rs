@@ -1,6 +1,6 @@
 //! Puts alerts into words.
 
-use super::micros;
+use super::seconds_to_micros;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_proto::v1::{Alert, AlertKind};
@@ -12,13 +12,17 @@ pub(crate) fn kind_name(kind: AlertKind) -> String {
 }
 
 /// Fills in the title and description.
-pub(crate) fn describe(state: &CatalogState, workspace: &str, alert: &Alert) -> Alert {
+pub(crate) fn with_title_and_description(
+    state: &CatalogState,
+    workspace: &str,
+    alert: &Alert,
+) -> Alert {
     let subject = alert.subject.as_str();
     let (group, name) = subject.split_once('/').unwrap_or((subject, ""));
     let broadcast =
         sojourn_journey::customers::broadcast::broadcast_of_journey(subject).unwrap_or_default();
     let is_over = alert.recovering || alert.resolved_at.is_some();
-    let period = Span(micros(alert.period_seconds));
+    let period = Span(seconds_to_micros(alert.period_seconds));
     let count = if is_over { alert.peak } else { alert.count };
     let counted = |noun: &str| {
         let (plural, verb) = match (count == 1, is_over) {
@@ -45,7 +49,7 @@ pub(crate) fn describe(state: &CatalogState, workspace: &str, alert: &Alert) -> 
                 }
                 (Some(at), false) => format!(
                     "One is expected at least every {period}, but the last arrived at {}.",
-                    Time(at - at % micros(1))
+                    Time(at - at % seconds_to_micros(1))
                 ),
             },
         ),

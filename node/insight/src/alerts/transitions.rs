@@ -1,9 +1,9 @@
 //! Decides which alerts fire and resolve, and queues their notifications.
 
 use super::counts::AlertSubject;
-use super::micros;
-use super::readings::{Reading, Readings, SubjectHealth};
+use super::readings::{Readings, SubjectHealth, SubjectReading};
 use super::rules::{FIRE_AFTER_SECONDS, RESOLVE_AFTER_SECONDS};
+use super::seconds_to_micros;
 use crate::limits;
 use sojourn_proto::stored::WorkspaceAlerts;
 use sojourn_proto::v1::{Alert, AlertNotification, AlertRecipient, NotificationState};
@@ -33,7 +33,7 @@ pub(super) fn apply_readings(
     let mut streaks = StreakStarts::new();
     let mut has_lasted = |subject: &AlertSubject, seconds: u32| {
         let since = earlier.get(subject).copied().unwrap_or(now);
-        let is_over = now - since >= micros(seconds.into());
+        let is_over = now - since >= seconds_to_micros(seconds.into());
         if !is_over {
             streaks.insert(subject.clone(), since);
         }
@@ -49,7 +49,7 @@ pub(super) fn apply_readings(
             // The threshold has been raised to accept this count.
             Some(new) if new.threshold > old.threshold.max(new.count) => true,
             Some(new) => {
-                update(&mut alert, new);
+                update_from_reading(&mut alert, new);
                 alert.recovering && has_lasted(&subject, resolve_after)
             }
         };
@@ -65,7 +65,7 @@ pub(super) fn apply_readings(
     let mut id = record.last_id;
     for (subject, reading) in readings {
         let is_new = reading.condition == SubjectHealth::Problem && !firing.contains(subject);
-        if is_new && firing.len() < limits::ALERTS_FIRING && has_lasted(subject, fire_after) {
+        if is_new && firing.len() < limits::MAX_ALERTS_FIRING && has_lasted(subject, fire_after) {
             id += 1;
             let recipients = settings.recipients.iter();
             let mut alert = Alert {
@@ -76,7 +76,7 @@ pub(super) fn apply_readings(
                 notifications: recipients.map(|to| pending_notification(to, false, now)).collect(),
                 ..Default::default()
             };
-            update(&mut alert, reading);
+            update_from_reading(&mut alert, reading);
             put.push(alert);
             firing.insert(subject.clone());
         }
@@ -90,11 +90,11 @@ pub(super) fn apply_readings(
         .filter_map(|a| Some((a.resolved_at?, a.id)))
         .collect();
     resolved.sort_unstable();
-    resolved.truncate(resolved.len().saturating_sub(limits::ALERTS_RESOLVED));
+    resolved.truncate(resolved.len().saturating_sub(limits::MAX_ALERTS_RESOLVED));
     CheckOutcome { put, remove: resolved.into_iter().map(|(_, id)| id).collect(), streaks }
 }
 
-fn update(alert: &mut Alert, reading: &Reading) {
+fn update_from_reading(alert: &mut Alert, reading: &SubjectReading) {
     alert.recovering = reading.condition == SubjectHealth::Healthy;
     alert.count = reading.count;
     alert.peak = alert.peak.max(reading.count);
@@ -139,14 +139,14 @@ mod tests {
     fn run(conditions: &str) -> Vec<(i64, Option<i64>)> {
         let mut record = WorkspaceAlerts::default();
         let mut streaks = StreakStarts::new();
-        let minute = micros(60);
+        let minute = seconds_to_micros(60);
         for (at, letter) in (0..).zip(conditions.chars()) {
             let condition = match letter {
                 'P' => SubjectHealth::Problem,
                 '.' => SubjectHealth::Healthy,
                 _ => SubjectHealth::Unclear,
             };
-            let reading = Reading { condition, ..Default::default() };
+            let reading = SubjectReading { condition, ..Default::default() };
             let readings = Readings::from([((AlertKind::Failures, "email".into()), reading)]);
             let outcome = apply_readings(&record, &readings, &streaks, at * minute);
             for alert in outcome.put {

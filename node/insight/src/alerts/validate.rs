@@ -18,14 +18,14 @@ const DAY_SECONDS: u32 = 86_400;
 const SILENCE_MAX_SECONDS: u64 = 400 * DAY_SECONDS as u64;
 
 /// Returns the settings with normalised addresses and sorted rules.
-pub(super) fn settings(
+pub(super) fn normalize_settings(
     api: &ApiContext,
     workspace: &str,
     mut new: AlertSettings,
 ) -> Result<AlertSettings, Status> {
     for (field, found, limit) in [
-        ("settings.rules", new.rules.len(), limits::ALERT_RULES),
-        ("settings.recipients", new.recipients.len(), limits::ALERT_RECIPIENTS),
+        ("settings.rules", new.rules.len(), limits::MAX_ALERT_RULES),
+        ("settings.recipients", new.recipients.len(), limits::MAX_ALERT_RECIPIENTS),
     ] {
         if found > limit {
             let why = format!("there are {found}, but the limit is {limit}");
@@ -52,7 +52,7 @@ pub(super) fn settings(
             return Err(invalid("another rule has the same kind and subject".into()));
         }
         if matches!(rule.kind(), AlertKind::Ceiling | AlertKind::Late) {
-            api.require(Feature::Audiences)?;
+            api.require_feature(Feature::Audiences)?;
         }
         check_numbers(rule).map_err(|why| invalid(why.to_owned()))?;
         if !rule.subject.is_empty() && !old.rules.iter().any(is_same) {
@@ -97,7 +97,7 @@ fn check_numbers(rule: &AlertRule) -> Result<(), &'static str> {
 /// A misspelt subject would silently match nothing.
 fn check_subject(view: Option<&WorkspaceView>, rule: &AlertRule) -> Result<(), String> {
     let subject = rule.subject.as_str();
-    if subject.len() > limits::ALERT_TEXT_BYTES || subject.contains(char::is_control) {
+    if subject.len() > limits::MAX_ALERT_TEXT_BYTES || subject.contains(char::is_control) {
         return Err("the subject is too long or contains control characters".to_owned());
     }
 
@@ -159,8 +159,8 @@ fn check_recipient(
     view: Option<&WorkspaceView>,
     to: &mut AlertRecipient,
 ) -> Result<(), String> {
-    if to.encoded_len() > limits::ALERT_TEXT_BYTES {
-        let limit = limits::ALERT_TEXT_BYTES;
+    if to.encoded_len() > limits::MAX_ALERT_TEXT_BYTES {
+        let limit = limits::MAX_ALERT_TEXT_BYTES;
         return Err(format!("a recipient can have at most {limit} bytes"));
     }
     if to.email.is_empty() == to.endpoint.is_empty() {

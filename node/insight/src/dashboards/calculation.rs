@@ -40,7 +40,7 @@ impl CardCalculation {
         plan.formula_counts_events = plan.card.terms.values().any(Term::counts_events);
 
         let card = &plan.card;
-        let formula = super::formula::read(card)?;
+        let formula = super::formula::parse_card_formula(card)?;
         let current: Vec<CardPlan> = match &formula {
             None if card.kind == Kind::Emails => emails::column_plans(&plan),
             None => vec![plan.clone()],
@@ -49,7 +49,7 @@ impl CardCalculation {
                     .names()
                     .iter()
                     .filter_map(|name| card.terms.get(name))
-                    .map(|term| term.card(card))
+                    .map(|term| term.to_standalone_card(card))
                     .collect();
                 let plans = terms.iter().map(|term| {
                     let mut plan = plan.with_card(term.clone());
@@ -118,14 +118,14 @@ impl CardCalculation {
 
     /// Builds the card from the JSON that each of its [`requests`](CardCalculation::requests)
     /// returned.
-    pub fn result(&self, reports: &[String]) -> Result<CardResult, String> {
+    pub fn build_result(&self, reports: &[String]) -> Result<CardResult, String> {
         let (current, earlier) =
             reports.split_at_checked(self.current.len()).ok_or("a report is missing")?;
-        let mut table = self.table(&self.current, current)?;
+        let mut table = self.build_period_table(&self.current, current)?;
 
         match (&self.comparison, self.earlier.first()) {
             (Some(Ok(comparison)), Some(plan)) => {
-                let before = self.table(&self.earlier, earlier)?;
+                let before = self.build_period_table(&self.earlier, earlier)?;
                 table = cards::add_comparison(table, &before, comparison, plan)?;
                 let caveat = if !self.current.iter().any(CardPlan::awaits_later_events) {
                     ""
@@ -151,13 +151,14 @@ impl CardCalculation {
 
         let mut card = table.into_card();
         card.warnings.extend(self.discarded.iter().cloned());
-        cards::format(&mut card, self.kind, &self.unit);
+        cards::format_card(&mut card, self.kind, &self.unit);
         Ok(card)
     }
 
     /// The card's table in one period.
-    fn table(&self, plans: &[CardPlan], reports: &[String]) -> Result<Table, String> {
-        let mut tables = plans.iter().zip(reports).map(|(plan, json)| cards::table(plan, json));
+    fn build_period_table(&self, plans: &[CardPlan], reports: &[String]) -> Result<Table, String> {
+        let mut tables =
+            plans.iter().zip(reports).map(|(plan, json)| cards::table_from_report(plan, json));
         match (&self.formula, plans.first()) {
             (Some((formula, text)), Some(plan)) => {
                 cards::formula_table(formula, text, plan, tables)

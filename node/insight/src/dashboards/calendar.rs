@@ -9,8 +9,8 @@ use std::fmt;
 const MAX_PERIOD_DAYS: i32 = 3_660;
 
 /// Looks up a time zone.
-pub(super) fn zone(name: &str) -> Result<TimeZone, String> {
-    sojourn_journey::data::reading::zone(name).map_err(|_| {
+pub(super) fn parse_time_zone(name: &str) -> Result<TimeZone, String> {
+    sojourn_journey::data::reading::parse_zone_name(name).map_err(|_| {
         format!("{name:?} is not a known time zone; use a name such as Europe/Amsterdam")
     })
 }
@@ -43,7 +43,7 @@ impl Grain {
     }
 
     /// The first day of the unit that contains `day`.
-    pub fn start(self, day: Date) -> Date {
+    pub fn first_day_of_unit(self, day: Date) -> Date {
         match self {
             Grain::Day => day,
             Grain::Week => day.saturating_sub(day.weekday().to_monday_zero_offset().days()),
@@ -58,7 +58,7 @@ impl Grain {
 
     /// The first day of the unit that comes `count` units after the one that contains `day`.
     pub fn shift(self, day: Date, count: i32) -> Date {
-        self.start(day).saturating_add(match self {
+        self.first_day_of_unit(day).saturating_add(match self {
             Grain::Day => count.days(),
             Grain::Week => count.weeks(),
             Grain::Month => count.months(),
@@ -69,8 +69,8 @@ impl Grain {
 
     /// The number of units from the one that contains `from` to the one that contains `to`.
     pub fn units_between(self, from: Date, to: Date) -> i32 {
-        let from = self.start(from);
-        let to = self.start(to);
+        let from = self.first_day_of_unit(from);
+        let to = self.first_day_of_unit(to);
         let days = (to - from).get_days();
         let months = i32::from(to.year() - from.year()) * 12 + i32::from(to.month() - from.month());
         match self {

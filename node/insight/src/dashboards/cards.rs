@@ -18,7 +18,7 @@ pub(super) use emails::emails_table;
 pub(super) use formula::formula_table;
 pub(super) use previous::add_comparison;
 pub(super) use table::{TOO_MANY_CELLS, Table};
-pub(super) use text::format;
+pub(super) use text::format_card;
 
 use super::calendar::Period;
 use super::conditions::Step;
@@ -35,7 +35,7 @@ const NO_GOAL_ERROR: &str =
     "this card needs a goal; set `goals` to the activities that count as a conversion";
 
 /// Builds a card's table from the JSON that its request returned.
-pub(super) fn table(plan: &CardPlan, json: &str) -> Result<Table, String> {
+pub(super) fn table_from_report(plan: &CardPlan, json: &str) -> Result<Table, String> {
     let reports: Value = serde_json::from_str(json).map_err(|error| error.to_string())?;
     let mut table = match plan.card.kind {
         Kind::Number | Kind::Bar | Kind::Line | Kind::Pivot | Kind::Emails => {

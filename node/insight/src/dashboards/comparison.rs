@@ -73,7 +73,7 @@ impl Comparison {
         };
 
         if today <= last {
-            match comparison.counterpart(Grain::Day, today) {
+            match comparison.earlier_unit_start(Grain::Day, today) {
                 Some(day) => {
                     comparison.earlier.1 = day;
                     // Whole minutes let the reports be cached.
@@ -91,7 +91,7 @@ impl Comparison {
     }
 
     /// The days of the earlier period.
-    pub fn period(&self) -> Period {
+    pub fn earlier_period(&self) -> Period {
         Period {
             first: Some(self.earlier.0),
             last: Some(self.earlier.1),
@@ -106,9 +106,9 @@ impl Comparison {
 
     /// The start of the day, week or other unit that has the same position in the earlier period as
     /// the one that starts on `day` has in the current period.
-    pub fn counterpart(&self, grain: Grain, day: Date) -> Option<Date> {
+    pub fn earlier_unit_start(&self, grain: Grain, day: Date) -> Option<Date> {
         let (first, last) = self.current;
-        if day < grain.start(first) || day > last {
+        if day < grain.first_day_of_unit(first) || day > last {
             return None;
         }
         let found = match self.years {
@@ -120,7 +120,7 @@ impl Comparison {
             }
             _ => grain.shift(self.earlier.0, grain.units_between(first, day)),
         };
-        (grain.start(self.earlier.0)..=self.earlier.1).contains(&found).then_some(found)
+        (grain.first_day_of_unit(self.earlier.0)..=self.earlier.1).contains(&found).then_some(found)
     }
 
     /// Whether the current period covers as much of the unit that starts on `day` as the earlier
@@ -140,7 +140,7 @@ impl Comparison {
 
 impl fmt::Display for Comparison {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.period())?;
+        write!(f, "{}", self.earlier_period())?;
         match self.cutoff {
             Some(cut) => write!(f, " until {}", cut.strftime("%H:%M")),
             None => Ok(()),
@@ -218,7 +218,7 @@ mod tests {
             (Grain::Week, date(2026, 4, 27), false),
             (Grain::Day, date(2026, 4, 30), true),
         ] {
-            let before = comparison.counterpart(grain, day).expect("a counterpart");
+            let before = comparison.earlier_unit_start(grain, day).expect("a counterpart");
             let found = comparison.covers_equally(grain, day, before);
             assert_eq!(found, is_equal, "{day}");
         }
@@ -227,10 +227,10 @@ mod tests {
     #[test]
     fn days_of_different_years_are_matched_by_date() {
         let year = comparison_for("last_year", Compare::Year, "2025-01-01").expect("a comparison");
-        let day = |day| year.counterpart(Grain::Day, day);
+        let day = |day| year.earlier_unit_start(Grain::Day, day);
         assert_eq!(day(date(2024, 2, 29)), None);
         assert_eq!(day(date(2024, 3, 1)), Some(date(2023, 3, 1)));
-        let week = year.counterpart(Grain::Week, date(2024, 1, 8));
+        let week = year.earlier_unit_start(Grain::Week, date(2024, 1, 8));
         assert_eq!(week, Some(date(2023, 1, 9)));
     }
 }

@@ -1,6 +1,6 @@
 //! The key `where`, and the steps of funnels and cohorts, which may have one.
 
-use super::definition::Names;
+use super::definition::ActivityNames;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sojourn_paths::Property;
@@ -32,10 +32,9 @@ impl Conditions {
 
     /// The conditions in words, such as `amount at least 100, currency EUR`.
     pub fn describe(&self) -> String {
-        let each = self
-            .0
-            .iter()
-            .map(|(name, wanted)| format!("{} {}", short_name(name), describe(wanted)));
+        let each = self.0.iter().map(|(name, wanted)| {
+            format!("{} {}", strip_property_prefix(name), describe_accepted_values(wanted))
+        });
         Vec::from_iter(each).join(", ")
     }
 }
@@ -57,17 +56,17 @@ pub(super) fn parse_exclusions(written: &[Value]) -> Result<Vec<Conditions>, Str
     written.iter().map(|one| read(one).map_err(|why: String| format!("exclude: {why}"))).collect()
 }
 
-fn describe(wanted: &Value) -> String {
+fn describe_accepted_values(wanted: &Value) -> String {
     match wanted {
         Value::Null => "not set".to_owned(),
         Value::String(text) => text.clone(),
-        Value::Array(all) => Vec::from_iter(all.iter().map(describe)).join(" or "),
+        Value::Array(all) => Vec::from_iter(all.iter().map(describe_accepted_values)).join(" or "),
         Value::Object(keys) if keys.keys().any(|key| key == "not" || key == "contains") => {
             let each = keys.iter().map(|(key, value)| match key.as_str() {
                 "not" if value.is_null() => "set".to_owned(),
-                "not" => format!("not {}", describe(value)),
-                "contains" => format!("containing {}", describe(value)),
-                _ => describe(&serde_json::json!({ key: value })),
+                "not" => format!("not {}", describe_accepted_values(value)),
+                "contains" => format!("containing {}", describe_accepted_values(value)),
+                _ => describe_accepted_values(&serde_json::json!({ key: value })),
             });
             Vec::from_iter(each).join(" and ")
         }
@@ -82,7 +81,7 @@ fn describe(wanted: &Value) -> String {
 }
 
 /// A property's name without its prefix. Any other name is returned as it is.
-pub(super) fn short_name(name: &str) -> String {
+pub(super) fn strip_property_prefix(name: &str) -> String {
     match name.parse() {
         Ok(Property::Event(name) | Property::Customer(name) | Property::Variable(name)) => name,
         Ok(Property::Group { split, .. }) => split,
@@ -103,7 +102,7 @@ pub(super) fn measured_property(name: &str) -> Property {
     expecting = "expected an activity, a list of activities, or the keys `is` and `where`; put quotes around a name that looks like a number"
 )]
 pub(crate) enum Step {
-    Named(Names),
+    Named(ActivityNames),
     Matching(Matching),
 }
 
@@ -112,7 +111,7 @@ pub(crate) enum Step {
 pub(crate) struct Matching {
     /// The default is any activity.
     #[serde(skip_serializing_if = "Option::is_none")]
-    is: Option<Names>,
+    is: Option<ActivityNames>,
     #[serde(default, rename = "where")]
     conditions: Conditions,
 }
@@ -121,7 +120,7 @@ impl Step {
     pub fn activities(&self) -> &[String] {
         match self {
             Step::Named(names) => names.all(),
-            Step::Matching(step) => step.is.as_ref().map_or(&[], Names::all),
+            Step::Matching(step) => step.is.as_ref().map_or(&[], ActivityNames::all),
         }
     }
 

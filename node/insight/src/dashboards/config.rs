@@ -11,7 +11,7 @@ use sojourn_proto::v1;
 
 /// Reports that depend on the time get it rounded down to this many seconds, so that their results
 /// can be cached.
-const CLOCK_STEP_SECONDS: i64 = 300;
+const CLOCK_ROUNDING_SECONDS: i64 = 300;
 
 impl CardPlan {
     pub fn request(&self) -> v1::PathReportRequest {
@@ -74,7 +74,7 @@ impl CardPlan {
             || card.metric() == Metric::DropOffs && card.paths.is_some()
         {
             let second = setting.now.as_second();
-            let as_of = Timestamp::from_second(second - second % CLOCK_STEP_SECONDS);
+            let as_of = Timestamp::from_second(second - second % CLOCK_ROUNDING_SECONDS);
             config["as_of"] = json!(as_of.unwrap_or(setting.now));
         }
 
@@ -151,8 +151,7 @@ impl CardPlan {
         let mut counted = json!({});
         set_unless_empty(&mut counted, "activities", json!(self.card.activities));
         if self.credits_last_email {
-            let mut after =
-                json!({ "event": emails::SENT, "window_s": window_seconds(&self.card.window) });
+            let mut after = json!({ "event": emails::SENT_ACTIVITY, "window_s": window_seconds(&self.card.window) });
             set_unless_empty(&mut after, "at", json!(self.time_range()));
             after["then"] = json!({ "where": self.conditions(true) });
             counted["after"] = after;
@@ -220,9 +219,9 @@ impl CardPlan {
         // Every event of an email has these properties, even if it bounced.
         let channel = self.card.channel.as_deref().filter(|_| self.card.messages);
         if self.card.channels.is_empty()
-            && channel.is_some_and(|name| emails::PROPERTIES.contains(&name))
+            && channel.is_some_and(|name| emails::IDENTIFYING_PROPERTIES.contains(&name))
         {
-            touches["channels"] = json!([emails::CLICKED]);
+            touches["channels"] = json!([emails::CLICKED_ACTIVITY]);
         }
         set_unless_empty(&mut touches, "window_s", window_seconds(&self.card.window));
         touches

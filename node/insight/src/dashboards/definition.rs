@@ -168,22 +168,22 @@ pub(crate) enum CohortsOf {
     untagged,
     expecting = "expected an activity or a list of activities; put quotes around a name that looks like a number"
 )]
-pub(crate) enum Names {
+pub(crate) enum ActivityNames {
     One(String),
     Many(Vec<String>),
 }
 
-impl Names {
+impl ActivityNames {
     pub fn all(&self) -> &[String] {
         match self {
-            Names::One(name) => std::slice::from_ref(name),
-            Names::Many(names) => names,
+            ActivityNames::One(name) => std::slice::from_ref(name),
+            ActivityNames::Many(names) => names,
         }
     }
 }
 
 pub(super) fn names<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
-    Ok(Names::deserialize(from)?.all().to_vec())
+    Ok(ActivityNames::deserialize(from)?.all().to_vec())
 }
 
 fn one_or_many<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Value>, D::Error> {
@@ -198,7 +198,7 @@ impl Dashboard {
     /// Parses YAML or JSON. [`Dashboard::validate`] checks the cards.
     pub fn read(text: &str) -> Result<Dashboard, String> {
         let bytes = text.len();
-        let limit = limits::DASHBOARD_BYTES;
+        let limit = limits::MAX_DASHBOARD_BYTES;
         if bytes > limit {
             return Err(format!("the dashboard has {bytes} bytes; the limit is {limit}"));
         }
@@ -206,7 +206,7 @@ impl Dashboard {
         let dashboard: Dashboard =
             serde_saphyr::from_str(text).map_err(|error| syntax::describe_error(text, &error))?;
         let cards = dashboard.cards.len();
-        let limit = limits::DASHBOARD_CARDS;
+        let limit = limits::MAX_DASHBOARD_CARDS;
         if cards > limit {
             return Err(format!("the dashboard has {cards} cards; the limit is {limit}"));
         }
@@ -218,7 +218,7 @@ impl Dashboard {
             _ => card.terms.len().max(1) * periods(card),
         };
         let reports: usize = dashboard.cards.iter().map(reports).sum();
-        let limit = limits::DASHBOARD_REPORTS;
+        let limit = limits::MAX_DASHBOARD_REPORTS;
         if reports > limit {
             return Err(format!(
                 "the dashboard needs {reports} reports, one for each card or term in each period; the limit is {limit}"

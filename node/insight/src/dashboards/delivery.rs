@@ -4,12 +4,12 @@
 //! second owner can send the same report again.
 
 use super::schedule::{Progress, Report, Schedule};
-use super::{Overrides, email, now, recipients};
+use super::{RunOverrides, email, now, recipients};
 use crate::limits;
 use crate::notify;
 use crate::paths::PathsService;
 use futures::StreamExt as _;
-use sojourn_engine::catalog::{TextKind, Texts};
+use sojourn_engine::catalog::{SavedTexts, TextKind};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::jobs::OwnerLoop;
 use sojourn_node_runtime::{errors, workspaces};
@@ -18,7 +18,7 @@ use tonic::Status;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// The actor of these changes.
-const ACTOR: &str = "sojourn";
+const SYSTEM_ACTOR: &str = "sojourn";
 /// The number of dashboards, and of each one's recipients, that are handled at a time.
 const MAX_CONCURRENT_DELIVERIES: usize = 4;
 /// The number of attempts that wait for unavailable shards. Later ones send what there is, with a
@@ -41,15 +41,15 @@ pub(crate) async fn render(
     api: &PathsService,
     call: &CallContext,
     (workspace, name): (&str, &str),
-    overrides: Overrides<'_>,
+    overrides: RunOverrides<'_>,
     at: jiff::Timestamp,
 ) -> Result<RenderedEmail, Status> {
     let dashboard = super::parse(super::saved_text(api, workspace, name)?).await?;
-    let overrides = Overrides { only_selected: true, ..overrides };
+    let overrides = RunOverrides { only_selected: true, ..overrides };
     let result = super::run(api, call, workspace, dashboard, overrides, at).await?;
     let link = format!("{}/w/{workspace}/analytics/{name}", api.console_url);
     Ok(RenderedEmail {
-        message: email::message(&result, &link),
+        message: email::render_message(&result, &link),
         is_complete: result.missing_shards.is_empty(),
     })
 }
@@ -102,7 +102,7 @@ impl DeliveryJob {
 
         let call = CallContext::internal().with_timeout(limits::MAX_REQUEST_DEADLINE);
         let dashboard = (self.workspace.as_str(), self.name.as_str());
-        let rendered = render(&self.api, &call, dashboard, Overrides::default(), report.due_at);
+        let rendered = render(&self.api, &call, dashboard, RunOverrides::default(), report.due_at);
         let message = match Box::pin(rendered).await {
             Ok(rendered)
                 if rendered.is_complete || report.attempts > MAX_ATTEMPTS_AWAITING_SHARDS =>
@@ -149,7 +149,7 @@ impl DeliveryJob {
             let access = self.api.catalog.access();
             let is_guest = schedule.guests.iter().any(|guest| guest == to);
             let is_reader = recipients::is_reader(&access, &self.workspace, to);
-            let checked = self.api.catalog.state().check_staff(&self.workspace, to);
+            let checked = self.api.catalog.state().check_staff_recipient(&self.workspace, to);
             let is_allowed = checked.is_ok() && (is_reader || is_guest);
             // A guest who has joined gets reports only for as long as they have access.
             schedule.guests.retain(|guest| !is_reader || guest != to);
@@ -196,7 +196,7 @@ impl DeliveryJob {
         edit: impl FnOnce(&mut Schedule),
     ) -> Result<Option<Schedule>, Status> {
         let mut edited = None;
-        let prepare = |all: &Texts| {
+        let prepare = |all: &SavedTexts| {
             let stored = all.get(&self.workspace, &self.name);
             Ok(stored.and_then(|stored| {
                 let before = Schedule::read(stored)?;
@@ -210,7 +210,7 @@ impl DeliveryJob {
         let catalog = &self.api.catalog;
         let kind = TextKind::DashboardSchedule;
         catalog
-            .change_texts(kind, ACTOR, limits::MAX_REQUEST_DEADLINE, prepare)
+            .change_texts(kind, SYSTEM_ACTOR, limits::MAX_REQUEST_DEADLINE, prepare)
             .await
             .map_err(errors::change_failed)?;
         Ok(edited)

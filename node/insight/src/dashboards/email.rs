@@ -18,32 +18,32 @@ const NOTE_STYLE: &str = "margin:4px 0;color:#52525b;font-size:13px";
 
 /// The same content in both formats.
 #[derive(Default)]
-struct Body {
+struct EmailBody {
     text: String,
     html: String,
 }
 
-pub(super) fn message(result: &RunDashboardResponse, link: &str) -> Message {
-    let mut body = Body::default();
-    body.line("h1", "margin:0;font-size:22px", &result.title);
-    body.note(&format!("Period: {} ({})", result.period, result.time_zone));
+pub(super) fn render_message(result: &RunDashboardResponse, link: &str) -> Message {
+    let mut body = EmailBody::default();
+    body.push_line("h1", "margin:0;font-size:22px", &result.title);
+    body.push_note(&format!("Period: {} ({})", result.period, result.time_zone));
     for filter in result.filters.iter().filter(|one| !one.selected.is_empty()) {
         let values = filter.selected.iter().map(|value| match value.as_str() {
             "" => "not set",
             value => value,
         });
         let values = Vec::from_iter(values).join(", ");
-        body.note(&format!("{}: {values}", filter.title));
+        body.push_note(&format!("{}: {values}", filter.title));
     }
     if !result.missing_shards.is_empty() {
-        body.note("These numbers are incomplete, because some shards were unavailable.");
+        body.push_note("These numbers are incomplete, because some shards were unavailable.");
     }
     if result.dropped > 0 {
-        body.note("Only the latest 4,096 events of each customer are counted.");
+        body.push_note("Only the latest 4,096 events of each customer are counted.");
     }
 
     for card in &result.cards {
-        body.card(card);
+        body.push_card(card);
     }
 
     body.text += &format!("\nOpen the dashboard: {link}\n");
@@ -51,7 +51,7 @@ pub(super) fn message(result: &RunDashboardResponse, link: &str) -> Message {
         r#"<p style="margin-top:28px"><a href="{}">Open the dashboard</a></p>"#,
         escape_html(link)
     );
-    body.note("To change or stop this report, open the dashboard and choose Email.");
+    body.push_note("To change or stop this report, open the dashboard and choose Email.");
 
     let html = format!(
         r#"<!doctype html><html lang="en"><head><meta charset="utf-8"></head><body style="max-width:720px;margin:16px auto;font:14px/1.4 system-ui,sans-serif;color:#18181b">{}</body></html>"#,
@@ -64,51 +64,51 @@ pub(super) fn message(result: &RunDashboardResponse, link: &str) -> Message {
     }
 }
 
-impl Body {
-    fn line(&mut self, tag: &str, style: &str, text: &str) {
+impl EmailBody {
+    fn push_line(&mut self, tag: &str, style: &str, text: &str) {
         self.text += &format!("{text}\n");
         self.html += &format!("<{tag} style=\"{style}\">{}</{tag}>\n", escape_html(text));
     }
 
-    fn note(&mut self, text: &str) {
-        self.line("p", NOTE_STYLE, text);
+    fn push_note(&mut self, text: &str) {
+        self.push_line("p", NOTE_STYLE, text);
     }
 
-    fn card(&mut self, card: &CardResult) {
+    fn push_card(&mut self, card: &CardResult) {
         self.text.push('\n');
-        self.line("h2", "margin:28px 0 0;font-size:16px", &card.title);
+        self.push_line("h2", "margin:28px 0 0;font-size:16px", &card.title);
         if !card.error.is_empty() {
-            self.note(&format!("This card could not be computed: {}", card.error));
+            self.push_note(&format!("This card could not be computed: {}", card.error));
             return;
         }
 
-        self.note(&format!("{}; {}", card.metric, card.scope));
+        self.push_note(&format!("{}; {}", card.metric, card.scope));
         if let Some(comparison) = &card.comparison {
-            self.note(&comparison.text);
+            self.push_note(&comparison.text);
         }
 
         let cell = card.rows.last().and_then(|row| row.cells.last());
         if card.r#type == "number" {
             let number = cell.map(value_text).unwrap_or_default();
-            self.line("p", "margin:0;font-size:28px;font-weight:600", &number);
+            self.push_line("p", "margin:0;font-size:28px;font-weight:600", &number);
             if let Some(change) = cell.and_then(format_cell_change) {
-                self.line("p", "margin:0", &change);
+                self.push_line("p", "margin:0", &change);
             }
         } else {
-            self.table(card);
+            self.push_table(card);
         }
 
         for (term, total) in card.terms.iter().zip(cell.iter().flat_map(|c| &c.terms)) {
             let name = &term.name;
             let total = value_text(total);
-            self.note(&format!("{name}: {}, {total} in total", term.metric));
+            self.push_note(&format!("{name}: {}, {total} in total", term.metric));
         }
         for remark in card.warnings.iter().chain(&card.notes) {
-            self.note(&format!("Note: {remark}"));
+            self.push_note(&format!("Note: {remark}"));
         }
     }
 
-    fn table(&mut self, card: &CardResult) {
+    fn push_table(&mut self, card: &CardResult) {
         let blank = CardHeading::default();
         let headings: Vec<&CardHeading> = card
             .rows
@@ -131,17 +131,17 @@ impl Body {
         let longest = rows.iter().filter_map(|at| bar(*at)).fold(0.0, f64::max);
 
         let mut lines = vec![vec![card.row_heading.clone()]];
-        lines[0].extend(columns.iter().map(|at| label(&card.columns[*at])));
+        lines[0].extend(columns.iter().map(|at| format_heading(&card.columns[*at])));
         self.html += "<table style=\"border-collapse:collapse\">\n";
-        self.html_row("th", &lines[0], None);
+        self.push_html_row("th", &lines[0], None);
         for at in rows.iter().copied() {
-            let line = row(headings[at], &card.rows[at], &columns);
+            let line = format_row(headings[at], &card.rows[at], &columns);
             let width = bar(at).filter(|value| *value > 0.0);
-            self.html_row("td", &line, width.map(|value| MAX_BAR_PIXELS * value / longest));
+            self.push_html_row("td", &line, width.map(|value| MAX_BAR_PIXELS * value / longest));
             lines.push(line);
         }
         self.html += "</table>\n";
-        self.text_table(&lines);
+        self.push_text_table(&lines);
         let is_marked = |cell: &CardCell| cell.incomplete && cell.value.is_some();
         let mut cells = rows.iter().flat_map(|at| {
             let cells = &card.rows[*at].cells;
@@ -151,14 +151,14 @@ impl Body {
             || columns.iter().any(|at| card.columns[*at].incomplete)
             || cells.any(|cell| is_marked(cell) || cell.previous.as_deref().is_some_and(is_marked))
         {
-            self.note("* Incomplete period.");
+            self.push_note("* Incomplete period.");
         }
         if rows.len() < card.rows.len() || columns.len() < card.columns.len() {
-            self.note("This table is shortened. The dashboard has all rows and columns.");
+            self.push_note("This table is shortened. The dashboard has all rows and columns.");
         }
     }
 
-    fn html_row(&mut self, tag: &str, cells: &[String], bar: Option<f64>) {
+    fn push_html_row(&mut self, tag: &str, cells: &[String], bar: Option<f64>) {
         self.html += "<tr>";
         for (at, cell) in cells.iter().enumerate() {
             let align = if at == 0 { "left" } else { "right" };
@@ -173,7 +173,7 @@ impl Body {
         self.html += "</tr>\n";
     }
 
-    fn text_table(&mut self, lines: &[Vec<String>]) {
+    fn push_text_table(&mut self, lines: &[Vec<String>]) {
         let width = |at: usize| {
             lines
                 .iter()
@@ -209,9 +209,9 @@ fn visible_indexes(headings: &[&CardHeading], limit: usize) -> Vec<usize> {
     }
 }
 
-fn row(heading: &CardHeading, row: &CardRow, columns: &[usize]) -> Vec<String> {
+fn format_row(heading: &CardHeading, row: &CardRow, columns: &[usize]) -> Vec<String> {
     let cells = columns.iter().filter_map(|at| row.cells.get(*at));
-    std::iter::once(label(heading))
+    std::iter::once(format_heading(heading))
         .chain(cells.map(|cell| match format_cell_change(cell) {
             Some(change) => format!("{} ({change})", value_text(cell)),
             None => value_text(cell),
@@ -220,7 +220,7 @@ fn row(heading: &CardHeading, row: &CardRow, columns: &[usize]) -> Vec<String> {
 }
 
 /// A heading on one line of bounded length, whatever a variable's value holds.
-fn label(heading: &CardHeading) -> String {
+fn format_heading(heading: &CardHeading) -> String {
     let characters = heading.label.chars().take(80);
     let line = characters.map(|c| if c.is_control() { ' ' } else { c });
     mark_if_incomplete(line.collect(), heading.incomplete)

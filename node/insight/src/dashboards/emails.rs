@@ -4,11 +4,11 @@
 use super::definition::{Card, Metric};
 use super::plan::CardPlan;
 
-pub(super) const SENT: &str = "email.sent";
-const FAILED: &str = "email.failed";
-pub(super) const CLICKED: &str = "email.clicked";
+pub(super) const SENT_ACTIVITY: &str = "email.sent";
+const FAILED_ACTIVITY: &str = "email.failed";
+pub(super) const CLICKED_ACTIVITY: &str = "email.clicked";
 /// The properties that say which email an event is about.
-pub(super) const PROPERTIES: [&str; 6] = [
+pub(super) const IDENTIFYING_PROPERTIES: [&str; 6] = [
     "event.journey",
     "event.stage",
     "event.broadcast",
@@ -23,10 +23,10 @@ const DEFAULT_PURCHASE_WINDOW: &str = "7d";
 /// that it is a share of. An email can bounce when it is offered to the relay, or after it has been
 /// sent.
 pub(super) const RATE_COLUMNS: [(&str, &str, &[&str]); 4] = [
-    ("Open rate", "event.opened", &[SENT]),
-    ("Click rate", "event.clicked", &[SENT]),
-    ("Bounce rate", "event.bounced", &[SENT, FAILED]),
-    ("Unsubscribe rate", "event.unsubscribed", &[SENT]),
+    ("Open rate", "event.opened", &[SENT_ACTIVITY]),
+    ("Click rate", "event.clicked", &[SENT_ACTIVITY]),
+    ("Bounce rate", "event.bounced", &[SENT_ACTIVITY, FAILED_ACTIVITY]),
+    ("Unsubscribe rate", "event.unsubscribed", &[SENT_ACTIVITY]),
 ];
 
 /// The position of the column with the revenue, which follows `Sent`, the rates and `Conversions`.
@@ -84,12 +84,12 @@ pub(super) fn purchase_window(card: &Card) -> &str {
 
 /// Whether a property describes an email rather than a purchase.
 pub(super) fn is_email_property(name: &str) -> bool {
-    PROPERTIES.contains(&name)
+    IDENTIFYING_PROPERTIES.contains(&name)
         || RATE_COLUMNS.iter().any(|(_, outcome, _)| *outcome == name)
         || ["event.class", "event.complained"].contains(&name)
 }
 
 /// The property that marks required emails, which earn no credit for a purchase.
 pub(super) fn required_email_property() -> String {
-    format!("event.{}", crate::paths::REQUIRED_EMAIL)
+    format!("event.{}", crate::paths::REQUIRED_EMAIL_FIELD)
 }

@@ -26,7 +26,7 @@ pub(super) fn required_features(dashboard: &Dashboard, text: &str) -> Vec<Featur
     };
     let cards = || dashboard.cards.iter();
     let mut needed = Vec::new();
-    if has_any(&["exclude"]) || file.iter().any(|file| has_new_operator(file, false)) {
+    if has_any(&["exclude"]) || file.iter().any(|file| uses_not_or_contains(file, false)) {
         needed.push(Feature::ReportFilters);
     }
     if has_any(&PROPERTY_KEYS) || cards().any(uses_properties) {
@@ -39,13 +39,13 @@ pub(super) fn required_features(dashboard: &Dashboard, text: &str) -> Vec<Featur
 }
 
 /// Whether a condition on a property uses `not` or `contains`.
-fn has_new_operator(value: &Value, is_condition: bool) -> bool {
+fn uses_not_or_contains(value: &Value, is_condition: bool) -> bool {
     match value {
         Value::Object(entries) => entries.iter().any(|(key, value)| {
             is_condition && (key == "not" || key == "contains")
-                || has_new_operator(value, is_condition || key == "where" || key == "vars")
+                || uses_not_or_contains(value, is_condition || key == "where" || key == "vars")
         }),
-        Value::Array(items) => items.iter().any(|item| has_new_operator(item, is_condition)),
+        Value::Array(items) => items.iter().any(|item| uses_not_or_contains(item, is_condition)),
         _ => false,
     }
 }

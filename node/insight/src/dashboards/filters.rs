@@ -38,9 +38,9 @@ impl FilterSelection {
 }
 
 /// Checks a dashboard's filters, and returns them with nothing selected.
-pub(super) fn read(dashboard: &Dashboard) -> Result<Vec<FilterSelection>, String> {
+pub(super) fn parse_filters(dashboard: &Dashboard) -> Result<Vec<FilterSelection>, String> {
     let count = dashboard.filters.len();
-    let limit = limits::DASHBOARD_FILTERS;
+    let limit = limits::MAX_DASHBOARD_FILTERS;
     if count > limit {
         return Err(format!("the dashboard has {count} filters; the limit is {limit}"));
     }
@@ -62,7 +62,7 @@ pub(super) fn read(dashboard: &Dashboard) -> Result<Vec<FilterSelection>, String
 }
 
 /// Adds a request's values to the filters that it names.
-pub(super) fn select(
+pub(super) fn apply_chosen_values(
     filters: &mut [FilterSelection],
     chosen: &[v1::DashboardSelection],
 ) -> Result<(), String> {
@@ -80,7 +80,7 @@ pub(super) fn select(
 
         let values = &mut filters[at].values;
         values.extend(one.values.iter().cloned());
-        let count = limits::FILTER_VALUES;
+        let count = limits::MAX_FILTER_VALUES;
         let bytes = limits::FILTER_BYTES;
         if values.len() > count || values.iter().map(String::len).sum::<usize>() > bytes {
             return Err(format!(
@@ -124,8 +124,8 @@ impl FilterMenu {
                 requests.push(request);
             }
         }
-        let has_more_sources = requests.len() > limits::FILTER_SOURCES;
-        requests.truncate(limits::FILTER_SOURCES);
+        let has_more_sources = requests.len() > limits::MAX_FILTER_SOURCES;
+        requests.truncate(limits::MAX_FILTER_SOURCES);
         FilterMenu { filter: filter.clone(), requests, has_more_sources }
     }
 
@@ -158,7 +158,7 @@ impl FilterMenu {
 }
 
 /// Warns about the selected values that no data source has, which are probably misspelt.
-pub(super) fn unknown_values(menus: &[v1::DashboardFilter]) -> Vec<String> {
+pub(super) fn unknown_value_warnings(menus: &[v1::DashboardFilter]) -> Vec<String> {
     let mut warnings = Vec::new();
     for menu in menus.iter().filter(|menu| !menu.has_more) {
         let is_unknown = |value: &&String| !value.is_empty() && !menu.values.contains(value);

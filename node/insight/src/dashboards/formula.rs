@@ -29,7 +29,7 @@ impl Term {
     }
 
     /// A card that shows this term alone, with the source, filters and groupings of `card`.
-    pub fn card(&self, card: &Card) -> Card {
+    pub fn to_standalone_card(&self, card: &Card) -> Card {
         Card {
             metric: self.metric,
             variable: self.variable.clone(),
@@ -44,7 +44,7 @@ impl Term {
 }
 
 /// Parses a card's formula, and checks that it uses exactly the card's terms.
-pub(super) fn read(card: &Card) -> Result<Option<Formula>, String> {
+pub(super) fn parse_card_formula(card: &Card) -> Result<Option<Formula>, String> {
     if card.formula.is_some() == card.terms.is_empty() {
         return Err("`terms` defines the names in a `formula`; set both keys or neither".to_owned());
     }
@@ -53,7 +53,7 @@ pub(super) fn read(card: &Card) -> Result<Option<Formula>, String> {
     };
 
     let terms = card.terms.len();
-    let limit = limits::FORMULA_TERMS;
+    let limit = limits::MAX_FORMULA_TERMS;
     if terms > limit {
         return Err(format!("the formula has {terms} terms; the limit is {limit}"));
     }

@@ -90,7 +90,7 @@ pub(crate) fn time_zone(api: &ApiContext, workspace: &str, dashboard: &Dashboard
 
 /// The choices of one run. Where they are empty, the dashboard's defaults apply.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Overrides<'a> {
+pub(crate) struct RunOverrides<'a> {
     pub period: &'a str,
     pub time_zone: &'a str,
     pub audience: &'a str,
@@ -109,14 +109,15 @@ pub(crate) async fn run(
     call: &CallContext,
     workspace: &str,
     dashboard: Dashboard,
-    overrides: Overrides<'_>,
+    overrides: RunOverrides<'_>,
     now: Timestamp,
 ) -> Result<v1::RunDashboardResponse, Status> {
     let zone_name = match overrides.time_zone {
         "" => time_zone(api, workspace, &dashboard),
         name => name.to_owned(),
     };
-    let zone = calendar::zone(&zone_name).map_err(|why| errors::invalid_field("time_zone", why))?;
+    let zone = calendar::parse_time_zone(&zone_name)
+        .map_err(|why| errors::invalid_field("time_zone", why))?;
     let period = match overrides.period {
         "" => dashboard.period.as_deref().unwrap_or("all"),
         period => period,
@@ -125,8 +126,8 @@ pub(crate) async fn run(
         .map_err(|why| errors::invalid_field("period", why))?;
 
     let mut filters =
-        filters::read(&dashboard).map_err(|why| errors::invalid_field("text", why))?;
-    filters::select(&mut filters, overrides.filters)
+        filters::parse_filters(&dashboard).map_err(|why| errors::invalid_field("text", why))?;
+    filters::apply_chosen_values(&mut filters, overrides.filters)
         .map_err(|why| errors::invalid_field("filters", why))?;
     filters.retain(|filter| !(overrides.only_selected && filter.values.is_empty()));
     let selected = filters.iter().filter(|filter| !filter.values.is_empty());
@@ -150,7 +151,7 @@ pub(crate) async fn run(
     };
 
     // Another node may have discarded signals.
-    signal_types::sync::refresh(&api.membership).await;
+    signal_types::sync::pull_if_stale(&api.membership).await;
     let context = api.clone();
     let planned = run_blocking_read(move || {
         let compare = dashboard.compare;
@@ -203,7 +204,7 @@ fn request_batches(
     let of_menus = menus.iter().map(|menu| menu.requests.clone());
     for requests in of_menus.chain(calculations(planned).map(CardCalculation::requests)) {
         match batches.last_mut() {
-            Some(batch) if batch.len() + requests.len() <= limits::REPORTS_PER_REQUEST => {
+            Some(batch) if batch.len() + requests.len() <= limits::MAX_REPORTS_PER_REQUEST => {
                 batch.extend(requests);
             }
             _ => batches.push(requests),
@@ -225,8 +226,8 @@ fn assemble_response(
         response.filters.push(menu.result(own));
     }
 
-    let unknown = filters::unknown_values(&response.filters);
-    let mut remaining = limits::DASHBOARD_RESULT_BYTES;
+    let unknown = filters::unknown_value_warnings(&response.filters);
+    let mut remaining = limits::MAX_DASHBOARD_RESULT_BYTES;
     for (blank, calculation) in planned {
         let card = calculation.and_then(|calculation| {
             // All of the card's results are taken first, so that an error leaves none for the next
@@ -239,7 +240,7 @@ fn assemble_response(
                 response.dropped = response.dropped.max(report.dropped);
                 reports.push(report.report);
             }
-            let mut card = calculation.result(&reports)?;
+            let mut card = calculation.build_result(&reports)?;
             card.warnings.extend(unknown.iter().cloned());
             remaining = remaining.checked_sub(card.encoded_len()).ok_or(cards::TOO_MANY_CELLS)?;
             Ok(card)

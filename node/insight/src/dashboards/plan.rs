@@ -109,7 +109,7 @@ impl CardPlan {
         card.validate()?;
         check_source(api, &setting.workspace, &card)?;
         let mut plan = CardPlan {
-            unit: Unit::read(card.unit.as_ref())?,
+            unit: Unit::parse(card.unit.as_ref())?,
             rank: (card.metric(), card.variable.clone()),
             has_purchases: card.kind == Kind::Emails && card.variable.is_some(),
             card,
@@ -138,7 +138,7 @@ impl CardPlan {
     /// The plan for the same card in the earlier period.
     pub fn for_earlier_period(&self, comparison: &Comparison) -> CardPlan {
         let mut plan = self.clone();
-        plan.context.period = comparison.period();
+        plan.context.period = comparison.earlier_period();
         plan.context.until = comparison.cutoff_time(&self.context.zone);
         plan
     }

@@ -4,7 +4,7 @@
 //! *guest*, and adding one takes `workspace.write`.
 
 use super::schedule::Schedule;
-use super::service::deletion;
+use super::service::deletion_change;
 use crate::limits;
 use crate::notify;
 use sojourn_engine::access::{AccessState, Permission};
@@ -23,7 +23,7 @@ const READ_PERMISSIONS: [Permission; 2] = [Permission::ReportsRead, Permission::
 /// # Errors
 /// The list is empty or too long, or an entry is not a bare email address.
 pub(crate) fn validate(to: &[String]) -> Result<Vec<String>, Status> {
-    let limit = limits::DASHBOARD_RECIPIENTS;
+    let limit = limits::MAX_DASHBOARD_RECIPIENTS;
     if !(1..=limit).contains(&to.len()) {
         let why = format!("expected 1 to {limit} recipients; use a mailing list for more");
         return Err(errors::invalid_field("to", why));
@@ -96,7 +96,7 @@ pub(super) fn subscriptions(state: &CatalogState, address: &str) -> Vec<Subscrip
             Some(rest) => {
                 rest.to_catalog_change(&stored.workspace, &stored.journey, stored.revision)
             }
-            None => deletion(stored),
+            None => deletion_change(stored),
         };
         Some(Subscription {
             workspace: stored.workspace.clone(),

@@ -46,7 +46,7 @@ impl Timing {
             "" => default_zone,
             name => name.to_owned(),
         };
-        calendar::zone(&time_zone).map_err(|why| invalid("time_zone", &why))?;
+        calendar::parse_time_zone(&time_zone).map_err(|why| invalid("time_zone", &why))?;
         Ok(Timing {
             every: asked.every.clone(),
             at: at.ok_or_else(|| invalid("at", "expected a time of day such as 08:00"))?,
@@ -60,7 +60,7 @@ impl Timing {
     }
 
     fn zone(&self) -> TimeZone {
-        calendar::zone(&self.time_zone).unwrap_or(TimeZone::UTC)
+        calendar::parse_time_zone(&self.time_zone).unwrap_or(TimeZone::UTC)
     }
 
     /// When the report is due in the day, week or month that comes `offset` after the one that

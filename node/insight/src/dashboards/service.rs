@@ -3,17 +3,17 @@
 
 use crate::dashboards::definition::Dashboard;
 use crate::dashboards::schedule::{Schedule, Timing};
-use crate::dashboards::{self, Overrides, delivery, features, recipients, recording};
+use crate::dashboards::{self, RunOverrides, delivery, features, recipients, recording};
 use crate::limits;
 use crate::notify;
 use futures::future::join_all;
 use sojourn_engine::access::Permission;
-use sojourn_engine::catalog::{CatalogState, TextKind, Texts};
+use sojourn_engine::catalog::{CatalogState, SavedTexts, TextKind};
 use sojourn_journey::feature::Feature;
 use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_journeys::journeys::drafts;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_node_runtime::revised::{TextId, delete_revised, put_revised};
@@ -55,7 +55,7 @@ fn stored_schedule(state: &CatalogState, workspace: &str, name: &str) -> Option<
     Schedule::read(state.dashboard_schedules.get(workspace, name)?)
 }
 
-pub(super) fn deletion(stored: &CatalogDraft) -> DraftChange {
+pub(super) fn deletion_change(stored: &CatalogDraft) -> DraftChange {
     DraftChange {
         workspace: stored.workspace.clone(),
         journey: stored.journey.clone(),
@@ -70,8 +70,8 @@ impl DashboardsService {
         call: &CallContext,
         request: &v1::PutDashboardRequest,
     ) -> Result<v1::PutDashboardResponse, Status> {
-        let space = workspace(&request.workspace)?;
-        let by = actor(&request.actor)?;
+        let space = validate_workspace(&request.workspace)?;
+        let by = validate_actor(&request.actor)?;
         let dashboard = dashboards::parse(request.text.clone()).await?;
         let text = request.text.clone();
         let (features, dashboard) = run_blocking_read(move || {
@@ -79,7 +79,7 @@ impl DashboardsService {
         })
         .await?;
         for feature in features {
-            self.api.require(feature)?;
+            self.api.require_feature(feature)?;
         }
 
         let name = dashboard.dashboard.clone();
@@ -110,11 +110,11 @@ impl DashboardsService {
         });
         let warnings = checked.await?;
         let id = TextId { kind: TextKind::Dashboard, workspace: space, name: &name };
-        let save = |all: &Texts, revision: u64| {
-            if revision == 0 && all.in_workspace(space).count() >= limits::DASHBOARDS {
+        let save = |all: &SavedTexts, revision: u64| {
+            if revision == 0 && all.in_workspace(space).count() >= limits::MAX_DASHBOARDS {
                 return Err(format!(
                     "workspace {space} has reached the limit of {} dashboards; delete one first",
-                    limits::DASHBOARDS
+                    limits::MAX_DASHBOARDS
                 ));
             }
             drafts::prepare_save(all, draft, request.expected_revision.unwrap_or(revision))
@@ -146,7 +146,7 @@ impl DashboardsService {
     ) -> Result<v1::ListDashboardsResponse, Status> {
         let state = self.api.catalog.state();
         run_blocking_read(move || {
-            let stored = state.dashboards.in_workspace(workspace(&request.workspace)?);
+            let stored = state.dashboards.in_workspace(validate_workspace(&request.workspace)?);
             let mut all: Vec<_> = stored.map(|stored| to_proto(&state, stored)).collect();
             all.sort_by_cached_key(|(position, one)| (*position, one.title.to_lowercase()));
             let dashboards = all.into_iter().map(|(_, one)| one).collect();
@@ -160,8 +160,8 @@ impl DashboardsService {
         call: &CallContext,
         request: &v1::DeleteDashboardRequest,
     ) -> Result<v1::DeleteDashboardResponse, Status> {
-        let space = workspace(&request.workspace)?;
-        let by = actor(&request.actor)?;
+        let space = validate_workspace(&request.workspace)?;
+        let by = validate_actor(&request.actor)?;
         let id = TextId { kind: TextKind::Dashboard, workspace: space, name: &request.name };
         let outcome = delete_revised(&self.api, call, by, id, None).await?;
         Ok(v1::DeleteDashboardResponse { deleted: outcome.deleted })
@@ -172,7 +172,7 @@ impl DashboardsService {
         call: CallContext,
         request: v1::RunDashboardRequest,
     ) -> Result<v1::RunDashboardResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         if request.name.is_empty() && request.text.is_empty() {
             let why = "give the name of a saved dashboard, or its text";
             return Err(errors::invalid_field("name", why));
@@ -185,7 +185,7 @@ impl DashboardsService {
             request.text.clone()
         };
         let dashboard = dashboards::parse(text).await?;
-        let overrides = Overrides {
+        let overrides = RunOverrides {
             period: &request.period,
             time_zone: &request.time_zone,
             audience: &request.audience,
@@ -202,13 +202,13 @@ impl DashboardsService {
     ) -> Result<v1::SendDashboardResponse, Status> {
         let api = &self.api;
         let name = request.name.as_str();
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let to = recipients::validate(&request.to)?;
         let schedule = stored_schedule(&api.catalog.state(), space, name);
         let approved = schedule.map(|one| one.guests).unwrap_or_default();
         recipients::authorize(&api.catalog.access(), &call.caller, space, &to, &approved)?;
 
-        let overrides = Overrides {
+        let overrides = RunOverrides {
             period: &request.period,
             time_zone: &request.time_zone,
             filters: &request.filters,
@@ -244,8 +244,8 @@ impl DashboardsService {
     ) -> Result<v1::ScheduleDashboardResponse, Status> {
         let api = &self.api;
         let name = request.name.as_str();
-        let space = workspace(&request.workspace)?;
-        let by = actor(&request.actor)?;
+        let space = validate_workspace(&request.workspace)?;
+        let by = validate_actor(&request.actor)?;
         let dashboard = dashboards::parse(dashboards::saved_text(api, space, name)?).await?;
 
         let mut wanted = None;
@@ -269,7 +269,7 @@ impl DashboardsService {
             }
             let stored = state.dashboard_schedules.get(space, name);
             let change = match wanted {
-                None => stored.map(|stored| deletion(stored)),
+                None => stored.map(|stored| deletion_change(stored)),
                 Some((to, guests, timing)) => {
                     let previous = stored_schedule(state, space, name);
                     let schedule = Schedule::new(to, guests, timing, previous, dashboards::now());

@@ -69,7 +69,7 @@ pub(super) fn describe_error(text: &str, error: &Error) -> String {
             let text = other.to_string();
             let line = text.lines().next().unwrap_or_default();
             let message = line.split(" at line ").next().unwrap_or(line);
-            document::with_advice(message.to_owned())
+            document::with_quoting_advice(message.to_owned())
         }
     };
 

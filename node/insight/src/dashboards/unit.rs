@@ -18,7 +18,7 @@ pub(super) struct Unit {
 }
 
 impl Unit {
-    pub fn read(written: Option<&Value>) -> Result<Unit, String> {
+    pub fn parse(written: Option<&Value>) -> Result<Unit, String> {
         let mut unit = Unit::default();
         match written {
             None => {}
@@ -45,10 +45,10 @@ impl Unit {
         match key {
             "currency" => {
                 let to_error = |_| "`currency` must be a three-letter code such as EUR or USD";
-                self.currency = language::currency(text).map_err(to_error)?;
+                self.currency = language::parse_currency_code(text).map_err(to_error)?;
             }
             "suffix" => {
-                let limit = limits::UNIT_SUFFIX_BYTES;
+                let limit = limits::MAX_UNIT_SUFFIX_BYTES;
                 if text.is_empty() || text.len() > limit || text.contains(char::is_control) {
                     return Err(format!(
                         "`suffix` must be one line of 1 to {limit} bytes; put quotes around one that looks like a number"
@@ -57,7 +57,7 @@ impl Unit {
                 text.clone_into(&mut self.suffix);
             }
             "decimals" => {
-                let limit = limits::UNIT_DECIMALS;
+                let limit = limits::MAX_UNIT_DECIMALS;
                 let count = value.as_u64().and_then(|count| u8::try_from(count).ok());
                 self.decimals = count.filter(|count| *count <= limit);
                 if self.decimals.is_none() {

@@ -21,9 +21,9 @@ impl Dashboard {
         check_title(self.title())?;
         check_period(self.period.as_deref())?;
         if let Some(name) = &self.time_zone {
-            calendar::zone(name)?;
+            calendar::parse_time_zone(name)?;
         }
-        filters::read(self)?;
+        filters::parse_filters(self)?;
         super::conditions::parse_exclusions(&self.exclude)?;
         self.cards.iter().zip(1..).try_for_each(|(card, number)| {
             let named = |why| format!("card {number} ({}): {why}", card.short_title());
@@ -141,7 +141,7 @@ impl Card {
         if self.unit.is_none() {
             return Ok(());
         }
-        let unit = Unit::read(self.unit.as_ref())?;
+        let unit = Unit::parse(self.unit.as_ref())?;
         if matches!(self.kind, Kind::Attribution | Kind::Emails) {
             return require(
                 self.variable.is_some(),
@@ -164,9 +164,11 @@ impl Card {
 
     /// Checks the metric, or else the formula and the metrics of its terms.
     fn validate_measure(&self) -> Result<(), String> {
-        if formula::read(self)?.is_some() {
+        if formula::parse_card_formula(self)?.is_some() {
             return self.terms.iter().try_for_each(|(name, term)| {
-                term.card(self).validate_measure().map_err(|why| format!("term {name}: {why}"))
+                term.to_standalone_card(self)
+                    .validate_measure()
+                    .map_err(|why| format!("term {name}: {why}"))
             });
         }
         let is_measured = matches!(self.metric(), Metric::Sum | Metric::Mean);
@@ -195,7 +197,7 @@ impl Card {
 
     fn validate_funnel(&self) -> Result<(), String> {
         let steps = self.steps.len();
-        let limit = limits::FUNNEL_CARD_STEPS;
+        let limit = limits::MAX_FUNNEL_CARD_STEPS;
         let least = 1 + usize::from(self.kind == Kind::TimeToConvert);
         require(
             (least..=limit).contains(&steps) && !self.steps.iter().any(Step::is_empty),
@@ -285,7 +287,7 @@ impl Card {
             "`return` does not apply to the metric conversion; name the conversion in `goals`",
         )?;
 
-        let limit = limits::COHORT_CARD_PERIODS;
+        let limit = limits::MAX_COHORT_CARD_PERIODS;
         require(
             self.periods.is_none_or(|count| (1..=limit).contains(&count)),
             &format!("`periods` must be between 1 and {limit}"),

@@ -1,7 +1,7 @@
 //! Computes the saved dashboards once after a node starts, so that their first reader does not wait
 //! for history to be read.
 
-use super::Overrides;
+use super::RunOverrides;
 use crate::limits;
 use crate::paths::PathsService;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -23,7 +23,7 @@ pub(super) async fn run(api: PathsService) {
     };
     for (workspace, dashboard) in &saved {
         for attempt in 1..=MAX_ATTEMPTS {
-            match Box::pin(compute(&api, workspace, dashboard)).await {
+            match Box::pin(warm_dashboard(&api, workspace, dashboard)).await {
                 Ok(()) => tracing::debug!(workspace, dashboard, "warmed a dashboard"),
                 Err(status) if status.code() == Code::Unavailable && attempt < MAX_ATTEMPTS => {
                     tokio::time::sleep(WARM_UP_DELAY).await;
@@ -39,11 +39,11 @@ pub(super) async fn run(api: PathsService) {
     }
 }
 
-async fn compute(api: &PathsService, workspace: &str, name: &str) -> Result<(), Status> {
+async fn warm_dashboard(api: &PathsService, workspace: &str, name: &str) -> Result<(), Status> {
     workspaces::require_open(api, workspace)?;
     let dashboard = super::parse(super::saved_text(api, workspace, name)?).await?;
     let call = CallContext::internal().with_timeout(limits::MAX_REQUEST_DEADLINE);
-    let overrides = Overrides::default();
+    let overrides = RunOverrides::default();
     let now = super::now();
     let result = super::run(api, &call, workspace, dashboard, overrides, now).await;
     result.map(drop)

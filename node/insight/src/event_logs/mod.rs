@@ -15,7 +15,7 @@ use sojourn_formats::{
 };
 use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
 use sojourn_node_runtime::signal_types::sync;
@@ -86,12 +86,12 @@ impl EventLogsService {
         request: v1::EventLogRequest,
     ) -> Result<ConversionJob, Status> {
         let api = &self.api;
-        let space = workspace(&request.workspace)?;
-        if request.file.len() > limits::EVENT_LOG_BYTES {
+        let space = validate_workspace(&request.workspace)?;
+        if request.file.len() > limits::MAX_EVENT_LOG_BYTES {
             let text = "it is larger than 15 MiB: compress it, or use `sojourn signal import`";
             return Err(errors::invalid_field("file", text));
         }
-        sync::refresh(&api.membership).await;
+        sync::pull_if_stale(&api.membership).await;
         let titles =
             sojourn_node_runtime::signal_types::titles::list(api, space).titles.into_iter();
         let in_use = api.shards.signal_types.types(space).types.into_iter();
@@ -150,7 +150,7 @@ impl ConversionJob {
         let mut customers = HashSet::new();
         let mut types = BTreeSet::new();
         while let Some(row) = reader.next_row()? {
-            if preview.events + preview.rejected == limits::EVENT_LOG_ROWS {
+            if preview.events + preview.rejected == limits::MAX_EVENT_LOG_ROWS {
                 return Err("it has more than 500,000 rows: use `sojourn signal import`".to_owned());
             }
             let (customer, signal) = match self.validate_row(&row) {
@@ -223,7 +223,7 @@ impl ConversionJob {
             return Err("it has no time".to_owned());
         }
         let (customer, _) = CustomerInput::signal(&self.request.workspace, signal.clone())
-            .map_err(|error| errors::invalid(&error).message().to_owned())?;
+            .map_err(|error| errors::invalid_fields(&error).message().to_owned())?;
         Ok((customer.hash, signal))
     }
 

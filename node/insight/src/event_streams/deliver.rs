@@ -45,7 +45,7 @@ const MAX_CHANGES_PER_ROUND: u32 = 2_048;
 const MIN_CHANGES_PER_PAGE: u32 = 16;
 /// How often an idle stream stores the time up to which it is complete, in microseconds.
 const IDLE_SAVE_INTERVAL_MICROS: i64 = 600_000_000;
-const ACTOR: &str = "sojourn";
+const SYSTEM_ACTOR: &str = "sojourn";
 
 /// A workspace and a stream's name.
 type StreamKey = (String, String);
@@ -80,7 +80,7 @@ pub(super) async fn run(api: Arc<ApiContext>) {
 
 /// Delivers one stream until it is deleted, or this node no longer owns the catalog.
 async fn deliver_stream(api: &ApiContext, (workspace, name): &StreamKey) {
-    let mut delivery = Delivery::default();
+    let mut delivery = DeliveryState::default();
     let mut views = api.catalog.watch();
     while api.membership.is_coordinator() {
         views.mark_unchanged();
@@ -134,7 +134,7 @@ struct Batch {
 
 /// A stream's state on the node that delivers it.
 #[derive(Default)]
-struct Delivery {
+struct DeliveryState {
     /// It is ahead of the catalog's copy until it has been stored.
     progress: EventStreamProgress,
     /// The failed attempts in a row.
@@ -146,7 +146,7 @@ struct Delivery {
     revisions: (u64, i64),
 }
 
-impl Delivery {
+impl DeliveryState {
     /// Catches up with changes to the stream, and reads its next events.
     async fn read(&mut self, api: &ApiContext, record: &CatalogEventStream) -> Backlog {
         let stored = record.progress.clone().unwrap_or_default();
@@ -215,7 +215,7 @@ impl Delivery {
         }
 
         let has_more = backlog.rest_since.is_some() || !backlog.ready.is_empty();
-        self.note_backlog(backlog, expired.is_some(), read_at);
+        self.update_lag_and_state(backlog, expired.is_some(), read_at);
         has_advanced && has_more
     }
 
@@ -296,7 +296,7 @@ impl Delivery {
     }
 
     /// Updates the lag and the state from what a round has left.
-    fn note_backlog(&mut self, backlog: Backlog, has_unreported_gap: bool, read_at: i64) {
+    fn update_lag_and_state(&mut self, backlog: Backlog, has_unreported_gap: bool, read_at: i64) {
         let progress = &mut self.progress;
         let oldest =
             backlog.ready.iter().map(|(_, change)| change.at).chain(backlog.rest_since).min();
@@ -335,10 +335,11 @@ impl Delivery {
             progress: Some(self.progress.clone()),
         });
         let catalog = &api.catalog;
-        let changed =
-            catalog.change_without_awaiting_view(ACTOR, limits::DEFAULT_REQUEST_DEADLINE, |_| {
-                Ok(Some(change))
-            });
+        let changed = catalog.change_without_awaiting_view(
+            SYSTEM_ACTOR,
+            limits::DEFAULT_REQUEST_DEADLINE,
+            |_| Ok(Some(change)),
+        );
         if let Err(error) = changed.await {
             let workspace = &record.workspace;
             let stream = &record.name;

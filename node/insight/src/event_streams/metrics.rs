@@ -1,6 +1,6 @@
 //! Metrics for event streams.
 
-use super::status::{describe, is_deleted};
+use super::status::{is_deleted, to_stream_info};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::metrics::Scrape;
 use sojourn_proto::v1::EventStreamState;
@@ -9,7 +9,7 @@ use sojourn_proto::v1::EventStreamState;
 pub(super) fn collect(scrape: &mut Scrape, api: &ApiContext) {
     let state = api.catalog.state();
     for record in state.event_streams.all().filter(|record| !is_deleted(&state, &record.workspace)) {
-        let info = describe(&state, record);
+        let info = to_stream_info(&state, record);
         let labels = [("workspace", record.workspace.as_str()), ("stream", record.name.as_str())];
         let is_paused = matches!(info.state(), EventStreamState::Paused | EventStreamState::Waiting);
         scrape.add(&labels, &[

@@ -21,7 +21,7 @@ use sojourn_engine::clock;
 use sojourn_journey::data::time::Time;
 use sojourn_node_runtime::audit::downloads;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_node_runtime::service;
@@ -53,8 +53,8 @@ impl StreamsService {
         request: v1::ListEventStreamsRequest,
     ) -> Result<v1::ListEventStreamsResponse, Status> {
         let state = self.api.catalog.state();
-        let records = state.event_streams.in_workspace(workspace(&request.workspace)?);
-        let streams = records.map(|one| status::describe(&state, one)).collect();
+        let records = state.event_streams.in_workspace(validate_workspace(&request.workspace)?);
+        let streams = records.map(|one| status::to_stream_info(&state, one)).collect();
         Ok(v1::ListEventStreamsResponse { streams })
     }
 
@@ -64,9 +64,9 @@ impl StreamsService {
         request: &v1::PutEventStreamRequest,
     ) -> Result<v1::EventStreamResponse, Status> {
         let api = &*self.api;
-        let space = workspace(&request.workspace)?;
-        let by = actor(&request.actor)?;
-        let settings = validate::settings(api, space, request.stream.clone())?;
+        let space = validate_workspace(&request.workspace)?;
+        let by = validate_actor(&request.actor)?;
+        let settings = validate::normalize_settings(api, space, request.stream.clone())?;
         self.require_export(call, space)?;
 
         let obstacle = validate::undeliverable_reason(api, space, &settings.endpoint);
@@ -76,7 +76,7 @@ impl StreamsService {
         let origin = if exists || rehearsal::is_active() {
             Vec::new()
         } else {
-            shard::positions(api, call, space, None).await?.0
+            shard::read_all_positions(api, call, space, None).await?.0
         };
 
         let prepare = |state: &CatalogState| {
@@ -88,11 +88,11 @@ impl StreamsService {
                 Some(old) => CatalogEventStream::clone(old),
                 None if exists => return Err(format!("event stream {name} was just deleted")),
                 None if state.event_streams.in_workspace(space).count()
-                    >= limits::EVENT_STREAMS =>
+                    >= limits::MAX_EVENT_STREAMS =>
                 {
                     return Err(format!(
                         "workspace {space} has reached the limit of {} event streams; delete one first",
-                        limits::EVENT_STREAMS
+                        limits::MAX_EVENT_STREAMS
                     ));
                 }
                 None => CatalogEventStream {
@@ -133,8 +133,8 @@ impl StreamsService {
         call: &CallContext,
         request: &v1::ChangeEventStreamRequest,
     ) -> Result<v1::DeleteEventStreamResponse, Status> {
-        let space = workspace(&request.workspace)?;
-        let by = actor(&request.actor)?;
+        let space = validate_workspace(&request.workspace)?;
+        let by = validate_actor(&request.actor)?;
         let mut deleted = false;
         let changed = self.api.catalog.change(by, call.time_left(), |state| {
             let record = state.event_streams.get(space, &request.name);
@@ -157,10 +157,10 @@ impl StreamsService {
         call: &CallContext,
         request: &v1::ChangeEventStreamRequest,
     ) -> Result<v1::EventStreamResponse, Status> {
-        let space = workspace(&request.workspace)?;
-        let by = actor(&request.actor)?;
+        let space = validate_workspace(&request.workspace)?;
+        let by = validate_actor(&request.actor)?;
         let pause = |record: &mut CatalogEventStream| record.paused = true;
-        self.change(call, (space, &request.name), by, &pause).await
+        self.edit_and_save(call, (space, &request.name), by, &pause).await
     }
 
     pub(super) async fn resume(
@@ -168,12 +168,12 @@ impl StreamsService {
         call: &CallContext,
         request: &v1::ChangeEventStreamRequest,
     ) -> Result<v1::EventStreamResponse, Status> {
-        let space = workspace(&request.workspace)?;
-        let by = actor(&request.actor)?;
+        let space = validate_workspace(&request.workspace)?;
+        let by = validate_actor(&request.actor)?;
         self.response(space, &request.name)?;
         self.require_export(call, space)?;
         let resume = |record: &mut CatalogEventStream| record.paused = false;
-        self.change(call, (space, &request.name), by, &resume).await
+        self.edit_and_save(call, (space, &request.name), by, &resume).await
     }
 
     pub(super) async fn rewind(
@@ -181,8 +181,8 @@ impl StreamsService {
         call: &CallContext,
         request: &v1::RewindEventStreamRequest,
     ) -> Result<v1::EventStreamResponse, Status> {
-        let space = workspace(&request.workspace)?;
-        let by = actor(&request.actor)?;
+        let space = validate_workspace(&request.workspace)?;
+        let by = validate_actor(&request.actor)?;
         let found = self.response(space, &request.name)?.stream;
         self.require_export(call, space)?;
 
@@ -194,7 +194,8 @@ impl StreamsService {
 
         let wanted = request.to.filter(|to| *to > created_at);
         let before = Some(wanted.unwrap_or(i64::MIN));
-        let (targets, complete_since) = shard::positions(&self.api, call, space, before).await?;
+        let (targets, complete_since) =
+            shard::read_all_positions(&self.api, call, space, before).await?;
         let to = wanted.unwrap_or(created_at);
         if request.to.is_some() && to < complete_since {
             let why = format!(
@@ -205,8 +206,10 @@ impl StreamsService {
         }
 
         let state = self.api.catalog.state();
-        let listed =
-            state.suppression_feed.after(space, &request.name, 0).find(|change| change.at >= to);
+        let listed = state
+            .suppression_feed
+            .changes_after(space, &request.name, 0)
+            .find(|change| change.at >= to);
         let rewind = |record: &mut CatalogEventStream| {
             let progress = record.progress.get_or_insert_default();
             let limits = targets.iter().zip(&record.origin);
@@ -225,7 +228,7 @@ impl StreamsService {
             progress.gap_reported_until = 0;
         };
 
-        let mut response = self.change(call, (space, &request.name), by, &rewind).await?;
+        let mut response = self.edit_and_save(call, (space, &request.name), by, &rewind).await?;
         if request.to.is_some() && wanted.is_none() {
             response.warnings.push(format!(
                 "the stream was created at {} and has no earlier events; use `sojourn export` for those",
@@ -246,7 +249,7 @@ impl StreamsService {
 
     /// Saves a stream even if `edit` changes nothing, because a new revision ends the wait before a
     /// retry.
-    async fn change(
+    async fn edit_and_save(
         &self,
         call: &CallContext,
         (space, name): (&str, &str),
@@ -268,7 +271,7 @@ impl StreamsService {
         let state = self.api.catalog.state();
         let record = state.event_streams.get(space, name).ok_or_else(|| not_found(name))?;
         Ok(v1::EventStreamResponse {
-            stream: Some(status::describe(&state, record)),
+            stream: Some(status::to_stream_info(&state, record)),
             warnings: Vec::new(),
         })
     }

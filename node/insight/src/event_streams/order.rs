@@ -67,7 +67,7 @@ pub(super) async fn read_backlog(
             limit,
         };
         let call = CallContext::internal().for_shard(number);
-        Box::pin(shard::events(api, call, request))
+        Box::pin(shard::list_events(api, call, request))
     });
     let responses: Vec<_> = asked.buffered(MAX_CONCURRENT_SHARD_REQUESTS).collect().await;
 
@@ -105,7 +105,7 @@ pub(super) async fn read_backlog(
             merges: merges.clone(),
         };
         let call = CallContext::internal().for_shard(number);
-        match Box::pin(shard::merges(api, call, request)).await {
+        match Box::pin(shard::list_merges(api, call, request)).await {
             Ok(found) => {
                 for (merge, index) in merges.iter().zip(found.indexes) {
                     departures.insert((merge.customer, merge.revision), (left, index));

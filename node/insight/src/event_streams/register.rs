@@ -14,9 +14,9 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         Pause => StreamsService::pause, CatalogOwner, EndpointsWrite, needs EventStreams, limit MAX_SMALL_MESSAGE_BYTES;
         Resume => StreamsService::resume, CatalogOwner, EndpointsWrite, needs EventStreams, limit MAX_SMALL_MESSAGE_BYTES;
         Rewind => StreamsService::rewind, CatalogOwner, EndpointsWrite, needs EventStreams, limit MAX_SMALL_MESSAGE_BYTES;
-        GetShardPosition => shard::position, Receiver, NodesOnly, limit MAX_SMALL_MESSAGE_BYTES;
-        ListShardEvents => shard::events, Receiver, NodesOnly;
-        ListShardMerges => shard::merges, Receiver, NodesOnly;
+        GetShardPosition => shard::read_position, Receiver, NodesOnly, limit MAX_SMALL_MESSAGE_BYTES;
+        ListShardEvents => shard::list_events, Receiver, NodesOnly;
+        ListShardMerges => shard::list_merges, Receiver, NodesOnly;
     });
     registry.add_job(Job::restartable("event_streams", &api, deliver::run));
     registry.add_metrics(move |scrape| metrics::collect(scrape, &api));

@@ -13,42 +13,42 @@ use tonic::Status;
 /// How many shards are asked at the same time.
 pub(super) const MAX_CONCURRENT_SHARD_REQUESTS: usize = 32;
 
-pub(super) async fn position(
+pub(super) async fn read_position(
     api: &ApiContext,
     call: CallContext,
     request: v1::GetStreamPositionRequest,
 ) -> Result<v1::GetStreamPositionResponse, Status> {
     read_on_owner(api, call, GetShardPosition, request, |shard, request| {
-        event_stream::position(&shard.context, request)
+        event_stream::find_stream_position(&shard.context, request)
     })
     .await
 }
 
-pub(super) async fn events(
+pub(super) async fn list_events(
     api: &ApiContext,
     call: CallContext,
     request: v1::ListShardEventsRequest,
 ) -> Result<v1::ListShardEventsResponse, Status> {
     read_on_owner(api, call, ListShardEvents, request, |shard, request| {
-        event_stream::changes(&shard.context, request)
+        event_stream::list_changes(&shard.context, request)
     })
     .await
 }
 
-pub(super) async fn merges(
+pub(super) async fn list_merges(
     api: &ApiContext,
     call: CallContext,
     request: v1::ListShardMergesRequest,
 ) -> Result<v1::ListShardMergesResponse, Status> {
     read_on_owner(api, call, ListShardMerges, request, |shard, request| {
-        event_stream::merges(&shard.context, request)
+        event_stream::locate_merges(&shard.context, request)
     })
     .await
 }
 
 /// Every shard's position just before a time, or at its end, and the time since which no event has
 /// expired.
-pub(super) async fn positions(
+pub(super) async fn read_all_positions(
     api: &ApiContext,
     call: &CallContext,
     workspace: &str,
@@ -59,7 +59,7 @@ pub(super) async fn positions(
     let asked = futures::stream::iter(0..api.shards.count()).map(|number| {
         let workspace = workspace.to_owned();
         let request = v1::GetStreamPositionRequest { workspace, before };
-        Box::pin(position(api, call.for_shard(number), request))
+        Box::pin(read_position(api, call.for_shard(number), request))
     });
     let found: Vec<v1::GetStreamPositionResponse> =
         asked.buffered(MAX_CONCURRENT_SHARD_REQUESTS).try_collect().await?;

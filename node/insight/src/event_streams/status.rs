@@ -16,7 +16,10 @@ pub(super) fn is_sending_blocked(state: &CatalogState, workspace: &str) -> bool 
     state.sending.is_paused(workspace) || state.cluster.is_suspended()
 }
 
-pub(super) fn describe(catalog: &CatalogState, record: &CatalogEventStream) -> EventStreamInfo {
+pub(super) fn to_stream_info(
+    catalog: &CatalogState,
+    record: &CatalogEventStream,
+) -> EventStreamInfo {
     let progress = record.progress.clone().unwrap_or_default();
     let state = if record.paused {
         EventStreamState::Paused

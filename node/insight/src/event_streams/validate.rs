@@ -2,7 +2,7 @@
 
 use crate::{limits, notify};
 use sojourn_engine::actions::Notice;
-use sojourn_engine::event_stream::{MESSAGE_TYPES, TYPES, has_message_types};
+use sojourn_engine::event_stream::{DEFAULT_EVENT_TYPES, MESSAGE_TYPES, has_message_types};
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::invalid_field;
@@ -11,7 +11,7 @@ use sojourn_proto::v1::EventStream;
 use tonic::Status;
 
 /// Returns the settings with their lists in order, so that equal settings compare equal.
-pub(super) fn settings(
+pub(super) fn normalize_settings(
     api: &ApiContext,
     workspace: &str,
     stream: Option<EventStream>,
@@ -19,7 +19,7 @@ pub(super) fn settings(
     let mut stream = stream.ok_or_else(|| invalid_field("stream", "this field is required"))?;
     let invalid = |field: &str, why: String| Err(invalid_field(&format!("stream.{field}"), why));
     // Streams are named like workspaces.
-    if stream.name.is_empty() || fields::workspace(&stream.name).is_err() {
+    if stream.name.is_empty() || fields::validate_workspace(&stream.name).is_err() {
         let expected =
             "expected a lowercase letter, then letters, digits, _ and -, at most 64 bytes";
         return invalid("name", expected.to_owned());
@@ -30,21 +30,21 @@ pub(super) fn settings(
         names.dedup();
     }
     if has_message_types(&stream) {
-        api.require(Feature::MessageRecords)?;
+        api.require_feature(Feature::MessageRecords)?;
     }
-    let types = [&TYPES[..], &MESSAGE_TYPES].concat();
+    let types = [&DEFAULT_EVENT_TYPES[..], &MESSAGE_TYPES].concat();
     if let Some(kind) = stream.types.iter().find(|t| !types.contains(&t.as_str())) {
         let known = types.join(", ");
         let why = format!("there is no event type {kind:.64}; expected one of {known}");
         return invalid("types", why);
     }
 
-    if stream.batch_size > limits::STREAM_BATCH_EVENTS {
-        let expected = format!("expected at most {}", limits::STREAM_BATCH_EVENTS);
+    if stream.batch_size > limits::MAX_STREAM_BATCH_EVENTS {
+        let expected = format!("expected at most {}", limits::MAX_STREAM_BATCH_EVENTS);
         return invalid("batch_size", expected);
     }
-    if stream.journeys.len() > limits::STREAM_JOURNEYS {
-        let expected = format!("expected at most {}", limits::STREAM_JOURNEYS);
+    if stream.journeys.len() > limits::MAX_STREAM_JOURNEYS {
+        let expected = format!("expected at most {}", limits::MAX_STREAM_JOURNEYS);
         return invalid("journeys", expected);
     }
 

@@ -71,7 +71,8 @@ pub(super) async fn add_results(
         if experiment.periods.iter().all(|p| p.metrics.is_empty()) {
             continue;
         }
-        let measuring = Box::pin(measure(paths, call, space, journey, experiment, &expressions));
+        let measuring =
+            Box::pin(compute_period_metrics(paths, call, space, journey, experiment, &expressions));
         let error = match timeout_at(deadline, measuring).await {
             Ok(Ok(periods)) => {
                 experiment.periods = periods;
@@ -87,7 +88,7 @@ pub(super) async fn add_results(
 }
 
 /// Returns the experiment's periods with the results of their metrics.
-async fn measure(
+async fn compute_period_metrics(
     paths: &PathsService,
     call: &CallContext,
     space: &str,
@@ -120,7 +121,7 @@ async fn measure(
         }
         Ok(periods)
     };
-    paths.cache.compute(call, work).await
+    paths.cache.compute_with_permit(call, work).await
 }
 
 /// The reasons not to rely on a period's metrics. `dropped` is the number of signals that the log
@@ -224,7 +225,8 @@ impl<'a> MetricReader<'a> {
         let mut total = 0.0;
         for event in 1..case.times.len() {
             let text = |column: Option<usize>| {
-                column.map_or("", |c| self.values[case.value(event, c).own() as usize])
+                column
+                    .map_or("", |c| self.values[case.value(event, c).uninherited_value() as usize])
             };
             if !self.is_selected[case.activities[event] as usize]
                 || case.times[event] > until
@@ -235,7 +237,7 @@ impl<'a> MetricReader<'a> {
 
             counts.signals += 1;
             let amount = match self.metric.sum {
-                Some(_) => sojourn_journey::data::reading::decimal(text(self.sum)),
+                Some(_) => sojourn_journey::data::reading::parse_finite_number(text(self.sum)),
                 None => Some(1.0),
             };
             match amount.filter(|amount| amount.abs() < MAX_AMOUNT) {

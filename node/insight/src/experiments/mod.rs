@@ -14,7 +14,7 @@ use sojourn_journey::reports::experiment::{self, PeriodResults};
 use sojourn_journey::reports::tally::Tally;
 use sojourn_node_journeys::journeys::{figures, find_published};
 use sojourn_node_runtime::errors::with_reason;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
 use sojourn_proto::v1;
@@ -32,9 +32,9 @@ impl ExperimentsService {
         call: CallContext,
         request: v1::GetExperimentsRequest,
     ) -> Result<v1::GetExperimentsResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let journey = find_published(&self.api, space, &request.journey)?;
-        let mut names: BTreeSet<&str> = versions(&journey)
+        let mut names: BTreeSet<&str> = readable_versions(&journey)
             .flat_map(|(_, compiled)| compiled.splits())
             .map(|split| split.name.as_str())
             .collect();
@@ -59,7 +59,7 @@ impl ExperimentsService {
 }
 
 /// All readable versions. Deleted ones are included, because their customers still count.
-fn versions(journey: &JourneyView) -> impl Iterator<Item = (u32, &CompiledJourney)> {
+fn readable_versions(journey: &JourneyView) -> impl Iterator<Item = (u32, &CompiledJourney)> {
     journey.versions.values().filter_map(|one| Some((one.version, one.compiled.as_deref().ok()?)))
 }
 
@@ -76,11 +76,11 @@ fn no_such_split(journey: &str, names: &BTreeSet<&str>) -> Status {
 }
 
 fn report(space: &str, journey: &JourneyView, name: &str, counters: &Tally) -> v1::Experiment {
-    let counted = versions(journey).map(|(version, compiled)| {
+    let counted = readable_versions(journey).map(|(version, compiled)| {
         let mut splits = counters.total(space, &journey.name, version).splits;
         (version, compiled, splits.remove(name).unwrap_or_default())
     });
-    let mut periods: Vec<_> = experiment::periods(name, counted)
+    let mut periods: Vec<_> = experiment::results_by_period(name, counted)
         .into_iter()
         .map(|period| describe(journey, period))
         .collect();

@@ -8,7 +8,7 @@ use sojourn_engine::export::columns;
 use sojourn_formats::write::{Column, TableFormat, TableWriter};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1::{self, DownloadExportResponse as Message, ExportFormat};
 use std::io::{self, BufWriter, Write};
@@ -33,7 +33,8 @@ impl ExportsService {
         call: CallContext,
         request: v1::DownloadExportRequest,
     ) -> Result<BoxStream<'static, Result<Message, Status>>, Status> {
-        let cursor = Cursor::decode(&self.api, workspace(&request.workspace)?, &request.cursor)?;
+        let cursor =
+            Cursor::decode(&self.api, validate_workspace(&request.workspace)?, &request.cursor)?;
         let format = match request.format() {
             ExportFormat::Csv => TableFormat::Csv,
             ExportFormat::Jsonl => TableFormat::Jsonl,
@@ -110,7 +111,7 @@ impl Download {
         let until = Instant::now() + STALL_TIMEOUT;
         loop {
             let call = self.call.with_fresh_deadline(Instant::now());
-            let page = pages::read(&self.api, &call, cursor.clone(), limits::EXPORT_PAGE_ROWS);
+            let page = pages::read(&self.api, &call, cursor.clone(), limits::MAX_EXPORT_PAGE_ROWS);
             let status = match page.await {
                 Ok(page) => return Ok(page),
                 Err(status) => status,

@@ -14,7 +14,7 @@ use sojourn_engine::{clock, export};
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
 use sojourn_proto::v1::{self, ExportTable};
@@ -35,8 +35,8 @@ impl ExportsService {
         request: v1::StartExportRequest,
     ) -> Result<v1::StartExportResponse, Status> {
         let api = &*self.api;
-        let workspace = workspace(&request.workspace)?;
-        let selection = validate(api, workspace, request.selection.unwrap_or_default())?;
+        let workspace = validate_workspace(&request.workspace)?;
+        let selection = normalize_selection(api, workspace, request.selection.unwrap_or_default())?;
         let previous = match request.after.as_str() {
             "" => Position::default(),
             text => Position::decode(api, workspace, text)?.validate_continuation(&selection)?,
@@ -69,12 +69,13 @@ impl ExportsService {
         call: CallContext,
         request: v1::ReadExportRequest,
     ) -> Result<v1::ReadExportResponse, Status> {
-        let cursor = Cursor::decode(&self.api, workspace(&request.workspace)?, &request.cursor)?;
+        let cursor =
+            Cursor::decode(&self.api, validate_workspace(&request.workspace)?, &request.cursor)?;
         let size = match request.page_size {
-            0 => limits::EXPORT_PAGE_ROWS,
-            size if size <= limits::EXPORT_PAGE_ROWS => size,
+            0 => limits::MAX_EXPORT_PAGE_ROWS,
+            size if size <= limits::MAX_EXPORT_PAGE_ROWS => size,
             _ => {
-                let expected = format!("expected at most {}", limits::EXPORT_PAGE_ROWS);
+                let expected = format!("expected at most {}", limits::MAX_EXPORT_PAGE_ROWS);
                 return Err(errors::invalid_field("page_size", expected));
             }
         };
@@ -88,7 +89,7 @@ impl ExportsService {
 }
 
 /// Checks a selection and puts its lists in order, so that equal selections compare equal.
-fn validate(
+fn normalize_selection(
     api: &ApiContext,
     workspace: &str,
     mut selection: v1::ExportSelection,
@@ -100,7 +101,7 @@ fn validate(
         return invalid("table", "expected signals, visits, executions, merges or messages");
     }
     if table == ExportTable::Messages {
-        api.require(Feature::MessageRecords)?;
+        api.require_feature(Feature::MessageRecords)?;
     } else if table != ExportTable::Signals && !selection.types.is_empty() {
         return invalid("types", "only signals and messages can be filtered by type");
     }
@@ -119,8 +120,8 @@ fn validate(
     for (field, names) in [("journeys", journeys), ("types", types)] {
         names.sort();
         names.dedup();
-        if names.len() > limits::EXPORT_FILTER_NAMES {
-            let expected = format!("expected at most {}", limits::EXPORT_FILTER_NAMES);
+        if names.len() > limits::MAX_EXPORT_FILTER_NAMES {
+            let expected = format!("expected at most {}", limits::MAX_EXPORT_FILTER_NAMES);
             return invalid(field, &expected);
         }
     }

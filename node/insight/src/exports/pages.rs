@@ -40,7 +40,7 @@ pub(super) async fn read(
 
     let mut rows = Vec::new();
     let mut max_rows = size;
-    let mut max_bytes = limits::EXPORT_PAGE_BYTES;
+    let mut max_bytes = limits::MAX_EXPORT_PAGE_BYTES;
     loop {
         let number = shard_of(cursor.place.customer, shards).0;
         let request = v1::ListShardRowsRequest {
@@ -52,7 +52,7 @@ pub(super) async fn read(
             max_bytes,
             level: cursor.level,
         };
-        let part = shard::rows(api, call.for_shard(number), request).await?;
+        let part = shard::list_rows(api, call.for_shard(number), request).await?;
         max_rows = max_rows.saturating_sub(part.rows.len() as u32);
         max_bytes = max_bytes.saturating_sub(part.encoded_len() as u32);
 
@@ -107,7 +107,7 @@ async fn rows_moved_by_merges(
                 handovers,
                 up_to: cursor.window(number).up_to,
             };
-            let response = shard::adoptions(api, call.for_shard(number), request).await?;
+            let response = shard::list_adoptions(api, call.for_shard(number), request).await?;
             for (row, adoption) in rows.into_iter().zip(response.adoptions) {
                 adopted.extend(adoption.adopted.then_some(row));
                 open.extend(adoption.onward.map(|onward| (row, onward)));

@@ -82,7 +82,7 @@ pub(super) async fn last_log_indexes(
     asked.buffered(MAX_CONCURRENT_SHARD_REQUESTS).try_collect().await
 }
 
-pub(crate) async fn rows(
+pub(crate) async fn list_rows(
     api: &ApiContext,
     call: CallContext,
     request: v1::ListShardRowsRequest,
@@ -95,7 +95,7 @@ pub(crate) async fn rows(
     .await
 }
 
-pub(crate) async fn adoptions(
+pub(crate) async fn list_adoptions(
     api: &ApiContext,
     call: CallContext,
     request: v1::ListAdoptionsRequest,
@@ -105,7 +105,7 @@ pub(crate) async fn adoptions(
         let adoptions = request
             .handovers
             .iter()
-            .map(|h| export::adoption(shard, &request.workspace, h, request.up_to))
+            .map(|h| export::find_adoption(shard, &request.workspace, h, request.up_to))
             .collect::<Result<_, _>>()?;
         Ok(v1::ListAdoptionsResponse { adoptions })
     })

@@ -30,7 +30,7 @@ impl FailedLoad {
     fn failure_for(&self, needs: &TableRequirements) -> Option<RefreshError> {
         self.failure.clone().filter(|failure| match failure {
             RefreshError::TooLarge(_) => needs.covers(&self.needs),
-            _ => *needs == self.needs && self.at.elapsed() < limits::FAILED_TABLE_RETRY_DELAY,
+            _ => *needs == self.needs && self.at.elapsed() < limits::MAX_FAILED_TABLE_RETRY_DELAY,
         })
     }
 }
@@ -63,14 +63,14 @@ impl PathCache {
     /// Returns a table that has what is needed. A new one also takes over the columns of the
     /// workspace's other tables and gets extra ones, unless a table was refused lately. The others
     /// keep answering their own reports until it is loaded.
-    pub(super) fn table(
+    pub(super) fn get_or_create_table(
         &self,
         key: &TableKey,
         needs: &TableRequirements,
         catalogue: &SignalTypes,
     ) -> Result<Arc<Table>, RefreshError> {
         let mut refusals = self.refusals.lock();
-        refusals.retain(|refusal| refusal.at.elapsed() < limits::OVERSIZED_TABLE_RETRY_DELAY);
+        refusals.retain(|refusal| refusal.at.elapsed() < limits::MAX_OVERSIZED_TABLE_RETRY_DELAY);
         let mut refused = refusals.iter().filter(|refusal| refusal.key == *key);
         let narrow = refused.clone().next().is_some();
         if let Some(failure) = refused.find_map(|refusal| refusal.failure_for(needs)) {
@@ -110,7 +110,7 @@ impl PathCache {
         };
 
         all.insert(0, (Instant::now(), table.clone()));
-        all.truncate(limits::CACHED_TABLES);
+        all.truncate(limits::MAX_CACHED_TABLES);
         Ok(table)
     }
 
@@ -181,7 +181,7 @@ impl PathCache {
     /// Frees memory until the rest fits the limit: first unused logs, and then tables, the least
     /// recently used first. A table that is being read stays, or two reports could evict each
     /// other's for ever.
-    pub(super) fn trim(&self) {
+    pub(super) fn trim_to_memory_limit(&self) {
         let mut all = self.tables.lock();
         let is_full = |all: &[(Instant, Arc<Table>)]| {
             all.iter().map(|(_, table)| table.memory_bytes()).sum::<usize>() > self.memory_bytes
@@ -200,7 +200,7 @@ impl PathCache {
     }
 
     /// Runs a computation in the background once a permit is free.
-    pub(crate) async fn compute<T: Send + 'static>(
+    pub(crate) async fn compute_with_permit<T: Send + 'static>(
         &self,
         call: &CallContext,
         work: impl FnOnce() -> Result<T, Status> + Send + 'static,

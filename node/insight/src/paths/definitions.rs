@@ -1,10 +1,10 @@
 //! Path definitions. They are read from the local catalog replica and changed on the catalog's
 //! owner.
 
-use crate::limits::PATH_DEFINITIONS;
+use crate::limits::MAX_PATH_DEFINITIONS;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_paths::Definition;
@@ -22,7 +22,7 @@ pub(crate) async fn publish(
     call: &CallContext,
     request: &v1::PublishDefinitionRequest,
 ) -> Result<v1::PublishDefinitionResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let name = super::parse_definition(&request.text, "text").await?.paths;
 
     let mut unchanged = false;
@@ -33,7 +33,7 @@ pub(crate) async fn publish(
             change: Some(change),
         }))
     };
-    let commit = api.catalog.change(actor(&request.actor)?, call.time_left(), |now| {
+    let commit = api.catalog.change(validate_actor(&request.actor)?, call.time_left(), |now| {
         let paths = now.paths.get(space, &name);
         let last = paths.and_then(|paths| paths.versions.last());
         if last.is_some_and(|last| last.text == request.text) {
@@ -41,9 +41,9 @@ pub(crate) async fn publish(
             let activate = || change(paths_change::Change::Active(true));
             return Ok((!unchanged).then(activate).flatten());
         }
-        if paths.is_none() && now.paths.in_workspace(space).count() >= PATH_DEFINITIONS {
+        if paths.is_none() && now.paths.in_workspace(space).count() >= MAX_PATH_DEFINITIONS {
             return Err(format!(
-                "workspace {space} has reached the limit of {PATH_DEFINITIONS} path definitions: delete some"
+                "workspace {space} has reached the limit of {MAX_PATH_DEFINITIONS} path definitions: delete some"
             ));
         }
         Ok(change(paths_change::Change::Publish(PathsText {
@@ -67,7 +67,7 @@ pub(crate) async fn change(
     call: &CallContext,
     request: &v1::ChangeDefinitionRequest,
 ) -> Result<v1::ChangeDefinitionResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let name = &request.name;
     let change = match request.change() {
         DefinitionChange::Activate => paths_change::Change::Active(true),
@@ -80,7 +80,7 @@ pub(crate) async fn change(
     let deletes = matches!(change, paths_change::Change::Delete(_));
 
     let mut known = true;
-    let commit = api.catalog.change(actor(&request.actor)?, call.time_left(), |now| {
+    let commit = api.catalog.change(validate_actor(&request.actor)?, call.time_left(), |now| {
         let paths = now.paths.get(space, name);
         known = paths.is_some();
         let same = |paths: &CatalogPaths| change == paths_change::Change::Active(paths.active);

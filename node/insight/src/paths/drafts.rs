@@ -3,7 +3,7 @@
 use sojourn_engine::catalog::TextKind;
 use sojourn_node_journeys::journeys::drafts;
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::revised::{TextId, delete_revised, put_revised};
 use sojourn_proto::stored::CatalogDraft;
@@ -19,8 +19,8 @@ pub(crate) async fn put(
     call: &CallContext,
     request: &v1::PutDefinitionDraftRequest,
 ) -> Result<v1::PutDefinitionDraftResponse, Status> {
-    let space = workspace(&request.workspace)?;
-    let by = actor(&request.actor)?;
+    let space = validate_workspace(&request.workspace)?;
+    let by = validate_actor(&request.actor)?;
     let draft = CatalogDraft {
         workspace: space.to_owned(),
         journey: request.name.clone(),
@@ -48,7 +48,7 @@ pub(crate) fn list(
     api: &ApiContext,
     request: &v1::ListDefinitionDraftsRequest,
 ) -> Result<v1::ListDefinitionDraftsResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let all = api.catalog.texts(TextKind::PathsDraft);
     let drafts = if request.name.is_empty() {
         all.in_workspace(space)

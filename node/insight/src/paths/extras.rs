@@ -36,7 +36,7 @@ pub(super) fn add_extra_columns(
     found.sort_by_key(|(field, _)| (nesting_depth(field), Reverse(field.last_seen)));
     let before = needs.columns.len();
     for (_, column) in found {
-        if needs.columns.len() < limits::TABLE_COLUMNS_WITH_EXTRAS {
+        if needs.columns.len() < limits::MAX_TABLE_COLUMNS_WITH_EXTRAS {
             needs.columns.insert(column);
         }
     }
@@ -121,7 +121,7 @@ mod tests {
             .chain([field("device", "text", "phone")])
             .collect();
         let found = with_extras(needs(&["total"], &[]), data);
-        assert_eq!(found.columns.len(), limits::TABLE_COLUMNS_WITH_EXTRAS);
+        assert_eq!(found.columns.len(), limits::MAX_TABLE_COLUMNS_WITH_EXTRAS);
         assert!(found.covers(&needs(&["total", "device"], &["city"])));
     }
 }

@@ -10,7 +10,7 @@ use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::reports::conformance;
 use sojourn_journey::testing::replay;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::signal_types::titles;
 use sojourn_paths::draft::{Draft, PathSelection};
@@ -31,7 +31,7 @@ pub(crate) async fn draft(
     call: &CallContext,
     request: v1::PathDraftRequest,
 ) -> Result<v1::PathDraftResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let query = parse_query(&request.config)?;
     validate_variables(query.variables.clone().into_iter().collect(), "config").await?;
     let columns = columns(&query, None);
@@ -42,7 +42,7 @@ pub(crate) async fn draft(
         }),
         columns: columns.iter().map(|(_, column)| column.clone()).collect(),
     };
-    let RefreshedLog { snapshot, coverage } = loading::log(api, call, space, &wanted).await?;
+    let RefreshedLog { snapshot, coverage } = loading::load_log(api, call, space, &wanted).await?;
     let view = ViewSpec {
         titles: titles::list(api, space).titles.into(),
         show_titles: false,
@@ -51,7 +51,7 @@ pub(crate) async fn draft(
         definition: None,
     };
     let write = move || draft_from_log(&request, &query, &snapshot.view(&view, &columns));
-    let mut drafted = api.cache.compute(call, write).await?;
+    let mut drafted = api.cache.compute_with_permit(call, write).await?;
     drafted.missing_shards = coverage.missing_shards;
     drafted.dropped = coverage.dropped;
     Ok(drafted)
@@ -113,7 +113,7 @@ fn draft_from_log(
 ///
 /// # Errors
 /// This version cannot read it.
-pub(crate) fn model(journey: &JourneyView) -> Result<Model, Status> {
+pub(crate) fn journey_process_model(journey: &JourneyView) -> Result<Model, Status> {
     let compiled =
         journey.live().and_then(|live| live.compiled.as_ref().ok()).ok_or_else(|| {
             errors::invalid_field(

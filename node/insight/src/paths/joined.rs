@@ -17,7 +17,7 @@ struct OwningCustomer {
 
 /// Replaces the pieces of each customer's signals, or of each execution's stages, with one trace on
 /// the customer's shard.
-pub(super) fn join(shards: &mut [v1::ShardTraces], with_start: bool) {
+pub(super) fn join_trace_fragments(shards: &mut [v1::ShardTraces], with_start: bool) {
     let mut homes: HashMap<u64, OwningCustomer> = HashMap::new();
     for (shard, traces) in shards.iter_mut().enumerate() {
         for v1::LinkedRecords { key, hash, linked } in std::mem::take(&mut traces.linked) {
@@ -51,8 +51,8 @@ pub(super) fn join(shards: &mut [v1::ShardTraces], with_start: bool) {
     let mut names = TypeTranslator::default();
     for ((hash, execution), pieces) in groups {
         let home = homes.get(&hash).or_else(|| continued.get(&execution));
-        let joined =
-            home.and_then(|home| concatenate(shards, &mut names, home, pieces, with_start));
+        let joined = home
+            .and_then(|home| concatenate_fragments(shards, &mut names, home, pieces, with_start));
         paths.entry(hash).or_default().extend(joined);
     }
 
@@ -128,7 +128,7 @@ impl TypeTranslator {
 
 /// Joins pieces, and returns the trace with the time of its first step. Returns `None` for an
 /// execution whose start is missing, because it was in another version or has expired.
-fn concatenate(
+fn concatenate_fragments(
     shards: &mut [v1::ShardTraces],
     names: &mut TypeTranslator,
     home: &OwningCustomer,

@@ -23,7 +23,7 @@ struct TableGroup {
 }
 
 /// Returns an up-to-date log for each report.
-pub(super) async fn logs(
+pub(super) async fn load_logs(
     api: &PathsService,
     call: &CallContext,
     space: &str,
@@ -32,7 +32,8 @@ pub(super) async fn logs(
     // A table covers all shards, whatever the caller's metadata says.
     let call = &CallContext { shard: None, ..*call };
     let no_rows_at = *api.cache.no_rows_at.lock();
-    let use_traces = no_rows_at.is_some_and(|at| at.elapsed() < limits::FAILED_TABLE_RETRY_DELAY);
+    let use_traces =
+        no_rows_at.is_some_and(|at| at.elapsed() < limits::MAX_FAILED_TABLE_RETRY_DELAY);
     let mut found = load(api, call, space, wanted, use_traces).await;
     if let Err(RefreshError::NoRoomForExtras) = found {
         found = load(api, call, space, wanted, use_traces).await;
@@ -50,13 +51,13 @@ pub(super) async fn logs(
 }
 
 /// Returns one up-to-date log.
-pub(super) async fn log(
+pub(super) async fn load_log(
     api: &PathsService,
     call: &CallContext,
     space: &str,
     wanted: &LogRequest,
 ) -> Result<RefreshedLog, Status> {
-    logs(api, call, space, &[wanted])
+    load_logs(api, call, space, &[wanted])
         .await?
         .pop()
         .ok_or_else(|| Status::internal("reading the paths failed unexpectedly"))
@@ -110,7 +111,7 @@ async fn refresh(
         fallback.request(&group.needs)?;
     }
     let catalogue = &api.shards.signal_types;
-    let table = api.cache.table(&group.key, &group.needs, catalogue)?;
+    let table = api.cache.get_or_create_table(&group.key, &group.needs, catalogue)?;
     let found = table.refresh(api, call, group.wanted.clone()).await;
     let is_refused = match &found {
         Err(RefreshError::TooLarge(_)) => true,
@@ -122,7 +123,7 @@ async fn refresh(
     }
     // It may work without what only other reports need.
     drop(table);
-    let narrow = api.cache.table(&group.key, &group.needs, catalogue)?;
+    let narrow = api.cache.get_or_create_table(&group.key, &group.needs, catalogue)?;
     narrow.refresh(api, call, group.wanted).await
 }
 
@@ -142,7 +143,7 @@ pub(super) fn purge_erased_customers(api: &PathsService, workspace: &str) {
     for table in tables.filter(|table| table.note_erasure()) {
         let api = api.clone();
         tokio::spawn(async move {
-            if !table.scrub(&api, CallContext::internal()).await {
+            if !table.scrub_erased_customers(&api, CallContext::internal()).await {
                 api.cache.remove(&table);
             }
         });
@@ -176,7 +177,7 @@ pub(crate) async fn load_assignments(
         source: LogSource::Assigned(journey.to_owned(), split.to_owned()),
         columns: columns.iter().map(|(_, column)| column.clone()).collect(),
     };
-    let RefreshedLog { snapshot, coverage } = log(api, call, space, &wanted).await?;
+    let RefreshedLog { snapshot, coverage } = load_log(api, call, space, &wanted).await?;
     Ok(AssignmentLog {
         log: snapshot.log.with_variables(snapshot.column_indexes(&columns)),
         missing_shards: coverage.missing_shards,

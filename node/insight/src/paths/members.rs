@@ -33,7 +33,7 @@ pub(super) async fn load(
     space: &str,
     audience: &str,
 ) -> Result<Members, Status> {
-    api.require(Feature::Audiences)?;
+    api.require_feature(Feature::Audiences)?;
     let reading = start_loading(api, space, audience)?;
     timeout_at(call.until, reading).await.unwrap_or_else(|_| {
         let text = format!("the members of {audience} are still being read; try again shortly");
@@ -47,7 +47,7 @@ fn start_loading(api: &PathsService, space: &str, audience: &str) -> Result<Memb
     if let Some(reading) = lists.get(&revision) {
         return Ok(reading.clone());
     }
-    if lists.len() >= limits::CACHED_AUDIENCES {
+    if lists.len() >= limits::MAX_CACHED_AUDIENCES {
         let text = "too many audiences are being used in path reports; try again shortly";
         return Err(errors::with_reason(Code::Unavailable, "overloaded", text));
     }
@@ -64,7 +64,7 @@ fn start_loading(api: &PathsService, space: &str, audience: &str) -> Result<Memb
     tokio::spawn(async move {
         let keep = async {
             if running.await.is_ok() {
-                sleep(limits::AUDIENCE_CACHE_TTL).await;
+                sleep(limits::MAX_AUDIENCE_CACHE_TTL).await;
             }
         };
         tokio::select! {

@@ -21,12 +21,12 @@ pub(crate) use register::register;
 pub use cache::PathCache;
 pub(crate) use loading::load_assignments;
 pub(crate) use reports::{expiry_warning, report, reports};
-pub(crate) use table::REQUIRED_EMAIL;
+pub(crate) use table::REQUIRED_EMAIL_FIELD;
 
 use sojourn_journey::reports::marks::{Conditions, VariableSources};
 use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
 use sojourn_paths::report::ReportError;
@@ -144,7 +144,7 @@ impl PathsService {
         call: CallContext,
         mut request: v1::TracesRequest,
     ) -> Result<v1::TracesResponse, Status> {
-        request.workspace = workspace(&request.workspace)?.to_owned();
+        request.workspace = validate_workspace(&request.workspace)?.to_owned();
         if !call.forwarded && !request.definition_text.is_empty() {
             parse_definition(&request.definition_text, "definition_text").await?;
         }
@@ -182,7 +182,7 @@ impl PathsService {
         _: CallContext,
         request: v1::ListDefinitionsRequest,
     ) -> Result<v1::ListDefinitionsResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         Ok(v1::ListDefinitionsResponse { definitions: definitions::list(&self.api, space) })
     }
 
@@ -191,7 +191,7 @@ impl PathsService {
         _: CallContext,
         request: v1::GetDefinitionRequest,
     ) -> Result<v1::GetDefinitionResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         Ok(v1::GetDefinitionResponse {
             definition: Some(definitions::get(&self.api, space, &request.name)?),
         })

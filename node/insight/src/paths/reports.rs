@@ -17,15 +17,15 @@ use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::catalog::retention::{HISTORY_SETTING, RetentionPeriod};
 use sojourn_engine::clock;
 use sojourn_journey::data::time::Span;
-use sojourn_journey::executions::split::CONVERTED;
+use sojourn_journey::executions::split::CONVERTED_OUTCOME;
 use sojourn_node_journeys::journeys;
 use sojourn_node_runtime::access::rule::record_refusal;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::signal_types::titles;
-use sojourn_paths::{Definition, PathEnds, Query, SHARED_SIGNAL, report};
+use sojourn_paths::{Definition, PathEnds, Query, SHARED_SIGNAL_VARIABLE, report};
 use sojourn_proto::rpc::{self, Rpc};
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -51,10 +51,10 @@ pub(crate) async fn report(
     call: &CallContext,
     request: v1::PathReportRequest,
 ) -> Result<v1::PathReportResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     authorize(api, call, rpc::paths::Report::PATH, space, &request)?;
     let prepared = prepare(api, space, &request).await?;
-    let current = loading::log(api, call, space, &prepared.wanted).await?;
+    let current = loading::load_log(api, call, space, &prepared.wanted).await?;
     compute_response(api, call, space, prepared, current).await
 }
 
@@ -68,9 +68,9 @@ pub(crate) async fn reports(
     call: &CallContext,
     request: v1::PathReportsRequest,
 ) -> Result<v1::PathReportsResponse, Status> {
-    let space = workspace(&request.workspace)?;
-    if request.reports.len() > limits::REPORTS_PER_REQUEST {
-        let text = format!("request at most {} reports at a time", limits::REPORTS_PER_REQUEST);
+    let space = validate_workspace(&request.workspace)?;
+    if request.reports.len() > limits::MAX_REPORTS_PER_REQUEST {
+        let text = format!("request at most {} reports at a time", limits::MAX_REPORTS_PER_REQUEST);
         return Err(errors::invalid_field("reports", text));
     }
     for one in &request.reports {
@@ -82,7 +82,7 @@ pub(crate) async fn reports(
         all.push(prepare(api, space, one).await);
     }
     let wanted: Vec<&LogRequest> = all.iter().flatten().map(|one| &one.wanted).collect();
-    let mut logs = loading::logs(api, call, space, &wanted).await?.into_iter();
+    let mut logs = loading::load_logs(api, call, space, &wanted).await?.into_iter();
     let answers = all.into_iter().map(|one| {
         let one = one.map(|prepared| (prepared, logs.next()));
         async move {
@@ -94,7 +94,7 @@ pub(crate) async fn reports(
     let answers: Vec<_> = answers.collect();
 
     let mut results = Vec::new();
-    let mut remaining = limits::REPORT_BYTES;
+    let mut remaining = limits::MAX_REPORT_BYTES;
     for answer in join_all(answers).await {
         let answer = match answer {
             Ok(response) if response.report.len() <= remaining => {
@@ -152,7 +152,7 @@ async fn compute_response(
 
     // A person can stop an execution as converted, whatever its journey says.
     let query = &mut question.query;
-    for exit in EXIT_STATUSES.map(|how| format!("{how}: {CONVERTED}")) {
+    for exit in EXIT_STATUSES.map(|how| format!("{how}: {CONVERTED_OUTCOME}")) {
         if query.goals_of_journey
             && snapshot.log.find_activity(&exit).is_some()
             && !query.goals.contains(&exit)
@@ -167,7 +167,7 @@ async fn compute_response(
     }
     let report = match snapshot.cached_report(&question) {
         Some(report) => report?,
-        None => api.cache.compute(call, move || snapshot.report(&question)).await?,
+        None => api.cache.compute_with_permit(call, move || snapshot.report(&question)).await?,
     };
 
     Ok(v1::PathReportResponse {
@@ -223,7 +223,7 @@ async fn prepare(
             return Err(errors::invalid_field("model", text));
         }
         let journey = journeys::find_published(api, space, &request.model)?;
-        query.model = Some(generate::model(&journey)?);
+        query.model = Some(generate::journey_process_model(&journey)?);
     }
 
     let report = match request.report.as_str() {
@@ -234,7 +234,7 @@ async fn prepare(
 
     let mut columns = columns(&query, journey.as_deref());
     if is_stages && query.measure.is_some() {
-        columns.push((SHARED_SIGNAL.to_owned(), Column::Shared));
+        columns.push((SHARED_SIGNAL_VARIABLE.to_owned(), Column::Shared));
     }
     if request.messages {
         if let Some(kind) = EMAIL_TYPES
@@ -274,7 +274,7 @@ async fn prepare(
     let start = if report.contains("attribution") {
         i64::MIN
     } else {
-        query.during.resolve(&query.zone()).start
+        query.during.to_micros_range(&query.zone()).start
     };
     let question = ReportSpec {
         expiry_warning: expiry_warning(api, space, start),
@@ -323,14 +323,14 @@ pub(super) fn columns(query: &Query, journey: Option<&JourneyView>) -> Vec<(Stri
 
 /// Returns the steps with which any version of a journey ends as converted.
 fn journey_goals(journey: &JourneyView) -> Vec<String> {
-    let converts = |outcome: &Option<String>| outcome.as_deref() == Some(CONVERTED);
+    let converts = |outcome: &Option<String>| outcome.as_deref() == Some(CONVERTED_OUTCOME);
     let mut goals = Vec::new();
     for compiled in journey.versions.values().filter_map(|version| version.compiled.as_ref().ok()) {
         let stages = compiled.stages.iter().filter(|stage| converts(&stage.end));
         let exit = compiled.exit.iter().any(|exit| converts(&exit.outcome));
         for goal in stages
             .map(|stage| stage.name.clone())
-            .chain(exit.then(|| format!("exited: {CONVERTED}")))
+            .chain(exit.then(|| format!("exited: {CONVERTED_OUTCOME}")))
         {
             if !goals.contains(&goal) {
                 goals.push(goal);

@@ -1,9 +1,9 @@
 //! Collects traces and table rows from the shards' owners.
 
-use super::table::traces;
+use super::table::traces_from_rows;
 use super::{background, joined, values};
 use sojourn_engine::owner::Shard;
-use sojourn_engine::table::table;
+use sojourn_engine::table::read_table_page;
 use sojourn_node_journeys::executions::{read_error_status, run_blocking_read};
 use sojourn_node_journeys::linking::is_linking_enabled;
 use sojourn_node_runtime::context::ApiContext;
@@ -16,7 +16,7 @@ use std::time::Instant;
 use tonic::{Code, Status};
 
 /// Whether the traces for a request include the start times of events.
-fn has_start(request: &v1::TracesRequest) -> bool {
+fn includes_start_times(request: &v1::TracesRequest) -> bool {
     request.journey.is_empty() && request.keys.as_ref().is_some_and(|keys| !keys.start.is_empty())
 }
 
@@ -38,9 +38,9 @@ pub(super) async fn read_all_traces(
     let (mut shards, missing) = read_pages(api, call, &request).await?;
     run_blocking_read(move || {
         if links {
-            joined::join(&mut shards, has_start(&request));
+            joined::join_trace_fragments(&mut shards, includes_start_times(&request));
         }
-        values::resolve(&mut shards, variables(&request).len());
+        values::resolve_newest_values(&mut shards, variables(&request).len());
         Ok((shards, missing))
     })
     .await
@@ -97,18 +97,18 @@ fn read_page(
 ) -> Result<v1::TracesResponse, Status> {
     let is_paged = request.paging.as_ref().is_some_and(|p| !p.whole);
     let read = |wanted: &v1::TableRequest| {
-        table(shard, &request, wanted, is_paged.then_some(until))
+        read_table_page(shard, &request, wanted, is_paged.then_some(until))
             .map_err(|error| read_error_status(&error))
     };
     let mut shards = vec![match &request.table {
         Some(wanted) => read(wanted)?,
-        None => traces(&request, read)?,
+        None => traces_from_rows(&request, read)?,
     }];
 
     // Nodes of earlier releases expect values rather than their changes, and clients need no more
     // unless traces are joined.
     if request.paging.as_ref().is_none_or(|p| p.whole && !p.links) {
-        values::resolve(&mut shards, variables(&request).len());
+        values::resolve_newest_values(&mut shards, variables(&request).len());
     }
     Ok(v1::TracesResponse {
         shards,

@@ -89,12 +89,12 @@ impl Snapshot {
 
     /// Returns a report if it has been computed already.
     pub fn cached_report(&self, question: &ReportSpec) -> Option<Result<String, Status>> {
-        self.reports.slot(question, limits::CACHED_REPORTS).get().cloned()
+        self.reports.slot(question, limits::MAX_CACHED_REPORTS_PER_LOG).get().cloned()
     }
 
     /// Computes a report, unless it is known. This blocks.
     pub fn report(&self, question: &ReportSpec) -> Result<String, Status> {
-        let slot = self.reports.slot(question, limits::CACHED_REPORTS);
+        let slot = self.reports.slot(question, limits::MAX_CACHED_REPORTS_PER_LOG);
         let report = slot.get_or_init(|| {
             let ReportSpec { report, query, view, columns, expiry_warning } = question;
             let found = match &view.definition {
@@ -111,14 +111,14 @@ impl Snapshot {
                 _ => found.get_mut("warnings"),
             };
             if let Some(Value::Array(warnings)) = warnings {
-                warnings.extend(self.unknown_exclusions(view));
+                warnings.extend(self.unknown_exclusion_warnings(view));
                 warnings.extend(expiry_warning.iter().map(|message| {
                     json!({ "kind": "expired_history", "message": message, "affects_filter": false })
                 }));
             }
 
             let text = found.to_string();
-            if text.len() > limits::REPORT_BYTES {
+            if text.len() > limits::MAX_REPORT_BYTES {
                 let text = "the report is larger than 15 MiB; request one report instead of all, or fewer variants (`variants_top`)";
                 return Err(errors::with_reason(Code::OutOfRange, "too_large", text));
             }
@@ -129,7 +129,7 @@ impl Snapshot {
 
     /// Warns about properties in `exclude` that nothing has. Reports cannot, because they see only
     /// the remaining events.
-    fn unknown_exclusions(&self, view: &ViewSpec) -> Vec<Value> {
+    fn unknown_exclusion_warnings(&self, view: &ViewSpec) -> Vec<Value> {
         let (exclude, columns) = &view.exclude;
         let each = exclude.iter().flat_map(|one| {
             let query = Query { where_: one.clone(), ..Query::default() };
@@ -152,7 +152,7 @@ impl Snapshot {
         if view.definition.is_none() && view.prefixes.is_empty() && view.exclude.0.is_empty() {
             return view.apply(&self.log).with_variables(variables);
         }
-        let slot = self.views.slot(view, limits::CACHED_VIEWS);
+        let slot = self.views.slot(view, limits::MAX_CACHED_VIEWS_PER_LOG);
         let tested = || self.log.with_variables(self.column_indexes(&view.exclude.1));
         slot.get_or_init(|| view.apply(&report::apply_exclusions(&tested(), &view.exclude.0)))
             .with_variables(variables)
@@ -184,7 +184,7 @@ impl ViewSpec {
         });
         let log = selected.as_ref().unwrap_or(log).with_titles(titles(), self.show_titles);
         match &self.definition {
-            Some(definition) => definition.view(&log),
+            Some(definition) => definition.to_path_log(&log),
             None => log,
         }
     }

@@ -15,11 +15,11 @@ mod writer;
 
 pub(super) use fallback::{TraceFallback, upgrading_error};
 pub(super) use messages::EMAIL_TYPES;
-pub(crate) use messages::REQUIRED_EMAIL;
+pub(crate) use messages::REQUIRED_EMAIL_FIELD;
 pub(super) use source::{
     Column, LogRequest, LogSource, SignalSource, StageSource, TableRequirements,
 };
-pub(super) use traces::traces;
+pub(super) use traces::traces_from_rows;
 
 use super::snapshot::Snapshot;
 use super::{PathsService, background, scan};
@@ -153,7 +153,7 @@ impl Table {
                     !api.closing.is_cancelled()
                         && (!sender.is_closed() || api.cache.contains(&table))
                 };
-                let logs = match table.read(&api, call, state, is_wanted).await {
+                let logs = match table.read_until_current(&api, call, state, is_wanted).await {
                     Ok((state, coverage)) => table.build_logs(&api, state, coverage, wanted).await,
                     Err(failure) => {
                         table.evict_after_failure(&api, &failure);
@@ -182,29 +182,34 @@ impl Table {
         }
     }
 
-    /// Notes an erasure. Returns whether the caller must [`Self::scrub`] the table, which is
-    /// unnecessary while an earlier scrub has yet to start.
+    /// Notes an erasure. Returns whether the caller must [`Self::scrub_erased_customers`] the
+    /// table, which is unnecessary while an earlier scrub has yet to start.
     pub fn note_erasure(&self) -> bool {
         !self.awaits_scrub.swap(true, Relaxed)
     }
 
     /// Removes what is left of erased customers. Returns whether that succeeded, which needs all
     /// shards.
-    pub async fn scrub(self: &Arc<Self>, api: &PathsService, call: CallContext) -> bool {
+    pub async fn scrub_erased_customers(
+        self: &Arc<Self>,
+        api: &PathsService,
+        call: CallContext,
+    ) -> bool {
         let state = self.state.clone().lock_owned().await;
         self.awaits_scrub.store(false, Relaxed);
         let is_wanted = || !api.closing.is_cancelled() && api.cache.contains(self);
-        let Ok((mut state, coverage)) = self.read(api, call, state, is_wanted).await else {
+        let Ok((mut state, coverage)) = self.read_until_current(api, call, state, is_wanted).await
+        else {
             return false;
         };
         let table = self.clone();
         let catalog = api.catalog.newest_view();
         let scrubbed = background::run(move || {
             table.logs.update_all(table.contents(&state, &catalog));
-            state.records.prune();
+            state.records.prune_stale_connections();
         });
         let is_scrubbed = scrubbed.await.is_ok();
-        api.cache.trim();
+        api.cache.trim_to_memory_limit();
         is_scrubbed && coverage.missing_shards.is_empty()
     }
 
@@ -225,7 +230,7 @@ impl Table {
     }
 
     /// Reads pages until every shard that has an owner is exact.
-    async fn read(
+    async fn read_until_current(
         self: &Arc<Self>,
         api: &PathsService,
         mut call: CallContext,
@@ -289,7 +294,7 @@ impl Table {
             if self.has_extras && expected > api.cache.memory_bytes / 2 {
                 return Err(RefreshError::NoRoomForExtras);
             }
-            api.cache.trim();
+            api.cache.trim_to_memory_limit();
             if bytes > api.cache.memory_bytes {
                 // Logs take about as much again, and as much once more while they are updated.
                 return Err(RefreshError::TooLarge(expected.saturating_mul(3)));
@@ -320,7 +325,7 @@ impl Table {
         }
         for mut shard in pages {
             if let Some(fallback) = &self.key.fallback {
-                fallback.convert(&mut shard, self.key.links);
+                fallback.convert_traces_to_rows(&mut shard, self.key.links);
             }
             let page = shard.table.unwrap_or_default();
             changed.extend(&page.hashes);
@@ -371,7 +376,7 @@ impl Table {
         if coverage.missing_shards.is_empty() {
             api.cache.evict_superseded_by(self);
         }
-        api.cache.trim();
+        api.cache.trim_to_memory_limit();
 
         let mut all = Vec::new();
         for snapshot in snapshots {

@@ -23,7 +23,7 @@ pub(super) fn attach_to_executions(shards: &mut [v1::ShardTraces]) {
 }
 
 /// Replaces the changes of each trace with the newest values.
-pub(super) fn resolve(shards: &mut [v1::ShardTraces], variables: usize) {
+pub(super) fn resolve_newest_values(shards: &mut [v1::ShardTraces], variables: usize) {
     attach_to_executions(shards);
     for trace in shards.iter_mut().flat_map(|shard| &mut shard.customers) {
         trace.values.resize(variables, String::new());

@@ -6,7 +6,7 @@ pub(crate) use register::register;
 
 use crate::limits;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
 use sojourn_proto::stored::catalog_change::Change;
@@ -51,9 +51,9 @@ impl ViewsService {
         call: &CallContext,
         request: &v1::PutViewRequest,
     ) -> Result<v1::PutViewResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         validate(request)?;
-        let by = actor(&request.actor)?;
+        let by = validate_actor(&request.actor)?;
 
         let mut conflict = false;
         let changed =
@@ -68,10 +68,10 @@ impl ViewsService {
                     conflict = true;
                     return Ok(None);
                 }
-                if now.is_none() && views.in_workspace(space).count() >= limits::VIEWS {
+                if now.is_none() && views.in_workspace(space).count() >= limits::MAX_VIEWS {
                     return Err(format!(
                         "workspace {space} has reached the limit of {} saved views: delete some",
-                        limits::VIEWS
+                        limits::MAX_VIEWS
                     ));
                 }
                 Ok(Some(Change::View(ViewChange {
@@ -98,8 +98,8 @@ impl ViewsService {
         call: &CallContext,
         request: &v1::DeleteViewRequest,
     ) -> Result<v1::DeleteViewResponse, Status> {
-        let space = workspace(&request.workspace)?;
-        let by = actor(&request.actor)?;
+        let space = validate_workspace(&request.workspace)?;
+        let by = validate_actor(&request.actor)?;
         let mut deleted = false;
         let changed =
             self.api.catalog.change_without_awaiting_view(by, call.time_left(), |state| {
@@ -126,7 +126,7 @@ impl ViewsService {
         _: CallContext,
         request: v1::ListViewsRequest,
     ) -> Result<v1::ListViewsResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let views = self.api.catalog.views();
         Ok(v1::ListViewsResponse {
             views: views.in_workspace(space).map(|view| to_proto(view)).collect(),

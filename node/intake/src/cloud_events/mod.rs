@@ -22,8 +22,8 @@ use sojourn_engine::access::AccessState;
 use sojourn_formats::{cloud_event_from_json, is_text_media_type};
 use sojourn_node_runtime::access::{self, Caller};
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::fields::workspace;
-use sojourn_node_runtime::forward::context::{CallContext, trace_of};
+use sojourn_node_runtime::fields::validate_workspace;
+use sojourn_node_runtime::forward::context::{CallContext, parse_traceparent};
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -58,9 +58,9 @@ fn media_type(headers: &HeaderMap) -> String {
 }
 
 /// The source that a service account's events get: its first allowed source, or else its name.
-fn own_source(state: &AccessState, caller: &Caller) -> Option<String> {
-    let account = caller.record(state).filter(|p| p.account.is_some())?;
-    Some(match caller.sources(state) {
+fn service_account_source(state: &AccessState, caller: &Caller) -> Option<String> {
+    let account = caller.principal_record(state).filter(|p| p.account.is_some())?;
+    Some(match caller.allowed_sources(state) {
         Some(sources) => sources.into_iter().next().unwrap_or_default(),
         None => account.name.clone(),
     })
@@ -68,7 +68,7 @@ fn own_source(state: &AccessState, caller: &Caller) -> Option<String> {
 
 /// Replaces an event's source, so that one application cannot make another's events look like
 /// duplicates. The original source becomes part of the ID, because IDs are unique only within it.
-fn attribute_to(source: Option<&str>, mut signal: v1::Signal) -> v1::Signal {
+fn replace_source(source: Option<&str>, mut signal: v1::Signal) -> v1::Signal {
     if let Some(source) = source {
         let original = std::mem::replace(&mut signal.source, source.to_owned());
         let hash = Sha256::digest(original.as_bytes());
@@ -91,13 +91,15 @@ pub async fn receive_events(
 
     let named = headers.get(WORKSPACE_HEADER).and_then(|v| v.to_str().ok());
     let state = api.catalog.access();
-    let space = match workspace(named.unwrap_or_else(|| caller.own_workspace(&state))) {
+    let space = match validate_workspace(named.unwrap_or_else(|| caller.default_workspace(&state)))
+    {
         Ok(space) => space.to_owned(),
         Err(status) => return answer::error_response(StatusCode::BAD_REQUEST, status.message()),
     };
 
-    let source = own_source(&state, &caller);
-    let call = CallContext { caller, trace: trace_of(&headers), ..CallContext::internal() };
+    let source = service_account_source(&state, &caller);
+    let call =
+        CallContext { caller, trace: parse_traceparent(&headers), ..CallContext::internal() };
     let mut check = access::signals::SourceCheck::new(&api, &call, "/events");
     if let Err(status) = check.check(&api, &space, source.as_deref().unwrap_or_default()) {
         return access::routes::refusal_response(&status);
@@ -119,7 +121,7 @@ pub async fn receive_events(
     let convert = |event: &RawValue| {
         let mut signal = cloud_event_from_json(event.get()).map_err(|error| error.in_body())?;
         call.add_trace(&mut signal);
-        Ok::<_, String>(attribute_to(source.as_deref(), signal))
+        Ok::<_, String>(replace_source(source.as_deref(), signal))
     };
     let signals = match mode {
         ContentMode::Binary => {

@@ -10,7 +10,7 @@ use sojourn_engine::owner::Shard;
 use sojourn_engine::request::CustomerKey;
 use sojourn_engine::shard::queries::read;
 use sojourn_engine::shard::replica::customer::customer_of;
-use sojourn_journey::customers::contact::EMAIL;
+use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::contact::consent::{self, UNSUBSCRIBED};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::import::predict_effect;
@@ -29,7 +29,7 @@ use tonic::{Code, Status};
 
 /// How much later than its date an opt-out may have happened. Files give days without times, and
 /// times without zones.
-const DATE_MARGIN: Span = Span::from_seconds(2 * 86_400);
+const OPT_OUT_DATE_MARGIN: Span = Span::from_seconds(2 * 86_400);
 const ERASED_MESSAGE: &str =
     "this customer was erased; if they have come back, send a signal for them first";
 
@@ -86,14 +86,15 @@ pub(super) fn assess_opt_outs(
         // Consent lifts only opt-outs, not bounces or complaints.
         let consent = consent.filter(|_| reason == SuppressionReason::Unsubscribed);
         if opt_out.address.is_empty() {
-            let is_outdated = opt_out.at > 0 && consent > Some(Time(opt_out.at).plus(DATE_MARGIN));
+            let is_outdated =
+                opt_out.at > 0 && consent > Some(Time(opt_out.at).plus(OPT_OUT_DATE_MARGIN));
             result.unsubscribed |=
                 !is_outdated && known.and_then(consent::unsubscribed_at).is_none();
             continue;
         }
 
         let state = api.catalog.state();
-        let address = match state.listed_form(space, &opt_out.address) {
+        let address = match state.normalize_for_suppression(space, &opt_out.address) {
             Ok(address) => address,
             Err(why) => {
                 result.reason = format!("an address cannot be suppressed: {why}");
@@ -123,7 +124,7 @@ pub(super) fn assess_opt_outs(
 /// Repeats a customer's own opt-out for their email address, unless their consent is only blank or
 /// pending.
 pub(super) fn add_email_opt_out(row: &mut v1::ImportedCustomer) {
-    let email = row.identifiers.iter().find(|given| given.name == EMAIL);
+    let email = row.identifiers.iter().find(|given| given.name == EMAIL_CHANNEL);
     let own = row
         .opt_outs
         .iter()
@@ -148,7 +149,8 @@ fn was_erased(api: &ApiContext, space: &str, row: &v1::ImportedCustomer) -> bool
         let record = RecordId::from_key(space, &identifier).to_string();
         let address = hashed_address(space, &normalize(&identifier.value).unwrap_or_default());
         state.erasures.of_record(&record).any(is_requested)
-            || (identifier.name == EMAIL && state.erasures.of_address(&address).any(is_requested))
+            || (identifier.name == EMAIL_CHANNEL
+                && state.erasures.of_address(&address).any(is_requested))
     };
     state.erasures.count() > 0
         && row.identifiers.iter().flat_map(super::normalise_identifier).any(had)
@@ -214,7 +216,9 @@ pub(super) fn assess(
             return rejected(Vec::from_iter(wrong.into_iter().map(|v| v.description)).join("; "));
         }
     };
-    if let Some(Err(why)) = space.identity().map(|settings| settings.clean(&mut signal)) {
+    if let Some(Err(why)) =
+        space.identity().map(|settings| settings.route_and_rewrite_identifiers(&mut signal))
+    {
         return rejected(why);
     }
 
@@ -232,7 +236,7 @@ pub(super) fn assess(
         Some(_) => ImportStatus::Unchanged,
     });
     if row.subscribed {
-        let consent = api.catalog.state().consent(workspace, &effect.customer);
+        let consent = api.catalog.state().describe_consent(workspace, &effect.customer);
         result.stays_unsubscribed = consent.unsubscribed_at.is_some() && !consent.phone_only;
     }
     result.date_entries = effect

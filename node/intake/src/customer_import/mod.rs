@@ -16,12 +16,12 @@ use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::request::CustomerKey;
 use sojourn_journey::data::signal::{IMPORT_SOURCE, Identifier};
-use sojourn_journey::limits::SIGNAL_IDENTIFIERS;
+use sojourn_journey::limits::MAX_SIGNAL_IDENTIFIERS;
 use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_journeys::linking::commands::resolve;
 use sojourn_node_messaging::suppressions;
 use sojourn_node_runtime::access::signals::SourceCheck;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::ReadFreshness;
 use sojourn_node_runtime::signal_types::sync;
@@ -51,7 +51,7 @@ impl ImportService {
         call: CallContext,
         mut request: v1::ImportCustomersRequest,
     ) -> Result<v1::ImportCustomersResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let rows = &request.customers;
         let is_too_large = rows.len() > limits::MAX_BATCH_SIGNALS
             || request.encoded_len() > limits::MAX_PAGE_BYTES
@@ -82,8 +82,8 @@ impl ImportService {
         if !request.dry_run {
             // Addresses come first: once a customer exists, a repeated request would skip their
             // `only_if_new` entries.
-            self.suppress(&call, space, &results).await?;
-            self.send(call, space, started, rows, &mut results).await?;
+            self.add_suppressions(&call, space, &results).await?;
+            self.send_signals(call, space, started, rows, &mut results).await?;
         }
         Ok(v1::ImportCustomersResponse { results })
     }
@@ -94,7 +94,7 @@ impl ImportService {
         if rows.iter().all(|row| row.opt_outs.is_empty()) {
             return;
         }
-        sync::refresh(&self.api.membership).await;
+        sync::pull_if_stale(&self.api.membership).await;
         let types = self.api.shards.signal_types.types(space).types;
         let keys: HashSet<String> = types.into_iter().map(|seen| seen.customer_key).collect();
         let view = self.api.catalog.newest_view();
@@ -119,7 +119,9 @@ impl ImportService {
     ) -> Result<Vec<v1::ImportResult>, Status> {
         let mut keys = Vec::new();
         for chunk in rows.chunks(MAX_CONCURRENT_LOOKUPS) {
-            let lookups = Vec::from_iter(chunk.iter().map(|row| self.key_of(&call, space, row)));
+            let lookups = Vec::from_iter(
+                chunk.iter().map(|row| self.resolve_customer_key(&call, space, row)),
+            );
             keys.extend(try_join_all(lookups).await?);
         }
 
@@ -177,13 +179,14 @@ impl ImportService {
     }
 
     /// The key of the record that a row's signal would reach, or why it has none.
-    async fn key_of(
+    async fn resolve_customer_key(
         &self,
         call: &CallContext,
         space: &str,
         row: &v1::ImportedCustomer,
     ) -> Result<Result<Identifier, String>, Status> {
-        let mut given = row.identifiers.iter().take(SIGNAL_IDENTIFIERS).map(normalise_identifier);
+        let mut given =
+            row.identifiers.iter().take(MAX_SIGNAL_IDENTIFIERS).map(normalise_identifier);
         let first = given.next().unwrap_or_else(|| Err("there is no identifier".to_owned()));
         let view = self.api.catalog.newest_view();
         let Ok(key) = &first else { return Ok(first) };
@@ -246,7 +249,7 @@ impl ImportService {
         Ok(rows.iter().map(|(index, ..)| *index).zip(response.results).collect())
     }
 
-    async fn suppress(
+    async fn add_suppressions(
         &self,
         call: &CallContext,
         space: &str,
@@ -271,7 +274,7 @@ impl ImportService {
     /// Sends the signals, and corrects the results of those that fail. An unchanged row has one
     /// too: it keeps an older signal from overwriting its values, and counts as activity for
     /// retention.
-    async fn send(
+    async fn send_signals(
         &self,
         call: CallContext,
         space: &str,

@@ -121,7 +121,7 @@ pub async fn run_blocking<T: Send + 'static>(
 }
 
 /// Runs [`run_blocking`] work under a [`acquire_decode_permit`].
-pub async fn decode<T: Send + 'static>(
+pub async fn run_with_decode_permit<T: Send + 'static>(
     api: &HooksService,
     work: impl FnOnce() -> Result<T, Refusal> + Send + 'static,
 ) -> Result<T, Refusal> {
@@ -135,7 +135,7 @@ pub async fn decode<T: Send + 'static>(
 
 /// Drops the events without an ID of their own from a request that will get 413. Its sender may
 /// split it or repeat it for days, and they would then count as new events.
-fn hold_back_unidentified(items: &mut Items) {
+fn drop_events_without_id(items: &mut Items) {
     if items.items.iter().all(|item| item.exceeded.is_none()) {
         return;
     }
@@ -195,7 +195,7 @@ impl HookIntake {
         format!("{}-{now}-{number}", self.api.topology.me)
     }
 
-    fn delivery(&self, status: StatusCode, said: &str) -> v1::Delivery {
+    fn new_delivery(&self, status: StatusCode, said: &str) -> v1::Delivery {
         v1::Delivery {
             at: clock::wall().0,
             status: status.as_u16().into(),
@@ -208,7 +208,7 @@ impl HookIntake {
     fn record_request(&self, status: StatusCode, outcome: DeliveryOutcome, said: &str) {
         let counts = OutcomeCounts::from([(outcome, 1)]);
         let deliveries = &self.api.deliveries;
-        deliveries.record(&self.hook, self.delivery(status, said), &counts);
+        deliveries.record(&self.hook, self.new_delivery(status, said), &counts);
     }
 
     /// Records a handshake.
@@ -218,13 +218,13 @@ impl HookIntake {
     }
 
     /// Records a refusal, and returns it.
-    pub fn refuse(&self, refusal: Refusal) -> Refusal {
+    pub fn record_refusal(&self, refusal: Refusal) -> Refusal {
         self.record_request(refusal.status, refusal.outcome, &refusal.why);
         refusal
     }
 
     /// Records the results of the request's events.
-    pub fn record(&self, delivered: &DeliveryResults, status: StatusCode) {
+    pub fn record_results(&self, delivered: &DeliveryResults, status: StatusCode) {
         let counts = delivered.counts();
         let (said, customer) = match delivered.results.as_slice() {
             [] => ("no events".to_owned(), String::new()),
@@ -237,7 +237,7 @@ impl HookIntake {
         let mut delivery = v1::Delivery {
             customer,
             events: delivered.notable_events(),
-            ..self.delivery(status, &said)
+            ..self.new_delivery(status, &said)
         };
         if delivered.results.iter().any(EventResult::is_erased) {
             delivery.body.clear();
@@ -246,22 +246,22 @@ impl HookIntake {
     }
 
     /// Counts the events against the hook's rate limit. Opt-outs are exempt.
-    fn admit(&self, items: &Items) -> Result<(), Refusal> {
+    fn apply_rate_limit(&self, items: &Items) -> Result<(), Refusal> {
         let count = items.items.iter().filter(|item| item.opt_outs.is_empty()).count();
         if count == 0 && !items.items.is_empty() {
             return Ok(());
         }
         let deliveries = &self.api.deliveries;
-        deliveries.admit(&self.hook, &self.settings, self.is_verified, count).map_err(|seconds| {
-            Refusal {
+        deliveries.apply_rate_limit(&self.hook, &self.settings, self.is_verified, count).map_err(
+            |seconds| Refusal {
                 retry_after: Some(seconds.max(1)),
                 ..Refusal::new(
                     StatusCode::TOO_MANY_REQUESTS,
                     DeliveryOutcome::RateLimited,
                     "this hook's rate limit was exceeded",
                 )
-            }
-        })
+            },
+        )
     }
 
     fn pending_opt_outs(&self, opt_outs: Vec<IndexedOptOut>) -> PendingOptOuts<'_> {
@@ -278,8 +278,8 @@ impl HookIntake {
         mut items: Items,
         is_hashed: bool,
     ) -> Result<DeliveryResults, Refusal> {
-        hold_back_unidentified(&mut items);
-        let admitted = self.admit(&items);
+        drop_events_without_id(&mut items);
+        let admitted = self.apply_rate_limit(&items);
         self.process(items, is_hashed, admitted, clock::wall().0).await
     }
 
@@ -475,7 +475,7 @@ impl HookIntake {
         }
 
         let first_seen = self.send_all(signals, repeatable, &mut results).await;
-        self.route(records, &mut results, &first_seen).await;
+        self.link_and_route(records, &mut results, &first_seen).await;
         (DeliveryResults { results, is_batch }, first_seen)
     }
 

@@ -101,7 +101,12 @@ impl ParsedDocuments {
     ///
     /// # Errors
     /// The request exceeds a limit.
-    pub fn items(&self, name: &str, scope: &Scope, request_id: &str) -> Result<Items, Unreadable> {
+    pub fn map_events(
+        &self,
+        name: &str,
+        scope: &Scope,
+        request_id: &str,
+    ) -> Result<Items, Unreadable> {
         let mut items = self.own.items(name, scope, request_id)?;
         if let Some(newer) = &self.newer {
             items.replace_opt_outs(newer.items(name, scope, request_id)?);
@@ -167,7 +172,7 @@ impl Deliveries {
     ///
     /// # Errors
     /// The seconds after which the sender should try again.
-    pub fn admit(
+    pub fn apply_rate_limit(
         &self,
         hook: &CatalogHook,
         settings: &v1::Hook,
@@ -197,7 +202,7 @@ impl Deliveries {
     ///
     /// # Errors
     /// The document is invalid.
-    pub fn definition(
+    pub fn parsed_documents(
         &self,
         hook: &CatalogHook,
         document: &str,
@@ -228,7 +233,7 @@ impl Deliveries {
     }
 
     /// Adds to a hook's counts.
-    pub fn count(&self, hook: &CatalogHook, counts: &OutcomeCounts) {
+    pub fn add_counts(&self, hook: &CatalogHook, counts: &OutcomeCounts) {
         self.with_hook_state(hook, |state| {
             for (outcome, count) in counts {
                 *state.counts.entry(*outcome).or_default() += count;
@@ -243,7 +248,7 @@ impl Deliveries {
             list.push_front(delivery);
             list.truncate(MAX_KEPT_DELIVERIES);
         };
-        self.count(hook, counts);
+        self.add_counts(hook, counts);
         self.with_hook_state(hook, |state| {
             if counts.keys().any(|outcome| outcome.is_failure()) {
                 push(&mut state.failures, delivery.clone());

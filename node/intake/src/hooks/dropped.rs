@@ -11,11 +11,11 @@ use super::quotes;
 use super::records::apply_and_route;
 use super::results::{DeliveryResults, EventResult, shorten};
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::hook_data::{EventList, events_in};
+use sojourn_engine::catalog::hook_data::{EventList, event_count_in};
 use sojourn_formats::hook::Request;
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{HookDataChange, HookDataChanges, KeptEvent, KeptRequest};
@@ -124,7 +124,7 @@ impl HookIntake {
 }
 
 fn latest_events(list: &EventList) -> Vec<v1::KeptHookEvent> {
-    let each = list.latest().take(MAX_LISTED_EVENTS).map(|event| {
+    let each = list.newest_first().take(MAX_LISTED_EVENTS).map(|event| {
         let content: &[u8] = match (&event.request, &event.signal) {
             (Some(request), _) if request.body.is_empty() => request.query.as_bytes(),
             (Some(request), _) => &request.body,
@@ -134,7 +134,7 @@ fn latest_events(list: &EventList) -> Vec<v1::KeptHookEvent> {
         let start = &content[..content.len().min(MAX_EXCERPT_BYTES)];
         v1::KeptHookEvent {
             at: event.at,
-            events: events_in(&event) as u32,
+            events: event_count_in(&event) as u32,
             excerpt: String::from_utf8_lossy(start).into_owned(),
             reason: event.reason.clone(),
         }
@@ -148,7 +148,7 @@ pub(super) async fn get(
     call: &CallContext,
     request: &v1::GetHookEventsRequest,
 ) -> Result<v1::GetHookEventsResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     api.find_hook(space, &request.name)?;
     let state = api.catalog.state();
     let Some(data) = state.hook_data.get(space, &request.name) else {
@@ -160,8 +160,8 @@ pub(super) async fn get(
         latest_dropped.iter_mut().chain(&mut latest_waiting).for_each(quotes::redact_event);
     }
     Ok(v1::GetHookEventsResponse {
-        dropped: data.dropped.events() as u64,
-        waiting: data.waiting.events() as u64,
+        dropped: data.dropped.event_count() as u64,
+        waiting: data.waiting.event_count() as u64,
         records: data.record_count() as u64,
         latest_dropped,
         latest_waiting,
@@ -178,13 +178,13 @@ pub(super) async fn discard(
     call: &CallContext,
     request: &v1::DiscardHookEventsRequest,
 ) -> Result<v1::DiscardHookEventsResponse, Status> {
-    let space = workspace(&request.workspace)?;
-    let by = actor(&request.actor)?;
+    let space = validate_workspace(&request.workspace)?;
+    let by = validate_actor(&request.actor)?;
     api.find_hook(space, &request.name)?;
     let mut discarded = 0;
     let prepare = |state: &CatalogState| {
         let data = state.hook_data.get(space, &request.name);
-        discarded = data.map_or(0, |data| data.dropped.events() as u64);
+        discarded = data.map_or(0, |data| data.dropped.event_count() as u64);
         Ok(Some(catalog_change(HookDataChange {
             workspace: space.to_owned(),
             hook: request.name.clone(),

@@ -11,10 +11,12 @@ use serde_json::json;
 use sojourn_engine::actions::email::message_id;
 use sojourn_engine::catalog::address::{Recipients, normalize};
 use sojourn_engine::convert::value::identifier_from_proto;
-use sojourn_engine::messages::{events_of, fold, is_customer_email, past_of, signal_about};
+use sojourn_engine::messages::{
+    events_of, fold_into_records, is_customer_email, read_customer_history, signal_about,
+};
 use sojourn_engine::request::{CustomerInput, Reply};
 use sojourn_formats::hook::{OptOut, Reason};
-use sojourn_journey::customers::contact::EMAIL;
+use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::contact::reader::strip_display_name;
 use sojourn_journey::data::signal::{FEEDBACK, FEEDBACK_SOURCE, Identifier};
 use sojourn_journey::data::time::Span;
@@ -97,7 +99,7 @@ pub(super) fn start_recording(
     let mut reports = Vec::new();
     for (position, opt_out) in opt_outs {
         if let Some(report) = FeedbackReport::from_opt_out(opt_out)
-            && service.api.require(Feature::MessageRecords).is_ok()
+            && service.api.require_feature(Feature::MessageRecords).is_ok()
             && !service.searched.is_reported(hook, opt_out)
         {
             service.searched.insert(hook, opt_out);
@@ -198,7 +200,7 @@ impl FeedbackReport {
     }
 
     /// The type of its common signal.
-    fn kind(&self) -> &'static str {
+    fn signal_type(&self) -> &'static str {
         if self.is_complaint { "email.complained" } else { "email.bounced" }
     }
 
@@ -228,7 +230,7 @@ impl FeedbackReport {
     }
 
     /// The keys of the customers who have the address as an identifier or attribute.
-    async fn search(
+    async fn find_customers_by_address(
         &self,
         api: &Arc<ApiContext>,
         workspace: &str,
@@ -268,11 +270,11 @@ impl FeedbackReport {
         workspace: &str,
         is_patient: bool,
     ) -> Result<Vec<SentEmail>, Status> {
-        let mut keys = BTreeSet::from_iter(Identifier::new(EMAIL, &self.address));
+        let mut keys = BTreeSet::from_iter(Identifier::new(EMAIL_CHANNEL, &self.address));
         keys.extend(self.keys());
         let mut found = self.latest_emails_of(api, workspace, keys.clone(), is_patient).await?;
         if !found.iter().any(|((sent, _), _)| self.quotes_message_id(&sent.id)) {
-            let others = BTreeSet::from_iter(self.search(api, workspace).await?);
+            let others = BTreeSet::from_iter(self.find_customers_by_address(api, workspace).await?);
             found.extend(self.latest_emails_of(api, workspace, &others - &keys, is_patient).await?);
         }
 
@@ -337,7 +339,7 @@ impl FeedbackReport {
                 .await
                 .map_err(|error| read_error_status(&error))?;
 
-            let mut fitting = fold(events.clone());
+            let mut fitting = fold_into_records(events.clone());
             fitting.retain(|message| self.may_concern(message));
             if fitting.iter().any(|message| self.quotes_message_id(&message.id)) {
                 fitting.retain(|message| self.quotes_message_id(&message.id));
@@ -378,19 +380,20 @@ impl FeedbackReport {
         let call = CallContext::internal();
         let customer = Box::pin(customer_or_empty(api, &call, workspace, &key)).await?;
         let request = PastRequest {
-            types: [(self.kind().to_owned(), i64::MAX)].into(),
+            types: [(self.signal_type().to_owned(), i64::MAX)].into(),
             ..PastRequest::default()
         };
-        let earlier = past_of(&*api.router, workspace, &customer, request, call.until)
-            .await
-            .map_err(|error| read_error_status(&error))?
-            .signals;
+        let earlier =
+            read_customer_history(&*api.router, workspace, &customer, request, call.until)
+                .await
+                .map_err(|error| read_error_status(&error))?
+                .signals;
         Ok(earlier.iter().all(|one| one.occurred.abs_diff(self.time) >= DAY.0.unsigned_abs()))
     }
 
     /// The signal for the email's record, and the common one if the hook asks for it.
     fn signals(&self, email: Option<SentEmail>) -> Vec<v1::Signal> {
-        let kind = self.kind();
+        let kind = self.signal_type();
         let mut data = json!({ "to": self.address });
         if !self.is_complaint {
             data["hard"] = json!(true);
@@ -450,10 +453,10 @@ impl FeedbackReport {
             signal.time = Some(self.time.max(sent_at));
             signal.unless_erased_since = Some(sent_at);
             let (customer, input) = CustomerInput::signal(workspace, signal)
-                .map_err(|wrong| errors::invalid(&wrong))?;
+                .map_err(|wrong| errors::invalid_fields(&wrong))?;
             let status = match api.send(customer, input, &CallContext::internal()).await {
                 Reply::Receipt(_) => continue,
-                other => errors::status_of(other),
+                other => errors::reply_to_status(other),
             };
             // The customer has been erased, or the provider has reported the same thing in other
             // words.

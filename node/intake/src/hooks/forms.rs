@@ -6,7 +6,7 @@ pub(super) use allowance::Allowances;
 
 use super::deliver::{self, HookIntake, Refusal};
 use super::deliveries::DeliveryOutcome;
-use super::{HooksService, definition};
+use super::{HooksService, hook_settings};
 use crate::signals::answer;
 use allowance::SubmissionLimit;
 use axum::body::Bytes;
@@ -57,7 +57,7 @@ async fn receive(
         .hooks
         .find(&token, clock::wall().0)
         .cloned()
-        .map(|hook| (definition(&hook), hook));
+        .map(|hook| (hook_settings(&hook), hook));
     let result = match found.filter(|(settings, _)| settings.form.is_some()) {
         None => Err(deliver::unknown_token_refusal(
             &api,
@@ -68,7 +68,7 @@ async fn receive(
             let intake = HookIntake::new(api, hook, settings);
             submit(&intake, &connection, request, body)
                 .await
-                .map_err(|refusal| intake.refuse(refusal))
+                .map_err(|refusal| intake.record_refusal(refusal))
         }
     };
 
@@ -130,6 +130,6 @@ async fn submit(
         allowances.refund(&limits);
     }
 
-    intake.record(&delivered, StatusCode::SEE_OTHER);
+    intake.record_results(&delivered, StatusCode::SEE_OTHER);
     Ok(url::normalize(&form.redirect))
 }

@@ -32,8 +32,8 @@ use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::dispatch::at_catalog_owner;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::every_node::{self, Peers};
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::every_node::{self, PeerSelection};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
 use sojourn_proto::stored::catalog_change::Change;
@@ -61,13 +61,13 @@ service!(HooksService {
 });
 
 /// A hook's settings.
-pub fn definition(hook: &CatalogHook) -> v1::Hook {
+pub fn hook_settings(hook: &CatalogHook) -> v1::Hook {
     v1::Hook::decode(hook.hook.clone()).unwrap_or_default()
 }
 
 /// The generated secret of a hook that uses Standard Webhooks signatures.
 pub fn generated_secret(hooks: &Hooks, hook: &CatalogHook) -> String {
-    format!("whsec_{}", BASE64_STANDARD.encode(hooks.secret(hook)))
+    format!("whsec_{}", BASE64_STANDARD.encode(hooks.signing_secret(hook)))
 }
 
 /// Checks a hook without saving it.
@@ -77,11 +77,11 @@ async fn validate(service: &HooksService, hook: Option<v1::Hook>) -> Result<v1::
     run_blocking(move || {
         let definition = validate::check_mapping(&hook)?;
         if hook.form.is_some() {
-            api.require(Feature::SignUps)?;
+            api.require_feature(Feature::SignUps)?;
         }
         validate::check_secret(&hook, definition.as_ref())?;
         for feature in definition.iter().flat_map(|definition| &definition.features) {
-            api.require(*feature)?;
+            api.require_feature(*feature)?;
         }
         Ok(hook)
     })
@@ -96,7 +96,7 @@ async fn run_blocking<T: Send + 'static>(
 
 /// A new hook starts at a random generation, so that it does not revive the token of a deleted hook
 /// of the same name.
-fn first_generation() -> Result<u32, Status> {
+fn random_first_generation() -> Result<u32, Status> {
     let random = ring::rand::generate::<[u8; 4]>(&ring::rand::SystemRandom::new())
         .map_err(|_| Status::internal("the system has no source of randomness"))?;
     Ok(u32::from_le_bytes(random.expose()) >> 1)
@@ -122,9 +122,9 @@ fn merge_deliveries(all: &mut v1::GetHookResponse, other: v1::GetHookResponse) {
 impl HooksService {
     /// The URL and the write key that a sender needs; a plain hook has no write key.
     fn credentials(&self, hooks: &Hooks, hook: &CatalogHook, generation: u32) -> (String, String) {
-        let token = hooks.token(hook, generation);
+        let token = hooks.url_token(hook, generation);
         let base = &self.api.public_url;
-        let settings = definition(hook);
+        let settings = hook_settings(hook);
         match settings.write_key {
             Some(_) => (base.clone(), token),
             None if settings.form.is_some() => (format!("{base}/forms/{token}"), String::new()),
@@ -148,10 +148,10 @@ impl HooksService {
     ) -> Result<v1::PutHookResponse, Status> {
         // An owner that has not been upgraded would drop the fields that it does not know.
         if request.hook.as_ref().is_some_and(validate::needs_general_hooks) {
-            self.api.require(Feature::GeneralHooks)?;
+            self.api.require_feature(Feature::GeneralHooks)?;
         }
         if request.hook.as_ref().is_some_and(|hook| hook.form.is_some()) {
-            self.api.require(Feature::SignUps)?;
+            self.api.require_feature(Feature::SignUps)?;
         }
         self.authorize_merges(&call, &request).await?;
         let here = || self.save(&call, &request);
@@ -166,13 +166,13 @@ impl HooksService {
         call: &CallContext,
         request: &v1::PutHookRequest,
     ) -> Result<(), Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let state = self.api.catalog.state();
         let allowed = call.caller.require(&state.access, Permission::ExecutionsOverride, space);
         let Err(refusal) = allowed else { return Ok(()) };
         let Some(hook) = request.hook.clone() else { return Ok(()) };
 
-        let stored = state.hooks.get(space, &hook.name).map(|h| definition(h));
+        let stored = state.hooks.get(space, &hook.name).map(|h| hook_settings(h));
         run_blocking(move || {
             let rule = |hook: &v1::Hook| validate::check_mapping(hook).ok()??.merge_rule();
             let new = rule(&hook);
@@ -190,7 +190,7 @@ impl HooksService {
         call: &CallContext,
         request: &v1::PutHookRequest,
     ) -> Result<v1::Hook, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let mut hook = validate(self, request.hook.clone()).await?;
 
         let stored = self
@@ -198,7 +198,7 @@ impl HooksService {
             .catalog
             .hooks()
             .get(space, &hook.name)
-            .and_then(|stored| definition(stored).check);
+            .and_then(|stored| hook_settings(stored).check);
         if let Some(v1::HookCheck { secret_env, secret_file, .. }) = &mut hook.check {
             let kept = stored.is_some_and(|old| {
                 old.secret_env == *secret_env && old.secret_file == *secret_file
@@ -221,17 +221,17 @@ impl HooksService {
         call: &CallContext,
         request: &v1::PutHookRequest,
     ) -> Result<v1::PutHookResponse, Status> {
-        let space = workspace(&request.workspace)?;
-        let by = actor(&request.actor)?;
+        let space = validate_workspace(&request.workspace)?;
+        let by = validate_actor(&request.actor)?;
         let mut hook = self.check(call, request).await?;
-        let is_current = self.api.require(Feature::GeneralHooks);
+        let is_current = self.api.require_feature(Feature::GeneralHooks);
         if validate::needs_general_hooks(&hook) {
             is_current.clone()?;
         }
 
-        let mut warnings = Vec::from_iter(validate::audience_warning(&hook).await);
+        let mut warnings = Vec::from_iter(validate::jwt_audience_warning(&hook).await);
         let state = self.api.catalog.state();
-        let before = state.hooks.get(space, &hook.name).map(|h| definition(h));
+        let before = state.hooks.get(space, &hook.name).map(|h| hook_settings(h));
         if before.as_ref().is_some_and(validate::is_verified) && !validate::is_verified(&hook) {
             warnings.push(format!(
                 "hook {} no longer checks signatures, so anyone who knows its URL can send signals; an update replaces \
@@ -246,14 +246,14 @@ impl HooksService {
 
         // Changing the IDs of an existing hook would make a retry count twice.
         hook.id_with_type |= before.map_or(is_current.is_ok(), |before| before.id_with_type);
-        let first_generation = first_generation()?;
+        let first_generation = random_first_generation()?;
         sojourn_node_runtime::cluster_key::ensure_cluster_key(&self.api, call).await?;
 
         let save = |state: &CatalogState| {
             let all = &state.hooks;
             let known = all.get(space, &hook.name);
             match known {
-                Some(known) => validate::require_same_kind(&definition(known), &hook)?,
+                Some(known) => validate::require_same_kind(&hook_settings(known), &hook)?,
                 None if all.in_workspace(space).count() >= MAX_HOOKS_PER_WORKSPACE => {
                     return Err(format!(
                         "workspace {space} has reached the limit of {MAX_HOOKS_PER_WORKSPACE} hooks: delete some"
@@ -290,7 +290,7 @@ impl HooksService {
         _: CallContext,
         request: v1::PreviewHookRequest,
     ) -> Result<v1::PreviewHookResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let identity = self.api.catalog.newest_view().identity(space).cloned();
         let permit = self.deliveries.decoders.clone().acquire_owned().await;
         run_blocking(move || {
@@ -305,8 +305,8 @@ impl HooksService {
         call: &CallContext,
         request: &v1::RenewHookRequest,
     ) -> Result<v1::RenewHookResponse, Status> {
-        let space = workspace(&request.workspace)?;
-        let by = actor(&request.actor)?;
+        let space = validate_workspace(&request.workspace)?;
+        let by = validate_actor(&request.actor)?;
         let old_until =
             if request.now { 0 } else { clock::wall().0.saturating_add(OLD_URL_GRACE_MICROS) };
 
@@ -338,8 +338,8 @@ impl HooksService {
         call: &CallContext,
         request: &v1::DeleteHookRequest,
     ) -> Result<v1::DeleteHookResponse, Status> {
-        let space = workspace(&request.workspace)?;
-        let by = actor(&request.actor)?;
+        let space = validate_workspace(&request.workspace)?;
+        let by = validate_actor(&request.actor)?;
         let mut deleted = false;
         let remove = |state: &CatalogState| {
             let all = &state.hooks;
@@ -363,12 +363,12 @@ impl HooksService {
         call: CallContext,
         request: v1::ListHooksRequest,
     ) -> Result<v1::ListHooksResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let all = self.api.catalog.hooks();
 
         let mut list = v1::ListHooksResponse::default();
         for hook in all.in_workspace(space) {
-            list.hooks.push(definition(hook));
+            list.hooks.push(hook_settings(hook));
             if request.activity
                 && let Some(activity) = self.deliveries.activity(hook)
             {
@@ -382,7 +382,7 @@ impl HooksService {
                 &call,
                 &request,
                 rpc::hooks::List,
-                Peers::Reachable,
+                PeerSelection::Reachable,
                 None,
             )
             .await;
@@ -400,7 +400,7 @@ impl HooksService {
         call: CallContext,
         request: v1::GetHookRequest,
     ) -> Result<v1::GetHookResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let (all, hook) = self.find_hook(space, &request.name)?;
 
         let mut seen = self.deliveries.local_report(&hook);
@@ -410,7 +410,7 @@ impl HooksService {
                 &call,
                 &request,
                 rpc::hooks::Get,
-                Peers::Reachable,
+                PeerSelection::Reachable,
                 None,
             )
             .await;
@@ -422,8 +422,8 @@ impl HooksService {
             seen.deliveries.iter_mut().chain(&mut seen.failures).for_each(quotes::redact_delivery);
         }
 
-        let definition = definition(&hook);
-        let any_audience = validate::audience_warning(&definition).await;
+        let definition = hook_settings(&hook);
+        let any_audience = validate::jwt_audience_warning(&definition).await;
         let has_generated_secret = definition.check.as_ref().is_some_and(|check| {
             [&definition.document, &check.header, &check.secret_env, &check.secret_file]
                 .into_iter()

@@ -228,7 +228,7 @@ impl<'a> OptOutRecorder<'a> {
         for chunk in known.chunks(MAX_CONCURRENT_LOOKUPS) {
             let mut each = Vec::new();
             for (one, keys) in chunk {
-                each.push(self.apply_to(keys, &one.1));
+                each.push(self.apply_to_customers(keys, &one.1));
             }
             let applied = join_all(each).await;
             for ((one, _), addresses) in chunk.iter().zip(applied) {
@@ -261,7 +261,7 @@ impl<'a> OptOutRecorder<'a> {
             // Each attempt from the backlog completes one search, however long that takes.
             let until = (sender_waits || position > 0).then_some(self.search_until);
             let earlier = self.failure.take();
-            let searched = self.search(until, &one.1).await;
+            let searched = self.search_and_apply(until, &one.1).await;
             match self.ok_or_note_failure(searched) {
                 Some(Some(addresses)) if addresses.is_empty() => self.note_no_address(one),
                 Some(Some(addresses)) => {
@@ -325,7 +325,8 @@ impl<'a> OptOutRecorder<'a> {
         });
         let space = &self.hook.workspace;
         if opt_out.reason == Reason::Deleted
-            && let Ok(address) = self.api.catalog.state().listed_form(space, &entry.address)
+            && let Ok(address) =
+                self.api.catalog.state().normalize_for_suppression(space, &entry.address)
         {
             entry.address = hashed_address(space, &address);
             entry.note.clear();

@@ -13,7 +13,7 @@ use sojourn_engine::erasure::RecordId;
 use sojourn_engine::linking::route::{LinkFailure, Router};
 use sojourn_formats::hook::{Event, Items, Person};
 use sojourn_journey::customers::address::UNDATED;
-use sojourn_journey::customers::contact::{EMAIL, consent};
+use sojourn_journey::customers::contact::{EMAIL_CHANNEL, consent};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::feature::Feature;
@@ -29,10 +29,10 @@ use xxhash_rust::xxh3::xxh3_64;
 const MAX_CONCURRENT_LOOKUPS: usize = 32;
 /// The time of a copied address of unknown age. It replaces other such copies, but never a dated
 /// address.
-const UNDATED_COPY_TIME: i64 = UNDATED.0 + 1;
+const UNDATED_ADDRESS_TIME: i64 = UNDATED.0 + 1;
 
 /// The ID in the cause of a duplicate's merge, by which its late events are recognised.
-fn duplicate_cause(id: &Identifier) -> String {
+fn duplicate_merge_cause_id(id: &Identifier) -> String {
     format!("duplicate-{:016x}", xxh3_64(id.to_string().as_bytes()))
 }
 
@@ -50,8 +50,8 @@ fn record_type(kind: &str) -> &str {
 }
 
 fn address_of(signal: &v1::Signal) -> Option<Identifier> {
-    let sent = signal.identifiers.iter().find(|one| one.name == EMAIL)?;
-    Identifier::new(EMAIL, &sent.value).ok()
+    let sent = signal.identifiers.iter().find(|one| one.name == EMAIL_CHANNEL)?;
+    Identifier::new(EMAIL_CHANNEL, &sent.value).ok()
 }
 
 /// Applies `person` to one event.
@@ -160,7 +160,7 @@ impl<'a> PersonLinker<'a> {
         let is_duplicate = self.person.duplicates.contains(from);
         let cause = LinkCause::Signal {
             source: signal.source.clone(),
-            id: if is_duplicate { duplicate_cause(from) } else { signal.id.clone() },
+            id: if is_duplicate { duplicate_merge_cause_id(from) } else { signal.id.clone() },
             kind: signal.r#type.clone(),
         };
         let terms = stored::Freeze {
@@ -215,8 +215,8 @@ impl<'a> PersonLinker<'a> {
                 None => self.merge(from, into).await?,
             }
             if refusal.is_none() || !is_linked {
-                addresses.extend(consent::addresses(&theirs, EMAIL));
-                addresses.extend(consent::addresses(&ours, EMAIL));
+                addresses.extend(consent::addresses(&theirs, EMAIL_CHANNEL));
+                addresses.extend(consent::addresses(&ours, EMAIL_CHANNEL));
             }
         }
 
@@ -238,13 +238,13 @@ impl<'a> PersonLinker<'a> {
         let Some(kept) = addresses.last().filter(|_| address_of(signal).is_none()) else {
             return;
         };
-        let valid = addresses.iter().rev().flat_map(|one| Identifier::new(EMAIL, one));
+        let valid = addresses.iter().rev().flat_map(|one| Identifier::new(EMAIL_CHANNEL, one));
         signal.identifiers.extend(valid.map(|one| identifier_to_proto(&one)));
-        signal.identifiers.truncate(sojourn_journey::limits::SIGNAL_IDENTIFIERS);
+        signal.identifiers.truncate(sojourn_journey::limits::MAX_SIGNAL_IDENTIFIERS);
         signal.address_time = Some(UNDATED.0);
         // Without an attribute, a signal that nothing uses creates no record.
         if signal.attributes.is_empty() {
-            signal.attributes = serde_json::json!({ EMAIL: kept }).to_string().into();
+            signal.attributes = serde_json::json!({ EMAIL_CHANNEL: kept }).to_string().into();
         }
     }
 
@@ -260,14 +260,15 @@ impl<'a> PersonLinker<'a> {
         };
 
         let mut ours = self.customer(&id).await?;
-        let is_duplicate = has_link_from(&ours, &duplicate_cause(&id));
+        let is_duplicate = has_link_from(&ours, &duplicate_merge_cause_id(&id));
         let is_former_lead = self.person.is_lead
             && ours.owned_identifiers().any(|one| one.name == id.name && *one != id);
         let is_weaker = !settings.keeps_key(&id, &address);
 
         if !ours.owns(&address) {
             let theirs = self.customer(&address).await?;
-            let has_moved = is_weaker && ours.owned_identifiers().any(|one| one.name == EMAIL);
+            let has_moved =
+                is_weaker && ours.owned_identifiers().any(|one| one.name == EMAIL_CHANNEL);
             // Colleagues can share an address, so it never joins two of the application's IDs.
             let mut rules = settings.clone();
             rules.names.retain(|name| *name != id.name);
@@ -281,7 +282,7 @@ impl<'a> PersonLinker<'a> {
             // The ID is new to a customer who has already replaced this address.
             if conflict.is_none()
                 && theirs
-                    .address(EMAIL)
+                    .address(EMAIL_CHANNEL)
                     .is_some_and(|now| !now.eq_ignore_ascii_case(&address.value))
             {
                 ours = theirs;
@@ -315,7 +316,7 @@ impl<'a> PersonLinker<'a> {
             Some(time) if time > UNDATED.0 => (!is_known || origin.is_some()).then_some(time - 1),
             _ if is_known => None,
             Some(_) if origin != Some(record_type(&self.event.signal.r#type)) => None,
-            Some(_) => Some(UNDATED_COPY_TIME),
+            Some(_) => Some(UNDATED_ADDRESS_TIME),
             None => Some(self.time().saturating_sub(1)),
         }
     }
@@ -323,7 +324,7 @@ impl<'a> PersonLinker<'a> {
     /// The type of record that supplied the customer's current address, if it came through this
     /// hook.
     fn address_origin<'c>(&self, customer: &'c Customer) -> Option<&'c str> {
-        let current = Identifier::new(EMAIL, &customer.address(EMAIL)?).ok()?;
+        let current = Identifier::new(EMAIL_CHANNEL, &customer.address(EMAIL_CHANNEL)?).ok()?;
         let linked = if current == customer.key { &self.person.id } else { &current };
         let mut links = customer.links.linked.iter();
         match &links.find(|link| link.identifier == *linked)?.cause {

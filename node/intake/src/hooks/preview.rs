@@ -8,7 +8,7 @@ use sojourn_formats::hook::preview::{DERIVED_ID, document_items, event, request}
 use sojourn_formats::hook::segment::{CALLS, Envelope, Source};
 use sojourn_formats::hook::{Items, Request, Unreadable, pointer_items, public_form};
 use sojourn_journey::linking::Settings;
-use sojourn_node_runtime::errors::{invalid, invalid_field};
+use sojourn_node_runtime::errors::{invalid_field, invalid_fields};
 use sojourn_proto::v1;
 use tonic::Status;
 
@@ -56,6 +56,7 @@ fn segment_items(
 }
 
 pub(super) fn check_signal(signal: v1::Signal) -> Result<v1::Signal, String> {
-    let checked = validate_signal(signal).map_err(|wrong| invalid(&wrong).message().to_owned())?;
+    let checked =
+        validate_signal(signal).map_err(|wrong| invalid_fields(&wrong).message().to_owned())?;
     Ok(checked.sent)
 }

@@ -1,12 +1,12 @@
 //! `/hooks/…`: accepts incoming webhooks.
 
 use super::HooksService;
-use super::deliver::{self, HookIntake, Refusal, decode};
+use super::deliver::{self, HookIntake, Refusal, run_with_decode_permit};
 use super::dropped::OriginalRequest;
 use super::verify::{self, VerifiedContent};
 use crate::cloud_events;
 use crate::hooks::deliveries::{DeliveryOutcome, ParsedDocuments};
-use crate::hooks::{definition, generated_secret};
+use crate::hooks::{generated_secret, hook_settings};
 use crate::integrations::outdated;
 use crate::limits;
 use crate::signals::answer;
@@ -56,7 +56,7 @@ async fn receive(
     let (token, path) = below.split_once('/').unwrap_or((below, ""));
     let found = api.catalog.state().hooks.find(token, clock::wall().0).cloned();
     let Some((settings, hook)) = found
-        .map(|hook| (definition(&hook), hook))
+        .map(|hook| (hook_settings(&hook), hook))
         .filter(|(settings, _)| settings.write_key.is_none() && settings.form.is_none())
     else {
         return deliver::unknown_token_refusal(
@@ -79,7 +79,7 @@ async fn receive(
     };
 
     let (items, original, answer) = match handle(&mut intake, request, body).await {
-        Err(refusal) => return intake.refuse(refusal).response(),
+        Err(refusal) => return intake.record_refusal(refusal).response(),
         Ok(RequestOutcome::Handshake(reply)) => {
             intake.record_handshake();
             return custom_response(reply);
@@ -92,7 +92,7 @@ async fn receive(
     let may_keep = !items.items.iter().any(is_deletion);
     let mut delivered = match intake.deliver(items, original.is_hashed).await {
         Ok(delivered) => delivered,
-        Err(refusal) => return intake.refuse(refusal).response(),
+        Err(refusal) => return intake.record_refusal(refusal).response(),
     };
     if may_keep {
         intake.keep_dropped(*original, &mut delivered).await;
@@ -104,7 +104,7 @@ async fn receive(
         Some(reply) if delivered.required_retry().is_none() => custom_response(reply),
         _ => delivered.response(reports_invalid),
     };
-    intake.record(&delivered, response.status());
+    intake.record_results(&delivered, response.status());
     response
 }
 
@@ -132,14 +132,14 @@ async fn handle(
     let api = intake.api.clone();
     let hook = intake.hook.clone();
     let document = intake.settings.document.clone();
-    let (request, parsed) = decode(&intake.api, move || {
+    let (request, parsed) = run_with_decode_permit(&intake.api, move || {
         let encoding = request.header("content-encoding");
         request.body = decompress(encoding, &body, limits::MAX_BATCH_BYTES)?;
         if document.is_empty() {
             return Ok((request, None));
         }
         let newer = || outdated::newer_document(&api, &hook, &document);
-        let definition = api.deliveries.definition(&hook, &document, newer);
+        let definition = api.deliveries.parsed_documents(&hook, &document, newer);
         Ok((request, Some(definition.map_err(Refusal::unavailable)?)))
     })
     .await?;
@@ -197,7 +197,7 @@ async fn handle_pointer_hook(
             return Err(Refusal::unauthorized("a signed request needs a body"));
         }
         let generated = generated_secret(&intake.api.catalog.state().hooks, &intake.hook);
-        let secret = verify::named_secret(&intake.api, &intake.hook.workspace, check)?;
+        let secret = verify::read_named_secret(&intake.api, &intake.hook.workspace, check)?;
         verify::check_signature(check, secret, &generated, &request)
             .map_err(Refusal::unauthorized)?;
         intake.is_verified = true;
@@ -209,7 +209,7 @@ async fn handle_pointer_hook(
         request_id(&request, &[content])
     };
     let settings = intake.settings.clone();
-    decode(&intake.api, move || {
+    run_with_decode_permit(&intake.api, move || {
         Ok(RequestOutcome::Events {
             items: pointer_items(&settings, &request, &id)?,
             original: Box::new(OriginalRequest { request, id, is_hashed }),
@@ -273,7 +273,7 @@ async fn handle_document_hook(
     deliver::run_blocking(move || {
         let _permit = permit;
         Ok(RequestOutcome::Events {
-            items: documents.items(&name, &scope, &id)?,
+            items: documents.map_events(&name, &scope, &id)?,
             original: Box::new(OriginalRequest { request, id, is_hashed }),
             answer,
         })

@@ -136,7 +136,7 @@ impl HookIntake {
     /// Stores a request's links, and then routes its events. Call it once the events that name
     /// their customer have been sent. `first_seen` has the time at which each duplicate among those
     /// first arrived.
-    pub(super) async fn route(
+    pub(super) async fn link_and_route(
         &self,
         events: RecordEvents,
         results: &mut [EventResult],
@@ -173,7 +173,7 @@ impl HookIntake {
             match self.send_or_keep(part).await {
                 Ok(routed) => {
                     for (result, (index, is_copy)) in routed.into_iter().zip(places.by_ref()) {
-                        results[index].take_routed(result, is_copy);
+                        results[index].adopt_routed_result(result, is_copy);
                     }
                 }
                 Err(status) => places.by_ref().for_each(|(i, _)| results[i].defer(&status)),

@@ -5,7 +5,7 @@ use crate::signals::answer;
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde_json::{Map, Value, json};
-use sojourn_engine::erasure::late::ERASED;
+use sojourn_engine::erasure::late::ERASED_REFUSAL_CAUSE;
 use sojourn_journey::data::reason::{Reason, is_not_linked};
 use sojourn_proto::v1;
 use tonic::{Code, Status};
@@ -119,7 +119,7 @@ impl EventResult {
     }
 
     /// Takes over the result of sending the event, or a copy of it, to its record's customers.
-    pub(super) fn take_routed(&mut self, mut routed: EventResult, is_copy: bool) {
+    pub(super) fn adopt_routed_result(&mut self, mut routed: EventResult, is_copy: bool) {
         if is_copy && routed.outcome != DeliveryOutcome::Deferred {
             let note = match routed.outcome {
                 DeliveryOutcome::Accepted => format!("a copy went to {}", routed.customer),
@@ -204,7 +204,8 @@ impl EventResult {
     pub(super) fn is_erased(&self) -> bool {
         self.withheld
             || self.notes.iter().any(|note| Reason::of(note) == Reason::NotRecorded)
-            || (self.reply.as_ref()).is_some_and(|reply| reply.body["cause"] == ERASED)
+            || (self.reply.as_ref())
+                .is_some_and(|reply| reply.body["cause"] == ERASED_REFUSAL_CAUSE)
     }
 
     /// Whether the signal took effect, or belongs to a customer who has been erased.

@@ -2,10 +2,10 @@
 //! need. A write key is the token of a hook.
 
 use super::HooksService;
-use super::deliver::{self, HookIntake, Refusal, decode};
+use super::deliver::{self, HookIntake, Refusal, run_with_decode_permit};
 use super::verify::basic_credentials;
-use crate::hooks::definition;
 use crate::hooks::deliveries::DeliveryOutcome;
+use crate::hooks::hook_settings;
 use crate::signals::answer;
 use axum::Router;
 use axum::body::Bytes;
@@ -26,7 +26,8 @@ const CORS_ALLOWED_HEADERS: &str = "authorization, content-encoding, content-typ
 
 /// The routes. They check the origin of a browser's request themselves.
 pub fn routes(api: HooksService) -> Router {
-    let mut router = Router::new().route("/v1/projects/{key}/settings", get(settings));
+    let mut router =
+        Router::new().route("/v1/projects/{key}/settings", get(serve_segment_settings));
     for call in CALLS.into_iter().chain(["batch"]) {
         // Analytics.js uses only the first letter.
         for name in [call, &call[..1]] {
@@ -108,11 +109,11 @@ fn find_write_key(api: &HooksService, key: &str) -> Result<HookIntake, Refusal> 
         .hooks
         .find(key, clock::wall().0)
         .cloned()
-        .map(|hook| (definition(&hook), hook));
+        .map(|hook| (hook_settings(&hook), hook));
     match found.filter(|(settings, _)| settings.write_key.is_some()) {
         Some((settings, hook)) => {
             let intake = HookIntake::new(api.clone(), hook, settings);
-            intake.require_restore_decision().map_err(|refusal| intake.refuse(refusal))?;
+            intake.require_restore_decision().map_err(|refusal| intake.record_refusal(refusal))?;
             Ok(intake)
         }
         None => Err(deliver::unknown_token_refusal(
@@ -148,7 +149,7 @@ fn check_origin(intake: &HookIntake, headers: &HeaderMap) -> Result<(), Refusal>
 }
 
 /// Returns the settings that a library loads before it sends anything.
-fn configuration(
+fn library_settings_response(
     api: &HooksService,
     key: &str,
     headers: &HeaderMap,
@@ -157,7 +158,7 @@ fn configuration(
     let checked =
         find_write_key(api, key).and_then(|intake| match check_origin(&intake, headers) {
             Ok(()) => Ok(intake),
-            Err(refusal) => Err(intake.refuse(refusal)),
+            Err(refusal) => Err(intake.record_refusal(refusal)),
         });
     let response = match checked {
         Err(refusal) => refusal_response(&refusal),
@@ -167,12 +168,12 @@ fn configuration(
 }
 
 /// The settings of Analytics.js and Segment's mobile libraries.
-async fn settings(
+async fn serve_segment_settings(
     State(api): State<HooksService>,
     Path(key): Path<String>,
     headers: HeaderMap,
 ) -> Response {
-    configuration(&api, &key, &headers, |_| {
+    library_settings_response(&api, &key, &headers, |_| {
         let (protocol, host) = api.public_url.split_once("://").unwrap_or_default();
         let own = json!({ "apiKey": key, "apiHost": format!("{host}/v1"), "protocol": protocol });
         json!({ "integrations": { "Segment.io": own } })
@@ -182,8 +183,8 @@ async fn settings(
 /// The settings of RudderStack's browser and mobile libraries. They turn off the libraries' reports
 /// to RudderStack.
 async fn source_config(State(api): State<HooksService>, uri: Uri, headers: HeaderMap) -> Response {
-    let key = basic_user(&headers).or_else(|| key_in_query(&uri)).unwrap_or_default();
-    configuration(&api, &key, &headers, |name| {
+    let key = basic_auth_user(&headers).or_else(|| key_in_query(&uri)).unwrap_or_default();
+    library_settings_response(&api, &key, &headers, |name| {
         let off = json!({ "enabled": false });
         json!({ "source": {
             "id": name,
@@ -203,7 +204,7 @@ fn key_in_query(uri: &Uri) -> Option<String> {
 }
 
 /// The user name of Basic authentication.
-fn basic_user(headers: &HeaderMap) -> Option<String> {
+fn basic_auth_user(headers: &HeaderMap) -> Option<String> {
     let credentials = basic_credentials(header_text(headers, &header::AUTHORIZATION)?)?;
     let user = std::str::from_utf8(&credentials).ok()?.split(':').next()?;
     (!user.is_empty()).then(|| user.to_owned())
@@ -217,7 +218,7 @@ async fn receive(
 ) -> Response {
     let name = uri.path().trim_start_matches("/v1/");
     let call = CALLS.into_iter().find(|call| call.starts_with(name));
-    let key = basic_user(&headers).or_else(|| key_in_query(&uri));
+    let key = basic_auth_user(&headers).or_else(|| key_in_query(&uri));
     let response = match read_calls(&api, call, key, &headers, body).await {
         Ok((intake, items)) => send(&intake, items).await,
         Err(refusal) => refusal_response(&refusal),
@@ -246,11 +247,11 @@ async fn read_calls(
 
     let shared = api.clone();
     let headers = headers.clone();
-    decode(api, move || {
+    run_with_decode_permit(api, move || {
         let api = &shared;
         let unreadable = |refusal: Refusal| match key.as_deref().map(|key| find_write_key(api, key))
         {
-            Some(Ok(intake)) => intake.refuse(refusal),
+            Some(Ok(intake)) => intake.record_refusal(refusal),
             _ => refusal,
         };
 
@@ -273,7 +274,7 @@ async fn read_calls(
             .and_then(|()| Ok(envelope.items(source, call, &intake.unique_id())?));
         match items {
             Ok(items) => Ok((intake, items)),
-            Err(refusal) => Err(intake.refuse(refusal)),
+            Err(refusal) => Err(intake.record_refusal(refusal)),
         }
     })
     .await
@@ -282,7 +283,7 @@ async fn read_calls(
 async fn send(intake: &HookIntake, items: Items) -> Response {
     let delivered = match intake.deliver(items, false).await {
         Ok(delivered) => delivered,
-        Err(refusal) => return refusal_response(&intake.refuse(refusal)),
+        Err(refusal) => return refusal_response(&intake.record_refusal(refusal)),
     };
     let response = match delivered.required_retry() {
         Some((status, retry_after, why)) => error_response(status, retry_after, why),
@@ -296,6 +297,6 @@ async fn send(intake: &HookIntake, items: Items) -> Response {
             answer::respond(StatusCode::OK, None, body)
         }
     };
-    intake.record(&delivered, response.status());
+    intake.record_results(&delivered, response.status());
     response
 }

@@ -8,7 +8,9 @@ use sojourn_formats::hook::segment::{
 use sojourn_formats::hook::{Algorithm, Definition};
 use sojourn_journey::data::identifier::is_name;
 use sojourn_journey::data::signal::Identifier;
-use sojourn_journey::limits::{ATTRIBUTES_PER_CUSTOMER, RESERVED_APPLICATIONS, SIGNAL_IDENTIFIERS};
+use sojourn_journey::limits::{
+    MAX_ATTRIBUTES_PER_CUSTOMER, MAX_SIGNAL_IDENTIFIERS, RESERVED_APPLICATIONS,
+};
 use sojourn_journey::linking::Settings;
 use sojourn_node_runtime::errors::invalid_field;
 use sojourn_proto::v1;
@@ -133,7 +135,7 @@ fn check_key_set_url(text: &str) -> Result<(), String> {
         None => false,
     };
     match url.scheme() {
-        "https" => outgoing::check(text),
+        "https" => outgoing::check_literal_address(text),
         "http" if is_loopback => Ok(()),
         _ => Err("expected an https URL".to_owned()),
     }
@@ -195,7 +197,7 @@ fn check_write_key(hook: &v1::Hook, key: &v1::WriteKey) -> Result<(), Status> {
     )?;
 
     ensure(
-        key.traits.len() <= ATTRIBUTES_PER_CUSTOMER && (key.browser || key.traits.is_empty()),
+        key.traits.len() <= MAX_ATTRIBUTES_PER_CUSTOMER && (key.browser || key.traits.is_empty()),
         "hook.write_key.traits",
         "expected up to 64 traits, and only for a browser key; a server key sets every trait",
     )?;
@@ -225,7 +227,7 @@ fn check_pointer_hook(hook: &v1::Hook) -> Result<(), Status> {
     )?;
 
     ensure(
-        (1..=SIGNAL_IDENTIFIERS).contains(&hook.customer.len()),
+        (1..=MAX_SIGNAL_IDENTIFIERS).contains(&hook.customer.len()),
         "hook.customer",
         "expected 1 to 16 names, each with its location in the body",
     )?;
@@ -261,7 +263,7 @@ fn check_pointer_hook(hook: &v1::Hook) -> Result<(), Status> {
         "it cannot be combined with id_at",
     )?;
     if !hook.time_zone.is_empty() {
-        sojourn_journey::data::reading::zone_or_offset(&hook.time_zone)
+        sojourn_journey::data::reading::parse_zone_or_offset(&hook.time_zone)
             .map_err(|why| invalid_field("hook.time_zone", why))?;
     }
 
@@ -316,7 +318,7 @@ pub(super) fn is_verified(hook: &v1::Hook) -> bool {
 }
 
 /// A warning if the hook accepts JSON Web Tokens for any audience.
-pub(super) async fn audience_warning(hook: &v1::Hook) -> Option<String> {
+pub(super) async fn jwt_audience_warning(hook: &v1::Hook) -> Option<String> {
     // Most documents need not be parsed.
     let document = hook.document.contains("jwt").then(|| hook.document.clone())?;
     let parsed = tokio::task::spawn_blocking(move || Definition::parse(&document)).await;

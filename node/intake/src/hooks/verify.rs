@@ -13,7 +13,7 @@ use public_key::KeyKind;
 use ring::hmac;
 use ring::signature::{self, UnparsedPublicKey, VerificationAlgorithm};
 use sha2::{Digest, Sha256};
-use sojourn_engine::actions::signature::{is_hmac, is_signed, secret_lines};
+use sojourn_engine::actions::signature::{has_valid_hmac, has_valid_signature, secret_lines};
 use sojourn_engine::clock;
 use sojourn_formats::hook::{Algorithm, Proof, Request, Verify};
 use sojourn_proto::v1;
@@ -49,12 +49,12 @@ pub(super) fn standard_header<'r>(request: &'r Request, name: &str) -> &'r str {
 
 /// Reads the secret that a check names. A failure is the server's fault, so the sender is asked to
 /// try again.
-pub(super) fn named_secret(
+pub(super) fn read_named_secret(
     api: &HooksService,
     workspace: &str,
     check: &v1::HookCheck,
 ) -> Result<Option<String>, Refusal> {
-    let secrets = api.catalog.secrets(workspace);
+    let secrets = api.catalog.secret_reader(workspace);
     secrets.read(&check.secret_env, &check.secret_file).map_err(Refusal::unavailable)
 }
 
@@ -68,7 +68,7 @@ pub(super) fn check_signature(
 ) -> Result<(), String> {
     if !check.header.is_empty() {
         let given = request.header(&check.header.to_ascii_lowercase());
-        return if is_hmac(&secret.unwrap_or_default(), &request.body, given) {
+        return if has_valid_hmac(&secret.unwrap_or_default(), &request.body, given) {
             Ok(())
         } else {
             Err(format!("the signature in {} is missing or wrong", check.header))
@@ -87,7 +87,7 @@ pub(super) fn check_signature(
 
     let secret = secret.as_deref().unwrap_or(generated);
     let [id, given] = ["id", "signature"].map(|name| standard_header(request, name));
-    if is_signed(secret, id, at, &request.body, given)? {
+    if has_valid_signature(secret, id, at, &request.body, given)? {
         Ok(())
     } else {
         Err("webhook-signature is missing or wrong".to_owned())
@@ -124,14 +124,14 @@ pub(super) async fn check_proof(
     }
 
     let check = hook.check.clone().unwrap_or_default();
-    let secret = named_secret(api, workspace, &check)?.unwrap_or_default();
+    let secret = read_named_secret(api, workspace, &check)?.unwrap_or_default();
     let mut secrets = secret_lines(&secret);
     secrets.truncate(MAX_ACTIVE_SECRETS);
     if secrets.is_empty() {
         return Err(Refusal::unavailable("the hook's secret is empty"));
     }
 
-    let signatures = || proof.given.iter().flat_map(|given| decodings(given));
+    let signatures = || proof.given.iter().flat_map(|given| signature_decodings(given));
     let is_mac = |algorithm: hmac::Algorithm| {
         let covers = |signed: &[u8]| {
             secrets.iter().any(|secret| {
@@ -220,7 +220,7 @@ fn is_signed_with_public_key(
             proof
                 .given
                 .iter()
-                .flat_map(|given| decodings(given))
+                .flat_map(|given| signature_decodings(given))
                 .any(|given| key.verify(&proof.signed, &given).is_ok())
         })
     }))
@@ -252,7 +252,7 @@ fn decode_base64(text: &str) -> Option<Vec<u8>> {
 }
 
 /// The bytes that a signature can stand for, as hexadecimal or base64.
-fn decodings(given: &str) -> impl Iterator<Item = Vec<u8>> + use<> {
+fn signature_decodings(given: &str) -> impl Iterator<Item = Vec<u8>> + use<> {
     let unprefixed = ["sha256=", "sha512=", "sha1="].iter().find_map(|p| given.strip_prefix(p));
     let given = unprefixed.unwrap_or(given);
     hex::decode(given).ok().into_iter().chain(decode_base64(given))

@@ -1,6 +1,6 @@
 //! Describes presets for the API.
 
-use super::WEBHOOK_SECRET;
+use super::WEBHOOK_SECRET_NAME;
 use sojourn_formats::hook;
 use sojourn_formats::presets::{Files, Preset};
 use sojourn_journey::language::endpoint;
@@ -12,7 +12,7 @@ use std::sync::LazyLock;
 pub(super) fn built_in_presets() -> Result<Vec<v1::Preset>, String> {
     static ALL: LazyLock<Result<Vec<v1::Preset>, String>> = LazyLock::new(|| {
         let all = Files::built_in().map(|(name, files)| {
-            let described = Preset::parse(files).and_then(|parsed| preset(&parsed));
+            let described = Preset::parse(files).and_then(|parsed| preset_to_proto(&parsed));
             Ok(v1::Preset {
                 name: name.to_owned(),
                 ..described.map_err(|why| format!("preset {name}: {why}"))?
@@ -24,7 +24,7 @@ pub(super) fn built_in_presets() -> Result<Vec<v1::Preset>, String> {
 }
 
 /// Checks all of a preset's files and describes it, except for its name and origin.
-pub(super) fn preset(preset: &Preset) -> Result<v1::Preset, String> {
+pub(super) fn preset_to_proto(preset: &Preset) -> Result<v1::Preset, String> {
     let Preset { files, manifest, signals } = preset;
     let values = preset.example_values()?;
     let mut described = v1::Preset {
@@ -50,13 +50,13 @@ pub(super) fn preset(preset: &Preset) -> Result<v1::Preset, String> {
             .fill(&files.hook)
             .and_then(|text| hook::Definition::parse(&text))
             .map_err(|why| format!("hook.yaml: {why}"))?;
-        credentials.extend(definition.needs_secret().then_some(WEBHOOK_SECRET));
+        credentials.extend(definition.needs_secret().then_some(WEBHOOK_SECRET_NAME));
     }
     for name in credentials {
         described.credentials.push(v1::PresetCredential {
             name: name.to_owned(),
             description: manifest.credentials.get(name).cloned().unwrap_or_default(),
-            incoming: name == WEBHOOK_SECRET,
+            incoming: name == WEBHOOK_SECRET_NAME,
         });
     }
 

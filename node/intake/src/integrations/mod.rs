@@ -15,11 +15,11 @@ use crate::hooks::HooksService;
 use crate::limits::MAX_INTEGRATIONS_PER_WORKSPACE;
 use serde::{Deserialize, Serialize};
 use sojourn_engine::access::Permission;
-use sojourn_engine::catalog::{TextKind, Texts};
+use sojourn_engine::catalog::{SavedTexts, TextKind};
 use sojourn_formats::presets::{Files, Preset};
 use sojourn_node_journeys::journeys::JourneysService;
 use sojourn_node_runtime::errors::with_reason;
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::revised::{TextEdit, TextId, put_revised};
 use sojourn_node_runtime::service;
@@ -30,7 +30,7 @@ use std::sync::Arc;
 use tonic::{Code, Status};
 
 /// The name of the credential that verifies a hook's requests.
-const WEBHOOK_SECRET: &str = "webhook_secret";
+const WEBHOOK_SECRET_NAME: &str = "webhook_secret";
 
 service!(IntegrationsService {
     /// An integration includes a hook.
@@ -80,7 +80,7 @@ impl IntegrationsService {
 
     fn hook(&self, space: &str, name: &str) -> Option<v1::Hook> {
         let hooks = self.api.catalog.hooks();
-        hooks.get(space, name).map(|hook| crate::hooks::definition(hook))
+        hooks.get(space, name).map(|hook| crate::hooks::hook_settings(hook))
     }
 
     async fn overrides(
@@ -101,7 +101,7 @@ impl IntegrationsService {
     }
 
     /// Saves an integration's record, or deletes it.
-    async fn store(
+    async fn save_or_delete_record(
         &self,
         call: &CallContext,
         (space, name): (&str, &str),
@@ -109,7 +109,7 @@ impl IntegrationsService {
         record: Option<&IntegrationRecord>,
     ) -> Result<(), Status> {
         let id = TextId { kind: TextKind::Integration, workspace: space, name };
-        let decide = |all: &Texts, _| {
+        let decide = |all: &SavedTexts, _| {
             if all.get(space, name).is_none()
                 && all.in_workspace(space).count() >= MAX_INTEGRATIONS_PER_WORKSPACE
             {
@@ -176,7 +176,7 @@ impl IntegrationsService {
             .and_then(|hook| hook.check)
             .filter(|c| !c.secret_env.is_empty() || !c.secret_file.is_empty());
         credentials.extend(check.map(|check| v1::EndpointCredential {
-            name: WEBHOOK_SECRET.to_owned(),
+            name: WEBHOOK_SECRET_NAME.to_owned(),
             env: check.secret_env,
             file: check.secret_file,
         }));
@@ -190,7 +190,8 @@ impl IntegrationsService {
             signals: files.signals.clone(),
         });
 
-        let preset = run_blocking(move || describe::preset(&Preset::parse(files)?)).await?;
+        let preset =
+            run_blocking(move || describe::preset_to_proto(&Preset::parse(files)?)).await?;
         // One preset that this release cannot read must not hide the other integrations.
         let preset = preset.unwrap_or_else(|why| v1::Preset {
             title: record.preset.clone(),
@@ -221,7 +222,7 @@ impl IntegrationsService {
         _: CallContext,
         request: v1::ListPresetsRequest,
     ) -> Result<v1::ListPresetsResponse, Status> {
-        workspace(&request.workspace)?;
+        validate_workspace(&request.workspace)?;
         let presets = run_blocking(describe::built_in_presets).await?;
         Ok(v1::ListPresetsResponse {
             presets: presets.map_err(|why| with_reason(Code::Internal, "internal", why))?,
@@ -233,7 +234,7 @@ impl IntegrationsService {
         _: CallContext,
         request: v1::ListIntegrationsRequest,
     ) -> Result<v1::ListIntegrationsResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let all = self.api.catalog.texts(TextKind::Integration);
         let all: Vec<_> = all.in_workspace(space).cloned().collect();
         let mut integrations = Vec::new();
@@ -248,15 +249,15 @@ impl IntegrationsService {
         call: &CallContext,
         request: &v1::DeleteIntegrationRequest,
     ) -> Result<v1::DeleteIntegrationResponse, Status> {
-        let key = (workspace(&request.workspace)?, request.name.as_str());
-        let by = actor(&request.actor)?;
+        let key = (validate_workspace(&request.workspace)?, request.name.as_str());
+        let by = validate_actor(&request.actor)?;
         let Some(record) =
             self.find_saved(key.0, key.1).map(|saved| IntegrationRecord::from_saved(&saved))
         else {
             return Ok(v1::DeleteIntegrationResponse { deleted: false });
         };
         self.delete_parts(call, key, by, (record.incoming, record.outgoing)).await?;
-        self.store(call, key, by, None).await?;
+        self.save_or_delete_record(call, key, by, None).await?;
         Ok(v1::DeleteIntegrationResponse { deleted: true })
     }
 }

@@ -25,9 +25,9 @@ pub(super) fn adapt_preset(
     if let Some(installed) = installed.filter(|record| record.incoming) {
         files.keep_identifiers(&installed.files);
     }
-    if api.require(Feature::OptOutRules).is_err() {
+    if api.require_feature(Feature::OptOutRules).is_err() {
         files.restrict_to_level_8();
-    } else if api.require(Feature::HookPeople).is_err() {
+    } else if api.require_feature(Feature::HookPeople).is_err() {
         files.restrict_to_level_9();
     }
 }

@@ -6,7 +6,7 @@
 //! edited one.
 
 use super::{
-    IntegrationRecord, IntegrationsService, WEBHOOK_SECRET, describe, overrides, run_blocking,
+    IntegrationRecord, IntegrationsService, WEBHOOK_SECRET_NAME, describe, overrides, run_blocking,
 };
 use sojourn_formats::presets::{Files, Preset, Values};
 use sojourn_journey::data::signal::Identifier;
@@ -14,7 +14,7 @@ use sojourn_journey::linking::Settings;
 use sojourn_node_journeys::journeys::JourneysService;
 use sojourn_node_journeys::journeys::endpoints::definition::prepare;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1::{self, IntegrationParts};
 use tonic::{Code, Status};
@@ -173,7 +173,7 @@ fn new_endpoint(
         endpoint.definition = filled.map_err(invalid_setting)?;
     }
     let given = request.credentials.iter();
-    for given in given.filter(|c| c.name != WEBHOOK_SECRET) {
+    for given in given.filter(|c| c.name != WEBHOOK_SECRET_NAME) {
         endpoint.credentials.retain(|c| c.name != given.name);
         endpoint.credentials.push(given.clone());
     }
@@ -199,7 +199,7 @@ fn new_hook(
         },
     };
 
-    if let Some(given) = request.credentials.iter().find(|c| c.name == WEBHOOK_SECRET) {
+    if let Some(given) = request.credentials.iter().find(|c| c.name == WEBHOOK_SECRET_NAME) {
         let check = hook.check.get_or_insert_default();
         check.secret_env.clone_from(&given.env);
         check.secret_file.clone_from(&given.file);
@@ -216,9 +216,9 @@ impl IntegrationsService {
         call: &CallContext,
         request: &v1::PutIntegrationRequest,
     ) -> Result<v1::PutIntegrationResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let name = request.name.as_str();
-        let by = actor(&request.actor)?;
+        let by = validate_actor(&request.actor)?;
         Identifier::new(name, "x").map_err(|why| errors::invalid_field("name", why))?;
 
         let before =
@@ -260,7 +260,7 @@ impl IntegrationsService {
         let files = record.files.clone();
         let parsed = run_blocking(move || {
             let preset = Preset::parse(files)?;
-            describe::preset(&preset).map(|described| (preset, described))
+            describe::preset_to_proto(&preset).map(|described| (preset, described))
         });
         let (preset, described) =
             parsed.await?.map_err(|why| errors::invalid_field("files", why))?;
@@ -273,8 +273,8 @@ impl IntegrationsService {
         // saved.
         let has_own_definition = edited.endpoint.iter().any(|e| !e.definition.is_empty());
         let is_stored = |name: &str| match name {
-            WEBHOOK_SECRET if edited.hook.is_some() => true,
-            WEBHOOK_SECRET => hook.as_ref().is_some_and(|hook| hook.check.is_some()),
+            WEBHOOK_SECRET_NAME if edited.hook.is_some() => true,
+            WEBHOOK_SECRET_NAME => hook.as_ref().is_some_and(|hook| hook.check.is_some()),
             _ if has_own_definition => true,
             _ => endpoint.iter().flat_map(|e| &e.credentials).any(|c| c.name == name),
         };
@@ -315,7 +315,7 @@ impl IntegrationsService {
                 outgoing: record.outgoing,
                 ..if is_new { record.clone() } else { before }
             };
-            self.store(call, (space, name), by, Some(&claim)).await?;
+            self.save_or_delete_record(call, (space, name), by, Some(&claim)).await?;
         }
 
         let mut response = v1::PutIntegrationResponse::default();
@@ -332,7 +332,7 @@ impl IntegrationsService {
             response.warnings.extend(unlinked);
         }
         if !is_new {
-            self.store(call, (space, name), by, Some(&record)).await?;
+            self.save_or_delete_record(call, (space, name), by, Some(&record)).await?;
         }
 
         let saved = self.find_saved(space, name).unwrap_or_default();
@@ -355,8 +355,8 @@ impl IntegrationsService {
         integration: &v1::Integration,
         response: &mut v1::PutIntegrationResponse,
     ) {
-        let secret = integration.credentials.iter().find(|c| c.name == WEBHOOK_SECRET);
-        let secrets = self.api.catalog.secrets(space);
+        let secret = integration.credentials.iter().find(|c| c.name == WEBHOOK_SECRET_NAME);
+        let secrets = self.api.catalog.secret_reader(space);
         if let Some(why) = secret.and_then(|secret| secrets.credential(secret).err()) {
             response
                 .warnings

@@ -7,9 +7,9 @@ pub(crate) use register::register;
 
 use crate::limits;
 use sojourn_journey::language::compiled::CompiledJourney;
-use sojourn_journey::limits::IDENTIFIER_VALUE_BYTES;
+use sojourn_journey::limits::MAX_IDENTIFIER_VALUE_BYTES;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
 use sojourn_node_runtime::signal_types::sync;
@@ -31,9 +31,10 @@ impl SignalTypesService {
         call: CallContext,
         request: v1::ListSignalTypesRequest,
     ) -> Result<v1::ListSignalTypesResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let missing_nodes =
-            sync::pull(&self.api.membership, PEER_TIMEOUT.min(call.time_left() / 2)).await;
+            sync::pull_from_peers(&self.api.membership, PEER_TIMEOUT.min(call.time_left() / 2))
+                .await;
         let mut response = self.api.shards.signal_types.types(space);
         response.missing_nodes = missing_nodes;
 
@@ -66,10 +67,10 @@ impl SignalTypesService {
         call: CallContext,
         mut request: v1::ListRecentSignalsRequest,
     ) -> Result<v1::ListRecentSignalsResponse, Status> {
-        request.workspace = workspace(&request.workspace)?.to_owned();
+        request.workspace = validate_workspace(&request.workspace)?.to_owned();
         for (field, text, most) in [
-            ("type", &request.r#type, IDENTIFIER_VALUE_BYTES),
-            ("customer", &request.customer, IDENTIFIER_VALUE_BYTES),
+            ("type", &request.r#type, MAX_IDENTIFIER_VALUE_BYTES),
+            ("customer", &request.customer, MAX_IDENTIFIER_VALUE_BYTES),
             ("cursor", &request.cursor, MAX_CURSOR_BYTES),
         ] {
             if text.len() > most {

@@ -5,7 +5,7 @@ use sojourn_engine::catalog::Titles;
 use sojourn_journey::data::identifier::is_name;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::signal_types;
 use sojourn_proto::stored::catalog_change::Change;
@@ -33,7 +33,11 @@ fn validate(titles: &[v1::TypeTitle]) -> Result<(), Status> {
 }
 
 /// The requested titles that differ from the stored ones.
-fn changes(titles: &Titles, space: &str, request: &v1::PutTitlesRequest) -> Vec<CatalogTitle> {
+fn changed_titles(
+    titles: &Titles,
+    space: &str,
+    request: &v1::PutTitlesRequest,
+) -> Vec<CatalogTitle> {
     let new = request
         .titles
         .iter()
@@ -57,16 +61,16 @@ pub(crate) async fn put(
     call: &CallContext,
     request: &v1::PutTitlesRequest,
 ) -> Result<v1::PutTitlesResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     validate(&request.titles)?;
 
     let mut changed = 0;
     let applied = api.catalog.change_without_awaiting_view(
-        actor(&request.actor)?,
+        validate_actor(&request.actor)?,
         call.time_left(),
         |state| {
             let titles = &state.titles;
-            let new = changes(titles, space, request);
+            let new = changed_titles(titles, space, request);
             changed = u32::try_from(new.len()).unwrap_or(u32::MAX);
 
             let types: BTreeSet<&str> = titles
@@ -94,5 +98,5 @@ pub(super) async fn list(
     _: CallContext,
     request: v1::ListTitlesRequest,
 ) -> Result<v1::ListTitlesResponse, Status> {
-    Ok(signal_types::titles::list(api, workspace(&request.workspace)?))
+    Ok(signal_types::titles::list(api, validate_workspace(&request.workspace)?))
 }

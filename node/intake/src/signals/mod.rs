@@ -11,14 +11,15 @@ use sojourn_engine::request::{CustomerInput, Reply, Responder};
 use sojourn_journey::customers::contact::consent::SUBSCRIBED_SIGNAL;
 use sojourn_node_runtime::access::signals::SourceCheck;
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::errors::{self, status_of, to_item_result};
+use sojourn_node_runtime::errors::{self, reply_to_status, to_item_result};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::router::peer;
 use sojourn_node_runtime::service;
 use sojourn_node_runtime::signals::{
-    admit_one, prepare, record_reply, rejected_item, send_batch, submit_with_backpressure,
+    admit_one, record_reply, rejected_item, send_batch, submit_with_backpressure,
+    validate_and_authorize,
 };
-use sojourn_node_runtime::workspaces::admit;
+use sojourn_node_runtime::workspaces::admit_signals;
 use sojourn_proto::codec::{Encoded, encode_ack};
 use sojourn_proto::rpc::{Rpc, signals};
 use sojourn_proto::v1;
@@ -80,7 +81,7 @@ impl SignalsService {
         }
 
         let mut access = SourceCheck::new(&self.api, &call, signals::Send::PATH);
-        let (customer, input) = prepare(&self.api, &mut access, &workspace, signal)
+        let (customer, input) = validate_and_authorize(&self.api, &mut access, &workspace, signal)
             .inspect_err(|_| self.api.metrics.count_invalid())?;
 
         let shard = self.api.shards.shard_of(customer.hash);
@@ -98,7 +99,7 @@ impl SignalsService {
             Reply::Error(error) if error.cause == errors::NOT_OWNER => {
                 Err(self.api.owners.not_owner(shard))
             }
-            other => Err(status_of(other)),
+            other => Err(reply_to_status(other)),
         }
     }
 
@@ -123,7 +124,7 @@ impl SignalsService {
         opened: CallContext,
         incoming: Streaming<v1::StreamRequest>,
     ) -> Result<AckStream, Status> {
-        let own_workspace = opened.caller.own_workspace(&self.api.catalog.access()).to_owned();
+        let own_workspace = opened.caller.default_workspace(&self.api.catalog.access()).to_owned();
         let (replies_tx, replies) = mpsc::unbounded_channel();
         let (acks_tx, acks) = mpsc::channel(16);
 
@@ -215,8 +216,9 @@ impl StreamReader {
             }
             let number = request.number;
             let decoded = sojourn_proto::codec::decode::<v1::Signal>(request.signal.clone());
-            let mut prepared = decoded
-                .and_then(|signal| prepare(&api, &mut access, &request.workspace, Some(signal)));
+            let mut prepared = decoded.and_then(|signal| {
+                validate_and_authorize(&api, &mut access, &request.workspace, Some(signal))
+            });
             if opened.forwarded {
                 prepared = prepared.and_then(|signal| peer::apply_routing(signal, request.signal));
             }
@@ -226,7 +228,7 @@ impl StreamReader {
                     let call = opened.with_fresh_deadline(Instant::now());
                     let responder = responder(&api, call, number, room, replies_tx.clone());
                     let admitted = if refused_consent {
-                        admit(&api, &call, &customer.workspace, 1)
+                        admit_signals(&api, &call, &customer.workspace, 1)
                     } else {
                         admit_one(&api, &call, &customer.workspace, &input)
                     };

@@ -15,8 +15,8 @@ use sojourn_journey::data::identifier::{ExecutionId, Origin, customer_hash};
 use sojourn_journey::executions::event::EventKind;
 use sojourn_node_journeys::executions::read_error_status;
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::every_node::{self, Peers};
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::every_node::{self, PeerSelection};
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::page_token::{self, Hex, PageToken as _};
 use sojourn_proto::{rpc, stored, v1};
@@ -91,7 +91,7 @@ pub async fn list(
     let hash = xxhash_rust::xxh3::xxh3_64(&bare.encode_to_vec());
     let token = page_token::read_if(&request.page_token, |t: &Token| t.filter.0 == hash)?;
     let filter = &Arc::new(Filter {
-        workspace: workspace(&request.workspace)?.to_owned(),
+        workspace: validate_workspace(&request.workspace)?.to_owned(),
         journey: request.journey,
         stage: request.stage,
         kind: request.r#type,
@@ -100,7 +100,7 @@ pub async fn list(
 
     let mut answer = v1::ListUnmatchedResponse::default();
     if token.is_none() && call.shard.is_none() {
-        answer.no_match = sample(api, filter);
+        answer.no_match = no_match_samples(api, filter);
         if call.forwarded {
             // The forwarding node requests the remaining shards separately.
             return Ok(answer);
@@ -170,16 +170,23 @@ async fn fetch_peer_samples(
     call: &CallContext,
 ) -> Vec<v1::NoMatchSample> {
     let timeout = Some(SAMPLE_TIMEOUT.min(call.time_left() / 4));
-    every_node::forward(api, call, bare, rpc::signals::ListUnmatched, Peers::Members, timeout)
-        .await
-        .into_iter()
-        .flat_map(|response| response.no_match)
-        .collect()
+    every_node::forward(
+        api,
+        call,
+        bare,
+        rpc::signals::ListUnmatched,
+        PeerSelection::Members,
+        timeout,
+    )
+    .await
+    .into_iter()
+    .flat_map(|response| response.no_match)
+    .collect()
 }
 
 /// The workspace's latest signals that concerned no execution, newest first. They have no journey
 /// or stage.
-fn sample(api: &ApiContext, filter: &Filter) -> Vec<v1::NoMatchSample> {
+fn no_match_samples(api: &ApiContext, filter: &Filter) -> Vec<v1::NoMatchSample> {
     if !filter.journey.is_empty() || !filter.stage.is_empty() {
         return Vec::new();
     }
@@ -360,6 +367,6 @@ mod tests {
     #[test]
     fn page_token_encoding_matches_earlier_releases() {
         let token = Token { filter: Hex(0x2d06800538d394c2), shard: 0, index: 10, sub: 0 };
-        page_token::assert_text(token, "2d06800538d394c2.0.10.0");
+        page_token::assert_round_trip(token, "2d06800538d394c2.0.10.0");
     }
 }

@@ -9,7 +9,7 @@ use sojourn_engine::clock;
 use sojourn_engine::convert::signal::validate_signal;
 use sojourn_engine::history::id_hash;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::past::with_activity;
+use sojourn_engine::past::with_backfilled_activity;
 use sojourn_engine::request::CustomerKey;
 use sojourn_engine::shard::queries::read;
 use sojourn_engine::shard::replica::customer::{CustomerState, customer_of};
@@ -38,7 +38,7 @@ pub(super) const NOT_ADMITTED_REASON: &str = "does not meet the journey's entry 
 const FINISHED_REASON: &str = "has been in this journey before";
 
 /// The parts of a request that apply to all members.
-pub(super) struct Campaign {
+pub(super) struct EnrolmentSettings {
     pub workspace: String,
     pub journey: String,
     pub version: u32,
@@ -63,8 +63,8 @@ pub(super) fn enrolment_result(
     v1::Enrolment { status: status.into(), reason: reason.into(), ..v1::Enrolment::default() }
 }
 
-impl Campaign {
-    pub fn candidate(
+impl EnrolmentSettings {
+    pub fn to_candidate(
         &self,
         index: usize,
         member: &v1::AudienceMember,
@@ -135,7 +135,7 @@ impl Campaign {
                 state,
                 now,
             )?;
-            with_activity(&shard.context, *hash, state, Arc::new(customer))
+            with_backfilled_activity(&shard.context, *hash, state, Arc::new(customer))
         };
         let record = record.map(current).transpose().map_err(|e| read_error_status(&e))?;
 

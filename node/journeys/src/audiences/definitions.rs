@@ -10,7 +10,7 @@ use sojourn_journey::data::time::Span;
 use sojourn_journey::language::seen::is_built_in;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::wait_before_retry;
 use sojourn_node_runtime::live::wait_for_shards;
@@ -32,11 +32,11 @@ pub(super) async fn parse(
     text: &str,
 ) -> Result<Result<Arc<Audience>, Vec<v1::Problem>>, Status> {
     let text = text.to_owned();
-    let rules = api.catalog.state().rules();
+    let rules = api.catalog.state().parsing_rules();
     let parsed = run_blocking_read(move || Ok(Audience::parse_with(&text, rules))).await?;
     Ok(match parsed {
         Ok(audience) => {
-            api.require(audience.feature)?;
+            api.require_feature(audience.feature)?;
             Ok(Arc::new(audience))
         }
         Err(problems) => Err(problems.iter().map(problem_to_proto).collect()),
@@ -57,7 +57,7 @@ impl UnseenNames {
     pub(super) async fn find(api: &ApiContext, space: &str, audience: &Audience) -> UnseenNames {
         let seen = &api.shards.signal_types;
         // Another node may have received them.
-        signal_types::sync::refresh(&api.membership).await;
+        signal_types::sync::pull_if_stale(&api.membership).await;
         let types = audience
             .signal_types()
             .into_iter()
@@ -76,7 +76,7 @@ impl UnseenNames {
                     .iter()
                     .any(|measure| measure.still_counts(kind, at, sojourn_engine::clock::wall()))
             }),
-            attributes: seen.names(space).unset_attributes([&audience.when]),
+            attributes: seen.seen_names(space).unset_attributes([&audience.when]),
         }
     }
 
@@ -179,8 +179,8 @@ pub(super) async fn put(
     request: &v1::PutAudienceRequest,
 ) -> Result<v1::PutAudienceResponse, Status> {
     let api = &*service.api;
-    let space = workspace(&request.workspace)?;
-    let by = actor(&request.actor)?;
+    let space = validate_workspace(&request.workspace)?;
+    let by = validate_actor(&request.actor)?;
     let audience = match parse(api, &request.text).await? {
         Ok(audience) => audience,
         Err(problems) => {
@@ -237,8 +237,8 @@ pub(super) async fn delete(
 ) -> Result<v1::DeleteAudienceResponse, Status> {
     let api = &*service.api;
     let name = request.name.as_str();
-    let space = workspace(&request.workspace)?;
-    let by = actor(&request.actor)?;
+    let space = validate_workspace(&request.workspace)?;
+    let by = validate_actor(&request.actor)?;
 
     let counted_at = api.catalog.newest_view();
     let running = usage::journeys_with_executions(api, call, &counted_at, space, name).await?;
@@ -251,7 +251,7 @@ pub(super) async fn delete(
             return Ok(CommitStep::Retry);
         }
 
-        if let Some(journeys) = usage::by_audience(view, space).get(name) {
+        if let Some(journeys) = usage::journeys_by_audience(view, space).get(name) {
             return Err(in_use_error(format!(
                 "audience {name} is used by {}; publish a version that does not use it, or delete the journey",
                 journeys.join(", ")

@@ -1,6 +1,6 @@
 //! In a workspace that links identifiers, a member may already be known under another key.
 
-use super::assess::{Campaign, Candidate};
+use super::assess::{Candidate, EnrolmentSettings};
 use crate::linking::commands;
 use sojourn_engine::request::CustomerKey;
 use sojourn_journey::linking::Settings;
@@ -12,10 +12,10 @@ use tonic::Status;
 const MAX_CONCURRENT_LOOKUPS: usize = 64;
 
 /// Points each candidate at the existing customer whom their signal would reach.
-pub(super) async fn resolve(
+pub(super) async fn resolve_candidates(
     api: &ApiContext,
     call: &CallContext,
-    campaign: &Campaign,
+    campaign: &EnrolmentSettings,
     candidates: &mut [Candidate],
 ) -> Result<(), Status> {
     let view = api.catalog.newest_view();
@@ -25,7 +25,7 @@ pub(super) async fn resolve(
     for chunk in candidates.chunks_mut(MAX_CONCURRENT_LOOKUPS) {
         let mut lookups = Vec::new();
         for candidate in chunk {
-            lookups.push(resolve_one(api, call, campaign, settings, candidate));
+            lookups.push(resolve_candidate(api, call, campaign, settings, candidate));
         }
         futures::future::try_join_all(lookups).await?;
     }
@@ -33,10 +33,10 @@ pub(super) async fn resolve(
 }
 
 /// The signal may merge several customers. If one of them has been in the journey, that one counts.
-async fn resolve_one(
+async fn resolve_candidate(
     api: &ApiContext,
     call: &CallContext,
-    campaign: &Campaign,
+    campaign: &EnrolmentSettings,
     settings: &Settings,
     candidate: &mut Candidate,
 ) -> Result<(), Status> {

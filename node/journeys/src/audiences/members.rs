@@ -1,10 +1,10 @@
 //! Lists an audience's members.
 
-use super::membership::{consent_source, member_to_proto, refreshed_if_stale};
+use super::membership::{catalog_if_current, member_to_proto, refreshed_if_stale};
 use super::{AudiencesService, audience_index, not_found};
 use crate::executions::list::resolve_page_size;
 use crate::executions::run_blocking_read;
-use crate::walk::{CustomerWalk, MAX_PAGE_BYTES, progress};
+use crate::walk::{CustomerWalk, MAX_PAGE_BYTES, fraction_complete};
 use prost::Message;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::clock;
@@ -12,7 +12,7 @@ use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::scan::RecordDetail;
 use sojourn_journey::customers::audience::{AudienceKey, Audiences};
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::ReadFreshness;
 use sojourn_proto::{rpc, v1};
@@ -61,7 +61,7 @@ async fn read_page(
     call: &CallContext,
     request: &v1::ListAudienceMembersRequest,
 ) -> Result<v1::ListAudienceMembersResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let name = &request.name;
     let size = resolve_page_size(request.page_size)?;
     let index = audience_index(&api.catalog.newest_view(), space);
@@ -91,7 +91,7 @@ async fn read_page(
         let here = |shard: Arc<Shard>, _: ReadFreshness| {
             let index = index.clone();
             let request = request.clone();
-            let catalog = consent_source(api);
+            let catalog = catalog_if_current(api);
             run_blocking_read(move || {
                 list_in_shard(&shard, &index, catalog.as_deref(), &request, walk)
             })
@@ -108,7 +108,7 @@ async fn read_page(
         }
     }
 
-    page.progress = progress(&page.next_page_token);
+    page.progress = fraction_complete(&page.next_page_token);
     Ok(page)
 }
 

@@ -73,7 +73,7 @@ pub(crate) fn all_to_proto(index: &Audiences, customer: &Customer) -> Vec<v1::Au
 
 /// The catalog to read consent from. A replica that is out of touch could miss any number of
 /// opt-outs.
-pub(super) fn consent_source(api: &ApiContext) -> Option<Arc<CatalogState>> {
+pub(super) fn catalog_if_current(api: &ApiContext) -> Option<Arc<CatalogState>> {
     let is_current = api.catalog.group().is_current();
     is_current.then(|| api.catalog.state())
 }
@@ -87,7 +87,7 @@ pub(super) fn member_to_proto(
     v1::AudienceCustomer {
         identifiers: customer.identifiers.iter().map(identifier_to_proto).collect(),
         name: shorten(&display_name(customer)),
-        consent: catalog.map(|catalog| catalog.consent(workspace, customer)),
+        consent: catalog.map(|catalog| catalog.describe_consent(workspace, customer)),
         ..Default::default()
     }
 }

@@ -24,16 +24,16 @@ pub(crate) use register::register;
 use crate::executions::run_blocking_read;
 use crate::journeys::find_published;
 use crate::limits;
-use assess::{Campaign, Candidate, enrolment_result};
+use assess::{Candidate, EnrolmentSettings, enrolment_result};
 use prost::Message;
 use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::owner::Shard;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::language::compiled::CompiledJourney;
-use sojourn_journey::limits::SIGNAL_IDENTIFIERS;
+use sojourn_journey::limits::MAX_SIGNAL_IDENTIFIERS;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::ReadFreshness;
 use sojourn_node_runtime::service;
@@ -60,7 +60,7 @@ impl AudiencesService {
         _: CallContext,
         request: v1::GetColumnHintsRequest,
     ) -> Result<v1::GetColumnHintsResponse, Status> {
-        let hints = read::import_hints(&self.api, workspace(&request.workspace)?).await;
+        let hints = read::import_hints(&self.api, validate_workspace(&request.workspace)?).await;
         Ok(v1::GetColumnHintsResponse {
             keys: hints.keys,
             identifiers: hints.identifiers,
@@ -77,7 +77,7 @@ impl AudiencesService {
         let mut results = vec![v1::Enrolment::default(); request.members.len()];
         let mut candidates = Vec::new();
         for (index, member) in request.members.iter().enumerate() {
-            match campaign.candidate(index, member) {
+            match campaign.to_candidate(index, member) {
                 Ok(candidate) => candidates.push(candidate),
                 Err(reason) => results[index] = enrolment_result(Rejected, reason),
             }
@@ -89,7 +89,7 @@ impl AudiencesService {
         }
 
         if !call.forwarded {
-            linked::resolve(&self.api, &call, &campaign, &mut candidates).await?;
+            linked::resolve_candidates(&self.api, &call, &campaign, &mut candidates).await?;
         }
         let mut shards: BTreeMap<u16, Vec<Candidate>> = BTreeMap::new();
         let mut keys = HashSet::new();
@@ -139,7 +139,7 @@ impl AudiencesService {
         call: CallContext,
         shard: u16,
         request: &v1::EnrolRequest,
-        campaign: &Arc<Campaign>,
+        campaign: &Arc<EnrolmentSettings>,
         candidates: Vec<Candidate>,
     ) -> Result<Vec<(usize, v1::Signal, v1::Enrolment)>, Status> {
         // The owner looks members up by their first identifier, so that has to be the key that was
@@ -147,7 +147,7 @@ impl AudiencesService {
         let members = candidates.iter().map(|candidate| {
             let mut member = request.members[candidate.index].clone();
             member.identifiers.insert(0, identifier_to_proto(&candidate.customer.key));
-            member.identifiers.truncate(SIGNAL_IDENTIFIERS);
+            member.identifiers.truncate(MAX_SIGNAL_IDENTIFIERS);
             member
         });
         let part = v1::EnrolRequest {
@@ -198,8 +198,11 @@ fn live_version(
 }
 
 /// Validates the parts of a request that apply to all members.
-fn validate_campaign(api: &ApiContext, request: &v1::EnrolRequest) -> Result<Campaign, Status> {
-    let space = workspace(&request.workspace)?;
+fn validate_campaign(
+    api: &ApiContext,
+    request: &v1::EnrolRequest,
+) -> Result<EnrolmentSettings, Status> {
+    let space = validate_workspace(&request.workspace)?;
     if request.members.len() > limits::MAX_BATCH_SIGNALS {
         let text = format!("expected at most {}", limits::MAX_BATCH_SIGNALS);
         return Err(errors::invalid_field("members", text));
@@ -229,7 +232,7 @@ fn validate_campaign(api: &ApiContext, request: &v1::EnrolRequest) -> Result<Cam
         }
     };
 
-    Ok(Campaign {
+    Ok(EnrolmentSettings {
         workspace: space.to_owned(),
         journey: request.journey.clone(),
         version,

@@ -1,12 +1,12 @@
 //! Counts the members that a definition would have, without storing anything.
 
 use super::definitions::{UnseenNames, parse};
-use super::membership::{consent_source, member_to_proto, refreshed_if_stale};
+use super::membership::{catalog_if_current, member_to_proto, refreshed_if_stale};
 use super::{AudiencesService, audience_index};
 use crate::customers::texts;
 use crate::executions::run_blocking_read;
 use crate::limits;
-use crate::walk::{CustomerWalk, progress};
+use crate::walk::{CustomerWalk, fraction_complete};
 use sojourn_engine::audience::{fill_from_history, with_current_memberships};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::clock;
@@ -19,7 +19,7 @@ use sojourn_journey::customers::audience::{
 use sojourn_journey::data::reading::ParsingRules;
 use sojourn_journey::data::time::Time;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::ReadFreshness;
 use sojourn_proto::{rpc, v1};
@@ -28,7 +28,7 @@ use std::sync::Arc;
 use tonic::Status;
 
 /// A workspace's audiences before and after saving a definition.
-struct Comparison {
+struct DefinitionComparison {
     workspace: String,
     audience: Arc<Audience>,
     before: Arc<Audiences>,
@@ -43,7 +43,7 @@ pub(super) async fn preview(
     request: v1::PreviewAudienceRequest,
 ) -> Result<v1::PreviewAudienceResponse, Status> {
     let api = &*service.api;
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     if request.samples > limits::MAX_AUDIENCE_SAMPLES {
         let why = format!("expected at most {}", limits::MAX_AUDIENCE_SAMPLES);
         return Err(errors::invalid_field("samples", why));
@@ -68,13 +68,13 @@ pub(super) async fn preview(
     }
 
     let now = clock::wall();
-    let comparison = Arc::new(Comparison {
+    let comparison = Arc::new(DefinitionComparison {
         workspace: space.to_owned(),
         after: before.with_audience(audience.clone(), now),
         audience,
         before,
         now,
-        catalog: consent_source(api),
+        catalog: catalog_if_current(api),
     });
 
     let subject = format!("{space} {}", request.text);
@@ -104,7 +104,7 @@ pub(super) async fn preview(
         }
     }
 
-    page.progress = progress(&page.next_page_token);
+    page.progress = fraction_complete(&page.next_page_token);
     Ok(page)
 }
 
@@ -135,7 +135,7 @@ fn merge_page(
     Ok(())
 }
 
-impl Comparison {
+impl DefinitionComparison {
     fn preview_shard(
         &self,
         shard: &Shard,

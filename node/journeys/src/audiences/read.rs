@@ -13,7 +13,7 @@ use sojourn_journey::language::expr::Expression;
 use sojourn_journey::language::seen::is_built_in;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::signal_types::sync;
 use sojourn_proto::v1;
@@ -26,7 +26,7 @@ pub(super) async fn read(
     call: &CallContext,
     request: v1::ReadAudienceRequest,
 ) -> Result<v1::ReadAudienceResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     if request.file.len() > limits::MAX_AUDIENCE_FILE_BYTES {
         let text = "it is larger than 8 MiB: remove unused columns, or split it";
         return Err(errors::invalid_field("file", text));
@@ -39,7 +39,7 @@ pub(super) async fn read(
     let hints = if request.purpose() == v1::ListPurpose::Import {
         import_hints(api, space).await
     } else {
-        sync::refresh(&api.membership).await;
+        sync::pull_if_stale(&api.membership).await;
         column_hints(api.shards.signal_types.types(space), journey.as_deref())
     };
     let channels =
@@ -109,7 +109,7 @@ fn read_page(
 /// An import is often a workspace's first data, so the names that it links count even if no signal
 /// has used them.
 pub(super) async fn import_hints(api: &ApiContext, space: &str) -> ColumnHints {
-    sync::refresh(&api.membership).await;
+    sync::pull_if_stale(&api.membership).await;
     let mut hints = column_hints(api.shards.signal_types.types(space), None);
     if let Some(settings) = api.catalog.newest_view().identity(space) {
         hints.keys.splice(..0, settings.names.iter().cloned());

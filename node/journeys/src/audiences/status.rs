@@ -8,7 +8,7 @@ use sojourn_journey::customers::audience::SavedAudience;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::with_reason;
 use sojourn_node_runtime::every_shard::every_shard;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::rpc;
 use sojourn_proto::v1::{self, AudienceState};
@@ -53,7 +53,7 @@ pub(super) fn definition(
         .get(name)
         .zip(state.audiences.get(space, name))
         .ok_or_else(|| not_found(space, name))?;
-    let journeys = usage::by_audience(&view, space).remove(name);
+    let journeys = usage::journeys_by_audience(&view, space).remove(name);
     Ok(v1::Audience { text: stored.text.clone(), ..to_proto(&state, space, saved, journeys) })
 }
 
@@ -111,7 +111,7 @@ pub(super) async fn get(
     request: v1::GetAudienceRequest,
 ) -> Result<v1::GetAudienceResponse, Status> {
     let api = &*service.api;
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let mut audience = definition(api, space, &request.name)?;
     let missing_shards =
         count_members(api, &call, space, std::slice::from_mut(&mut audience)).await?;
@@ -124,10 +124,10 @@ pub(super) async fn list(
     request: v1::ListAudiencesRequest,
 ) -> Result<v1::ListAudiencesResponse, Status> {
     let api = &*service.api;
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let view = api.catalog.newest_view();
     let state = api.catalog.state();
-    let mut users = usage::by_audience(&view, space);
+    let mut users = usage::journeys_by_audience(&view, space);
     let mut audiences = Vec::new();
     for saved in audience_index(&view, space).all() {
         audiences.push(if call.forwarded {
@@ -160,7 +160,7 @@ pub(crate) async fn require_ready(
     if call.forwarded {
         return Ok(());
     }
-    let space = workspace(space)?;
+    let space = validate_workspace(space)?;
     let mut audiences = Vec::new();
     for name in filter.into_iter().flat_map(|filter| &filter.audiences) {
         audiences.push(definition(api, space, name)?);

@@ -26,7 +26,7 @@ fn journeys(view: &View, space: &str) -> Vec<Arc<JourneyView>> {
 }
 
 /// For each audience, the journeys that name it in a version that customers can enter.
-pub(super) fn by_audience(view: &View, space: &str) -> BTreeMap<String, Vec<String>> {
+pub(super) fn journeys_by_audience(view: &View, space: &str) -> BTreeMap<String, Vec<String>> {
     let mut users: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for journey in journeys(view, space) {
         let names: BTreeSet<&str> = journey
@@ -161,7 +161,7 @@ pub(crate) fn require_existing(
 }
 
 /// Like [`require_existing`], for the versions that customers can enter.
-pub(crate) fn require_for_entry(
+pub(crate) fn require_for_entry_versions(
     state: &CatalogState,
     space: &str,
     journey: &JourneyView,

@@ -13,7 +13,7 @@ use sojourn_journey::customers::audience::{
     Audience, ChangeCause, Membership, MembershipExplanation, MembershipVerdict, parse_notice_type,
 };
 use sojourn_journey::executions::receipt::Fate;
-use sojourn_node_runtime::fields::{identifier, workspace};
+use sojourn_node_runtime::fields::{parse_identifier, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::ReadFreshness;
 use sojourn_proto::v1::condition::State;
@@ -26,9 +26,9 @@ pub(super) async fn why(
     request: v1::WhyAudienceRequest,
 ) -> Result<v1::WhyAudienceResponse, Status> {
     let api = &*service.api;
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let target =
-        LookupTarget::for_customer(space, identifier("customer", request.customer.clone())?);
+        LookupTarget::for_customer(space, parse_identifier("customer", request.customer.clone())?);
     super::revision_of(api, space, &request.name)?;
     let name = request.name.clone();
     let read = move |shard, seen: ReadFreshness, target: &LookupTarget| {

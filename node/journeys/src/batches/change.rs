@@ -10,7 +10,7 @@ use sojourn_engine::catalog::batches::{BatchControl, enrolment, has_ended, opera
 use sojourn_engine::clock;
 use sojourn_node_runtime::context::SUSPENDED_REPLY;
 use sojourn_node_runtime::errors::{self, invalid_field};
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_proto::rpc::{self, Rpc};
@@ -36,7 +36,7 @@ pub(crate) async fn start(
     call: &CallContext,
     request: &v1::StartBatchRequest,
 ) -> Result<v1::StartBatchResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let rpc = rpc::batches::Start::PATH;
     let wanted = request.operation.as_ref().and_then(|wanted| wanted.operation.as_ref());
     validate::authorize(api, call, rpc, space, wanted)?;
@@ -75,7 +75,7 @@ pub(crate) async fn start(
         if earlier.is_some() || checked.is_err() {
             return Ok(None);
         }
-        admit(state, &batch)?;
+        check_new_batch(state, &batch)?;
         // An audience may have been deleted since the batch was checked.
         if let Some(Operation::Migrate(_)) = operation(&batch) {
             validate::against_catalog(api, &batch).map_err(|status| status.message().to_owned())?;
@@ -118,7 +118,7 @@ pub(crate) fn rate_or_default(given: u32) -> Result<u32, Status> {
 /// Fails while the cluster would not accept a single command either.
 pub(crate) fn require_accepting_work(api: &BatchesService) -> Result<(), Status> {
     if api.topology.is_suspended() {
-        return Err(errors::status_of(SUSPENDED_REPLY));
+        return Err(errors::reply_to_status(SUSPENDED_REPLY));
     }
     if api.disk_full.load(Ordering::Relaxed) {
         let retry_after = Duration::from_secs(5);
@@ -128,7 +128,7 @@ pub(crate) fn require_accepting_work(api: &BatchesService) -> Result<(), Status>
 }
 
 /// Checks a new batch against the committed catalog.
-pub(super) fn admit(state: &CatalogState, batch: &CatalogBatch) -> Result<(), String> {
+pub(super) fn check_new_batch(state: &CatalogState, batch: &CatalogBatch) -> Result<(), String> {
     let unfinished = state.batches.in_workspace(&batch.workspace).filter(|b| !has_ended(b));
     if unfinished.count() >= limits::MAX_UNFINISHED_BATCHES {
         return Err(format!(
@@ -155,7 +155,7 @@ pub(crate) async fn pause(
     call: &CallContext,
     request: &v1::ChangeBatchRequest,
 ) -> Result<v1::Batch, Status> {
-    control(api, call, request, BatchControl::Pause).await
+    apply_control(api, call, request, BatchControl::Pause).await
 }
 
 pub(crate) async fn cancel(
@@ -163,7 +163,7 @@ pub(crate) async fn cancel(
     call: &CallContext,
     request: &v1::ChangeBatchRequest,
 ) -> Result<v1::Batch, Status> {
-    control(api, call, request, BatchControl::Cancel).await
+    apply_control(api, call, request, BatchControl::Cancel).await
 }
 
 pub(crate) async fn resume(
@@ -171,7 +171,7 @@ pub(crate) async fn resume(
     call: &CallContext,
     request: &v1::ResumeBatchRequest,
 ) -> Result<v1::Batch, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let rpc = rpc::batches::Resume::PATH;
     let batch = read::current_record(api, call, space, request.number).await?;
     validate::authorize(api, call, rpc, space, operation(&batch))?;
@@ -181,17 +181,17 @@ pub(crate) async fn resume(
         number: request.number,
         actor: request.actor.clone(),
     };
-    control(api, call, &change, BatchControl::Resume(validate_rate(request.rate)?)).await
+    apply_control(api, call, &change, BatchControl::Resume(validate_rate(request.rate)?)).await
 }
 
-async fn control(
+async fn apply_control(
     api: &BatchesService,
     call: &CallContext,
     request: &v1::ChangeBatchRequest,
     control: BatchControl,
 ) -> Result<v1::Batch, Status> {
-    let space = workspace(&request.workspace)?;
-    let actor = actor(&request.actor)?;
+    let space = validate_workspace(&request.workspace)?;
+    let actor = validate_actor(&request.actor)?;
     let prepare = |state: &CatalogState| match find(state, space, request.number) {
         Ok(batch) => match enrolment(batch).filter(|enrol| !enrol.broadcast.is_empty()) {
             Some(enrol) => Err(format!(

@@ -4,7 +4,7 @@
 use super::{BatchesService, reach};
 use crate::limits;
 use futures::future::BoxFuture;
-use sojourn_engine::batch::coordinator::{self, Cluster, Update};
+use sojourn_engine::batch::coordinator::{self, BatchUpdateFn, Cluster};
 use sojourn_engine::batch::owner;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::linking::JitteredBackoff;
@@ -109,7 +109,7 @@ impl Cluster for BatchesService {
         })
     }
 
-    fn update<'a>(&'a self, update: Update<'a>) -> BoxFuture<'a, Result<bool, String>> {
+    fn update<'a>(&'a self, update: BatchUpdateFn<'a>) -> BoxFuture<'a, Result<bool, String>> {
         Box::pin(async move {
             let mut has_changed = false;
             let prepare = |state: &CatalogState| {
@@ -167,7 +167,7 @@ pub(super) async fn finish_completed_batches(api: BatchesService) {
     let mut owner = OwnerLoop::every(&api.membership, IDLE_POLL_INTERVAL).and_on_catalog_changes();
     loop {
         owner.next_turn().await;
-        while api.membership.is_coordinator() && coordinator::finish(&api).await {
+        while api.membership.is_coordinator() && coordinator::finish_completed_batches(&api).await {
             drop(tokio::time::timeout(POLL_INTERVAL, views.changed()).await);
         }
     }

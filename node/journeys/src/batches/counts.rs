@@ -46,7 +46,7 @@ pub(super) fn add_to_reason(
 }
 
 /// The part of a request that stays the same when it is repeated.
-fn key(wanted: &CountMembers) -> Vec<u8> {
+fn request_key(wanted: &CountMembers) -> Vec<u8> {
     let mut wanted = wanted.clone();
     if let Some(broadcast) = &mut wanted.broadcast {
         broadcast.created_at = 0;
@@ -64,7 +64,7 @@ impl UnfinishedCounts {
         shards: u16,
         ask: impl Fn(u32, u64) -> F,
     ) -> Result<ShardTotals, UnfinishedReason> {
-        let key = key(wanted);
+        let key = request_key(wanted);
         let mut totals = self.take(&key).await.unwrap_or_else(|| {
             let unread = BatchAnswer { next: Some(0), ..BatchAnswer::default() };
             vec![unread; shards.into()]

@@ -1,7 +1,7 @@
 //! `Audiences.EnrolAudience`, which starts a batch over an audience's members. It runs on the
 //! catalog's owner.
 
-use super::change::{admit, rate_or_default, require_accepting_work};
+use super::change::{check_new_batch, rate_or_default, require_accepting_work};
 use super::validate::authorize_sending;
 use super::{BatchesService, reach, read};
 use sojourn_engine::catalog::CatalogState;
@@ -10,7 +10,7 @@ use sojourn_engine::catalog::view::journey_state_from_proto;
 use sojourn_engine::clock;
 use sojourn_journey::customers::plan::JourneyState;
 use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::rpc::{self, Rpc};
 use sojourn_proto::stored::{CatalogBatch, catalog_change::Change};
@@ -22,7 +22,7 @@ pub(super) async fn enrol(
     call: &CallContext,
     request: &v1::EnrolAudienceRequest,
 ) -> Result<v1::EnrolAudienceResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let enrol = Enrol {
         audience: request.audience.clone(),
         journey: request.journey.clone(),
@@ -48,7 +48,7 @@ pub(super) async fn enrol(
     }
     let mut batch = CatalogBatch {
         id: request.id.clone(),
-        actor: actor(&request.actor)?.to_owned(),
+        actor: validate_actor(&request.actor)?.to_owned(),
         reason: format!("enrolment of audience {}", enrol.audience),
         rate: rate_or_default(request.rate)?,
         ..new_enrolment_batch(space, enrol.clone(), clock::wall())
@@ -63,13 +63,13 @@ pub(super) async fn enrol(
         let wanted = reach::audience_request(&state, space, &enrol.audience)?;
         require_active(&state, space, &enrol.journey)?;
         require_accepting_work(api)?;
-        reach::check_ceiling(api, call, wanted, enrol.at_most).await?;
+        reach::check_recipient_limit(api, call, wanted, enrol.at_most).await?;
         let prepare = |state: &CatalogState| {
             earlier = with_id(state);
             if earlier.is_some() {
                 return Ok(None);
             }
-            admit(state, &batch)?;
+            check_new_batch(state, &batch)?;
             batch.number = state.batches.last_number() + 1;
             Ok(Some(Change::Batch(batch.clone())))
         };

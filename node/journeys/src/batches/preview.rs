@@ -17,7 +17,7 @@ use std::time::Instant;
 use tonic::Status;
 
 /// Counts by journey and stage.
-type Counts = BTreeMap<(String, String), u64>;
+type CountsByStage = BTreeMap<(String, String), u64>;
 
 pub(crate) async fn preview(
     api: &ApiContext,
@@ -34,25 +34,25 @@ pub(crate) async fn preview(
     let selection = &Arc::new(run_blocking_read(parse).await?);
     let here = |shard: Arc<Shard>, until| {
         let selection = selection.clone();
-        run_blocking_read(move || count(&shard, &selection, until))
+        run_blocking_read(move || count_in_shard(&shard, &selection, until))
     };
     let (parts, missing_shards) =
         every_shard(api, &call, &request, here, rpc::batches::Preview).await?;
     let at_least = parts.iter().any(|part| part.at_least);
-    let mut counts = Counts::new();
+    let mut counts = CountsByStage::new();
     for one in parts.into_iter().flat_map(|part| part.stages) {
         *counts.entry((one.journey, one.stage)).or_default() += one.count;
     }
     Ok(v1::PreviewBatchResponse { missing_shards, ..response(counts, at_least) })
 }
 
-fn count(
+fn count_in_shard(
     shard: &Shard,
     selection: &Selection,
     until: Instant,
 ) -> Result<v1::PreviewBatchResponse, Status> {
     let snapshot = Snapshot::capture(&shard.context.state.lock());
-    let mut counts = Counts::new();
+    let mut counts = CountsByStage::new();
     let is_late = || Instant::now() >= until;
     let finished = selection.scan(&shard.context, snapshot, is_late, |_, e| {
         let place = (e.journey.clone(), e.visit.stage.clone());
@@ -61,7 +61,7 @@ fn count(
     Ok(response(counts, !finished.map_err(|e| read_error_status(&e))?))
 }
 
-fn response(counts: Counts, at_least: bool) -> v1::PreviewBatchResponse {
+fn response(counts: CountsByStage, at_least: bool) -> v1::PreviewBatchResponse {
     let stage = |((journey, stage), count)| v1::BatchStage { journey, stage, count };
     v1::PreviewBatchResponse {
         count: counts.values().sum(),

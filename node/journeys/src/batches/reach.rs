@@ -3,7 +3,7 @@
 
 use super::BatchesService;
 use super::counts::{UnfinishedReason, add_to_reason};
-use super::review::scan;
+use super::review::review_members;
 use crate::executions::target::run_blocking_read;
 use crate::limits;
 use sojourn_engine::batch::coordinator::{Cluster, member_limit_error};
@@ -13,7 +13,7 @@ use sojourn_engine::batch::recipients::Recipients;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::batches::enrolment;
 use sojourn_engine::owner::Shard;
-use sojourn_journey::customers::broadcast::{SHARED_ADDRESS, journey_name};
+use sojourn_journey::customers::broadcast::{SHARED_ADDRESS_REASON, journey_name};
 use sojourn_node_runtime::errors::with_reason;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::{
@@ -148,7 +148,7 @@ fn sum_reach(answers: Vec<BatchAnswer>, once_per_address: bool) -> v1::AudienceR
     let copies = once::count_duplicates(addresses);
     if copies > 0 {
         let (all, reason) = if once_per_address {
-            (&mut reach.excluded, SHARED_ADDRESS)
+            (&mut reach.excluded, SHARED_ADDRESS_REASON)
         } else {
             (&mut reach.notes, "extra copy to a shared address")
         };
@@ -199,7 +199,7 @@ pub(super) async fn choose_once_per_address(
 
 /// Fails if an audience has more members than a ceiling or a batch allows. The batch checks its
 /// list again.
-pub(crate) async fn check_ceiling(
+pub(crate) async fn check_recipient_limit(
     api: &BatchesService,
     call: &CallContext,
     mut wanted: CountMembers,
@@ -249,7 +249,7 @@ pub(super) async fn count_in_shard(
 
     let api = api.api.clone();
     let wanted = wanted.clone();
-    tokio::task::spawn_blocking(move || scan(&api, &shard, &wanted, until))
+    tokio::task::spawn_blocking(move || review_members(&api, &shard, &wanted, until))
         .await
         .map_err(|error| error.to_string())?
 }

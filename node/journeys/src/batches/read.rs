@@ -7,7 +7,7 @@ use sojourn_engine::batch::{coordinator, summarise};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::batches::has_ended;
 use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::page_token::{self, PageToken as _};
 use sojourn_proto::stored::{self, CatalogBatch, batch_request::Step};
@@ -27,8 +27,9 @@ fn is_in_progress(batch: &CatalogBatch) -> bool {
     batch.total.is_some() && !has_ended(batch)
 }
 
-async fn progress(api: &BatchesService, call: &CallContext) -> Progress {
-    let answers = coordinator::ask_each(api, 0, Step::Progress(true), call.time_left() / 3).await;
+async fn fetch_progress(api: &BatchesService, call: &CallContext) -> Progress {
+    let answers =
+        coordinator::ask_each_shard(api, 0, Step::Progress(true), call.time_left() / 3).await;
     let mut progress = Progress::default();
     for (shard, answer) in (0..).zip(answers) {
         match answer {
@@ -80,7 +81,7 @@ pub(crate) async fn with_progress(
     batch: &CatalogBatch,
 ) -> v1::Batch {
     if is_in_progress(batch) {
-        to_proto(batch, &progress(api, call).await)
+        to_proto(batch, &fetch_progress(api, call).await)
     } else {
         to_proto(batch, &Progress::default())
     }
@@ -115,7 +116,8 @@ pub(crate) async fn get(
     call: &CallContext,
     request: &v1::GetBatchRequest,
 ) -> Result<v1::Batch, Status> {
-    let batch = current_record(api, call, workspace(&request.workspace)?, request.number).await?;
+    let batch =
+        current_record(api, call, validate_workspace(&request.workspace)?, request.number).await?;
     Ok(with_progress(api, call, &batch).await)
 }
 
@@ -124,11 +126,12 @@ pub(crate) async fn list(
     call: &CallContext,
     request: &v1::ListBatchesRequest,
 ) -> Result<v1::ListBatchesResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let state = committed_catalog(api, call).await?;
     let batches: Vec<&CatalogBatch> = state.batches.in_workspace(space).collect();
     let needs_progress = batches.iter().any(|batch| is_in_progress(batch));
-    let progress = if needs_progress { progress(api, call).await } else { Progress::default() };
+    let progress =
+        if needs_progress { fetch_progress(api, call).await } else { Progress::default() };
     let batches = batches.iter().map(|batch| to_proto(batch, &progress));
     Ok(v1::ListBatchesResponse { batches: batches.collect() })
 }
@@ -146,7 +149,7 @@ pub(crate) async fn results(
     call: &CallContext,
     request: &v1::ListBatchResultsRequest,
 ) -> Result<v1::ListBatchResultsResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let number = request.number;
     let size = resolve_page_size(request.page_size)?;
     let token = page_token::read::<Token>(&request.page_token)?;
@@ -196,6 +199,6 @@ mod tests {
 
     #[test]
     fn page_token_encoding_matches_earlier_releases() {
-        page_token::assert_text(Token { shard: 12, index: 1_000 }, "12.1000");
+        page_token::assert_round_trip(Token { shard: 12, index: 1_000 }, "12.1000");
     }
 }

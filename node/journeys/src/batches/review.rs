@@ -7,11 +7,11 @@ use crate::limits;
 use sojourn_engine::actions::gate::{Forecast, Prediction, Refusal};
 use sojourn_engine::batch::recipients::{RecipientVerdict, Recipients};
 use sojourn_engine::batch::{members, once};
-use sojourn_engine::catalog::broadcasts::{deadline, schedule};
+use sojourn_engine::catalog::broadcasts::{schedule, send_deadline};
 use sojourn_engine::clock;
 use sojourn_engine::convert::signal::signal_from_stored;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::past::with_activity;
+use sojourn_engine::past::with_backfilled_activity;
 use sojourn_engine::shard::queries::read::ReadError;
 use sojourn_engine::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::broadcast::{Exclusion, Schedule};
@@ -23,7 +23,7 @@ use sojourn_journey::executions::enter::{self, ExecutionStart};
 use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::language::template::language;
-use sojourn_journey::limits::ACTIVE_EXECUTIONS;
+use sojourn_journey::limits::MAX_ACTIVE_EXECUTIONS;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::stored::{BatchAnswer, CatalogBroadcast, CountMembers};
 use sojourn_proto::v1::BroadcastContent;
@@ -33,7 +33,7 @@ use tokio::time::Instant;
 
 /// Reviews the members from `wanted.from` on, until the time is up or the answer is full. This
 /// blocks.
-pub(super) fn scan(
+pub(super) fn review_members(
     api: &ApiContext,
     shard: &Shard,
     wanted: &CountMembers,
@@ -87,8 +87,12 @@ pub(super) fn scan(
                     answer.records.extend(list.as_ref().map(|_| hash));
                 }
             } else if let Some(enrol) = &wanted.enrol {
-                let customer =
-                    &*with_activity(&shard.context, hash, record, record.customer.clone())?;
+                let customer = &*with_backfilled_activity(
+                    &shard.context,
+                    hash,
+                    record,
+                    record.customer.clone(),
+                )?;
                 review_enrolment(enrol, &Forecast { customer, ..member }, &mut answer)?;
             }
             Ok(())
@@ -96,7 +100,7 @@ pub(super) fn scan(
 
         // With no time left, this reads one page.
         let audience = (wanted.workspace.as_str(), recipients(wanted));
-        match members::visit(&shard.context, audience, from, Instant::now(), review)? {
+        match members::visit_customers(&shard.context, audience, from, Instant::now(), review)? {
             Some(next)
                 if Instant::now() < until
                     && answer.addresses.len() < limits::MAX_ADDRESSES_PER_REVIEW_PAGE =>
@@ -184,11 +188,11 @@ impl<'a> BroadcastReview<'a> {
             Err(Exclusion::Excluded.into())
         } else if let Some(why) = self.schedule.exclusion(customer, member.at) {
             Err(why.into())
-        } else if active.count() >= ACTIVE_EXECUTIONS {
+        } else if active.count() >= MAX_ACTIVE_EXECUTIONS {
             let why = EnrolmentObstacle::TooManyExecutions;
             Err(Refusal::new(why.code(), why.reason()))
         } else {
-            let deadline = Some(deadline(self.record, due));
+            let deadline = Some(send_deadline(self.record, due));
             // The last stage sends the email.
             let start = ExecutionStart {
                 version: 1,
@@ -223,7 +227,7 @@ impl<'a> BroadcastReview<'a> {
             _ => {}
         }
         let mut named =
-            language::ATTRIBUTES.iter().filter_map(|name| customer.attributes.get(*name));
+            language::LANGUAGE_ATTRIBUTES.iter().filter_map(|name| customer.attributes.get(*name));
         if self.is_translated
             && language::of_customer(customer).is_none()
             && named.any(|attribute| !attribute.value.to_text().trim().is_empty())

@@ -6,7 +6,7 @@ use crate::journeys::find_published;
 use crate::limits;
 use prost::Message;
 use sojourn_engine::access::Permission;
-use sojourn_engine::batch::selection::{self, SOURCE};
+use sojourn_engine::batch::selection::{self, BATCH_SIGNAL_SOURCE};
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::request::CustomerInput;
 use sojourn_journey::data::identifier::{ExecutionId, customer_hash};
@@ -14,7 +14,7 @@ use sojourn_node_runtime::access::rule::record_refusal;
 use sojourn_node_runtime::access::signals::SourceCheck;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, invalid_field};
-use sojourn_node_runtime::fields::{identifier, workspace};
+use sojourn_node_runtime::fields::{parse_identifier, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::CatalogBatch;
 use sojourn_proto::v1::{self, batch_operation::Operation};
@@ -38,7 +38,7 @@ pub(super) fn authorize(
         Some(Operation::Signal(_)) => {
             // The catalog's owner checks again, although another node has forwarded the call.
             let direct = CallContext { forwarded: false, ..*call };
-            return SourceCheck::new(api, &direct, rpc).check(api, workspace, SOURCE);
+            return SourceCheck::new(api, &direct, rpc).check(api, workspace, BATCH_SIGNAL_SOURCE);
         }
         Some(Operation::Enrol(_)) => return authorize_sending(api, call, rpc, workspace),
         _ => &[],
@@ -76,7 +76,7 @@ fn require_permission(
 /// Checks the form of a request, and returns the part of a batch's record that describes its
 /// operation and selection.
 pub(super) async fn build_record(request: v1::PreviewBatchRequest) -> Result<CatalogBatch, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     if request.executions.len() > limits::MAX_BATCH_EXECUTION_IDS {
         let most = limits::MAX_BATCH_EXECUTION_IDS;
         let text = format!("expected at most {most} IDs; select more with a filter");
@@ -95,7 +95,7 @@ pub(super) async fn build_record(request: v1::PreviewBatchRequest) -> Result<Cat
     let mut filter = request.filter.unwrap_or_default();
     let mut customers = Vec::new();
     for customer in std::mem::take(&mut filter.customers) {
-        let customer = identifier("filter.customers", Some(customer))?;
+        let customer = parse_identifier("filter.customers", Some(customer))?;
         customers.push(customer_hash(space, &customer));
     }
 
@@ -159,7 +159,7 @@ pub(super) fn against_catalog(api: &ApiContext, batch: &CatalogBatch) -> Result<
                 for violation in &mut wrong {
                     violation.field.insert_str(0, "operation.");
                 }
-                errors::invalid(&wrong)
+                errors::invalid_fields(&wrong)
             })
         }
         Some(Operation::Migrate(migration)) => match filter.journeys.as_slice() {

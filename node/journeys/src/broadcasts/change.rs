@@ -15,7 +15,7 @@ use sojourn_engine::clock;
 use sojourn_journey::customers::broadcast::{self, MAX_BROADCAST_NAME_BYTES, Schedule};
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_proto::rpc::{self, Rpc};
@@ -70,7 +70,7 @@ fn check_references(
 
 /// Validates a broadcast, and returns the part of its record that follows from its content, with
 /// warnings about the email.
-async fn prepare(
+async fn validate_and_build_record(
     api: &BatchesService,
     call: &CallContext,
     state: &CatalogState,
@@ -80,13 +80,14 @@ async fn prepare(
 ) -> Result<(CatalogBroadcast, Vec<String>), Status> {
     check_references(state, space, content).map_err(|(field, why)| invalid_field(field, why))?;
     if content.once_per_address {
-        api.require(Feature::OncePerAddress)?;
+        api.require_feature(Feature::OncePerAddress)?;
     }
     if !Recipients::from(content).is_audience() || !content.exclude.is_empty() {
-        api.require(Feature::BroadcastChoices)?;
+        api.require_feature(Feature::BroadcastChoices)?;
     }
     let resend_warning =
-        Box::pin(resend::check(api, call, state, space, &content.resend_of)).await?;
+        Box::pin(resend::require_open_tracking(api, call, state, space, &content.resend_of))
+            .await?;
     if !content.topic.is_empty() {
         let policy = api.actions.contacts.policy(&api.actions, space).unwrap_or_default();
         policy
@@ -135,10 +136,11 @@ pub(super) async fn preview(
     call: &CallContext,
     request: &v1::PreviewBroadcastRequest,
 ) -> Result<v1::PreviewBroadcastResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let state = committed_catalog(api, call).await?;
     let content = resend::content_with_defaults(&state, space, request.content.as_ref())?;
-    let (record, warnings) = prepare(api, call, &state, space, "preview", &content).await?;
+    let (record, warnings) =
+        validate_and_build_record(api, call, &state, space, "preview", &content).await?;
     let wanted = reach::broadcast_request(&state, &record)?;
     let starts_at = record.starts_at;
     let time_zone = record.time_zone;
@@ -155,7 +157,7 @@ pub(super) async fn send(
     call: &CallContext,
     request: &v1::SendBroadcastRequest,
 ) -> Result<v1::SendBroadcastResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let name = &request.name;
     check_name(name)?;
     authorize_sending(api, call, rpc::audiences::SendBroadcast::PATH, space)?;
@@ -187,10 +189,11 @@ async fn create(
     state: &CatalogState,
     request: &v1::SendBroadcastRequest,
 ) -> Result<bool, Status> {
-    let space = workspace(&request.workspace)?;
-    let by = actor(&request.actor)?;
+    let space = validate_workspace(&request.workspace)?;
+    let by = validate_actor(&request.actor)?;
     let content = resend::content_with_defaults(state, space, request.content.as_ref())?;
-    let (record, _) = prepare(api, call, state, space, &request.name, &content).await?;
+    let (record, _) =
+        validate_and_build_record(api, call, state, space, &request.name, &content).await?;
     let record = CatalogBroadcast {
         at_most: request.at_most,
         rate: rate_or_default(request.rate)?,
@@ -200,7 +203,7 @@ async fn create(
 
     require_accepting_work(api)?;
     let wanted = reach::broadcast_request(state, &record)?;
-    reach::check_ceiling(api, call, wanted, request.at_most).await?;
+    reach::check_recipient_limit(api, call, wanted, request.at_most).await?;
 
     let mut is_new = false;
     let add = |state: &CatalogState| {
@@ -240,8 +243,8 @@ pub(super) async fn reschedule(
     call: &CallContext,
     request: &v1::RescheduleBroadcastRequest,
 ) -> Result<v1::Broadcast, Status> {
-    let space = workspace(&request.workspace)?;
-    let by = actor(&request.actor)?;
+    let space = validate_workspace(&request.workspace)?;
+    let by = validate_actor(&request.actor)?;
     let name = &request.name;
     check_name(name)?;
     authorize_sending(api, call, rpc::audiences::RescheduleBroadcast::PATH, space)?;
@@ -256,7 +259,7 @@ pub(super) async fn reschedule(
         local: request.local,
         ..find(&state, space, name)?.content.clone().unwrap_or_default()
     };
-    let (new, _) = prepare(api, call, &state, space, name, &content).await?;
+    let (new, _) = validate_and_build_record(api, call, &state, space, name, &content).await?;
 
     let replace = |state: &CatalogState| match state.broadcasts.get(space, name) {
         Some(old) if old.ended_at.is_some() => Err(format!("broadcast {name} has already ended")),
@@ -287,7 +290,7 @@ pub(super) async fn pause(
     call: &CallContext,
     request: &v1::ChangeBroadcastRequest,
 ) -> Result<v1::Broadcast, Status> {
-    control(api, call, request, BroadcastStep::Pause).await
+    apply_step(api, call, request, BroadcastStep::Pause).await
 }
 
 pub(super) async fn cancel(
@@ -295,7 +298,7 @@ pub(super) async fn cancel(
     call: &CallContext,
     request: &v1::ChangeBroadcastRequest,
 ) -> Result<v1::Broadcast, Status> {
-    control(api, call, request, BroadcastStep::Cancel).await
+    apply_step(api, call, request, BroadcastStep::Cancel).await
 }
 
 pub(super) async fn resume(
@@ -303,7 +306,7 @@ pub(super) async fn resume(
     call: &CallContext,
     request: &v1::ResumeBroadcastRequest,
 ) -> Result<v1::Broadcast, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     check_name(&request.name)?;
     authorize_sending(api, call, rpc::audiences::ResumeBroadcast::PATH, space)?;
     require_accepting_work(api)?;
@@ -312,17 +315,17 @@ pub(super) async fn resume(
         name: request.name.clone(),
         actor: request.actor.clone(),
     };
-    control(api, call, &change, BroadcastStep::Resume(request.at_most)).await
+    apply_step(api, call, &change, BroadcastStep::Resume(request.at_most)).await
 }
 
-async fn control(
+async fn apply_step(
     api: &BatchesService,
     call: &CallContext,
     request: &v1::ChangeBroadcastRequest,
     step: BroadcastStep,
 ) -> Result<v1::Broadcast, Status> {
-    let space = workspace(&request.workspace)?;
-    let by = actor(&request.actor)?;
+    let space = validate_workspace(&request.workspace)?;
+    let by = validate_actor(&request.actor)?;
     let take = |state: &CatalogState| match state.broadcasts.get(space, &request.name) {
         Some(old) => Ok(step.apply(old, &state.batches, clock::wall())?.map(Change::Broadcast)),
         None => Ok(None),

@@ -5,7 +5,7 @@ use super::progress::BroadcastProgress;
 use crate::batches::BatchesService;
 use crate::journeys::figures;
 use crate::limits;
-use sojourn_engine::batch::coordinator::ask_each;
+use sojourn_engine::batch::coordinator::ask_each_shard;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::broadcasts::{BroadcastStep, is_due, is_late, schedule};
 use sojourn_engine::clock;
@@ -70,7 +70,7 @@ async fn next_step(
     let is_done = count == 0
         || (progress.before_email == 0
             && has_stalled(waiting, broadcast.batch, count)
-            && has_no_emails(api, broadcast).await);
+            && has_no_pending_emails(api, broadcast).await);
     if !is_done {
         return has_expired.then_some(BroadcastStep::Drop);
     }
@@ -89,15 +89,15 @@ fn has_stalled(waiting: &mut WaitingEmailCounts, batch: u64, count: u64) -> bool
 
 /// Scans the shards. An erasure removes a pending email without a result, so the counters alone may
 /// never add up.
-async fn has_no_emails(api: &BatchesService, broadcast: &CatalogBroadcast) -> bool {
+async fn has_no_pending_emails(api: &BatchesService, broadcast: &CatalogBroadcast) -> bool {
     let step = batch_request::Step::Unsent(broadcast.clone());
-    let answers = ask_each(api, 0, step, limits::DEFAULT_REQUEST_DEADLINE).await;
+    let answers = ask_each_shard(api, 0, step, limits::DEFAULT_REQUEST_DEADLINE).await;
     answers.iter().all(|answer| answer.as_ref().is_ok_and(|answer| answer.total == 0))
 }
 
 /// Takes a step, unless the broadcast has changed since it was read.
 async fn commit_step(api: &BatchesService, read: &CatalogBroadcast, step: BroadcastStep) {
-    let tracked = api.require(Feature::BroadcastChoices).is_ok()
+    let tracked = api.require_feature(Feature::BroadcastChoices).is_ok()
         && api.actions.relay_for(&read.workspace).is_some_and(|relay| relay.is_tracking_enabled());
     let prepare = |state: &CatalogState| {
         let stored = state.broadcasts.get(&read.workspace, &read.name);

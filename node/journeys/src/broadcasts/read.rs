@@ -10,7 +10,7 @@ use sojourn_engine::catalog::batches::has_ended;
 use sojourn_engine::clock;
 use sojourn_journey::customers::broadcast::journey_name;
 use sojourn_journey::reports::tally::Tally;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::CatalogBroadcast;
 use sojourn_proto::v1::{self, BroadcastState};
@@ -73,7 +73,7 @@ pub(super) async fn get(
     call: &CallContext,
     request: &v1::GetBroadcastRequest,
 ) -> Result<v1::Broadcast, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let state = committed_catalog(api, call).await?;
     with_counts(api, call, &state, find(&state, space, &request.name)?).await
 }
@@ -83,7 +83,7 @@ pub(super) async fn list(
     call: &CallContext,
     request: &v1::ListBroadcastsRequest,
 ) -> Result<v1::ListBroadcastsResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let state = committed_catalog(api, call).await?;
     let (tally, _, missing) = figures::available_counters(api, call, space, "").await?;
     let mut all: Vec<&CatalogBroadcast> = state.broadcasts.in_workspace(space).collect();

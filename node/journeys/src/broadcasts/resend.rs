@@ -47,7 +47,7 @@ pub(super) fn content_with_defaults(
 
 /// Fails unless it is known who opened the original, and returns a warning if that knowledge is
 /// doubtful.
-pub(super) async fn check(
+pub(super) async fn require_open_tracking(
     api: &BatchesService,
     call: &CallContext,
     state: &CatalogState,

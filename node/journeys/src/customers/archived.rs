@@ -5,7 +5,7 @@ use sojourn_engine::catalog::WorkspaceView;
 use sojourn_engine::shard::queries::read::{self, ReadError};
 use sojourn_journey::customers::broadcast::{SENDING_STAGE, journey_name};
 use sojourn_journey::customers::customer::Customer;
-use sojourn_journey::limits::RUNS_PER_CUSTOMER;
+use sojourn_journey::limits::MAX_RUNS_PER_CUSTOMER;
 use sojourn_proto::v1;
 
 /// The latest archived runs, oldest first, with the times of their broadcasts.
@@ -18,7 +18,7 @@ pub(super) fn runs(space: &WorkspaceView, customer: &Customer) -> Vec<v1::Custom
         (!is_listed).then_some((broadcast, journey, id))
     }));
     archived.sort_by_key(|(broadcast, ..)| broadcast.batch);
-    let excess = (archived.len() + customer.runs.len()).saturating_sub(RUNS_PER_CUSTOMER);
+    let excess = (archived.len() + customer.runs.len()).saturating_sub(MAX_RUNS_PER_CUSTOMER);
     let runs = archived.into_iter().skip(excess).map(|(broadcast, journey, id)| v1::CustomerRun {
         execution: id.to_string(),
         journey,
@@ -34,7 +34,7 @@ pub(super) fn runs(space: &WorkspaceView, customer: &Customer) -> Vec<v1::Custom
 
 /// Gives the archived ones among a customer's runs their own times, if this record's history has
 /// them. This blocks.
-pub(super) fn read_times(
+pub(super) fn fill_times_from_history(
     known: &FoundCustomer,
     runs: &mut [v1::CustomerRun],
 ) -> Result<(), ReadError> {

@@ -1,6 +1,6 @@
 //! Finds customers by the start of an identifier, for the search box.
 
-use super::texts::{self, SearchColumn, identifiers};
+use super::texts::{self, SearchColumn, identifiers_text};
 use crate::executions::{read_error_status, run_blocking_read};
 use crate::index::{Block, IndexPart, Indexes, Tables};
 use memchr::memmem::Finder;
@@ -12,7 +12,7 @@ use sojourn_journey::customers::customer::Customer;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::every_shard::every_shard;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::{rpc, v1};
 use std::collections::BinaryHeap;
@@ -67,7 +67,11 @@ impl PrefixQuery {
             }
             n => n,
         };
-        Ok(PrefixQuery { workspace: workspace(&request.workspace)?.to_owned(), prefix, limit })
+        Ok(PrefixQuery {
+            workspace: validate_workspace(&request.workspace)?.to_owned(),
+            prefix,
+            limit,
+        })
     }
 
     /// The hashes of the first matching customers by key, and whether there may be more.
@@ -123,7 +127,7 @@ fn find_in_shard(
         let (bucket, _) = read::bucket(shard, hash)?;
         let matching = texts::customers_in(&bucket, &wanted.workspace)
             .map(|state| &*state.customer)
-            .filter(|customer| wanted.matches(&identifiers(customer)));
+            .filter(|customer| wanted.matches(&identifiers_text(customer)));
         customers.extend(matching.map(customer_to_proto));
     }
     Ok(v1::FindCustomersResponse {

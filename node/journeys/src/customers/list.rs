@@ -5,7 +5,7 @@ use super::texts;
 use crate::executions::list::resolve_page_size;
 use crate::executions::{read_error_status, run_blocking_read};
 use crate::index::{Block, IndexPart, Indexes, Tables};
-use crate::walk::{CustomerWalk, MAX_PAGE_BYTES, progress};
+use crate::walk::{CustomerWalk, MAX_PAGE_BYTES, fraction_complete};
 use memchr::memmem::Finder;
 use prost::Message;
 use sojourn_engine::catalog::CatalogState;
@@ -16,12 +16,12 @@ use sojourn_engine::shard::queries::read;
 use sojourn_engine::shard::queries::scan::RecordDetail;
 use sojourn_engine::shard::replica::customer::CustomerState;
 use sojourn_formats::{fold, squash};
-use sojourn_journey::customers::broadcast::{ENROLLED, broadcast_of_journey};
+use sojourn_journey::customers::broadcast::{ENROLLED_SIGNAL_TYPE, broadcast_of_journey};
 use sojourn_journey::customers::contact::consent;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::ReadFreshness;
 use sojourn_proto::{rpc, v1};
@@ -92,7 +92,7 @@ pub(super) async fn list(
         }
     }
 
-    page.progress = progress(&page.next_page_token);
+    page.progress = fraction_complete(&page.next_page_token);
     Ok(page)
 }
 
@@ -105,14 +105,14 @@ fn scan(
     room: usize,
 ) -> Result<v1::ListCustomersResponse, Status> {
     let mut page = v1::ListCustomersResponse::default();
-    let passive = passive_types(shard);
+    let passive = passive_signal_type_ids(shard);
     let mut bytes = 0;
     let mut add = |page: &mut v1::ListCustomersResponse, state: &CustomerState| {
-        match search.matches(&state.customer) {
+        match search.matching_attributes(&state.customer) {
             None => {}
             Some(_) if search.count_only => page.count += 1,
             Some(matches) => {
-                let summary = summary(state, search, catalog, matches, &passive);
+                let summary = summarise_customer(state, search, catalog, matches, &passive);
                 bytes += summary.encoded_len();
                 page.customers.push(summary);
             }
@@ -161,7 +161,7 @@ impl Search {
             let expected = format!("expected at most {MAX_SEARCH_BYTES} bytes");
             return Err(errors::invalid_field("search", expected));
         }
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let text = fold(&request.search);
         Ok(Search {
             workspace: space.to_owned(),
@@ -231,7 +231,7 @@ impl Search {
     }
 
     /// If every word occurs in the customer's record, the attributes that contain one.
-    fn matches(&self, customer: &Customer) -> Option<BTreeMap<String, String>> {
+    fn matching_attributes(&self, customer: &Customer) -> Option<BTreeMap<String, String>> {
         let mut attributes = BTreeMap::new();
         if self.words.is_empty() {
             return Some(attributes);
@@ -266,7 +266,7 @@ impl Search {
     }
 }
 
-fn summary(
+fn summarise_customer(
     state: &CustomerState,
     search: &Search,
     catalog: Option<&CatalogState>,
@@ -282,7 +282,7 @@ fn summary(
     let journeys: BTreeSet<String> =
         customer.runs.iter().filter(|run| run.is_active()).map(|run| run.journey.clone()).collect();
 
-    let consent = catalog.map(|catalog| catalog.consent(&state.workspace, customer));
+    let consent = catalog.map(|catalog| catalog.describe_consent(&state.workspace, customer));
     let unsubscribed = match &consent {
         Some(consent) => consent.unsubscribed_at.is_some() && !consent.phone_only,
         None => consent::unsubscribed_at(customer).is_some(),
@@ -305,11 +305,13 @@ fn summary(
 }
 
 /// The numbers that a shard's traces give to the types of things that are done to a customer.
-fn passive_types(shard: &Shard) -> Vec<u32> {
+fn passive_signal_type_ids(shard: &Shard) -> Vec<u32> {
     let state = shard.context.state.lock();
     (1..)
         .zip(state.traces.types())
-        .filter(|(_, kind)| [ENROLLED, "email.sent", "email.bounced"].contains(&kind.as_str()))
+        .filter(|(_, kind)| {
+            [ENROLLED_SIGNAL_TYPE, "email.sent", "email.bounced"].contains(&kind.as_str())
+        })
         .map(|(number, _)| number)
         .collect()
 }

@@ -7,15 +7,15 @@ use crate::executions::read_error_status;
 use crate::linking::customer_or_empty;
 use futures::{StreamExt, TryStreamExt, stream};
 use sojourn_engine::convert::value::{identifier_from_proto, identifier_to_proto};
-use sojourn_engine::messages::{events_of, exclusion_message_id, fold};
+use sojourn_engine::messages::{events_of, exclusion_message_id, fold_into_records};
 use sojourn_journey::customers::broadcast::journey_name;
-use sojourn_journey::customers::contact::EMAIL;
+use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::data::signal::Identifier;
-use sojourn_journey::linking::MERGED;
+use sojourn_journey::linking::MERGED_OUTCOME;
 use sojourn_node_runtime::dispatch::at_catalog_owner;
 use sojourn_node_runtime::errors::{invalid_field, with_reason};
-use sojourn_node_runtime::fields::{identifier, workspace};
+use sojourn_node_runtime::fields::{parse_identifier, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::page_token::{self, PageToken as _};
 use sojourn_node_runtime::service;
@@ -73,7 +73,7 @@ fn record_without_email(execution: v1::Execution) -> MessageRecord {
     let (status, reason) = match execution.status() {
         v1::Status::Active | v1::Status::Held => (MessageStatus::Waiting, ""),
         v1::Status::Exited => (MessageStatus::Skipped, "no longer in the audience"),
-        _ if execution.outcome() == MERGED => {
+        _ if execution.outcome() == MERGED_OUTCOME => {
             (MessageStatus::Skipped, "merged with another recipient")
         }
         v1::Status::Stopped => (MessageStatus::Skipped, "the execution was stopped"),
@@ -83,7 +83,7 @@ fn record_without_email(execution: v1::Execution) -> MessageRecord {
         status: status.into(),
         reason: reason.to_owned(),
         class: MessageClass::Broadcast.word().to_owned(),
-        channel: EMAIL.to_owned(),
+        channel: EMAIL_CHANNEL.to_owned(),
         created_at: execution.started_at,
         skipped_at: execution.ended_at.filter(|_| status == MessageStatus::Skipped),
         customer: execution.customer,
@@ -100,7 +100,7 @@ impl MessagesService {
         call: CallContext,
         request: v1::ListMessagesRequest,
     ) -> Result<v1::ListMessagesResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let size = resolve_page_size(request.page_size)?;
         if request.customer.is_some() != request.broadcast.is_empty() {
             return Err(invalid_field("customer", "expected either a customer or a broadcast"));
@@ -109,7 +109,7 @@ impl MessagesService {
             return Box::pin(self.list_recipients(&call, space, &request, size)).await;
         }
 
-        let key = identifier("customer", request.customer.clone())?;
+        let key = parse_identifier("customer", request.customer.clone())?;
         let from = page_token::read::<Token>(&request.page_token)?
             .map(|token| (token.created_at, token.id));
         let mut messages = Box::pin(self.messages(&call, space, &key)).await?;
@@ -141,7 +141,7 @@ impl MessagesService {
     ) -> Result<Vec<MessageRecord>, Status> {
         let customer = customer_or_empty(&self.api, call, space, key).await?;
         let events = events_of(&*self.api.router, space, &customer, call.until).await;
-        let mut messages = fold(events.map_err(|error| read_error_status(&error))?);
+        let mut messages = fold_into_records(events.map_err(|error| read_error_status(&error))?);
         for message in &mut messages {
             message.customer = Some(identifier_to_proto(&customer.key));
         }
@@ -232,7 +232,7 @@ impl MessagesService {
                         _ => member.reason,
                     },
                     class: MessageClass::Broadcast.word().to_owned(),
-                    channel: EMAIL.to_owned(),
+                    channel: EMAIL_CHANNEL.to_owned(),
                     created_at: broadcast.starts_at,
                     skipped_at: Some(broadcast.starts_at),
                     customer: member.customer,

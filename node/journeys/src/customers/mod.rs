@@ -18,7 +18,7 @@ use sojourn_engine::convert::event::status_to_proto;
 use sojourn_engine::convert::value::{identifier_to_proto, value_to_proto};
 use sojourn_journey::customers::customer::{Customer, Run};
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::fields::{identifier, workspace};
+use sojourn_node_runtime::fields::{parse_identifier, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::ReadFreshness;
 use sojourn_node_runtime::service;
@@ -38,7 +38,8 @@ fn customer_response(
     let current = membership::refreshed_if_stale(&known.shard, &index, known.hash, record, now)
         .map_err(|e| read_error_status(&e))?;
     let mut customer = customer_to_proto(api, &known.workspace, &record.customer);
-    archived::read_times(known, &mut customer.runs).map_err(|e| read_error_status(&e))?;
+    archived::fill_times_from_history(known, &mut customer.runs)
+        .map_err(|e| read_error_status(&e))?;
     Ok(v1::GetCustomerResponse {
         email_check: customer.consent.as_ref().and_then(|_| email_check(api, known)),
         position: Some(seen.position),
@@ -109,7 +110,7 @@ pub(crate) fn customer_to_proto(
         conflicts: conflicts.map(|c| conflict_to_proto(customer, c)).collect(),
         // A replica that is out of touch could miss any number of opt-outs.
         consent: (api.catalog.group().is_current())
-            .then(|| api.catalog.state().consent(workspace, customer)),
+            .then(|| api.catalog.state().describe_consent(workspace, customer)),
         ..Default::default()
     }
 }
@@ -139,8 +140,8 @@ impl CustomersService {
         call: CallContext,
         request: v1::GetCustomerRequest,
     ) -> Result<v1::GetCustomerResponse, Status> {
-        let key = identifier("customer", request.customer.clone())?;
-        let target = LookupTarget::for_customer(workspace(&request.workspace)?, key);
+        let key = parse_identifier("customer", request.customer.clone())?;
+        let target = LookupTarget::for_customer(validate_workspace(&request.workspace)?, key);
         let api = self.api.clone();
         let read = move |shard, seen: ReadFreshness, target: &LookupTarget| {
             customer_response(&api, &find_customer(shard, &seen, target)?, &seen)

@@ -34,8 +34,9 @@ impl TextEntry {
         if is_abridged {
             values = Vec::from_iter(addresses(&values)).join("\n");
         }
-        let identifiers = identifiers(customer);
-        let all = fingerprints(identifiers.as_bytes()).chain(fingerprints(values.as_bytes()));
+        let identifiers = identifiers_text(customer);
+        let all = address_fingerprints(identifiers.as_bytes())
+            .chain(address_fingerprints(values.as_bytes()));
         let fingerprints = BTreeSet::from_iter(all).into_iter().collect();
         TextEntry {
             workspace: workspace_hash(workspace.as_bytes()),
@@ -49,7 +50,7 @@ impl TextEntry {
 
 /// The key, so that these texts sort by it, and then a line for each identifier. Identifiers have
 /// no control characters.
-pub(super) fn identifiers(customer: &Customer) -> String {
+pub(super) fn identifiers_text(customer: &Customer) -> String {
     let mut text = format!("{}\t{}", customer.key.value, customer.key.name);
     for one in &customer.identifiers {
         text.extend(["\n", &one.name, "=", &one.value.to_lowercase()]);
@@ -64,7 +65,7 @@ pub(super) fn addresses(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Hashes the bytes around each `@`. A text has every fingerprint that a part of it has.
-fn fingerprints(text: &[u8]) -> impl Iterator<Item = String> {
+fn address_fingerprints(text: &[u8]) -> impl Iterator<Item = String> {
     memchr::memchr_iter(b'@', text)
         .filter_map(move |at| text.get(at.checked_sub(5)?..at + 5))
         .map(|bytes| format!("{:x}", xxhash_rust::xxh3::xxh3_64(bytes) as u32))
@@ -80,7 +81,7 @@ struct Column {
 }
 
 impl Column {
-    fn start(&self, row: usize) -> u32 {
+    fn row_offset(&self, row: usize) -> u32 {
         row.checked_sub(1).map_or(0, |before| self.ends[before])
     }
 
@@ -94,8 +95,8 @@ impl Column {
     }
 
     fn copy_rows(&mut self, from: &Column, rows: Range<usize>) {
-        let start = from.start(rows.start);
-        let end = from.start(rows.end);
+        let start = from.row_offset(rows.start);
+        let end = from.row_offset(rows.end);
         let offset = self.buffer.len() as u32;
         self.buffer.push_str(&from.buffer[start as usize..end as usize]);
         let ends = from.ends[rows].iter();
@@ -135,7 +136,9 @@ impl TextBlock {
         mut visit: impl FnMut(usize, &'a str),
     ) {
         let known = self.fingerprints.buffer.as_bytes();
-        if fingerprints(needle.needle()).any(|one| memmem::find(known, one.as_bytes()).is_none()) {
+        if address_fingerprints(needle.needle())
+            .any(|one| memmem::find(known, one.as_bytes()).is_none())
+        {
             return;
         }
 
@@ -154,7 +157,7 @@ impl TextBlock {
             }
             from = column.ends[row] as usize;
             if self.workspaces[row] == workspace {
-                visit(row, &column.buffer[column.start(row) as usize..from - 1]);
+                visit(row, &column.buffer[column.row_offset(row) as usize..from - 1]);
             }
         }
     }
@@ -210,14 +213,14 @@ impl Block for TextBlock {
 }
 
 /// Reads the rows of a range of hashes.
-pub(crate) fn read(
+pub(crate) fn read_rows(
     shard: &Shard,
     hashes: RangeInclusive<u64>,
     to: &mut Vec<(u64, TextEntry)>,
 ) -> Result<(), ReadError> {
     for found in scan::buckets(shard, hashes, RecordDetail::Profile) {
         let (hash, bucket) = found?;
-        let all = bucket.iter().filter(|state| is_customer(state));
+        let all = bucket.iter().filter(|state| is_live_customer(state));
         to.extend(all.map(|state| (hash, TextEntry::new(&state.workspace, &state.customer))));
     }
     Ok(())
@@ -228,11 +231,11 @@ pub(crate) fn customers_in<'a>(
     bucket: &'a Bucket,
     workspace: &'a str,
 ) -> impl Iterator<Item = &'a CustomerState> {
-    bucket.iter().filter(move |state| state.workspace == workspace && is_customer(state))
+    bucket.iter().filter(move |state| state.workspace == workspace && is_live_customer(state))
 }
 
 /// Whether a record has been neither merged into another nor erased.
-pub(crate) fn is_customer(state: &CustomerState) -> bool {
+pub(crate) fn is_live_customer(state: &CustomerState) -> bool {
     state.pointer().is_none() && !state.is_tombstone()
 }
 

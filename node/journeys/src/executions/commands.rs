@@ -9,7 +9,7 @@ use sojourn_engine::owner::Shard;
 use sojourn_engine::request::{CustomerInput, CustomerKey, ExecutionKey, Reply};
 use sojourn_engine::shard::queries::read;
 use sojourn_journey::executions::decide::{Command, CommandKind};
-use sojourn_node_runtime::errors::{self, status_of};
+use sojourn_node_runtime::errors::{self, reply_to_status};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::{CallKind, ReadFreshness, wait_until_applied};
 use sojourn_node_runtime::router::{follow, is_redirect};
@@ -73,7 +73,7 @@ impl ValidatedCommand {
 
 impl ExecutionsService {
     /// Runs a command on the execution's owner, and returns the updated execution.
-    pub(crate) async fn command<R: Rpc<Shape = Unary, Response = v1::CommandResponse>>(
+    pub(crate) async fn run_command<R: Rpc<Shape = Unary, Response = v1::CommandResponse>>(
         &self,
         call: &CallContext,
         order: &ValidatedCommand,
@@ -129,7 +129,7 @@ impl ExecutionsService {
         if found.customer.pointer().is_some() {
             let why =
                 "the execution ended before its customer was merged, and can no longer be changed";
-            return Err(status_of(Reply::Refused(why.into())));
+            return Err(reply_to_status(Reply::Refused(why.into())));
         }
 
         let customer = CustomerKey::new(&found.workspace, found.customer.customer.key.clone());
@@ -144,7 +144,7 @@ impl ExecutionsService {
         };
         let receipt = match self.api.send_locally(customer, input, call).await {
             Reply::Receipt(receipt) => receipt,
-            other => return Err(status_of(other)),
+            other => return Err(reply_to_status(other)),
         };
 
         if let Some(at) = receipt.position
@@ -164,7 +164,7 @@ impl ExecutionsService {
             position: receipt.position,
             duplicate: receipt.duplicate,
             content_differs: receipt.content_differs,
-            outdated: matches!(order.command.what, CommandKind::CompleteTask { action, .. } if found.execution.is_outdated(action)),
+            outdated: matches!(order.command.what, CommandKind::CompleteTask { action, .. } if found.execution.is_action_superseded(action)),
         })
     }
 }

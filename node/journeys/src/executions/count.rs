@@ -87,7 +87,7 @@ fn count_selection(found: &Selection<'_>, by_stage: bool) -> v1::CountExecutions
         return response;
     }
     let now = sojourn_engine::clock::wall();
-    let mut groups = vec![StandingGroup::default(); found.standings().len()];
+    let mut groups = vec![StateGroup::default(); found.distinct_states().len()];
     found.for_each(|row| {
         let group = &mut groups[row.standing];
         group.count += 1;
@@ -98,14 +98,14 @@ fn count_selection(found: &Selection<'_>, by_stage: bool) -> v1::CountExecutions
         }
     });
     response.count = groups.iter().map(|group| group.count).sum();
-    let used = groups.into_iter().zip(found.standings()).filter(|(group, _)| group.count > 0);
+    let used = groups.into_iter().zip(found.distinct_states()).filter(|(group, _)| group.count > 0);
     response.stages = sum_by_stage(used.map(|(group, standing)| group.into_proto(standing)));
     response
 }
 
 /// The executions that have one standing.
 #[derive(Clone, Default)]
-struct StandingGroup {
+struct StateGroup {
     count: u64,
     longest: i64,
     times: Histogram,
@@ -144,7 +144,7 @@ impl Histogram {
     }
 }
 
-impl StandingGroup {
+impl StateGroup {
     fn into_proto(self, standing: &FilterableState<String>) -> v1::StageCount {
         let all_if = |is: bool| if is { self.count } else { 0 };
         v1::StageCount {

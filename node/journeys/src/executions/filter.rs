@@ -14,7 +14,7 @@ use sojourn_journey::feature::Feature;
 use sojourn_journey::language::expr::Expression;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::{identifier, workspace};
+use sojourn_node_runtime::fields::{parse_identifier, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;
 use std::borrow::Cow;
@@ -60,7 +60,7 @@ impl Filter {
     ) -> Result<Filter, Status> {
         let parts = filter.map(parse_criteria).into_iter();
         Ok(Filter {
-            workspace: workspace(name)?.to_owned(),
+            workspace: validate_workspace(name)?.to_owned(),
             parts: futures::future::try_join_all(parts).await?,
         })
     }
@@ -73,7 +73,7 @@ impl Filter {
         let mut filter = Filter::from_proto(&request.workspace, request.filter).await?;
         let customer = match request.customer {
             None => None,
-            some => Some(identifier("customer", some)?),
+            some => Some(parse_identifier("customer", some)?),
         };
         let given = |text: String| Some(text).filter(|t| !t.is_empty()).into_iter().collect();
         filter.parts.push(Criteria {
@@ -126,12 +126,12 @@ impl Filter {
         self.parts.iter().all(Criteria::needs_only_executions)
     }
 
-    pub fn matches_standing(&self, standing: &FilterableState<String>) -> bool {
+    pub fn matches_state(&self, standing: &FilterableState<String>) -> bool {
         self.parts.iter().all(|part| part.matches_state(standing))
     }
 
     /// Whether it asks about earlier stages, which an adopted execution has on other shards.
-    pub fn needs_stages(&self) -> bool {
+    pub fn needs_visited_stages(&self) -> bool {
         self.parts.iter().any(Criteria::needs_stages)
     }
 
@@ -159,7 +159,9 @@ impl Filter {
         known: &mut Option<(u64, Arc<Bucket>)>,
     ) -> Result<bool, ReadError> {
         let test = |stages: &[String]| self.parts.iter().all(|part| part.matches_path(stages));
-        if self.needs_stages() && !path_matches(&shard.context, (&self.workspace, hash), e, test)? {
+        if self.needs_visited_stages()
+            && !path_matches(&shard.context, (&self.workspace, hash), e, test)?
+        {
             return Ok(false);
         }
         if !self.parts.iter().any(|part| part.needs_customer(e)) {
@@ -210,16 +212,16 @@ pub(crate) fn require_level(
     let condition = filter.map_or("", |filter| &filter.r#where);
     let reads = |field: &&str| condition.contains(&format!("execution.{field}"));
     if sojourn_journey::language::outline::FIELDS.iter().any(reads) {
-        api.require(Feature::Owners)?;
+        api.require_feature(Feature::Owners)?;
     }
     if filter.is_some_and(|filter| !filter.audiences.is_empty()) {
-        api.require(Feature::Audiences)?;
+        api.require_feature(Feature::Audiences)?;
     }
     if filter.is_some_and(|filter| filter.ended_by_event_time) {
-        api.require(Feature::Corrections)?;
+        api.require_feature(Feature::Corrections)?;
     }
     match filter {
-        Some(filter) if !filter.batches.is_empty() => api.require(Feature::BatchSelection),
+        Some(filter) if !filter.batches.is_empty() => api.require_feature(Feature::BatchSelection),
         _ => Ok(()),
     }
 }
@@ -235,7 +237,7 @@ pub(crate) fn require_audiences(
     filter: Option<&v1::ExecutionFilter>,
 ) -> Result<(), Status> {
     let mut names = filter.into_iter().flat_map(|filter| &filter.audiences);
-    names.try_for_each(|name| revision_of(api, workspace(space)?, name).map(drop))
+    names.try_for_each(|name| revision_of(api, validate_workspace(space)?, name).map(drop))
 }
 
 fn parse_statuses(field: &str, given: &[i32]) -> Result<Vec<Stands>, Status> {
@@ -254,7 +256,7 @@ async fn parse_criteria(wire: v1::ExecutionFilter) -> Result<Criteria, Status> {
     let mut customers = Vec::new();
     for (i, customer) in wire.customers.iter().enumerate() {
         let field = format!("filter.customers[{i}]");
-        customers.push(identifier(&field, Some(customer.clone()))?);
+        customers.push(parse_identifier(&field, Some(customer.clone()))?);
     }
     let condition = match wire.r#where.trim() {
         "" => None,
@@ -275,7 +277,7 @@ async fn compile_condition(text: String) -> Result<Expression, Status> {
         .await
         .map_err(|e| Status::internal(e.to_string()))?
         .map_err(|refused| wrong(refused.message))?;
-    if parsed.uses("signal") {
+    if parsed.reads_builtin("signal") {
         return Err(wrong(
             "a filter cannot read a signal: use vars, customer, execution, now or a fact".into(),
         ));

@@ -13,7 +13,7 @@ use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::fields::identifier;
+use sojourn_node_runtime::fields::parse_identifier;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::page_token::{self, Hex, List, PageToken as _};
 use sojourn_proto::v1;
@@ -94,7 +94,8 @@ pub(super) async fn timeline(
         });
     }
 
-    let entries = merge(&mut sources, &mut tokens, asked.page_size, request.newest_first);
+    let entries =
+        merge_in_time_order(&mut sources, &mut tokens, asked.page_size, request.newest_first);
     let has_more = sources.iter().any(|s| s.has_more || !s.entries.is_empty());
     let positions = tokens.into_iter().map(|(hash, token)| RecordToken { hash: Hex(hash), token });
     let next = has_more
@@ -122,7 +123,7 @@ async fn records_to_read(
     }
     let get = v1::GetExecutionRequest { execution: request.execution.clone(), options: None };
     let execution = service.get(call, get).await?.execution.unwrap_or_default();
-    let home = identifier("execution.customer", execution.customer)?;
+    let home = parse_identifier("execution.customer", execution.customer)?;
     let customer = customer_or_empty(&service.api, &call, workspace, &home).await?;
     // The execution may have started under an identifier that has been unlinked since.
     let records = customer.owned_identifiers().chain(&customer.links.separated);
@@ -143,7 +144,7 @@ fn record_request(workspace: &str, record: &Identifier, execution: &str) -> v1::
 }
 
 /// Takes entries in time order for as long as every record's next entry is known.
-fn merge(
+fn merge_in_time_order(
     sources: &mut [RecordPage],
     tokens: &mut BTreeMap<u64, String>,
     page: usize,
@@ -217,7 +218,7 @@ mod tests {
             ]),
         };
         let text = "a77209e86912db15~cf66a249a3d635ca-5e3b8fc350543710.12.0~dc2a958e20ed7810-43364a0280cf4f99.7.0";
-        page_token::assert_text(token, text);
-        page_token::assert_text(record(0xab, "x"), "ab-x");
+        page_token::assert_round_trip(token, text);
+        page_token::assert_round_trip(record(0xab, "x"), "ab-x");
     }
 }

@@ -9,7 +9,7 @@ use prost::Message;
 use sojourn_engine::convert::api::execution_to_proto;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::read::{self, EndedRun, ExecutionSelector, ReadError};
-use sojourn_engine::shard::queries::scan::slots;
+use sojourn_engine::shard::queries::scan::copy_slots;
 use sojourn_engine::shard::replica::customer::{Bucket, CustomerState};
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::identifier::slot_hash;
@@ -232,7 +232,7 @@ fn walk_to(
     let mut known: Option<(u64, Arc<Bucket>)> = None;
     loop {
         let (slots, next) =
-            slots(shard, after.unwrap_or_default().0..=last_hash, MAX_BUCKETS_PER_LOCK);
+            copy_slots(shard, after.unwrap_or_default().0..=last_hash, MAX_BUCKETS_PER_LOCK);
         let Some(&(first, _)) = slots.first() else { return Ok(None) };
         let last = slots.last().map_or(first, |(hash, _)| *hash);
 
@@ -282,7 +282,7 @@ fn walk_to(
                 return Ok(Some(place));
             }
             // Waiting for other shards can use up the time long before these customers are done.
-            let may_have_waited = e.origin.is_some() && filter.needs_stages();
+            let may_have_waited = e.origin.is_some() && filter.needs_visited_stages();
             if may_have_waited && until.is_some_and(|until| Instant::now() >= until) {
                 return Ok(Some(place));
             }
@@ -331,6 +331,6 @@ mod tests {
             after: (0x18cb2f0c2652d0e7, 0xb144f38d50193951, 1),
             filter: 0x2d06800538d394c2,
         };
-        page_token::assert_text(token, "AQAAGMsvDCZS0OexRPONUBk5UQAAAAEtBoAFONOUwg");
+        page_token::assert_round_trip(token, "AQAAGMsvDCZS0OexRPONUBk5UQAAAAEtBoAFONOUwg");
     }
 }

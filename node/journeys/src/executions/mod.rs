@@ -31,7 +31,7 @@ use sojourn_journey::data::signal::Signal;
 use sojourn_journey::executions::decide::CommandKind;
 use sojourn_journey::executions::why::why_with_earlier_signals;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::fields::{identifier, workspace};
+use sojourn_node_runtime::fields::{parse_identifier, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::ReadFreshness;
 use sojourn_node_runtime::service;
@@ -43,7 +43,7 @@ service!(ExecutionsService);
 
 /// Explains an execution that was found.
 fn why(found: &FoundExecution) -> Result<v1::WhyResponse, Status> {
-    let compiled = found.compiled()?;
+    let compiled = found.compiled_journey()?;
     let now = sojourn_engine::clock::wall();
     let explain = |before: &[Signal]| {
         let customer = &found.customer.customer;
@@ -63,8 +63,13 @@ fn why(found: &FoundExecution) -> Result<v1::WhyResponse, Status> {
     if found.execution.is_ended() {
         let journey = &found.execution.journey;
         let instance = found.execution.instance.as_deref();
-        let refusal =
-            refusal::reasons(&found.shard, found.hash, &found.customer, journey, instance);
+        let refusal = refusal::describe_entry_obstacles(
+            &found.shard,
+            found.hash,
+            &found.customer,
+            journey,
+            instance,
+        );
         response.refused_entry = refusal.map_err(|e| read_error_status(&e))?.unwrap_or_default();
     }
 
@@ -152,7 +157,7 @@ impl ExecutionsService {
             target,
         ) {
             Ok(found) => why(&found),
-            Err(status) => Err(refusal::explain(&shard, target, status)),
+            Err(status) => Err(refusal::add_refusal_reason(&shard, target, status)),
         };
         let options = request.options.as_ref();
         let method = rpc::executions::Why;
@@ -173,7 +178,7 @@ impl ExecutionsService {
             request.command.clone(),
             CommandKind::Override { to, run_actions },
         )?;
-        self.command(&call, &order, &request, rpc::executions::Override).await
+        self.run_command(&call, &order, &request, rpc::executions::Override).await
     }
 
     pub(crate) async fn hold(
@@ -182,7 +187,7 @@ impl ExecutionsService {
         request: v1::CommandRequest,
     ) -> Result<v1::CommandResponse, Status> {
         let order = ValidatedCommand::from_request(Some(request.clone()), CommandKind::Hold)?;
-        self.command(&call, &order, &request, rpc::executions::Hold).await
+        self.run_command(&call, &order, &request, rpc::executions::Hold).await
     }
 
     pub(crate) async fn resume(
@@ -191,7 +196,7 @@ impl ExecutionsService {
         request: v1::CommandRequest,
     ) -> Result<v1::CommandResponse, Status> {
         let order = ValidatedCommand::from_request(Some(request.clone()), CommandKind::Resume)?;
-        self.command(&call, &order, &request, rpc::executions::Resume).await
+        self.run_command(&call, &order, &request, rpc::executions::Resume).await
     }
 
     pub(crate) async fn stop(
@@ -202,7 +207,7 @@ impl ExecutionsService {
         let outcome = request.outcome.clone();
         let order =
             ValidatedCommand::from_request(request.command.clone(), CommandKind::Stop { outcome })?;
-        self.command(&call, &order, &request, rpc::executions::Stop).await
+        self.run_command(&call, &order, &request, rpc::executions::Stop).await
     }
 
     pub(crate) async fn retry_action(
@@ -216,7 +221,7 @@ impl ExecutionsService {
             request.command.clone(),
             CommandKind::RetryAction { action, new_key },
         )?;
-        self.command(&call, &order, &request, rpc::executions::RetryAction).await
+        self.run_command(&call, &order, &request, rpc::executions::RetryAction).await
     }
 
     pub(crate) async fn skip_action(
@@ -229,7 +234,7 @@ impl ExecutionsService {
             request.command.clone(),
             CommandKind::SkipAction { action },
         )?;
-        self.command(&call, &order, &request, rpc::executions::SkipAction).await
+        self.run_command(&call, &order, &request, rpc::executions::SkipAction).await
     }
 
     pub(crate) async fn clear_incident(
@@ -239,7 +244,7 @@ impl ExecutionsService {
     ) -> Result<v1::CommandResponse, Status> {
         let order =
             ValidatedCommand::from_request(Some(request.clone()), CommandKind::ClearIncident)?;
-        self.command(&call, &order, &request, rpc::executions::ClearIncident).await
+        self.run_command(&call, &order, &request, rpc::executions::ClearIncident).await
     }
 
     pub(crate) async fn get_receipt(
@@ -247,8 +252,8 @@ impl ExecutionsService {
         call: CallContext,
         request: v1::GetReceiptRequest,
     ) -> Result<v1::GetReceiptResponse, Status> {
-        let key = identifier("customer", request.customer.clone())?;
-        let target = LookupTarget::for_customer(workspace(&request.workspace)?, key);
+        let key = parse_identifier("customer", request.customer.clone())?;
+        let target = LookupTarget::for_customer(validate_workspace(&request.workspace)?, key);
         let wanted = request.clone();
         let read = move |shard: Arc<Shard>, _: ReadFreshness, target: &LookupTarget| {
             receipt_of(&shard, target, &wanted)

@@ -318,6 +318,6 @@ mod tests {
             place: (0x18cb2f0c2652d0e7, 0xb144f38d50193951, 1),
             filter: 0x16a994717a1c13d2,
         };
-        page_token::assert_text(token, "AgD_-Z5waRwX_xjLLwwmUtDnsUTzjVAZOVEAAAABFqmUcXocE9I");
+        page_token::assert_round_trip(token, "AgD_-Z5waRwX_xjLLwwmUtDnsUTzjVAZOVEAAAABFqmUcXocE9I");
     }
 }

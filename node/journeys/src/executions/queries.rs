@@ -2,15 +2,15 @@
 //! add warnings. Both happen on the node that receives the query, so the shards' owners see an
 //! ordinary request.
 
-use super::target::unknown_journey;
+use super::target::unknown_journey_message;
 use super::{ExecutionsService, count, list};
 use crate::linking::{customer_or_empty, parse_identifiers};
 use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_journey::customers::customer::Customer;
-use sojourn_journey::limits::SIGNAL_IDENTIFIERS;
+use sojourn_journey::limits::MAX_SIGNAL_IDENTIFIERS;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;
 use tonic::{Code, Status};
@@ -43,11 +43,11 @@ pub(super) async fn list(
     call: CallContext,
     mut request: v1::ListExecutionsRequest,
 ) -> Result<v1::ListExecutionsResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let mut warnings = Vec::new();
     if request.page_token.is_empty() {
         let journeys = request.filter.iter().flat_map(|filter| &filter.journeys);
-        warnings = unknown_journeys(api, space, journeys.chain([&request.journey]));
+        warnings = unknown_journey_warnings(api, space, journeys.chain([&request.journey]));
     }
 
     let sent = std::mem::take(&mut request.identifiers);
@@ -85,17 +85,18 @@ pub(super) async fn count(
 ) -> Result<v1::CountExecutionsResponse, Status> {
     let mut counted = count::count(api, &request, &call).await?;
     let journeys = request.filter.iter().flat_map(|filter| &filter.journeys);
-    counted.warnings = unknown_journeys(api, workspace(&request.workspace)?, journeys);
+    counted.warnings =
+        unknown_journey_warnings(api, validate_workspace(&request.workspace)?, journeys);
     Ok(counted)
 }
 
-fn unknown_journeys<'a>(
+fn unknown_journey_warnings<'a>(
     api: &ApiContext,
     workspace: &str,
     journeys: impl Iterator<Item = &'a String>,
 ) -> Vec<String> {
     let view = api.catalog.newest_view();
-    let unknown = journeys.filter_map(|journey| unknown_journey(&view, workspace, journey));
+    let unknown = journeys.filter_map(|journey| unknown_journey_message(&view, workspace, journey));
     unknown.take(MAX_WARNINGS).collect()
 }
 
@@ -112,7 +113,7 @@ async fn read_first_match<T, F: Future<Output = Result<T, Status>>>(
         other => return read(other).await,
     };
     let sent = std::mem::take(&mut reference.identifiers);
-    let space = workspace(&reference.workspace)?;
+    let space = validate_workspace(&reference.workspace)?;
     let reached = customers_reached_by(api, call, space, "execution.identifiers", &sent).await?;
     let mut missing = None;
     for customer in reached {
@@ -134,9 +135,9 @@ pub async fn customers_reached_by(
     field: &str,
     sent: &[v1::Identifier],
 ) -> Result<Vec<Customer>, Status> {
-    if sent.len() > SIGNAL_IDENTIFIERS {
-        let why = format!("expected at most {SIGNAL_IDENTIFIERS} identifiers");
-        return Err(errors::invalid_field(&format!("{field}[{SIGNAL_IDENTIFIERS}]"), why));
+    if sent.len() > MAX_SIGNAL_IDENTIFIERS {
+        let why = format!("expected at most {MAX_SIGNAL_IDENTIFIERS} identifiers");
+        return Err(errors::invalid_field(&format!("{field}[{MAX_SIGNAL_IDENTIFIERS}]"), why));
     }
     let sent = parse_identifiers(field, sent)?;
     let Some(first) = sent.first() else {

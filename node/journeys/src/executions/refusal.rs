@@ -15,12 +15,12 @@ use tonic::{Code, Status};
 
 /// Adds the reason to the error that a customer has no execution, if they were refused entry or
 /// have an unreadable date.
-pub(super) fn explain(shard: &Shard, target: &LookupTarget, status: Status) -> Status {
+pub(super) fn add_refusal_reason(shard: &Shard, target: &LookupTarget, status: Status) -> Status {
     let refusal = || {
         let (bucket, _) = read::bucket(shard, target.hash).ok()?;
         let customer = bucket.iter().find(|customer| target.matches_customer(customer))?;
         let instance = target.instance.as_deref();
-        reasons(shard, target.hash, customer, &target.journey, instance).ok()?
+        describe_entry_obstacles(shard, target.hash, customer, &target.journey, instance).ok()?
     };
     let applies = status.code() == Code::NotFound && target.id.is_none();
     match applies.then(refusal).flatten() {
@@ -33,7 +33,7 @@ pub(super) fn explain(shard: &Shard, target: &LookupTarget, status: Status) -> S
 }
 
 /// Describes what has kept a customer out of a journey (empty: any).
-pub(super) fn reasons(
+pub(super) fn describe_entry_obstacles(
     shard: &Shard,
     hash: u64,
     customer: &CustomerState,
@@ -59,7 +59,7 @@ fn unreadable_dates(shard: &Shard, record: &CustomerState, journey: &str) -> BTr
         };
         let rules = compiled.entry.iter().flat_map(|rule| &rule.date);
         found.extend(rules.filter_map(|rule| {
-            let problem = rule.problem(&compiled.base, &record.customer)?;
+            let problem = rule.explain_unusable_date(&compiled.base, &record.customer)?;
             let name = &one.name;
             let date = rule.source();
             Some(format!("journey {name} cannot use `{date}`: {problem}"))

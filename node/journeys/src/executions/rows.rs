@@ -51,13 +51,13 @@ pub(crate) fn read(
 
 impl Block for ExecutionBlock {
     type Entry = ExecutionEntry;
-    type Shared = Standings;
+    type Shared = DistinctStates;
 
     fn bytes(&self) -> usize {
         self.hashes.len() * size_of::<(u64, ListPosition, u32, ExecutionTimes)>()
     }
 
-    fn add(&mut self, hash: u64, entry: ExecutionEntry, known: &mut Standings) {
+    fn add(&mut self, hash: u64, entry: ExecutionEntry, known: &mut DistinctStates) {
         let number =
             known.numbers.entry(entry.standing).or_insert_with_key(|(workspace, standing)| {
                 known.workspaces.push(workspace.clone());
@@ -87,7 +87,7 @@ impl Block for ExecutionBlock {
 pub(super) struct Row<'a> {
     block: &'a ExecutionBlock,
     number: usize,
-    /// An index into [`Selection::standings`].
+    /// An index into [`Selection::distinct_states`].
     pub standing: usize,
     pub times: &'a ExecutionTimes,
 }
@@ -105,7 +105,7 @@ impl Row<'_> {
 
 /// The distinct standings in a table. There are few, however many executions there are.
 #[derive(Default)]
-pub(crate) struct Standings {
+pub(crate) struct DistinctStates {
     all: Vec<FilterableState<String>>,
     /// The workspace of each standing.
     workspaces: Vec<String>,
@@ -128,18 +128,18 @@ pub(super) struct Selection<'a> {
 
 impl Selection<'_> {
     /// The standings that rows refer to, including those of other workspaces.
-    pub fn standings(&self) -> &[FilterableState<String>] {
+    pub fn distinct_states(&self) -> &[FilterableState<String>] {
         &self.table.shared.all
     }
 
     /// Visits the matching executions.
     pub fn for_each(&self, mut visit: impl FnMut(Row<'_>)) {
         let is_wanted: Vec<bool> = self
-            .standings()
+            .distinct_states()
             .iter()
             .zip(&self.table.shared.workspaces)
             .map(|(one, workspace)| {
-                self.filter.covers_workspace(workspace) && self.filter.matches_standing(one)
+                self.filter.covers_workspace(workspace) && self.filter.matches_state(one)
             })
             .collect();
         if !is_wanted.contains(&true) {

@@ -16,7 +16,7 @@ use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::fields::{identifier, workspace};
+use sojourn_node_runtime::fields::{parse_identifier, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::ReadFreshness;
 use sojourn_node_runtime::router::{RecordLocation, follow, merging_status, moved_status};
@@ -38,7 +38,7 @@ pub struct FoundExecution {
 
 impl FoundExecution {
     /// The version of the journey that the execution is on.
-    pub(crate) fn compiled(&self) -> Result<Arc<CompiledJourney>, Status> {
+    pub(crate) fn compiled_journey(&self) -> Result<Arc<CompiledJourney>, Status> {
         let journey = &self.execution.journey;
         let version = self.execution.version;
         let view = self.shard.view();
@@ -120,7 +120,7 @@ pub fn parse_target(reference: Option<v1::ExecutionRef>) -> Result<LookupTarget,
     let Some(r) = reference else {
         return Err(errors::invalid_field("execution", "it is missing"));
     };
-    let space = workspace(&r.workspace)?.to_owned();
+    let space = validate_workspace(&r.workspace)?.to_owned();
     if !r.identifiers.is_empty() {
         let why = "only Get and Why accept it, in place of `customer` and `id`";
         return Err(errors::invalid_field("execution.identifiers", why));
@@ -138,7 +138,7 @@ pub fn parse_target(reference: Option<v1::ExecutionRef>) -> Result<LookupTarget,
             redirected: false,
         });
     }
-    let key = identifier("execution.customer", r.customer)?;
+    let key = parse_identifier("execution.customer", r.customer)?;
     Ok(LookupTarget {
         journey: r.journey,
         instance: r.instance,
@@ -294,7 +294,11 @@ impl LookupTarget {
 }
 
 /// Says so if a journey has never been published, which usually means that its name is misspelt.
-pub(super) fn unknown_journey(view: &View, workspace: &str, journey: &str) -> Option<String> {
+pub(super) fn unknown_journey_message(
+    view: &View,
+    workspace: &str,
+    journey: &str,
+) -> Option<String> {
     let known = &view.workspace_or_empty(workspace).journeys;
     (!journey.is_empty() && !known.contains_key(journey)).then(|| {
         format!("there is no journey {journey:.128} in workspace {workspace}; see `sojourn journey list`")
@@ -306,7 +310,7 @@ pub(super) fn unknown_journey(view: &View, workspace: &str, journey: &str) -> Op
 pub async fn run_blocking_read<T: Send + 'static>(
     read: impl FnOnce() -> Result<T, Status> + Send + 'static,
 ) -> Result<T, Status> {
-    let read = sojourn_engine::catalog::rehearsal::inherit(read);
+    let read = sojourn_engine::catalog::rehearsal::with_current_rehearsal(read);
     tokio::task::spawn_blocking(read).await.map_err(|e| Status::internal(e.to_string()))?
 }
 
@@ -348,7 +352,7 @@ pub fn find(
     let Some((customer, execution)) = found else {
         let elsewhere = target.redirect_to_history(&shard, &bucket);
         let status = elsewhere.or_else(|| {
-            let text = unknown_journey(&shard.view(), &target.workspace, &target.journey)?;
+            let text = unknown_journey_message(&shard.view(), &target.workspace, &target.journey)?;
             Some(errors::unknown_name("execution.journey", &text))
         });
         return Err(status.unwrap_or_else(|| target.not_found(&bucket)));

@@ -16,7 +16,7 @@ use sojourn_engine::shard::replica::customer::customer_of;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::identifier;
+use sojourn_node_runtime::fields::parse_identifier;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::ReadFreshness;
 use sojourn_node_runtime::page_token::{self, Hex, PageToken as _};
@@ -82,7 +82,7 @@ impl TimelineQuery {
         let record = request
             .record
             .clone()
-            .map(|key| identifier("record", Some(key)))
+            .map(|key| parse_identifier("record", Some(key)))
             .transpose()?
             .map(|key| CustomerKey::new(&target.workspace, key));
         if record.is_some() && reference.id.is_empty() && !reference.journey.is_empty() {
@@ -356,6 +356,6 @@ mod tests {
     #[test]
     fn page_token_encoding_matches_earlier_releases() {
         let token = Token { filter: Hex(0xa77209e86912db15), index: 5, sub: 0 };
-        page_token::assert_text(token, "a77209e86912db15.5.0");
+        page_token::assert_round_trip(token, "a77209e86912db15.5.0");
     }
 }

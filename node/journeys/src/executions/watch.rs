@@ -12,7 +12,7 @@ use sojourn_journey::data::identifier::{ExecutionId, customer_hash};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::{identifier, workspace};
+use sojourn_node_runtime::fields::{parse_identifier, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::membership::topology::Owner;
 use sojourn_node_runtime::service;
@@ -45,7 +45,7 @@ struct Filter {
 
 impl Filter {
     /// Whether a decision belongs to the watched customer, under any of their linked identifiers.
-    fn is_customer(&self, shard: &Shard, decision: &Decision) -> bool {
+    fn matches_customer(&self, shard: &Shard, decision: &Decision) -> bool {
         let Some(watched) = self.customer.as_ref().filter(|c| **c != decision.customer) else {
             return true;
         };
@@ -92,14 +92,14 @@ pub(super) async fn watch(
     let call = &call;
     let customer = match request.customer.clone() {
         None => None,
-        some => Some(identifier("customer", some)?),
+        some => Some(parse_identifier("customer", some)?),
     };
     let execution = match request.execution.as_str() {
         "" => None,
         id => Some(id.parse().map_err(|e: String| errors::invalid_field("execution", e))?),
     };
     let filter = Filter {
-        workspace: workspace(&request.workspace)?.to_owned(),
+        workspace: validate_workspace(&request.workspace)?.to_owned(),
         journey: request.journey.clone(),
         customer,
         execution,
@@ -228,7 +228,7 @@ impl Watch {
                     };
                     if d.workspace != filter.workspace
                         || !d.parts.iter().any(concerns)
-                        || !filter.is_customer(shard, d)
+                        || !filter.matches_customer(shard, d)
                     {
                         continue;
                     }

@@ -85,7 +85,7 @@ fn count(
 
     let mut journeys = BTreeMap::new();
     let standings: Vec<(usize, bool)> = found
-        .standings()
+        .distinct_states()
         .iter()
         .map(|standing| {
             let next = journeys.len();
@@ -133,7 +133,7 @@ fn add_counts(period: &mut PeriodCounts, journey: &str, counts: &ActivityCounts)
 
 /// The response with its periods and no counts.
 fn empty_response(request: &v1::CountByWeekRequest) -> Result<CountByWeekResponse, Status> {
-    let zone = sojourn_journey::data::reading::zone(&request.time_zone)
+    let zone = sojourn_journey::data::reading::parse_zone_name(&request.time_zone)
         .map_err(|why| errors::invalid_field("time_zone", why))?;
     let weeks = match request.weeks {
         0 => DEFAULT_WEEKS,

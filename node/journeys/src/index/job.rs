@@ -81,7 +81,7 @@ impl Indexer {
             }
             let indexes = Indexes::for_shard(&shard);
             let mut tables = indexes.tables.lock();
-            changed += indexes.take_changes(&mut tables);
+            changed += indexes.mark_changed_as_stale(&mut tables);
             stale += tables.backlog();
             built += u64::from(tables.is_built());
             bytes += (tables.executions.bytes() + tables.customers.bytes()) as u64;
@@ -111,7 +111,7 @@ impl Indexer {
 
         background::run(|| {
             for (shard, indexes) in &behind {
-                advance(shard, indexes, has_time);
+                advance_indexes(shard, indexes, has_time);
             }
             if is_busy && is_rested {
                 *self.rests_until.lock() = start + start.elapsed() * REST_TO_WORK_RATIO;
@@ -122,7 +122,7 @@ impl Indexer {
 
 /// Reads batches without holding the lock, so that no query waits for this thread to get a
 /// processor.
-fn advance(shard: &Shard, indexes: &Indexes, has_time: impl Fn(bool) -> bool) {
+fn advance_indexes(shard: &Shard, indexes: &Indexes, has_time: impl Fn(bool) -> bool) {
     let mut tables = indexes.tables.lock();
     while has_time(tables.is_built())
         && let Some(work) = tables.next_work(tables.furthest_behind())

@@ -13,7 +13,7 @@ use sojourn_journey::language::compiled::{Action, Body, CompiledJourney};
 use sojourn_node_runtime::access::rule::record_refusal;
 use sojourn_node_runtime::access::workspace_not_found;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::revised::{TextId, put_revised};
 use sojourn_node_runtime::workspaces;
@@ -28,8 +28,8 @@ impl JourneysService {
         call: &CallContext,
         request: &v1::CopyJourneyRequest,
     ) -> Result<v1::CopyJourneyResponse, Status> {
-        let space = workspace(&request.workspace)?;
-        let by = actor(&request.actor)?;
+        let space = validate_workspace(&request.workspace)?;
+        let by = validate_actor(&request.actor)?;
         let from = self.readable_source(call, space, &request.from_workspace)?;
         // An open cluster would otherwise create a workspace for a mistyped name.
         if !workspaces::exists(&self.api, &self.api.catalog.state(), space) {
@@ -52,7 +52,7 @@ impl JourneysService {
         if request.replace_templates {
             call.caller.require(&self.api.catalog.access(), Permission::JourneysPublish, space)?;
         }
-        let journey = compile_offline(text.clone()).await?;
+        let journey = compile_without_workspace(text.clone()).await?;
         let id = TextId { kind: TextKind::JourneyDraft, workspace: space, name };
         let outcome = put_revised(&self.api, call, by, id, |all, revision| {
             drafts::prepare_save(all, draft, if request.replace { revision } else { 0 })
@@ -88,7 +88,7 @@ impl JourneysService {
             let why = "name the workspace to copy from";
             return Err(errors::invalid_field("from_workspace", why));
         }
-        let from = workspace(named)?;
+        let from = validate_workspace(named)?;
         if from == destination {
             let why = "the source and the destination are the same workspace";
             return Err(errors::invalid_field("from_workspace", why));
@@ -162,7 +162,7 @@ impl JourneysService {
 }
 
 /// Compiles a journey without its workspace, in which a missing endpoint could be an error.
-async fn compile_offline(text: String) -> Result<Option<Box<CompiledJourney>>, Status> {
+async fn compile_without_workspace(text: String) -> Result<Option<Box<CompiledJourney>>, Status> {
     let compile = move || {
         let checked = Journey::compile_published(&text).ok()?;
         Some(Box::new(checked.compiled))

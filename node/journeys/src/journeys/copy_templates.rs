@@ -5,11 +5,11 @@ use super::{pictures, templates};
 use sojourn_engine::access::Permission;
 use sojourn_engine::actions::email::pictures::SCHEME;
 use sojourn_engine::actions::email::template::{Library, is_layout, layout_name, split_name};
-use sojourn_engine::catalog::{TextKind, Texts};
+use sojourn_engine::catalog::{SavedTexts, TextKind};
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::revised::{TextId, put_revised};
 use sojourn_proto::stored::CatalogDraft;
@@ -28,13 +28,13 @@ pub(super) async fn copy(
     journey: &CompiledJourney,
     text: &str,
 ) -> Result<(Vec<String>, Vec<String>), Status> {
-    let space = workspace(&request.workspace)?;
-    let by = actor(&request.actor)?;
-    let source = api.actions.templates(workspace(&request.from_workspace)?);
+    let space = validate_workspace(&request.workspace)?;
+    let by = validate_actor(&request.actor)?;
+    let source = api.actions.templates(validate_workspace(&request.from_workspace)?);
     let before = api.actions.templates(space);
     let may_save =
         call.caller.require(&api.catalog.access(), Permission::JourneysPublish, space).is_ok();
-    let with_history = api.require(Feature::TemplateHistory).is_ok();
+    let with_history = api.require_feature(Feature::TemplateHistory).is_ok();
 
     let mut copied = Vec::new();
     let mut kept = Vec::new();
@@ -65,7 +65,7 @@ pub(super) async fn copy(
             ..Default::default()
         };
         let id = TextId { kind: TextKind::Template, workspace: space, name };
-        let save = |all: &Texts, _| {
+        let save = |all: &SavedTexts, _| {
             let expected = existing.map_or(0, |old| old.revision);
             templates::prepare_save(all, new, expected, with_history)
                 .map_err(|why| format!("the draft was saved, but template `{name}` was not: {why}"))
@@ -91,11 +91,11 @@ async fn copy_pictures(
     request: &v1::CopyJourneyRequest,
     text: &str,
 ) -> Result<Vec<String>, Status> {
-    let space = workspace(&request.workspace)?;
-    let by = actor(&request.actor)?;
+    let space = validate_workspace(&request.workspace)?;
+    let by = validate_actor(&request.actor)?;
     let before = api.catalog.texts(TextKind::Picture);
     let used: Vec<_> = before
-        .in_workspace(workspace(&request.from_workspace)?)
+        .in_workspace(validate_workspace(&request.from_workspace)?)
         .filter(|picture| text.contains(&format!("{SCHEME}{}", picture.journey)))
         .collect();
 
@@ -112,7 +112,7 @@ async fn copy_pictures(
             continue;
         }
         let id = TextId { kind: TextKind::Picture, workspace: space, name: &put.name };
-        let save = |all: &Texts, _| {
+        let save = |all: &SavedTexts, _| {
             pictures::prepare_save(all, &put, space)
                 .map_err(|why| format!("the draft was saved, but {why}"))
         };

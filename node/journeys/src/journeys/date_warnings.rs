@@ -22,8 +22,9 @@ pub(super) fn add(api: &ApiContext, space: &str, text: &str, checked: &mut Check
     let examples = Vec::from_iter(types.iter().map(|seen| (&seen.r#type, example_customer(seen))));
     for (index, rule) in compiled.entry.iter().enumerate() {
         let Some(date) = &rule.date else { continue };
-        let Some((kind, _)) =
-            examples.iter().find(|(_, one)| date.problem(&compiled.base, one).is_some())
+        let Some((kind, _)) = examples
+            .iter()
+            .find(|(_, one)| date.explain_unusable_date(&compiled.base, one).is_some())
         else {
             continue;
         };

@@ -8,7 +8,7 @@ use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
 use sojourn_journey::reports::tally::hourly::{HOUR, JourneyHours, KEPT_HOURS};
 use sojourn_node_runtime::every_shard::every_shard;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::{errors, workspaces};
 use sojourn_proto::rpc;
@@ -25,7 +25,7 @@ impl JourneysService {
         mut request: GetDailyCountsRequest,
     ) -> Result<GetDailyCountsResponse, Status> {
         let api = &*self.api;
-        let space = workspace(&request.workspace)?.to_owned();
+        let space = validate_workspace(&request.workspace)?.to_owned();
         // Every shard must use the same days.
         request.at.get_or_insert(clock::wall().0);
         if request.time_zone.is_empty() {
@@ -33,23 +33,23 @@ impl JourneysService {
         }
         let mut all = empty_response(&request)?;
         let here = |shard: Arc<Shard>, _| {
-            std::future::ready(Ok(count(&shard, &space, &request.journey, all.clone())))
+            std::future::ready(Ok(count_in_shard(&shard, &space, &request.journey, all.clone())))
         };
         let method = rpc::journeys::GetDailyCounts;
         let (parts, missing_shards) = every_shard(api, &call, &request, here, method).await?;
         all.missing_shards = missing_shards;
         for part in parts {
-            merge(&mut all, part);
+            merge_response(&mut all, part);
         }
         if call.shard.is_none() {
-            finish(&mut all);
+            finish_response(&mut all);
         }
         Ok(all)
     }
 }
 
 /// Fills in one shard's counts.
-fn count(
+fn count_in_shard(
     shard: &Shard,
     workspace: &str,
     journey: &str,
@@ -103,7 +103,7 @@ fn add_counts(period: &mut DailyPeriod, journey: &str, counts: &DailyCounts) {
     }
 }
 
-fn merge(all: &mut GetDailyCountsResponse, part: GetDailyCountsResponse) {
+fn merge_response(all: &mut GetDailyCountsResponse, part: GetDailyCountsResponse) {
     all.complete_since = all.complete_since.max(part.complete_since);
     let sums = all.days.iter_mut().chain(&mut all.previous);
     for (sum, period) in sums.zip(part.days.iter().chain(&part.previous)) {
@@ -119,7 +119,7 @@ fn merge(all: &mut GetDailyCountsResponse, part: GetDailyCountsResponse) {
 }
 
 /// Completes the response once every shard has been added.
-fn finish(all: &mut GetDailyCountsResponse) {
+fn finish_response(all: &mut GetDailyCountsResponse) {
     if let Some(current) = &mut all.current {
         for (journey, counts) in all.days.iter().flat_map(|day| &day.journeys) {
             add_counts(current, journey, counts);
@@ -138,7 +138,7 @@ fn finish(all: &mut GetDailyCountsResponse) {
 
 /// The response with its periods and no counts.
 fn empty_response(request: &GetDailyCountsRequest) -> Result<GetDailyCountsResponse, Status> {
-    let zone = sojourn_journey::data::reading::zone(&request.time_zone)
+    let zone = sojourn_journey::data::reading::parse_zone_name(&request.time_zone)
         .map_err(|why| errors::invalid_field("time_zone", why))?;
     let days = match request.days {
         0 => DEFAULT_DAYS,

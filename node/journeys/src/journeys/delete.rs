@@ -1,10 +1,10 @@
 //! `Journeys.Delete`, which runs on the catalog's owner. It hides a journey that has no active
 //! executions, but keeps its definitions and version numbers so that old timelines stay readable.
 
-use super::{JourneysService, find_published, refuse_generated};
+use super::{JourneysService, find_published, reject_broadcast_journey};
 use sojourn_engine::catalog::view::{JourneyView, journey_state_to_proto};
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_proto::stored::catalog_change::Change;
@@ -19,9 +19,9 @@ impl JourneysService {
         call: &CallContext,
         request: &v1::DeleteJourneyRequest,
     ) -> Result<v1::DeleteJourneyResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let name = &request.journey;
-        refuse_generated(name)?;
+        reject_broadcast_journey(name)?;
         let journey = find_published(&self.api, space, name)?;
         if journey.deleted {
             return Ok(v1::DeleteJourneyResponse {});
@@ -75,25 +75,26 @@ impl JourneysService {
         let deleted = earlier.is_none();
         let key = (space.to_owned(), request.journey.clone());
 
-        let changed = self.api.catalog.change(actor(&request.actor)?, call.time_left(), |now| {
-            if !now.journeys.contains_key(&key) {
-                return Err(format!("no journey {} was published", key.1));
-            }
-            if deleted {
-                now.batches.may_delete(space, &key.1, request.version)?;
-            } else {
-                self.check_restorable(now, &key)?;
-            }
-            Ok(Some(Change::State(stored::SetJourneyState {
-                workspace: key.0.clone(),
-                journey: key.1.clone(),
-                state: state as i32 as u32,
-                deleted,
-                version: request.version,
-                entries_wait: earlier.is_some_and(|j| j.pause.entries_wait),
-                discard_entries: false,
-            })))
-        });
+        let changed =
+            self.api.catalog.change(validate_actor(&request.actor)?, call.time_left(), |now| {
+                if !now.journeys.contains_key(&key) {
+                    return Err(format!("no journey {} was published", key.1));
+                }
+                if deleted {
+                    now.batches.check_version_deletable(space, &key.1, request.version)?;
+                } else {
+                    self.check_restorable(now, &key)?;
+                }
+                Ok(Some(Change::State(stored::SetJourneyState {
+                    workspace: key.0.clone(),
+                    journey: key.1.clone(),
+                    state: state as i32 as u32,
+                    deleted,
+                    version: request.version,
+                    entries_wait: earlier.is_some_and(|j| j.pause.entries_wait),
+                    discard_entries: false,
+                })))
+            });
         changed.await.map_err(errors::change_failed)
     }
 

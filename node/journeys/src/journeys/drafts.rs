@@ -2,10 +2,10 @@
 
 use crate::limits;
 use sojourn_cluster::NodeId;
-use sojourn_engine::catalog::{TextKind, Texts};
+use sojourn_engine::catalog::{SavedTexts, TextKind};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::revised::{TextEdit, TextId, delete_revised, put_revised};
 use sojourn_proto::{stored, v1};
@@ -61,9 +61,9 @@ pub(crate) async fn put(
     call: &CallContext,
     request: &v1::PutDraftRequest,
 ) -> Result<v1::PutDraftResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let journey = &request.journey;
-    let by = actor(&request.actor)?;
+    let by = validate_actor(&request.actor)?;
     let draft = stored::CatalogDraft {
         workspace: space.to_owned(),
         journey: journey.clone(),
@@ -75,7 +75,7 @@ pub(crate) async fn put(
     };
     validate(&draft, "journey")?;
     let id = TextId { kind: TextKind::JourneyDraft, workspace: space, name: journey };
-    let save = |all: &Texts, _| prepare_save(all, draft, request.expected_revision);
+    let save = |all: &SavedTexts, _| prepare_save(all, draft, request.expected_revision);
     let outcome = put_revised(api, call, by, id, save).await?;
     Ok(v1::PutDraftResponse {
         saved: !outcome.conflict,
@@ -88,7 +88,7 @@ pub(crate) async fn put(
 /// # Errors
 /// There is no room.
 pub fn prepare_save(
-    drafts: &Texts,
+    drafts: &SavedTexts,
     draft: stored::CatalogDraft,
     expected: u64,
 ) -> Result<TextEdit, String> {
@@ -128,8 +128,8 @@ pub(crate) async fn delete(
     call: &CallContext,
     request: &v1::DeleteDraftRequest,
 ) -> Result<v1::DeleteDraftResponse, Status> {
-    let space = workspace(&request.workspace)?;
-    let by = actor(&request.actor)?;
+    let space = validate_workspace(&request.workspace)?;
+    let by = validate_actor(&request.actor)?;
     let id = TextId { kind: TextKind::JourneyDraft, workspace: space, name: &request.journey };
     let expected = Some(request.expected_revision).filter(|revision| *revision > 0);
 

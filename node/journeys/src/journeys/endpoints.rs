@@ -15,7 +15,7 @@ use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compiled::Action;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::every_node::{self, Peers};
+use sojourn_node_runtime::every_node::{self, PeerSelection};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::{rpc, stored, v1};
 use std::sync::Arc;
@@ -64,7 +64,7 @@ fn validate_url(field: &str, text: &str) -> Result<(), Status> {
              `auth` in a definition, or sign requests with secret_env or secret_file"
                 .to_owned(),
         ),
-        Ok(url) if matches!(url.scheme(), "http" | "https") && url.has_host() => outgoing::check(text),
+        Ok(url) if matches!(url.scheme(), "http" | "https") && url.has_host() => outgoing::check_literal_address(text),
         Ok(_) => Err("expected http:// or https://".to_owned()),
         Err(why) => Err(why.to_string()),
     };
@@ -146,7 +146,7 @@ fn validate(secrets: &SecretReader, endpoint: v1::Endpoint) -> Result<v1::Endpoi
 
 /// Each endpoint's worst state on any node, with webhook counts summed over all nodes. Slow nodes
 /// are left out.
-pub(crate) async fn states(
+pub(crate) async fn cluster_wide_states(
     api: &ApiContext,
     call: &CallContext,
     request: &v1::ListEndpointsRequest,
@@ -157,9 +157,15 @@ pub(crate) async fn states(
         return states;
     }
     let method = rpc::journeys::ListEndpoints;
-    let responses =
-        every_node::forward(api, call, request, method, Peers::Responding, Some(PEER_TIMEOUT))
-            .await;
+    let responses = every_node::forward(
+        api,
+        call,
+        request,
+        method,
+        PeerSelection::Responding,
+        Some(PEER_TIMEOUT),
+    )
+    .await;
     for response in responses {
         for state in response.states {
             if let Some(known) = states.iter_mut().find(|s| s.name == state.name) {

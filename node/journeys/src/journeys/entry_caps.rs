@@ -45,7 +45,7 @@ impl Reservations {
                     .await
                     .map_err(|error| error.to_string())
             } else {
-                let serve = |backlog| forward(api.clone(), backlog);
+                let serve = |backlog| forward_reservations(api.clone(), backlog);
                 let forwarded = self.0.submit(wanted.clone(), until, serve).await;
                 forwarded.unwrap_or_else(|error| Err(error.to_string()))
             };
@@ -57,7 +57,10 @@ impl Reservations {
     }
 }
 
-async fn forward(api: Arc<ApiContext>, mut backlog: Backlog<EntryReservation, ReservationResult>) {
+async fn forward_reservations(
+    api: Arc<ApiContext>,
+    mut backlog: Backlog<EntryReservation, ReservationResult>,
+) {
     while backlog.has_more() {
         let mut batch = Vec::new();
         for waiter in backlog.take(api.catalog.max_reservations_in_flight(), |_| Some(1)) {

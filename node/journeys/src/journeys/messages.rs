@@ -10,15 +10,15 @@ use sojourn_proto::v1;
 
 /// An action that sends messages, with the properties that identify it across versions.
 #[derive(Clone, PartialEq)]
-struct Message {
+struct MessageAction {
     place: String,
     stage: String,
     kind: &'static str,
     label: String,
 }
 
-impl Message {
-    fn from_action(action: &Action) -> Message {
+impl MessageAction {
+    fn from_action(action: &Action) -> MessageAction {
         let key = |name: &str| match &action.body {
             Body::Map(keys) => match keys.get(name)? {
                 Body::Text(text) => Some(text.source.clone()),
@@ -29,7 +29,7 @@ impl Message {
         };
         let to = || action.to.as_ref().map(|to| to.source.clone());
         let stage = Place::parse(&action.place).stage;
-        Message {
+        MessageAction {
             place: action.place.clone(),
             stage: stage.unwrap_or_default().to_owned(),
             kind: action.kind.word(),
@@ -38,18 +38,18 @@ impl Message {
     }
 
     /// Whether both are the same message, wherever it is in its stage.
-    fn resembles(&self, other: &Message) -> bool {
+    fn resembles(&self, other: &MessageAction) -> bool {
         (&self.stage, self.kind, &self.label) == (&other.stage, other.kind, &other.label)
     }
 
     /// Finds this message of the version `own` among those of the version `shown`: unchanged,
     /// moved, or else edited.
-    fn find_in(&self, own: &[Message], shown: &[Message]) -> Option<usize> {
-        let is_edited = |other: &Message| {
+    fn find_in(&self, own: &[MessageAction], shown: &[MessageAction]) -> Option<usize> {
+        let is_edited = |other: &MessageAction| {
             (&self.place, self.kind) == (&other.place, other.kind)
                 && !own.iter().any(|sibling| sibling.resembles(other))
         };
-        let find = |test: &dyn Fn(&Message) -> bool| shown.iter().position(test);
+        let find = |test: &dyn Fn(&MessageAction) -> bool| shown.iter().position(test);
         find(&|other| other == self)
             .or_else(|| find(&|other| other.resembles(self)))
             .or_else(|| find(&is_edited))
@@ -61,12 +61,12 @@ fn compiled_version(journey: &JourneyView, version: u32) -> Option<&CompiledJour
     journey.versions.get(&version)?.compiled.as_deref().ok()
 }
 
-fn messages(journey: &JourneyView, version: u32) -> Vec<Message> {
+fn message_actions(journey: &JourneyView, version: u32) -> Vec<MessageAction> {
     compiled_version(journey, version)
         .into_iter()
         .flat_map(CompiledJourney::actions)
         .filter(|action| action.kind.can_be_message())
-        .map(Message::from_action)
+        .map(MessageAction::from_action)
         .collect()
 }
 
@@ -76,7 +76,8 @@ pub fn stage_and_label(
     version: u32,
     place: &str,
 ) -> Option<(String, String)> {
-    let message = Message::from_action(action_at(compiled_version(journey, version)?, place)?);
+    let message =
+        MessageAction::from_action(action_at(compiled_version(journey, version)?, place)?);
     Some((message.stage, message.label))
 }
 
@@ -87,20 +88,20 @@ pub(super) fn message_counts(
     tally: &Tally,
     version: u32,
 ) -> Vec<v1::MessageCounts> {
-    let shown = messages(journey, version);
-    let empty = |message: &Message| (message.clone(), MessageTally::default());
-    let mut rows: Vec<(Message, MessageTally)> = shown.iter().map(empty).collect();
+    let shown = message_actions(journey, version);
+    let empty = |message: &MessageAction| (message.clone(), MessageTally::default());
+    let mut rows: Vec<(MessageAction, MessageTally)> = shown.iter().map(empty).collect();
 
     for ((.., of), counted) in &tally.0 {
         if counted.messages.is_empty() || (version != 0 && version != *of) {
             continue;
         }
-        let own = messages(journey, *of);
+        let own = message_actions(journey, *of);
         for message in &own {
             let Some(counts) = counted.messages.get(&message.place) else {
                 continue;
             };
-            let removed = Message { place: String::new(), ..message.clone() };
+            let removed = MessageAction { place: String::new(), ..message.clone() };
             let row = message.find_in(&own, &shown);
             match row.or_else(|| rows.iter().position(|(row, _)| *row == removed)) {
                 Some(row) => rows[row].1.merge(counts),
@@ -109,7 +110,7 @@ pub(super) fn message_counts(
         }
     }
 
-    let to_proto = |(message, counts): (Message, MessageTally)| v1::MessageCounts {
+    let to_proto = |(message, counts): (MessageAction, MessageTally)| v1::MessageCounts {
         place: message.place,
         stage: message.stage,
         kind: message.kind.to_owned(),

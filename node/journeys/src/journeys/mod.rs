@@ -46,8 +46,8 @@ use sojourn_journey::problem::Problem;
 use sojourn_journey::reports::tally::Tally;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::fields::actor;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_actor;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
 use sojourn_proto::stored::catalog_change::Change;
@@ -124,9 +124,9 @@ impl JourneysService {
         space: &str,
         text: String,
     ) -> Result<Result<CheckedJourney, Vec<Problem>>, Status> {
-        sojourn_node_runtime::signal_types::sync::refresh(&self.api.membership).await;
+        sojourn_node_runtime::signal_types::sync::pull_if_stale(&self.api.membership).await;
         let mut known = CompileContext {
-            seen: Some(self.api.shards.signal_types.names(space)),
+            seen: Some(self.api.shards.signal_types.seen_names(space)),
             now: Some(sojourn_engine::clock::wall()),
             syntax: self.syntax_of(space, &text),
             ..self.compile_context(space)
@@ -167,7 +167,7 @@ impl JourneysService {
         call: &CallContext,
         r: &v1::PutEndpointRequest,
     ) -> Result<v1::PutEndpointResponse, Status> {
-        let space = workspace(&r.workspace)?;
+        let space = validate_workspace(&r.workspace)?;
         let PreparedEndpoint { endpoint, warnings } = match &r.endpoint {
             Some(endpoint) if !r.disable.is_empty() => {
                 PreparedEndpoint { endpoint: endpoint.clone(), warnings: Vec::new() }
@@ -187,7 +187,9 @@ impl JourneysService {
         };
         self.api
             .catalog
-            .change(actor(&r.actor)?, call.time_left(), |now| Ok(put(now).map(Change::PutEndpoint)))
+            .change(validate_actor(&r.actor)?, call.time_left(), |now| {
+                Ok(put(now).map(Change::PutEndpoint))
+            })
             .await
             .map_err(errors::change_failed)?;
         Ok(v1::PutEndpointResponse { endpoint: Some(endpoint), warnings })
@@ -199,7 +201,7 @@ impl JourneysService {
         call: &CallContext,
         r: &v1::DeleteEndpointRequest,
     ) -> Result<v1::DeleteEndpointResponse, Status> {
-        let space = workspace(&r.workspace)?;
+        let space = validate_workspace(&r.workspace)?;
         let key = (space.to_owned(), r.name.clone());
         let view = self.api.catalog.newest_view();
         let users = view.workspace(space).map(|w| journeys_using(w, &key.1));
@@ -218,7 +220,7 @@ impl JourneysService {
 
         self.api
             .catalog
-            .change(actor(&r.actor)?, call.time_left(), |now| {
+            .change(validate_actor(&r.actor)?, call.time_left(), |now| {
                 if !now.endpoints.contains_key(&key) {
                     return Err(format!("no endpoint {} exists in workspace {}", key.1, key.0));
                 }
@@ -255,7 +257,7 @@ pub fn find_published(
 }
 
 /// Fails for the journey of a broadcast, which only the broadcast controls.
-pub(crate) fn refuse_generated(name: &str) -> Result<(), Status> {
+pub(crate) fn reject_broadcast_journey(name: &str) -> Result<(), Status> {
     let Some(broadcast) = sojourn_journey::customers::broadcast::broadcast_of_journey(name) else {
         return Ok(());
     };
@@ -304,7 +306,7 @@ impl JourneysService {
         _: CallContext,
         request: v1::ValidateRequest,
     ) -> Result<v1::ValidateResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let response = match self.compile(space, request.text).await? {
             Ok(checked) => v1::ValidateResponse {
                 problems: checked.warnings.iter().map(problem_to_proto).collect(),
@@ -325,7 +327,7 @@ impl JourneysService {
         call: CallContext,
         request: v1::ListJourneysRequest,
     ) -> Result<v1::ListJourneysResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let view = self.api.catalog.newest_view();
         let counters = figures::approximate_counters(&self.api, &call, space, "").await;
         let journeys = view.workspace(space).map(|w| {
@@ -343,7 +345,7 @@ impl JourneysService {
         call: CallContext,
         request: v1::GetJourneyRequest,
     ) -> Result<v1::GetJourneyResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let journey = find_published(&self.api, space, &request.journey)?;
         let version = if request.version == 0 { journey.live } else { request.version };
         let Some(found) = journey.versions.get(&version) else {
@@ -377,7 +379,7 @@ impl JourneysService {
         call: CallContext,
         request: v1::ReportRequest,
     ) -> Result<v1::ReportResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let journey = find_published(&self.api, space, &request.journey)?;
         let (counters, positions, missing) = if request.partial {
             figures::available_counters(&self.api, &call, space, &request.journey).await?
@@ -404,8 +406,8 @@ impl JourneysService {
         call: CallContext,
         request: v1::ListEndpointsRequest,
     ) -> Result<v1::ListEndpointsResponse, Status> {
-        let space = workspace(&request.workspace)?;
-        let mut states = endpoints::states(&self.api, &call, &request, space).await;
+        let space = validate_workspace(&request.workspace)?;
+        let mut states = endpoints::cluster_wide_states(&self.api, &call, &request, space).await;
         let view = self.api.catalog.newest_view();
         let mut endpoints: Vec<v1::Endpoint> = view
             .workspace(space)
@@ -429,7 +431,7 @@ impl JourneysService {
         call: CallContext,
         request: v1::TryRequest,
     ) -> Result<v1::TryResponse, Status> {
-        let space = workspace(&request.workspace)?.to_owned();
+        let space = validate_workspace(&request.workspace)?.to_owned();
         let known = CompileContext {
             syntax: self.syntax_of(&space, &request.text),
             ..self.compile_context(&space)
@@ -443,7 +445,7 @@ impl JourneysService {
         call: &CallContext,
         request: &v1::PlanPublishRequest,
     ) -> Result<v1::PlanPublishResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         match self.compile(space, request.text.clone()).await? {
             Ok(checked) => {
                 plan_publish::plan(&self.api, call, space, &checked, &request.text).await
@@ -460,7 +462,7 @@ impl JourneysService {
         call: CallContext,
         request: v1::ReplayRequest,
     ) -> Result<v1::ReplayResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let compiled = match self.compile(space, request.text.clone()).await? {
             Ok(checked) => checked,
             Err(problems) => {
@@ -482,7 +484,7 @@ impl JourneysService {
         _: CallContext,
         request: v1::GetDraftRequest,
     ) -> Result<v1::GetDraftResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let drafts = self.api.catalog.texts(TextKind::JourneyDraft);
         Ok(v1::GetDraftResponse {
             draft: drafts.get(space, &request.journey).map(|d| drafts::draft_to_proto(d)),
@@ -494,7 +496,7 @@ impl JourneysService {
         _: CallContext,
         request: v1::ListDraftsRequest,
     ) -> Result<v1::ListDraftsResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let drafts = self.api.catalog.texts(TextKind::JourneyDraft);
         Ok(v1::ListDraftsResponse {
             drafts: drafts.in_workspace(space).map(|d| drafts::summary_to_proto(d)).collect(),

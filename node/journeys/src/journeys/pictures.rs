@@ -4,7 +4,7 @@ use crate::limits::{
     MAX_CLUSTER_PICTURE_BYTES, MAX_PICTURES_PER_WORKSPACE, MAX_WORKSPACE_PICTURE_BYTES,
 };
 use sojourn_engine::actions::email::pictures;
-use sojourn_engine::catalog::Texts;
+use sojourn_engine::catalog::SavedTexts;
 use sojourn_node_runtime::revised::TextEdit;
 use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
@@ -14,7 +14,7 @@ use sojourn_proto::v1;
 /// # Errors
 /// The name is taken, or there is no room.
 pub fn prepare_save(
-    all: &Texts,
+    all: &SavedTexts,
     request: &v1::PutPictureRequest,
     space: &str,
 ) -> Result<TextEdit, String> {
@@ -33,13 +33,18 @@ pub fn prepare_save(
     check_picture_limits(all, space, name, data.len())?;
     Ok(TextEdit::Save(Box::new(CatalogDraft {
         // The URLs in sent emails keep working.
-        text: old.map_or_else(|| pictures::token(data), |old| old.text.clone()),
+        text: old.map_or_else(|| pictures::content_token(data), |old| old.text.clone()),
         data: data.clone(),
         ..Default::default()
     })))
 }
 
-fn check_picture_limits(all: &Texts, space: &str, name: &str, size: usize) -> Result<(), String> {
+fn check_picture_limits(
+    all: &SavedTexts,
+    space: &str,
+    name: &str,
+    size: usize,
+) -> Result<(), String> {
     let replaced = all.get(space, name).map_or(0, |old| old.data.len());
     let own: usize = all.in_workspace(space).map(|one| one.data.len()).sum();
     let total: usize = all.all().map(|one| one.data.len()).sum();

@@ -13,7 +13,7 @@ use sojourn_journey::feature::{Feature, NEWEST_LEVEL};
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::problem::Problem;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_proto::stored::catalog_change::Change;
@@ -45,7 +45,7 @@ impl JourneysService {
             drafts::require_cluster_support(&self.api)?;
         }
         match request.share {
-            Some(0..100) => self.api.require(Feature::Rollouts)?,
+            Some(0..100) => self.api.require_feature(Feature::Rollouts)?,
             Some(100) | None => {}
             Some(_) => {
                 let expected = "expected a percentage from 0 to 100";
@@ -59,7 +59,7 @@ impl JourneysService {
         // During an upgrade the owner of the catalog may run a release that knows nothing of
         // feature levels.
         if self.api.catalog.level().get() < NEWEST_LEVEL {
-            let space = workspace(&request.workspace)?;
+            let space = validate_workspace(&request.workspace)?;
             if let Ok(checked) = self.compile(space, request.text.clone()).await? {
                 self.require_features(&checked.compiled)?;
             }
@@ -69,10 +69,10 @@ impl JourneysService {
 
     fn require_features(&self, journey: &CompiledJourney) -> Result<(), Status> {
         // A cluster without Liquid sends every tag as written anyway.
-        let has_liquid = self.api.require(Feature::Liquid).is_ok();
+        let has_liquid = self.api.require_feature(Feature::Liquid).is_ok();
         let is_needed = |feature: &&Feature| has_liquid || **feature != Feature::RelayTags;
         let mut features = journey.features.iter().filter(is_needed);
-        features.try_for_each(|feature| self.api.require(*feature))
+        features.try_for_each(|feature| self.api.require_feature(*feature))
     }
 
     pub(crate) async fn publish(
@@ -80,7 +80,7 @@ impl JourneysService {
         call: &CallContext,
         request: &v1::PublishRequest,
     ) -> Result<v1::PublishResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let checked = match self.compile(space, request.text.clone()).await? {
             Ok(checked) => checked,
             Err(problems) => return Err(problems_status(&problems)),
@@ -98,7 +98,7 @@ impl JourneysService {
         let position = self
             .api
             .catalog
-            .change(actor(&request.actor)?, call.time_left(), |state| {
+            .change(validate_actor(&request.actor)?, call.time_left(), |state| {
                 let journey = state.journeys.get(&key);
                 let versions = journey.map_or(&[][..], |j| &j.versions);
                 let live = journey.map_or(0, |j| j.live);
@@ -147,7 +147,7 @@ impl JourneysService {
                     version,
                     note: request.note.clone(),
                     tests: request.tests.clone(),
-                    liquid: self.api.require(Feature::Liquid).is_ok(),
+                    liquid: self.api.require_feature(Feature::Liquid).is_ok(),
                     rollout,
                 })))
             })
@@ -194,5 +194,5 @@ fn problems_status(problems: &[Problem]) -> Status {
             },
         })
         .collect();
-    errors::invalid(&violations)
+    errors::invalid_fields(&violations)
 }

@@ -26,7 +26,7 @@ use sojourn_journey::testing::replay::{Replay, ReplayResult};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::with_reason;
 use sojourn_node_runtime::every_shard::every_shard;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::{rpc, v1};
 use std::collections::{BTreeMap, BTreeSet};
@@ -73,12 +73,12 @@ pub(crate) async fn replay(
     };
     let asked = &Arc::new(ReplayQuery {
         span: request.span,
-        audiences: audiences(api, workspace(&request.workspace)?),
+        audiences: audiences(api, validate_workspace(&request.workspace)?),
         api: api.clone(),
         call: *call,
-        filter: Filter::from_proto(workspace(&request.workspace)?, Some(filter)).await?,
+        filter: Filter::from_proto(validate_workspace(&request.workspace)?, Some(filter)).await?,
         live,
-        text: Arc::new(checked.compiled.in_workspace(workspace(&request.workspace)?)),
+        text: Arc::new(checked.compiled.in_workspace(validate_workspace(&request.workspace)?)),
         limit: match request.limit as usize {
             0 => limits::DEFAULT_REPLAY_CUSTOMERS,
             limit => limit.min(limits::MAX_REPLAY_CUSTOMERS),
@@ -98,8 +98,8 @@ pub(crate) async fn replay(
         journey: journey.name.clone(),
         problems: checked.warnings.iter().map(problem_to_proto).collect(),
         live_version: journey.live,
-        live: Some(report(&Replay::new(asked.live.clone()))),
-        text: Some(report(&Replay::new(asked.text.clone()))),
+        live: Some(report_to_proto(&Replay::new(asked.live.clone()))),
+        text: Some(report_to_proto(&Replay::new(asked.text.clone()))),
         missing_shards,
         ..Default::default()
     };
@@ -184,8 +184,8 @@ fn replay_shard(
     }
 
     response.more = more;
-    response.live = Some(report(&live));
-    response.text = Some(report(&text));
+    response.live = Some(report_to_proto(&live));
+    response.text = Some(report_to_proto(&text));
     response.left_out = left_out.into_list();
     Ok(response)
 }
@@ -338,7 +338,7 @@ fn end_to_proto(replayed: &ReplayResult) -> v1::ReplayEnd {
     }
 }
 
-fn report(replay: &Replay) -> v1::ReplayReport {
+fn report_to_proto(replay: &Replay) -> v1::ReplayReport {
     let figures = replay.metrics();
     let stages = replay.compiled().stages.iter().map(|stage| {
         let counted = figures.stages.get(&stage.name);

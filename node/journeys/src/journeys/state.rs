@@ -1,7 +1,7 @@
 //! `Journeys.Activate` and `Journeys.Deactivate`, which run on the catalog's owner. Both bring a
 //! deleted journey back.
 
-use super::{JourneysService, find_published, refuse_generated};
+use super::{JourneysService, find_published, reject_broadcast_journey};
 use crate::audiences::usage;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::batches::{BatchControl, enrolment, has_ended};
@@ -9,7 +9,7 @@ use sojourn_engine::catalog::view::{journey_state_from_proto, journey_state_to_p
 use sojourn_engine::clock;
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_proto::stored::catalog_change::Change;
@@ -30,7 +30,7 @@ impl JourneysService {
         call: &CallContext,
         request: &v1::ActivateRequest,
     ) -> Result<v1::ActivateResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let before = match find_published(&self.api, space, &request.journey) {
             Ok(journey) => self.info(call, space, &journey).await,
             Err(_) => v1::JourneyInfo::default(),
@@ -58,7 +58,7 @@ impl JourneysService {
         request: &v1::DeactivateRequest,
     ) -> Result<(), Status> {
         if request.entries_wait {
-            self.api.require(Feature::WaitingEntries)?;
+            self.api.require_feature(Feature::WaitingEntries)?;
         }
         Ok(())
     }
@@ -68,7 +68,7 @@ impl JourneysService {
         call: &CallContext,
         request: &v1::DeactivateRequest,
     ) -> Result<v1::DeactivateResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let mode = request.mode();
         if matches!(mode, v1::JourneyState::Unspecified | v1::JourneyState::Active) {
             return Err(errors::invalid_field("mode", "expected HELD, DROPPED or DRAINING"));
@@ -97,19 +97,19 @@ impl JourneysService {
         target: TargetState,
         actor_name: &str,
     ) -> Result<v1::JourneyInfo, Status> {
-        refuse_generated(name)?;
+        reject_broadcast_journey(name)?;
         let TargetState { state, entries_wait, .. } = target;
         let discard_entries =
             target.discard_entries && self.api.catalog.level().has(Feature::WaitingEntries);
         let key = (space.to_owned(), name.to_owned());
         if discard_entries {
-            self.cancel_enrolments(call, &key, actor(actor_name)?).await?;
+            self.cancel_enrolments(call, &key, validate_actor(actor_name)?).await?;
         }
 
         let position = self
             .api
             .catalog
-            .change(actor(actor_name)?, call.time_left(), |now| {
+            .change(validate_actor(actor_name)?, call.time_left(), |now| {
                 let Some(journey) = now.journeys.get(&key) else {
                     return Err(format!("no journey {} was published", key.1));
                 };
@@ -180,7 +180,7 @@ impl JourneysService {
             .ok()
             .filter(|j| Some((j.live, j.rollout)) == stored)
             .ok_or("the journey has just been published; try again")?;
-        usage::require_for_entry(state, &key.0, &viewed)
+        usage::require_for_entry_versions(state, &key.0, &viewed)
     }
 }
 

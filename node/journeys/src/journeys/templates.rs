@@ -4,9 +4,9 @@
 use super::drafts;
 use crate::limits;
 use sojourn_engine::actions::email::template::{
-    Library, is_layout, layout_name, missing_layout, split_name, stored_name,
+    Library, is_layout, layout_name, missing_layout_error, normalise_template_name, split_name,
 };
-use sojourn_engine::catalog::{JourneyView, Texts};
+use sojourn_engine::catalog::{JourneyView, SavedTexts};
 use sojourn_journey::customers::plan::JourneyState;
 use sojourn_journey::language::action_kind::Destination;
 use sojourn_journey::language::compiled::{Body, CompiledJourney};
@@ -34,7 +34,7 @@ pub(super) fn email_actions(
 /// The templates that one email action can send.
 pub(super) fn sent_by(email: &BTreeMap<String, Body>, saved: &Library) -> Vec<String> {
     match email.get("template") {
-        Some(Body::Plain(name)) => vec![stored_name(&name.to_text())],
+        Some(Body::Plain(name)) => vec![normalise_template_name(&name.to_text())],
         Some(Body::Text(computed)) => saved
             .all()
             .filter(|t| !is_layout(t) && can_produce(computed, &t.journey))
@@ -94,7 +94,7 @@ fn can_produce(computed: &Template, name: &str) -> bool {
 /// # Errors
 /// Its layout does not exist, a template would become a layout or the reverse, or there is no room.
 pub fn prepare_save(
-    all: &Texts,
+    all: &SavedTexts,
     mut new: CatalogDraft,
     expected: u64,
     with_history: bool,
@@ -106,7 +106,7 @@ pub fn prepare_save(
     drafts::prepare_save(all, new, expected)
 }
 
-fn check_kinds(all: &Texts, new: &CatalogDraft) -> Result<(), String> {
+fn check_kinds(all: &SavedTexts, new: &CatalogDraft) -> Result<(), String> {
     let kind = |text: &CatalogDraft| {
         if is_layout(text) { "layout" } else { "template" }
     };
@@ -125,23 +125,23 @@ fn check_kinds(all: &Texts, new: &CatalogDraft) -> Result<(), String> {
         return Ok(());
     };
     match all.get(&new.workspace, layout) {
-        None => Err(missing_layout(layout)),
+        None => Err(missing_layout_error(layout)),
         Some(saved) if is_layout(saved) => Ok(()),
         Some(_) => Err(format!("`{layout}` is a template, not a layout")),
     }
 }
 
 /// The bytes of all templates' earlier revisions.
-pub fn history_bytes(all: &Texts) -> usize {
-    all.all().map(|saved| earlier_bytes(saved)).sum()
+pub fn history_bytes(all: &SavedTexts) -> usize {
+    all.all().map(|saved| earlier_revision_bytes(saved)).sum()
 }
 
-fn earlier_bytes(saved: &CatalogDraft) -> usize {
+fn earlier_revision_bytes(saved: &CatalogDraft) -> usize {
     saved.earlier.iter().map(|earlier| earlier.text.len()).sum()
 }
 
-fn revisions_to_keep(all: &Texts, replaced: &CatalogDraft) -> u32 {
-    let others = history_bytes(all) - earlier_bytes(replaced);
+fn revisions_to_keep(all: &SavedTexts, replaced: &CatalogDraft) -> u32 {
+    let others = history_bytes(all) - earlier_revision_bytes(replaced);
     let room = limits::MAX_TOTAL_TEMPLATE_HISTORY_BYTES
         .saturating_sub(others)
         .min(limits::MAX_TEMPLATE_HISTORY_BYTES);

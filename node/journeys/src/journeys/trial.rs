@@ -103,11 +103,12 @@ impl EmailRenderer {
         }
         let action = &recorded.action;
         let is_staff = message::action_at(&self.journey, &action.place)
-            .is_some_and(|a| message::is_internal(a, customer));
+            .is_some_and(|a| message::is_staff_email(a, customer));
         let to = Recipient::new(customer, execution, &self.journey.base, recorded.at);
-        let mut rendered = preview::dry_run(action, &self.templates, to.staff(is_staff));
+        let mut rendered =
+            preview::dry_run(action, &self.templates, to.with_staff_reader(is_staff));
         let needs_consent = message::action_at(&self.journey, &action.place)
-            .is_some_and(|a| !a.options.required && !message::is_internal(a, customer));
+            .is_some_and(|a| !a.options.required && !message::is_staff_email(a, customer));
         if needs_consent && consent::unsubscribed_at(customer).is_some() {
             // Production skips this message before it renders it, so it cannot fail.
             let (subject, _) = rendered.unwrap_or_default();

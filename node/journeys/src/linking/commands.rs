@@ -51,7 +51,7 @@ pub async fn link(
     identifiers: &[Identifier],
     cause: LinkCause,
 ) -> Result<LinkOutcome, Status> {
-    let settings = settings(api, workspace, identifiers)?;
+    let settings = settings_if_linkable(api, workspace, identifiers)?;
     let route = settings
         .route(identifiers)
         .map_err(refusal_status)?
@@ -78,7 +78,7 @@ pub async fn merge(
     by: Attribution,
     command_id: &str,
 ) -> Result<Identifier, Status> {
-    let settings = settings(api, workspace, &[from.clone(), into.clone()])?;
+    let settings = settings_if_linkable(api, workspace, &[from.clone(), into.clone()])?;
     let mut router = Router::new(&*api.router, workspace, call.until);
     router.merge(&settings, (from, into), by, command_id).await.map_err(failure_status)
 }
@@ -99,19 +99,19 @@ pub async fn unlink(
     if command_id.is_empty() {
         return Err(errors::invalid_field("id", "it is missing"));
     }
-    settings(api, workspace, std::slice::from_ref(identifier))?;
+    settings_if_linkable(api, workspace, std::slice::from_ref(identifier))?;
     let mut router = Router::new(&*api.router, workspace, call.until);
     router.unlink(identifier, &by, command_id).await.map_err(failure_status)
 }
 
 /// The workspace's settings, if this node may change the links of these identifiers now.
-fn settings(
+fn settings_if_linkable(
     api: &ApiContext,
     workspace: &str,
     identifiers: &[Identifier],
 ) -> Result<Settings, Status> {
     if api.topology.is_suspended() {
-        return Err(errors::status_of(sojourn_node_runtime::context::SUSPENDED_REPLY));
+        return Err(errors::reply_to_status(sojourn_node_runtime::context::SUSPENDED_REPLY));
     }
     let view = api.catalog.newest_view();
     let Some(settings) = view.workspace(workspace).and_then(|w| w.identity()) else {

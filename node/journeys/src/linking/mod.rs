@@ -19,7 +19,7 @@ use sojourn_journey::executions::event::Attribution;
 use sojourn_journey::linking::{LinkCause, Settings};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::fields::{actor, identifier, workspace};
+use sojourn_node_runtime::fields::{parse_identifier, validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_node_runtime::service;
@@ -67,7 +67,7 @@ pub(crate) fn parse_identifiers(
 ) -> Result<Vec<Identifier>, Status> {
     sent.iter()
         .enumerate()
-        .map(|(index, sent)| identifier(&format!("{field}[{index}]"), Some(sent.clone())))
+        .map(|(index, sent)| parse_identifier(&format!("{field}[{index}]"), Some(sent.clone())))
         .collect()
 }
 
@@ -86,7 +86,7 @@ fn require_linkable(settings: &Settings, field: &str, sent: &Identifier) -> Resu
 /// Validates the fields that every manual change has.
 fn validate_author(id: &str, actor: String, reason: String) -> Result<Attribution, Status> {
     for (field, text, most) in [
-        ("id", id, sojourn_journey::limits::SIGNAL_ID_BYTES),
+        ("id", id, sojourn_journey::limits::MAX_SIGNAL_ID_BYTES),
         ("actor", actor.as_str(), 256),
         ("reason", reason.as_str(), MAX_REASON_BYTES),
     ] {
@@ -104,8 +104,8 @@ impl LinkingService {
         call: &CallContext,
         request: &v1::PutIdentitySettingsRequest,
     ) -> Result<v1::PutIdentitySettingsResponse, Status> {
-        let space = workspace(&request.workspace)?;
-        let by = actor(&request.actor)?;
+        let space = validate_workspace(&request.workspace)?;
+        let by = validate_actor(&request.actor)?;
         let sent = request.settings.clone().unwrap_or_default();
         let ignored = parse_identifiers("settings.ignored", &sent.ignored)?;
         let new = Settings::new(sent.names, sent.shared, ignored)
@@ -144,7 +144,7 @@ impl LinkingService {
         let warnings =
             space.journeys.values().filter(|journey| !journey.deleted).filter_map(|journey| {
                 let (_, live) = space.live(&journey.name)?;
-                let warning = settings.differs_from(&live.identify_by)?;
+                let warning = settings.describe_identify_by_mismatch(&live.identify_by)?;
                 Some(format!("journey {}: {warning}", journey.name))
             });
         warnings.collect()
@@ -156,7 +156,7 @@ impl LinkingService {
         request: v1::GetIdentitySettingsRequest,
     ) -> Result<v1::GetIdentitySettingsResponse, Status> {
         let state = self.api.catalog.state();
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         // Any permission will do, because senders need the settings to keep a customer's signals in
         // order.
         if call.caller.permissions(&state.access, space).is_empty() {
@@ -175,7 +175,7 @@ impl LinkingService {
         call: CallContext,
         request: v1::LinkRequest,
     ) -> Result<v1::LinkResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let settings = settings(&self.api, space)?;
         let mut sent = parse_identifiers("identifiers", &request.identifiers)?;
         let by = validate_author(&request.id, request.actor, request.reason)?;
@@ -212,10 +212,10 @@ impl LinkingService {
         call: CallContext,
         request: v1::MergeRequest,
     ) -> Result<v1::MergeResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let settings = settings(&self.api, space)?;
-        let from = identifier("from", request.from)?;
-        let into = identifier("into", request.into)?;
+        let from = parse_identifier("from", request.from)?;
+        let into = parse_identifier("into", request.into)?;
         for (field, one) in [("from", &from), ("into", &into)] {
             // A value that no longer counts as an identifier may still be a customer's key.
             if !matches!(settings.route(std::slice::from_ref(one)), Ok(Some(_))) {
@@ -251,9 +251,9 @@ impl LinkingService {
         call: CallContext,
         request: v1::UnlinkRequest,
     ) -> Result<v1::UnlinkResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         settings(&self.api, space)?;
-        let sent = identifier("identifier", request.identifier)?;
+        let sent = parse_identifier("identifier", request.identifier)?;
         let by = validate_author(&request.id, request.actor, request.reason)?;
         self.require_customer(&call, space, &sent).await?;
         commands::unlink(&self.api, &call, space, &sent, by, &request.id).await?;
@@ -266,7 +266,7 @@ impl LinkingService {
         call: CallContext,
         request: v1::ResolveRequest,
     ) -> Result<v1::ResolveResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         if request.identifiers.len() > MAX_RESOLVE_IDENTIFIERS {
             let why = format!("expected at most {MAX_RESOLVE_IDENTIFIERS}");
             return Err(errors::invalid_field("identifiers", why));

@@ -6,7 +6,7 @@ use sojourn_engine::clock;
 use sojourn_engine::convert::value::value_to_proto;
 use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::customers::adoption::{
-    MergeParameters, RunPosition, Superseded, merge_customer_runs,
+    MergeParameters, RunPosition, SupersededRun, merge_customer_runs,
 };
 use sojourn_journey::customers::customer::{Customer, Run};
 use sojourn_journey::data::time::Time;
@@ -55,7 +55,7 @@ pub(super) async fn merge(
         level: api.catalog.level().get(),
         history: None,
         target: Some(&ours.key),
-        positions: &contested_positions(api, call, workspace, sides).await?,
+        positions: &conflicting_run_positions(api, call, workspace, sides).await?,
     };
 
     let mut merged = into.clone();
@@ -75,12 +75,12 @@ pub(super) async fn merge(
         attributes: attribute_choices(sides, &merged),
         left_out: adoption.left_out,
         superseded,
-        warnings: warnings(settings, sides),
+        warnings: identifier_conflict_warnings(settings, sides),
     })
 }
 
 /// The positions of the active runs that the other customer has a rival for.
-async fn contested_positions(
+async fn conflicting_run_positions(
     api: &Arc<ApiContext>,
     call: &CallContext,
     workspace: &str,
@@ -147,7 +147,7 @@ fn attribute_choices(sides: [&Customer; 2], merged: &Customer) -> Vec<v1::Attrib
     choices.collect()
 }
 
-fn superseded_to_proto(run: Superseded) -> v1::SupersededRun {
+fn superseded_to_proto(run: SupersededRun) -> v1::SupersededRun {
     v1::SupersededRun {
         journey: run.journey,
         instance: run.instance,
@@ -157,7 +157,7 @@ fn superseded_to_proto(run: Superseded) -> v1::SupersededRun {
 }
 
 /// Names the strongest identifier that both customers have, with different values.
-fn warnings(settings: &Settings, sides: [&Customer; 2]) -> Vec<String> {
+fn identifier_conflict_warnings(settings: &Settings, sides: [&Customer; 2]) -> Vec<String> {
     let mut differing = settings.names.iter().filter(|n| !settings.shared.contains(*n)).filter_map(|name| {
         let [ours, theirs] = sides.map(|side| side.owned_identifiers().find(|i| i.name == *name));
         let ours = &ours?.value;

@@ -13,7 +13,7 @@ use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::linking::{LinkCause, Settings};
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::page_token::{self, Hex, PageToken as _};
 use sojourn_proto::{rpc, v1};
@@ -84,7 +84,7 @@ pub(crate) async fn conflicts(
     request: v1::ListConflictsRequest,
 ) -> Result<v1::ListConflictsResponse, Status> {
     let api = &*service.api;
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let cursor = Cursor::parse(api, &request.page_token)?;
     if !is_linking_enabled(api, space) {
         return Ok(v1::ListConflictsResponse::default());
@@ -110,7 +110,7 @@ pub(crate) async fn backfill(
     request: v1::BackfillRequest,
 ) -> Result<v1::BackfillResponse, Status> {
     let api = &*service.api;
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let cursor = Cursor::parse(api, &request.page_token)?;
     let settings = &settings(api, space)?;
     let apply = request.apply;
@@ -118,10 +118,11 @@ pub(crate) async fn backfill(
 
     let here = |shard: Arc<Shard>, _| async move {
         let rules = settings.clone();
-        let has_unlinked = move |customer: &Customer| !rules.unlinked(customer).is_empty();
+        let has_unlinked =
+            move |customer: &Customer| !rules.identifiers_to_backfill(customer).is_empty();
         let (customers, next_page_token) =
             cursor.read_page(api, shard, space, has_unlinked).await?;
-        let unlinked = customers.iter().map(|c| settings.unlinked(c).len() as u64);
+        let unlinked = customers.iter().map(|c| settings.identifiers_to_backfill(c).len() as u64);
         let mut page = v1::BackfillResponse {
             customers: customers.len() as u64,
             identifiers: unlinked.sum(),
@@ -162,7 +163,7 @@ async fn link_all(
     let mut conflicts = 0;
     loop {
         let customer = customer_or_empty(api, call, workspace, &key).await?;
-        let unlinked = settings.unlinked(&customer);
+        let unlinked = settings.identifiers_to_backfill(&customer);
         let Some(next) = unlinked.into_iter().find(|i| !tried.contains(i)).cloned() else {
             return Ok((linked, conflicts));
         };
@@ -187,7 +188,7 @@ mod tests {
     #[test]
     fn page_token_encoding_matches_earlier_releases() {
         let cursor = |shard, after| Cursor { shard, after };
-        page_token::assert_text(cursor(1, None), "1.");
-        page_token::assert_text(cursor(12, Some(Hex(0xabc))), "12.abc");
+        page_token::assert_round_trip(cursor(1, None), "1.");
+        page_token::assert_round_trip(cursor(12, Some(Hex(0xabc))), "12.abc");
     }
 }

@@ -6,7 +6,7 @@ mod summary;
 use crate::audiences::usage;
 use crate::executions::ExecutionsService;
 use crate::executions::commands::ValidatedCommand;
-use crate::journeys::{find_published, refuse_generated};
+use crate::journeys::{find_published, reject_broadcast_journey};
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::convert::migration::migration_from_proto;
 use sojourn_journey::executions::decide::CommandKind;
@@ -64,7 +64,7 @@ pub(crate) fn validate(
     journey: &str,
     migration: &v1::Migration,
 ) -> Result<CheckedMigration, Status> {
-    refuse_generated(journey)?;
+    reject_broadcast_journey(journey)?;
     let journey = find_published(api, workspace, journey)?;
     let new = compiled_version(&journey, migration.to_version)?;
     let complete = usage::require_existing(&api.catalog.state(), workspace, &new);
@@ -103,9 +103,9 @@ impl ExecutionsService {
             let get = v1::GetExecutionRequest { execution, options: None };
             let found = self.get(call, get).await?.execution.unwrap_or_default();
             let workspace = workspace.unwrap_or_default();
-            let workspace = sojourn_node_runtime::fields::workspace(&workspace)?;
+            let workspace = sojourn_node_runtime::fields::validate_workspace(&workspace)?;
             validate(&self.api, workspace, &found.journey, migration)?;
         }
-        self.command(&call, &order, &request, rpc::executions::Migrate).await
+        self.run_command(&call, &order, &request, rpc::executions::Migrate).await
     }
 }

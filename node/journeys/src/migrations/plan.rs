@@ -7,13 +7,13 @@ use crate::audiences::{audience_index, membership};
 use crate::executions::filter::{Filter, require_audiences, require_level};
 use crate::executions::list::walk;
 use crate::executions::{read_error_status, run_blocking_read};
-use crate::journeys::{JourneysService, find_published, refuse_generated};
+use crate::journeys::{JourneysService, find_published, reject_broadcast_journey};
 use sojourn_engine::owner::Shard;
-use sojourn_engine::past::with_activity;
+use sojourn_engine::past::with_backfilled_activity;
 use sojourn_engine::shard::queries::read::{self, ReadError};
 use sojourn_engine::shard::queries::read_backfill;
 use sojourn_engine::shard::replica::customer::{CustomerState, customer_of};
-use sojourn_journey::customers::contact::message::{action_at, is_internal};
+use sojourn_journey::customers::contact::message::{action_at, is_staff_email};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::{Catalog, JourneyState};
 use sojourn_journey::executions::decide::{JourneyGate, Moment};
@@ -22,7 +22,7 @@ use sojourn_journey::executions::execution::{Execution, Status as ExecutionStatu
 use sojourn_journey::executions::migration::{Backfill, BackfilledValues, preview};
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::every_shard::every_shard;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::{rpc, v1};
 use std::borrow::Cow;
@@ -36,7 +36,7 @@ impl JourneysService {
         call: CallContext,
         request: v1::PlanMigrationRequest,
     ) -> Result<v1::PlanMigrationResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         require_level(&self.api, request.filter.as_ref())?;
         require_audiences(&self.api, space, request.filter.as_ref())?;
         let checked = &Arc::new(self.check_migration(space, &request).await?);
@@ -74,7 +74,7 @@ impl JourneysService {
         if request.text.is_empty() {
             return validate(&self.api, space, &request.journey, migration);
         }
-        refuse_generated(&request.journey)?;
+        reject_broadcast_journey(&request.journey)?;
         let journey = find_published(&self.api, space, &request.journey)?;
         let invalid = |why: String| errors::invalid_field("text", why);
         let new = match self.compile(space, request.text.clone()).await? {
@@ -113,7 +113,7 @@ fn plan_shard(
     let mut result = Ok(());
     let stopped = walk(shard, filter, None, until, |(hash, ..), execution| {
         if execution.journey == *journey && checked.migration.selects(workspace, execution) {
-            summary.count(&execution.visit.stage);
+            summary.count_selected(&execution.visit.stage);
             if Instant::now() < try_until {
                 let trial = Trial { shard, checked, workspace, moment };
                 result = trial.run(hash, execution, &mut summary);
@@ -166,14 +166,14 @@ impl Trial<'_> {
                 let reaches_customer = |action: &Action| {
                     let defined = action_at(new, &action.place);
                     action.kind.can_be_message()
-                        && !defined.is_some_and(|defined| is_internal(defined, &customer))
+                        && !defined.is_some_and(|defined| is_staff_email(defined, &customer))
                 };
                 let contacts = preview.actions.iter().any(reaches_customer);
                 let is_held = execution.status == ExecutionStatus::Held
                     || self.moment.gate == JourneyGate::Held;
-                into.add(preview, contacts, is_held);
+                into.add_migratable(preview, contacts, is_held);
             }
-            Err(refusal) => into.refuse(refusal.text, id),
+            Err(refusal) => into.add_refused_execution(refusal.text, id),
         }
         Ok(())
     }
@@ -186,6 +186,6 @@ impl Trial<'_> {
             Cow::Borrowed(_) => known.customer.clone(),
             Cow::Owned(updated) => Arc::new(updated),
         };
-        with_activity(&self.shard.context, hash, known, customer)
+        with_backfilled_activity(&self.shard.context, hash, known, customer)
     }
 }

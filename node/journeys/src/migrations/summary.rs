@@ -2,7 +2,7 @@
 
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::executions::migration::{
-    MigrationVersions, Preview, TimerFate, can_wait_in, describe_timer, losses,
+    MigrationVersions, Preview, TimerFate, can_wait_in, describe_losses, describe_timer,
 };
 use sojourn_proto::v1;
 use std::cmp::Reverse;
@@ -22,13 +22,13 @@ pub(super) struct MigrationSummary {
 
 impl MigrationSummary {
     /// Counts a selected execution.
-    pub fn count(&mut self, stage: &str) {
+    pub fn count_selected(&mut self, stage: &str) {
         self.totals.executions += 1;
         *self.stages.entry(stage.to_owned()).or_default() += 1;
     }
 
     /// Adds an execution that can be migrated.
-    pub fn add(&mut self, preview: Preview, contacts: bool, is_held: bool) {
+    pub fn add_migratable(&mut self, preview: Preview, contacts: bool, is_held: bool) {
         self.totals.examined += 1;
         self.totals.move_at_once += u64::from(preview.moves);
         self.totals.act_at_once += u64::from(!preview.actions.is_empty());
@@ -48,7 +48,7 @@ impl MigrationSummary {
     }
 
     /// Adds an execution that would be refused.
-    pub fn refuse(&mut self, reason: String, execution: ExecutionId) {
+    pub fn add_refused_execution(&mut self, reason: String, execution: ExecutionId) {
         self.totals.examined += 1;
         self.totals.refused += 1;
         self.add_refusal(v1::MigrationRefusal {
@@ -138,7 +138,7 @@ pub(super) fn merge(
     }
 
     let in_use = occupied.iter().filter(|(_, executions)| **executions > 0);
-    plan.losses = in_use.flat_map(|(stage, _)| losses(versions, stage)).collect();
+    plan.losses = in_use.flat_map(|(stage, _)| describe_losses(versions, stage)).collect();
     plan.losses.sort();
     plan.losses.dedup();
 

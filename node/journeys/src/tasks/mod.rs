@@ -17,7 +17,7 @@ use sojourn_journey::executions::execution::{Execution, PendingAction};
 use sojourn_journey::executions::task::Task;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::every_shard::every_shard;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
 use sojourn_proto::{rpc, v1};
@@ -73,12 +73,12 @@ fn to_proto(item: &WorkItem, (owed, state): (PendingAction, Arc<Execution>)) -> 
         data: owed.action.body.into(),
         outcomes,
         stale_reason,
-        outdated: state.is_outdated(item.number),
+        outdated: state.is_action_superseded(item.number),
     }
 }
 
 /// The due and opening times of a task, as [`keep_most_urgent`] compares them.
-type Rank = (i64, i64);
+type UrgencyRank = (i64, i64);
 
 /// Reads a shard's tasks in order, until they can no longer be on the page. `best` has the ranks
 /// and IDs of the first tasks that this node has found in any shard: one more than a page, to show
@@ -87,7 +87,7 @@ fn list_in_shard(
     shard: &Shard,
     space: &str,
     request: &v1::ListTasksRequest,
-    best: &Mutex<BTreeSet<(Rank, String)>>,
+    best: &Mutex<BTreeSet<(UrgencyRank, String)>>,
 ) -> Vec<v1::Task> {
     let rank = |item: &WorkItem| {
         (item.times.due.unwrap_or(i64::MAX), item.times.opened.unwrap_or_default())
@@ -172,7 +172,7 @@ impl TasksService {
         call: CallContext,
         request: v1::ListTasksRequest,
     ) -> Result<v1::ListTasksResponse, Status> {
-        let space = workspace(&request.workspace)?.to_owned();
+        let space = validate_workspace(&request.workspace)?.to_owned();
         let most = page_size(&request);
         let best = Arc::new(Mutex::default());
         let here = |shard: Arc<Shard>, _| {
@@ -205,7 +205,7 @@ impl TasksService {
         let order =
             ValidatedCommand::from_request(Some(command), CommandKind::ClaimTask { action, to })?;
         let executions = ExecutionsService { api: self.api.clone() };
-        executions.command(&call, &order, &request, rpc::tasks::Claim).await
+        executions.run_command(&call, &order, &request, rpc::tasks::Claim).await
     }
 
     pub(crate) async fn complete(
@@ -219,7 +219,7 @@ impl TasksService {
             command_request(execution, [&request.request_id, &request.actor, &request.reason]);
         let order = ValidatedCommand::from_request(Some(command), what)?;
         let executions = ExecutionsService { api: self.api.clone() };
-        executions.command(&call, &order, &request, rpc::tasks::Complete).await
+        executions.run_command(&call, &order, &request, rpc::tasks::Complete).await
     }
 }
 
@@ -244,7 +244,7 @@ pub(crate) fn parse_result(json: &[u8], field: &str) -> Result<Value, Status> {
     if json.is_empty() {
         return Ok(Value::Null);
     }
-    let most = sojourn_journey::limits::FACT_BYTES;
+    let most = sojourn_journey::limits::MAX_FACT_BYTES;
     if json.len() > most {
         let text = format!("it has {} bytes: expected at most {most}", json.len());
         return Err(errors::invalid_field(field, text));

@@ -9,7 +9,7 @@ use sojourn_journey::customers::plan::JourneyState;
 use sojourn_journey::executions::decide::{CommandKind, JourneyGate, Moment};
 use sojourn_journey::executions::execution::Status as ExecutionStatus;
 use sojourn_journey::executions::task;
-use sojourn_node_runtime::errors::status_of;
+use sojourn_node_runtime::errors::reply_to_status;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::ReadFreshness;
 use sojourn_proto::{rpc, v1};
@@ -38,14 +38,14 @@ fn predict(
     what: CommandKind,
 ) -> Result<v1::PreviewTaskResponse, Status> {
     let before = &*found.execution;
-    let compiled = found.compiled()?;
+    let compiled = found.compiled_journey()?;
     let gate = match found.journey_state() {
         JourneyState::Held | JourneyState::Dropped => JourneyGate::Held,
         JourneyState::Active | JourneyState::Draining => JourneyGate::Open,
     };
     let moment = Moment { gate, ..Moment::now(sojourn_engine::clock::wall()) };
-    let after = task::preview(&compiled, before, &found.customer.customer, what, moment)
-        .map_err(|refusal| status_of(Reply::Refused(refusal.text)))?;
+    let after = task::preview_completion(&compiled, before, &found.customer.customer, what, moment)
+        .map_err(|refusal| reply_to_status(Reply::Refused(refusal.text)))?;
 
     let stage = compiled.stages.iter().find(|s| s.name == after.visit.stage);
     let status = match after.status {
@@ -55,7 +55,7 @@ fn predict(
     Ok(v1::PreviewTaskResponse {
         stage_title: stage.map_or(&after.visit.stage, |s| &s.title).clone(),
         moves: after.visit.number != before.visit.number || after.is_ended() != before.is_ended(),
-        outdated: before.is_outdated(action),
+        outdated: before.is_action_superseded(action),
         status: status_to_proto(status).into(),
         outcome: after.outcome.unwrap_or_default(),
         stage: after.visit.stage,

@@ -25,7 +25,7 @@ use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::executions::decide::AttemptResult;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::CallKind;
 use sojourn_node_runtime::router::{RecordLocation, follow, moved_status};
@@ -51,7 +51,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 service!(WorkersService);
 
-fn lease(ms: u32) -> Span {
+fn lease_duration(ms: u32) -> Span {
     let ms = if ms == 0 { DEFAULT_LEASE_MS } else { ms.min(MAX_LEASE_MS) };
     Span(i64::from(ms) * 1_000)
 }
@@ -175,7 +175,7 @@ impl WorkersService {
         space: &str,
         most: usize,
     ) -> Vec<v1::Call> {
-        let until = clock::wall().plus(lease(request.lease_ms));
+        let until = clock::wall().plus(lease_duration(request.lease_ms));
         let mut taken = Vec::new();
         for shard in self.owned_shards() {
             let room = most - taken.len();
@@ -298,7 +298,7 @@ impl WorkersService {
         call: CallContext,
         request: v1::TakeCallsRequest,
     ) -> Result<v1::TakeCallsResponse, Status> {
-        let space = workspace(&request.workspace)?.to_owned();
+        let space = validate_workspace(&request.workspace)?.to_owned();
         validate_names(&request.names)?;
 
         let wait = Duration::from_millis(request.wait_ms.into());
@@ -322,7 +322,7 @@ impl WorkersService {
                 // The caller may have lost access while it waited.
                 let state = self.api.catalog.access();
                 let caller = call.caller;
-                caller.check(&state, clock::wall().0)?;
+                caller.check_still_valid(&state, clock::wall().0)?;
                 caller.require(&state, Permission::ActionsWork, &space)?;
             }
         }
@@ -373,7 +373,7 @@ impl WorkersService {
 
         // A new owner may not have put this call on its work board yet, but has it in the
         // customer's record.
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let found = find_call(&shard, space, hash, &id).await?;
         if let Some(WorkerOutcome::ExtendMs(ms)) = given.what {
             let until = clock::wall().plus(Span(i64::from(ms.min(MAX_LEASE_MS)) * 1_000));
@@ -418,7 +418,7 @@ impl WorkersService {
         };
         match self.api.send_locally(item.customer, input, call).await {
             Reply::Receipt(_) => Ok(answer(true, "")),
-            other => Err(errors::status_of(other)),
+            other => Err(errors::reply_to_status(other)),
         }
     }
 
@@ -431,7 +431,7 @@ impl WorkersService {
         failure: &v1::CallFailure,
     ) -> AttemptResult {
         if let Some(attempt) = current_attempt(shard, item) {
-            gate::release(&self.api.actions, &attempt);
+            gate::release_cap_reservation(&self.api.actions, &attempt);
         }
 
         let error = format!("{worker}: {}", failure.error);

@@ -6,7 +6,7 @@ use sojourn_node_runtime::access::Admission;
 use sojourn_node_runtime::access::rule::Rule;
 use sojourn_node_runtime::dispatch::end_when_access_lapses;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::codec::Encoded;
 use sojourn_proto::rpc::{self, Rpc};
@@ -32,14 +32,15 @@ impl WorkersService {
             return Err(errors::invalid_field("subscribe", "it must be the first message"));
         };
         if subscribe.workspace.is_empty() {
-            subscribe.workspace = call.caller.own_workspace(&self.api.catalog.access()).to_owned();
+            subscribe.workspace =
+                call.caller.default_workspace(&self.api.catalog.access()).to_owned();
         }
 
         let admission = Admission {
             caller: call.caller,
             rule: Rule::Needs(Permission::ActionsWork),
             operation: rpc::workers::Work::PATH,
-            workspace: Some(workspace(&subscribe.workspace)?.to_owned()),
+            workspace: Some(validate_workspace(&subscribe.workspace)?.to_owned()),
         };
         admission.admit(&self.api, &subscribe.worker)?;
         validate_names(&subscribe.names)?;
@@ -83,7 +84,7 @@ impl WorkersService {
                 lease_ms: subscribe.lease_ms,
                 ..Default::default()
             };
-            let space = workspace(&subscribe.workspace).unwrap_or("default");
+            let space = validate_workspace(&subscribe.workspace).unwrap_or("default");
             let call = opened.with_fresh_deadline(Instant::now());
 
             if free > 0 {

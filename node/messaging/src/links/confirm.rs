@@ -73,7 +73,7 @@ async fn resolve_subscription(
         return Ok(SubscriptionState::Unconfirmed);
     }
     // Existing subscribers confirm too, so that a journey that waits for them continues.
-    visit.join(std::slice::from_ref(&topic.topic)).await?;
+    visit.join_topics(std::slice::from_ref(&topic.topic)).await?;
     Ok(if visit.topics().await?.contains(&(topic, true)) {
         SubscriptionState::Subscribed
     } else {

@@ -37,11 +37,11 @@ const MAX_USER_AGENT_CHARS: usize = 512;
 const SCANNER_WINDOW_SECONDS: i64 = 60;
 
 /// A transparent image of one pixel.
-const PIXEL: &[u8] = &[
+const TRACKING_PIXEL_GIF: &[u8] = &[
     0x47, 0x49, 0x46, 0x38, 0x39, 0x61, 1, 0, 1, 0, 0x80, 0, 0, 0, 0, 0, 0, 0, 0, 0x21, 0xf9, 4, 1,
     0, 0, 0, 0, 0x2c, 0, 0, 0, 0, 1, 0, 1, 0, 0, 2, 2, 0x44, 1, 0, 0x3b,
 ];
-const HEADERS: [(HeaderName, &str); 4] = [
+const RESPONSE_HEADERS: [(HeaderName, &str); 4] = [
     (header::CACHE_CONTROL, "no-store"),
     (header::REFERRER_POLICY, "no-referrer"),
     (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
@@ -52,7 +52,7 @@ const HEADERS: [(HeaderName, &str); 4] = [
 ];
 
 pub(super) fn read_link(api: &ApiContext, kind: LinkKind, token: &str) -> Option<MailLink> {
-    MailLink::read(api.catalog.hooks().key()?, kind, token)
+    MailLink::from_token(api.catalog.hooks().key()?, kind, token)
 }
 
 /// The image in an email is loaded.
@@ -67,7 +67,7 @@ pub async fn handle_open(
     {
         send_tracking_signals(&api, link, LinkKind::Opened, &headers).await;
     }
-    (HEADERS, [(header::CONTENT_TYPE, "image/gif")], PIXEL).into_response()
+    (RESPONSE_HEADERS, [(header::CONTENT_TYPE, "image/gif")], TRACKING_PIXEL_GIF).into_response()
 }
 
 /// A tracked link is followed. Mail filters check links with HEAD, which is redirected but not
@@ -85,11 +85,11 @@ pub async fn handle_click(
     if method == Method::GET {
         send_tracking_signals(&api, link, LinkKind::Clicked, &headers).await;
     }
-    (StatusCode::FOUND, HEADERS, to).into_response()
+    (StatusCode::FOUND, RESPONSE_HEADERS, to).into_response()
 }
 
 /// The unsubscribe link of a preview or a test message.
-pub async fn preview() -> Response {
+pub async fn preview_link_page() -> Response {
     let body = "<p>In a real email, this link lets the reader unsubscribe, subscribe or choose topics. Nobody was unsubscribed or subscribed.</p>";
     notice_page(StatusCode::OK, "This was a test email", body)
 }
@@ -174,5 +174,5 @@ pub fn notice_page(status: StatusCode, title: &str, body: &str) -> Response {
          <title>{title}</title><style>body{{font:18px/1.5 system-ui,sans-serif;max-width:32rem;margin:20vh auto;padding:0 1rem}}\
          button{{font:inherit;padding:.5rem 1.5rem}}</style></head><body><h1>{title}</h1>{body}</body></html>\n"
     );
-    (status, HEADERS, Html(html)).into_response()
+    (status, RESPONSE_HEADERS, Html(html)).into_response()
 }

@@ -1,8 +1,8 @@
 //! Looks up what a link does not say itself: the execution that sent its email, and its customer as
 //! they are now.
 
-use crate::suppressions::topics::resolve;
-use sojourn_engine::actions::email::links::{MailLink, Provenance};
+use crate::suppressions::topics::resolve_customer;
+use sojourn_engine::actions::email::links::{MailLink, ReaderProvenance};
 use sojourn_journey::customers::contact::message::action_at;
 use sojourn_journey::customers::contact::reader::{EmailReader, is_own_address};
 use sojourn_journey::customers::customer::Customer;
@@ -25,7 +25,7 @@ pub(super) struct EmailOrigin {
 
 impl EmailOrigin {
     pub async fn look_up(api: &Arc<ApiContext>, link: &MailLink) -> Result<EmailOrigin, Status> {
-        let customer = resolve(api, &link.workspace, &link.customer);
+        let customer = resolve_customer(api, &link.workspace, &link.customer);
         let (customer, sender) = tokio::try_join!(customer, sending_execution(api, link))?;
         Ok(EmailOrigin { customer, sender })
     }
@@ -37,16 +37,16 @@ impl EmailOrigin {
     }
 
     /// The link's provenance, which is reconstructed if the link is from before feature level 9.
-    pub fn provenance(&self, api: &ApiContext, link: &MailLink) -> Provenance {
+    pub fn provenance(&self, api: &ApiContext, link: &MailLink) -> ReaderProvenance {
         link.provenance.unwrap_or_else(|| {
             let by_address = || {
-                if is_own_address(&link.text("to"), &self.customer) {
+                if is_own_address(&link.about_text("to"), &self.customer) {
                     EmailReader::Customer
                 } else {
                     EmailReader::Unconfirmed
                 }
             };
-            Provenance {
+            ReaderProvenance {
                 reader: self.reader(api, link).unwrap_or_else(by_address),
                 known_since: self.earliest_send_time(link),
             }
@@ -56,12 +56,15 @@ impl EmailOrigin {
     /// The reader according to the action that sent the email, if its version still exists.
     fn reader(&self, api: &ApiContext, link: &MailLink) -> Option<EmailReader> {
         let current = self.sender.as_ref().map(|sender| sender.version);
-        let version = link.text("version").parse().ok().or(current)?;
+        let version = link.about_text("version").parse().ok().or(current)?;
         let view = api.catalog.newest_view();
-        let compiled =
-            Catalog::version(view.workspace(&link.workspace)?, &link.text("journey"), version)?;
-        let action = action_at(&compiled, &link.text("place"))?;
-        Some(EmailReader::infer(action, &self.customer, &link.text("to")))
+        let compiled = Catalog::version(
+            view.workspace(&link.workspace)?,
+            &link.about_text("journey"),
+            version,
+        )?;
+        let action = action_at(&compiled, &link.about_text("place"))?;
+        Some(EmailReader::infer(action, &self.customer, &link.about_text("to")))
     }
 }
 

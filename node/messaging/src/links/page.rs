@@ -1,6 +1,6 @@
 //! Renders the preference page in the sender's brand and the reader's language. It has no scripts.
 
-use super::HEADERS;
+use super::RESPONSE_HEADERS;
 use super::visit::LinkVisit;
 use super::wording::{Wording, accepted_languages};
 use axum::http::{HeaderMap, StatusCode, header};
@@ -91,7 +91,8 @@ impl<'a> Page<'a> {
         let actions = &self.visit.api.actions;
         let link = &self.visit.link;
         let language = Some(self.language.as_str()).filter(|tag| !tag.is_empty());
-        let brand = actions.templates(&link.workspace).brand(&link.text("template"), language);
+        let brand =
+            actions.templates(&link.workspace).brand(&link.about_text("template"), language);
         let name = brand.name.or_else(|| actions.relay_for(&link.workspace)?.from().name.clone());
         let name = escape_html(&name.unwrap_or_default());
         let sender = match &brand.logo {
@@ -110,7 +111,7 @@ impl<'a> Page<'a> {
              <title>{heading}</title><style>:root {{ --brand: {colour} }}\n{STYLE}</style></head>\n\
              <body><main><header>{sender}</header><h1>{heading}</h1>\n{forms}{footnote}</main></body></html>\n"
         );
-        (status, HEADERS, Html(html)).into_response()
+        (status, RESPONSE_HEADERS, Html(html)).into_response()
     }
 }
 
@@ -128,9 +129,12 @@ fn default_language(visit: &LinkVisit) -> Option<String> {
     let link = &visit.link;
     let of_journey = || {
         let view = catalog.newest_view();
-        let version = link.text("version").parse().ok()?;
-        let compiled =
-            Catalog::version(view.workspace(&link.workspace)?, &link.text("journey"), version)?;
+        let version = link.about_text("version").parse().ok()?;
+        let compiled = Catalog::version(
+            view.workspace(&link.workspace)?,
+            &link.about_text("journey"),
+            version,
+        )?;
         compiled.base.language_for(&Customer::new(link.customer.clone()))
     };
     of_journey()

@@ -9,14 +9,14 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use sojourn_engine::actions::email::links::{LinkKind, PREFERENCES_QUERY};
 use sojourn_journey::customers::contact::topic::Topic;
-use sojourn_journey::limits::TOPICS_PER_POLICY;
+use sojourn_journey::limits::MAX_TOPICS_PER_POLICY;
 use sojourn_node_runtime::context::ApiContext;
 use std::sync::Arc;
 use tonic::Status;
 
 const INCOMPLETE_LINK_TITLE: &str = "This link is incomplete";
 /// The most fields that one of the page's forms has.
-const MAX_FORM_FIELDS: usize = 2 * TOPICS_PER_POLICY + 2;
+const MAX_FORM_FIELDS: usize = 2 * MAX_TOPICS_PER_POLICY + 2;
 
 /// The fields of a form. The page's own names and values never need URL encoding.
 struct Form(Vec<(String, String)>);
@@ -126,11 +126,12 @@ pub async fn submit(
         (Some("save" | "undo" | "undo_all"), _) if !visit.is_complete => Err(unknown_customer()),
         (Some("save"), _) => save(&visit, &form, &mut page).await,
         (Some("undo"), _) => undo(&visit, &form, &page).await,
-        (Some("undo_all"), _) => {
-            visit.undo_opt_out().await.map(|done| outcome(&page, done, page.words.undone))
-        }
+        (Some("undo_all"), _) => visit
+            .undo_opt_out()
+            .await
+            .map(|done| status_and_heading(&page, done, page.words.undone)),
         (Some("all"), _) | (_, None) => {
-            visit.opt_out().await.map(|()| outcome(&page, true, page.words.left_all))
+            visit.opt_out().await.map(|()| status_and_heading(&page, true, page.words.left_all))
         }
         (_, Some(topic)) => leave_topic(&visit, topic, &mut page).await,
     };
@@ -138,7 +139,7 @@ pub async fn submit(
     match result.and_then(|done| visit.is_complete.then_some(done).ok_or_else(unknown_customer)) {
         Ok((status, heading)) => {
             // The change has been made, even if the forms for further changes cannot be shown.
-            let _ = add_settings(&visit, &mut page).await;
+            let _ = add_settings_forms(&visit, &mut page).await;
             page.respond(status, &heading)
         }
         Err(status) => {
@@ -158,7 +159,7 @@ fn unknown_customer() -> Status {
 /// The status and heading of a response.
 type StatusAndHeading = (StatusCode, String);
 
-fn outcome(page: &Page<'_>, is_done: bool, heading: &str) -> StatusAndHeading {
+fn status_and_heading(page: &Page<'_>, is_done: bool, heading: &str) -> StatusAndHeading {
     if is_done {
         (StatusCode::OK, heading.to_owned())
     } else {
@@ -167,7 +168,7 @@ fn outcome(page: &Page<'_>, is_done: bool, heading: &str) -> StatusAndHeading {
 }
 
 /// Adds the forms that fit the reader's settings after a change.
-async fn add_settings(visit: &LinkVisit, page: &mut Page<'_>) -> Result<(), Status> {
+async fn add_settings_forms(visit: &LinkVisit, page: &mut Page<'_>) -> Result<(), Status> {
     let customer = visit.current_customer().await?;
     let (consent, topics) = tokio::try_join!(visit.consent(customer.as_deref()), visit.topics())?;
     if consent.undoable.is_some() {
@@ -181,7 +182,7 @@ async fn add_settings(visit: &LinkVisit, page: &mut Page<'_>) -> Result<(), Stat
     Ok(())
 }
 
-fn add_undo(page: &mut Page<'_>, left: Vec<String>, at: Option<i64>, joined: Vec<String>) {
+fn add_undo_button(page: &mut Page<'_>, left: Vec<String>, at: Option<i64>, joined: Vec<String>) {
     if !left.is_empty() || !joined.is_empty() {
         let form = Form::new("undo")
             .with("at", at.map(|at| at.to_string()))
@@ -197,9 +198,9 @@ async fn leave_topic(
     page: &mut Page<'_>,
 ) -> Result<StatusAndHeading, Status> {
     let before = visit.topics().await.unwrap_or_default();
-    let at = visit.leave(std::slice::from_ref(&topic.topic)).await?;
+    let at = visit.leave_topics(std::slice::from_ref(&topic.topic)).await?;
     // If they had already left, an undo would lift that earlier opt-out.
-    add_undo(
+    add_undo_button(
         page,
         select_topics(&before, |name, gets| gets && name == topic.topic),
         at,
@@ -220,25 +221,25 @@ async fn save(
     let wanted = select_topics(&before, |name, gets| {
         !gets && !form.has("was", name) && form.has("topic", name)
     });
-    let at = visit.leave(&left).await?;
-    visit.join(&wanted).await?;
+    let at = visit.leave_topics(&left).await?;
+    visit.join_topics(&wanted).await?;
     let after = visit.topics().await?;
     let joined =
         select_topics(&after, |name, gets| gets && wanted.iter().any(|topic| topic == name));
     let is_done = joined.len() == wanted.len();
-    add_undo(page, left, at, joined);
-    Ok(outcome(page, is_done, page.words.saved))
+    add_undo_button(page, left, at, joined);
+    Ok(status_and_heading(page, is_done, page.words.saved))
 }
 
 async fn undo(visit: &LinkVisit, form: &Form, page: &Page<'_>) -> Result<StatusAndHeading, Status> {
     let before = visit.topics().await?;
     let joined = select_topics(&before, |name, gets| gets && form.has("joined", name));
     let left = select_topics(&before, |name, gets| !gets && form.has("left", name));
-    visit.leave(&joined).await?;
+    visit.leave_topics(&joined).await?;
     if let Some(at) = form.get("at").and_then(|at| at.parse::<i64>().ok()) {
         visit.undo_leave(&left, at).await?;
     }
     let after = visit.topics().await?;
     let is_done = select_topics(&after, |name, gets| !gets && form.has("left", name)).is_empty();
-    Ok(outcome(page, is_done, page.words.undone))
+    Ok(status_and_heading(page, is_done, page.words.undone))
 }

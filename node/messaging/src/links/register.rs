@@ -1,6 +1,6 @@
 //! Registers the routes behind the links in emails.
 
-use super::{confirm, handle_click, handle_open, preferences, preview};
+use super::{confirm, handle_click, handle_open, preferences, preview_link_page};
 use axum::Router;
 use axum::routing::get;
 use sojourn_engine::actions::email::links::PREVIEW_PATH;
@@ -15,9 +15,9 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         .route("/mail/o/{token}", get(handle_open))
         .route("/mail/c/{token}", get(handle_click))
         .route("/mail/i/{workspace}/{token}/{name}", get(crate::pictures::serve))
-        .route(PREVIEW_PATH, get(preview).post(preview))
+        .route(PREVIEW_PATH, get(preview_link_page).post(preview_link_page))
         .route("/mail/u/{token}", get(preferences::show).post(preferences::submit))
-        .route(&format!("{PREVIEW_PATH}/subscribe/{{topic}}"), get(preview))
+        .route(&format!("{PREVIEW_PATH}/subscribe/{{topic}}"), get(preview_link_page))
         .route("/mail/u/{token}/subscribe/{topic}", get(confirm::page).post(confirm::page))
         .with_state(api.clone());
     // Each link is signed, and only someone who has a picture can guess its URL.

@@ -2,10 +2,10 @@
 
 use super::visit::LinkVisit;
 use crate::suppressions::READER_ACTOR;
-use crate::suppressions::topics::{announce, choices, set};
+use crate::suppressions::topics::{announce_topic_changes, fetch_choices, set};
 use sojourn_engine::catalog::address::normalize;
 use sojourn_engine::catalog::topics::Subscriber;
-use sojourn_journey::customers::contact::EMAIL;
+use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::contact::reader::is_own_address;
 use sojourn_journey::customers::contact::topic::Topic;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -20,7 +20,8 @@ impl LinkVisit {
         }
         let mut who = self.customer().map(Subscriber::from_customer).unwrap_or_default();
         who.addresses.extend(self.address.clone());
-        let all = choices(&self.api, &CallContext::internal(), &self.link.workspace, &who).await?;
+        let all =
+            fetch_choices(&self.api, &CallContext::internal(), &self.link.workspace, &who).await?;
         let offered = all.iter().filter_map(|choice| {
             let topic = self.policy.topic(&choice.topic)?;
             if self.customer().is_some() {
@@ -35,44 +36,45 @@ impl LinkVisit {
 
     /// Unsubscribes the reader from topics, and returns the time of the opt-outs, which an undo
     /// needs.
-    pub async fn leave(&self, topics: &[String]) -> Result<Option<i64>, Status> {
+    pub async fn leave_topics(&self, topics: &[String]) -> Result<Option<i64>, Status> {
         let request = SetTopicsRequest { unsubscribe: topics.to_vec(), ..Default::default() };
-        let after = self.change(self.reader(), request).await?;
-        if topics.contains(&self.link.text("topic")) {
+        let after = self.change_topics(self.reader(), request).await?;
+        if topics.contains(&self.link.about_text("topic")) {
             self.count_opt_out().await;
         }
         let left = after.iter().filter(|choice| topics.contains(&choice.topic));
         Ok(left.filter_map(|choice| choice.unsubscribed_at).min())
     }
 
-    /// Lifts the opt-outs that [`LinkVisit::leave`] recorded, and no others.
+    /// Lifts the opt-outs that [`LinkVisit::leave_topics`] recorded, and no others.
     pub async fn undo_leave(&self, topics: &[String], at: i64) -> Result<(), Status> {
         let request = SetTopicsRequest {
             subscribe: topics.to_vec(),
             undo_at: Some(at),
             ..Default::default()
         };
-        self.change(self.reader(), request).await.map(drop)
+        self.change_topics(self.reader(), request).await.map(drop)
     }
 
     /// Subscribes the reader to topics. An address that the customer no longer has cannot consent
     /// for them.
-    pub async fn join(&self, topics: &[String]) -> Result<(), Status> {
+    pub async fn join_topics(&self, topics: &[String]) -> Result<(), Status> {
         let mut who = self.reader();
         match self.customer() {
             Some(customer)
-                if customer.address(EMAIL).is_none()
-                    || is_own_address(&self.link.text("to"), customer) =>
+                if customer.address(EMAIL_CHANNEL).is_none()
+                    || is_own_address(&self.link.about_text("to"), customer) =>
             {
-                let linked =
-                    customer.owned_identifiers().filter(|identifier| identifier.name == EMAIL);
+                let linked = customer
+                    .owned_identifiers()
+                    .filter(|identifier| identifier.name == EMAIL_CHANNEL);
                 who.addresses
                     .extend(linked.filter_map(|identifier| normalize(&identifier.value).ok()));
             }
             _ => who.identifiers.clear(),
         }
         let request = SetTopicsRequest { subscribe: topics.to_vec(), ..Default::default() };
-        self.change(who, request).await.map(drop)
+        self.change_topics(who, request).await.map(drop)
     }
 
     /// The address that received the email, and the customer's identifiers if it went to them.
@@ -85,7 +87,7 @@ impl LinkVisit {
         }
     }
 
-    async fn change(
+    async fn change_topics(
         &self,
         who: Subscriber,
         mut request: SetTopicsRequest,
@@ -97,7 +99,13 @@ impl LinkVisit {
         READER_ACTOR.clone_into(&mut request.actor);
         let after = set(&self.api, &CallContext::internal(), &who, &request).await?;
         if let Some(recipient) = self.recipient.as_ref().filter(|_| !who.identifiers.is_empty()) {
-            announce(&self.api, (&recipient.key, recipient.known_since), &request, &after).await;
+            announce_topic_changes(
+                &self.api,
+                (&recipient.key, recipient.known_since),
+                &request,
+                &after,
+            )
+            .await;
         }
         Ok(after)
     }

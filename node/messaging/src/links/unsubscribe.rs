@@ -9,13 +9,13 @@ use super::visit::{LinkVisit, Recipient};
 use crate::suppressions::READER_ACTOR;
 use crate::suppressions::consent::opt_out_with_note;
 use crate::suppressions::listing;
-use crate::suppressions::topics::resolve;
+use crate::suppressions::topics::resolve_customer;
 use sojourn_engine::catalog::address::normalize;
-use sojourn_engine::catalog::consent::{ConsentQuery, addresses_of, is_in_force};
+use sojourn_engine::catalog::consent::{ConsentQuery, addresses_of, suppression_applies};
 use sojourn_engine::catalog::topics::Subscriber;
 use sojourn_engine::clock;
 use sojourn_engine::convert::value::identifier_to_proto;
-use sojourn_journey::customers::contact::EMAIL;
+use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::contact::consent::{
     SUBSCRIBED_SIGNAL, UNSUBSCRIBED_SIGNAL, resubscribed_at, unsubscribed_at,
 };
@@ -55,7 +55,7 @@ impl LinkVisit {
             let is_readers = Some(&entry.address) == self.address.as_ref();
             if entry.reason() != SuppressionReason::Unsubscribed {
                 consent.is_locked |= is_readers;
-            } else if customer.is_none_or(|customer| is_in_force(entry, customer)) {
+            } else if customer.is_none_or(|customer| suppression_applies(entry, customer)) {
                 consent.is_unsubscribed |= is_readers;
                 if is_readers
                     && entry.actor == READER_ACTOR
@@ -96,7 +96,7 @@ impl LinkVisit {
     pub async fn current_customer(&self) -> Result<Option<Arc<Customer>>, Status> {
         match self.customer() {
             Some(customer) => {
-                resolve(&self.api, &self.link.workspace, &customer.key).await.map(Some)
+                resolve_customer(&self.api, &self.link.workspace, &customer.key).await.map(Some)
             }
             None => Ok(None),
         }
@@ -193,7 +193,7 @@ impl LinkVisit {
 
 /// The addresses whose earlier opt-outs a customer's consent would override.
 fn covered_addresses(customer: &Customer) -> BTreeSet<String> {
-    let mut addresses = addresses_of(customer, EMAIL);
+    let mut addresses = addresses_of(customer, EMAIL_CHANNEL);
     if addresses.is_empty() {
         addresses = addresses_of(customer, "phone");
     }

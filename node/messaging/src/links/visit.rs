@@ -1,7 +1,7 @@
 //! Whom a visit to an unsubscribe link acts for.
 
 use super::origin::{EmailOrigin, recorded_address};
-use crate::suppressions::topics::{policy, resolve};
+use crate::suppressions::topics::{policy, resolve_customer};
 use sojourn_engine::actions::email::links::MailLink;
 use sojourn_engine::catalog::address::normalize;
 use sojourn_engine::erasure::{RecordId, hashed_address};
@@ -48,7 +48,7 @@ impl LinkVisit {
         {
             link.about.insert("to".to_owned(), Value::String(address));
         }
-        let address = normalize(&link.text("to")).ok();
+        let address = normalize(&link.about_text("to")).ok();
         let mut visit = LinkVisit {
             policy: policy(&api, &link.workspace),
             api,
@@ -70,7 +70,7 @@ impl LinkVisit {
     /// The email's topic. A link without one, or whose topic has been removed, stands for
     /// everything.
     pub fn topic(&self) -> Option<&Topic> {
-        self.policy.topic(&self.link.text("topic"))
+        self.policy.topic(&self.link.about_text("topic"))
     }
 
     async fn look_up(&mut self) -> Result<(), Status> {
@@ -89,7 +89,7 @@ impl LinkVisit {
         } else if key == self.link.customer {
             Some(origin.customer)
         } else {
-            Some(resolve(&self.api, &self.link.workspace, &key).await?)
+            Some(resolve_customer(&self.api, &self.link.workspace, &key).await?)
         };
         self.recipient = Some(Recipient { key, known_since, customer });
         Ok(())
@@ -104,7 +104,7 @@ impl LinkVisit {
     fn receiving_customer(&self, origin: &EmailOrigin) -> Option<(Identifier, Time)> {
         let link = &self.link;
         let customer = &origin.customer;
-        let to = link.text("to");
+        let to = link.about_text("to");
         // An address that has been unlinked since is a customer of its own.
         if let Ok(address) = Identifier::new("email", strip_display_name(&to))
             && customer.links.separated.contains(&address)

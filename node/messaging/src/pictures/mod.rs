@@ -11,12 +11,12 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use sojourn_engine::actions::email::pictures;
 use sojourn_engine::catalog::workspaces::is_closed;
-use sojourn_engine::catalog::{TextKind, Texts};
+use sojourn_engine::catalog::{SavedTexts, TextKind};
 use sojourn_node_journeys::journeys::pictures::prepare_save;
 use sojourn_node_journeys::limits::MAX_WORKSPACE_PICTURE_BYTES;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{invalid_field, with_reason};
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::revised::{TextEdit, TextId, put_revised};
 use sojourn_node_runtime::service;
@@ -81,13 +81,13 @@ impl PicturesService {
         call: &CallContext,
         request: &v1::PutPictureRequest,
     ) -> Result<v1::Picture, Status> {
-        let space = workspace(&request.workspace)?;
-        let by = actor(&request.actor)?;
+        let space = validate_workspace(&request.workspace)?;
+        let by = validate_actor(&request.actor)?;
         let name = request.name.as_str();
         let data = &request.data;
         validate(name, data)?;
         let id = TextId { kind: TextKind::Picture, workspace: space, name };
-        let save = |all: &Texts, _| prepare_save(all, request, space);
+        let save = |all: &SavedTexts, _| prepare_save(all, request, space);
         let outcome = put_revised(&self.api, call, by, id, save).await?;
         Ok(outcome.current.as_ref().map(to_proto).unwrap_or_default())
     }
@@ -98,7 +98,8 @@ impl PicturesService {
         request: v1::ListPicturesRequest,
     ) -> Result<v1::ListPicturesResponse, Status> {
         let all = self.api.catalog.texts(TextKind::Picture);
-        let pictures = all.in_workspace(workspace(&request.workspace)?).map(to_proto).collect();
+        let pictures =
+            all.in_workspace(validate_workspace(&request.workspace)?).map(to_proto).collect();
         Ok(v1::ListPicturesResponse {
             pictures,
             size_limit: MAX_PICTURE_BYTES as u32,
@@ -112,7 +113,7 @@ impl PicturesService {
         request: v1::GetPictureRequest,
     ) -> Result<v1::Picture, Status> {
         let all = self.api.catalog.texts(TextKind::Picture);
-        let Some(saved) = all.get(workspace(&request.workspace)?, &request.name) else {
+        let Some(saved) = all.get(validate_workspace(&request.workspace)?, &request.name) else {
             let why = format!("there is no picture {:?}", request.name);
             return Err(with_reason(Code::NotFound, "not_found", why));
         };
@@ -124,11 +125,11 @@ impl PicturesService {
         call: &CallContext,
         request: &v1::DeletePictureRequest,
     ) -> Result<v1::DeletePictureResponse, Status> {
-        let space = workspace(&request.workspace)?;
-        let by = actor(&request.actor)?;
+        let space = validate_workspace(&request.workspace)?;
+        let by = validate_actor(&request.actor)?;
         let catalog = &self.api.catalog;
         let name = request.name.as_str();
-        let remove = |all: &Texts, _| {
+        let remove = |all: &SavedTexts, _| {
             if all.get(space, name).is_none() {
                 return Ok(TextEdit::Unchanged);
             }

@@ -19,7 +19,7 @@ const MAX_REASON_BYTES: usize = 500;
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Commits the step that `choose` returns, if any.
-async fn commit(
+async fn commit_step(
     api: &SendingService,
     call: &CallContext,
     scope: &str,
@@ -39,7 +39,7 @@ async fn commit(
         Ok(step.is_some().then_some(Change::Sending(SendingChange { scope, step })))
     };
     api.catalog
-        .change(fields::actor(actor)?, call.time_left(), prepare)
+        .change(fields::validate_actor(actor)?, call.time_left(), prepare)
         .await
         .map(drop)
         .map_err(errors::change_failed)
@@ -56,7 +56,7 @@ pub(super) async fn pause(
         let expected = format!("expected one line of at most {MAX_REASON_BYTES} bytes");
         return Err(errors::invalid_field("reason", expected));
     }
-    commit(api, call, scope, actor, |state| {
+    commit_step(api, call, scope, actor, |state| {
         let is_new = state.sending.get(scope).is_none_or(|pause| pause.only_for_hold);
         Ok(is_new.then(|| Step::Pause(reason.to_owned())))
     })
@@ -70,7 +70,7 @@ pub(super) async fn resume(
     scope: &str,
     actor: &str,
 ) -> SendingResult {
-    commit(api, call, scope, actor, |state| {
+    commit_step(api, call, scope, actor, |state| {
         Ok(state.sending.get(scope).map(|_| Step::Resume(true)))
     })
     .await?;
@@ -78,14 +78,14 @@ pub(super) async fn resume(
 }
 
 /// Starts or ends the hold on a restored cluster's timers and messages.
-pub(super) async fn set_hold(
+pub(super) async fn set_restore_hold(
     api: &SendingService,
     call: &CallContext,
     actor: &str,
     hold: bool,
 ) -> SendingResult {
-    api.require(Feature::RestoreHold)?;
-    commit(api, call, ALL_WORKSPACES, actor, |state| {
+    api.require_feature(Feature::RestoreHold)?;
+    commit_step(api, call, ALL_WORKSPACES, actor, |state| {
         let is_change = state.sending.holds_timers() != hold;
         if is_change && hold && !state.cluster.is_suspended() {
             return Err("only a restored cluster that has not begun can be held".to_owned());
@@ -113,7 +113,7 @@ pub(super) async fn discard(
         return Err(errors::with_reason(Code::FailedPrecondition, "refused", text));
     }
 
-    commit(api, call, scope, actor, |state| {
+    commit_step(api, call, scope, actor, |state| {
         if state.cluster.is_suspended() {
             return Err("the cluster is suspended; run `sojourn cluster begin-restored --pause-sending` first".to_owned());
         }
@@ -127,7 +127,7 @@ pub(super) async fn discard(
         Ok(Some(Step::Discard(journey.to_owned())))
     })
     .await?;
-    Ok(status::pauses(&api.catalog.state(), scope))
+    Ok(status::status_with_pauses(&api.catalog.state(), scope))
 }
 
 /// Marks each discard as finished once every shard has carried it out.
@@ -152,7 +152,7 @@ async fn finish_discard(api: &SendingService, pause: &SendingPause) -> Result<()
     let shards = status::ask_shards(api, &call, scope, false).await;
     let total: Option<u64> = shards.into_iter().map(|shard| shard?.discarded).sum();
     let Some(total) = total else { return Ok(()) };
-    commit(api, &call, scope, "", |state| {
+    commit_step(api, &call, scope, "", |state| {
         let is_current = state.sending.get(scope) == Some(pause);
         Ok(is_current.then_some(Step::Discarded(total)))
     })

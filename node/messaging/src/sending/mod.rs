@@ -12,7 +12,7 @@ pub(crate) use register::register;
 pub(crate) use status::{WaitingEmails, emails_with_template};
 
 use sojourn_engine::access::ALL_WORKSPACES;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
 use sojourn_proto::v1;
@@ -29,12 +29,12 @@ service!(SendingService {
 
 impl SendingService {
     async fn get(&self, call: &CallContext, request: &v1::GetSendingRequest) -> SendingResult {
-        let scope = workspace(&request.workspace)?;
+        let scope = validate_workspace(&request.workspace)?;
         status::get(self, call, scope, request.count).await
     }
 
     async fn pause(&self, call: &CallContext, request: &v1::PauseSendingRequest) -> SendingResult {
-        let scope = workspace(&request.workspace)?;
+        let scope = validate_workspace(&request.workspace)?;
         change::pause(self, call, scope, &request.actor, &request.reason).await
     }
 
@@ -43,7 +43,7 @@ impl SendingService {
         call: &CallContext,
         request: &v1::ResumeSendingRequest,
     ) -> SendingResult {
-        let scope = workspace(&request.workspace)?;
+        let scope = validate_workspace(&request.workspace)?;
         change::resume(self, call, scope, &request.actor).await
     }
 
@@ -52,7 +52,7 @@ impl SendingService {
         call: &CallContext,
         request: &v1::DiscardMessagesRequest,
     ) -> SendingResult {
-        let scope = workspace(&request.workspace)?;
+        let scope = validate_workspace(&request.workspace)?;
         let actor = &request.actor;
         let journey = &request.journey;
         change::discard(self, call, scope, actor, request.revision, journey).await
@@ -72,7 +72,7 @@ impl SendingService {
         request: &v1::PauseClusterSendingRequest,
     ) -> SendingResult {
         if request.hold {
-            return change::set_hold(self, call, &request.actor, true).await;
+            return change::set_restore_hold(self, call, &request.actor, true).await;
         }
         change::pause(self, call, ALL_WORKSPACES, &request.actor, &request.reason).await
     }
@@ -83,7 +83,7 @@ impl SendingService {
         request: &v1::ResumeClusterSendingRequest,
     ) -> SendingResult {
         if request.only_hold {
-            return change::set_hold(self, call, &request.actor, false).await;
+            return change::set_restore_hold(self, call, &request.actor, false).await;
         }
         change::resume(self, call, ALL_WORKSPACES, &request.actor).await
     }

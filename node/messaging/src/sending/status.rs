@@ -27,12 +27,12 @@ pub(super) async fn get(
     Ok(if count {
         collect(api, call, scope, true).await
     } else {
-        pauses(&api.catalog.state(), scope)
+        status_with_pauses(&api.catalog.state(), scope)
     })
 }
 
 /// A status with only the pauses that affect a scope.
-pub(super) fn pauses(state: &CatalogState, scope: &str) -> v1::SendingStatus {
+pub(super) fn status_with_pauses(state: &CatalogState, scope: &str) -> v1::SendingStatus {
     let mut status = v1::SendingStatus::default();
     for pause in state.sending.all() {
         if covers(scope, &pause.workspace) {
@@ -52,7 +52,7 @@ pub(super) async fn collect(
     scope: &str,
     count: bool,
 ) -> v1::SendingStatus {
-    let mut status = pauses(&api.catalog.state(), scope);
+    let mut status = status_with_pauses(&api.catalog.state(), scope);
     let mut waiting = BTreeMap::<_, u64>::new();
     for (number, shard) in (0..).zip(ask_shards(api, call, scope, count).await) {
         let Some(shard) = shard else {

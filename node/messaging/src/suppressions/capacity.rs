@@ -5,7 +5,7 @@ use crate::limits::MAX_SUPPRESSIONS;
 use sojourn_proto::v1::SuppressionReason;
 
 /// Checks that a new entry may be added to lists that have `total` entries.
-pub(super) fn admit(reason: SuppressionReason, total: usize) -> Result<(), String> {
+pub(super) fn check_room_for_entry(reason: SuppressionReason, total: usize) -> Result<(), String> {
     if reason == SuppressionReason::Manual && total >= MAX_SUPPRESSIONS {
         return Err(format!(
             "the cluster has reached {MAX_SUPPRESSIONS} suppressions, and now accepts only opt-outs, complaints and bounces; \
@@ -22,10 +22,10 @@ mod tests {
 
     #[test]
     fn a_full_list_rejects_only_manual_entries() {
-        assert!(admit(Manual, MAX_SUPPRESSIONS - 1).is_ok());
-        assert!(admit(Manual, MAX_SUPPRESSIONS).is_err());
+        assert!(check_room_for_entry(Manual, MAX_SUPPRESSIONS - 1).is_ok());
+        assert!(check_room_for_entry(Manual, MAX_SUPPRESSIONS).is_err());
         for reason in [Unsubscribed, HardBounce, Complaint] {
-            assert!(admit(reason, usize::MAX).is_ok());
+            assert!(check_room_for_entry(reason, usize::MAX).is_ok());
         }
     }
 }

@@ -10,7 +10,7 @@ use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::erasure::late::is_customer_erased;
 use sojourn_engine::request::{CustomerInput, Reply};
 use sojourn_journey::customers::address::ADDRESS_NAMES;
-use sojourn_journey::customers::contact::EMAIL;
+use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::contact::consent::{
     SUBSCRIBED_SIGNAL, UNSUBSCRIBED, UNSUBSCRIBED_SIGNAL,
 };
@@ -18,7 +18,7 @@ use sojourn_journey::data::signal::Identifier;
 use sojourn_node_journeys::customers::CustomersService;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::{actor, identifier, workspace};
+use sojourn_node_runtime::fields::{parse_identifier, validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1::{self, Suppression, SuppressionReason};
 use std::collections::BTreeSet;
@@ -65,9 +65,9 @@ pub(super) async fn set(
     call: &CallContext,
     request: &v1::SetConsentRequest,
 ) -> Result<v1::SetConsentResponse, Status> {
-    let space = workspace(&request.workspace)?;
-    let by = actor(&request.actor)?;
-    let named = identifier("customer", request.customer.clone())?;
+    let space = validate_workspace(&request.workspace)?;
+    let by = validate_actor(&request.actor)?;
+    let named = parse_identifier("customer", request.customer.clone())?;
     let key = identifier_to_proto(&named);
 
     let signal = v1::Signal {
@@ -81,12 +81,12 @@ pub(super) async fn set(
         ..v1::Signal::default()
     };
     let (customer, input) =
-        CustomerInput::signal(space, signal).map_err(|wrong| errors::invalid(&wrong))?;
+        CustomerInput::signal(space, signal).map_err(|wrong| errors::invalid_fields(&wrong))?;
     let receipt = match api.send(customer, input, call).await {
         // The addresses are on the list as hashes now, and there is no record to read.
         reply @ Reply::Receipt(_) if is_customer_erased(&reply) => return Ok(Default::default()),
         Reply::Receipt(receipt) => receipt,
-        other => return Err(errors::status_of(other)),
+        other => return Err(errors::reply_to_status(other)),
     };
     if request.subscribed {
         Box::pin(lift_inherited_opt_out(api, space, &named)).await?;
@@ -95,7 +95,7 @@ pub(super) async fn set(
     let mut response = v1::SetConsentResponse::default();
     // The record's own flag stops text messages, and a later `email.subscribed` could not lift a
     // number's entry.
-    let names: &[&str] = if request.subscribed { &ADDRESS_NAMES } else { &[EMAIL] };
+    let names: &[&str] = if request.subscribed { &ADDRESS_NAMES } else { &[EMAIL_CHANNEL] };
     for address in addresses(api, space, key, names).await? {
         if !request.subscribed {
             opt_out_address(api, call, space, &address, by).await?;
@@ -121,12 +121,12 @@ async fn lift_inherited_opt_out(
     space: &str,
     key: &Identifier,
 ) -> Result<(), Status> {
-    let customer = topics::resolve(api, space, key).await?;
+    let customer = topics::resolve_customer(api, space, key).await?;
     let call = CallContext::internal();
     let who = Subscriber::from_customer(&customer);
     let listing = listing::fetch(api, &call, space, &who, false).await?;
     if !listing.inherited.is_empty() {
-        let entries = api.catalog.state().lasting_consent(space, &customer);
+        let entries = api.catalog.state().consent_outlasting_erasure(space, &customer);
         for entry in entries {
             api.actions.authority.suppress(space, entry).await.map_err(Status::unavailable)?;
         }

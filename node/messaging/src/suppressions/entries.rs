@@ -4,17 +4,17 @@ use super::capacity;
 use crate::limits;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::address::normalize;
-use sojourn_engine::catalog::change::ListRequest;
+use sojourn_engine::catalog::change::SuppressionRequest;
 use sojourn_engine::catalog::consent::outlasts_erasure;
 use sojourn_engine::catalog::suppressions::{EntryKey, entry_key};
-use sojourn_engine::catalog::topics::is_choice;
+use sojourn_engine::catalog::topics::is_customer_choice;
 use sojourn_engine::clock;
 use sojourn_engine::erasure::{hashed_address, is_hashed};
 use sojourn_journey::customers::contact::topic::check_name;
 use sojourn_node_runtime::access::AuthMethod;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::page_token::{self, PageToken as _};
 use sojourn_proto::stored::SuppressionChange;
@@ -70,10 +70,11 @@ fn validate(
 /// Gives a new entry's normalised address the form in which it is stored.
 pub(super) fn to_stored(state: &CatalogState, space: &str, mut entry: Suppression) -> Suppression {
     if !entry.address.contains('@') {
-        entry.address = (state.listed_form(space, &entry.address)).unwrap_or(entry.address);
+        entry.address =
+            (state.normalize_for_suppression(space, &entry.address)).unwrap_or(entry.address);
     }
     let hashed = hashed_address(space, &entry.address);
-    let has_hashed = state.suppressions.listed_as(space, &hashed).count() > 0;
+    let has_hashed = state.suppressions.for_exact_address(space, &hashed).count() > 0;
     if has_hashed || state.is_erased_address(space, &entry.address) {
         // The address is an erased customer's, and must not become readable again.
         entry.note.clear();
@@ -91,8 +92,8 @@ pub(crate) async fn add(
         let text = format!("expected at most {} entries", limits::MAX_SUPPRESSIONS_PER_REQUEST);
         return Err(errors::invalid_field("suppressions", text));
     }
-    let space = workspace(&request.workspace)?;
-    let by = actor(&request.actor)?;
+    let space = validate_workspace(&request.workspace)?;
+    let by = validate_actor(&request.actor)?;
     let now = clock::wall().0;
 
     let mut response = v1::AddSuppressionsResponse::default();
@@ -113,14 +114,15 @@ pub(crate) async fn add(
             let listed = || {
                 state
                     .suppressions
-                    .listed_as(space, &key.0)
+                    .for_exact_address(space, &key.0)
                     .find(|listed| listed.reason == key.1 && listed.topic == key.2)
             };
             let known = changed.get(&key).cloned().or_else(listed);
             let since = known.as_ref().map(|known| known.at);
 
             if since.is_none()
-                && let Err(error) = capacity::admit(entry.reason(), total + response.added as usize)
+                && let Err(error) =
+                    capacity::check_room_for_entry(entry.reason(), total + response.added as usize)
             {
                 let rejected = v1::RejectedSuppression { position, error };
                 response.rejected.push(rejected);
@@ -147,15 +149,18 @@ pub(crate) async fn add(
         }
 
         response.rejected.sort_by_key(|rejected| rejected.position);
-        Ok(change(space, changed.into_values().collect(), Vec::new()))
+        Ok(build_change(space, changed.into_values().collect(), Vec::new()))
     };
 
-    let list = ListRequest {
+    let list = SuppressionRequest {
         workspace: space.to_owned(),
         removes: false,
         addresses: request.suppressions.len(),
     };
-    api.catalog.change_list(list, call.until, prepare).await.map_err(errors::change_failed)?;
+    api.catalog
+        .change_suppression_list(list, call.until, prepare)
+        .await
+        .map_err(errors::change_failed)?;
     Ok(response)
 }
 
@@ -164,8 +169,8 @@ pub(crate) async fn remove(
     call: &CallContext,
     request: &v1::RemoveSuppressionRequest,
 ) -> Result<v1::RemoveSuppressionResponse, Status> {
-    let space = workspace(&request.workspace)?;
-    actor(&request.actor)?;
+    let space = validate_workspace(&request.workspace)?;
+    validate_actor(&request.actor)?;
     let address =
         normalise_address(&request.address).map_err(|why| errors::invalid_field("address", why))?;
     let mut removed = 0;
@@ -179,10 +184,13 @@ pub(crate) async fn remove(
         });
         let entries = narrow_to_one_number(state, space, &address, entries)?;
         removed = entries.len() as u32;
-        Ok(change(space, Vec::new(), entries))
+        Ok(build_change(space, Vec::new(), entries))
     };
-    let list = ListRequest { workspace: space.to_owned(), removes: true, addresses: 1 };
-    api.catalog.change_list(list, call.until, prepare).await.map_err(errors::change_failed)?;
+    let list = SuppressionRequest { workspace: space.to_owned(), removes: true, addresses: 1 };
+    api.catalog
+        .change_suppression_list(list, call.until, prepare)
+        .await
+        .map_err(errors::change_failed)?;
     Ok(v1::RemoveSuppressionResponse { removed })
 }
 
@@ -193,7 +201,7 @@ pub(super) fn matching_entries(
     address: &str,
 ) -> Vec<Suppression> {
     if is_hashed(address) {
-        state.suppressions.listed_as(space, address).collect()
+        state.suppressions.for_exact_address(space, address).collect()
     } else {
         state.suppressions_of(space, address)
     }
@@ -212,11 +220,11 @@ pub(super) fn narrow_to_one_number(
         entries.iter().any(|e| e.address == *form || e.address == hashed)
     };
     let numbers: Vec<String> = state
-        .matching_forms(space, address)
+        .equivalent_address_forms(space, address)
         .into_iter()
         .filter(|f| f.starts_with('+') && is_listed(f))
         .collect();
-    let same = numbers.first().map(|first| state.matching_forms(space, first));
+    let same = numbers.first().map(|first| state.equivalent_address_forms(space, first));
     if address.starts_with('+') || same.is_none_or(|same| numbers.iter().all(|n| same.contains(n)))
     {
         return Ok(entries);
@@ -231,7 +239,7 @@ pub(super) fn narrow_to_one_number(
     Ok(entries)
 }
 
-pub(super) fn change(
+pub(super) fn build_change(
     space: &str,
     add: Vec<Suppression>,
     remove: Vec<Suppression>,
@@ -258,7 +266,7 @@ fn search_text(text: &str) -> String {
 }
 
 fn has_reason(entry: &Suppression, wanted: i32) -> bool {
-    !is_choice(entry.reason) && (wanted == 0 || entry.reason == wanted)
+    !is_customer_choice(entry.reason) && (wanted == 0 || entry.reason == wanted)
 }
 
 /// Waits until this node's catalog has every acknowledged change.
@@ -277,7 +285,7 @@ pub(super) async fn list(
     call: &CallContext,
     request: &v1::ListSuppressionsRequest,
 ) -> Result<v1::ListSuppressionsResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let size = match request.page_size as usize {
         0 => DEFAULT_PAGE_SIZE,
         size => size.min(MAX_PAGE_SIZE),
@@ -348,7 +356,7 @@ pub(super) async fn list(
 /// The entries that a restore could list only by their hash, if a search is for their whole
 /// address.
 fn restored_entries(state: &CatalogState, space: &str, search: &str) -> Vec<Suppression> {
-    let Ok(address) = state.listed_form(space, search) else {
+    let Ok(address) = state.normalize_for_suppression(space, search) else {
         return Vec::new();
     };
     let hashed = hashed_address(space, &address);
@@ -356,7 +364,7 @@ fn restored_entries(state: &CatalogState, space: &str, search: &str) -> Vec<Supp
         return Vec::new();
     }
     let named = |entry| Suppression { address: address.clone(), ..entry };
-    state.suppressions.listed_as(space, &hashed).map(named).collect()
+    state.suppressions.for_exact_address(space, &hashed).map(named).collect()
 }
 
 sojourn_node_runtime::page_token! {
@@ -395,7 +403,7 @@ mod tests {
     #[test]
     fn page_token_encoding_matches_earlier_releases() {
         let token = |reason, address: &str| Token { reason, address: address.to_owned() };
-        page_token::assert_text(token(4, "b@example.org"), "4:b@example.org");
-        page_token::assert_text(token(1, "a:b@example.org"), "1:a:b@example.org");
+        page_token::assert_round_trip(token(4, "b@example.org"), "4:b@example.org");
+        page_token::assert_round_trip(token(1, "a:b@example.org"), "1:a:b@example.org");
     }
 }

@@ -5,7 +5,7 @@ use sojourn_engine::catalog::topics::Subscriber;
 use sojourn_formats::{ConsentAnswers, SuppressionFile, SuppressionOptions, read_until};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -22,7 +22,7 @@ pub(super) async fn import(
     request: v1::ImportSuppressionsRequest,
 ) -> Result<v1::ImportSuppressionsResponse, Status> {
     let call = &call.for_upload();
-    workspace(&request.workspace)?;
+    validate_workspace(&request.workspace)?;
     if request.file.len() > limits::MAX_SUPPRESSION_FILE_BYTES {
         let text = "the file is larger than 8 MiB: split it, or use `sojourn suppression import`";
         return Err(errors::invalid_field("file", text));
@@ -55,9 +55,9 @@ pub(super) async fn import(
     }
     file.check_consent().map_err(unanswered)?;
     if file.has_topics() {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let nobody = Subscriber::default();
-        let topics = super::topics::choices(api, call, space, &nobody).await?;
+        let topics = super::topics::fetch_choices(api, call, space, &nobody).await?;
         file.set_topics(topics.into_iter().map(|choice| choice.topic));
     }
 

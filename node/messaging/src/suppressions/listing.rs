@@ -67,7 +67,7 @@ async fn fetch_from_older_owner(
         listing.entries.extend(entries_of(api, call, space, address).await?);
     }
     if with_topics {
-        listing.topics = topics::choices(api, call, space, who).await?;
+        listing.topics = topics::fetch_choices(api, call, space, who).await?;
     }
     Ok(listing)
 }

@@ -44,7 +44,7 @@ fn default_if_unsupported<T: Default>(result: Result<T, Status>) -> Result<T, St
 /// An owner that runs an earlier release would ignore a request's topic, and act on full opt-outs
 /// instead.
 fn require_topics(api: &ApiContext, has_topic: bool) -> Result<(), Status> {
-    if has_topic { api.require(Feature::Topics) } else { Ok(()) }
+    if has_topic { api.require_feature(Feature::Topics) } else { Ok(()) }
 }
 
 /// Adds entries to the suppression list, through the catalog's owner.

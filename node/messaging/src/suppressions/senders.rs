@@ -9,9 +9,9 @@ use crate::limits::MAX_SUPPRESSIONS_PER_REQUEST;
 use sojourn_engine::access::Permission;
 use sojourn_engine::erasure::is_hashed;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::workspaces::admit;
+use sojourn_node_runtime::workspaces::admit_signals;
 use sojourn_proto::v1;
 use sojourn_proto::v1::SuppressionReason::{Complaint, HardBounce, Unsubscribed};
 use tonic::Status;
@@ -32,7 +32,7 @@ impl SuppressionsService {
         call: CallContext,
         mut request: v1::AddSuppressionsRequest,
     ) -> Result<v1::AddOptOutsResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let entries = &mut request.suppressions;
         if entries.len() > MAX_SUPPRESSIONS_PER_REQUEST || !entries.iter().all(is_allowed) {
             let why = format!(
@@ -41,7 +41,7 @@ impl SuppressionsService {
             );
             return Err(errors::invalid_field("suppressions", why));
         }
-        admit(&self.api, &call, space, entries.len()).map_err(errors::status_of)?;
+        admit_signals(&self.api, &call, space, entries.len()).map_err(errors::reply_to_status)?;
         let held = call.caller.permissions(&self.api.catalog.access(), space);
         let mut warning = "";
         for entry in entries {
@@ -58,8 +58,8 @@ impl SuppressionsService {
     /// The note of the entry that a later one would replace.
     fn listed_note(&self, space: &str, entry: &v1::Suppression) -> Option<String> {
         let state = self.api.catalog.state();
-        let address = state.listed_form(space, &entry.address).ok()?;
-        let mut listed = state.suppressions.listed_as(space, &address);
+        let address = state.normalize_for_suppression(space, &entry.address).ok()?;
+        let mut listed = state.suppressions.for_exact_address(space, &address);
         let same = listed.find(|known| known.reason == entry.reason && known.topic.is_empty())?;
         Some(same.note)
     }

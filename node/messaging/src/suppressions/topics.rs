@@ -4,14 +4,14 @@
 use super::{SuppressionsService, default_if_unsupported, entries};
 use crate::limits;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::change::ListRequest;
+use sojourn_engine::catalog::change::SuppressionRequest;
 use sojourn_engine::catalog::topics::{REASON_JOINED, REASON_LEFT, Subscriber};
 use sojourn_engine::clock;
 use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::erasure::is_hashed;
 use sojourn_engine::linking::route::Router;
 use sojourn_journey::customers::contact::ContactPolicy;
-use sojourn_journey::customers::contact::consent::CHANGED_SIGNAL;
+use sojourn_journey::customers::contact::consent::PREFERENCES_CHANGED_SIGNAL;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
@@ -19,7 +19,7 @@ use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::dispatch::at_catalog_owner;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::{actor, identifier, workspace};
+use sojourn_node_runtime::fields::{parse_identifier, validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::router::merging_status;
 use sojourn_node_runtime::signals::send_internal;
@@ -37,7 +37,7 @@ pub(crate) fn policy(api: &ApiContext, space: &str) -> Arc<ContactPolicy> {
 }
 
 /// The customer that an identifier leads to, who is empty if there is none.
-pub(crate) async fn resolve(
+pub(crate) async fn resolve_customer(
     api: &ApiContext,
     space: &str,
     key: &Identifier,
@@ -53,7 +53,7 @@ pub(crate) async fn resolve(
 }
 
 /// A person's topics, including every acknowledged change.
-pub(crate) async fn choices(
+pub(crate) async fn fetch_choices(
     api: &ApiContext,
     call: &CallContext,
     space: &str,
@@ -63,7 +63,7 @@ pub(crate) async fn choices(
         entries::wait_for_current_catalog(api, call).await?;
         Ok(v1::GetTopicsResponse { topics: local_choices(api, space, who) })
     };
-    let request = who.request(space);
+    let request = who.to_topics_request(space);
     let response =
         at_catalog_owner(api, call, rpc::suppressions::GetTopics, REQUIRED_FEATURE, &request, here)
             .await;
@@ -87,7 +87,7 @@ pub(crate) async fn set(
     who: &Subscriber,
     request: &v1::SetTopicsRequest,
 ) -> Result<Vec<TopicChoice>, Status> {
-    let named = who.request(&request.workspace);
+    let named = who.to_topics_request(&request.workspace);
     let request = v1::SetTopicsRequest {
         customer: None,
         addresses: named.addresses,
@@ -164,8 +164,8 @@ async fn set_locally(
     who: &Subscriber,
     request: &v1::SetTopicsRequest,
 ) -> Result<v1::SetTopicsResponse, Status> {
-    let space = workspace(&request.workspace)?;
-    let by = actor(&request.actor)?;
+    let space = validate_workspace(&request.workspace)?;
+    let by = validate_actor(&request.actor)?;
     validate(api, space, who, request)?;
 
     let prepare = |state: &CatalogState| -> Result<Option<SuppressionChange>, String> {
@@ -179,7 +179,7 @@ async fn set_locally(
             topic: topic.to_owned(),
         };
 
-        let keys = who.keys(space);
+        let keys = who.choice_keys(space);
         let mut add = Vec::new();
         // A customer's own entries stop their text messages too, and a household may share a
         // number.
@@ -210,14 +210,14 @@ async fn set_locally(
             listed.retain(is_lifted);
             remove.extend(entries::narrow_to_one_number(state, space, address, listed)?);
         }
-        Ok(entries::change(space, add, remove))
+        Ok(entries::build_change(space, add, remove))
     };
 
     // Opt-outs come in bursts after a campaign, so they share log entries.
     let changed = if request.subscribe.is_empty() {
         let addresses = (who.identifiers.len() + who.addresses.len()) * request.unsubscribe.len();
-        let list = ListRequest { workspace: space.to_owned(), removes: false, addresses };
-        api.catalog.change_list(list, call.until, prepare).await
+        let list = SuppressionRequest { workspace: space.to_owned(), removes: false, addresses };
+        api.catalog.change_suppression_list(list, call.until, prepare).await
     } else {
         let prepare =
             |state: &CatalogState| prepare(state).map(|change| change.map(Change::Suppressions));
@@ -229,7 +229,7 @@ async fn set_locally(
 
 /// Tells a customer's timeline and journeys which of a request's changes took effect. They hold
 /// even if this fails.
-pub(crate) async fn announce(
+pub(crate) async fn announce_topic_changes(
     api: &ApiContext,
     (key, known_since): (&Identifier, Time),
     request: &v1::SetTopicsRequest,
@@ -244,7 +244,7 @@ pub(crate) async fn announce(
     let signal = v1::Signal {
         id: format!("topics.{}", clock::wall().0),
         source: "sojourn".to_owned(),
-        r#type: CHANGED_SIGNAL.to_owned(),
+        r#type: PREFERENCES_CHANGED_SIGNAL.to_owned(),
         identifiers: vec![identifier_to_proto(key)],
         data: data.to_string().into(),
         unless_erased_since: Some(known_since.0),
@@ -254,7 +254,7 @@ pub(crate) async fn announce(
 }
 
 /// The person whom a request describes.
-async fn subscriber(
+async fn resolve_subscriber(
     api: &ApiContext,
     space: &str,
     customer: Option<v1::Identifier>,
@@ -271,12 +271,12 @@ async fn subscriber(
 
     let mut who = Subscriber::default();
     if customer.is_some() {
-        let key = identifier("customer", customer)?;
-        let found = resolve(api, space, &key).await?;
+        let key = parse_identifier("customer", customer)?;
+        let found = resolve_customer(api, space, &key).await?;
         who = Subscriber::from_customer(&found);
     }
     for given in identifiers {
-        who.identifiers.push(identifier("identifiers", Some(given.clone()))?);
+        who.identifiers.push(parse_identifier("identifiers", Some(given.clone()))?);
     }
     for given in addresses {
         let address = entries::normalise_address(given)
@@ -292,8 +292,8 @@ impl SuppressionsService {
         call: CallContext,
         request: v1::GetTopicsRequest,
     ) -> Result<v1::GetTopicsResponse, Status> {
-        let space = workspace(&request.workspace)?;
-        let who = subscriber(
+        let space = validate_workspace(&request.workspace)?;
+        let who = resolve_subscriber(
             &self.api,
             space,
             request.customer.clone(),
@@ -301,7 +301,7 @@ impl SuppressionsService {
             &request.addresses,
         )
         .await?;
-        let topics = choices(&self.api, &call, space, &who).await?;
+        let topics = fetch_choices(&self.api, &call, space, &who).await?;
         Ok(v1::GetTopicsResponse { topics })
     }
 
@@ -313,10 +313,10 @@ impl SuppressionsService {
         for (field, names) in
             [("subscribe", &mut request.subscribe), ("unsubscribe", &mut request.unsubscribe)]
         {
-            if names.len() > sojourn_journey::limits::TOPICS_PER_POLICY {
+            if names.len() > sojourn_journey::limits::MAX_TOPICS_PER_POLICY {
                 let text = format!(
                     "expected at most {} topics",
-                    sojourn_journey::limits::TOPICS_PER_POLICY
+                    sojourn_journey::limits::MAX_TOPICS_PER_POLICY
                 );
                 return Err(errors::invalid_field(field, text));
             }
@@ -324,8 +324,8 @@ impl SuppressionsService {
             names.dedup();
         }
 
-        let space = workspace(&request.workspace)?;
-        let who = subscriber(
+        let space = validate_workspace(&request.workspace)?;
+        let who = resolve_subscriber(
             &self.api,
             space,
             request.customer.clone(),
@@ -335,7 +335,7 @@ impl SuppressionsService {
         .await?;
         let topics = set(&self.api, &call, &who, &request).await?;
         if let Some(key) = who.identifiers.first().filter(|_| request.customer.is_some()) {
-            announce(&self.api, (key, Time(0)), &request, &topics).await;
+            announce_topic_changes(&self.api, (key, Time(0)), &request, &topics).await;
         }
         Ok(v1::SetTopicsResponse { topics })
     }
@@ -350,7 +350,7 @@ pub(crate) fn check_policy(
 ) -> Result<Vec<String>, Status> {
     super::require_topics(api, new.topics.is_some())?;
     if new.caps.iter().any(|cap| cap.postpone.is_some()) {
-        api.require(Feature::PostponingCaps)?;
+        api.require_feature(Feature::PostponingCaps)?;
     }
 
     let old = policy(api, space);

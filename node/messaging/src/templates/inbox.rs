@@ -4,8 +4,8 @@
 use sojourn_engine::actions::email::Relay;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::every_node::{self, Peers};
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::every_node::{self, PeerSelection};
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::rpc::{self, Rpc, Unary};
 use sojourn_proto::v1;
@@ -22,7 +22,7 @@ pub(super) async fn list(
     call: &CallContext,
     request: &v1::ListInboxRequest,
 ) -> Result<v1::ListInboxResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let limit = match request.limit as usize {
         0 => DEFAULT_LIST_LIMIT,
         limit if limit <= MAX_LIST_LIMIT => limit,
@@ -60,7 +60,7 @@ pub(super) async fn get(
     call: &CallContext,
     request: &v1::GetInboxMessageRequest,
 ) -> Result<v1::GetInboxMessageResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let relay = api.actions.relay_for(space);
     if let Some(message) = relay.and_then(|relay| relay.inbox()?.get(space, &request.id)) {
         return Ok(v1::GetInboxMessageResponse { message: Some(message) });
@@ -81,5 +81,5 @@ async fn ask_others<R: Rpc<Shape = Unary>>(
     if call.forwarded {
         return Vec::new();
     }
-    every_node::forward(api, call, request, method, Peers::Reachable, None).await
+    every_node::forward(api, call, request, method, PeerSelection::Reachable, None).await
 }

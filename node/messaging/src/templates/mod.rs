@@ -17,7 +17,7 @@ use sojourn_journey::feature::Feature;
 use sojourn_journey::language::action_kind::Destination;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_node_runtime::errors;
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::revised::{TextEdit, TextId, delete_revised, put_revised};
 use sojourn_node_runtime::service;
@@ -54,10 +54,10 @@ impl TemplatesService {
 
         let policy = ContactPolicy::read(text).map_err(|why| errors::invalid_field("text", why))?;
         if policy.channels.is_some() {
-            self.api.require(Feature::MessageOptions)?;
+            self.api.require_feature(Feature::MessageOptions)?;
         }
         if let Some(country) = &policy.country {
-            self.api.require(Feature::Country)?;
+            self.api.require_feature(Feature::Country)?;
             if Country::by_iso_code(country).is_none() {
                 let why = format!(
                     "`country` is {country:?}: expected a two-letter ISO 3166 code, such as US, GB or DE"
@@ -81,7 +81,7 @@ impl TemplatesService {
         }
 
         let mut warnings = crate::suppressions::topics::check_policy(&self.api, space, &policy)?;
-        warnings.extend(policy.unknown_names(&known));
+        warnings.extend(policy.unknown_channel_warnings(&known));
         Ok(warnings)
     }
 
@@ -90,8 +90,8 @@ impl TemplatesService {
         call: &CallContext,
         request: &v1::PutContactPolicyRequest,
     ) -> Result<v1::PutContactPolicyResponse, Status> {
-        let space = workspace(&request.workspace)?;
-        let by = actor(&request.actor)?;
+        let space = validate_workspace(&request.workspace)?;
+        let by = validate_actor(&request.actor)?;
         let warnings = self.validate_policy(space, &request.text)?;
 
         let id =
@@ -116,7 +116,7 @@ impl TemplatesService {
         request: &v1::PutContactPolicyRequest,
     ) -> Result<(), Status> {
         if !call.forwarded {
-            self.validate_policy(workspace(&request.workspace)?, &request.text)?;
+            self.validate_policy(validate_workspace(&request.workspace)?, &request.text)?;
         }
         Ok(())
     }
@@ -126,7 +126,7 @@ impl TemplatesService {
         _: CallContext,
         request: v1::GetContactPolicyRequest,
     ) -> Result<v1::GetContactPolicyResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let all = self.api.catalog.texts(TextKind::ContactPolicy);
         Ok(v1::GetContactPolicyResponse {
             policy: all.get(space, CONTACT_POLICY_NAME).map(|policy| policy_to_proto(policy)),

@@ -6,7 +6,7 @@ use crate::limits;
 use sojourn_engine::access::Permission;
 use sojourn_engine::actions::email::preview;
 use sojourn_engine::actions::email::template::{
-    Library, Recipient, Source, language_tag, split_name,
+    Library, Recipient, Source, parse_language_tag, split_name,
 };
 use sojourn_engine::catalog::workspaces::with_defaults;
 use sojourn_engine::clock;
@@ -24,7 +24,7 @@ use sojourn_node_journeys::executions::{
 use sojourn_node_journeys::journeys::trial::acquire_trial_permit;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::fields::{identifier, workspace};
+use sojourn_node_runtime::fields::{parse_identifier, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::ReadFreshness;
 use sojourn_node_runtime::router::follow;
@@ -56,7 +56,7 @@ pub(super) async fn render(
     call: &CallContext,
     request: &v1::PreviewTemplateRequest,
 ) -> Result<v1::PreviewTemplateResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let names_customer = request.customer.is_some() || !request.execution.is_empty();
     if names_customer && !call.forwarded {
         let access = api.catalog.access();
@@ -71,7 +71,7 @@ pub(super) async fn render(
         None => request.name.clone(),
     };
     if !request.language.is_empty() {
-        let tag = language_tag(&request.language)
+        let tag = parse_language_tag(&request.language)
             .map_err(|why| errors::invalid_field("language", why))?;
         if text.is_some() {
             name = format!("{name}.{tag}");
@@ -79,7 +79,7 @@ pub(super) async fn render(
         attributes.insert("language".to_owned(), Value::String(tag));
     }
 
-    signal_types::sync::refresh(&api.membership).await;
+    signal_types::sync::pull_if_stale(&api.membership).await;
     let preview = Arc::new(Preview {
         api: api.clone(),
         workspace: space.to_owned(),
@@ -90,7 +90,7 @@ pub(super) async fn render(
         vars: parse_json_object("vars", &request.vars)?,
     });
 
-    let Some(target) = recipient(space, request)? else {
+    let Some(target) = parse_recipient(space, request)? else {
         let _room = acquire_trial_permit(api, call).await?;
         let sample =
             Customer::new(Identifier { name: "id".to_owned(), value: "sample".to_owned() });
@@ -130,19 +130,19 @@ pub(super) async fn send_test(
         with_reason(Code::FailedPrecondition, reason, text)
     };
 
-    let to =
-        preview::test_recipient(&request.to).map_err(|why| errors::invalid_field("to", why))?;
+    let to = preview::parse_test_recipient(&request.to)
+        .map_err(|why| errors::invalid_field("to", why))?;
     let Some(wanted) = &request.preview else {
         return Err(errors::invalid_field("preview", "name a template to send"));
     };
-    let space = workspace(&wanted.workspace)?;
+    let space = validate_workspace(&wanted.workspace)?;
     let Some(relay) = api.actions.relay_for(space) else {
         return Err(not_sent(
             "no_relay",
             "the server has no relay; set up sending in the console, or set `email.relay`",
         ));
     };
-    let allowed = api.catalog.state().check_staff(space, &to);
+    let allowed = api.catalog.state().check_staff_recipient(space, &to);
     allowed.map_err(|why| not_sent("refused", &why))?;
 
     let rendered = render(api, call, wanted).await?;
@@ -188,7 +188,7 @@ impl Preview {
         execution: Option<&Execution>,
     ) -> v1::PreviewTemplateResponse {
         let now = clock::wall();
-        let stored = self.api.catalog.state().consent(&self.workspace, &customer);
+        let stored = self.api.catalog.state().describe_consent(&self.workspace, &customer);
         let is_stopped = stored.unsubscribed_at.is_some() && !stored.phone_only;
 
         for (name, value) in &self.attributes {
@@ -206,7 +206,7 @@ impl Preview {
         let mut rendered =
             preview::render(relay.as_deref(), &self.templates, &self.name, text, to, vars);
 
-        rendered.warnings.extend(self.unset_attributes(&rendered.template));
+        rendered.warnings.extend(self.unset_attribute_warnings(&rendered.template));
         // Sample attributes must not let someone who cannot view customers look up an address in
         // the list.
         let is_unsubscribed = is_stopped || consent::unsubscribed_at(&customer).is_some();
@@ -222,14 +222,14 @@ impl Preview {
     }
 
     /// Warnings about the unsaved text, or else about this saved variant.
-    fn unset_attributes(&self, variant: &str) -> Vec<String> {
+    fn unset_attribute_warnings(&self, variant: &str) -> Vec<String> {
         let templates = &self.templates;
         let source = match &self.text {
             Some(text) => Source::read(text, templates.syntax_for(&self.name, text)).ok(),
             None => templates.get(variant).and_then(|saved| templates.parsed(saved).ok()),
         };
-        let seen = self.api.shards.signal_types.names(&self.workspace);
-        source.map_or_else(Vec::new, |source| source.unset_attributes(&seen))
+        let seen = self.api.shards.signal_types.seen_names(&self.workspace);
+        source.map_or_else(Vec::new, |source| source.unset_attribute_warnings(&seen))
     }
 
     /// The settings of the execution's journey, or else of the workspace.
@@ -270,7 +270,7 @@ fn unsaved_text(
 }
 
 /// The customer or execution that a request names; `None` for a sample customer.
-fn recipient(
+fn parse_recipient(
     space: &str,
     request: &v1::PreviewTemplateRequest,
 ) -> Result<Option<LookupTarget>, Status> {
@@ -288,7 +288,7 @@ fn recipient(
     Ok(Some(LookupTarget {
         journey: request.journey.clone(),
         instance: request.instance.clone(),
-        ..LookupTarget::for_customer(space, identifier("customer", request.customer.clone())?)
+        ..LookupTarget::for_customer(space, parse_identifier("customer", request.customer.clone())?)
     }))
 }
 

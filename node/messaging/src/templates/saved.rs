@@ -2,8 +2,10 @@
 
 use super::{TemplatesService, usage};
 use crate::{limits, sending};
-use sojourn_engine::actions::email::template::{self, Library, Source, split_name, stored_name};
-use sojourn_engine::catalog::{TextKind, Texts};
+use sojourn_engine::actions::email::template::{
+    self, Library, Source, normalise_template_name, split_name,
+};
+use sojourn_engine::catalog::{SavedTexts, TextKind};
 use sojourn_journey::customers::contact::message::{
     has_preferences_link, has_unsubscribe_link, subscribe_topics,
 };
@@ -14,7 +16,7 @@ use sojourn_node_journeys::journeys::drafts;
 use sojourn_node_journeys::journeys::{figures, template_values, templates};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::revised::{TextEdit, TextId, put_revised};
 use sojourn_node_runtime::signal_types;
@@ -28,13 +30,13 @@ impl TemplatesService {
     /// Liquid.
     fn validate(&self, request: &v1::PutTemplateRequest) -> Result<bool, Status> {
         if let (_, Some(tag)) = split_name(&request.name) {
-            template::language_tag(tag).map_err(|why| {
+            template::parse_language_tag(tag).map_err(|why| {
                 errors::invalid_field("name", format!("a dot introduces a language, but {why}"))
             })?;
-            self.api.require(Feature::TemplateLanguages)?;
+            self.api.require_feature(Feature::TemplateLanguages)?;
         }
 
-        let library = self.api.actions.templates(workspace(&request.workspace)?);
+        let library = self.api.actions.templates(validate_workspace(&request.workspace)?);
         if library.syntax_for(&request.name, &request.text) == Syntax::Placeholders {
             return Ok(false);
         }
@@ -44,20 +46,20 @@ impl TemplatesService {
         };
         let source = read(Syntax::Liquid)?;
         if let Some(feature) = source.required_feature() {
-            self.api.require(feature)?;
+            self.api.require_feature(feature)?;
         }
         if has_preferences_link(&request.text) {
-            self.api.require(Feature::Topics)?;
+            self.api.require_feature(Feature::Topics)?;
         }
         if !subscribe_topics(&request.text).is_empty() {
-            self.api.require(Feature::SignUps)?;
+            self.api.require_feature(Feature::SignUps)?;
         }
 
-        let liquid = self.api.require(Feature::Liquid).is_ok();
+        let liquid = self.api.require_feature(Feature::Liquid).is_ok();
         if !liquid {
             read(Syntax::Placeholders)?;
         } else if source.relay_tag_warning().is_some() {
-            self.api.require(Feature::RelayTags)?;
+            self.api.require_feature(Feature::RelayTags)?;
         }
         Ok(liquid)
     }
@@ -79,9 +81,9 @@ impl TemplatesService {
         call: &CallContext,
         request: &v1::PutTemplateRequest,
     ) -> Result<v1::PutTemplateResponse, Status> {
-        let space = workspace(&request.workspace)?;
-        let by = actor(&request.actor)?;
-        let name = stored_name(&request.name);
+        let space = validate_workspace(&request.workspace)?;
+        let by = validate_actor(&request.actor)?;
+        let name = normalise_template_name(&request.name);
         let mut new = CatalogDraft {
             workspace: space.to_owned(),
             journey: split_name(&name).0.to_owned(),
@@ -93,9 +95,9 @@ impl TemplatesService {
         new.journey = name.clone();
         new.liquid = self.validate(request)?;
 
-        let with_history = self.api.require(Feature::TemplateHistory).is_ok();
+        let with_history = self.api.require_feature(Feature::TemplateHistory).is_ok();
         let id = TextId { kind: TextKind::Template, workspace: space, name: &name };
-        let save = |all: &Texts, revision: u64| {
+        let save = |all: &SavedTexts, revision: u64| {
             templates::prepare_save(
                 all,
                 new,
@@ -111,7 +113,7 @@ impl TemplatesService {
         let mut template = current.map(|one| to_proto(&self.api, &library, one));
         let mut warnings = Vec::new();
         if let Some((template, stored)) = template.as_mut().zip(current).filter(|_| saved) {
-            signal_types::sync::refresh(&self.api.membership).await;
+            signal_types::sync::pull_if_stale(&self.api.membership).await;
             let counters = figures::approximate_counters(&self.api, call, space, "").await;
             let mut gaps = template_values::warnings_by_template(
                 &self.api.catalog.newest_view(),
@@ -126,8 +128,10 @@ impl TemplatesService {
             let topics = subscribe_topics(&request.text).into_iter();
             warnings.extend(topics.filter_map(|topic| policy.require_topic(topic).err()));
             if let Ok(source) = library.parsed(stored) {
-                warnings
-                    .extend(source.unset_attributes(&self.api.shards.signal_types.names(space)));
+                warnings.extend(
+                    source
+                        .unset_attribute_warnings(&self.api.shards.signal_types.seen_names(space)),
+                );
             }
         }
 
@@ -139,19 +143,19 @@ impl TemplatesService {
         call: &CallContext,
         request: &v1::DeleteTemplateRequest,
     ) -> Result<v1::DeleteTemplateResponse, Status> {
-        let space = workspace(&request.workspace)?;
-        let by = actor(&request.actor)?;
-        let name = stored_name(&request.name);
+        let space = validate_workspace(&request.workspace)?;
+        let by = validate_actor(&request.actor)?;
+        let name = normalise_template_name(&request.name);
 
         let call = &call.for_upload();
         let (counters, _) = figures::exact_counters(&self.api, call, space, "").await?;
         let library = self.api.actions.templates(space);
         let mut waiting = sending::WaitingEmails::default();
         // Nodes of earlier levels cannot count messages.
-        if self.api.require(Feature::SendingPause).is_ok() {
+        if self.api.require_feature(Feature::SendingPause).is_ok() {
             waiting = sending::emails_with_template(&self.sending, call, space, &name).await;
         }
-        let remove = |all: &Texts, _| {
+        let remove = |all: &SavedTexts, _| {
             let Some(current) = all.get(space, &name) else {
                 return Ok(TextEdit::Unchanged);
             };
@@ -175,7 +179,7 @@ impl TemplatesService {
         call: CallContext,
         request: v1::ListTemplatesRequest,
     ) -> Result<v1::ListTemplatesResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let library = self.api.actions.templates(space);
 
         let mut uses = std::collections::BTreeMap::new();
@@ -217,7 +221,7 @@ impl TemplatesService {
         _: CallContext,
         request: v1::ListTemplateRevisionsRequest,
     ) -> Result<v1::ListTemplateRevisionsResponse, Status> {
-        let library = self.api.actions.templates(workspace(&request.workspace)?);
+        let library = self.api.actions.templates(validate_workspace(&request.workspace)?);
         let name = &request.name;
         let wanted = request.revision;
         let current = library.get(name).ok_or_else(|| not_found(name))?;

@@ -2,7 +2,7 @@
 
 use crate::sending::WaitingEmails;
 use sojourn_engine::actions::email::template::{Library, layout_name, split_name};
-use sojourn_engine::catalog::Texts;
+use sojourn_engine::catalog::SavedTexts;
 use sojourn_journey::reports::tally::Tally;
 use sojourn_node_journeys::journeys::templates;
 use sojourn_node_runtime::context::ApiContext;
@@ -49,7 +49,7 @@ pub(super) fn by_template(
 
 /// Fails if journeys, waiting emails, templates or language variants depend on a text.
 pub(super) fn check_delete(
-    all: &Texts,
+    all: &SavedTexts,
     text: &CatalogDraft,
     uses: &[TemplateUse],
     waiting: WaitingEmails,

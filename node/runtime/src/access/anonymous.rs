@@ -22,7 +22,7 @@ pub struct AnonymousCallers(Mutex<HashMap<u64, AnonymousCaller>>);
 
 impl AnonymousCallers {
     /// Counts one call.
-    pub fn note(&self, address: Option<IpAddr>, program: &str, workspace: &str) {
+    pub fn count_call(&self, address: Option<IpAddr>, program: &str, workspace: &str) {
         let now = clock::wall().0;
         let mut callers = self.0.lock();
         let key = callers.hasher().hash_one((address, program, workspace));

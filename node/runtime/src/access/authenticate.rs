@@ -49,13 +49,14 @@ pub fn authenticate(
         // A proxy in front of an open cluster may pass on a token of its own.
         if TokenKind::of(secret).is_some() || api.catalog.access().guarded {
             let kinds = [TokenKind::Service, TokenKind::Login];
-            return from_secret(api, secret, &kinds, unidentified.address);
+            return caller_from_token(api, secret, &kinds, unidentified.address);
         }
     }
 
     // A cookie that has expired, or that another server on this host has set, counts as none.
     if let Some(SessionCookie(secret)) = extensions.get::<SessionCookie>()
-        && let Ok(caller) = from_secret(api, secret, &[TokenKind::Session], unidentified.address)
+        && let Ok(caller) =
+            caller_from_token(api, secret, &[TokenKind::Session], unidentified.address)
     {
         return Ok(caller);
     }
@@ -86,7 +87,7 @@ fn bearer_token(value: &HeaderValue) -> Option<&str> {
 ///
 /// # Errors
 /// The token is not valid.
-pub fn from_secret(
+pub fn caller_from_token(
     api: &ApiContext,
     secret: &str,
     kinds: &[TokenKind],
@@ -98,7 +99,7 @@ pub fn from_secret(
     }
     let state = api.catalog.access();
     let now = clock::wall().0;
-    let credential = state.verify(secret, now).map_err(rejection_status)?;
+    let credential = state.verify_token(secret, now).map_err(rejection_status)?;
     let id = CredentialId::new(&credential.id).ok_or_else(malformed)?;
     api.observed.uses.note(id, credential, now);
     Ok(Caller { principal: credential.principal, via: AuthMethod::Credential(id), address })

@@ -49,7 +49,7 @@ impl Caller {
         Caller { principal: 0, via: AuthMethod::Anonymous, address: None };
 
     /// The caller's person or service account.
-    pub fn record<'a>(&self, state: &'a AccessState) -> Option<&'a Principal> {
+    pub fn principal_record<'a>(&self, state: &'a AccessState) -> Option<&'a Principal> {
         state.principal(self.principal).map(|found| &**found)
     }
 
@@ -65,14 +65,14 @@ impl Caller {
     pub fn name(&self, state: &AccessState) -> Option<String> {
         match self.via {
             AuthMethod::Socket => Some("local administrator".to_owned()),
-            _ => self.record(state).map(|principal| principal.name.clone()),
+            _ => self.principal_record(state).map(|principal| principal.name.clone()),
         }
     }
 
     /// The ID of the person who is responsible for what the caller issues: the caller, or whoever
     /// created its token. 0 if there is none.
     pub fn issuer(&self, state: &AccessState) -> u64 {
-        match self.record(state) {
+        match self.principal_record(state) {
             Some(principal) if principal.account.is_none() => principal.id,
             _ => self.credential(state).map_or(0, |token| token.issuer),
         }
@@ -84,7 +84,7 @@ impl Caller {
         let Some(mut name) = self.name(state) else {
             return;
         };
-        let is_person = self.record(state).is_some_and(|p| p.account.is_none());
+        let is_person = self.principal_record(state).is_some_and(|p| p.account.is_none());
         if !is_person && !actor.is_empty() && *actor != name {
             name = format!("{name} for {actor}");
             while name.len() > MAX_ACTOR_BYTES {
@@ -99,7 +99,7 @@ impl Caller {
     /// # Errors
     /// Credentials are required, or the caller's have been revoked, have expired or belong to a
     /// disabled principal.
-    pub fn check(&self, state: &AccessState, now: i64) -> Result<(), Status> {
+    pub fn check_still_valid(&self, state: &AccessState, now: i64) -> Result<(), Status> {
         let unauthenticated = |reason, text: &str| with_reason(Code::Unauthenticated, reason, text);
         match self.via {
             AuthMethod::Anonymous if state.guarded => {
@@ -116,7 +116,7 @@ impl Caller {
             AuthMethod::Certificate => {}
         }
 
-        match self.record(state) {
+        match self.principal_record(state) {
             Some(principal) if !principal.disabled => Ok(()),
             Some(principal) if principal.account.is_some() => Err(with_reason(
                 Code::PermissionDenied,
@@ -136,7 +136,7 @@ impl Caller {
     /// What the caller may do in a workspace, or in `*`.
     pub fn permissions(&self, state: &AccessState, workspace: &str) -> Permissions {
         let credential = self.credential(state);
-        match (self.via, self.record(state)) {
+        match (self.via, self.principal_record(state)) {
             (AuthMethod::Anonymous, _) if state.guarded => Permissions::NONE,
             (AuthMethod::Anonymous | AuthMethod::Node | AuthMethod::Socket, _) => {
                 Permissions::possible_in(workspace)
@@ -157,7 +157,7 @@ impl Caller {
     /// The places in which the caller has permissions, in order. `*` stands for all workspaces that
     /// are not listed.
     pub fn permitted_workspaces<'a>(&self, state: &'a AccessState) -> Vec<&'a str> {
-        let grants = self.record(state).into_iter().flat_map(|p| &p.grants);
+        let grants = self.principal_record(state).into_iter().flat_map(|p| &p.grants);
         let scope = self.credential(state).and_then(|c| c.scope.as_ref());
         let mut places: Vec<&str> = grants
             .map(|grant| &grant.workspace)
@@ -173,7 +173,7 @@ impl Caller {
 
     /// The workspace of a request that names none: the caller's only one, or else an empty name,
     /// which means `default`.
-    pub fn own_workspace<'a>(&self, state: &'a AccessState) -> &'a str {
+    pub fn default_workspace<'a>(&self, state: &'a AccessState) -> &'a str {
         match self.permitted_workspaces(state)[..] {
             [only] if only != ALL_WORKSPACES && only != "default" => only,
             _ => "",
@@ -181,8 +181,8 @@ impl Caller {
     }
 
     /// The signal sources that the caller may use, or `None` if it may use any.
-    pub fn sources(&self, state: &AccessState) -> Option<Vec<String>> {
-        let account = self.record(state).and_then(|p| p.account.as_ref());
+    pub fn allowed_sources(&self, state: &AccessState) -> Option<Vec<String>> {
+        let account = self.principal_record(state).and_then(|p| p.account.as_ref());
         let scope = self.credential(state).and_then(|c| c.scope.as_ref());
         let mut lists = [account.map(|a| &a.sources), scope.map(|s| &s.sources)]
             .into_iter()
@@ -250,8 +250,10 @@ impl Caller {
             Some(workspace) => format!(" in workspace {workspace}"),
         };
 
-        let unrestricted =
-            self.record(state).zip(place).map(|(p, place)| state.permissions(p, None, place));
+        let unrestricted = self
+            .principal_record(state)
+            .zip(place)
+            .map(|(p, place)| state.permissions(p, None, place));
         let remedy = if unrestricted.is_some_and(|held| held.contains(permission)) {
             "the account has it, but this token is restricted; use another token".to_owned()
         } else {
@@ -274,17 +276,17 @@ impl Caller {
     ///
     /// # Errors
     /// A profile does not exist, or gives a permission that the caller lacks.
-    pub fn may_grant(&self, state: &AccessState, grants: &[Grant]) -> Result<(), Status> {
+    pub fn check_may_grant(&self, state: &AccessState, grants: &[Grant]) -> Result<(), Status> {
         for grant in grants {
             self.require(state, Permission::MembersWrite, &grant.workspace)?;
-            if state.profile(&grant.workspace, &grant.profile).is_none() {
+            if state.profile_permissions(&grant.workspace, &grant.profile).is_none() {
                 let text = format!(
                     "there is no profile {:?}; list them with `sojourn profile list`",
                     grant.profile
                 );
                 return Err(errors::invalid_field("profile", text));
             }
-            self.may_delegate(state, state.granted_permissions(grant), &grant.workspace)?;
+            self.check_may_delegate(state, state.granted_permissions(grant), &grant.workspace)?;
         }
         Ok(())
     }
@@ -293,14 +295,14 @@ impl Caller {
     ///
     /// # Errors
     /// It lacks one.
-    pub fn may_delegate(
+    pub fn check_may_delegate(
         &self,
         state: &AccessState,
         permissions: Permissions,
         place: &str,
     ) -> Result<(), Status> {
         let mut held = self.permissions(state, place);
-        if self.sources(state).is_some() {
+        if self.allowed_sources(state).is_some() {
             // Otherwise a caller could escape its own restriction to certain sources.
             held = held.without(Permissions::of(&[Permission::SignalsSend]));
         }

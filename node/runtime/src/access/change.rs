@@ -8,7 +8,7 @@ use crate::forward::context::CallContext;
 use crate::limits;
 use sojourn_cluster::NodeId;
 use sojourn_engine::access::token::TokenKind;
-use sojourn_engine::access::{AccessState, expiry};
+use sojourn_engine::access::{AccessState, credential_expires_at};
 use sojourn_engine::catalog::staff;
 use sojourn_engine::clock;
 use sojourn_journey::feature::Feature;
@@ -31,13 +31,13 @@ const EXPIRED_TOKEN_RETENTION_MICROS: i64 = 30 * 86_400_000_000;
 /// # Errors
 /// `prepare` fails, the change would exceed a limit or remove the last super administrator, or the
 /// catalog cannot be changed from this node.
-pub async fn change(
+pub async fn commit_access_change(
     api: &ApiContext,
     call: &CallContext,
     actor: &str,
     prepare: impl FnOnce(&AccessState) -> Result<Option<AccessChange>, Status>,
 ) -> Result<Arc<AccessState>, Status> {
-    api.require(Feature::AccessControl)?;
+    api.require_feature(Feature::AccessControl)?;
     let keeps_names = api.catalog.level().has(Feature::Offboarding);
 
     let mut refusal = None;
@@ -83,7 +83,7 @@ pub fn purge_and_validate(
             Some(TokenKind::Service) => EXPIRED_TOKEN_RETENTION_MICROS,
             _ => 0,
         };
-        expiry(credential).is_some_and(|at| at.saturating_add(keep) <= now)
+        credential_expires_at(credential).is_some_and(|at| at.saturating_add(keep) <= now)
     };
     let stale = before.credentials().filter(is_stale);
     change.delete_credentials.extend(stale.map(|credential| credential.id.clone()));
@@ -122,7 +122,7 @@ pub fn purge_and_validate(
 pub async fn wait_for_propagation(api: &ApiContext, call: &CallContext) -> Vec<NodeId> {
     let request =
         v1::GetNodeAccessRequest { position: api.catalog.access().position, details: false };
-    ask_nodes(api, call, request)
+    fetch_peer_access_states(api, call, request)
         .await
         .into_iter()
         .filter(|(_, response)| response.is_none())
@@ -132,7 +132,7 @@ pub async fn wait_for_propagation(api: &ApiContext, call: &CallContext) -> Vec<N
 
 /// Calls `Access.GetNodeState` on every other node. One that is unreachable or slow has no
 /// response.
-pub async fn ask_nodes(
+pub async fn fetch_peer_access_states(
     api: &ApiContext,
     call: &CallContext,
     request: v1::GetNodeAccessRequest,

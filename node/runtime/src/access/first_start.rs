@@ -24,18 +24,18 @@ const BOOTSTRAP_ACCOUNT: &str = "bootstrap";
 /// How long the first token is valid, in microseconds.
 const FIRST_TOKEN_LIFETIME_MICROS: i64 = 86_400_000_000;
 /// The actor of changes that the configuration asks for.
-pub const ACTOR: &str = "configuration";
+pub const CONFIGURATION_ACTOR: &str = "configuration";
 
 /// Makes the cluster that is about to be created in this data directory require credentials.
 ///
 /// # Errors
 /// The directory cannot be written.
-pub fn request_guard(dir: &Path) -> Result<(), NodeError> {
+pub fn write_guard_marker(dir: &Path) -> Result<(), NodeError> {
     write_durably(dir, GUARD_MARKER_FILE, "").map_err(|error| NodeError::other(&error))
 }
 
 /// Reads `access.first_token_file`.
-fn first_token(path: &Path) -> Result<String, NodeError> {
+fn read_first_token(path: &Path) -> Result<String, NodeError> {
     let invalid = |why: String| {
         NodeError::Usage(format!(
             "cannot use access.first_token_file {}: {why}; create it with `sojourn token new --offline`",
@@ -66,7 +66,7 @@ fn add_administrator(
             ..v1::Grant::default()
         }],
         created_at: now,
-        created_by: ACTOR.to_owned(),
+        created_by: CONFIGURATION_ACTOR.to_owned(),
         account: Some(Account {
             workspace: ALL_WORKSPACES.to_owned(),
             description: "Created for access.first_token_file".to_owned(),
@@ -76,9 +76,9 @@ fn add_administrator(
     });
 
     change.put_credentials.push(Credential {
-        created_by: ACTOR.to_owned(),
+        created_by: CONFIGURATION_ACTOR.to_owned(),
         expires_at: Some(now + FIRST_TOKEN_LIFETIME_MICROS),
-        ..token::credential(secret, id, now).map_err(|error| error.to_string())?
+        ..token::new_credential(secret, id, now).map_err(|error| error.to_string())?
     });
     Ok(())
 }
@@ -88,7 +88,11 @@ fn add_administrator(
 ///
 /// # Errors
 /// The first token is invalid, or the catalog cannot be changed.
-pub async fn apply(catalog: &Catalog, config: &Config, me: NodeId) -> Result<(), NodeError> {
+pub async fn apply_access_config(
+    catalog: &Catalog,
+    config: &Config,
+    me: NodeId,
+) -> Result<(), NodeError> {
     let state = catalog.state();
     let marker = config.data.dir.join(GUARD_MARKER_FILE);
     let is_alone = state.cluster.members().count() == 1
@@ -103,14 +107,16 @@ pub async fn apply(catalog: &Catalog, config: &Config, me: NodeId) -> Result<(),
         if let Some(path) = &config.access.first_token_file
             && state.access.principals().len() == 0
         {
-            let secret = first_token(path)?;
+            let secret = read_first_token(path)?;
             add_administrator(&state.access, &secret, &mut change).map_err(NodeError::Other)?;
         }
         if change != AccessChange::default() {
             catalog
-                .change_without_awaiting_view(ACTOR, limits::MAX_REQUEST_DEADLINE, |_| {
-                    Ok(Some(Change::Access(change)))
-                })
+                .change_without_awaiting_view(
+                    CONFIGURATION_ACTOR,
+                    limits::MAX_REQUEST_DEADLINE,
+                    |_| Ok(Some(Change::Access(change))),
+                )
                 .await
                 .map_err(|error| NodeError::other(&error))?;
         }

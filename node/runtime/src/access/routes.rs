@@ -18,8 +18,8 @@ type Rules = Arc<[(&'static str, Rule)]>;
 
 /// Applies the rules to all of a router's routes. The handler of a route that is not public can
 /// extract the [`Caller`] as an extension.
-pub(crate) fn guard(api: &Arc<ApiContext>, rules: Rules, router: Router) -> Router {
-    router.route_layer(from_fn_with_state((api.clone(), rules), check))
+pub(crate) fn apply_access_rules(api: &Arc<ApiContext>, rules: Rules, router: Router) -> Router {
+    router.route_layer(from_fn_with_state((api.clone(), rules), access_middleware))
 }
 
 fn find_rule(rules: &Rules, path: &str) -> Option<(&'static str, Rule)> {
@@ -30,7 +30,7 @@ fn find_rule(rules: &Rules, path: &str) -> Option<(&'static str, Rule)> {
     rules.iter().copied().find(|(pattern, _)| matches(pattern))
 }
 
-async fn check(
+async fn access_middleware(
     State((api, rules)): State<(Arc<ApiContext>, Rules)>,
     mut request: Request,
     next: Next,

@@ -7,7 +7,7 @@ use crate::errors::with_reason;
 use crate::forward::context::FromPeer;
 use http::{Extensions, HeaderMap};
 use sojourn_engine::access::token::TokenKind;
-use sojourn_engine::access::{AccessState, Permission, expiry};
+use sojourn_engine::access::{AccessState, Permission, credential_expires_at};
 use sojourn_engine::clock;
 use sojourn_proto::scope::Scope;
 use std::sync::Arc;
@@ -57,7 +57,8 @@ pub fn admit_identity(
         return authenticated;
     }
     let caller = *authenticated.as_ref().unwrap_or(&anonymous_caller(extensions));
-    let valid = authenticated.and_then(|_| caller.check(&api.catalog.access(), clock::wall().0));
+    let valid = authenticated
+        .and_then(|_| caller.check_still_valid(&api.catalog.access(), clock::wall().0));
     let refusal = match (rule, valid) {
         (Rule::Public, Err(_)) => return Ok(anonymous_caller(extensions)),
         (_, Err(status)) => status,
@@ -139,7 +140,7 @@ impl Admission {
         {
             let workspace = self.workspace.as_deref().unwrap_or_default();
             let callers = &api.observed.anonymous;
-            callers.note(self.caller.address, program, workspace);
+            callers.count_call(self.caller.address, program, workspace);
         }
     }
 
@@ -164,7 +165,7 @@ impl Admission {
         loop {
             let state = changes.borrow_and_update().clone();
             let now = clock::wall().0;
-            let allowed = self.caller.check(&state, now);
+            let allowed = self.caller.check_still_valid(&state, now);
             if let Err(status) = allowed.and_then(|()| self.authorize(&api, &state)) {
                 return status;
             }
@@ -179,7 +180,7 @@ impl Admission {
             }
 
             let pause = credential
-                .and_then(expiry)
+                .and_then(credential_expires_at)
                 .map(|at| at.abs_diff(now))
                 .map_or(RECHECK_INTERVAL, Duration::from_micros);
             drop(state);

@@ -53,7 +53,7 @@ impl SourceCheck {
         if self.allowed.as_deref() != Some(workspace) || changes.has_changed().unwrap_or(true) {
             self.allowed = None;
             let state = changes.borrow_and_update().clone();
-            caller.check(&state, clock::wall().0).map_err(refuse)?;
+            caller.check_still_valid(&state, clock::wall().0).map_err(refuse)?;
             authorize(&state, &caller, Permission::SignalsSend, Some(workspace)).map_err(refuse)?;
 
             // Opening the stream named no workspace, and a source says more about a program than
@@ -62,10 +62,10 @@ impl SourceCheck {
             if caller.via == AuthMethod::Anonymous && is_stream {
                 let callers = &api.observed.anonymous;
                 let program = format!("source {source}");
-                callers.note(caller.address, &program, workspace);
+                callers.count_call(caller.address, &program, workspace);
             }
 
-            self.sources = caller.sources(&state);
+            self.sources = caller.allowed_sources(&state);
             self.allowed = Some(workspace.to_owned());
         }
 

@@ -39,7 +39,7 @@ impl PendingUses {
 }
 
 /// Reports this node's pending uses to the catalog's owner, until the node stops.
-pub async fn report(api: Arc<ApiContext>) {
+pub async fn report_pending_uses(api: Arc<ApiContext>) {
     loop {
         tokio::time::sleep(REPORT_INTERVAL).await;
         let pending = std::mem::take(&mut *api.observed.uses.0.lock());
@@ -68,7 +68,7 @@ pub async fn record(
     call: &CallContext,
     request: &v1::RecordUseRequest,
 ) -> Result<v1::RecordUseResponse, Status> {
-    let changed = super::change(api, call, "", |_| {
+    let changed = super::commit_access_change(api, call, "", |_| {
         Ok(Some(AccessChange { uses: request.uses.clone(), ..AccessChange::default() }))
     });
     changed.await.map(|_| v1::RecordUseResponse {})

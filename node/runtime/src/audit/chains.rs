@@ -83,8 +83,8 @@ pub(super) type AppendBatcher = Batcher<Vec<AuditRow>, Result<(), Status>>;
 /// # Errors
 /// The catalog cannot be changed.
 pub async fn append(api: &ApiContext, rows: Vec<AuditRow>) -> Result<(), Status> {
-    api.require(Feature::Audit)?;
-    let serve = |backlog| forward(api.owners.clone(), backlog);
+    api.require_feature(Feature::Audit)?;
+    let serve = |backlog| forward_row_batches(api.owners.clone(), backlog);
     let until = CallContext::internal().until;
     api.audit
         .outgoing
@@ -93,7 +93,10 @@ pub async fn append(api: &ApiContext, rows: Vec<AuditRow>) -> Result<(), Status>
         .map_err(|error| errors::change_failed(error.into()))?
 }
 
-async fn forward(owners: Owners, mut backlog: Backlog<Vec<AuditRow>, Result<(), Status>>) {
+async fn forward_row_batches(
+    owners: Owners,
+    mut backlog: Backlog<Vec<AuditRow>, Result<(), Status>>,
+) {
     while backlog.has_more() {
         let batch = backlog.take(MAX_ROWS_PER_BATCH, |rows| Some(rows.len()));
         let Some(until) = batch.iter().map(|waiter| waiter.until).max() else {
@@ -150,7 +153,7 @@ impl ChainsService {
         request: Request<AppendRowsRequest>,
     ) -> Result<Response<AppendRowsResponse>, Status> {
         let call = CallContext::from_request(&request)?;
-        self.api.require(Feature::Audit)?;
+        self.api.require_feature(Feature::Audit)?;
         let response = append_at_owner(&self.api.owners, &call, request.get_ref()).await;
         response.map(Response::new)
     }

@@ -1,7 +1,7 @@
 //! Collects the rows that have no log entry of their own, and appends them once a minute. Limits
 //! keep a flood of bad requests from filling the log, the disk or this node's memory.
 
-use super::{chains, row};
+use super::{chains, new_row};
 use crate::access::Caller;
 use crate::context::ApiContext;
 use crate::errors;
@@ -72,7 +72,7 @@ impl PendingRows {
         if !self.add(row, self.refusals < MAX_REFUSAL_ROWS_PER_MINUTE) {
             let mut summary = AuditRow {
                 via: "anonymous".to_owned(),
-                address: address.map(network).unwrap_or_default(),
+                address: address.map(network_prefix).unwrap_or_default(),
                 operation: "System.RefusedCalls".to_owned(),
                 outcome: row.outcome.clone(),
                 detail: row.detail.clone(),
@@ -87,7 +87,7 @@ impl PendingRows {
     }
 }
 
-fn network(address: IpAddr) -> String {
+fn network_prefix(address: IpAddr) -> String {
     match address {
         IpAddr::V4(ip) => format!("{}/24", Ipv4Addr::from_bits(ip.to_bits() >> 8 << 8)),
         IpAddr::V6(ip) => format!("{}/48", Ipv6Addr::from_bits(ip.to_bits() >> 80 << 80)),
@@ -99,7 +99,7 @@ impl Collector {
     /// typed is never recorded, because it may be a password.
     pub fn note_failed_login(&self, cause: &'static str, principal: u64, address: Option<IpAddr>) {
         let caller = Caller { address, ..Caller::ANONYMOUS };
-        let mut row = row(&caller, "People.Login", "");
+        let mut row = new_row(&caller, "People.Login", "");
         row.outcome = "unauthenticated".to_owned();
         row.detail = cause.replace('_', " ");
         if principal != 0 {
@@ -110,7 +110,7 @@ impl Collector {
     }
 
     /// Notes a successful call.
-    pub(super) fn note(&self, row: AuditRow) {
+    pub(super) fn note_success(&self, row: AuditRow) {
         let mut waiting = self.waiting.lock();
         let count = waiting.rows.len();
         if !waiting.add(&row, count < MAX_PENDING_ROWS) {
@@ -146,11 +146,11 @@ pub fn note_refusal(
     let exists = workspace == "default"
         || api.catalog.state().workspaces.get(workspace).is_some()
         || api.catalog.newest_view().workspace(workspace).is_some();
-    let mut row = row(caller, operation, if exists { workspace } else { "" });
+    let mut row = new_row(caller, operation, if exists { workspace } else { "" });
     let is_unknown = status.code() == Code::Unauthenticated;
     row.outcome = if is_unknown { "unauthenticated" } else { "denied" }.to_owned();
     row.detail = errors::reason(status).unwrap_or_default().replace('_', " ");
-    if let Some(id) = errors::credential(status) {
+    if let Some(id) = errors::rejected_credential_id(status) {
         row.credential = id;
     }
     api.audit.waiting.lock().add_refusal(&row, caller.address);
@@ -167,7 +167,7 @@ pub async fn flush(api: &ApiContext) -> Result<(), Status> {
     if rows.is_empty() {
         return Ok(());
     }
-    api.require(Feature::Audit)?;
+    api.require_feature(Feature::Audit)?;
     rows.sort_by_key(|(_, row)| row.at);
     for batch in rows.chunks(MAX_ROWS_PER_BATCH) {
         chains::append(api, batch.iter().map(|(_, row)| with_time_in_detail(row)).collect())

@@ -6,7 +6,7 @@
 
 mod listed;
 
-use super::{chains, operation};
+use super::{chains, new_operation};
 use crate::access::Caller;
 use crate::context::ApiContext;
 use crate::errors::with_reason;
@@ -40,9 +40,9 @@ const BULK_RPCS: [&str; 6] = [
 
 /// The customers that this node has recently listed, by principal and workspace.
 #[derive(Default)]
-pub struct RecentListings(Mutex<HashMap<(u64, String), Listing>>);
+pub struct RecentListings(Mutex<HashMap<(u64, String), ListedCustomers>>);
 
-struct Listing {
+struct ListedCustomers {
     since: Instant,
     /// Hashes of their identifiers, so that a page that refreshes itself counts once.
     customers: HashSet<u64>,
@@ -51,7 +51,7 @@ struct Listing {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-enum Volume {
+enum ListingVolume {
     Small,
     /// `is_new` is true the first time in a window that a download is allowed.
     Bulk {
@@ -62,7 +62,7 @@ enum Volume {
 impl RecentListings {
     /// Counts a response. One that is going to be refused is not counted, so that smaller lists
     /// still work.
-    fn add(&self, key: (u64, String), customers: Vec<u64>, may_download: bool) -> Volume {
+    fn add(&self, key: (u64, String), customers: Vec<u64>, may_download: bool) -> ListingVolume {
         let mut all = self.0.lock();
         if !all.contains_key(&key) {
             all.retain(|_, listing| listing.since.elapsed() < COUNTING_WINDOW);
@@ -75,9 +75,9 @@ impl RecentListings {
             }
         }
 
-        let listing = all.entry(key).or_insert_with(Listing::new);
+        let listing = all.entry(key).or_insert_with(ListedCustomers::new);
         if listing.since.elapsed() >= COUNTING_WINDOW {
-            *listing = Listing::new();
+            *listing = ListedCustomers::new();
         }
 
         let new: HashSet<u64> = customers
@@ -86,18 +86,18 @@ impl RecentListings {
             .collect();
         if listing.customers.len() + new.len() <= DOWNLOAD_THRESHOLD_CUSTOMERS {
             listing.customers.extend(new);
-            return Volume::Small;
+            return ListingVolume::Small;
         }
 
         let is_new = may_download && !listing.is_recorded;
         listing.is_recorded |= is_new;
-        Volume::Bulk { is_new }
+        ListingVolume::Bulk { is_new }
     }
 }
 
-impl Listing {
-    fn new() -> Listing {
-        Listing { since: Instant::now(), customers: HashSet::new(), is_recorded: false }
+impl ListedCustomers {
+    fn new() -> ListedCustomers {
+        ListedCustomers { since: Instant::now(), customers: HashSet::new(), is_recorded: false }
     }
 }
 
@@ -140,7 +140,7 @@ pub fn require_permission(
 ///
 /// # Errors
 /// The caller may not download, or the row cannot be committed.
-pub async fn start(
+pub async fn authorize_and_record(
     api: &ApiContext,
     caller: &Caller,
     (path, workspace): (&str, &str),
@@ -148,7 +148,7 @@ pub async fn start(
     name: &str,
 ) -> Result<(), Status> {
     require_permission(api, caller, workspace)?;
-    let Some(operation) = operation(api, caller, path, workspace) else {
+    let Some(operation) = new_operation(api, caller, path, workspace) else {
         return Ok(());
     };
     let row = AuditRow {
@@ -161,7 +161,7 @@ pub async fn start(
 }
 
 /// Refuses a client's call of a bulk RPC unless it may download.
-pub(crate) fn admit(
+pub(crate) fn authorize_bulk_rpc(
     api: &ApiContext,
     caller: &Caller,
     (path, workspace): (&str, &str),
@@ -177,14 +177,14 @@ pub(crate) fn count_listed_customers(
     (path, workspace): (&str, &str),
     response: &[u8],
 ) -> Result<(), Status> {
-    let customers = listed::customers(path, response);
+    let customers = listed::customer_hashes(path, response);
     if customers.is_empty() {
         return Ok(());
     }
 
     let may_download = may_download(api, caller, workspace);
     let key = (caller.principal, workspace.to_owned());
-    let Volume::Bulk { is_new } = api.listings.add(key, customers, may_download) else {
+    let ListingVolume::Bulk { is_new } = api.listings.add(key, customers, may_download) else {
         return Ok(());
     };
 
@@ -193,8 +193,8 @@ pub(crate) fn count_listed_customers(
         return Err(denied_error(&what, workspace));
     }
 
-    if is_new && let Some(operation) = operation(api, caller, path, workspace) {
-        api.audit.note(AuditRow {
+    if is_new && let Some(operation) = new_operation(api, caller, path, workspace) {
+        api.audit.note_success(AuditRow {
             operation: "Downloads.Detected".to_owned(),
             object_type: "export".to_owned(),
             object: operation.row.operation.clone(),
@@ -216,14 +216,14 @@ mod tests {
             listings.add((principal, "shop".into()), customers.collect(), may_download)
         };
         for _ in 0..3 {
-            assert_eq!(add(1, 0..1_500, false), Volume::Small);
+            assert_eq!(add(1, 0..1_500, false), ListingVolume::Small);
         }
-        assert_eq!(add(1, 1_000..2_001, false), Volume::Bulk { is_new: false });
-        assert_eq!(add(1, 1_000..2_000, false), Volume::Small);
-        assert_eq!(add(2, 5_000..6_000, false), Volume::Small);
-        assert_eq!(add(1, 2_000..2_001, true), Volume::Bulk { is_new: true });
-        assert_eq!(add(1, 2_001..2_002, true), Volume::Bulk { is_new: false });
+        assert_eq!(add(1, 1_000..2_001, false), ListingVolume::Bulk { is_new: false });
+        assert_eq!(add(1, 1_000..2_000, false), ListingVolume::Small);
+        assert_eq!(add(2, 5_000..6_000, false), ListingVolume::Small);
+        assert_eq!(add(1, 2_000..2_001, true), ListingVolume::Bulk { is_new: true });
+        assert_eq!(add(1, 2_001..2_002, true), ListingVolume::Bulk { is_new: false });
         tokio::time::advance(COUNTING_WINDOW).await;
-        assert_eq!(add(1, 3_000..5_000, false), Volume::Small);
+        assert_eq!(add(1, 3_000..5_000, false), ListingVolume::Small);
     }
 }

@@ -16,14 +16,14 @@ static SCHEMAS: LazyLock<DescriptorPool> =
     LazyLock::new(|| DescriptorPool::decode(sojourn_proto::BARE_DESCRIPTORS).unwrap_or_default());
 
 /// The row for a successful call; `None` if it was a dry run.
-pub(super) fn describe(
+pub(super) fn row_for_call(
     operation: &Operation,
     path: &str,
     request: &[u8],
     response: &[u8],
 ) -> Option<AuditRow> {
     let mut row = operation.row.clone();
-    let Some(method) = method(path) else {
+    let Some(method) = method_descriptor(path) else {
         return Some(row);
     };
     let Ok(request) = DynamicMessage::decode(method.input(), request) else {
@@ -107,7 +107,7 @@ fn describe_export(request: v1::StartExportRequest) -> (String, String) {
     (table, parts.join("; "))
 }
 
-fn method(path: &str) -> Option<MethodDescriptor> {
+fn method_descriptor(path: &str) -> Option<MethodDescriptor> {
     let (service, name) = path.strip_prefix('/')?.split_once('/')?;
     let service = SCHEMAS.get_service_by_name(service)?;
     service.methods().find(|method| method.name() == name)

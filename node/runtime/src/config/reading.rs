@@ -47,7 +47,7 @@ pub(super) fn deserialize_optional_address<'de, D: Deserializer<'de>>(
         .map_err(serde::de::Error::custom)
 }
 
-pub(super) fn explain(error: figment::Error) -> String {
+pub(super) fn describe_config_error(error: figment::Error) -> String {
     let source = error.metadata.as_ref().map_or_else(String::new, |from| match &from.source {
         Some(figment::Source::File(file)) => format!("{}: ", file.display()),
         _ => format!("{}: ", from.name),

@@ -33,7 +33,7 @@ pub(super) fn authenticate_and_serve(
 
 /// Puts the caller's own workspace into a request that names none. A workspace is deleted only by
 /// name.
-pub(super) fn default_workspace(
+pub(super) fn fill_default_workspace(
     api: &ApiContext,
     call: &CallContext,
     spec: &RpcSpec,
@@ -42,7 +42,7 @@ pub(super) fn default_workspace(
     if let Some(field) = field.filter(|name| name.is_empty() && !call.forwarded)
         && spec.rule != Rule::Needs(Permission::WorkspaceDelete)
     {
-        field.push_str(call.caller.own_workspace(&api.catalog.access()));
+        field.push_str(call.caller.default_workspace(&api.catalog.access()));
     }
 }
 

@@ -1,7 +1,7 @@
 //! Serves signals and workers with their own types, which saves boxing and copying each message.
 
 use super::Responses;
-use super::admit::{authorise, default_workspace, end_when_access_lapses};
+use super::admit::{authorise, end_when_access_lapses, fill_default_workspace};
 use super::table::{HttpResponse, Row, RpcFuture, RpcRequirements, RpcSpec};
 use crate::access::Admission;
 use crate::context::ApiContext;
@@ -102,11 +102,11 @@ impl Row {
                     let call = CallContext::from_request(&request)?;
                     let (metadata, extensions, mut input) = request.into_parts();
 
-                    default_workspace(&api, &call, &spec, input.workspace_mut());
+                    fill_default_workspace(&api, &call, &spec, input.workspace_mut());
                     let headers = (&metadata, &extensions);
                     let admission = authorise(&api, &call, &spec, headers, input.workspace())?;
                     drop((metadata, extensions));
-                    spec.needs.map_or(Ok(()), |feature| api.require(feature))?;
+                    spec.needs.map_or(Ok(()), |feature| api.require_feature(feature))?;
 
                     let output = handler(call, input).await?;
                     Ok(Response::new(match admission {

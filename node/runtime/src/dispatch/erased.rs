@@ -1,6 +1,6 @@
 //! Serves every RPC that has a single request message, without knowing its types.
 
-use super::admit::{authorise, default_workspace, end_when_access_lapses, workspace_of};
+use super::admit::{authorise, end_when_access_lapses, fill_default_workspace, workspace_of};
 use super::table::{DecodedRequest, HttpResponse, PreparedCall, Reply, Row, RpcSpec};
 use super::{Responses, gated_at_catalog_owner};
 use crate::audit::{AuditedCall, downloads};
@@ -45,7 +45,7 @@ async fn handle(
     let (metadata, extensions, encoded) = request.into_parts();
     let mut request = decode(encoded)?;
     let call = call?;
-    default_workspace(&api, &call, &spec, request.workspace_mut());
+    fill_default_workspace(&api, &call, &spec, request.workspace_mut());
     let headers = (&metadata, &extensions);
     let admission = authorise(&api, &call, &spec, headers, request.workspace())?;
     if let Some(actor) = request.actor_mut()
@@ -63,7 +63,8 @@ async fn handle(
     let denied = |status| audited.record_failure(&api, &call, status);
     let client_workspace = admission.as_ref().and_then(|a| a.workspace.as_deref());
     if let Some(workspace) = client_workspace {
-        downloads::admit(&api, &call.caller, (spec.path, workspace)).map_err(denied)?;
+        downloads::authorize_bulk_rpc(&api, &call.caller, (spec.path, workspace))
+            .map_err(denied)?;
     }
     let handled = run(&api, &call, &spec, request.prepare(call));
     let reply = sojourn_engine::audit::with_operation(audited.operation.clone(), handled)
@@ -101,7 +102,7 @@ pub(super) async fn run(
 ) -> Result<Reply, Status> {
     match prepared {
         PreparedCall::Receiver(handler) => {
-            spec.needs.map_or(Ok(()), |feature| api.require(feature))?;
+            spec.needs.map_or(Ok(()), |feature| api.require_feature(feature))?;
             handler.await
         }
         PreparedCall::CatalogOwner { encoded, attempt } => {

@@ -41,7 +41,7 @@ impl Rehearser {
         call: &CallContext,
         request: &v1::RehearseRequest,
     ) -> Result<v1::RehearseResponse, Status> {
-        let space = fields::workspace(&request.workspace)?;
+        let space = fields::validate_workspace(&request.workspace)?;
         if request.steps.len() > MAX_STEPS {
             let why = format!("expected at most {MAX_STEPS}");
             return Err(errors::invalid_field("steps", why));
@@ -93,7 +93,7 @@ impl Rehearser {
             return Err(errors::invalid_field("request", why));
         }
         let mut request = decode(step.request.clone())?;
-        if fields::workspace(request.workspace().unwrap_or_default())? != space {
+        if fields::validate_workspace(request.workspace().unwrap_or_default())? != space {
             let why = format!("every step must be for workspace {space}");
             return Err(errors::invalid_field("workspace", why));
         }

@@ -1,4 +1,4 @@
-use crate::errors::{invalid, invalid_field, item_error, reason, status_of};
+use crate::errors::{invalid_field, invalid_fields, item_error, reason, reply_to_status};
 use sojourn_engine::convert::signal::Violation;
 use sojourn_engine::request::Reply;
 use std::time::Duration;
@@ -26,8 +26,8 @@ fn an_owners_error_keeps_its_code_message_and_details_when_forwarded() {
         Reply::Internal("a bug".into()),
     ];
     for reply in replies {
-        let direct = status_of(reply.clone());
-        let passed = status_of(Reply::Error(item_error(&direct)));
+        let direct = reply_to_status(reply.clone());
+        let passed = reply_to_status(Reply::Error(item_error(&direct)));
         assert_eq!((direct.code(), direct.message()), (passed.code(), passed.message()));
         let direct = direct.get_error_details();
         let passed = passed.get_error_details();
@@ -35,7 +35,7 @@ fn an_owners_error_keeps_its_code_message_and_details_when_forwarded() {
         assert_eq!(shown(&direct), shown(&passed), "{reply:?}");
     }
     let wrong = invalid_field("signal.type", "expected a slug");
-    let passed = status_of(Reply::Error(item_error(&wrong)));
+    let passed = reply_to_status(Reply::Error(item_error(&wrong)));
     let wrong = wrong.get_error_details();
     let passed = passed.get_error_details();
     let shown = |d: &ErrorDetails| format!("{:?}", d.bad_request());
@@ -45,7 +45,7 @@ fn an_owners_error_keeps_its_code_message_and_details_when_forwarded() {
 #[test]
 fn a_long_error_message_is_truncated_to_fit_client_limits() {
     for text in ["a long reason ".repeat(900), "é".repeat(9_000)] {
-        let refused = status_of(Reply::Refused(text.clone()));
+        let refused = reply_to_status(Reply::Refused(text.clone()));
         assert!(trailer_bytes(&refused) < CLIENT_TRAILER_LIMIT_BYTES);
         let shown = refused.message().trim_end_matches('…');
         assert!(text.starts_with(shown) && shown.len() > 400, "{shown}");
@@ -61,7 +61,7 @@ fn an_error_with_many_invalid_fields_fits_in_the_trailers() {
             description: "é".repeat(if n == 7 { 9_000 } else { 40 }),
         })
         .collect();
-    let status = invalid(&violations);
+    let status = invalid_fields(&violations);
     assert!(trailer_bytes(&status) < CLIENT_TRAILER_LIMIT_BYTES);
     let details = status.get_error_details();
     let violations = &details.bad_request().unwrap().field_violations;

@@ -1,8 +1,8 @@
 //! The feature level recorded in a data folder.
 //!
 //! The file `level` holds the level that the cluster is known to have reached; earlier releases
-//! ignore it. A level in the file `FORMAT` locks them out. Level 7 normally does not go there, so
-//! that a node can be rolled back to the level 7 release.
+//! ignore it. A level in the file `FORMAT` locks them out. Level 7 normally does not go
+//! there, so that a node can be rolled back to the level 7 release.
 
 use super::{read_text, write_durably};
 use parking_lot::Mutex;
@@ -12,34 +12,34 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 /// The contents of `FORMAT` without a level. Every release opens such a folder.
-pub(super) const FORMAT: &str = "sojourn 1";
+pub(super) const BASE_FORMAT_TEXT: &str = "sojourn 1";
 const LEVEL_FILE: &str = "level";
 
 /// The contents of `FORMAT` that lock out the releases below `level`.
-fn format_at(level: u32) -> String {
-    format!("{FORMAT} level {level}")
+fn format_text_for_level(level: u32) -> String {
+    format!("{BASE_FORMAT_TEXT} level {level}")
 }
 
 /// The level in a `FORMAT` file; 0 if it has none.
 fn parse_format(found: &str) -> Result<u32, String> {
-    if found == FORMAT {
+    if found == BASE_FORMAT_TEXT {
         return Ok(0);
     }
     let level = found.rsplit(' ').next().and_then(|n| n.parse().ok());
-    match level.filter(|level| found == format_at(*level)) {
+    match level.filter(|level| found == format_text_for_level(*level)) {
         Some(level) if level <= NEWEST_LEVEL => Ok(level),
         Some(level) => Err(format!(
             "it is at feature level {level}, but this version of Sojourn supports levels up to {NEWEST_LEVEL}; \
              use the version that wrote it"
         )),
         None => Err(format!(
-            "its format is {found:?}, but this version reads {FORMAT:?}; use the version that wrote it"
+            "its format is {found:?}, but this version reads {BASE_FORMAT_TEXT:?}; use the version that wrote it"
         )),
     }
 }
 
-/// Whether the file `level` confirms that a later version wrote the folder. `FORMAT` alone could
-/// say so because of a flipped bit.
+/// Whether the file `level` confirms that a later version wrote the folder. `FORMAT`
+/// alone could say so because of a flipped bit.
 pub(super) fn is_from_later_version(dir: &Path) -> bool {
     let reached = read_text(&dir.join(LEVEL_FILE));
     reached.is_ok_and(|text| text.parse().is_ok_and(|level: u32| level > NEWEST_LEVEL))
@@ -73,7 +73,7 @@ impl FolderLevel {
             writing: DiskMutex::default(),
         };
         if level <= LAST_AUTOMATIC_LEVEL {
-            write_durably(dir, "FORMAT", FORMAT)?;
+            write_durably(dir, "FORMAT", BASE_FORMAT_TEXT)?;
         }
         folder.record_reached(level)?;
         Ok(folder)
@@ -136,7 +136,7 @@ impl FolderLevel {
         let _writing = self.writing.lock();
         let locked = self.recorded.lock().locked;
         if level > locked {
-            write_durably(&self.dir, "FORMAT", &format_at(level))?;
+            write_durably(&self.dir, "FORMAT", &format_text_for_level(level))?;
             self.recorded.lock().locked = level;
         }
         Ok(())

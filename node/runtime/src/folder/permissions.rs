@@ -40,7 +40,7 @@ pub(super) fn make_private(dir: &Path) {
 }
 
 /// Returns a warning if other users can read a data directory.
-pub fn warning(dir: &Path) -> Option<String> {
+pub fn readable_by_others_warning(dir: &Path) -> Option<String> {
     let metadata = fs::metadata(dir).ok()?;
     // In a directory of another user, such as a Kubernetes volume, the node needs the group's
     // access.

@@ -20,7 +20,7 @@ pub const SET_ASIDE_DIR: &str = "removed-node";
 const REJOIN_MARKER_FILE: &str = "rejoin";
 const JOIN_PREFIX: &str = "join ";
 /// How long a running node keeps the data.
-const RETENTION: Duration = Duration::from_secs(24 * 3_600);
+const SET_ASIDE_RETENTION: Duration = Duration::from_secs(24 * 3_600);
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// What a node creates in its data directory, apart from the lock.
@@ -38,7 +38,7 @@ const NODE_ENTRIES: &[&str] = &[
     "level",
     "log",
     "log-begun",
-    super::truncation::MARKER,
+    super::truncation::MARKER_FILE,
     "node-id",
     "peers",
     "rules",
@@ -111,12 +111,12 @@ pub fn delete(dir: &Path) -> io::Result<()> {
     }
 }
 
-/// Deletes the data after [`RETENTION`], or as soon as the node needs the space.
-pub(crate) async fn expire((dir, disk_full): (PathBuf, Arc<AtomicBool>)) {
+/// Deletes the data after [`SET_ASIDE_RETENTION`], or as soon as the node needs the space.
+pub(crate) async fn delete_when_expired((dir, disk_full): (PathBuf, Arc<AtomicBool>)) {
     if !was_member(&dir) {
         return;
     }
-    let until = Instant::now() + RETENTION;
+    let until = Instant::now() + SET_ASIDE_RETENTION;
     while Instant::now() < until && !disk_full.load(Ordering::Relaxed) {
         tokio::time::sleep(CHECK_INTERVAL).await;
     }

@@ -10,23 +10,27 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-pub(super) const MARKER: &str = "log-truncated";
+pub(super) const MARKER_FILE: &str = "log-truncated";
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// # Errors
 /// The directory cannot be written.
-pub fn mark(dir: &Path) -> io::Result<()> {
-    write_durably(dir, MARKER, "This node waits for its peers to send the entries that it lost.")
+pub fn write_marker(dir: &Path) -> io::Result<()> {
+    write_durably(
+        dir,
+        MARKER_FILE,
+        "This node waits for its peers to send the entries that it lost.",
+    )
 }
 
 /// # Errors
 /// There is no marker, or it cannot be deleted.
-pub fn unmark(dir: &Path) -> io::Result<()> {
-    std::fs::remove_file(dir.join(MARKER))
+pub fn remove_marker(dir: &Path) -> io::Result<()> {
+    std::fs::remove_file(dir.join(MARKER_FILE))
 }
 
 pub fn is_marked(dir: &Path) -> bool {
-    dir.join(MARKER).exists()
+    dir.join(MARKER_FILE).exists()
 }
 
 /// Deletes the marker once every replica has caught up.
@@ -38,8 +42,8 @@ pub(crate) async fn unmark_when_rebuilt((dir, host): (PathBuf, Arc<Host>)) {
         tokio::time::sleep(POLL_INTERVAL).await;
     }
 
-    match tokio::fs::remove_file(dir.join(MARKER)).await {
+    match tokio::fs::remove_file(dir.join(MARKER_FILE)).await {
         Ok(()) => tracing::info!("the peers have rebuilt the truncated log"),
-        Err(error) => tracing::warn!(%error, "cannot delete {MARKER} in the data directory"),
+        Err(error) => tracing::warn!(%error, "cannot delete {MARKER_FILE} in the data directory"),
     }
 }

@@ -66,7 +66,7 @@ impl CallContext {
         metadata: &MetadataMap,
         extensions: &Extensions,
     ) -> Result<CallContext, Status> {
-        let within = deadline(metadata);
+        let within = requested_timeout(metadata);
         let shard = match metadata.get(SHARD_HEADER) {
             None => None,
             Some(text) => {
@@ -93,7 +93,7 @@ impl CallContext {
             until: Instant::now(),
             forwarded,
             record: record.flatten(),
-            trace: trace_of(metadata.as_ref()),
+            trace: parse_traceparent(metadata.as_ref()),
             shard,
         };
         Ok(call.starting_at(Instant::now()))
@@ -202,14 +202,14 @@ impl CallContext {
 }
 
 /// Reads the `traceparent` header. Repeating it makes it invalid.
-pub fn trace_of(headers: &http::HeaderMap) -> Option<TraceParent> {
+pub fn parse_traceparent(headers: &http::HeaderMap) -> Option<TraceParent> {
     let mut values = headers.get_all(TraceParent::HEADER).iter();
     let only = values.next().filter(|_| values.next().is_none())?;
     TraceParent::parse(only.to_str().ok()?)
 }
 
 /// The call's `grpc-timeout`, clamped to our limits.
-fn deadline(metadata: &MetadataMap) -> Option<Duration> {
+fn requested_timeout(metadata: &MetadataMap) -> Option<Duration> {
     metadata
         .get("grpc-timeout")
         .and_then(|v| v.to_str().ok())

@@ -56,7 +56,7 @@ fn wrong_type_error() -> Status {
 pub(crate) type HandlerFuture<'a> = BoxFuture<'a, Result<Response, Status>>;
 
 /// Erases the type of a running handler.
-pub(crate) fn erase<'a, T: Send + 'static>(
+pub(crate) fn erase_handler_type<'a, T: Send + 'static>(
     handler: impl Future<Output = Result<T, Status>> + Send + 'a,
 ) -> HandlerFuture<'a> {
     Box::pin(async move { Ok(Response::Typed(Box::new(handler.await?))) })
@@ -83,7 +83,7 @@ impl Owners {
     {
         let path = R::PATH;
         let encode = &|| R::encode_request(request);
-        let here = |shard| erase(here(shard));
+        let here = |shard| erase_handler_type(here(shard));
         self.boxed_at_owner(call, kind, shard, OutgoingRequest { path, encode }, &here)
             .await?
             .into_typed::<R>()
@@ -105,7 +105,7 @@ impl Owners {
     {
         let path = R::PATH;
         let encode = &|| R::encode_request(request);
-        let here = || erase(here());
+        let here = || erase_handler_type(here());
         self.boxed_at_catalog_owner(call, OutgoingRequest { path, encode }, &here)
             .await?
             .into_typed::<R>()
@@ -132,7 +132,7 @@ impl Owners {
     {
         let path = R::PATH;
         let encode = &|| R::encode_request(request);
-        let here = |shard, freshness| erase(here(shard, freshness));
+        let here = |shard, freshness| erase_handler_type(here(shard, freshness));
         self.boxed_read(call, shard, OutgoingRequest { path, encode }, options, &here)
             .await?
             .into_typed::<R>()

@@ -44,7 +44,7 @@ impl SignalSender for InternalSignalSender {
             let signal = (customer, Arc::new(input));
             let sent = self.router.submit(&queue, signal, Responder::once(tx), until);
             if let Err(RejectedRequest { responder, reply, .. }) = sent {
-                responder.withdraw();
+                responder.drop_without_reply();
                 return reply;
             }
             match tokio::time::timeout_at(until + DELIVERY_TIMEOUT, answer).await {

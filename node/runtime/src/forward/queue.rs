@@ -275,7 +275,7 @@ pub fn submit_locally(
         Some(shard) => {
             let cause = if disk_full.load(Ordering::Relaxed) {
                 Some(("overloaded_disk", Duration::from_secs(5)))
-            } else if shard.history_full() {
+            } else if shard.is_history_buffer_full() {
                 Some(("overloaded_history", Duration::from_millis(200)))
             } else {
                 None

@@ -192,7 +192,8 @@ impl Owners {
                 match response {
                     // Try another replica, or the owner.
                     Err(_) => {}
-                    Ok(Err(status)) if errors::is_not_owner(&status) || !was_answered(&status) => {}
+                    Ok(Err(status))
+                        if errors::is_not_owner(&status) || !is_peer_response(&status) => {}
                     Ok(answer) => return answer,
                 }
             }
@@ -336,7 +337,7 @@ fn check_retryable(
     if errors::is_not_owner(&status) || (forwarded && was_not_sent(&status)) {
         return Ok(());
     }
-    if !forwarded || was_answered(&status) {
+    if !forwarded || is_peer_response(&status) {
         return Err(status);
     }
     match kind {
@@ -349,7 +350,7 @@ fn check_retryable(
 }
 
 /// Whether the other node returned this status, as opposed to the transport.
-fn was_answered(status: &Status) -> bool {
+fn is_peer_response(status: &Status) -> bool {
     let of_connection = matches!(
         status.code(),
         Code::Unavailable

@@ -21,12 +21,12 @@ pub struct Capacity {
     /// How to make room.
     pub advice: &'static str,
     /// Measures the usage. This runs for every status request and scrape, so it must be cheap.
-    pub usage: Usage,
+    pub usage: UsageScope,
 }
 
 /// The scope of a limit, with the function that measures its usage.
 #[derive(Clone, Copy)]
-pub enum Usage {
+pub enum UsageScope {
     /// The whole cluster shares the limit.
     Cluster(fn(&CatalogState) -> usize),
     /// The limit applies to each workspace.
@@ -56,9 +56,9 @@ pub(crate) fn measure(membership: &ClusterContext) -> Vec<CapacityReading> {
             used,
         };
         match capacity.usage {
-            Usage::Cluster(used) => readings.push(reading("", used(&state))),
-            Usage::Node(used) => readings.push(reading("", used(membership))),
-            Usage::Workspace(used) => {
+            UsageScope::Cluster(used) => readings.push(reading("", used(&state))),
+            UsageScope::Node(used) => readings.push(reading("", used(membership))),
+            UsageScope::Workspace(used) => {
                 let all = workspaces.iter().map(|name| reading(name, used(&state, name)));
                 readings.extend(all.filter(|reading| reading.used > 0));
             }
@@ -70,7 +70,7 @@ pub(crate) fn measure(membership: &ClusterContext) -> Vec<CapacityReading> {
 impl CapacityReading {
     /// The warning, if one is due. It is a notice, so that a full workspace cannot fail an
     /// operator's health checks.
-    pub fn problem(&self, node_label: &str) -> Option<HealthProblem> {
+    pub fn near_limit_notice(&self, node_label: &str) -> Option<HealthProblem> {
         let Capacity { limit, unit, .. } = self.capacity;
         let level = match self.used.saturating_mul(100).checked_div(limit)? {
             ..WARNING_PERCENT => return None,
@@ -79,9 +79,9 @@ impl CapacityReading {
             percent => format!("has used at least {}% of", percent / 10 * 10),
         };
         let subject = match self.capacity.usage {
-            Usage::Cluster(_) => "the cluster".to_owned(),
-            Usage::Workspace(_) => format!("workspace {}", self.workspace),
-            Usage::Node(_) => node_label.to_owned(),
+            UsageScope::Cluster(_) => "the cluster".to_owned(),
+            UsageScope::Workspace(_) => format!("workspace {}", self.workspace),
+            UsageScope::Node(_) => node_label.to_owned(),
         };
         Some(
             Kind::NearLimit.notice(

@@ -59,7 +59,7 @@ impl Kind {
 }
 
 /// The names of all kinds; each has a line in the metrics.
-pub const KINDS: &[&str] = <Kind as strum::VariantNames>::VARIANTS;
+pub const KIND_NAMES: &[&str] = <Kind as strum::VariantNames>::VARIANTS;
 /// How many microseconds before its expiry a certificate is reported.
 const CERTIFICATE_WARNING_MICROS: i64 = 14 * 86_400_000_000;
 
@@ -87,12 +87,12 @@ impl Problems {
 pub fn find_all(status: &ClusterStatus) -> Vec<HealthProblem> {
     let mut problems = Problems::default();
     check_cluster(status, &mut problems);
-    super::serving::check(status, &mut problems);
+    super::serving::add_serving_problems(status, &mut problems);
     for node in &status.nodes {
         check_node(node, status, &mut problems);
         check_history(node, status, &mut problems);
         check_failures(node, &mut problems);
-        super::rebuilding::check(node, &mut problems);
+        super::rebuilding::add_rebuild_problems(node, &mut problems);
     }
     check_shards(status, &mut problems);
     check_time(status, &mut problems);
@@ -105,11 +105,11 @@ pub(super) fn id(node: &NodeStatus) -> u64 {
 }
 
 /// Formats a node for a problem's text, as in `node 2 (machine-3)`.
-pub(super) fn label(node: &NodeStatus) -> String {
+pub(super) fn format_node_label(node: &NodeStatus) -> String {
     node_label(id(node), node.info.as_ref().map_or("", |info| &info.name))
 }
 
-pub(super) fn date(micros: i64) -> impl std::fmt::Display {
+pub(super) fn format_date(micros: i64) -> impl std::fmt::Display {
     jiff::Timestamp::from_microsecond(micros)
         .unwrap_or(jiff::Timestamp::MAX)
         .strftime("%Y-%m-%d, %H:%M UTC")
@@ -120,7 +120,7 @@ fn check_cluster(status: &ClusterStatus, problems: &mut Problems) {
         let mut text = format!(
             "the cluster is suspended: it was restored from {}, as of {}",
             restored.source,
-            date(restored.at)
+            format_date(restored.at)
         );
         text.extend(restored.lacks.iter().map(|lack| format!("; it lacks {lack}")));
         problems.add(
@@ -189,7 +189,7 @@ fn check_history(node: &NodeStatus, status: &ClusterStatus, problems: &mut Probl
         "check its disk, keep its data directory and restore a backup; there are too few replicas to replace the node"
             .to_owned()
     };
-    let text = format!("the history of {} is damaged: {damage}", label(node));
+    let text = format!("the history of {} is damaged: {damage}", format_node_label(node));
     problems.add(Kind::HistoryDamaged, Degraded, text, advice);
 }
 
@@ -198,7 +198,7 @@ fn check_failures(node: &NodeStatus, problems: &mut Problems) {
         return;
     }
 
-    let label = label(node);
+    let label = format_node_label(node);
     for v1::JobFailure { job, error, .. } in &node.job_failures {
         problems.add(
             Kind::JobFailed,
@@ -233,7 +233,7 @@ fn is_impaired(node: &NodeStatus) -> bool {
 
 fn check_node(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems) {
     let id = id(node);
-    let label = label(node);
+    let label = format_node_label(node);
     if !node.reachable {
         // A node that is known to be running has a more specific problem.
         if is_impaired(node) || status.nodes.iter().any(|other| other.broken_links.contains(&id)) {
@@ -268,7 +268,7 @@ fn check_node(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems
             format!(
                 "{label} has failed to send email through {} since {}: {}",
                 relay.url,
-                date(since),
+                format_date(since),
                 relay.error
             ),
             "check the relay and the `[email]` settings; the messages are retried for three days",
@@ -305,7 +305,8 @@ fn check_certificates(node: &NodeStatus, now: i64, problems: &mut Problems) {
             continue;
         }
         let expires = if until < now { "expired" } else { "expires" };
-        let text = format!("{what} of {} {expires} on {}", label(node), date(until));
+        let text =
+            format!("{what} of {} {expires} on {}", format_node_label(node), format_date(until));
         let level = if until < now { Degraded } else { level_before_expiry };
         problems.add(Kind::Certificate, level, text, advice);
     }
@@ -325,7 +326,7 @@ fn healthy_replica_count(shard: &ShardStatus) -> usize {
 }
 
 /// The shards with fewer sound replicas than the cluster has room for.
-pub fn under_replicated(status: &ClusterStatus) -> impl Iterator<Item = &ShardStatus> {
+pub fn under_replicated_shards(status: &ClusterStatus) -> impl Iterator<Item = &ShardStatus> {
     let wanted = wanted_replicas(status);
     status.shards.iter().filter(move |shard| healthy_replica_count(shard) < wanted)
 }
@@ -339,7 +340,7 @@ fn check_time(status: &ClusterStatus, problems: &mut Problems) {
     let text = format!(
         "the time of {} is ahead, as far as {}, so new timers there will fire late",
         format_numbered_list("shard", &shards),
-        date(status.at.saturating_add(furthest))
+        format_date(status.at.saturating_add(furthest))
     );
     let advice = "check that the nodes' clocks are right, then run `sojourn cluster repair-time`";
     problems.add(Kind::TimeAhead, Degraded, text, advice);
@@ -413,8 +414,8 @@ fn check_replication(status: &ClusterStatus, away: &[u64], problems: &mut Proble
     const APPLY_ADVICE: &str =
         "preview the repair with `sojourn cluster plan`, and start it with `sojourn cluster apply`";
 
-    if let Some(least) = under_replicated(status).map(healthy_replica_count).min() {
-        let count = under_replicated(status).count();
+    if let Some(least) = under_replicated_shards(status).map(healthy_replica_count).min() {
+        let count = under_replicated_shards(status).count();
         let wanted = wanted_replicas(status);
         let text = format!(
             "{count} of {} shards are under-replicated, down to {least} of {wanted} replicas",

@@ -1,14 +1,15 @@
 //! Reports the nodes whose disks have lost entries that they had acknowledged.
 
-use super::problems::{Kind, Problems, label};
+use super::problems::{Kind, Problems, format_node_label};
 use sojourn_proto::v1::HealthLevel::{Degraded, Notice};
 use sojourn_proto::v1::NodeStatus;
 
-pub(super) fn check(node: &NodeStatus, problems: &mut Problems) {
+pub(super) fn add_rebuild_problems(node: &NodeStatus, problems: &mut Problems) {
     if !node.reachable {
         return;
     }
-    let lost = format!("the disk of {} lost entries that it had acknowledged", label(node));
+    let lost =
+        format!("the disk of {} lost entries that it had acknowledged", format_node_label(node));
 
     if node.replicas_rebuilding > 0 {
         problems.add(

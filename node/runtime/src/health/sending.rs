@@ -2,11 +2,11 @@
 
 use super::problems::Kind;
 use sojourn_engine::access::ALL_WORKSPACES;
-use sojourn_engine::catalog::sending::describe;
+use sojourn_engine::catalog::sending::describe_scope;
 use sojourn_proto::v1::{HealthProblem, SendingPause};
 
 /// A pause is deliberate, so it is only a notice.
-pub(super) fn problem(pause: &SendingPause) -> HealthProblem {
+pub(super) fn pause_notice(pause: &SendingPause) -> HealthProblem {
     if pause.holds_timers {
         let text = if pause.only_for_hold {
             "timers and messages are held after the restore"
@@ -24,7 +24,7 @@ pub(super) fn problem(pause: &SendingPause) -> HealthProblem {
         workspace => format!("--workspace {workspace}"),
     };
     Kind::SendingPaused.notice(
-        format!("sending is paused in {}", describe(&pause.workspace)),
+        format!("sending is paused in {}", describe_scope(&pause.workspace)),
         format!("check `sojourn sending status {flag}`, then resume or discard"),
     )
 }

@@ -2,12 +2,12 @@
 //! and owners that requests cannot reach.
 
 use super::format_numbered_list;
-use super::problems::{Kind, Problems, id, label};
+use super::problems::{Kind, Problems, format_node_label, id};
 use sojourn_proto::node_names::NodeNames;
 use sojourn_proto::v1::HealthLevel::{Degraded, Notice, Unavailable};
 use sojourn_proto::v1::{ClusterStatus, NodeStatus};
 
-pub(super) fn check(status: &ClusterStatus, problems: &mut Problems) {
+pub(super) fn add_serving_problems(status: &ClusterStatus, problems: &mut Problems) {
     for node in &status.nodes {
         if node.disk_stalled {
             problems.add(
@@ -15,7 +15,7 @@ pub(super) fn check(status: &ClusterStatus, problems: &mut Problems) {
                 Degraded,
                 format!(
                     "the disk of {} has stalled: a write has not finished for several seconds",
-                    label(node)
+                    format_node_label(node)
                 ),
                 "check its disk and kernel log; the node exits after `limits.disk_stall_seconds`",
             );
@@ -37,7 +37,7 @@ fn check_slow(node: &NodeStatus, problems: &mut Problems) {
     } else {
         (Notice, "slow, so requests take longer")
     };
-    let text = format!("the disk or processor of {} is {how}", label(node));
+    let text = format!("the disk or processor of {} is {how}", format_node_label(node));
     let advice =
         "check its sync times and CPU load, and whether its volume or container is throttled";
     problems.add(Kind::NodeSlow, level, text, advice);
@@ -56,7 +56,7 @@ fn check_cut_off(node: &NodeStatus, status: &ClusterStatus, problems: &mut Probl
         .collect();
     let names = NodeNames::from_status(status);
 
-    let mut text = format!("{} is running but cut off from the majority", label(node));
+    let mut text = format!("{} is running but cut off from the majority", format_node_label(node));
     if !callers.is_empty() {
         text += &format!("; {} cannot connect to it at {}", names.nodes(&callers), address(node));
     }
@@ -73,8 +73,12 @@ fn check_broken_links(node: &NodeStatus, status: &ClusterStatus, problems: &mut 
         if !has_detour && !node.broken_links.contains(&id(other)) {
             continue;
         }
-        let mut text =
-            format!("{} cannot connect to {} at {}", label(node), label(other), address(other));
+        let mut text = format!(
+            "{} cannot connect to {} at {}",
+            format_node_label(node),
+            format_node_label(other),
+            address(other)
+        );
         if has_detour {
             text += ", and reaches it through a third node";
         }
@@ -105,7 +109,7 @@ fn check_unreachable_owner(node: &NodeStatus, status: &ClusterStatus, problems: 
     problems.add(
         Kind::OwnerUnreachable,
         level,
-        format!("{} owns {what}, but {why}", label(node)),
+        format!("{} owns {what}, but {why}", format_node_label(node)),
         "another node takes over within seconds if a majority of the replicas is healthy; otherwise, repair that node",
     );
 }

@@ -1,6 +1,6 @@
 //! Warns before an application's token expires.
 
-use super::problems::{Kind, date};
+use super::problems::{Kind, format_date};
 use sojourn_engine::access::{ALL_WORKSPACES, AccessState};
 use sojourn_proto::stored::Credential;
 use sojourn_proto::v1::HealthProblem;
@@ -50,7 +50,7 @@ pub(super) fn expiry_notices(access: &AccessState, now: i64) -> Vec<HealthProble
         Some(Kind::TokenExpiring.notice(
             format!(
                 "token {id} of service account {account} has been in use and {verb} on {}",
-                date(expires_at)
+                format_date(expires_at)
             ),
             format!("{advice}, or revoke it if it is no longer needed"),
         ))

@@ -38,7 +38,7 @@ const MAX_INLINE_CONVERSION_BYTES: usize = 64 << 10;
 /// A gRPC message starts with a compression flag and its length.
 const FRAME_HEADER_BYTES: usize = 5;
 
-const JSON: HeaderValue = HeaderValue::from_static("application/json");
+const JSON_CONTENT_TYPE: HeaderValue = HeaderValue::from_static("application/json");
 
 struct JsonApi {
     api: Arc<ApiContext>,
@@ -57,15 +57,15 @@ pub fn routes(registry: &Registry<'_>) -> Router {
         document: OnceLock::new(),
     };
     Router::new()
-        .route(OPENAPI_PATH, get(document))
+        .route(OPENAPI_PATH, get(serve_openapi_document))
         .route("/api/{*operation}", any(handle_call))
         .with_state(Arc::new(state))
 }
 
-async fn document(State(json): State<Arc<JsonApi>>) -> Response {
+async fn serve_openapi_document(State(json): State<Arc<JsonApi>>) -> Response {
     let generate = || openapi::document(&json.operations).to_string().into();
     let document = json.document.get_or_init(generate).clone();
-    ([(header::CONTENT_TYPE, JSON)], document).into_response()
+    ([(header::CONTENT_TYPE, JSON_CONTENT_TYPE)], document).into_response()
 }
 
 async fn handle_call(State(json): State<Arc<JsonApi>>, request: Request) -> Response {
@@ -107,7 +107,7 @@ async fn transcode(
     body: Bytes,
 ) -> Result<Response, Status> {
     let input = operation.method.input();
-    let message = convert(body, move |json| request::to_protobuf(input, json)).await?;
+    let message = run_conversion(body, move |json| request::to_protobuf(input, json)).await?;
 
     let Ok(response) = services.oneshot(grpc_request(operation, parts, &message)?).await;
     let (head, body) = response.into_parts();
@@ -122,17 +122,17 @@ async fn transcode(
     }
 
     let output = operation.method.output();
-    let json = convert(body.to_bytes(), move |frame| {
+    let json = run_conversion(body.to_bytes(), move |frame| {
         let message = frame.get(FRAME_HEADER_BYTES..).unwrap_or_default();
         response::to_json(output, message).map_err(internal_error)
     });
     let mut headers = HeaderMap::new();
-    headers.insert(header::CONTENT_TYPE, JSON);
+    headers.insert(header::CONTENT_TYPE, JSON_CONTENT_TYPE);
     headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     Ok((headers, json.await?).into_response())
 }
 
-async fn convert(
+async fn run_conversion(
     input: Bytes,
     conversion: impl FnOnce(&[u8]) -> Result<Vec<u8>, Status> + Send + 'static,
 ) -> Result<Vec<u8>, Status> {

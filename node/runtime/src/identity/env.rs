@@ -142,7 +142,7 @@ impl Connection for Channel {
 
 impl Roster for Catalog {
     fn nodes(&self) -> BTreeMap<NodeId, Option<String>> {
-        let cluster = self.cluster().borrow().clone();
+        let cluster = self.watch_cluster().borrow().clone();
         cluster
             .nodes
             .values()

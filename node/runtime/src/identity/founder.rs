@@ -12,7 +12,7 @@ use tonic::Code;
 
 /// How long a node listens before it creates a cluster. An existing cluster calls a missing member
 /// four times a second, with a one-second connection timeout.
-const LISTEN_PERIOD: Duration = Duration::from_millis(1_500);
+const CLUSTER_DISCOVERY_PERIOD: Duration = Duration::from_millis(1_500);
 
 /// A process without a cluster.
 pub struct Founder {
@@ -41,7 +41,7 @@ impl Founder {
             id,
             is_creating_cluster: AtomicBool::new(false),
             last_member_call: Mutex::default(),
-            listen_until: Instant::now() + LISTEN_PERIOD,
+            listen_until: Instant::now() + CLUSTER_DISCOVERY_PERIOD,
         }
     }
 
@@ -98,7 +98,7 @@ impl Founder {
         }
 
         match &*self.last_member_call.lock() {
-            (Some(at), from) if at.elapsed() < LISTEN_PERIOD * 2 => {
+            (Some(at), from) if at.elapsed() < CLUSTER_DISCOVERY_PERIOD * 2 => {
                 Err(FoundingError::ClusterExists(format!(
                     "a running cluster expects one of its nodes at this address; if this node has lost its disk, start it \
                  with --join {}",
@@ -110,7 +110,7 @@ impl Founder {
     }
 
     /// Answers a process that introduces itself.
-    pub fn answer(&self, other: &Introduction) -> Introduction {
+    pub fn answer_introduction(&self, other: &Introduction) -> Introduction {
         if other.expected != 0 {
             *self.last_member_call.lock() =
                 (Some(Instant::now()), Some(address_of(other).to_owned()));

@@ -172,14 +172,15 @@ impl Introductions {
         let is_elder = other.uptime_ms > own.uptime_ms;
         if other.node == self.me {
             if is_elder {
-                self.refuse(already_running_message(self.me, &start.peer), false).await;
+                self.refuse_own_process(already_running_message(self.me, &start.peer), false).await;
             }
             return None;
         }
 
-        if let Err(why) =
-            level::admit(level::supported_level(other.level), self.env.required_level())
-        {
+        if let Err(why) = level::check_level_supported(
+            level::supported_level(other.level),
+            self.env.required_level(),
+        ) {
             tracing::warn!(
                 node = other.node,
                 peer = start.peer,
@@ -259,7 +260,7 @@ impl Introductions {
         file.known.push(KnownNode { node: other.node, start: Some(start.clone()) });
         // A peer's beat count is saved with this node's next beat.
         if before.is_none_or(|before| before.id != start.id) {
-            self.write(file.clone()).await;
+            self.write_peers_file(file.clone()).await;
         }
         *self.file.lock() = file;
         let mut seen = self.seen.lock();
@@ -272,7 +273,7 @@ impl Introductions {
     }
 
     /// Stops this process. With `forever`, no other may start on its folder.
-    pub(super) async fn refuse(&self, why: String, forever: bool) {
+    pub(super) async fn refuse_own_process(&self, why: String, forever: bool) {
         self.stop(Refusal { why, witness: None }, forever).await;
     }
 
@@ -289,7 +290,7 @@ impl Introductions {
         if forever {
             file.refusal.clone_from(&why);
         }
-        self.write(file).await;
+        self.write_peers_file(file).await;
         self.refusal.send_replace(Some(Refusal { why, ..refusal }));
     }
 
@@ -305,14 +306,14 @@ impl Introductions {
         if let Some(own) = file.starts.last_mut() {
             own.beats += 1;
         }
-        if self.write(file.clone()).await {
+        if self.write_peers_file(file.clone()).await {
             *self.file.lock() = file;
         }
     }
 
     /// Returns whether the write succeeded. The log is responsible for reporting disk failures and
     /// stopping the node.
-    async fn write(&self, file: PeersFile) -> bool {
+    async fn write_peers_file(&self, file: PeersFile) -> bool {
         let written = self.env.write(file).await;
         if let Err(error) = &written {
             tracing::warn!(%error, "cannot write the peers file");

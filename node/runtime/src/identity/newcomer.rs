@@ -151,7 +151,7 @@ pub(crate) async fn join_or_create_cluster(
             continue;
         };
         if init.secure
-            && let Err(why) = rules::enforce(&rules::security_problems(config))
+            && let Err(why) = rules::require_no_security_problems(&rules::security_problems(config))
         {
             drop(answer.send(Err(with_reason(Code::FailedPrecondition, "refused", why))));
             continue;
@@ -163,7 +163,7 @@ pub(crate) async fn join_or_create_cluster(
         }
 
         if init.secure {
-            first_start::request_guard(new.dir())?;
+            first_start::write_guard_marker(new.dir())?;
         }
         let folder = new.initialise(None, 1, NEWEST_LEVEL)?;
         let response = v1::InitResponse {
@@ -236,7 +236,7 @@ impl Newcomer {
         &self,
         request: Request<Introduction>,
     ) -> Result<Response<Introduction>, Status> {
-        Ok(Response::new(self.founder.answer(request.get_ref())))
+        Ok(Response::new(self.founder.answer_introduction(request.get_ref())))
     }
 
     async fn init(

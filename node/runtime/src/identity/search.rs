@@ -32,7 +32,7 @@ pub struct PeerSearch {
 }
 
 /// An address to ask.
-struct Candidate {
+struct CandidateAddress {
     /// The member that should be there; 0: any.
     expected: NodeId,
     interval: Duration,
@@ -47,7 +47,7 @@ impl PeerSearch {
             && before.peer != now.peer
             && let Some(why) = this.detect_duplicate_at(&before.peer, this.me, this.start).await
         {
-            return this.refuse(why, false).await;
+            return this.refuse_own_process(why, false).await;
         }
         let asks = self.candidates().into_iter().filter_map(|(address, candidate)| {
             let channel = this.env.connect(&address)?;
@@ -69,7 +69,7 @@ impl PeerSearch {
         let Some((why, forever)) = self.mistaken_bootstrap_reason() else {
             return Ok(());
         };
-        self.introductions.refuse(why, forever).await;
+        self.introductions.refuse_own_process(why, forever).await;
         Err(self.introductions.wait_for_refusal().await)
     }
 
@@ -93,7 +93,7 @@ impl PeerSearch {
         loop {
             if let Some((why, forever)) = self.mistaken_bootstrap_reason() {
                 // Keep polling the requests in flight, since they may hold the file's lock.
-                tokio::join!(this.refuse(why, forever), asking.count());
+                tokio::join!(this.refuse_own_process(why, forever), asking.count());
                 return;
             }
 
@@ -127,7 +127,7 @@ impl PeerSearch {
         }
     }
 
-    fn candidates(&self) -> BTreeMap<String, Candidate> {
+    fn candidates(&self) -> BTreeMap<String, CandidateAddress> {
         let this = &self.introductions;
         let known = this.own_introduction().known.into_iter();
         let mut members: Vec<(NodeId, String)> =
@@ -153,14 +153,18 @@ impl PeerSearch {
 
         let mut candidates = BTreeMap::new();
         for seed in &self.seeds {
-            candidates
-                .insert(seed.clone(), Candidate { expected: 0, interval: every(any_missing) });
+            candidates.insert(
+                seed.clone(),
+                CandidateAddress { expected: 0, interval: every(any_missing) },
+            );
         }
         for (expected, address) in members {
             let found = found(&expected);
             let every = every(found.is_none());
-            candidates
-                .insert(found.cloned().unwrap_or(address), Candidate { expected, interval: every });
+            candidates.insert(
+                found.cloned().unwrap_or(address),
+                CandidateAddress { expected, interval: every },
+            );
         }
         candidates
     }
@@ -219,7 +223,7 @@ impl PeerSearch {
     }
 
     /// Warnings about other clusters that this node has encountered.
-    pub fn warnings(&self) -> Vec<String> {
+    pub fn foreign_cluster_warnings(&self) -> Vec<String> {
         let seen = self.introductions.seen.lock();
         let foreign = seen.foreign.iter().map(|(address, cluster)| {
             format!("cluster.join names {address}, which belongs to another cluster, {cluster}")

@@ -1,6 +1,6 @@
 //! Decides whether a cluster that requires no login is exposed to other machines.
 //!
-//! Each node looks for an [`Entrance`] to its own API and reports it to its peers, so that the
+//! Each node looks for an [`ExposureCause`] to its own API and reports it to its peers, so that the
 //! status, the console and the email settings give the same warning on every node.
 
 use super::rules::exposed_address;
@@ -18,7 +18,7 @@ const PROXY_HEADERS: [&str; 5] =
 
 /// A way for other machines to reach a node's API.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Entrance {
+enum ExposureCause {
     /// A listening address or a URL.
     Address(String),
     /// A proxy in `listen.trusted_proxies`.
@@ -27,12 +27,14 @@ enum Entrance {
     ObservedProxy,
 }
 
-impl Entrance {
+impl ExposureCause {
     fn describe(self, node: &str) -> String {
         match self {
-            Entrance::Address(address) => address,
-            Entrance::TrustedProxy => format!("the proxy in front of {node}"),
-            Entrance::ObservedProxy => format!("the proxy that has forwarded requests to {node}"),
+            ExposureCause::Address(address) => address,
+            ExposureCause::TrustedProxy => format!("the proxy in front of {node}"),
+            ExposureCause::ObservedProxy => {
+                format!("the proxy that has forwarded requests to {node}")
+            }
         }
     }
 }
@@ -42,7 +44,7 @@ pub struct Exposure {
     /// `access.open`: the operator intends this.
     is_intended: bool,
     is_trial: bool,
-    configured: Option<Entrance>,
+    configured: Option<ExposureCause>,
     /// Whether a saved public URL leads to the API, rather than to the public port or nowhere.
     uses_saved_url: bool,
     /// Whether a request has come through a proxy since the node started.
@@ -57,34 +59,34 @@ impl Exposure {
         let public_url = listen.public_url.iter().filter(|_| !has_public_port);
         let url = listen.console_url.iter().chain(public_url).find(|url| is_remote(url)).cloned();
         let address = exposed_address(listen).map(|address| address.to_string());
-        let proxy = (!listen.trusted_proxies.is_empty()).then_some(Entrance::TrustedProxy);
+        let proxy = (!listen.trusted_proxies.is_empty()).then_some(ExposureCause::TrustedProxy);
 
         Exposure {
             is_intended: config.access.open,
             is_trial: config.is_trial,
-            configured: address.or(url).map(Entrance::Address).or(proxy),
+            configured: address.or(url).map(ExposureCause::Address).or(proxy),
             uses_saved_url: !has_public_port && listen.public_url.is_none(),
             was_forwarded: AtomicBool::new(false),
         }
     }
 
     /// Notes whether a request to the API came through a proxy.
-    pub(super) fn observe(&self, headers: &HeaderMap) {
+    pub(super) fn note_proxy_headers(&self, headers: &HeaderMap) {
         if !self.was_forwarded.load(Ordering::Relaxed) && headers.keys().any(is_proxy_header) {
             self.was_forwarded.store(true, Ordering::Relaxed);
         }
     }
 
     /// Returns an entrance that the operator has not confirmed with `access.open`.
-    fn entrance(&self, saved_url: Option<&str>) -> Option<Entrance> {
+    fn unconfirmed_cause(&self, saved_url: Option<&str>) -> Option<ExposureCause> {
         if self.is_intended {
             return None;
         }
         let saved = saved_url
             .filter(|url| self.uses_saved_url && is_remote(url))
-            .map(|url| Entrance::Address(url.to_owned()));
+            .map(|url| ExposureCause::Address(url.to_owned()));
         let was_forwarded = self.was_forwarded.load(Ordering::Relaxed);
-        let observed = was_forwarded.then_some(Entrance::ObservedProxy);
+        let observed = was_forwarded.then_some(ExposureCause::ObservedProxy);
         self.configured.clone().or(saved).or(observed)
     }
 
@@ -100,19 +102,19 @@ impl Exposure {
 
     /// The warning that the configuration alone calls for, if the cluster requires no login.
     pub(super) fn startup_warning(&self) -> Option<String> {
-        let entrance = self.entrance(None)?.describe("this node");
+        let entrance = self.unconfirmed_cause(None)?.describe("this node");
         Some(format_problem(&self.problem(&entrance)))
     }
 }
 
 /// Describes this node's entrance for its peers, unless the cluster requires a login.
-pub(crate) fn own_entrance(membership: &ClusterContext) -> Option<String> {
+pub(crate) fn describe_own_exposure(membership: &ClusterContext) -> Option<String> {
     if membership.catalog.access().guarded {
         return None;
     }
     let state = membership.catalog.state();
     let saved_url = state.email_settings.as_ref().map(|settings| settings.public_url.as_str());
-    let entrance = membership.listeners.exposure.entrance(saved_url)?;
+    let entrance = membership.listeners.exposure.unconfirmed_cause(saved_url)?;
     Some(entrance.describe(&membership.node_label(membership.me)))
 }
 
@@ -121,7 +123,8 @@ pub(crate) fn notice(membership: &ClusterContext) -> Option<HealthProblem> {
     if membership.catalog.access().guarded {
         return None;
     }
-    let entrance = own_entrance(membership).or_else(|| peer_entrance(membership))?;
+    let entrance =
+        describe_own_exposure(membership).or_else(|| describe_peer_exposure(membership))?;
     Some(membership.listeners.exposure.problem(&entrance))
 }
 
@@ -131,7 +134,7 @@ pub fn warning(membership: &ClusterContext) -> String {
     notice.as_ref().map(format_problem).unwrap_or_default()
 }
 
-fn peer_entrance(membership: &ClusterContext) -> Option<String> {
+fn describe_peer_exposure(membership: &ClusterContext) -> Option<String> {
     let heard = membership.topology.peer_statuses();
     let cluster = membership.topology.cluster();
     cluster
@@ -179,19 +182,19 @@ mod tests {
 
     #[test]
     fn a_saved_or_configured_url_counts_as_exposure() {
-        let expected = Some(Entrance::Address(URL.to_owned()));
+        let expected = Some(ExposureCause::Address(URL.to_owned()));
         let public = exposure(|config| config.listen.public_url = Some(URL.to_owned()));
         let console = exposure(|config| config.listen.console_url = Some(URL.to_owned()));
 
-        assert_eq!(exposure(|_| ()).entrance(Some(URL)), expected);
-        assert_eq!(public.entrance(None), expected);
-        assert_eq!(console.entrance(None), expected);
+        assert_eq!(exposure(|_| ()).unconfirmed_cause(Some(URL)), expected);
+        assert_eq!(public.unconfirmed_cause(None), expected);
+        assert_eq!(console.unconfirmed_cause(None), expected);
     }
 
     #[test]
     fn a_url_for_loopback_or_the_public_port_does_not_count_as_exposure() {
         for url in ["", "http://localhost:7411", "http://127.0.0.1", "http://[::1]:7411"] {
-            assert_eq!(exposure(|_| ()).entrance(Some(url)), None, "{url}");
+            assert_eq!(exposure(|_| ()).unconfirmed_cause(Some(url)), None, "{url}");
         }
 
         let saved = exposure(|config| config.listen.public = Some(config.listen.http));
@@ -199,21 +202,21 @@ mod tests {
             config.listen.public = Some(config.listen.http);
             config.listen.public_url = Some(URL.to_owned());
         });
-        assert_eq!(saved.entrance(Some(URL)), None);
-        assert_eq!(configured.entrance(None), None);
+        assert_eq!(saved.unconfirmed_cause(Some(URL)), None);
+        assert_eq!(configured.unconfirmed_cause(None), None);
     }
 
     #[test]
     fn a_proxy_is_detected_only_from_a_request_with_a_proxy_header() {
         for (header, expected) in [
             ("user-agent", None),
-            ("forwarded", Some(Entrance::ObservedProxy)),
-            ("x-forwarded-proto", Some(Entrance::ObservedProxy)),
-            ("x-real-ip", Some(Entrance::ObservedProxy)),
+            ("forwarded", Some(ExposureCause::ObservedProxy)),
+            ("x-forwarded-proto", Some(ExposureCause::ObservedProxy)),
+            ("x-real-ip", Some(ExposureCause::ObservedProxy)),
         ] {
             let exposure = exposure(|_| ());
-            exposure.observe(&request_with(header));
-            assert_eq!(exposure.entrance(None), expected, "{header}");
+            exposure.note_proxy_headers(&request_with(header));
+            assert_eq!(exposure.unconfirmed_cause(None), expected, "{header}");
         }
     }
 
@@ -223,7 +226,7 @@ mod tests {
             config.access.open = true;
             config.listen.console_url = Some(URL.to_owned());
         });
-        exposure.observe(&request_with("forwarded"));
-        assert_eq!(exposure.entrance(Some(URL)), None);
+        exposure.note_proxy_headers(&request_with("forwarded"));
+        assert_eq!(exposure.unconfirmed_cause(Some(URL)), None);
     }
 }

@@ -20,7 +20,7 @@ use tonic::transport::server::Connected;
 /// How long a client has to complete the TLS handshake.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The first byte of every TLS connection: the record type of a handshake.
-const TLS_HANDSHAKE: u8 = 0x16;
+const TLS_HANDSHAKE_RECORD_TYPE: u8 = 0x16;
 
 /// A listening TCP port.
 pub(crate) struct Port {
@@ -81,7 +81,7 @@ impl Port {
             if self.security.keys.is_none() {
                 return AcceptedConnection::plain(stream, address);
             }
-            let handshake = negotiate(self.security.clone(), stream, address);
+            let handshake = negotiate_tls(self.security.clone(), stream, address);
             self.handshakes.spawn(async move {
                 let finished = tokio::time::timeout(HANDSHAKE_TIMEOUT, handshake).await;
                 let accepted = finished.unwrap_or_else(|elapsed| Err(elapsed.into()));
@@ -97,12 +97,12 @@ impl Port {
 
 /// Also accepts a plain connection to a port that requires TLS, so that its requests can be refused
 /// with an explanation.
-async fn negotiate(
+async fn negotiate_tls(
     security: PortSecurity,
     mut stream: connections::Connection,
     address: SocketAddr,
 ) -> io::Result<AcceptedConnection> {
-    let is_tls = stream.peek().await? == TLS_HANDSHAKE;
+    let is_tls = stream.peek().await? == TLS_HANDSHAKE_RECORD_TYPE;
     let Some(keys) = security.keys.as_ref().filter(|_| is_tls) else {
         security.plain_connections.fetch_add(1, Ordering::Relaxed);
         return Ok(AcceptedConnection::plain(stream, address));

@@ -64,7 +64,7 @@ pub fn security_problems(config: &Config) -> Vec<String> {
 ///
 /// # Errors
 /// A message that lists them.
-pub fn enforce(obstacles: &[String]) -> Result<(), String> {
+pub fn require_no_security_problems(obstacles: &[String]) -> Result<(), String> {
     if obstacles.is_empty() {
         return Ok(());
     }
@@ -86,10 +86,10 @@ pub fn was_guarded(config: &Config) -> bool {
 ///
 /// # Errors
 /// The node must not start.
-pub fn check(config: &Config, guarded: bool) -> Result<Vec<String>, String> {
+pub fn check_listener_security(config: &Config, guarded: bool) -> Result<Vec<String>, String> {
     let mut found = security_problems(config);
     if guarded {
-        return enforce(&found).map(|()| Vec::new());
+        return require_no_security_problems(&found).map(|()| Vec::new());
     }
     let Some(warning) = Exposure::new(config).startup_warning() else {
         return Ok(found);

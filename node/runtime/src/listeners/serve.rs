@@ -26,7 +26,7 @@ const TLS_REQUIRED_MESSAGE: &str = "this port requires TLS; connect with https:/
 pub(crate) struct GrpcPorts {
     pub incoming: BoxStream<'static, io::Result<CoalescingStream<AcceptedConnection>>>,
     /// Must be the server's outermost layer.
-    pub admission: InterceptorLayer<Admission>,
+    pub admission: InterceptorLayer<PortPolicy>,
 }
 
 impl GrpcPorts {
@@ -45,23 +45,23 @@ impl GrpcPorts {
         };
         Ok(GrpcPorts {
             incoming: accepted.map(|io| Ok(CoalescingStream::new(io))).boxed(),
-            admission: InterceptorLayer::new(Admission(port.security())),
+            admission: InterceptorLayer::new(PortPolicy(port.security())),
         })
     }
 }
 
 /// Applies a port's settings to each of its requests.
 #[derive(Clone)]
-pub(crate) struct Admission(PortSecurity);
+pub(crate) struct PortPolicy(PortSecurity);
 
-impl Admission {
+impl PortPolicy {
     /// Returns the connection as handlers see it, or `None` if it lacks the required TLS.
     fn admit(&self, mut connection: Connection, headers: &HeaderMap) -> Option<Connection> {
         if self.0.requires_tls() && !connection.tls && !connection.socket_owner {
             return None;
         }
         if let Some(exposure) = &self.0.exposure {
-            exposure.observe(headers);
+            exposure.note_proxy_headers(headers);
         }
         if let Some(address) = &mut connection.address {
             address.set_ip(self.0.proxies.client_address(address.ip(), headers));
@@ -70,7 +70,7 @@ impl Admission {
     }
 }
 
-impl Interceptor for Admission {
+impl Interceptor for PortPolicy {
     fn call(&mut self, request: tonic::Request<()>) -> Result<tonic::Request<()>, tonic::Status> {
         let (metadata, mut extensions, ()) = request.into_parts();
         let headers = metadata.into_headers();
@@ -91,7 +91,7 @@ impl HttpConnected<IncomingStream<'_, Port>> for Connection {
 
 /// Serves an HTTP port until `closing`.
 pub(crate) async fn serve_http(port: Port, pages: Router, closing: CancellationToken) {
-    let state = (Admission(port.security()), pages);
+    let state = (PortPolicy(port.security()), pages);
     let service = Router::new()
         .fallback(respond)
         .with_state::<()>(state)
@@ -103,7 +103,7 @@ pub(crate) async fn serve_http(port: Port, pages: Router, closing: CancellationT
 }
 
 async fn respond(
-    State((admission, pages)): State<(Admission, Router)>,
+    State((admission, pages)): State<(PortPolicy, Router)>,
     ConnectInfo(connection): ConnectInfo<Connection>,
     mut request: Request,
 ) -> Response {

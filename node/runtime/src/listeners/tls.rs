@@ -45,13 +45,13 @@ impl ServerKeys {
         let acceptor = TlsAcceptor::from(self.0.get().config.clone());
         let stream = acceptor.accept(stream).await?;
         let chain = stream.get_ref().1.peer_certificates();
-        let names = chain.map(names).unwrap_or_default();
+        let names = chain.map(subject_alt_names).unwrap_or_default();
         Ok((stream, names))
     }
 }
 
 /// Returns the URI and DNS names of the first certificate. Its common name is deliberately ignored.
-fn names(chain: &[CertificateDer<'_>]) -> Vec<String> {
+fn subject_alt_names(chain: &[CertificateDer<'_>]) -> Vec<String> {
     let Some(Ok(cert)) = chain.first().map(EndEntityCert::try_from) else {
         return Vec::new();
     };
@@ -96,7 +96,7 @@ fn load(
             files.key.display()
         )
     };
-    let names = names(&chain);
+    let names = subject_alt_names(&chain);
     let mut config = ServerConfig::builder_with_provider(crypto)
         .with_safe_default_protocol_versions()
         .map_err(unusable)?

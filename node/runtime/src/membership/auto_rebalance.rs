@@ -10,7 +10,7 @@ use super::{ClusterContext, changes};
 use crate::config;
 use sojourn_cluster::NodeId;
 use sojourn_engine::catalog::ClusterState;
-use sojourn_engine::catalog::cluster::{change_state, state_of};
+use sojourn_engine::catalog::cluster::{state_of, state_of_change};
 use sojourn_proto::{stored, v1};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -66,7 +66,7 @@ impl ExemptNodes {
         let Some(cancelled) = cluster
             .change
             .as_ref()
-            .filter(|c| change_state(c) == v1::ChangeState::Cancelled)
+            .filter(|c| state_of_change(c) == v1::ChangeState::Cancelled)
             .filter(|c| c.id != self.change)
         else {
             return;
@@ -193,7 +193,7 @@ fn has_node_without_replicas(cluster: &ClusterState) -> bool {
     let cancelled = cluster
         .change
         .as_ref()
-        .filter(|c| change_state(c) == v1::ChangeState::Cancelled)
+        .filter(|c| state_of_change(c) == v1::ChangeState::Cancelled)
         .map_or(i64::MIN, |c| c.ended_at);
     cluster.members().any(|node| {
         state_of(node) == v1::NodeState::Active
@@ -247,7 +247,7 @@ async fn start_change(
     let away = unreachable_nodes(membership);
     let voters = membership.catalog.group().members().voters;
     let position = cluster.position;
-    let id = change_id();
+    let id = new_change_id();
     let asked = wishes.clone();
 
     // Planning is slow with many shards, so it runs on another thread, on a snapshot.
@@ -273,7 +273,7 @@ async fn start_change(
 }
 
 /// A new change's id.
-pub fn change_id() -> String {
+pub fn new_change_id() -> String {
     // The ID is generated once and stored with the change.
     #[allow(clippy::disallowed_methods)]
     let id = rand::random::<u32>();

@@ -8,7 +8,7 @@ use crate::every_node;
 use sojourn_cluster::NodeId;
 use sojourn_engine::clock;
 use sojourn_engine::clock::trust::{
-    ClockTrust, NEGLIGIBLE_DRIFT, Quorum, Sample, TOLERANCE, is_within,
+    ClockTrust, NEGLIGIBLE_DRIFT, PeerClockSample, Quorum, TOLERANCE, is_within,
 };
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::feature::NEWEST_LEVEL;
@@ -66,7 +66,7 @@ impl Timekeeper {
     pub async fn run(mut self, membership: Arc<ClusterContext>) {
         let mut last_confirmed = Some(Instant::now());
         loop {
-            self.compare(&membership).await;
+            self.compare_with_peers(&membership).await;
             if self.trust.is_confirmed() {
                 last_confirmed = Some(Instant::now());
                 self.save();
@@ -74,7 +74,7 @@ impl Timekeeper {
                 // After the pause, the decisions that were made before a correction of the time
                 // have been applied.
                 for shard in membership.shards.all() {
-                    shard.check_time();
+                    shard.start_consent_backdating();
                 }
                 continue;
             }
@@ -89,13 +89,14 @@ impl Timekeeper {
         }
     }
 
-    async fn compare(&mut self, membership: &ClusterContext) {
+    async fn compare_with_peers(&mut self, membership: &ClusterContext) {
         let me = membership.me;
         let peers = every_node::other_members(&membership.topology);
         let responses =
             every_node::ask(&peers, Some(PEER_TIMEOUT), |peer| sample_peer_clock(membership, peer))
                 .await;
-        let samples: Vec<Sample> = responses.into_iter().filter_map(|(_, sample)| sample).collect();
+        let samples: Vec<PeerClockSample> =
+            responses.into_iter().filter_map(|(_, sample)| sample).collect();
 
         // A start needs no more nodes than the catalog does, and only its sole voter may rely on
         // one clock.
@@ -106,7 +107,7 @@ impl Timekeeper {
             Quorum { start: majority_of(voters.len()), change: majority_of(peers.len() + 1) };
 
         let before = self.trust.offset();
-        self.trust.compare(clock::read(), &samples, quorum);
+        self.trust.compare_with_peers(clock::read(), &samples, quorum);
         self.control.follow(&self.trust);
         let is_confirmed = self.trust.is_confirmed();
         self.confirmed.send_if_modified(|was| std::mem::replace(was, is_confirmed) != is_confirmed);
@@ -142,7 +143,7 @@ impl Timekeeper {
 }
 
 /// Reads a peer's clocks.
-async fn sample_peer_clock(membership: &ClusterContext, peer: NodeId) -> Option<Sample> {
+async fn sample_peer_clock(membership: &ClusterContext, peer: NodeId) -> Option<PeerClockSample> {
     let mut client = NodesClient::new(membership.transport.channel(peer).ok()?);
     let cluster = membership.cluster.clone();
     let asked = clock::read().steady;
@@ -160,7 +161,7 @@ async fn sample_peer_clock(membership: &ClusterContext, peer: NodeId) -> Option<
         }
         Err(_) => return None,
     };
-    (response.node == peer).then(|| Sample {
+    (response.node == peer).then(|| PeerClockSample {
         system: Time(response.system),
         confirmed: response.confirmed.map(Time),
         asked,
@@ -169,7 +170,7 @@ async fn sample_peer_clock(membership: &ClusterContext, peer: NodeId) -> Option<
 }
 
 /// This node's clocks, for a peer.
-pub(super) fn report(membership: &ClusterContext) -> wire::ReadClockResponse {
+pub(super) fn read_clock_response(membership: &ClusterContext) -> wire::ReadClockResponse {
     wire::ReadClockResponse {
         node: membership.me,
         system: clock::system().0,
@@ -184,7 +185,7 @@ pub(super) fn warning(membership: &ClusterContext) -> Option<String> {
                     nodes are running and that their clocks agree";
         return Some(text.to_owned());
     }
-    let error = clock::system_error().0;
+    let error = clock::system_clock_skew().0;
     if error.abs() <= TOLERANCE.0 {
         return None;
     }

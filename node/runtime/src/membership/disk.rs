@@ -58,14 +58,14 @@ impl Disk {
 }
 
 /// Checks the disk every second and updates `refusing`.
-pub async fn watch(membership: Arc<ClusterContext>, refusing: Arc<AtomicBool>) {
+pub async fn monitor_free_space(membership: Arc<ClusterContext>, refusing: Arc<AtomicBool>) {
     let disk = &membership.disk;
     let mut tick = tokio::time::interval(CHECK_INTERVAL);
     tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut was_short = false;
     loop {
         tick.tick().await;
-        let free = check(&membership).await.unwrap_or(disk.free_bytes());
+        let free = probe_free_space(&membership).await.unwrap_or(disk.free_bytes());
         let least = disk.min_free_bytes;
         disk.free.store(free, Ordering::Relaxed);
         let is_short = disk.is_low_on_space();
@@ -87,7 +87,7 @@ pub async fn watch(membership: Arc<ClusterContext>, refusing: Arc<AtomicBool>) {
 
 /// Returns the free space. It also syncs a file, so that a node with nothing to write notices a
 /// stall before a request does.
-async fn check(membership: &ClusterContext) -> Option<u64> {
+async fn probe_free_space(membership: &ClusterContext) -> Option<u64> {
     let dir = membership.disk.dir.clone();
     let watch = membership.host.disk().clone();
     // A single node has nobody to hand over to, and may be a laptop whose disk should rest.

@@ -12,7 +12,7 @@ use futures::stream::FuturesUnordered;
 use parking_lot::Mutex;
 use sojourn_cluster::{NodeId, ShardId};
 use sojourn_engine::catalog::ClusterState;
-use sojourn_engine::catalog::cluster::change_state;
+use sojourn_engine::catalog::cluster::state_of_change;
 use sojourn_engine::clock;
 use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_proto::cluster as wire;
@@ -58,13 +58,14 @@ pub enum StepReason<'a> {
 
 /// Carries out changes while this node owns the catalog, until it stops.
 pub async fn run(membership: Arc<ClusterContext>) {
-    let mut cluster = membership.catalog.cluster();
+    let mut cluster = membership.catalog.watch_cluster();
     let mut role = membership.catalog.group().role();
     loop {
         let now = cluster.borrow_and_update().clone();
         role.borrow_and_update();
-        let running =
-            now.change_in_progress().is_some_and(|c| change_state(c) == v1::ChangeState::Running);
+        let running = now
+            .change_in_progress()
+            .is_some_and(|c| state_of_change(c) == v1::ChangeState::Running);
 
         let work = async {
             if membership.owns_catalog() && running {
@@ -77,7 +78,7 @@ pub async fn run(membership: Arc<ClusterContext>) {
         // Recording a step changes the catalog too, so restart the work only if the change's ID or
         // state differs.
         let id = now.change.as_ref().map(|c| (c.id.clone(), c.state));
-        let mut others = membership.catalog.cluster();
+        let mut others = membership.catalog.watch_cluster();
         let other =
             others.wait_for(|new| new.change.as_ref().map(|c| (c.id.clone(), c.state)) != id);
 
@@ -205,13 +206,13 @@ impl RunningChange<'_> {
             return;
         }
         let before = std::mem::replace(&mut *self.note.lock(), note);
-        if self.record(None).await.is_err() {
+        if self.record_progress(None).await.is_err() {
             // Restore the old note, so that the next round retries.
             *self.note.lock() = before;
         }
     }
 
-    async fn record(&self, progress: Option<Progress>) -> Result<(), String> {
+    async fn record_progress(&self, progress: Option<Progress>) -> Result<(), String> {
         let id = self.id.to_owned();
         let note = self.note.lock().clone();
         let catalog = &self.membership.catalog;
@@ -268,7 +269,7 @@ impl RunningChange<'_> {
         let step = match next_step(&truth, &moving.target, &moving.caught_up, &around) {
             NextAction::Wait(waits) => return Err((waits, None)),
             NextAction::Moved => {
-                let moved = self.record(Some(Progress::Moved(shard.into()))).await;
+                let moved = self.record_progress(Some(Progress::Moved(shard.into()))).await;
                 return moved.map(|()| true).map_err(wait_for_retry);
             }
             NextAction::Take(step) => step,
@@ -281,7 +282,7 @@ impl RunningChange<'_> {
                 step: name.clone(),
                 since: clock::wall().0,
             };
-            self.record(Some(Progress::Begun(begun))).await.map_err(wait_for_retry)?;
+            self.record_progress(Some(Progress::Begun(begun))).await.map_err(wait_for_retry)?;
             moving.recorded = name;
         }
 
@@ -297,7 +298,7 @@ impl RunningChange<'_> {
         if taken.is_ok()
             && let Some(node) = awaited
         {
-            taken = has_history(membership, node, shard).await;
+            taken = check_has_history(membership, node, shard).await;
             moving.caught_up.extend(taken.is_ok().then_some(node));
         }
 
@@ -328,7 +329,11 @@ async fn wait_until_unreachable(
 }
 
 /// Asks a node whether its replica has the full history.
-async fn has_history(membership: &ClusterContext, node: NodeId, shard: u16) -> Result<(), String> {
+async fn check_has_history(
+    membership: &ClusterContext,
+    node: NodeId,
+    shard: u16,
+) -> Result<(), String> {
     let groups = fetch_group_statuses(membership, node).await?;
     let id = own_groups::group_of(shard).0;
     match groups.into_iter().find(|g| g.group == id) {
@@ -344,7 +349,7 @@ pub async fn fetch_group_statuses(
     node: NodeId,
 ) -> Result<Vec<wire::GroupStatus>, String> {
     if node == membership.me {
-        return Ok(own_groups::statuses(membership));
+        return Ok(own_groups::group_statuses(membership));
     }
     let channel = membership.transport.channel(node).map_err(|e| e.to_string())?;
     let request = wire::StatusRequest {

@@ -169,7 +169,7 @@ pub async fn settle_for_stop(membership: &ClusterContext) -> Vec<SendingHold> {
     let workers = membership.handover.busy_workers.closed();
     // Whatever has not finished by the deadline is left to the next owner.
     let _ = tokio::join!(
-        finish(&holds, until),
+        wait_for_running_attempts(&holds, until),
         timeout_at(until + LEASE_COMMIT_TIMEOUT, peers),
         timeout_at(until, workers),
         async { drop(membership.handover.hold_notices(until).await) },
@@ -177,7 +177,7 @@ pub async fn settle_for_stop(membership: &ClusterContext) -> Vec<SendingHold> {
     holds
 }
 
-async fn finish(holds: &[SendingHold], until: Instant) {
+async fn wait_for_running_attempts(holds: &[SendingHold], until: Instant) {
     let finished = join_all(holds.iter().map(|hold| hold.wait_until_finished(until))).await;
     for (hold, is_finished) in holds.iter().zip(finished) {
         if !is_finished {
@@ -217,7 +217,7 @@ pub(super) async fn prepare_for_stop(membership: Arc<ClusterContext>, node: Node
     let mut shards = membership.shards.all();
     shards.retain(|shard| lacks_majority(&shard.group, &absent));
     let mut holds: Vec<_> = shards.iter().map(Shard::hold_sending).collect();
-    finish(&holds, now + SETTLE_TIMEOUT).await;
+    wait_for_running_attempts(&holds, now + SETTLE_TIMEOUT).await;
     if lacks_majority(membership.catalog.group(), &absent) {
         drop(membership.handover.hold_notices(now + SETTLE_TIMEOUT).await);
     }

@@ -128,7 +128,7 @@ pub fn can_own(membership: &ClusterContext, node: NodeId, shard: u16, catalog: u
         if !membership.wants_to_own() {
             return false;
         }
-        mine = own_groups::statuses(membership);
+        mine = own_groups::group_statuses(membership);
         &mine
     } else {
         heard = membership.topology.peer_statuses().remove(&node);

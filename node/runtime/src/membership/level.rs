@@ -24,7 +24,7 @@ pub fn supported_level(stated: u32) -> u32 {
 ///
 /// # Errors
 /// The message for that node's operator.
-pub fn admit(supported: u32, level: u32) -> Result<(), String> {
+pub fn check_level_supported(supported: u32, level: u32) -> Result<(), String> {
     if supported >= level {
         return Ok(());
     }
@@ -52,7 +52,7 @@ pub(super) fn admit_member(
         0 => reported().map_or(LAST_AUTOMATIC_LEVEL, |n| n.min(LAST_AUTOMATIC_LEVEL)),
         stated => stated,
     };
-    admit(supported, membership.folder_level.required())
+    check_level_supported(supported, membership.folder_level.required())
 }
 
 /// Whether every member is known to support the last automatic level.
@@ -105,7 +105,10 @@ pub async fn refresh(membership: &ClusterContext) -> bool {
 ///
 /// # Errors
 /// The folder cannot be written.
-pub async fn mark_folder(membership: &ClusterContext, level: u32) -> std::io::Result<()> {
+pub async fn lock_out_older_releases(
+    membership: &ClusterContext,
+    level: u32,
+) -> std::io::Result<()> {
     let folder = membership.folder_level.clone();
     tokio::task::spawn_blocking(move || folder.lock_out_below(level)).await?
 }

@@ -10,7 +10,7 @@ use sojourn_cluster::{
     TransferError,
 };
 use sojourn_engine::catalog::ClusterState;
-use sojourn_engine::catalog::cluster::change_state;
+use sojourn_engine::catalog::cluster::state_of_change;
 use sojourn_engine::limits::STUCK_MERGE_THRESHOLD;
 use sojourn_engine::secrets::key_problem;
 use sojourn_journey::feature::NEWEST_LEVEL;
@@ -52,18 +52,18 @@ pub fn group_status(group: &Group, catalog: u64, history_whole: bool) -> wire::G
 }
 
 /// This node's status, as reported to its peers.
-pub fn status(membership: &ClusterContext) -> wire::StatusResponse {
+pub fn own_node_status(membership: &ClusterContext) -> wire::StatusResponse {
     let peer_tls = membership.transport.figures().tls;
     let tls = membership.listeners.tls_stats(peer_tls).unwrap_or_default();
 
-    let mut warnings = membership.search.warnings();
+    let mut warnings = membership.search.foreign_cluster_warnings();
     warnings.extend(tls.refused);
     warnings.extend(operational_warnings(membership));
 
     let shards = membership.shards.all();
     wire::StatusResponse {
         node: membership.me,
-        groups: statuses(membership),
+        groups: group_statuses(membership),
         stopping: !membership.wants_to_own(),
         version: 0,
         clock: sojourn_engine::clock::system().0,
@@ -83,9 +83,9 @@ pub fn status(membership: &ClusterContext) -> wire::StatusResponse {
         program: format!("{}+{NEWEST_LEVEL}", env!("CARGO_PKG_VERSION")),
         disk_free: membership.disk.free_bytes(),
         disk_short: membership.disk.is_low_on_space(),
-        certificate_until: tls.expires.map_or(0, microseconds),
-        ca_certificate_until: tls.ca_expires.map_or(0, microseconds),
-        open_entrance: exposure::own_entrance(membership).unwrap_or_default(),
+        certificate_until: tls.expires.map_or(0, seconds_to_micros),
+        ca_certificate_until: tls.ca_expires.map_or(0, seconds_to_micros),
+        open_entrance: exposure::describe_own_exposure(membership).unwrap_or_default(),
         warnings,
         history_damage: membership.history_damage().unwrap_or_default().to_owned(),
         job_failures: membership.jobs.failures(),
@@ -104,7 +104,7 @@ fn operational_warnings(membership: &ClusterContext) -> Vec<String> {
     warnings.extend(failed.map(|why| format!("checkpoints are failing: {why}")));
 
     for (name, workspace) in &membership.catalog.newest_view().workspaces {
-        warnings.extend(workspace.unreadable().iter().map(|journey| {
+        warnings.extend(workspace.unreadable_journeys().iter().map(|journey| {
             let why = journey.unreadable_message();
             format!("it rejects signals in workspace {name}: {why}")
         }));
@@ -137,7 +137,7 @@ fn count_replicas(membership: &ClusterContext, trust: LogTrust) -> u32 {
         .sum()
 }
 
-fn microseconds(seconds: u64) -> i64 {
+fn seconds_to_micros(seconds: u64) -> i64 {
     seconds.cast_signed().saturating_mul(1_000_000)
 }
 
@@ -162,7 +162,7 @@ fn replica_failures(membership: &ClusterContext) -> Vec<v1::ReplicaFailure> {
 }
 
 /// The status of every group on this node.
-pub fn statuses(membership: &ClusterContext) -> Vec<wire::GroupStatus> {
+pub fn group_statuses(membership: &ClusterContext) -> Vec<wire::GroupStatus> {
     let catalog = membership.catalog.group();
     let mut all = vec![group_status(catalog, membership.catalog.newest_view().position, true)];
     for shard in membership.shards.all() {
@@ -232,7 +232,7 @@ fn belongs_to_current_change(cluster: &ClusterState, request: &wire::StepRequest
     // Manual steps and those from older versions name no change.
     request.change.is_empty()
         || change.is_some_and(|change| {
-            change_state(change) == v1::ChangeState::Running || request.cancelling
+            state_of_change(change) == v1::ChangeState::Running || request.cancelling
         })
 }
 

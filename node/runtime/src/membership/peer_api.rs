@@ -37,7 +37,7 @@ type RpcResult<T> = Result<Response<T>, Status>;
 
 impl PeerApi {
     /// This node's replica of a shard.
-    fn group(
+    fn local_replica(
         &self,
         shard: u32,
     ) -> Result<(Arc<ClusterContext>, Option<Arc<sojourn_engine::owner::Shard>>), Status> {
@@ -86,7 +86,7 @@ impl PeerApi {
         let folder_level = membership.folder_level.clone();
         let changed = membership.catalog.change_cluster("", JOIN_TIMEOUT, move |cluster| {
             let required = cluster.level.max(folder_level.required());
-            level::admit(level::supported_level(request.level), required)?;
+            level::check_level_supported(level::supported_level(request.level), required)?;
             if cluster.nodes.values().any(|n| n.token == request.token) {
                 return Ok(None);
             }
@@ -191,7 +191,10 @@ impl PeerApi {
         // Respond even if nothing has changed, to show that this node is alive.
         drop(tokio::time::timeout_at(until, news).await);
         let version = *version.borrow();
-        Ok(Response::new(wire::StatusResponse { version, ..own_groups::status(&membership) }))
+        Ok(Response::new(wire::StatusResponse {
+            version,
+            ..own_groups::own_node_status(&membership)
+        }))
     }
 
     async fn read_clock(
@@ -201,7 +204,7 @@ impl PeerApi {
         if request.get_ref().cluster != self.membership.cluster {
             return Err(Status::invalid_argument("this node belongs to another cluster"));
         }
-        Ok(Response::new(super::clocks::report(&self.membership)))
+        Ok(Response::new(super::clocks::read_clock_response(&self.membership)))
     }
 
     async fn await_catalog(
@@ -244,7 +247,7 @@ impl PeerApi {
         &self,
         request: Request<wire::MembersRequest>,
     ) -> RpcResult<wire::MembersResponse> {
-        let (_, shard) = self.group(request.into_inner().shard)?;
+        let (_, shard) = self.local_replica(request.into_inner().shard)?;
         let until = Instant::now() + MEMBERS_TIMEOUT;
         // A deposed owner's view of the membership may be stale.
         let confirmed = match &shard {
@@ -270,7 +273,7 @@ impl PeerApi {
         request: Request<wire::CountersRequest>,
     ) -> RpcResult<wire::CountersResponse> {
         let request = request.into_inner();
-        let (_, shard) = self.group(request.shard)?;
+        let (_, shard) = self.local_replica(request.shard)?;
         let until = Instant::now() + crate::limits::DEFAULT_REQUEST_DEADLINE;
         let confirmed = match &shard {
             Some(shard) => shard.group.read_index(until).await.ok(),
@@ -314,8 +317,9 @@ impl PeerApi {
         if request.cluster != membership.cluster || request.node != membership.me {
             return Err(Status::invalid_argument("another node is at its address"));
         }
-        level::admit(NEWEST_LEVEL, request.level).map_err(Status::failed_precondition)?;
-        level::mark_folder(membership, request.level)
+        level::check_level_supported(NEWEST_LEVEL, request.level)
+            .map_err(Status::failed_precondition)?;
+        level::lock_out_older_releases(membership, request.level)
             .await
             .map_err(|error| Status::unavailable(error.to_string()))?;
         Ok(Response::new(wire::MarkFolderResponse {}))
@@ -362,7 +366,7 @@ impl PeerApi {
         &self,
         request: Request<stored::UsageReport>,
     ) -> RpcResult<stored::UsageReport> {
-        crate::workspaces::exchange::store(&self.membership, request.into_inner())
+        crate::workspaces::exchange::store_usage_report(&self.membership, request.into_inner())
             .await
             .map(Response::new)
             .map_err(Status::unavailable)
@@ -373,7 +377,7 @@ impl PeerApi {
         request: Request<wire::SeenSignalsRequest>,
     ) -> RpcResult<stored::SeenSignals> {
         let signal_types = &self.membership.shards.signal_types;
-        Ok(Response::new(signal_types.changes(request.get_ref().since)))
+        Ok(Response::new(signal_types.changes_since(request.get_ref().since)))
     }
 
     async fn recent_signals(
@@ -418,7 +422,7 @@ fn validate_join(membership: &ClusterContext, request: &wire::JoinRequest) -> Re
         )));
     }
     if membership.catalog.access().guarded {
-        crate::listeners::rules::enforce(&request.obstacles)
+        crate::listeners::rules::require_no_security_problems(&request.obstacles)
             .map_err(Status::failed_precondition)?;
     }
     Ok(())

@@ -81,7 +81,7 @@ pub struct ReplicaManager {
 
 /// Why a replica does not match the layout.
 #[derive(Debug, thiserror::Error)]
-enum Mismatch {
+enum LayoutMismatch {
     /// Its group has not confirmed that it may be removed, which is normal during a change.
     #[error("{0}")]
     StillNeeded(String),
@@ -163,7 +163,7 @@ impl ReplicaManager {
 
     /// Follows the layout until the node stops.
     pub async fn follow_layout(self: Arc<Self>) {
-        let mut cluster = self.catalog.cluster();
+        let mut cluster = self.catalog.watch_cluster();
         let mut reported: HashMap<u16, String> = HashMap::new();
         loop {
             let now = cluster.borrow_and_update().clone();
@@ -229,11 +229,11 @@ impl ReplicaManager {
     }
 
     /// Updates a replica's entry in the node's status.
-    fn record_mismatch(&self, number: u16, mismatch: Option<&Mismatch>) {
+    fn record_mismatch(&self, number: u16, mismatch: Option<&LayoutMismatch>) {
         let mut failures = self.failures.lock();
         match mismatch {
-            Some(Mismatch::Failed(error)) => failures.insert(number, error.to_string()),
-            Some(Mismatch::StillNeeded(_)) | None => failures.remove(&number),
+            Some(LayoutMismatch::Failed(error)) => failures.insert(number, error.to_string()),
+            Some(LayoutMismatch::StillNeeded(_)) | None => failures.remove(&number),
         };
     }
 
@@ -242,7 +242,7 @@ impl ReplicaManager {
         cluster: &ClusterState,
         layout: &Layout,
         number: u16,
-    ) -> Result<(), Mismatch> {
+    ) -> Result<(), LayoutMismatch> {
         let is_in_layout = layout.voters(ShardId(number)).contains(&self.me);
         let wanted = belongs_on_node(cluster, layout, number, self.me);
         let id = GroupId::of_shard(ShardId(number));
@@ -265,7 +265,7 @@ impl ReplicaManager {
             return Ok(());
         }
 
-        self.confirm_left_group(number).await.map_err(Mismatch::StillNeeded)?;
+        self.confirm_left_group(number).await.map_err(LayoutMismatch::StillNeeded)?;
         tracing::info!(shard = number, "this node is no longer a member; removing its replica");
         self.leaving.lock().insert(number);
 
@@ -396,7 +396,7 @@ impl ReplicaManager {
         };
         let group = group.map_err(NodeError::Open)?;
 
-        report_rebuild(&group, self.history.mark(number)?.is_some());
+        report_rebuild(&group, self.history.history_mark(number)?.is_some());
         self.history.ensure_not_corrupt()?;
         Ok(Shard::new(ShardParts {
             machine,

@@ -7,7 +7,7 @@ use sojourn_cluster::layout::Layout;
 use sojourn_cluster::planner::PlacementPolicy;
 use sojourn_cluster::{Group, GroupId, NodeId, ShardId};
 use sojourn_engine::catalog::ClusterState;
-use sojourn_engine::catalog::cluster::{change_state, state_of};
+use sojourn_engine::catalog::cluster::{state_of, state_of_change};
 use sojourn_engine::clock;
 use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_proto::{cluster as wire, stored, v1};
@@ -29,7 +29,7 @@ fn node_to_proto(node: &stored::CatalogNode) -> v1::NodeInfo {
 pub fn change_to_proto(change: &stored::ClusterChange) -> v1::Change {
     v1::Change {
         id: change.id.clone(),
-        state: change_state(change) as i32,
+        state: state_of_change(change) as i32,
         wishes: change.wishes.clone(),
         actor: change.actor.clone(),
         reason: change.reason.clone(),
@@ -81,7 +81,7 @@ pub fn topology(membership: &ClusterContext) -> v1::Topology {
 pub fn cluster_status(membership: &ClusterContext) -> v1::ClusterStatus {
     let cluster = membership.topology.cluster();
     let heard = membership.topology.peer_statuses();
-    let mine = own_groups::status(membership);
+    let mine = own_groups::own_node_status(membership);
     let layout = cluster.layout().ok();
     let owners: Vec<NodeId> =
         (0..membership.shards.count()).map(|n| confirmed_owner(membership, n)).collect();

@@ -99,7 +99,7 @@ async fn verify_shard(
     let asking =
         members.into_iter().map(|node| replica_hash(membership, node, shard, index, until));
     let replicas: Vec<v1::ReplicaHash> = futures::future::join_all(asking).await;
-    record(membership, shard, index, &replicas);
+    record_comparison(membership, shard, index, &replicas);
 
     let first = replicas.first().map(|r| r.hash.clone()).unwrap_or_default();
     v1::ShardVerdict {
@@ -112,7 +112,12 @@ async fn verify_shard(
 
 /// Records a comparison, so that every node reports differing replicas until a later one finds them
 /// equal.
-pub fn record(membership: &ClusterContext, shard: u16, index: u64, replicas: &[v1::ReplicaHash]) {
+pub fn record_comparison(
+    membership: &ClusterContext,
+    shard: u16,
+    index: u64,
+    replicas: &[v1::ReplicaHash],
+) {
     let topology = &membership.topology;
     if topology.divergence.record(shard.into(), index, replicas) {
         topology.notify_own_change();

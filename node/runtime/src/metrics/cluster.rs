@@ -35,7 +35,7 @@ fn collect_node(scrape: &mut Scrape, api: &ApiContext) {
         ("sojourn_signals_forwarding", "Signals waiting for a shard's owner or its response", api.queue.count() as u64),
         ("sojourn_signals_without_match_total", "Signals for unknown customers that started nothing", sum(|s| s.no_match_count())),
         ("sojourn_replicas", "Shard replicas on this node", shards.len() as u64),
-        ("sojourn_replicas_closed", "Replicas closed by damage or an invalid state", sum(|s| u64::from(role(s).0 == 0))),
+        ("sojourn_replicas_closed", "Replicas closed by damage or an invalid state", sum(|s| u64::from(role_and_term(s).0 == 0))),
         ("sojourn_shards_owned", "Shards that this node owns", sum(|s| u64::from(*s.watch_open().borrow()))),
         ("sojourn_shards_without_owner", "Shards without an owner, as seen by this node", unowned as u64),
         ("sojourn_owner_conflicts_total", "Entries decided by a node that did not own the shard, which is a bug",
@@ -53,7 +53,7 @@ fn collect_node(scrape: &mut Scrape, api: &ApiContext) {
         ("sojourn_may_own", "0 while this node cannot own shards because its time is not confirmed", may_own.into()),
         ("sojourn_open_files_limit", "Limit on open files and sockets", crate::connections::open_file_limit()),
     ]);
-    if let Ok(open) = crate::connections::open_files() {
+    if let Ok(open) = crate::connections::count_open_files() {
         scrape.add(&[], &[("sojourn_open_files", "Open files and sockets", open)]);
     }
 }
@@ -76,7 +76,7 @@ fn collect_storage(scrape: &mut Scrape, stats: &HostStats) {
 }
 
 /// The replica's role as a number, and its term if it is the owner.
-fn role(shard: &Shard) -> (u64, Option<u64>) {
+fn role_and_term(shard: &Shard) -> (u64, Option<u64>) {
     match &*shard.group.role().borrow() {
         Role::Closed { .. } => (0, None),
         Role::Follower { .. } => (1, None),
@@ -89,7 +89,7 @@ fn role(shard: &Shard) -> (u64, Option<u64>) {
 fn collect_replica(scrape: &mut Scrape, shard: &Shard, stats: &HostStats) {
     let number = shard.number.to_string();
     let labels = [("shard", number.as_str())];
-    let (role, term) = role(shard);
+    let (role, term) = role_and_term(shard);
     let (applied, customers, catalog) = {
         let state = shard.context.state.lock();
         (state.applied, state.customers, state.catalog)

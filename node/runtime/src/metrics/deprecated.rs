@@ -77,7 +77,7 @@ const FAMILIES: [(&str, &[(&str, &str)]); 4] = [
 ];
 
 /// Returns the deprecated form of the metrics in `current`.
-pub fn derive(current: &Scrape) -> Scrape {
+pub fn to_deprecated_metrics(current: &Scrape) -> Scrape {
     let mut old = Scrape::default();
     for (family, quantities) in FAMILIES {
         for &(what, name) in quantities {
@@ -117,7 +117,7 @@ mod tests {
         let done = ("sojourn_webhook_attempts_done_total", "x", 7);
         let breaker = ("sojourn_webhook_breaker", "x", 2);
         scrape.add(&[("workspace", "w"), ("webhook", "c\"rm")], &[done, breaker]);
-        let old = derive(&scrape);
+        let old = to_deprecated_metrics(&scrape);
         let families: Vec<_> = scrape.0.into_values().chain(old.0.into_values()).collect();
         let text =
             prometheus::TextEncoder::new().encode_to_string(&families).expect("valid families");

@@ -18,8 +18,8 @@ pub fn collect(scrape: &mut Scrape, api: &ApiContext) {
         Some(HealthLevel::Degraded) => 1,
         _ => 0,
     };
-    let under_replicated = problems::under_replicated(&status).count() as u64;
-    let last_backup = status.last_backup.as_ref().map_or(0, |backup| seconds(backup.at));
+    let under_replicated = problems::under_replicated_shards(&status).count() as u64;
+    let last_backup = status.last_backup.as_ref().map_or(0, |backup| micros_to_seconds(backup.at));
     scrape.add(&[], &[
         ("sojourn_health", "0 healthy, 1 degraded, 2 unavailable", health),
         ("sojourn_feature_level", "The cluster's feature level", status.feature_level.into()),
@@ -29,12 +29,12 @@ pub fn collect(scrape: &mut Scrape, api: &ApiContext) {
         ("sojourn_last_backup_timestamp_seconds", "Time of the last backup, or 0 if there is none", last_backup),
     ]);
 
-    let ahead = status.shards.iter().map(|shard| seconds(shard.time_ahead_us)).max().unwrap_or(0);
+    let ahead = status.shards.iter().map(|shard| micros_to_seconds(shard.time_ahead_us)).max().unwrap_or(0);
     scrape.add(&[], &[("sojourn_time_ahead_seconds", "How far the furthest shard is ahead of the confirmed time", ahead)]);
     let help = "This node's system clock minus the confirmed time";
-    scrape.add_one("sojourn_clock_error_seconds", help, &[], sojourn_engine::clock::system_error().seconds());
+    scrape.add_one("sojourn_clock_error_seconds", help, &[], sojourn_engine::clock::system_clock_skew().seconds());
 
-    for kind in problems::KINDS.iter().copied() {
+    for kind in problems::KIND_NAMES.iter().copied() {
         let found = status.problems.iter().filter(|problem| problem.kind == kind);
         let notices = found.clone().filter(|problem| problem.level() == HealthLevel::Notice).count() as u64;
         let count = found.count() as u64 - if NOTICES_IN_PROBLEMS.contains(&kind) { 0 } else { notices };
@@ -53,7 +53,7 @@ pub fn collect(scrape: &mut Scrape, api: &ApiContext) {
     collect_endpoints(scrape, api);
 }
 
-fn seconds(microseconds: i64) -> u64 {
+fn micros_to_seconds(microseconds: i64) -> u64 {
     u64::try_from(microseconds / 1_000_000).unwrap_or(0)
 }
 
@@ -68,11 +68,11 @@ fn collect_node(scrape: &mut Scrape, own: &NodeStatus) {
     ]);
     if own.certificate_until != 0 {
         let help = "When the first of this node's certificates expires";
-        scrape.add(&[], &[("sojourn_tls_expiry_timestamp_seconds", help, seconds(own.certificate_until))]);
+        scrape.add(&[], &[("sojourn_tls_expiry_timestamp_seconds", help, micros_to_seconds(own.certificate_until))]);
     }
     if own.ca_certificate_until != 0 {
         let help = "When the first certificate authority that this node relies on expires";
-        scrape.add(&[], &[("sojourn_tls_ca_expiry_timestamp_seconds", help, seconds(own.ca_certificate_until))]);
+        scrape.add(&[], &[("sojourn_tls_ca_expiry_timestamp_seconds", help, micros_to_seconds(own.ca_certificate_until))]);
     }
     if let Some(relay) = &own.relay {
         scrape.add(&[], &[

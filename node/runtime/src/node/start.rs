@@ -113,7 +113,7 @@ async fn run_phases(
     let _ = rustls::crypto::ring::default_provider().install_default();
 
     if rules::is_known_guarded(config) {
-        rules::check(config, true).map_err(NodeError::Usage)?;
+        rules::check_listener_security(config, true).map_err(NodeError::Usage)?;
     }
     if let Some(warning) = rules::check_console_url(config).map_err(NodeError::Usage)? {
         tracing::warn!("{warning}");
@@ -121,14 +121,15 @@ async fn run_phases(
 
     let security = Arc::new(Listeners::load(config)?);
     let found = Folder::open(&config.data.dir)?;
-    if let Some(warning) = crate::folder::permissions::warning(&config.data.dir) {
+    if let Some(warning) = crate::folder::permissions::readable_by_others_warning(&config.data.dir)
+    {
         tracing::warn!("{warning}");
     }
 
     crate::connections::raise_open_file_limit();
     let ports = Ports::bind(config, &security).await?;
     let admin_socket = AdminSocket::bind(&config.data.dir);
-    let seeds = bootstrap::seeds(config)?;
+    let seeds = bootstrap::seed_channels(config)?;
     let me = NodeInfo::from_config(config, &ports)?;
     let Ports { grpc, http, public, peer } = ports;
 
@@ -165,7 +166,9 @@ async fn run_phases(
     };
     let storage = startup.open_storage(peer, joined.as_ref(), env).await?;
     let (search, catalog) = startup.open_catalog(&storage, joined.as_ref()).await?;
-    for warning in rules::check(config, catalog.access().guarded).map_err(NodeError::Usage)? {
+    for warning in rules::check_listener_security(config, catalog.access().guarded)
+        .map_err(NodeError::Usage)?
+    {
         tracing::warn!("{warning}");
     }
 
@@ -356,7 +359,7 @@ impl<'a> Startup<'a> {
         }
 
         search.set_catalog(catalog.clone()).await?;
-        crate::access::first_start::apply(&catalog, config, folder.node).await?;
+        crate::access::first_start::apply_access_config(&catalog, config, folder.node).await?;
         Ok((search, catalog))
     }
 
@@ -380,7 +383,8 @@ impl<'a> Startup<'a> {
             SignalTypes::open(&folder.dir, retention),
         ));
         self.jobs.spawn(Job::restartable("catalog_views", &catalog, Catalog::keep_view_current));
-        let topology = Arc::new(Topology::new(folder.node, shards.clone(), catalog.cluster()));
+        let topology =
+            Arc::new(Topology::new(folder.node, shards.clone(), catalog.watch_cluster()));
 
         let supervisor = Supervisor::start().await.map_err(|e| NodeError::other(&e))?;
         let (gone_tx, gone) = mpsc::unbounded_channel();
@@ -538,7 +542,7 @@ impl<'a> Startup<'a> {
             storage.introductions.clone(),
             storage.transport.clone(),
             folder.cluster.clone(),
-            membership.catalog.cluster(),
+            membership.catalog.watch_cluster(),
             unwanted_tx.clone(),
             self.stop.clone(),
         );

@@ -53,7 +53,7 @@ pub fn moved_status(to: RecordLocation) -> Status {
 
 /// Tells [`follow`] to start again once a merge or unlink has finished.
 pub fn merging_status() -> Status {
-    errors::status_of(MERGE_IN_PROGRESS)
+    errors::reply_to_status(MERGE_IN_PROGRESS)
 }
 
 /// Whether a status is [`moved_status`] or [`merging_status`].

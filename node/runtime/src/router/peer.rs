@@ -41,7 +41,7 @@ impl Rpc for AskRpc {
 }
 
 /// Sends a step, given as an input, to a record on whichever node owns it.
-pub(super) async fn ask(
+pub(super) async fn send_step(
     api: &ApiContext,
     call: &CallContext,
     record: &CustomerKey,
@@ -52,15 +52,15 @@ pub(super) async fn ask(
     }
     // A local owner needs neither the encoding nor the large future of a forwarded call.
     if let Owner::Here(shard) = api.topology.owner(api.shards.shard_of(record.hash)) {
-        match ask_locally(shard, call, record.clone(), input.clone()).await {
+        match run_step_locally(shard, call, record.clone(), input.clone()).await {
             Err(status) if errors::is_not_owner(&status) => {}
             answer => return answer,
         }
     }
-    Box::pin(ask_anywhere(api, call, record, input)).await
+    Box::pin(route_step(api, call, record, input)).await
 }
 
-async fn ask_anywhere(
+async fn route_step(
     api: &ApiContext,
     call: &CallContext,
     record: &CustomerKey,
@@ -72,11 +72,11 @@ async fn ask_anywhere(
         step: input.to_record_step(),
         audit: audit::current_operation().map(|operation| operation.row.clone()),
     };
-    let answer = ask_at_owner(api, call, &request).await?;
+    let answer = run_step_at_owner(api, call, &request).await?;
     answer_from_proto(answer).map_err(|error| Status::internal(error.to_string()))
 }
 
-async fn ask_at_owner(
+async fn run_step_at_owner(
     api: &ApiContext,
     call: &CallContext,
     request: &RecordRequest,
@@ -87,7 +87,7 @@ async fn ask_at_owner(
     let record = CustomerKey::new(&request.workspace, identifier_from_proto(key.clone()));
     let here = |shard| {
         let input = Arc::new(CustomerInput::from(step.clone()));
-        ask_locally(shard, call, record.clone(), input).map_ok(answer_to_proto)
+        run_step_locally(shard, call, record.clone(), input).map_ok(answer_to_proto)
     };
     let shard = api.shards.shard_of(record.hash);
     // Every step is safe to repeat, like a read.
@@ -97,7 +97,7 @@ async fn ask_at_owner(
 
 /// Steps are not subject to admission control, because signals may be waiting for the merge that
 /// they complete.
-async fn ask_locally(
+async fn run_step_locally(
     shard: Arc<Shard>,
     call: &CallContext,
     record: CustomerKey,
@@ -111,7 +111,7 @@ async fn ask_locally(
     match tokio::time::timeout_at(call.until, reply).await {
         Ok(Ok(Reply::Link(answer))) => Ok(answer),
         Ok(Ok(Reply::Receipt(_))) => Ok(Answer::Done),
-        Ok(Ok(reply)) => Err(errors::status_of(reply)),
+        Ok(Ok(reply)) => Err(errors::reply_to_status(reply)),
         Ok(Err(_)) | Err(_) => Err(errors::unknown_outcome("the record did not answer in time")),
     }
 }
@@ -184,7 +184,7 @@ impl RecordsService {
             Arc::new(audit::Operation { row, key })
         });
         let answer =
-            audit::with_operation(operation, ask_at_owner(&self.api, &call, &request)).await;
+            audit::with_operation(operation, run_step_at_owner(&self.api, &call, &request)).await;
         answer.map(Response::new)
     }
 }

@@ -169,7 +169,7 @@ impl SignalRouter {
         mut job: PendingSignal,
         sent: Identifier,
     ) {
-        route::address_to_first(&job.route, &mut job.signal);
+        route::route_to_first_identifier(&job.route, &mut job.signal);
         let record = CustomerKey {
             hash: lane,
             workspace: job.workspace.clone(),
@@ -181,7 +181,7 @@ impl SignalRouter {
         let until = job.until;
         let responder = Responder::callback(move |reply| {
             let (next, reply) = if route::is_final(&job.signal, &reply) {
-                (router.finish(lane, job, reply), None)
+                (router.reply_and_take_next(lane, job, reply), None)
             } else {
                 (Some(job), Some(reply))
             };
@@ -217,13 +217,18 @@ impl SignalRouter {
                 }
                 _ => overloaded_reply("overloaded_customer"),
             };
-            next = self.finish(lane, job, reply);
+            next = self.reply_and_take_next(lane, job, reply);
         }
     }
 
     /// Answers a signal, and returns the next one in its lane.
-    fn finish(&self, lane: u64, job: PendingSignal, reply: Reply) -> Option<PendingSignal> {
-        let (next, returned) = self.advance(lane, job.bytes, will_be_repeated(&reply));
+    fn reply_and_take_next(
+        &self,
+        lane: u64,
+        job: PendingSignal,
+        reply: Reply,
+    ) -> Option<PendingSignal> {
+        let (next, returned) = self.advance_lane(lane, job.bytes, will_be_repeated(&reply));
         job.responder.send(reply);
         for job in returned {
             job.responder.send(overloaded_reply("overloaded_customer"));
@@ -236,7 +241,7 @@ impl SignalRouter {
 
     /// Releases a signal of this size. Takes the lane's next signal, or all of them if they must go
     /// back to their senders so as not to overtake.
-    fn advance(
+    fn advance_lane(
         &self,
         lane: u64,
         bytes: usize,
@@ -266,7 +271,7 @@ impl SignalRouter {
             None => return Reply::NotOwner,
         };
         if let Err(undelivered) = submitted {
-            undelivered.responder.withdraw();
+            undelivered.responder.drop_without_reply();
             return undelivered.reply;
         }
         // At the deadline the queue answers itself, and knows whether the signal was sent.
@@ -304,7 +309,7 @@ impl Records for SignalRouter {
             };
             let mut call = CallContext::internal();
             call.until = call.until.min(until);
-            match peer::ask(&api, &call, &record, &input).await {
+            match peer::send_step(&api, &call, &record, &input).await {
                 Ok(answer) => Reply::Link(answer),
                 Err(status) => Reply::Error(errors::item_error(&status)),
             }

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, VecDeque};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// The kind of a field that has only ever been null.
-pub(super) const NULL: &str = "null";
+pub(super) const NULL_KIND: &str = "null";
 
 type Object = BTreeMap<String, Value>;
 
@@ -22,24 +22,24 @@ pub(super) fn shape_hash(space: &str, signal: &Signal) -> u64 {
         .into_iter()
         .chain(names)
         .fold(0, |hash, name| xxh3_64_with_seed(name.as_bytes(), hash));
-    let hash = object_shape(&signal.data, MAX_FIELD_DEPTH, hash);
-    object_shape(&signal.attributes, MAX_FIELD_DEPTH, hash)
+    let hash = hash_object_shape(&signal.data, MAX_FIELD_DEPTH, hash);
+    hash_object_shape(&signal.attributes, MAX_FIELD_DEPTH, hash)
 }
 
-fn object_shape(object: &Object, depth: usize, mut hash: u64) -> u64 {
+fn hash_object_shape(object: &Object, depth: usize, mut hash: u64) -> u64 {
     for (name, value) in object {
         hash = xxh3_64_with_seed(name.as_bytes(), hash);
-        hash = xxh3_64_with_seed(kind(value).as_bytes(), hash);
+        hash = xxh3_64_with_seed(kind_name(value).as_bytes(), hash);
         if let Value::Map(inner) = value
             && depth >= 2
         {
-            hash = object_shape(inner, depth - 1, hash);
+            hash = hash_object_shape(inner, depth - 1, hash);
         }
     }
     xxh3_64_with_seed(b"}", hash)
 }
 
-pub(super) fn signal(signal: &Signal, sent: &v1::Signal, now: i64) -> stored::SeenType {
+pub(super) fn to_seen_type(signal: &Signal, sent: &v1::Signal, now: i64) -> stored::SeenType {
     let (data, all_data) = fields(&signal.data, now);
     let (attributes, all_attributes) = fields(&signal.attributes, now);
     let identifiers = signal.identifiers.iter().map(|i| v1::SignalField {
@@ -92,8 +92,8 @@ fn fields(object: &Object, now: i64) -> (Vec<v1::SignalField>, bool) {
 
             fields.push(v1::SignalField {
                 path: text,
-                kind: kind(value).to_owned(),
-                example: example(value),
+                kind: kind_name(value).to_owned(),
+                example: format_example(value),
                 last_seen: now,
             });
             if let Value::Map(inner) = value
@@ -106,9 +106,9 @@ fn fields(object: &Object, now: i64) -> (Vec<v1::SignalField>, bool) {
     (fields, complete)
 }
 
-fn kind(value: &Value) -> &'static str {
+fn kind_name(value: &Value) -> &'static str {
     match value {
-        Value::Null => NULL,
+        Value::Null => NULL_KIND,
         Value::Bool(_) => "boolean",
         Value::Int(_) | Value::Double(_) => "number",
         Value::List(_) => "list",
@@ -117,7 +117,7 @@ fn kind(value: &Value) -> &'static str {
     }
 }
 
-fn example(value: &Value) -> String {
+fn format_example(value: &Value) -> String {
     match value {
         Value::Map(_) => String::new(),
         Value::String(text) => shorten(text),

@@ -4,7 +4,7 @@ use crate::limits;
 use parking_lot::Mutex;
 use prost::Message;
 use sojourn_engine::request::SignalWithReceipt;
-use sojourn_engine::shard::receipt::with_signal;
+use sojourn_engine::shard::receipt::decode_signal_and_receipt;
 use sojourn_proto::v1;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -68,7 +68,7 @@ impl Item {
     fn decode(self) -> Option<v1::RecentSignal> {
         let (signal, receipt, shortened) = match self.content {
             Content::Record { record, position, exact_time } => {
-                let (signal, receipt) = with_signal(&record.into(), position)?;
+                let (signal, receipt) = decode_signal_and_receipt(&record.into(), position)?;
                 (v1::Signal { exact_time, ..signal }, receipt, false)
             }
             Content::Encoded { signal, receipt, shortened } => (
@@ -129,7 +129,7 @@ impl Feed {
         node: u64,
         request: &v1::ListRecentSignalsRequest,
     ) -> v1::ListRecentSignalsResponse {
-        let from = position(&request.cursor, node);
+        let from = position_in_cursor(&request.cursor, node);
         let (items, first, next) = {
             let ring = self.0.lock();
             let first = ring.next - ring.items.len() as u64;
@@ -169,7 +169,7 @@ impl Feed {
 }
 
 /// A node's number in a cursor.
-pub(super) fn position(cursor: &str, node: u64) -> Option<u64> {
+pub(super) fn position_in_cursor(cursor: &str, node: u64) -> Option<u64> {
     let prefix = format!("{node}:");
     let mut parts = cursor.split(',');
     parts.find_map(|part| part.strip_prefix(&prefix)?.parse().ok())

@@ -57,7 +57,7 @@ impl Rebuild {
             let newest = &mut self.newest[shape as usize % SHAPE_CACHE_SLOTS];
             if newest.0 != shape || newest.1 < decision.at {
                 *newest = (shape, decision.at);
-                let seen = describe::signal(&signal, &sent, decision.at);
+                let seen = describe::to_seen_type(&signal, &sent, decision.at);
                 self.catalogue.store.lock().add(&decision.workspace, seen);
             }
         }

@@ -1,7 +1,7 @@
 //! The catalogue's entries. Merging keeps the newest of each, and at a limit the least recently
 //! seen make room.
 
-use super::describe::NULL;
+use super::describe::NULL_KIND;
 use crate::limits;
 use prost::Message;
 use sojourn_engine::erasure::matcher::has_address;
@@ -192,7 +192,7 @@ impl Store {
         self.layout += u64::from(removed);
     }
 
-    pub fn changes(&self, since: i64) -> stored::SeenSignals {
+    pub fn changes_since(&self, since: i64) -> stored::SeenSignals {
         // A later revision is from an earlier process whose clock was ahead.
         let since = if since > self.revision { 0 } else { since };
         let workspaces = self.workspaces.iter().filter_map(|(name, workspace)| {
@@ -276,7 +276,9 @@ impl Entry {
             for field in theirs.drain(..) {
                 let at = field.last_seen;
                 match ours.binary_search_by(|known| known.path.cmp(&field.path)) {
-                    Ok(index) if rank(&field) > rank(&ours[index]) => ours[index] = field,
+                    Ok(index) if example_priority(&field) > example_priority(&ours[index]) => {
+                        ours[index] = field
+                    }
                     Ok(_) => continue,
                     Err(index) => ours.insert(index, field),
                 }
@@ -316,15 +318,15 @@ fn field_lists(seen: &mut v1::SignalType) -> [&mut Vec<v1::SignalField>; 3] {
 }
 
 /// A value says more about a field than a later null does.
-fn rank(field: &v1::SignalField) -> (bool, i64) {
-    (field.kind != NULL, field.last_seen)
+fn example_priority(field: &v1::SignalField) -> (bool, i64) {
+    (field.kind != NULL_KIND, field.last_seen)
 }
 
 fn newest_fields<'a>(fields: impl Iterator<Item = &'a v1::SignalField>) -> Vec<v1::SignalField> {
     let mut newest: BTreeMap<&str, &v1::SignalField> = BTreeMap::new();
     for field in fields {
         let known = newest.entry(&field.path).or_insert(field);
-        if rank(field) > rank(known) {
+        if example_priority(field) > example_priority(known) {
             *known = field;
         }
     }

@@ -1,6 +1,6 @@
 //! Collects the other nodes' catalogues and feeds, and saves the catalogue.
 
-use super::feed::position;
+use super::feed::position_in_cursor;
 use crate::every_node;
 use crate::limits;
 use crate::membership::ClusterContext;
@@ -53,7 +53,7 @@ async fn ask_all<T, F: Future<Output = Result<Response<T>, Status>>>(
 
 /// Merges what the other nodes have seen into this node's catalogue. Returns the nodes that did not
 /// respond.
-pub async fn pull(cluster: &ClusterContext, within: Duration) -> Vec<NodeId> {
+pub async fn pull_from_peers(cluster: &ClusterContext, within: Duration) -> Vec<NodeId> {
     let signal_types = &cluster.shards.signal_types;
     let revisions = {
         let mut peers = signal_types.peers.lock();
@@ -78,10 +78,10 @@ pub async fn pull(cluster: &ClusterContext, within: Duration) -> Vec<NodeId> {
 }
 
 /// Like [`pull`], unless that happened a moment ago.
-pub async fn refresh(cluster: &ClusterContext) {
+pub async fn pull_if_stale(cluster: &ClusterContext) {
     let asked_at = cluster.shards.signal_types.peers.lock().asked_at;
     if asked_at.is_none_or(|at| at.elapsed() >= LINT_SYNC_INTERVAL) {
-        pull(cluster, LINT_SYNC_TIMEOUT).await;
+        pull_from_peers(cluster, LINT_SYNC_TIMEOUT).await;
     }
 }
 
@@ -108,7 +108,7 @@ pub async fn recent_signals(
             }
             None => {
                 all.missing_nodes.push(node);
-                if let Some(number) = position(&request.cursor, node) {
+                if let Some(number) = position_in_cursor(&request.cursor, node) {
                     all.cursor = format!("{},{node}:{number}", all.cursor);
                 }
             }
@@ -134,7 +134,7 @@ pub async fn run(cluster: Arc<ClusterContext>) {
         let is_round = Instant::now() >= round;
         if is_round {
             round = Instant::now() + SYNC_INTERVAL;
-            pull(&cluster, SAVE_INTERVAL).await;
+            pull_from_peers(&cluster, SAVE_INTERVAL).await;
         }
 
         signal_types.feed.expire(signal_types.retention_cutoff());

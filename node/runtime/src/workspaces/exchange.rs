@@ -54,16 +54,19 @@ async fn exchange(cluster: &ClusterContext) {
     }
     let meters = cluster.catalog.newest_view().meters.clone();
     let report = meters.report(clock::wall());
-    match tokio::time::timeout(INTERVAL, send(cluster, report)).await {
+    match tokio::time::timeout(INTERVAL, send_usage_report(cluster, report)).await {
         Ok(Ok(usage)) => meters.update_from_cluster(&usage, clock::wall()),
         Ok(Err(error)) => tracing::debug!(error, "quota usage could not be exchanged"),
         Err(_) => tracing::debug!("the exchange of quota usage timed out"),
     }
 }
 
-async fn send(cluster: &ClusterContext, report: UsageReport) -> Result<UsageReport, String> {
+async fn send_usage_report(
+    cluster: &ClusterContext,
+    report: UsageReport,
+) -> Result<UsageReport, String> {
     if cluster.owns_catalog() {
-        return store(cluster, report).await;
+        return store_usage_report(cluster, report).await;
     }
     let owner = cluster.catalog_owner().ok_or("the catalog has no owner")?;
     let channel = cluster.transport.channel(owner).map_err(|error| error.to_string())?;
@@ -78,7 +81,7 @@ async fn send(cluster: &ClusterContext, report: UsageReport) -> Result<UsageRepo
 ///
 /// # Errors
 /// This node does not own the catalog, or the report was not committed in time.
-pub(crate) async fn store(
+pub(crate) async fn store_usage_report(
     cluster: &ClusterContext,
     report: UsageReport,
 ) -> Result<UsageReport, String> {

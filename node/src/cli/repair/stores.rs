@@ -133,7 +133,7 @@ fn read_history(
     let store = Store::open(dir)?;
     store.read_catalog(|_| Ok(()))?;
     for shard in store.shards()? {
-        if let Some(mark) = store.mark(shard)? {
+        if let Some(mark) = store.history_mark(shard)? {
             found.up_to.insert(shard, mark.up_to);
         }
         store.each_record(shard, |_, _| {
@@ -141,7 +141,7 @@ fn read_history(
             Ok(())
         })?;
     }
-    store.check()
+    store.check_integrity()
 }
 
 /// Copies one folder of the data folder into a temporary one; `None` when it is not there.

@@ -135,7 +135,7 @@ impl Connection for Link {
             net.wait_up_to(net.slowest_ms).await;
             let answer =
                 match net.listener(address).filter(|_| net.random_below(net.fail_one_in) > 0)? {
-                    Listener::New(founder) => founder.answer(&own),
+                    Listener::New(founder) => founder.answer_introduction(&own),
                     Listener::Member(process, introductions) => {
                         let answer =
                             Identity::introduce(&IdentityService(introductions), Request::new(own))

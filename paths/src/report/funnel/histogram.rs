@@ -2,7 +2,7 @@
 
 use crate::query::Histogram;
 use crate::report::ReportError;
-use crate::report::statistics::{micros, quantile, seconds};
+use crate::report::statistics::{micros_to_seconds, quantile, seconds_to_micros};
 use crate::report::types::{DurationBin, TimeToConvert};
 
 const MAX_BIN_BOUNDS: usize = 100;
@@ -43,7 +43,8 @@ pub(super) fn report(
         Histogram::Bounds(bounds) => bounds,
     };
 
-    let starts: Vec<i64> = std::iter::once(0).chain(bounds.iter().copied().map(micros)).collect();
+    let starts: Vec<i64> =
+        std::iter::once(0).chain(bounds.iter().copied().map(seconds_to_micros)).collect();
     if bounds.len() > MAX_BIN_BOUNDS || !starts.is_sorted_by(|a, b| a < b) {
         return Err(ReportError::Invalid(format!(
             "funnel: `histogram` needs at most {MAX_BIN_BOUNDS} positive bounds, in ascending order"
@@ -58,8 +59,8 @@ pub(super) fn report(
         .map(|(at, from)| {
             let to = starts.get(at + 1).copied();
             DurationBin {
-                from_s: seconds((*from).into()),
-                to_s: to.map(|to| seconds(to.into())),
+                from_s: micros_to_seconds((*from).into()),
+                to_s: to.map(|to| micros_to_seconds(to.into())),
                 cases: (to.map_or(durations.len(), below) - below(*from)) as u64,
             }
         })

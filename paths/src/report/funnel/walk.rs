@@ -4,7 +4,7 @@ use crate::log::Case;
 use crate::query::{Funnel, FunnelMode, GroupBy, SplitAt};
 use crate::report::scope::ExitRules;
 use crate::report::values::EventSelector;
-use crate::report::{ReportError, Scope};
+use crate::report::{QueryScope, ReportError};
 use std::cmp::Reverse;
 
 /// The most steps of a funnel that is split, or has windows or conditions for its steps.
@@ -45,7 +45,7 @@ pub(crate) struct FunnelMatcher {
 
 impl FunnelMatcher {
     pub fn new(
-        scope: Scope<'_>,
+        scope: QueryScope<'_>,
         options: &Funnel,
         mode: FunnelMode,
     ) -> Result<FunnelMatcher, ReportError> {
@@ -96,7 +96,7 @@ impl FunnelMatcher {
             merges_repeats: scope.query.merges_repeats,
             window: micros(&options.window_s).filter(|_| timed),
             step_windows: step_windows.map(micros).collect(),
-            exits: (timed || scope.query.ends.is_some()).then(|| scope.exits()),
+            exits: (timed || scope.query.ends.is_some()).then(|| scope.exit_rules()),
             as_of: scope.as_of,
             best: Vec::new(),
             places: vec![0; count],
@@ -110,7 +110,7 @@ impl FunnelMatcher {
     }
 
     /// The positions of the events with which a case enters the funnel.
-    pub fn entries(&self, case: &Case<'_>) -> impl Iterator<Item = usize> {
+    pub fn entry_positions(&self, case: &Case<'_>) -> impl Iterator<Item = usize> {
         (0..case.times.len()).filter(move |at| self.is_entry(case, *at))
     }
 

@@ -277,7 +277,7 @@ pub struct Cohort {
 
 impl Cohort {
     /// The cases that were active in each period, whatever the unit.
-    pub fn active_in(&self) -> Option<&[u64]> {
+    pub fn active_per_period(&self) -> Option<&[u64]> {
         let units = [
             &self.active_in_day,
             &self.active_in_week,
@@ -290,7 +290,7 @@ impl Cohort {
 
     /// The cases that converted in each period, whatever the unit, or `None` if the query has no
     /// goals.
-    pub fn converted_in(&self) -> Option<&[u64]> {
+    pub fn conversions_per_period(&self) -> Option<&[u64]> {
         let units = [
             &self.converted_in_day,
             &self.converted_in_week,

@@ -7,7 +7,7 @@ use crate::report::amounts::{Amount, AmountAudit, Measure};
 use crate::report::counter::EventCounter;
 use crate::report::parts::FilteredLogs;
 use crate::report::touches::TouchFinder;
-use crate::report::{ReportError, Scope};
+use crate::report::{QueryScope, ReportError};
 use std::collections::BTreeSet;
 
 /// `is_wanted` says whether a report was requested.
@@ -41,7 +41,7 @@ pub(super) fn warnings(
 
         found.extend(currency_warning(scope, |case, summed| {
             if counter.path_amount(case).and_then(Amount::number).is_some() {
-                summed.extend(counter.events(case).next().map(|_| case.times.len() - 1));
+                summed.extend(counter.counted_events(case).next().map(|_| case.times.len() - 1));
             }
             counter.for_each_amount(case, |one, amount| {
                 summed.extend(amount.number().map(|_| one.event))
@@ -56,7 +56,7 @@ pub(super) fn warnings(
 }
 
 fn event_sum_warnings(
-    scope: Scope<'_>,
+    scope: QueryScope<'_>,
     (counter, measure): (&EventCounter, &Measure),
     counting: CountingRules<'_>,
     by_activity: bool,
@@ -138,7 +138,7 @@ fn audit_warnings(audit: AmountAudit, name: &str, is_named: bool) -> Vec<Warning
 }
 
 fn path_sum_warnings(
-    scope: Scope<'_>,
+    scope: QueryScope<'_>,
     counter: &EventCounter,
     measure: &Measure,
     name: &str,
@@ -150,7 +150,7 @@ fn path_sum_warnings(
     let mut previous = (0, None);
 
     scope.for_each_case(|case| {
-        if counter.events(case).next().is_none() {
+        if counter.counted_events(case).next().is_none() {
             return;
         }
         let amount = measure.path_amount(case);
@@ -189,7 +189,7 @@ fn path_sum_warnings(
     found
 }
 
-fn conversion_warnings(scope: Scope<'_>, name: &str) -> Result<Vec<Warning>, ReportError> {
+fn conversion_warnings(scope: QueryScope<'_>, name: &str) -> Result<Vec<Warning>, ReportError> {
     let options = scope.query.attribution.clone().unwrap_or_default();
     let channels = TouchFinder::new(scope, &options)?;
     let Some(channels @ TouchFinder { measure: Some(measure), .. }) = &channels else {
@@ -216,10 +216,10 @@ fn conversion_warnings(scope: Scope<'_>, name: &str) -> Result<Vec<Warning>, Rep
 /// Warns about amounts that are not in the query's `currency`. `find` lists the events of a case
 /// that added one.
 fn currency_warning(
-    scope: Scope<'_>,
+    scope: QueryScope<'_>,
     find: impl Fn(&Case<'_>, &mut Vec<usize>),
 ) -> Option<Warning> {
-    let Scope { log, query, .. } = scope;
+    let QueryScope { log, query, .. } = scope;
     let expected = query.currency.as_ref()?;
     // A measure such as `amount_usd` has been converted already.
     if has_word(query.measure.as_ref()?, expected) {

@@ -7,7 +7,7 @@ use crate::log::Log;
 use crate::property::Property;
 use crate::query::{Counts, EventFilter, GroupBy, Query, is_event_property};
 use crate::report::values::{PropertyReader, accepted_activities, activities_with_values};
-use crate::report::{matching_or_all, named_activities};
+use crate::report::{activity_mask_or_all, named_activity_mask};
 use std::collections::BTreeMap;
 
 /// Considers only the properties that the query uses, because a definition may have many more.
@@ -126,7 +126,7 @@ fn expected_properties<'a>(log: &Log, query: &'a Query) -> Vec<ExpectedProperty<
         let properties = query.pivot_axes().filter_map(GroupBy::property).chain(shared());
         let (read, event) = match &pivot.after {
             Some(after) => (accepted_activities(log, &after.event), "credited event"),
-            None => (matching_or_all(log, &pivot.activities), COUNTED_EVENT_LABEL),
+            None => (activity_mask_or_all(log, &pivot.activities), COUNTED_EVENT_LABEL),
         };
         // A table of paths reads a variable's newest value, whichever events it counts.
         let properties =
@@ -159,8 +159,8 @@ fn expected_properties<'a>(log: &Log, query: &'a Query) -> Vec<ExpectedProperty<
     }
 
     if let Some(attribution) = &query.attribution {
-        let goals = named_activities(log, &query.goals);
-        let touches = matching_or_all(log, &attribution.channels);
+        let goals = named_activity_mask(log, &query.goals);
+        let touches = activity_mask_or_all(log, &attribution.channels);
         let channel = attribution.channel.iter().collect();
         expect(channel, touches, "event before a conversion");
         expect(shared().collect(), goals, "conversion");

@@ -1,6 +1,8 @@
 //! Generates closed-loop or open-loop load on one stream.
 
-use super::{CustomerCycle, DRAIN_TIMEOUT, LoadSettings, MAX_OPEN_LOOP_IN_FLIGHT, Target, signal};
+use super::{
+    CustomerCycle, DRAIN_TIMEOUT, LoadSettings, LoadTarget, MAX_OPEN_LOOP_IN_FLIGHT, build_signal,
+};
 use crate::bench::measure::RunStats;
 use prost::Message as _;
 use sojourn_proto::v1::{self, echo_client::EchoClient, signals_client::SignalsClient};
@@ -15,7 +17,7 @@ use tokio_stream::wrappers::UnboundedReceiverStream;
 use tonic::Status;
 
 pub(super) struct StreamDriver {
-    pub target: Target,
+    pub target: LoadTarget,
     pub channel: Channel,
     pub ids: Arc<AtomicU64>,
     pub load: LoadSettings,
@@ -35,8 +37,8 @@ impl StreamDriver {
         let (requests, receiver) = mpsc::unbounded_channel();
         let outgoing = UnboundedReceiverStream::new(receiver);
         let answers = match self.target {
-            Target::Server => SignalsClient::new(self.channel.clone()).stream(outgoing).await?,
-            Target::Echo => EchoClient::new(self.channel.clone()).stream(outgoing).await?,
+            LoadTarget::Server => SignalsClient::new(self.channel.clone()).stream(outgoing).await?,
+            LoadTarget::Echo => EchoClient::new(self.channel.clone()).stream(outgoing).await?,
         };
         Ok((requests, answers.into_inner()))
     }
@@ -46,7 +48,7 @@ impl StreamDriver {
         v1::StreamRequest {
             number,
             workspace: self.load.workspace.clone(),
-            signal: signal(&self.load, customer, "bench.tick", id).encode_to_vec().into(),
+            signal: build_signal(&self.load, customer, "bench.tick", id).encode_to_vec().into(),
         }
     }
 

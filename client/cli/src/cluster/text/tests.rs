@@ -69,7 +69,7 @@ fn the_status_of_a_healthy_cluster_lists_its_nodes_and_no_problems() {
         "",
         "2 shards, all well",
     ];
-    assert_eq!(status(&healthy_status()), expected.join("\n"));
+    assert_eq!(format_status(&healthy_status()), expected.join("\n"));
 }
 
 #[test]
@@ -118,10 +118,13 @@ fn a_plan_shows_its_moves_in_order_and_node_loads_before_and_after() {
         "",
         "Note: fewer",
     ];
-    assert_eq!(plan(&with_moves, &NodeNames::from_status(&healthy_status())), expected.join("\n"));
+    assert_eq!(
+        describe_plan(&with_moves, &NodeNames::from_status(&healthy_status())),
+        expected.join("\n")
+    );
     let empty = v1::PlanResponse { node: 2, ..Default::default() };
     assert_eq!(
-        plan(&empty, &NodeNames::from_status(&healthy_status())),
+        describe_plan(&empty, &NodeNames::from_status(&healthy_status())),
         "nothing to do, as node 2 (host2) sees it"
     );
 }
@@ -171,7 +174,7 @@ fn verification_distinguishes_differing_replicas_from_unresponsive_ones() {
 #[test]
 fn a_status_diff_lists_only_the_changes() {
     let old = healthy_status();
-    assert_eq!(differences(&old, &old), Vec::<String>::new());
+    assert_eq!(describe_status_changes(&old, &old), Vec::<String>::new());
 
     let mut new = healthy_status();
     new.nodes[0].reachable = false;
@@ -197,7 +200,7 @@ fn a_status_diff_lists_only_the_changes() {
         "shard 0: under-replicated, 1 of 2 (node 1 (host1) is not reachable)",
         "change x running: 1 of 4 moves done; shard 1: catch up",
     ];
-    assert_eq!(differences(&old, &new), expected);
+    assert_eq!(describe_status_changes(&old, &new), expected);
 
     let expected = [
         "the catalog is owned by node 1 (host1)",
@@ -206,5 +209,5 @@ fn a_status_diff_lists_only_the_changes() {
         "shard 0 is now owned by node 1 (host1), previously by no node (term 7)",
         "shard 0 is healthy",
     ];
-    assert_eq!(differences(&new, &healthy_status()), expected);
+    assert_eq!(describe_status_changes(&new, &healthy_status()), expected);
 }

@@ -18,7 +18,7 @@ const MAX_ROWS_IN_TEXT: usize = 20;
 const MAX_ROWS_IN_JSON: usize = 1_000;
 
 #[derive(Default)]
-pub(super) struct Summary {
+pub(super) struct CustomerImportSummary {
     new: u64,
     changed: u64,
     unchanged: u64,
@@ -79,12 +79,15 @@ impl ProblemRows {
     }
 }
 
-impl Summary {
-    pub fn new(rejected: Option<&Path>) -> Result<Summary, CliError> {
+impl CustomerImportSummary {
+    pub fn new(rejected: Option<&Path>) -> Result<CustomerImportSummary, CliError> {
         let columns = ["line", "person", "reason"].map(|name| Column::new(name, ColumnType::Text));
         let writer = rejected
             .map(|path| TableWriter::new(TableFormat::Csv, columns.into(), File::create(path)?));
-        Ok(Summary { writer: writer.transpose().map_err(write_error)?, ..Summary::default() })
+        Ok(CustomerImportSummary {
+            writer: writer.transpose().map_err(write_error)?,
+            ..CustomerImportSummary::default()
+        })
     }
 
     pub fn add(
@@ -130,7 +133,7 @@ impl Summary {
         Ok(())
     }
 
-    pub fn finish(mut self) -> Result<Summary, CliError> {
+    pub fn finish(mut self) -> Result<CustomerImportSummary, CliError> {
         self.writer.take().map(TableWriter::finish).transpose().map_err(write_error)?;
         Ok(self)
     }

@@ -68,7 +68,7 @@ impl RowResult {
         if output.json() {
             return output.line(&json!({
                 "line": row.line,
-                "customer": json::identifier(row.customer.as_ref()),
+                "customer": json::identifier_to_json(row.customer.as_ref()),
                 "result": word,
                 "receipt": Some(&response.receipt).filter(|id| !id.is_empty()),
                 "detail": response.detail,
@@ -85,7 +85,7 @@ impl RowResult {
         let others = response.records.iter().filter(|one| one.key != row.customer);
         parts.extend(others.map(|one| {
             let verb = if one.covered { "covers" } else { "keeps" };
-            format!("{verb} {}", records::describe(one))
+            format!("{verb} {}", records::describe_record(one))
         }));
         parts.extend(Some(response.detail.clone()).filter(|text| !text.is_empty()));
 
@@ -151,7 +151,7 @@ async fn erase_row(
     }
 }
 
-pub(super) async fn erase(
+pub(super) async fn erase_listed_customers(
     client: &Client,
     args: &EraseArgs,
     path: &Path,

@@ -30,7 +30,7 @@ pub(super) fn has_other_records(records: &[FoundRecord]) -> bool {
     records.iter().any(|one| one.relation() != RecordMatch::Key)
 }
 
-pub(super) fn describe(record: &FoundRecord) -> String {
+pub(super) fn describe_record(record: &FoundRecord) -> String {
     let relation = match record.relation() {
         RecordMatch::Possible => "may be someone else's: ",
         RecordMatch::Mention => "only a mention: ",
@@ -41,10 +41,13 @@ pub(super) fn describe(record: &FoundRecord) -> String {
 }
 
 /// One line for each record, labelled by whether it is covered.
-pub(super) fn text(records: &[FoundRecord], [covered, other]: [&str; 2]) -> String {
+pub(super) fn format_record_coverage(
+    records: &[FoundRecord],
+    [covered, other]: [&str; 2],
+) -> String {
     let lines = records.iter().map(|record| {
         let label = if record.covered { covered } else { other };
-        format!("{label:<12}{}", describe(record))
+        format!("{label:<12}{}", describe_record(record))
     });
     lines.collect::<Vec<_>>().join("\n")
 }
@@ -53,7 +56,7 @@ pub(super) fn to_json(records: &[FoundRecord]) -> Value {
     let each = records.iter().map(|record| {
         let relation = record.relation().as_str_name();
         json!({
-            "key": json::identifier(record.key.as_ref()),
+            "key": json::identifier_to_json(record.key.as_ref()),
             "relation": relation.trim_start_matches("RECORD_MATCH_").to_lowercase(),
             "why": record.why,
             "covered": record.covered,
@@ -66,7 +69,7 @@ pub(super) fn confirmation_question(records: &[FoundRecord]) -> String {
     if !has_other_records(records) {
         return "Erase this customer and all of their records? This cannot be undone.".to_owned();
     }
-    let list = text(records, ["erase", "keep"]);
+    let list = format_record_coverage(records, ["erase", "keep"]);
     format!(
         "{list}\nErase the records marked `erase` and their linked identifiers? This cannot be undone."
     )
@@ -78,7 +81,7 @@ pub(super) fn print_preview(found: &ListRecordsResponse, output: &mut Output) {
     }
     match found.records.as_slice() {
         [] => output.talk("no record carries this identifier"),
-        records => output.data(text(records, ["would erase", "would keep"])),
+        records => output.data(format_record_coverage(records, ["would erase", "would keep"])),
     }
     found.notes.iter().for_each(|note| output.talk(note));
 }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use sojourn_journey::language::place::Place;
 use sojourn_proto::v1;
 
-pub(super) fn text(
+pub(super) fn format_plan(
     journey: &str,
     migration: &v1::Migration,
     plan: &v1::PlanMigrationResponse,
@@ -105,7 +105,7 @@ fn effects_text(plan: &v1::PlanMigrationResponse) -> String {
     lines.join("\n")
 }
 
-pub(super) fn json(
+pub(super) fn plan_to_json(
     journey: &str,
     migration: &v1::Migration,
     plan: &v1::PlanMigrationResponse,

@@ -18,7 +18,7 @@ pub(super) fn write(
     let mut file = Vec::new();
     let mut table = TableWriter::new(TableFormat::Xlsx, columns.collect(), &mut file)?;
     while let Some(event) = next()? {
-        let cells = names.iter().map(|name| event.get(name).map_or(Cell::Null, cell));
+        let cells = names.iter().map(|name| event.get(name).map_or(Cell::Null, value_to_cell));
         table.write(&cells.collect::<Vec<_>>())?;
     }
     for note in table.finish()? {
@@ -29,7 +29,7 @@ pub(super) fn write(
     out.flush()
 }
 
-fn cell(value: &Value) -> Cell<'_> {
+fn value_to_cell(value: &Value) -> Cell<'_> {
     let text = value.text.as_str();
     let typed = match value.kind {
         Kind::Text => None,

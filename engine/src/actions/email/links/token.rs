@@ -24,7 +24,7 @@ pub(super) fn seal(cluster_key: &[u8], kind: LinkKind, json: &str) -> Option<Str
     let salt = &keyed_hash(cluster_key, &["mail salt", kind.path_segment(), json])[..SALT_BYTES];
     let mut data = json.as_bytes().to_vec();
     data.resize(data.len().next_multiple_of(PADDING_BYTES), b' ');
-    let (key, nonce) = cipher(cluster_key, kind, salt)?;
+    let (key, nonce) = derive_cipher(cluster_key, kind, salt)?;
     key.seal_in_place_append_tag(nonce, Aad::empty(), &mut data).ok()?;
     Some(BASE64.encode([salt, &data].concat()))
 }
@@ -35,7 +35,7 @@ pub(super) fn open(cluster_key: &[u8], kind: LinkKind, token: &str) -> Option<Ve
     let Some((payload, signature)) = token.split_once('.') else {
         let mut bytes = BASE64.decode(token).ok()?;
         let (salt, data) = bytes.split_at_mut_checked(SALT_BYTES)?;
-        let (key, nonce) = cipher(cluster_key, kind, salt)?;
+        let (key, nonce) = derive_cipher(cluster_key, kind, salt)?;
         let json = key.open_in_place(nonce, Aad::empty(), data).ok()?;
         return Some(json.trim_ascii_end().to_vec());
     };
@@ -51,7 +51,7 @@ pub(super) fn open(cluster_key: &[u8], kind: LinkKind, token: &str) -> Option<Ve
 
 /// Derives the encryption key for one token from its salt. The salt is a MAC of the plaintext, so
 /// each key encrypts only one plaintext and a fixed nonce is safe.
-fn cipher(cluster_key: &[u8], kind: LinkKind, salt: &[u8]) -> Option<(LessSafeKey, Nonce)> {
+fn derive_cipher(cluster_key: &[u8], kind: LinkKind, salt: &[u8]) -> Option<(LessSafeKey, Nonce)> {
     let key = keyed_hash(cluster_key, &["mail key", kind.path_segment(), &hex::encode(salt)]);
     let key = UnboundKey::new(&CHACHA20_POLY1305, &key).ok()?;
     Some((LessSafeKey::new(key), Nonce::assume_unique_for_key([0; NONCE_LEN])))

@@ -1,7 +1,7 @@
 //! Follows the relay's replies, to slow down when it throttles and to report when it fails or goes
 //! silent.
 
-use super::{AttemptPermit, Fault, Relay, SendError};
+use super::{AttemptPermit, Relay, SendError, SmtpFault};
 use crate::actions::breaker::EndpointHealth;
 use crate::clock;
 use sojourn_journey::data::time::{Span, Time};
@@ -98,8 +98,8 @@ impl Relay {
 
         let is_temporary = matches!(error.code, Some(400..500));
         let is_throttling = match error.fault {
-            Fault::Throttled | Fault::RelayDown => is_temporary,
-            Fault::Relay if is_temporary && attempt == 1 => {
+            SmtpFault::Throttled | SmtpFault::RelayDown => is_temporary,
+            SmtpFault::Relay if is_temporary && attempt == 1 => {
                 health.deferrals += 1;
                 health.deferrals >= DEFERRALS_BEFORE_SLOWDOWN
             }
@@ -111,10 +111,10 @@ impl Relay {
 
         let is_moving = health.last_sent.is_some_and(|at| at.elapsed() < STUCK_QUEUE_THRESHOLD);
         match error.fault {
-            Fault::HardBounce | Fault::SoftBounce => health.bounced += 1,
-            Fault::Message | Fault::RecipientBusy => {}
-            Fault::Throttled if is_moving => health.errors += 1,
-            Fault::Throttled | Fault::Relay | Fault::RelayDown => {
+            SmtpFault::HardBounce | SmtpFault::SoftBounce => health.bounced += 1,
+            SmtpFault::Message | SmtpFault::RecipientBusy => {}
+            SmtpFault::Throttled if is_moving => health.errors += 1,
+            SmtpFault::Throttled | SmtpFault::Relay | SmtpFault::RelayDown => {
                 let now = clock::wall();
                 let first = health.failing.as_ref().map_or(now, |(first, _, _)| *first);
                 health.errors += 1;
@@ -125,7 +125,7 @@ impl Relay {
         // Only failures that affect every message open the breaker, so a few bad messages cannot
         // hold up the rest.
         turn.finish(match error.fault {
-            Fault::Throttled | Fault::RelayDown => {
+            SmtpFault::Throttled | SmtpFault::RelayDown => {
                 EndpointHealth::Failing { error: text.clone(), rest: Duration::ZERO }
             }
             _ => EndpointHealth::Declined,
@@ -143,7 +143,7 @@ mod tests {
         relay.acquire_permit("key", Priority::Normal).await
     }
 
-    fn deferral(fault: Fault) -> SendError {
+    fn deferral(fault: SmtpFault) -> SendError {
         SendError { fault, text: "later".into(), code: Some(451) }
     }
 
@@ -155,22 +155,22 @@ mod tests {
         tokio::time::advance(STUCK_QUEUE_THRESHOLD).await;
         assert!(relay.state().error.contains("has not moved for 20 s"));
         relay.record_success(silent);
-        relay.record_failure(turn(&relay).await, &deferral(Fault::Throttled), 1);
+        relay.record_failure(turn(&relay).await, &deferral(SmtpFault::Throttled), 1);
         tokio::time::advance(STUCK_QUEUE_THRESHOLD).await;
         assert_eq!(relay.state().failing_since, None);
-        relay.record_failure(turn(&relay).await, &deferral(Fault::Throttled), 2);
+        relay.record_failure(turn(&relay).await, &deferral(SmtpFault::Throttled), 2);
         assert_eq!(relay.state().error, "later");
     }
 
     #[tokio::test(start_paused = true)]
     async fn only_deferrals_that_affect_all_mail_slow_it_down() {
         for (fault, attempt, times, slows) in [
-            (Fault::Throttled, 2, 1, true),
-            (Fault::RelayDown, 1, 1, true),
-            (Fault::Relay, 1, 3, true),
-            (Fault::Relay, 1, 2, false),
-            (Fault::Relay, 2, 9, false),
-            (Fault::RecipientBusy, 1, 9, false),
+            (SmtpFault::Throttled, 2, 1, true),
+            (SmtpFault::RelayDown, 1, 1, true),
+            (SmtpFault::Relay, 1, 3, true),
+            (SmtpFault::Relay, 1, 2, false),
+            (SmtpFault::Relay, 2, 9, false),
+            (SmtpFault::RecipientBusy, 1, 9, false),
         ] {
             let relay = Relay::with_inbox(RelayConfig::default()).unwrap();
             let start = Instant::now();

@@ -14,8 +14,8 @@ pub(super) const RENDER_COST_BYTES: usize = 1_500;
 
 // Outlook for Windows ignores a link's padding. There, wide spaces and raised text give the button
 // the same size.
-const BEFORE_LABEL: &str = "<!--[if mso]><i style=\"mso-font-width:150%;mso-text-raise:24px\" hidden>&emsp;</i><![endif]--><span style=\"mso-text-raise:12px\">";
-const AFTER_LABEL: &str =
+const HTML_BEFORE_LABEL: &str = "<!--[if mso]><i style=\"mso-font-width:150%;mso-text-raise:24px\" hidden>&emsp;</i><![endif]--><span style=\"mso-text-raise:12px\">";
+const HTML_AFTER_LABEL: &str =
     "</span><!--[if mso]><i style=\"mso-font-width:150%\" hidden>&emsp;&#8203;</i><![endif]--></a>";
 
 /// Turns the link that `events` end with into a button. Returns false if they end with something
@@ -33,12 +33,12 @@ pub(super) fn convert_last_link(events: &mut Vec<Event<'_>>, colour: Colour) -> 
     let html = format!(
         "{} class=\"{CLASS}\" style=\"display:inline-block;padding:12px 24px;border-radius:6px;\
          background-color:{colour};color:{};font-family:Arial,Helvetica,sans-serif;font-size:16px;\
-         font-weight:bold;text-align:center;text-decoration:none;mso-padding-alt:0\">{BEFORE_LABEL}",
+         font-weight:bold;text-align:center;text-decoration:none;mso-padding-alt:0\">{HTML_BEFORE_LABEL}",
         tag.trim_end_matches('>'),
         colour.text_colour(),
     );
     *start = Event::InlineHtml(html.into());
     events.pop();
-    events.push(Event::InlineHtml(AFTER_LABEL.into()));
+    events.push(Event::InlineHtml(HTML_AFTER_LABEL.into()));
     true
 }

@@ -1,6 +1,6 @@
 //! Whole HTML documents: recognising one, and marking its language.
 
-use super::language::{is_right_to_left, primary};
+use super::language::{is_right_to_left, primary_subtag};
 use sojourn_journey::language::template::html::{self, Token};
 use sojourn_journey::language::template::{MARKER_CLOSE, MARKER_OPEN};
 
@@ -49,7 +49,8 @@ pub(super) fn set_language(document: &mut String, language: &str, is_certain: bo
     });
     let Some(root) = root else { return };
     let own = root.attribute("lang").filter(|own| !own.is_empty());
-    let agrees = own.is_none_or(|own| primary(own).eq_ignore_ascii_case(primary(language)));
+    let agrees =
+        own.is_none_or(|own| primary_subtag(own).eq_ignore_ascii_case(primary_subtag(language)));
     let has_direction = root.attribute("dir").is_some();
     if (!is_certain && (own.is_some() || has_direction))
         || (own.is_some() && agrees && has_direction)

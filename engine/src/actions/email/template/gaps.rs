@@ -25,7 +25,7 @@ pub(super) fn close_in_tables_and_lists(text: &str, budget: &Budget) -> Result<S
         let mut following = lines.clone().filter(|line| !line.trim().is_empty());
         let is_row = !in_fence && content.starts_with('|');
         let is_heading = is_row && following.next().is_some_and(is_delimiter_row);
-        let is_item = !in_fence && is_item(content);
+        let is_item = !in_fence && is_list_item(content);
 
         if let Some(indentation) = table.filter(|_| is_row && !is_heading) {
             budget.spend_on_output(indentation.len())?;
@@ -49,7 +49,7 @@ fn is_delimiter_row(line: &str) -> bool {
     line.contains('|') && line.contains('-') && line.trim().chars().all(|c| "|:- \t".contains(c))
 }
 
-fn is_item(line: &str) -> bool {
+fn is_list_item(line: &str) -> bool {
     let after_number = line.trim_start_matches(|c: char| c.is_ascii_digit());
     let rest = if after_number.len() < line.len() {
         after_number.strip_prefix(['.', ')'])

@@ -50,7 +50,8 @@ impl<'a> Sections<'a> {
             // `Language:` is a header only in Liquid texts. An older layout may start with that
             // word as ordinary text.
             let is_known = |key| key != HeaderName::Language || syntax == Syntax::Liquid;
-            let Some((key, value)) = header_line(line).filter(|(key, _)| is_known(*key)) else {
+            let Some((key, value)) = parse_header_line(line).filter(|(key, _)| is_known(*key))
+            else {
                 if values.is_empty() || line.trim().is_empty() {
                     break;
                 }
@@ -91,7 +92,7 @@ impl<'a> Sections<'a> {
             let line = self
                 .text
                 .lines()
-                .map(header_line)
+                .map(parse_header_line)
                 .position(|line| line.is_some_and(|(_, found)| found == value));
             SyntaxError::new(part, format!("{name} {}", why.message)).at_line(line.unwrap_or(0) + 1)
         })
@@ -124,7 +125,7 @@ impl<'a> Sections<'a> {
 
     /// A warning if the message starts with a line that was probably meant as a header.
     pub fn misplaced_header_warning(&self) -> Option<String> {
-        let (key, _) = header_line(self.body.lines().next()?)?;
+        let (key, _) = parse_header_line(self.body.lines().next()?)?;
         Some(format!(
             "the `{}:` line is part of the message: to make it a header, move it above `Subject:`",
             key.name()
@@ -132,7 +133,7 @@ impl<'a> Sections<'a> {
     }
 }
 
-fn header_line(line: &str) -> Option<(HeaderName, &str)> {
+fn parse_header_line(line: &str) -> Option<(HeaderName, &str)> {
     let (name, value) = line.split_once(':')?;
     let key = match name.trim().to_ascii_lowercase().as_str() {
         "layout" => HeaderName::Layout,

@@ -3,7 +3,7 @@
 use sojourn_journey::language::template::language::normalize;
 
 /// Languages that are written from right to left, unless the tag names another script.
-const RIGHT_TO_LEFT: [&str; 13] =
+const RIGHT_TO_LEFT_LANGUAGES: [&str; 13] =
     ["ar", "arc", "ckb", "dv", "fa", "he", "iw", "ks", "ps", "sd", "ug", "ur", "yi"];
 const RIGHT_TO_LEFT_SCRIPTS: [&str; 6] = ["Adlm", "Arab", "Hebr", "Nkoo", "Syrc", "Thaa"];
 
@@ -15,9 +15,9 @@ pub fn split_name(name: &str) -> (&str, Option<&str>) {
 
 /// Normalises the language tag in a template's name, so that `welcome.pt_br` becomes
 /// `welcome.pt-BR`. A name without a valid tag is unchanged.
-pub fn stored_name(name: &str) -> String {
+pub fn normalise_template_name(name: &str) -> String {
     let (default, tag) = split_name(name);
-    match tag.map(language_tag) {
+    match tag.map(parse_language_tag) {
         Some(Ok(tag)) => format!("{default}.{tag}"),
         Some(Err(_)) | None => name.to_owned(),
     }
@@ -28,7 +28,7 @@ pub fn stored_name(name: &str) -> String {
 ///
 /// # Errors
 /// The text is not a language tag.
-pub fn language_tag(text: &str) -> Result<String, String> {
+pub fn parse_language_tag(text: &str) -> Result<String, String> {
     let tag = normalize(text).filter(|tag| tag.eq_ignore_ascii_case(&text.replace('_', "-")));
     tag.ok_or_else(|| {
         let shown: String = text.chars().take(40).collect();
@@ -37,7 +37,7 @@ pub fn language_tag(text: &str) -> Result<String, String> {
 }
 
 /// The language tags to try when choosing a template variant for a reader, best match first.
-pub(super) fn candidates(tag: &str) -> Vec<String> {
+pub(super) fn fallback_tags(tag: &str) -> Vec<String> {
     let parts: Vec<&str> = tag.split('-').collect();
     let mut all = vec![tag.to_owned()];
     if let [language, script, region, ..] = parts[..] {
@@ -45,7 +45,7 @@ pub(super) fn candidates(tag: &str) -> Vec<String> {
     }
     let same_script = chinese_script(tag).unwrap_or_default();
     all.extend(same_script.iter().map(|part| format!("zh-{part}")));
-    all.push(primary(tag).to_owned());
+    all.push(primary_subtag(tag).to_owned());
     all
 }
 
@@ -63,17 +63,17 @@ fn script(tag: &str) -> Option<&str> {
 /// Whether two tags are variants of one language, such as `fr-FR` and `fr-BE`. Tags with different
 /// scripts are not.
 pub(super) fn are_siblings(a: &str, b: &str) -> bool {
-    primary(a) == primary(b) && script(a).zip(script(b)).is_none_or(|(a, b)| a == b)
+    primary_subtag(a) == primary_subtag(b) && script(a).zip(script(b)).is_none_or(|(a, b)| a == b)
 }
 
 /// The language without its script and region.
-pub(super) fn primary(tag: &str) -> &str {
+pub(super) fn primary_subtag(tag: &str) -> &str {
     tag.split('-').next().unwrap_or(tag)
 }
 
 pub(super) fn is_right_to_left(tag: &str) -> bool {
     match script(tag) {
         Some(script) => RIGHT_TO_LEFT_SCRIPTS.contains(&script),
-        None => RIGHT_TO_LEFT.contains(&primary(tag)),
+        None => RIGHT_TO_LEFT_LANGUAGES.contains(&primary_subtag(tag)),
     }
 }

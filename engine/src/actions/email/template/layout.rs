@@ -14,7 +14,8 @@ const CONTENT_PLACEHOLDER: &str = "{{ content }}";
 /// Stands for the message in a rendered layout. Unicode reserves this character for internal use.
 const CONTENT_MARKER: &str = "\u{FDD2}";
 const FONT: &str = "font-family:Arial,Helvetica,sans-serif";
-const TABLE: &str = "table role=\"presentation\" cellpadding=\"0\" cellspacing=\"0\" border=\"0\"";
+const PRESENTATION_TABLE_TAG: &str =
+    "table role=\"presentation\" cellpadding=\"0\" cellspacing=\"0\" border=\"0\"";
 
 /// A parsed layout: a text without a subject, with `{{ content }}` between its header and its
 /// footer.
@@ -22,12 +23,12 @@ const TABLE: &str = "table role=\"presentation\" cellpadding=\"0\" cellspacing=\
 pub struct Layout {
     pub(super) addresses: Addresses,
     pub(super) colour: Option<Colour>,
-    body: Body,
+    body: LayoutBody,
     pub(super) format: Format,
 }
 
 #[derive(Debug)]
-enum Body {
+enum LayoutBody {
     /// The header and footer of a layout from before feature level 9.
     Halves([Template; 2]),
     /// One Liquid template for the whole layout, so that a tag such as `{% if %}` can enclose
@@ -62,7 +63,7 @@ impl Layout {
                 }
             };
             let whole = sections.parse_body(&["content"], part)?;
-            (Format::of(&whole, Syntax::Liquid), Body::Whole(whole))
+            (Format::of(&whole, Syntax::Liquid), LayoutBody::Whole(whole))
         } else {
             let parse = |part: &str, text: &str| {
                 Template::parse(text).map_err(|why| format!("{part} {}", why.message))
@@ -74,7 +75,7 @@ impl Layout {
             } else {
                 Format::EarlierMarkdown
             };
-            (format, Body::Halves(halves))
+            (format, LayoutBody::Halves(halves))
         };
 
         Ok(Layout {
@@ -87,8 +88,8 @@ impl Layout {
 
     pub(super) fn parts(&self) -> &[Template] {
         match &self.body {
-            Body::Halves(halves) => halves,
-            Body::Whole(whole) => std::slice::from_ref(whole),
+            LayoutBody::Halves(halves) => halves,
+            LayoutBody::Whole(whole) => std::slice::from_ref(whole),
         }
     }
 
@@ -99,13 +100,13 @@ impl Layout {
             self.format.render(marked, text, colour).unwrap_or_default().html
         };
         match &self.body {
-            Body::Halves(halves) => {
+            LayoutBody::Halves(halves) => {
                 halves.each_ref().map(Template::marked_source).map(|half| render(&half, &half.text))
             }
-            Body::Whole(whole) => {
+            LayoutBody::Whole(whole) => {
                 let marked = whole.marked_source();
-                let slot =
-                    super::markers(&marked).find(|(_, written)| split_at_slot(written).is_some());
+                let slot = super::marker_texts(&marked)
+                    .find(|(_, written)| split_at_slot(written).is_some());
                 let (before, after) = slot
                     .and_then(|(marker, _)| marked.text.split_once(marker))
                     .unwrap_or((marked.text.as_str(), ""));
@@ -131,11 +132,11 @@ impl Layout {
         let render =
             |marked: &MarkedText, text: &str| self.format.render(marked, text, style.colour);
         let [before, after] = match &self.body {
-            Body::Halves([before, after]) => {
+            LayoutBody::Halves([before, after]) => {
                 [values.render_marked(before)?, values.render_marked(after)?]
                     .map(|half| render(&half, &half.text))
             }
-            Body::Whole(whole) => {
+            LayoutBody::Whole(whole) => {
                 let marked = values.render_marked_with(whole, &[("content", CONTENT_MARKER)])?;
                 let halves = marked.text.split_once(CONTENT_MARKER);
                 let Some((before, after)) =
@@ -160,7 +161,7 @@ impl Layout {
         if self.format == Format::Document {
             [before, &style.wrap_with_direction(content), after].concat()
         } else {
-            frame(before, content, after, style)
+            centred_column_html(before, content, after, style)
         }
     }
 }
@@ -193,7 +194,7 @@ pub(super) fn default_document(content: &str, style: Style) -> String {
 /// A centred column of at most 600 pixels. Some clients drop the style sheet, so everything
 /// essential is inline, and Outlook for Windows, which ignores `max-width`, gets a table of fixed
 /// width.
-fn frame(header: &str, content: &str, footer: &str, style: Style) -> String {
+fn centred_column_html(header: &str, content: &str, footer: &str, style: Style) -> String {
     let colour = style.colour;
     let (direction, start, cell_padding) = if style.right_to_left {
         (" dir=\"rtl\"", "right", "6px 0 6px 16px")
@@ -246,9 +247,9 @@ img {{ max-width: 100%; height: auto; border: 0 }}
 }}
 </style>
 </head><body style=\"margin:0;padding:0;background-color:#f3f4f6\">
-<{TABLE} width=\"100%\" style=\"background-color:#f3f4f6\"><tr><td align=\"center\" style=\"padding:24px 8px\">
-<!--[if mso]><{TABLE} width=\"600\"><tr><td><![endif]-->
-<{TABLE} width=\"100%\" style=\"max-width:600px;border-top:4px solid {colour};text-align:{start}\"{direction}>
+<{PRESENTATION_TABLE_TAG} width=\"100%\" style=\"background-color:#f3f4f6\"><tr><td align=\"center\" style=\"padding:24px 8px\">
+<!--[if mso]><{PRESENTATION_TABLE_TAG} width=\"600\"><tr><td><![endif]-->
+<{PRESENTATION_TABLE_TAG} width=\"100%\" style=\"max-width:600px;border-top:4px solid {colour};text-align:{start}\"{direction}>
 {rows}</table>
 <!--[if mso]></td></tr></table><![endif]-->
 </td></tr></table>

@@ -1,12 +1,14 @@
 //! A workspace's saved templates and layouts. Each revision is parsed once on each node.
 
-use super::language::{are_siblings, candidates, primary, split_name, stored_name};
+use super::language::{
+    are_siblings, fallback_tags, normalise_template_name, primary_subtag, split_name,
+};
 use super::source::{is_layout, layout_name, syntax_of};
-use super::{Language, Layout, Recipient, Source, Template, missing_layout};
+use super::{Language, Layout, Recipient, Source, Template, missing_layout_error};
 use crate::actions::email::compose::RenderedContent;
 use crate::actions::email::entities::decode;
 use crate::actions::email::pictures;
-use crate::catalog::Texts;
+use crate::catalog::SavedTexts;
 use parking_lot::Mutex;
 use sojourn_journey::customers::contact::message::has_unsubscribe_link;
 use sojourn_journey::language::expr::allowance;
@@ -18,9 +20,9 @@ use std::sync::{Arc, OnceLock, Weak};
 
 /// A cache of parsed templates and layouts, by workspace and name. Clones share the same cache.
 #[derive(Clone, Default)]
-pub struct Cache(Arc<Mutex<BTreeMap<(String, String), Entry>>>);
+pub struct TemplateCache(Arc<Mutex<BTreeMap<(String, String), CachedTemplate>>>);
 
-struct Entry {
+struct CachedTemplate {
     /// The revision that was parsed. Once the catalog drops that revision, this entry can be
     /// evicted.
     saved: Weak<CatalogDraft>,
@@ -31,9 +33,9 @@ struct Entry {
 #[derive(Clone, Default)]
 pub struct Library {
     workspace: String,
-    texts: Texts,
-    pictures: Texts,
-    cache: Cache,
+    texts: SavedTexts,
+    pictures: SavedTexts,
+    cache: TemplateCache,
 }
 
 /// The branding of an email, which its unsubscribe and preference pages reuse.
@@ -50,9 +52,9 @@ pub struct Brand {
 impl Library {
     pub(in crate::actions) fn new(
         workspace: &str,
-        texts: Texts,
-        pictures: Texts,
-        cache: Cache,
+        texts: SavedTexts,
+        pictures: SavedTexts,
+        cache: TemplateCache,
     ) -> Library {
         Library { workspace: workspace.to_owned(), texts, pictures, cache }
     }
@@ -69,33 +71,41 @@ impl Library {
 
     /// Finds a template or layout by name.
     pub fn get(&self, name: &str) -> Option<&Arc<CatalogDraft>> {
-        self.texts.get(&self.workspace, &stored_name(name))
+        self.texts.get(&self.workspace, &normalise_template_name(name))
     }
 
     /// The template's variant for `language`, or else its default. A name that already includes a
     /// language, such as `welcome.de`, always selects that variant.
-    pub fn choose(&self, name: &str, language: Option<&str>) -> Option<&Arc<CatalogDraft>> {
+    pub fn variant_for_language(
+        &self,
+        name: &str,
+        language: Option<&str>,
+    ) -> Option<&Arc<CatalogDraft>> {
         let variant = language
             .into_iter()
-            .flat_map(candidates)
+            .flat_map(fallback_tags)
             .find_map(|tag| self.texts.get(&self.workspace, &format!("{name}.{tag}")));
         variant.or_else(|| self.get(name))
     }
 
     /// The variant that a reader gets.
-    pub fn choose_for(&self, name: &str, to: &Recipient<'_>) -> Option<&Arc<CatalogDraft>> {
-        self.closest(name, to.language.as_deref(), to)
+    pub fn variant_for_recipient(
+        &self,
+        name: &str,
+        to: &Recipient<'_>,
+    ) -> Option<&Arc<CatalogDraft>> {
+        self.closest_variant(name, to.language.as_deref(), to)
     }
 
-    /// Like [`Self::choose`], but prefers a variant for another region of the same language to a
-    /// default in a different language.
-    fn closest(
+    /// Like [`Self::variant_for_language`], but prefers a variant for another region of the same
+    /// language to a default in a different language.
+    fn closest_variant(
         &self,
         name: &str,
         language: Option<&str>,
         to: &Recipient<'_>,
     ) -> Option<&Arc<CatalogDraft>> {
-        let chosen = self.choose(name, language)?;
+        let chosen = self.variant_for_language(name, language)?;
         let Some(wanted) = language.filter(|_| split_name(&chosen.journey).1.is_none()) else {
             return Some(chosen);
         };
@@ -103,7 +113,7 @@ impl Library {
             matches!(split_name(&saved.journey), (default, Some(tag)) if default == name && are_siblings(tag, wanted))
         });
         // Prefer the region whose code matches the language, such as `fr-FR` over `fr-BE`.
-        let home = format!("-{}", primary(wanted).to_ascii_uppercase());
+        let home = format!("-{}", primary_subtag(wanted).to_ascii_uppercase());
         let sibling = siblings.min_by_key(|saved| !saved.journey.ends_with(&home));
         let is_foreign = || {
             let declared = match self.parsed(chosen) {
@@ -150,7 +160,7 @@ impl Library {
             .filter(|entry| entry.saved.as_ptr() == Arc::as_ptr(saved))
             .map(|entry| entry.parsed.clone())
             .unwrap_or_else(|| {
-                let entry = Entry { saved: Arc::downgrade(saved), parsed: Arc::default() };
+                let entry = CachedTemplate { saved: Arc::downgrade(saved), parsed: Arc::default() };
                 let parsed = entry.parsed.clone();
                 entries.retain(|_, entry| entry.saved.strong_count() > 0);
                 entries.insert(key, entry);
@@ -165,9 +175,13 @@ impl Library {
     }
 
     fn layout(&self, name: &str, language: Option<&str>) -> Result<Arc<Layout>, String> {
-        match self.choose(name, language).map(|saved| self.parsed(saved)).transpose()? {
+        match self
+            .variant_for_language(name, language)
+            .map(|saved| self.parsed(saved))
+            .transpose()?
+        {
             Some(Source::Layout(layout)) => Ok(layout),
-            Some(Source::Template(_)) | None => Err(missing_layout(name)),
+            Some(Source::Template(_)) | None => Err(missing_layout_error(name)),
         }
     }
 
@@ -186,14 +200,14 @@ impl Library {
             Language::Declared(own) => to
                 .language
                 .as_deref()
-                .filter(|tag| primary(tag) == own.as_str())
+                .filter(|tag| primary_subtag(tag) == own.as_str())
                 .or(Some(own.as_str())),
             Language::Assumed(_) | Language::Unknown => to.language.as_deref(),
         };
         let layout = template.layout.as_ref().map(|layout| {
             // Consider layouts for other regions only if the template is a language variant. A
             // default template is assumed to be in the same language as the default layout.
-            let closest = split_name(name).1.and_then(|_| self.closest(layout, wanted, to));
+            let closest = split_name(name).1.and_then(|_| self.closest_variant(layout, wanted, to));
             self.layout(closest.map_or(layout, |saved| &saved.journey), wanted)
         });
         template.fill(layout.transpose()?.as_deref(), &language, to, budget)
@@ -215,8 +229,9 @@ impl Library {
     /// The assumed language of a default template: the sender's language, unless the template has a
     /// separate variant for it.
     fn assumed_language(&self, name: &str, to: &Recipient<'_>) -> Option<String> {
-        let is_default =
-            |tag: &String| self.choose(name, Some(tag)).is_none_or(|saved| saved.journey == name);
+        let is_default = |tag: &String| {
+            self.variant_for_language(name, Some(tag)).is_none_or(|saved| saved.journey == name)
+        };
         to.sender_language().filter(is_default)
     }
 
@@ -232,7 +247,9 @@ impl Library {
                 && match (layout_name(saved), split_name(&saved.journey).1) {
                     (None, _) => true,
                     (Some(layout), None) => self.with_variants(layout).any(lacks),
-                    (Some(layout), language) => self.choose(layout, language).is_none_or(lacks),
+                    (Some(layout), language) => {
+                        self.variant_for_language(layout, language).is_none_or(lacks)
+                    }
                 }
         })
     }
@@ -240,10 +257,11 @@ impl Library {
     /// The branding of a template and its layout. If the template does not exist and the workspace
     /// has exactly one layout, that layout is used.
     pub fn brand(&self, name: &str, language: Option<&str>) -> Brand {
-        let template = match self.choose(name, language).map(|saved| self.parsed(saved)) {
-            Some(Ok(Source::Template(template))) => Some(template),
-            _ => None,
-        };
+        let template =
+            match self.variant_for_language(name, language).map(|saved| self.parsed(saved)) {
+                Some(Ok(Source::Template(template))) => Some(template),
+                _ => None,
+            };
         let layout = template
             .as_ref()
             .map_or_else(|| self.only_layout(), |t| t.layout.as_deref())

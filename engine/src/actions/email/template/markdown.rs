@@ -4,7 +4,7 @@
 use super::colour::Colour;
 use super::markdown_cost::parse;
 use super::{button, document, gaps};
-use crate::actions::email::compose::bare_address;
+use crate::actions::email::compose::parse_bare_address;
 use pulldown_cmark::{CodeBlockKind, Event, Tag, TagEnd, html};
 use sojourn_journey::language::template::html::{Token, tokens};
 use sojourn_journey::language::template::{
@@ -16,7 +16,8 @@ use std::collections::BTreeSet;
 
 /// HTML elements whose content authors usually indent. Inside them, indentation does not start a
 /// Markdown code block.
-const CONTAINERS: [&str; 8] = ["table", "div", "center", "section", "article", "ul", "ol", "body"];
+const CONTAINER_ELEMENTS: [&str; 8] =
+    ["table", "div", "center", "section", "article", "ul", "ol", "body"];
 
 /// How the body of a template or layout is read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,11 +49,11 @@ impl Format {
         text: &str,
         colour: Colour,
     ) -> Result<FilledHtml, OverBudget> {
-        marked.fill_html(&self.markup(marked, text, colour)?)
+        marked.fill_html(&self.render_with_markers(marked, text, colour)?)
     }
 
     /// Like [`Self::render`], but leaves markers in place of the values.
-    pub fn markup<'a>(
+    pub fn render_with_markers<'a>(
         self,
         marked: &MarkedText,
         text: &'a str,
@@ -69,19 +70,23 @@ impl Format {
         if self != Format::EarlierMarkdown && text.contains("</style>") {
             text = gaps::close_in_style_sheets(&text).into();
         }
-        to_html(marked, self.events(&text, &marked.budget)?, colour).map(Cow::Owned)
+        to_html(marked, self.parse_events(&text, &marked.budget)?, colour).map(Cow::Owned)
     }
 
     /// Whether indentation turns HTML in this text into code.
     pub fn shows_html_as_code(self, text: &str) -> bool {
         let has_tag = |code: &str| tokens(code).any(|token| matches!(token, Token::Tag(_)));
         self != Format::Document
-            && self.events(text, &Budget::default()).unwrap_or_default().windows(2).any(|pair| {
+            && self.parse_events(text, &Budget::default()).unwrap_or_default().windows(2).any(|pair| {
                 matches!(pair, [Event::Start(Tag::CodeBlock(CodeBlockKind::Indented)), Event::Text(code)] if has_tag(code))
             })
     }
 
-    fn events<'a>(self, text: &'a str, budget: &Budget) -> Result<Vec<Event<'a>>, OverBudget> {
+    fn parse_events<'a>(
+        self,
+        text: &'a str,
+        budget: &Budget,
+    ) -> Result<Vec<Event<'a>>, OverBudget> {
         let parsed = parse(text, budget)?;
         if self == Format::EarlierMarkdown {
             return Ok(parsed);
@@ -134,7 +139,7 @@ fn containers_opened(event: &Event<'_>) -> isize {
         return 0;
     };
     let changes = tokens(html).map(|token| match token {
-        Token::Tag(tag) if CONTAINERS.contains(&tag.name.as_str()) => {
+        Token::Tag(tag) if CONTAINER_ELEMENTS.contains(&tag.name.as_str()) => {
             if tag.closing {
                 -1
             } else {
@@ -214,9 +219,9 @@ fn push_autolinks(
     let mut copied = 0;
     for (start, inner) in autolink_candidates(text).filter(|(_, inner)| autolinks.contains(inner)) {
         let label = escape_html(inner);
-        let href = if url::is_link(&marked.fill_url(inner)?) {
+        let href = if url::has_safe_link_scheme(&marked.fill_url(inner)?) {
             label.clone()
-        } else if bare_address(&marked.fill_verbatim(inner)?).is_some() {
+        } else if parse_bare_address(&marked.fill_verbatim(inner)?).is_some() {
             format!("mailto:{label}")
         } else {
             continue;

@@ -4,17 +4,17 @@
 use pulldown_cmark::{Event, Options, Parser, Tag, TextMergeStream};
 use sojourn_journey::language::template::{Budget, OverBudget};
 
-const OPTIONS: Options = Options::ENABLE_TABLES.union(Options::ENABLE_STRIKETHROUGH);
+const PARSER_OPTIONS: Options = Options::ENABLE_TABLES.union(Options::ENABLE_STRIKETHROUGH);
 /// The size of a node in the parser's tree.
 const NODE_BYTES: usize = 48;
 /// The memory charged for each parser event, which can be in two vectors at once.
 const EVENT_BYTES: usize = 160;
 /// The cost of checking whether a line continues one open list.
-const LEVEL_BYTES: usize = 4;
+const LIST_LEVEL_COST_BYTES: usize = 4;
 
 pub(super) fn parse<'a>(text: &'a str, budget: &Budget) -> Result<Vec<Event<'a>>, OverBudget> {
     charge_for_parse_tree(text, budget)?;
-    let events = TextMergeStream::new(Parser::new_ext(text, OPTIONS)).map(|event| {
+    let events = TextMergeStream::new(Parser::new_ext(text, PARSER_OPTIONS)).map(|event| {
         // Charge for every link's URL and title, because each reference-style link copies them from
         // its definition.
         if let Event::Start(
@@ -44,7 +44,7 @@ fn charge_for_parse_tree(text: &str, budget: &Budget) -> Result<(), OverBudget> 
             line.bytes().take_while(|byte| matches!(byte, b' ' | b'\t' | b'>' | b')'..=b'9'));
         depth = bullets.filter(u8::is_ascii_whitespace).count().max(depth);
         let nodes = 1 + columns + count(u8::is_ascii_punctuation);
-        budget.spend(line.len() + nodes * NODE_BYTES + depth * LEVEL_BYTES)?;
+        budget.spend(line.len() + nodes * NODE_BYTES + depth * LIST_LEVEL_COST_BYTES)?;
     }
     Ok(())
 }

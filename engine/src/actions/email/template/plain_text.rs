@@ -3,7 +3,9 @@
 
 use super::button;
 use crate::actions::email::entities::decode;
-use sojourn_journey::customers::contact::message::{PREFERENCES, UNSUBSCRIBE, subscribe_topic};
+use sojourn_journey::customers::contact::message::{
+    PREFERENCES_URL, UNSUBSCRIBE_URL, subscribe_topic,
+};
 use sojourn_journey::language::template::html::{self, Tag, Token};
 use sojourn_journey::language::template::{Budget, OverBudget, url};
 
@@ -31,7 +33,7 @@ pub(super) fn from_html(html: &str, budget: &Budget) -> Result<String, OverBudge
                 writer.outlook_only |= comment.starts_with("<!--[if") && !comment.contains("[if !");
             }
             _ if writer.outlook_only => {}
-            Token::Tag(tag) if writer.hides(&tag) => {}
+            Token::Tag(tag) if writer.track_hidden_element(&tag) => {}
             Token::Tag(tag) => writer.write_tag(&tag)?,
             Token::Text(text) if writer.hidden.is_none() => writer.write_text(&decode(text))?,
             Token::Text(_) | Token::RawText(_) => {}
@@ -85,7 +87,7 @@ struct Writer {
 
 impl Writer {
     /// Tracks hidden elements, and returns whether this tag belongs to one.
-    fn hides(&mut self, tag: &Tag<'_>) -> bool {
+    fn track_hidden_element(&mut self, tag: &Tag<'_>) -> bool {
         if let Some((name, open)) = &mut self.hidden {
             if *name == tag.name {
                 *open = if tag.closing { *open - 1 } else { *open + 1 };
@@ -226,7 +228,7 @@ impl Writer {
         let says_it = |scheme: &str| url::normalize(&format!("{scheme}{label}")) == href;
         // Placeholder links must keep their brackets, by which they are found and replaced later.
         let is_placeholder =
-            href == UNSUBSCRIBE || href == PREFERENCES || subscribe_topic(&href).is_some();
+            href == UNSUBSCRIBE_URL || href == PREFERENCES_URL || subscribe_topic(&href).is_some();
         if !is_placeholder && says_it("") {
             self.out.truncate(start);
             self.out.push_str(&href);

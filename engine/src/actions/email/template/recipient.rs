@@ -37,7 +37,7 @@ impl<'a> Recipient<'a> {
     /// Marks the reader as staff, who get the language of the journey or workspace instead of the
     /// customer's.
     #[must_use]
-    pub fn staff(mut self, is_staff: bool) -> Self {
+    pub fn with_staff_reader(mut self, is_staff: bool) -> Self {
         if is_staff {
             self.language = self.sender_language();
             self.is_staff = true;

@@ -4,7 +4,7 @@
 use super::PartEvaluator;
 use super::error::{Part, SyntaxError};
 use super::header::{HeaderName, Sections};
-use crate::actions::email::compose::{Sender, mailbox, one_line, unquote};
+use crate::actions::email::compose::{Sender, collapse_to_one_line, parse_mailbox, unquote};
 use lettre::Address;
 use lettre::message::Mailbox;
 use sojourn_journey::language::template::{MarkedText, Template, has_tags};
@@ -24,7 +24,7 @@ impl Addresses {
             };
             let line = sections.parse_line(part, &format!("`{}`", key.name()), text)?;
             if line.is_plain() && (key == HeaderName::ReplyTo || has_address(text)) {
-                mailbox(key.name(), text).map_err(|why| SyntaxError::new(part, why))?;
+                parse_mailbox(key.name(), text).map_err(|why| SyntaxError::new(part, why))?;
             }
             Ok(Some(line))
         };
@@ -56,18 +56,21 @@ impl Addresses {
     pub fn fixed_sender(&self) -> Option<Address> {
         let line = self.from.as_ref().filter(|line| !has_tags(&line.source))?;
         let (_, address) = name_and_address(HeaderName::From, &line.marked_source()).ok()?;
-        mailbox(HeaderName::From.name(), &address)
+        parse_mailbox(HeaderName::From.name(), &address)
             .ok()
             .filter(|_| !address.contains("{{"))
             .map(|from| from.email)
     }
 
-    pub fn sender(&self, values: &mut PartEvaluator<'_>) -> Result<Option<Sender>, String> {
-        fill(HeaderName::From, self.from.as_ref(), values)
+    pub fn render_sender(&self, values: &mut PartEvaluator<'_>) -> Result<Option<Sender>, String> {
+        render_address_line(HeaderName::From, self.from.as_ref(), values)
     }
 
-    pub fn reply_to(&self, values: &mut PartEvaluator<'_>) -> Result<Option<Mailbox>, String> {
-        let filled = fill(HeaderName::ReplyTo, self.reply_to.as_ref(), values)?;
+    pub fn render_reply_to(
+        &self,
+        values: &mut PartEvaluator<'_>,
+    ) -> Result<Option<Mailbox>, String> {
+        let filled = render_address_line(HeaderName::ReplyTo, self.reply_to.as_ref(), values)?;
         Ok(match filled {
             Some(Sender::Mailbox(mailbox)) => Some(mailbox),
             Some(Sender::Name(_)) | None => None,
@@ -79,7 +82,7 @@ fn has_address(text: &str) -> bool {
     text.contains(['@', '<'])
 }
 
-fn fill(
+fn render_address_line(
     key: HeaderName,
     line: Option<&Template>,
     values: &mut PartEvaluator<'_>,
@@ -94,7 +97,7 @@ fn fill(
     if address.trim().is_empty() || !marked.missing.is_empty() {
         return Ok(name.map(Sender::Name));
     }
-    let parsed = mailbox(key.name(), &address)?;
+    let parsed = parse_mailbox(key.name(), &address)?;
     let named = Mailbox::new(name.or(parsed.name), parsed.email);
     Ok(Some(Sender::Mailbox(named)))
 }
@@ -107,6 +110,6 @@ fn name_and_address(key: HeaderName, marked: &MarkedText) -> Result<(String, Str
         None => (text, ""),
     };
     let name = unquote(name).unwrap_or_else(|| name.to_owned());
-    let name = one_line(&marked.fill_verbatim(&name)?);
+    let name = collapse_to_one_line(&marked.fill_verbatim(&name)?);
     Ok((name, marked.fill_verbatim(address)?))
 }

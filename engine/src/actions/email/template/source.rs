@@ -99,7 +99,7 @@ impl Source {
     }
 
     /// Warnings about the attributes that the text reads, but no signal has set.
-    pub fn unset_attributes(&self, seen: &SeenNames) -> Vec<String> {
+    pub fn unset_attribute_warnings(&self, seen: &SeenNames) -> Vec<String> {
         let found =
             seen.unset_attributes(self.parts().into_iter().flat_map(|part| part.expressions()));
         found.into_iter().map(|(message, help)| format!("{message}: {help}")).collect()
@@ -107,7 +107,8 @@ impl Source {
 
     /// A warning if the text has a tag that only some relays replace.
     pub fn relay_tag_warning(&self) -> Option<String> {
-        let (message, help) = self.parts().into_iter().find_map(template::Template::relay_tag)?;
+        let (message, help) =
+            self.parts().into_iter().find_map(template::Template::relay_tag_warning)?;
         Some(format!("{message}: {help}"))
     }
 
@@ -160,7 +161,7 @@ impl Source {
                 }
             }
         }
-        warnings.extend(parts.iter().chain(subject).flat_map(unavailable_values));
+        warnings.extend(parts.iter().chain(subject).flat_map(unavailable_value_warnings));
 
         for part in parts {
             let marked = part.marked_source();
@@ -168,7 +169,7 @@ impl Source {
                 warnings.push("indented HTML is shown as code: remove the indentation, or start a whole document with <!DOCTYPE html>".to_owned());
             }
 
-            let html = match format.markup(&marked, &marked.text, Default::default()) {
+            let html = match format.render_with_markers(&marked, &marked.text, Default::default()) {
                 Ok(html) => html,
                 Err(over) => {
                     warnings.push(over.into());
@@ -191,16 +192,16 @@ impl Source {
 
 /// Warns about reads of `signal` and of facts, which may be unavailable when the template is
 /// rendered. Conditions and loops would silently treat them as `nil`.
-fn unavailable_values(part: &template::Template) -> Vec<String> {
+fn unavailable_value_warnings(part: &template::Template) -> Vec<String> {
     let mut warnings = Vec::new();
     if !part.needs_liquid() || !has_tags(&part.source) {
         return warnings;
     }
     for expression in part.expressions() {
-        if expression.uses("signal") {
+        if expression.reads_builtin("signal") {
             warnings.push("`signal` is always missing in a template: pass the value in the action's `with`, and read `vars.NAME`".to_owned());
         }
-        warnings.extend(expression.mentions().iter().map(|fact| {
+        warnings.extend(expression.mentioned_facts().iter().map(|fact| {
             format!("`{fact}` is missing unless the journey also uses this fact: pass the value in the action's `with`, and read `vars.NAME`")
         }));
     }

@@ -214,12 +214,12 @@ Unsubscribe (unsubscribe:)";
 fn missing_and_empty_values_are_reported_unless_they_have_a_default() {
     let content = render("Dear {{ customer.name }}, $", " ");
     assert_eq!(content.missing, ["customer.name"]);
-    assert!(content.check().is_err_and(|error| error.contains("| default:")));
+    assert!(content.check_no_missing_values().is_err_and(|error| error.contains("| default:")));
     assert!(content.advice[0].starts_with("vars.v is empty"));
     let body = "Dear {{ customer.name | default: \"<you>\" }}, {{ vars.v | default: '' }}";
     let content = render(body, " ");
     assert_eq!(text(&content), "Dear <you>,");
-    assert!(content.check().is_ok() && content.warnings().is_empty());
+    assert!(content.check_no_missing_values().is_ok() && content.warnings().is_empty());
 }
 
 #[test]
@@ -243,6 +243,6 @@ fn an_ambiguous_date_is_sent_unchanged_with_a_warning() {
         let content = fill_as(Syntax::Liquid, &text, "", "").expect(date);
         assert_eq!(content.subject, printed);
         assert_eq!(content.warnings().len(), warnings, "{date}");
-        assert!(content.check().is_ok());
+        assert!(content.check_no_missing_values().is_ok());
     }
 }

@@ -10,7 +10,7 @@ use crate::linking::Answer;
 use crate::linking::record::RecordState;
 use crate::past::PastSignalScan;
 use crate::request::Reply;
-use sojourn_journey::customers::activity::{Activity, Occurrences};
+use sojourn_journey::customers::activity::{Activity, OccurrenceRange};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{self, link_step};
@@ -43,10 +43,10 @@ impl Linker<'_> {
 
         let mut leaving = PastSignalScan::for_types(&self.state.context, &detached);
         if self.state.context.has(Feature::WholeHistory) {
-            leaving.include(detached.key.clone());
+            leaving.include_remote_record(detached.key.clone());
         }
         leaving
-            .read_others(&self.state.context, &self.state.customer_key.workspace)
+            .read_other_records(&self.state.context, &self.state.customer_key.workspace)
             .await
             .map_err(read_error_reply)?;
 
@@ -58,7 +58,7 @@ impl Linker<'_> {
             let known = self.record.customer.activity.signals.get(kind).into_iter();
             for time in known.flat_map(|seen| [seen.first, seen.last]) {
                 if !(theirs.first..=theirs.last).contains(&time) {
-                    staying.record(kind, Occurrences::at(time));
+                    staying.record(kind, OccurrenceRange::at(time));
                 }
             }
         }
@@ -70,7 +70,11 @@ impl Linker<'_> {
             by: request.by.clone(),
             detach: Some(stored::Detach {
                 merge,
-                packed: pack_for_merge(Arc::new(detached), Vec::new(), self.state.now()),
+                packed: pack_for_merge(
+                    Arc::new(detached),
+                    Vec::new(),
+                    self.state.next_decision_time(),
+                ),
                 command_id: request.command_id.clone(),
             }),
         };
@@ -79,7 +83,7 @@ impl Linker<'_> {
         if let Ok(Response::Decision(draft)) = &mut response {
             draft.changes.add_activity(&staying);
         }
-        self.recount(response.map_err(Reply::internal)?, Some(&types)).await
+        self.recount_signals(response.map_err(Reply::internal)?, Some(&types)).await
     }
 
     pub(super) async fn detach(&mut self, detach: &stored::Detach) -> Result<Response, Reply> {
@@ -88,7 +92,7 @@ impl Linker<'_> {
             RecordState::Pointer { revision, .. } if revision == merge => {
                 let step = link_step::Step::Detach(detach.clone());
                 let response = self.draft_step(step, &detach.command_id);
-                self.recount(response.map_err(Reply::internal)?, None).await
+                self.recount_signals(response.map_err(Reply::internal)?, None).await
             }
             // The merge has not finished here yet, or this owner is out of date.
             _ if self.record.linking.revision <= merge => Ok(Answer::Busy.into()),
@@ -108,7 +112,7 @@ impl Linker<'_> {
     /// Recounts the customer's signals of these `types` after an unlink, and adds the new activity
     /// summary and audience counts to the decision. `None` recounts every type, for the record that
     /// was split off.
-    async fn recount(
+    async fn recount_signals(
         &mut self,
         response: Response,
         types: Option<&[String]>,
@@ -132,7 +136,7 @@ impl Linker<'_> {
 
         if context.has(Feature::WholeHistory) {
             let is_wanted = |kind: &String| types.is_none_or(|types| types.contains(kind));
-            let mut record = self.state.traced_record()?;
+            let mut record = self.state.record_with_trace()?;
 
             let reading = PastSignalScan::for_types(context, &changes.customer);
             let mut seen = self.state.past_reader().read_all(reading, &record).await?.collector.0;
@@ -150,7 +154,7 @@ impl Linker<'_> {
             record.last_at = now;
             let fill = audiences
                 .start_recount(&record.customer, now, |measure| is_wanted(&measure.signal_type));
-            let fill = self.state.past_reader().refill(fill, &record).await?;
+            let fill = self.state.past_reader().feed_backfill(fill, &record).await?;
             audiences.recount(Arc::make_mut(&mut changes.customer), fill);
         }
 

@@ -65,7 +65,7 @@ fn audiences_due(bucket: &Bucket) -> Option<Time> {
 }
 
 /// The length-delimited protobuf messages after a packed bucket's header, one per customer.
-pub(crate) fn messages(packed: &[u8]) -> &[u8] {
+pub(crate) fn bytes_after_header(packed: &[u8]) -> &[u8] {
     let start = HEADER_BYTES + audiences_due_of(packed).map_or(0, |_| 8);
     packed.get(start..).unwrap_or_default()
 }
@@ -94,7 +94,7 @@ pub fn bucket_chain_hash(bucket: &Bucket) -> u64 {
 
 /// A packed bucket's [`bucket_chain_hash`], without decoding the rest of it.
 pub fn packed_chain_hash(packed: &[u8]) -> Result<u64, Unreadable> {
-    let mut rest = messages(packed);
+    let mut rest = bytes_after_header(packed);
     let mut ids = Vec::with_capacity(1);
     while !rest.is_empty() {
         let customer = stored::CustomerLast::decode_length_delimited(&mut rest).map_err(|e| {
@@ -156,7 +156,7 @@ pub(crate) fn unpack_part(
             packed.first()
         )));
     }
-    let mut rest = messages(packed);
+    let mut rest = bytes_after_header(packed);
     let mut bucket = Vec::with_capacity(1);
     while !rest.is_empty() {
         let state =

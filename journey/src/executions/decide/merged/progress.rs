@@ -120,7 +120,7 @@ impl DecisionBuilder<'_> {
                 continue;
             };
             if is_round_fully_withdrawn(other, &theirs.actions) {
-                self.catch_up(ours, &schedule);
+                self.arm_overdue_round(ours, &schedule);
                 continue;
             }
             let mut sent = ours.sent_rounds(&self.state, schedule.date);

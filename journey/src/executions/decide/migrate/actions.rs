@@ -7,7 +7,7 @@ use crate::executions::decide::render::render_body;
 use crate::executions::event::Action;
 use crate::executions::execution::Execution;
 use crate::executions::migration::{MigrationVersions, counterparts};
-use crate::executions::task::{OUTCOMES, Task};
+use crate::executions::task::{OUTCOMES_KEY, Task};
 use crate::language::changes::actions_text;
 use crate::language::compiled::{self, Body};
 use crate::language::place::Place;
@@ -71,16 +71,16 @@ impl DecisionBuilder<'_> {
         let Body::Map(keys) = &defined.body else { return None };
         let Ok(Value::Map(mut body)) = Value::from_json(&action.body) else { return None };
         let outcomes = keys
-            .get(OUTCOMES)
+            .get(OUTCOMES_KEY)
             .map(|list| {
                 render_body(list, &versions.new.base, &self.scope(None), &Default::default())
             })
             .transpose()
             .ok()?;
-        if body.remove(OUTCOMES) == outcomes {
+        if body.remove(OUTCOMES_KEY) == outcomes {
             return None;
         }
-        body.extend(outcomes.map(|outcomes| (OUTCOMES.to_owned(), outcomes)));
+        body.extend(outcomes.map(|outcomes| (OUTCOMES_KEY.to_owned(), outcomes)));
         Some(Action { body: Value::Map(body).to_json().into_bytes(), ..action.clone() })
     }
 }

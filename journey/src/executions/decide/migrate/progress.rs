@@ -52,8 +52,8 @@ pub(super) fn add_inherited_steps(
     (old, seen): (&Transition, &[RecentSignal]),
 ) -> Vec<RecentSignal> {
     let mut progress = replayed.to_vec();
-    let Some((kinds, within)) = steps(new) else { return progress };
-    let Some((before, was)) = steps(old) else { return progress };
+    let Some((kinds, within)) = pattern_steps_and_window(new) else { return progress };
+    let Some((before, was)) = pattern_steps_and_window(old) else { return progress };
     if discriminant(&new.trigger) != discriminant(&old.trigger) || within != was {
         return progress;
     }
@@ -89,7 +89,7 @@ pub(super) fn add_inherited_steps(
 }
 
 /// The signal types of an `all` or `sequence`, and its window as written.
-fn steps(way: &Transition) -> Option<(&[String], Option<&str>)> {
+fn pattern_steps_and_window(way: &Transition) -> Option<(&[String], Option<&str>)> {
     match &way.trigger {
         Trigger::All { kinds, within, .. } | Trigger::Sequence { kinds, within, .. } => {
             Some((kinds, within.as_ref().map(|wait| wait.source.as_str())))

@@ -2,7 +2,7 @@
 //! new version.
 
 use super::progress::add_inherited_steps;
-use crate::data::reason::uncomputable;
+use crate::data::reason::format_uncomputable;
 use crate::data::time::Time;
 use crate::executions::decide::stalled_place;
 use crate::executions::execution::{Execution, RecentSignal, Timer, TimerKind};
@@ -93,7 +93,7 @@ impl<'a> TimedRule<'a> {
     fn due(&self, from: Time, base: &EvalSettings, scope: &Scope<'_>) -> Result<Time, EvalFailure> {
         match self.timing {
             Timing::Wait(wait) => wait.due(from, base, scope),
-            Timing::At(way, time) => way.date(time, base, scope),
+            Timing::At(way, time) => way.evaluate_date(time, base, scope),
         }
     }
 }
@@ -438,7 +438,7 @@ impl<'a> TimerMigrator<'a> {
             }),
             Err(EvalFailure::Unknown(_)) => self.result.unscheduled.push(place),
             Err(EvalFailure::Error(error)) => {
-                let message = uncomputable(new.source(), &error);
+                let message = format_uncomputable(new.source(), &error);
                 self.result.errors.push((place, message));
             }
         }
@@ -446,6 +446,6 @@ impl<'a> TimerMigrator<'a> {
 
     fn pin_due_time(&mut self, place: &str, time: Time, kept: Option<Time>) {
         let patterns = &mut self.result.patterns;
-        patterns.insert(pinned_key(place), pins::pin(time, kept));
+        patterns.insert(pinned_key(place), pins::encode_pin(time, kept));
     }
 }

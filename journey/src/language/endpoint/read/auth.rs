@@ -1,7 +1,8 @@
 //! Parses the `auth` of a definition.
 
 use super::{
-    Entries, Fields, check_header_name, constant, deserialize_value, entries, error_at, text,
+    Entries, Fields, check_header_name, deserialize_value, error_at, read_constant, read_entries,
+    read_text,
 };
 use crate::data::value::Value;
 use crate::language::document::Node;
@@ -26,21 +27,21 @@ pub(super) fn read(node: &Node) -> Result<Auth, String> {
     let fields = Fields::read(node, &["header", "basic", "oauth2"])?;
     match fields.0.as_slice() {
         [("header", node)] => {
-            let header: HeaderAuth = deserialize_text_entries(node, entries(node)?)?;
+            let header: HeaderAuth = deserialize_text_entries(node, read_entries(node)?)?;
             check_header_name(&header.name).map_err(|why| error_at(node, why))?;
             Ok(Auth::Header(header))
         }
-        [("basic", node)] => basic(node).map(Auth::Basic),
-        [(_, node)] => oauth2(node).map(|oauth| Auth::OAuth2(Box::new(oauth))),
+        [("basic", node)] => parse_basic_auth(node).map(Auth::Basic),
+        [(_, node)] => parse_oauth2(node).map(|oauth| Auth::OAuth2(Box::new(oauth))),
         _ => Err(error_at(node, "`auth` needs exactly one of header, basic and oauth2")),
     }
 }
 
 /// Whether a valid `auth` uses anything that feature level 8 cannot parse.
-pub(super) fn has_options(node: &Node) -> bool {
-    let all = entries(node).unwrap_or_default();
+pub(super) fn uses_level_9_auth(node: &Node) -> bool {
+    let all = read_entries(node).unwrap_or_default();
     all.into_iter().any(|(scheme, node)| {
-        let fields = Fields(entries(node).unwrap_or_default());
+        let fields = Fields(read_entries(node).unwrap_or_default());
         let is_jwt = matches!(fields.text("grant"), Ok(Some(grant)) if grant == "jwt_bearer");
         is_jwt
             || fields.get("params").is_some()
@@ -55,13 +56,13 @@ fn deserialize_text_entries<T: DeserializeOwned>(
 ) -> Result<T, String> {
     let mut map = BTreeMap::new();
     for (key, value) in entries {
-        map.insert(key.to_owned(), Value::String(text(value)?));
+        map.insert(key.to_owned(), Value::String(read_text(value)?));
     }
     deserialize_value(node, &Value::Map(map))
 }
 
-fn basic(node: &Node) -> Result<BasicAuth, String> {
-    let basic: BasicAuth = deserialize_text_entries(node, entries(node)?)?;
+fn parse_basic_auth(node: &Node) -> Result<BasicAuth, String> {
+    let basic: BasicAuth = deserialize_text_entries(node, read_entries(node)?)?;
     match (&basic.username, &basic.password) {
         (Some(_), Some(_)) => Err(error_at(
             node,
@@ -74,8 +75,8 @@ fn basic(node: &Node) -> Result<BasicAuth, String> {
     }
 }
 
-fn oauth2(node: &Node) -> Result<OAuth2, String> {
-    let fields = Fields(entries(node)?);
+fn parse_oauth2(node: &Node) -> Result<OAuth2, String> {
+    let fields = Fields(read_entries(node)?);
     let plain = fields.0.iter().filter(|(key, _)| *key != "params");
     let mut oauth: OAuth2 = deserialize_text_entries(node, plain.copied().collect())?;
     if let Some(name) = &oauth.header {
@@ -104,7 +105,7 @@ fn oauth2(node: &Node) -> Result<OAuth2, String> {
         if is_repeated || RESERVED_PARAMS.contains(&name) {
             return Err(error_at(node, format!("`{name}` cannot be set under `params`")));
         }
-        oauth.params.insert(name.to_owned(), constant(node)?);
+        oauth.params.insert(name.to_owned(), read_constant(node)?);
     }
     Ok(oauth)
 }

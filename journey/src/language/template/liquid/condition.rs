@@ -21,7 +21,7 @@ pub(super) enum Condition {
 }
 
 impl OperandParser<'_> {
-    pub fn condition(&mut self, text: &str) -> Result<Condition, String> {
+    pub fn parse_condition(&mut self, text: &str) -> Result<Condition, String> {
         if scan::split_at_separator(text, &["and", "or"]).is_some()
             && scan::split_at_separator(text, &["&&", "||"]).is_some()
         {
@@ -31,20 +31,22 @@ impl OperandParser<'_> {
             );
         }
         let first = self.expressions.len();
-        let condition = self.chain(text, &["and", "or"], Self::alternatives)?;
+        let condition = self.parse_chain(text, &["and", "or"], Self::parse_alternatives)?;
         self.tested.extend(first..self.expressions.len());
         Ok(condition)
     }
 
-    fn alternatives(&mut self, text: &str) -> Result<Condition, String> {
+    fn parse_alternatives(&mut self, text: &str) -> Result<Condition, String> {
         // `a ? b : c` binds more loosely than any operator here.
         if scan::split_at_separator(text, &[":"]).is_some() {
-            return self.operand(text).map(Condition::Value);
+            return self.parse_operand(text).map(Condition::Value);
         }
-        self.chain(text, &["||"], |this, text| this.chain(text, &["&&"], Self::comparison))
+        self.parse_chain(text, &["||"], |this, text| {
+            this.parse_chain(text, &["&&"], Self::parse_comparison)
+        })
     }
 
-    fn chain(
+    fn parse_chain(
         &mut self,
         mut text: &str,
         joints: &[&'static str],
@@ -63,26 +65,30 @@ impl OperandParser<'_> {
         Ok(Condition::Chain(links))
     }
 
-    fn comparison(&mut self, text: &str) -> Result<Condition, String> {
+    fn parse_comparison(&mut self, text: &str) -> Result<Condition, String> {
         if let Some((left, operator, right)) = scan::split_at_separator(text, &COMPARISONS)
             && !(left.is_empty() && operator == "contains")
         {
             if scan::split_at_separator(right, &COMPARISONS).is_some() {
                 return Err("has two comparisons in a row; join them with `and`".to_owned());
             }
-            return Ok(Condition::Compare(self.operand(left)?, operator, self.operand(right)?));
+            return Ok(Condition::Compare(
+                self.parse_operand(left)?,
+                operator,
+                self.parse_operand(right)?,
+            ));
         }
         if let Some(negated) = text.strip_prefix('!') {
             return Ok(Condition::Not(Box::new(
-                self.parse_nested(|this| this.comparison(negated.trim()))?,
+                self.parse_nested(|this| this.parse_comparison(negated.trim()))?,
             )));
         }
         match scan::split_bracketed(text, '(', ')') {
             Some((inner, "")) if scan::split_at_separator(inner, &["and", "or"]).is_some() => {
                 Err("groups `and` or `or` in parentheses, which Liquid ignores; nest two `if` tags, or use `&&` and `||`".to_owned())
             }
-            Some((inner, "")) if scan::split_at_separator(inner, &[".."]).is_none() => self.parse_nested(|this| this.alternatives(inner)),
-            _ => self.operand(text).map(Condition::Value),
+            Some((inner, "")) if scan::split_at_separator(inner, &[".."]).is_none() => self.parse_nested(|this| this.parse_alternatives(inner)),
+            _ => self.parse_operand(text).map(Condition::Value),
         }
     }
 }
@@ -105,9 +111,10 @@ impl Renderer<'_> {
     }
 
     fn eval_for_condition(&mut self, operand: &Operand) -> Result<Value, String> {
-        let datum = self.operand(operand)?;
+        let datum = self.eval_operand(operand)?;
         let read = datum.origin.read.iter();
-        self.signal_tests.extend(read.filter(|at| self.program.expressions[**at].uses("signal")));
+        self.signal_tests
+            .extend(read.filter(|at| self.program.expressions[**at].reads_builtin("signal")));
         Ok(datum.value)
     }
 
@@ -157,7 +164,7 @@ impl Renderer<'_> {
 
 fn contains(whole: &Value, part: &Value) -> bool {
     match (whole, part) {
-        (Value::String(text), _) => text.contains(&*values::text(part)),
+        (Value::String(text), _) => text.contains(&*values::to_liquid_text(part)),
         (Value::List(list), _) => list.iter().any(|item| item.same(part)),
         (Value::Map(map), Value::String(key)) => map.contains_key(key),
         _ => false,

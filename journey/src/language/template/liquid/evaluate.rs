@@ -59,7 +59,7 @@ impl Fragment {
 
 /// A value's provenance: the data that it was computed from, and the encodings applied to it.
 #[derive(Clone, Default)]
-pub(super) struct Origin {
+pub(super) struct Provenance {
     pub missing: BTreeSet<Rc<str>>,
     /// The expressions that the value was computed from, as indexes into `Program::expressions`.
     pub read: BTreeSet<usize>,
@@ -69,8 +69,8 @@ pub(super) struct Origin {
     pub flattened_by: Option<Rc<str>>,
 }
 
-impl Origin {
-    pub fn add(&mut self, other: &Origin) {
+impl Provenance {
+    pub fn add(&mut self, other: &Provenance) {
         self.missing.extend(other.missing.iter().cloned());
         self.read.extend(&other.read);
         self.encoded.html |= other.encoded.html;
@@ -90,7 +90,7 @@ impl Origin {
 #[derive(Clone)]
 pub(super) struct TrackedValue {
     pub value: Value,
-    pub origin: Origin,
+    pub origin: Provenance,
     /// The literal text and values to print instead of `value`. Set for captures, ranges, and
     /// strings built with filters such as `append`.
     pub fragments: Option<Vec<Fragment>>,
@@ -100,12 +100,12 @@ pub(super) struct TrackedValue {
 
 impl From<Value> for TrackedValue {
     fn from(value: Value) -> TrackedValue {
-        TrackedValue::new(value, Origin::default(), None)
+        TrackedValue::new(value, Provenance::default(), None)
     }
 }
 
 impl TrackedValue {
-    pub fn new(value: Value, origin: Origin, fragments: Option<Vec<Fragment>>) -> TrackedValue {
+    pub fn new(value: Value, origin: Provenance, fragments: Option<Vec<Fragment>>) -> TrackedValue {
         TrackedValue { value, origin, fragments, is_joined: false }
     }
 
@@ -115,8 +115,8 @@ impl TrackedValue {
             Some(parts) if self.is_joined => PrintedValue::join(parts, encoded),
             Some(parts) => return parts.clone(),
             None => {
-                let items = values::items(&self.value).into_iter();
-                PrintedValue::new(items.map(values::text).collect(), encoded)
+                let items = values::to_flat_items(&self.value).into_iter();
+                PrintedValue::new(items.map(values::to_liquid_text).collect(), encoded)
             }
         };
         vec![Fragment::Value(value)]
@@ -126,18 +126,18 @@ impl TrackedValue {
     pub fn text(&self) -> Cow<'_, str> {
         match &self.fragments {
             Some(fragments) => Cow::Owned(fragments.iter().map(Fragment::text).collect()),
-            None => values::text(&self.value),
+            None => values::to_liquid_text(&self.value),
         }
     }
 
     /// The string with its inserted values percent-encoded, for use as a URL; `None` if none needs
     /// encoding.
-    pub fn link(&self) -> Option<String> {
+    pub fn to_encoded_url(&self) -> Option<String> {
         PrintedValue::join(self.fragments.as_ref()?, self.origin.encoded).link
     }
 
     fn weight(&self) -> usize {
-        values::weight(&self.value)
+        values::copy_cost(&self.value)
             + self.origin.weight()
             + self.fragments.as_ref().map_or(0, Vec::len)
     }
@@ -149,34 +149,34 @@ impl Renderer<'_> {
         let weight = datum.weight();
         self.charge(weight)?;
         let parts: usize = datum.fragments.iter().flatten().map(Fragment::overhead).sum();
-        self.budget.spend(values::overhead(&datum.value) + parts)?;
+        self.budget.spend(values::overhead_bytes(&datum.value) + parts)?;
         let bytes = weight * BYTES_PER_STEP + parts;
         Ok(self.budget.require(bytes * FILTER_GROWTH)?)
     }
 
-    pub fn pipeline(&mut self, pipeline: &Pipeline) -> Result<TrackedValue, String> {
+    pub fn eval_pipeline(&mut self, pipeline: &Pipeline) -> Result<TrackedValue, String> {
         let mut run = || {
-            let input = self.operand(&pipeline.input)?;
-            pipeline.calls.iter().try_fold(input, |input, call| self.call(input, call))
+            let input = self.eval_operand(&pipeline.input)?;
+            pipeline.calls.iter().try_fold(input, |input, call| self.apply_filter(input, call))
         };
         run().map_err(|why| format!("in `{}`: {why}", shorten(&pipeline.source)))
     }
 
-    fn call(&mut self, input: TrackedValue, call: &Call) -> Result<TrackedValue, String> {
+    fn apply_filter(&mut self, input: TrackedValue, call: &Call) -> Result<TrackedValue, String> {
         let option = call
             .option
             .as_ref()
-            .map(|option| self.operand(option))
+            .map(|option| self.eval_operand(option))
             .transpose()?
             .map(|option| option.value);
         let Some(apply) = call.filter.apply else {
-            return self.fall_back(input, &call.arguments[0], option);
+            return self.apply_default_filter(input, &call.arguments[0], option);
         };
 
         let rest = call
             .arguments
             .iter()
-            .map(|argument| self.operand(argument))
+            .map(|argument| self.eval_operand(argument))
             .collect::<Result<Vec<_>, _>>()?;
         let mut origin = input.origin.clone();
         rest.iter().for_each(|argument| origin.add(&argument.origin));
@@ -202,7 +202,10 @@ impl Renderer<'_> {
         if name == "date"
             && self.date_warning.is_none()
             && value == input.value
-            && matches!(reading::date(&value, &TimeZone::UTC), Err(DateError::Ambiguous))
+            && matches!(
+                reading::parse_stored_date(&value, &TimeZone::UTC),
+                Err(DateError::Ambiguous)
+            )
         {
             let why = DateError::Ambiguous.explain(&value);
             self.date_warning = Some(format!("`date` leaves a value unchanged, because {why}"));
@@ -213,7 +216,10 @@ impl Renderer<'_> {
         let mut inputs = std::iter::once(&input).chain(&rest);
         let has_their_text =
             matches!(value, Value::String(_) | Value::List(_)) && !name.ends_with("_encode");
-        if fragments.is_none() && has_their_text && inputs.any(|datum| datum.link().is_some()) {
+        if fragments.is_none()
+            && has_their_text
+            && inputs.any(|datum| datum.to_encoded_url().is_some())
+        {
             origin.flattened_by = Some(name.into());
         }
 
@@ -223,7 +229,7 @@ impl Renderer<'_> {
     }
 
     /// The filter `default`.
-    fn fall_back(
+    fn apply_default_filter(
         &mut self,
         input: TrackedValue,
         fallback: &Operand,
@@ -232,28 +238,28 @@ impl Renderer<'_> {
         self.charge(1)?;
         let replaces_false = allow_false.is_some_and(|allowed| !values::is_truthy(&allowed));
         if is_blank(&input.value) || (replaces_false && input.value == Value::Bool(false)) {
-            let mut fallback = self.operand(fallback)?;
+            let mut fallback = self.eval_operand(fallback)?;
             fallback.origin.read.extend(input.origin.read);
             return Ok(fallback);
         }
         Ok(input)
     }
 
-    pub fn operand(&mut self, operand: &Operand) -> Result<TrackedValue, String> {
+    pub fn eval_operand(&mut self, operand: &Operand) -> Result<TrackedValue, String> {
         let datum = match operand {
             Operand::Literal(value) => value.clone().into(),
             Operand::Blank | Operand::Empty => Value::String(String::new()).into(),
-            Operand::Range(ends) => self.range(&ends[0], &ends[1])?,
-            Operand::Path(path) => self.path(path)?,
-            Operand::Expression(index, variables) => self.expression(*index, variables)?,
+            Operand::Range(ends) => self.eval_range(&ends[0], &ends[1])?,
+            Operand::Path(path) => self.eval_path(path)?,
+            Operand::Expression(index, variables) => self.eval_expression(*index, variables)?,
         };
         self.charge_for(&datum)?;
         Ok(datum)
     }
 
-    fn range(&mut self, from: &Operand, to: &Operand) -> Result<TrackedValue, String> {
-        let from = self.operand(from)?;
-        let to = self.operand(to)?;
+    fn eval_range(&mut self, from: &Operand, to: &Operand) -> Result<TrackedValue, String> {
+        let from = self.eval_operand(from)?;
+        let to = self.eval_operand(to)?;
         let end = |end: &TrackedValue| {
             values::leading_integer(&end.value).map_err(|why| format!("a range {why}"))
         };
@@ -269,7 +275,7 @@ impl Renderer<'_> {
         Ok(TrackedValue::new(numbers, origin, Some(vec![printed])))
     }
 
-    fn expression(&mut self, index: usize, names: &[String]) -> Result<TrackedValue, String> {
+    fn eval_expression(&mut self, index: usize, names: &[String]) -> Result<TrackedValue, String> {
         let mut datum = TrackedValue::from(Value::Null);
         let cost = names
             .iter()
@@ -285,7 +291,7 @@ impl Renderer<'_> {
                 && (variable.value != Value::Null || variable.origin.missing.is_empty())
             {
                 datum.origin.add(&variable.origin);
-                if variable.link().is_some() {
+                if variable.to_encoded_url().is_some() {
                     let source = &self.program.expressions[index].source;
                     datum.origin.flattened_by = Some(source.as_str().into());
                 }
@@ -317,17 +323,17 @@ impl Renderer<'_> {
         Ok(datum)
     }
 
-    fn path(&mut self, path: &Path) -> Result<TrackedValue, String> {
+    fn eval_path(&mut self, path: &Path) -> Result<TrackedValue, String> {
         let keys = path
             .steps
             .iter()
             .map(|step| match step {
                 PathStep::Member(_) => Ok(Value::Null),
-                PathStep::Index(index) => self.operand(index).map(|index| index.value),
+                PathStep::Index(index) => self.eval_operand(index).map(|index| index.value),
             })
             .collect::<Result<Vec<_>, _>>()?;
 
-        let mut origin = Origin::default();
+        let mut origin = Provenance::default();
         let start = match self.variables.get(&path.root) {
             Some(variable) if path.steps.is_empty() => return Ok(variable.clone()),
             Some(variable) => {
@@ -344,7 +350,7 @@ impl Renderer<'_> {
         let found = start.and_then(|(start, covered)| {
             path.steps.iter().zip(&keys).skip(covered).try_fold(start, |value, (step, key)| {
                 cost += match &value {
-                    Cow::Owned(copy) => values::weight(copy),
+                    Cow::Owned(copy) => values::copy_cost(copy),
                     Cow::Borrowed(Value::String(text)) => text.len() / BYTES_PER_STEP,
                     Cow::Borrowed(_) => 1,
                 };
@@ -369,7 +375,9 @@ impl Renderer<'_> {
 fn computed_map_member(value: &Value, name: &str) -> Option<Value> {
     match (value, name) {
         (Value::Map(map), "size") => Some(Value::Int(map.len() as i64)),
-        (Value::Map(map), "first") => Some(map.iter().next().map_or(Value::Null, values::pair)),
+        (Value::Map(map), "first") => {
+            Some(map.iter().next().map_or(Value::Null, values::entry_to_pair))
+        }
         _ => None,
     }
 }

@@ -45,10 +45,10 @@ const fn filter(
 
 static GENERAL_FILTERS: &[Filter] = &[
     Filter { name: "default", parameters: &["VALUE"], apply: None },
-    filter("json", &[], |a| string(a.input.value.to_json())),
+    filter("json", &[], |a| string_result(a.input.value.to_json())),
     filter("date", &["FORMAT", "[ZONE]"], date::date),
-    filter("money", &["[CURRENCY]"], amount::money),
-    filter("number", &["[DECIMALS]"], amount::number),
+    filter("money", &["[CURRENCY]"], amount::format_money),
+    filter("number", &["[DECIMALS]"], amount::format_number),
 ];
 
 pub(super) struct Arguments<'a> {
@@ -81,7 +81,7 @@ impl Arguments<'_> {
     }
 
     fn integer_or(&self, at: usize, default: i64) -> Result<i64, String> {
-        self.rest.get(at).map_or(Ok(default), |datum| values::integer(&datum.value))
+        self.rest.get(at).map_or(Ok(default), |datum| values::require_integer(&datum.value))
     }
 }
 
@@ -129,7 +129,7 @@ pub(super) fn find(name: &str) -> Result<&'static Filter, String> {
 }
 
 /// Checks the number of arguments, and the values of literal arguments.
-pub(super) fn check(call: &Call) -> Result<(), String> {
+pub(super) fn check_arguments(call: &Call) -> Result<(), String> {
     let Filter { name, parameters, .. } = call.filter;
     let required = parameters.iter().filter(|p| !p.starts_with('[')).count();
     if !(required..=parameters.len()).contains(&call.arguments.len()) {
@@ -143,16 +143,16 @@ pub(super) fn check(call: &Call) -> Result<(), String> {
             Operand::Range(_) if parameter == "LIST" => return Err(call.filter.usage_error()),
             _ => continue,
         };
-        let text = values::text(value);
+        let text = values::to_liquid_text(value);
         let checked = match parameter.trim_matches(['[', ']']) {
             "FORMAT" => date::check_format(&text),
-            "ZONE" => date::zone(&text).map(drop),
-            "CURRENCY" => amount::currency(&text).map(drop),
-            "DECIMALS" => amount::decimals(value).map(drop),
-            "START" | "LENGTH" => values::integer(value).map(drop),
-            "DIVISOR" => math::divisor(value).map(drop),
+            "ZONE" => date::parse_zone_argument(&text).map(drop),
+            "CURRENCY" => amount::parse_currency_argument(&text).map(drop),
+            "DECIMALS" => amount::parse_decimal_places(value).map(drop),
+            "START" | "LENGTH" => values::require_integer(value).map(drop),
+            "DIVISOR" => math::to_divisor(value).map(drop),
             "NEW" => text::check_replacement(&text),
-            "LIST" => list::list(value).map(drop),
+            "LIST" => list::require_list(value).map(drop),
             "language"
                 if language::normalize(&text)
                     .and_then(|tag| locale::Locale::find(&tag))
@@ -167,7 +167,7 @@ pub(super) fn check(call: &Call) -> Result<(), String> {
     Ok(())
 }
 
-fn string(text: impl Into<String>) -> FilterResult {
+fn string_result(text: impl Into<String>) -> FilterResult {
     let text = text.into();
     check_size(text.len()).map(|()| Value::String(text))
 }

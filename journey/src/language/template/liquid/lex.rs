@@ -92,8 +92,8 @@ pub(super) fn tokens(source: &str, whitespace_control: bool) -> Result<Vec<Token
 
         match next {
             None => break,
-            Some(at) if source[at..].starts_with("{{") => lexer.output(at, trims)?,
-            Some(at) => lexer.tag(at)?,
+            Some(at) if source[at..].starts_with("{{") => lexer.lex_output(at, trims)?,
+            Some(at) => lexer.lex_tag(at)?,
         }
     }
 
@@ -115,14 +115,14 @@ impl<'s> Lexer<'s> {
     }
 
     /// Moves past a tag or output, and returns its content.
-    fn close(&mut self, start: usize, length: usize) -> &'s str {
+    fn consume_delimited(&mut self, start: usize, length: usize) -> &'s str {
         let content = &self.source[start..start + length];
         self.at = start + length + 2;
         self.trims_next = content.ends_with('-');
         content.strip_suffix('-').unwrap_or(content)
     }
 
-    fn output(&mut self, at: usize, trims: bool) -> Result<(), ParseError> {
+    fn lex_output(&mut self, at: usize, trims: bool) -> Result<(), ParseError> {
         let start = at + 2 + usize::from(trims);
         let rest = &self.source[start..];
         // The first `}}` closes the output, unless it is in a string or a map of a journey
@@ -138,7 +138,7 @@ impl<'s> Lexer<'s> {
                 "has `{{` without `}}` after it; check its quotes and braces".to_owned(),
             ));
         };
-        let content = self.close(start, length).trim();
+        let content = self.consume_delimited(start, length).trim();
         self.tokens.push(Token { at, kind: TokenKind::Output, content });
         Ok(())
     }
@@ -147,11 +147,11 @@ impl<'s> Lexer<'s> {
         let Some(length) = self.source[at + 2..].find("%}") else {
             return Err((at, "has `{%` without `%}` after it; close the tag, or write `{{ \"{%\" }}` to print it".to_owned()));
         };
-        let text = self.close(at + 2, length);
+        let text = self.consume_delimited(at + 2, length);
         Ok(Token::tag(at, text.strip_prefix('-').unwrap_or(text)))
     }
 
-    fn tag(&mut self, at: usize) -> Result<(), ParseError> {
+    fn lex_tag(&mut self, at: usize) -> Result<(), ParseError> {
         let token = self.read_tag(at)?;
         match token.kind {
             TokenKind::Tag("raw") => {

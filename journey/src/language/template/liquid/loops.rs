@@ -1,6 +1,6 @@
 //! Runs `for` and `tablerow`.
 
-use super::evaluate::{Origin, TrackedValue};
+use super::evaluate::{Provenance, TrackedValue};
 use super::render::{Flow, Renderer};
 use super::tree::{Loop, Operand};
 use super::{MAX_ITERATIONS, values};
@@ -14,17 +14,17 @@ impl<'a> Renderer<'a> {
         let requested = if each.resumes {
             self.offsets.get(each.name.as_str()).copied()
         } else {
-            self.option("offset", each.offset.as_ref(), values::integer)?
+            self.eval_loop_option("offset", each.offset.as_ref(), values::require_integer)?
         };
         let offset = requested.unwrap_or(0);
-        let limit = self.option("limit", each.limit.as_ref(), values::integer)?;
-        let TrackedValue { value, origin, .. } = self.collection(each)?;
+        let limit = self.eval_loop_option("limit", each.limit.as_ref(), values::require_integer)?;
+        let TrackedValue { value, origin, .. } = self.eval_collection(each)?;
         let mut items = loop_items(value, offset, limit);
         let length = items.len() as i64;
         self.offsets.insert(&each.name, offset.saturating_add(length));
 
         if items.is_empty() {
-            return self.nodes(&each.otherwise);
+            return self.render_nodes(&each.otherwise);
         }
         if each.reversed {
             items.reverse();
@@ -40,7 +40,7 @@ impl<'a> Renderer<'a> {
             let mut fields = position_fields(index, length);
             fields.insert("name".to_owned(), Value::String(each.name.clone()));
             fields.insert("parentloop".to_owned(), parent.clone());
-            if self.iteration(each, item, &origin, ("forloop", fields))? == Flow::Break {
+            if self.render_iteration(each, item, &origin, ("forloop", fields))? == Flow::Break {
                 break;
             }
         }
@@ -48,14 +48,14 @@ impl<'a> Renderer<'a> {
     }
 
     pub fn table_rows(&mut self, each: &'a Loop) -> Result<(), String> {
-        let TrackedValue { value, origin, .. } = self.collection(each)?;
+        let TrackedValue { value, origin, .. } = self.eval_collection(each)?;
         if !values::is_truthy(&value) {
             return Ok(());
         }
 
         // Unlike `for`, `tablerow` reads `nil` as 0.
         let mut option = |name, given: Option<&Operand>| {
-            self.option(name, given, values::leading_integer)
+            self.eval_loop_option(name, given, values::leading_integer)
                 .map(|number| number.or(given.map(|_| 0)))
         };
         let offset = option("offset", each.offset.as_ref())?.unwrap_or(0);
@@ -84,7 +84,7 @@ impl<'a> Renderer<'a> {
             ]));
 
             self.write(&format!("<td class=\"col{column}\">"))?;
-            let flow = self.iteration(each, item, &origin, ("tablerowloop", fields))?;
+            let flow = self.render_iteration(each, item, &origin, ("tablerowloop", fields))?;
             self.write("</td>")?;
             if flow == Flow::Break {
                 break;
@@ -95,22 +95,22 @@ impl<'a> Renderer<'a> {
 
     /// Evaluates a loop's collection. Looping over a string discards its fragments, so if it is a
     /// URL, this records that its values can no longer be percent-encoded.
-    fn collection(&mut self, each: &Loop) -> Result<TrackedValue, String> {
-        let mut datum = self.operand(&each.collection)?;
-        if datum.link().is_some() {
+    fn eval_collection(&mut self, each: &Loop) -> Result<TrackedValue, String> {
+        let mut datum = self.eval_operand(&each.collection)?;
+        if datum.to_encoded_url().is_some() {
             datum.origin.flattened_by = Some("for".into());
         }
         Ok(datum)
     }
 
-    fn option(
+    fn eval_loop_option(
         &mut self,
         name: &str,
         given: Option<&Operand>,
         read: fn(&Value) -> Result<i64, String>,
     ) -> Result<Option<i64>, String> {
         given
-            .map(|operand| self.operand(operand))
+            .map(|operand| self.eval_operand(operand))
             .transpose()?
             .filter(|datum| datum.value != Value::Null)
             .map(|datum| read(&datum.value))
@@ -118,11 +118,11 @@ impl<'a> Renderer<'a> {
             .map_err(|why| format!("`{name}` {why}"))
     }
 
-    fn iteration(
+    fn render_iteration(
         &mut self,
         each: &'a Loop,
         value: Value,
-        origin: &Origin,
+        origin: &Provenance,
         (name, fields): (&'a str, Fields),
     ) -> Result<Flow, String> {
         self.iterations += 1;
@@ -132,11 +132,11 @@ impl<'a> Renderer<'a> {
             ));
         }
         let fields = Value::Map(fields);
-        self.charge(values::weight(&fields) + origin.weight())?;
+        self.charge(values::copy_cost(&fields) + origin.weight())?;
         let item = TrackedValue::new(value, origin.clone(), None);
         let outer = self.variables.bound.len();
         self.variables.bound.extend([(name, fields.into()), (each.variable.as_str(), item)]);
-        let flow = self.nodes(&each.body);
+        let flow = self.render_nodes(&each.body);
         self.variables.bound.truncate(outer);
         flow
     }
@@ -146,7 +146,7 @@ impl<'a> Renderer<'a> {
 fn loop_items(collection: Value, offset: i64, limit: Option<i64>) -> Vec<Value> {
     let items = match collection {
         Value::List(list) => list,
-        Value::Map(map) => map.iter().map(values::pair).collect(),
+        Value::Map(map) => map.iter().map(values::entry_to_pair).collect(),
         Value::String(text) if !text.is_empty() => return vec![Value::String(text)],
         _ => Vec::new(),
     };

@@ -19,10 +19,10 @@ impl Template {
             expressions: program.map_or(&[][..], |p| p.expressions.as_slice()),
             lacks,
         };
-        let mut found = program.map(|p| search.nodes(&p.nodes)).unwrap_or_default();
+        let mut found = program.map(|p| search.unmet_in_nodes(&p.nodes)).unwrap_or_default();
         for placeholder in self.placeholders() {
             found.extend(missing_after_fallbacks(
-                placeholder.expressions().map(|e| search.expression(e)),
+                placeholder.expressions().map(|e| search.unmet_in_expression(e)),
             ));
         }
         found
@@ -43,24 +43,29 @@ struct NeedsSearch<'a> {
 
 impl NeedsSearch<'_> {
     fn unavailable_values(&self, expression: &Expression) -> Vec<String> {
-        expression.builtins().iter().chain(expression.mentions()).filter_map(self.lacks).collect()
+        expression
+            .builtins()
+            .iter()
+            .chain(expression.mentioned_facts())
+            .filter_map(self.lacks)
+            .collect()
     }
 
-    fn expression(&self, expression: &Expression) -> Vec<String> {
+    fn unmet_in_expression(&self, expression: &Expression) -> Vec<String> {
         let mut found = self.unavailable_values(expression);
         found.retain(|name| !expression.source.contains(&format!("has({name})")));
         found
     }
 
-    fn operands<'o>(&self, all: impl IntoIterator<Item = &'o Operand>) -> Vec<String> {
-        all.into_iter().flat_map(|one| self.operand(one)).collect()
+    fn unmet_in_operands<'o>(&self, all: impl IntoIterator<Item = &'o Operand>) -> Vec<String> {
+        all.into_iter().flat_map(|one| self.unmet_in_operand(one)).collect()
     }
 
-    fn operand(&self, operand: &Operand) -> Vec<String> {
+    fn unmet_in_operand(&self, operand: &Operand) -> Vec<String> {
         match operand {
             Operand::Literal(_) | Operand::Blank | Operand::Empty => Vec::new(),
-            Operand::Range(ends) => self.operands(ends.iter()),
-            Operand::Expression(at, _) => self.expression(&self.expressions[*at]),
+            Operand::Range(ends) => self.unmet_in_operands(ends.iter()),
+            Operand::Expression(at, _) => self.unmet_in_expression(&self.expressions[*at]),
             Operand::Path(path) => {
                 let mut found = missing_after_fallbacks(
                     path.globals
@@ -69,7 +74,7 @@ impl NeedsSearch<'_> {
                 );
                 for step in &path.steps {
                     if let PathStep::Index(index) = step {
-                        found.extend(self.operand(index));
+                        found.extend(self.unmet_in_operand(index));
                     }
                 }
                 found
@@ -77,10 +82,10 @@ impl NeedsSearch<'_> {
         }
     }
 
-    fn pipeline(&self, pipeline: &Pipeline) -> Vec<String> {
-        let mut found = self.operand(&pipeline.input);
+    fn unmet_in_pipeline(&self, pipeline: &Pipeline) -> Vec<String> {
+        let mut found = self.unmet_in_operand(&pipeline.input);
         for call in &pipeline.calls {
-            let unmet = self.operands(call.arguments.iter().chain(&call.option));
+            let unmet = self.unmet_in_operands(call.arguments.iter().chain(&call.option));
             if call.filter.name != "default" {
                 found.extend(unmet);
             } else if unmet.is_empty() {
@@ -92,58 +97,67 @@ impl NeedsSearch<'_> {
 
     /// Returns the unavailable values that a condition needs. Values that it only tests for
     /// presence, as in `{% if vars.x %}`, are added to `optional` instead.
-    fn condition(&self, condition: &Condition, optional: &mut Vec<String>) -> Vec<String> {
+    fn unmet_in_condition(&self, condition: &Condition, optional: &mut Vec<String>) -> Vec<String> {
         match condition {
             Condition::Value(tested)
             | Condition::Compare(tested, _, Operand::Blank | Operand::Literal(Value::Null)) => {
                 optional.extend(match tested {
                     Operand::Expression(at, _) => self.unavailable_values(&self.expressions[*at]),
-                    _ => self.operand(tested),
+                    _ => self.unmet_in_operand(tested),
                 });
                 Vec::new()
             }
-            Condition::Compare(left, _, right) => self.operands([left, right]),
-            Condition::Not(inner) => self.condition(inner, optional),
+            Condition::Compare(left, _, right) => self.unmet_in_operands([left, right]),
+            Condition::Not(inner) => self.unmet_in_condition(inner, optional),
             Condition::Chain(links) => {
-                links.iter().flat_map(|(link, _)| self.condition(link, optional)).collect()
+                links.iter().flat_map(|(link, _)| self.unmet_in_condition(link, optional)).collect()
             }
         }
     }
 
-    fn nodes(&self, nodes: &[Node]) -> Vec<String> {
-        nodes.iter().flat_map(|node| self.node(node)).collect()
+    fn unmet_in_nodes(&self, nodes: &[Node]) -> Vec<String> {
+        nodes.iter().flat_map(|node| self.unmet_in_node(node)).collect()
     }
 
-    fn node(&self, node: &Node) -> Vec<String> {
+    fn unmet_in_node(&self, node: &Node) -> Vec<String> {
         match node {
             Node::Text(_) | Node::Raw(_) | Node::Break | Node::Continue | Node::Count(..) => {
                 Vec::new()
             }
-            Node::Output(pipeline) | Node::Assign(_, pipeline) => self.pipeline(pipeline),
-            Node::Capture(_, body) | Node::IfChanged(body) => self.nodes(body),
-            Node::Cycle { values, .. } => self.operands(values),
+            Node::Output(pipeline) | Node::Assign(_, pipeline) => self.unmet_in_pipeline(pipeline),
+            Node::Capture(_, body) | Node::IfChanged(body) => self.unmet_in_nodes(body),
+            Node::Cycle { values, .. } => self.unmet_in_operands(values),
             Node::If(branches) => {
                 let mut found = Vec::new();
                 let mut optional = Vec::new();
                 for (condition, body) in branches {
-                    found.extend(condition.iter().flat_map(|c| self.condition(c, &mut optional)));
-                    found.extend(self.nodes(body));
+                    found.extend(
+                        condition.iter().flat_map(|c| self.unmet_in_condition(c, &mut optional)),
+                    );
+                    found.extend(self.unmet_in_nodes(body));
                 }
                 found.retain(|name| !optional.contains(name));
                 found
             }
             Node::Case(subject, branches) => branches
                 .iter()
-                .flat_map(|(values, body)| [self.operands(values), self.nodes(body)])
+                .flat_map(|(values, body)| {
+                    [self.unmet_in_operands(values), self.unmet_in_nodes(body)]
+                })
                 .flatten()
-                .chain(self.operand(subject))
+                .chain(self.unmet_in_operand(subject))
                 .collect(),
             Node::For(each) | Node::TableRow(each) => {
                 let head = [&each.limit, &each.offset, &each.columns]
                     .into_iter()
                     .flatten()
                     .chain([&each.collection]);
-                [self.operands(head), self.nodes(&each.body), self.nodes(&each.otherwise)].concat()
+                [
+                    self.unmet_in_operands(head),
+                    self.unmet_in_nodes(&each.body),
+                    self.unmet_in_nodes(&each.otherwise),
+                ]
+                .concat()
             }
         }
     }

@@ -11,7 +11,8 @@ use crate::language::template::placeholder::Placeholder;
 use crate::problem::shorten;
 use std::collections::BTreeSet;
 
-const BUILT_IN: [&str; 7] = ["signal", "customer", "vars", "execution", "now", "action", ROUND];
+const BUILT_IN_NAMES: [&str; 7] =
+    ["signal", "customer", "vars", "execution", "now", "action", ROUND];
 
 /// The state of operand parsing: the variables in scope, and the expressions and filters found so
 /// far.
@@ -40,7 +41,7 @@ impl OperandParser<'_> {
     /// assigned or bound; until then, the path may name a fact.
     fn hides_global(&self, name: &str, stands_alone: bool) -> bool {
         let names = if stands_alone { &self.declared } else { &self.assigned };
-        self.bound.contains(&name) || (names.contains(name) && !BUILT_IN.contains(&name))
+        self.bound.contains(&name) || (names.contains(name) && !BUILT_IN_NAMES.contains(&name))
     }
 
     pub fn parse_nested<T>(
@@ -60,7 +61,7 @@ impl OperandParser<'_> {
 
     /// Parses the content of `{{ … }}`. Anything that is also valid without Liquid keeps that
     /// meaning, so adding a tag elsewhere in the template does not change its output.
-    pub fn output(&mut self, source: &str) -> Result<Pipeline, String> {
+    pub fn parse_output(&mut self, source: &str) -> Result<Pipeline, String> {
         if source.is_empty() {
             return Err("is empty; name a value, as in `{{ customer.name }}`".to_owned());
         }
@@ -74,7 +75,7 @@ impl OperandParser<'_> {
             scan::split_name(call).is_some_and(|(name, _)| name != "default" && name != "json")
         });
         if starts_with_variable || (has_liquid_filter && !source.contains('\\')) {
-            return self.pipeline(source);
+            return self.parse_pipeline(source);
         }
 
         let reads_variable = |e: &Expression| {
@@ -82,7 +83,7 @@ impl OperandParser<'_> {
         };
         let placeholder = Placeholder::read(source).ok();
         let Some(placeholder) = placeholder.filter(|p| !p.expressions().any(reads_variable)) else {
-            return self.pipeline(source);
+            return self.parse_pipeline(source);
         };
 
         let json = placeholder.json;
@@ -91,29 +92,30 @@ impl OperandParser<'_> {
         let mut calls = Vec::new();
         for fallback in fallbacks {
             let arguments = vec![self.placeholder_operand(fallback)?];
-            calls.push(Call { filter: self.filter("default")?, arguments, option: None });
+            calls.push(Call { filter: self.resolve_filter("default")?, arguments, option: None });
         }
         if json {
-            calls.push(self.call("json")?);
+            calls.push(self.parse_filter_call("json")?);
         }
         Ok(Pipeline { source: source.to_owned(), input, calls, is_placeholder: true })
     }
 
     fn placeholder_operand(&mut self, expression: Expression) -> Result<Operand, String> {
         if !is_liquid_path(&expression) {
-            return Ok(self.expression(expression));
+            return Ok(self.register_expression(expression));
         }
-        let mut operand = self.operand(&expression.source)?;
+        let mut operand = self.parse_operand(&expression.source)?;
         if let Operand::Path(path) = &mut operand {
             path.measures_maps = false;
         }
         Ok(operand)
     }
 
-    pub fn pipeline(&mut self, source: &str) -> Result<Pipeline, String> {
+    pub fn parse_pipeline(&mut self, source: &str) -> Result<Pipeline, String> {
         let mut parts = scan::split(source, &["|"]).into_iter();
-        let input = self.operand(parts.next().unwrap_or_default())?;
-        let calls = parts.map(|call| self.call(call)).collect::<Result<Vec<_>, _>>()?;
+        let input = self.parse_operand(parts.next().unwrap_or_default())?;
+        let calls =
+            parts.map(|call| self.parse_filter_call(call)).collect::<Result<Vec<_>, _>>()?;
         if calls
             .windows(2)
             .any(|pair| pair[0].filter.name == "json" && pair[1].filter.name == "default")
@@ -123,14 +125,14 @@ impl OperandParser<'_> {
         Ok(Pipeline { source: source.to_owned(), input, calls, is_placeholder: false })
     }
 
-    fn filter(&mut self, name: &str) -> Result<&'static filters::Filter, String> {
+    fn resolve_filter(&mut self, name: &str) -> Result<&'static filters::Filter, String> {
         filters::find(name).inspect(|filter| self.filters.push(filter.name))
     }
 
-    fn call(&mut self, text: &str) -> Result<Call, String> {
+    fn parse_filter_call(&mut self, text: &str) -> Result<Call, String> {
         let (name, rest) =
             scan::split_name(text).ok_or("needs a filter after `|`, as in `| upcase`")?;
-        let filter = self.filter(name)?;
+        let filter = self.resolve_filter(name)?;
         let mut call = Call { filter, arguments: Vec::new(), option: None };
         let arguments = match rest.strip_prefix(':') {
             Some(arguments) => scan::split(arguments, &[","]),
@@ -141,35 +143,35 @@ impl OperandParser<'_> {
             let named = scan::split_name(argument)
                 .and_then(|(name, rest)| Some((name, rest.strip_prefix(':')?)));
             match named {
-                None => call.arguments.push(self.operand(argument)?),
+                None => call.arguments.push(self.parse_operand(argument)?),
                 Some((name, value)) if filter.option() == Some(name) => {
-                    call.option = Some(self.operand(value)?)
+                    call.option = Some(self.parse_operand(value)?)
                 }
                 Some(_) => return Err(filter.usage_error()),
             }
         }
-        filters::check(&call)?;
+        filters::check_arguments(&call)?;
         Ok(call)
     }
 
-    pub fn operand(&mut self, text: &str) -> Result<Operand, String> {
+    pub fn parse_operand(&mut self, text: &str) -> Result<Operand, String> {
         let text = text.trim();
         if text.is_empty() {
             return Err("is missing a value, such as `customer.name` or `\"text\"`".to_owned());
         }
 
-        if let Some(literal) = literal(text) {
+        if let Some(literal) = parse_literal(text) {
             return Ok(literal);
         }
         if let Some((inner, "")) = scan::split_bracketed(text, '(', ')')
             && let Some((from, _, to)) = scan::split_at_separator(inner, &[".."])
         {
             return self.parse_nested(|this| {
-                Ok(Operand::Range(Box::new([this.operand(from)?, this.operand(to)?])))
+                Ok(Operand::Range(Box::new([this.parse_operand(from)?, this.parse_operand(to)?])))
             });
         }
-        if let Some((root, steps)) = segments(text) {
-            return self.parse_nested(|this| this.path(text, root, &steps));
+        if let Some((root, steps)) = split_path_segments(text) {
+            return self.parse_nested(|this| this.parse_path(text, root, &steps));
         }
 
         // `[x]` is ambiguous: Liquid would look up the variable that `x` names, while CEL would
@@ -195,15 +197,17 @@ impl OperandParser<'_> {
                 format!("has `{}`, which {why}", shorten(text), why = why.message)
             }
         })?;
-        if let Some(word) = expression.bare_names().iter().find(|name| literal(name).is_some()) {
+        if let Some(word) =
+            expression.bare_names().iter().find(|name| parse_literal(name).is_some())
+        {
             return Err(format!(
                 "has `{word}` inside an expression; test it in `{{% if value == {word} %}}`"
             ));
         }
-        Ok(self.expression(expression))
+        Ok(self.register_expression(expression))
     }
 
-    fn expression(&mut self, mut expression: Expression) -> Operand {
+    fn register_expression(&mut self, mut expression: Expression) -> Operand {
         let variables: Vec<String> = expression
             .roots()
             .into_iter()
@@ -219,7 +223,7 @@ impl OperandParser<'_> {
         Operand::Expression(self.expressions.len() - 1, variables)
     }
 
-    fn path(
+    fn parse_path(
         &mut self,
         source: &str,
         root: &str,
@@ -238,7 +242,7 @@ impl OperandParser<'_> {
             .iter()
             .map(|segment| match *segment {
                 Segment::Member(name) => Ok(PathStep::Member(name.to_owned())),
-                Segment::Index(index) => self.operand(index).map(PathStep::Index),
+                Segment::Index(index) => self.parse_operand(index).map(PathStep::Index),
             })
             .collect::<Result<Vec<_>, _>>()?;
         let globals = if self.hides_global(root, steps.is_empty()) {
@@ -271,7 +275,7 @@ impl OperandParser<'_> {
             (shortest..names.len()).find(|at| COMPUTED_MEMBERS.contains(&names[*at].as_str()));
         // Facts are stored by their whole path, and `Shop.Shirt.size` may be a fact rather than the
         // size of `Shop.Shirt`.
-        let whole = (computed.is_none() || !BUILT_IN.contains(&root)).then_some(names.len());
+        let whole = (computed.is_none() || !BUILT_IN_NAMES.contains(&root)).then_some(names.len());
         let mut globals = Vec::new();
         for length in whole.into_iter().chain(computed) {
             globals.push((self.expressions.len(), length - 1));
@@ -291,7 +295,7 @@ pub fn is_liquid_path(expression: &Expression) -> bool {
     };
     let subtracts =
         |segment: &Segment<'_>| matches!(segment, Segment::Member(name) if name.contains('-'));
-    segments(&expression.source).is_some_and(|(_, steps)| {
+    split_path_segments(&expression.source).is_some_and(|(_, steps)| {
         has_unknown_name || (steps.iter().any(is_liquid) && !steps.iter().any(subtracts))
     })
 }
@@ -300,7 +304,7 @@ pub fn is_liquid_path(expression: &Expression) -> bool {
 /// expression would print a list.
 pub fn quoted_name_error(source: &str) -> Option<&'static str> {
     let (inner, rest) = scan::split_bracketed(source, '[', ']')?;
-    let is_name = matches!(literal(inner), Some(Operand::Literal(Value::String(_))));
+    let is_name = matches!(parse_literal(inner), Some(Operand::Literal(Value::String(_))));
     (is_name && rest.is_empty()).then_some(
         "starts a name with `[`; write `vars[…]` or `customer[…]`, or add `| json` to print a list",
     )
@@ -312,7 +316,7 @@ enum Segment<'s> {
 }
 
 /// The root and the steps of a text that is only a path.
-fn segments(text: &str) -> Option<(&str, Vec<Segment<'_>>)> {
+fn split_path_segments(text: &str) -> Option<(&str, Vec<Segment<'_>>)> {
     let (root, mut rest) = scan::split_name(text)?;
     let mut steps = Vec::new();
     while !rest.is_empty() {
@@ -326,7 +330,7 @@ fn segments(text: &str) -> Option<(&str, Vec<Segment<'_>>)> {
         if after.starts_with('.')
             && name
                 .rsplit_once('-')
-                .is_some_and(|(_, last)| last == root || BUILT_IN.contains(&last))
+                .is_some_and(|(_, last)| last == root || BUILT_IN_NAMES.contains(&last))
         {
             return None;
         }
@@ -336,7 +340,7 @@ fn segments(text: &str) -> Option<(&str, Vec<Segment<'_>>)> {
     Some((root, steps))
 }
 
-fn literal(text: &str) -> Option<Operand> {
+fn parse_literal(text: &str) -> Option<Operand> {
     let quoted = |quote: char| {
         text.strip_prefix(quote)?.strip_suffix(quote).filter(|inner| !inner.contains(quote))
     };

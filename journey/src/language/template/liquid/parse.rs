@@ -49,7 +49,7 @@ pub(in crate::language::template) fn parse<'s>(
     for token in &tokens {
         match token.kind {
             TokenKind::Text if !only_placeholders => {
-                if let Some((at, why)) = foreign::find(token.content) {
+                if let Some((at, why)) = foreign::find_unsupported_merge_tag(token.content) {
                     return Err((token.at + at, why));
                 }
             }
@@ -62,7 +62,9 @@ pub(in crate::language::template) fn parse<'s>(
                 )));
             }
             TokenKind::Tag("assign" | "capture" | "increment" | "decrement") => {
-                operands.declared.extend(token.content.split('=').next().and_then(variable));
+                operands
+                    .declared
+                    .extend(token.content.split('=').next().and_then(parse_variable_name));
             }
             _ => {}
         }
@@ -73,7 +75,7 @@ pub(in crate::language::template) fn parse<'s>(
     }
 
     let mut parser = Parser { tokens: tokens.into_iter(), operands, depth: 0, loops: 0 };
-    match parser.nodes()? {
+    match parser.parse_nodes()? {
         (_, Some(stray)) => {
             Err(stray
                 .error("does not belong to an open tag; remove it, or add the tag that opens it"))
@@ -107,14 +109,14 @@ pub(in crate::language::template) fn resembles_tag_name(text: &str) -> bool {
     let is_typo =
         |near: &str| name.len() > 3 || strsim::damerau_levenshtein(&name.to_lowercase(), near) <= 1;
     text.starts_with('#')
-        || unsupported_logic(name).is_some()
+        || unsupported_tag_advice(name).is_some()
         || nearest(name, known).is_some_and(is_typo)
 }
 
 impl<'s> Parser<'s> {
     /// Parses up to the next tag that divides or ends a block, such as `else` or `endif`. Returns
     /// the nodes and that tag.
-    fn nodes(&mut self) -> Result<(Vec<Node>, Option<Token<'s>>), ParseError> {
+    fn parse_nodes(&mut self) -> Result<(Vec<Node>, Option<Token<'s>>), ParseError> {
         let mut nodes = Vec::new();
         while let Some(token) = self.tokens.next() {
             match token.kind {
@@ -123,17 +125,19 @@ impl<'s> Parser<'s> {
                 TokenKind::Output => {
                     let explain =
                         |why| token.error(foreign::advice_for_braces(token.content).unwrap_or(why));
-                    nodes.push(Node::Output(self.operands.output(token.content).map_err(explain)?));
+                    nodes.push(Node::Output(
+                        self.operands.parse_output(token.content).map_err(explain)?,
+                    ));
                 }
                 TokenKind::Tag("else" | "elsif" | "when" | LIQUID_BLOCK_END) => {
                     return Ok((nodes, Some(token)));
                 }
                 TokenKind::Tag(name) if name.starts_with("end") => return Ok((nodes, Some(token))),
                 TokenKind::Tag("liquid") => {
-                    nodes.extend(self.section(token, "liquid", &[LIQUID_BLOCK_END])?.0)
+                    nodes.extend(self.parse_section(token, "liquid", &[LIQUID_BLOCK_END])?.0)
                 }
                 TokenKind::Tag(name) => {
-                    let mut node = self.tag(token, name)?;
+                    let mut node = self.parse_tag(token, name)?;
                     node.strip_blank_block_whitespace();
                     nodes.push(node);
                 }
@@ -144,7 +148,7 @@ impl<'s> Parser<'s> {
 
     /// Parses one section of a block. Also returns the tag that starts the next section, such as
     /// `else`, or `None` if the block has ended.
-    fn section(
+    fn parse_section(
         &mut self,
         open: Token<'s>,
         name: &str,
@@ -156,7 +160,7 @@ impl<'s> Parser<'s> {
         }
 
         self.depth += 1;
-        let (nodes, next) = self.nodes()?;
+        let (nodes, next) = self.parse_nodes()?;
         self.depth -= 1;
 
         let next = next.ok_or_else(|| open.unclosed_error(name))?;
@@ -176,40 +180,40 @@ impl<'s> Parser<'s> {
         }
     }
 
-    fn tag(&mut self, token: Token<'s>, name: &str) -> Result<Node, ParseError> {
+    fn parse_tag(&mut self, token: Token<'s>, name: &str) -> Result<Node, ParseError> {
         let refuse = |why: String| token.error(why);
         let named = || {
-            variable(token.content)
+            parse_variable_name(token.content)
                 .ok_or_else(|| refuse(format!("needs a name, as in `{{% {name} total %}}`")))
         };
 
         Ok(match name {
-            "if" | "unless" => self.conditional(token, name)?,
-            "case" => self.case(token)?,
+            "if" | "unless" => self.parse_conditional(token, name)?,
+            "case" => self.parse_case(token)?,
             "for" => Node::For(self.parse_loop(token, name)?),
             "tablerow" => Node::TableRow(self.parse_loop(token, name)?),
             "assign" => {
                 let (name, value) = token
                     .content
                     .split_once('=')
-                    .and_then(|(name, value)| Some((variable(name)?, value)))
+                    .and_then(|(name, value)| Some((parse_variable_name(name)?, value)))
                     .ok_or_else(|| {
                         token.error("needs a name and a value, as in `{% assign total = 0 %}`")
                     })?;
-                let value = self.operands.pipeline(value.trim()).map_err(refuse)?;
+                let value = self.operands.parse_pipeline(value.trim()).map_err(refuse)?;
                 self.operands.assigned.insert(name);
                 Node::Assign(name.to_owned(), value)
             }
             "capture" => {
                 let variable = named()?;
-                let (body, _) = self.section(token, name, &[])?;
+                let (body, _) = self.parse_section(token, name, &[])?;
                 self.operands.assigned.insert(variable);
                 Node::Capture(variable.to_owned(), body)
             }
             "echo" if token.content.is_empty() => {
-                Node::Output(self.operands.pipeline("nil").map_err(refuse)?)
+                Node::Output(self.operands.parse_pipeline("nil").map_err(refuse)?)
             }
-            "echo" => Node::Output(self.operands.pipeline(token.content).map_err(refuse)?),
+            "echo" => Node::Output(self.operands.parse_pipeline(token.content).map_err(refuse)?),
             "break" | "continue" if self.loops == 0 => {
                 return Err(token.error("is outside a loop; use `{% if … %}` to leave text out"));
             }
@@ -217,10 +221,10 @@ impl<'s> Parser<'s> {
             "continue" => token.expect_no_arguments().map(|()| Node::Continue)?,
             "increment" => Node::Count(named()?.to_owned(), 1),
             "decrement" => Node::Count(named()?.to_owned(), -1),
-            "cycle" => self.cycle(token).map_err(refuse)?,
+            "cycle" => self.parse_cycle(token).map_err(refuse)?,
             "ifchanged" => {
                 token.expect_no_arguments()?;
-                Node::IfChanged(self.section(token, name, &[])?.0)
+                Node::IfChanged(self.parse_section(token, name, &[])?.0)
             }
             _ => {
                 return Err(refuse(format!("is not a supported tag; {}", suggest_tag(name))));
@@ -228,28 +232,28 @@ impl<'s> Parser<'s> {
         })
     }
 
-    fn conditional(&mut self, open: Token<'s>, name: &str) -> Result<Node, ParseError> {
+    fn parse_conditional(&mut self, open: Token<'s>, name: &str) -> Result<Node, ParseError> {
         let mut branches = Vec::new();
         let mut next = Some(open);
         while let Some(token) = next {
             let mut read =
-                || self.operands.condition(token.content).map_err(|why| token.error(why));
+                || self.operands.parse_condition(token.content).map_err(|why| token.error(why));
             let condition = match token.kind {
                 TokenKind::Tag("else") => None,
                 TokenKind::Tag("unless") => Some(Condition::Not(Box::new(read()?))),
                 _ => Some(read()?),
             };
             let dividers: &[&str] = if condition.is_some() { &["elsif", "else"] } else { &[] };
-            let (body, divider) = self.section(open, name, dividers)?;
+            let (body, divider) = self.parse_section(open, name, dividers)?;
             branches.push((condition, body));
             next = divider;
         }
         Ok(Node::If(branches))
     }
 
-    fn case(&mut self, open: Token<'s>) -> Result<Node, ParseError> {
-        let subject = self.operands.operand(open.content).map_err(|why| open.error(why))?;
-        let (before, mut next) = self.section(open, "case", &["when", "else"])?;
+    fn parse_case(&mut self, open: Token<'s>) -> Result<Node, ParseError> {
+        let subject = self.operands.parse_operand(open.content).map_err(|why| open.error(why))?;
+        let (before, mut next) = self.parse_section(open, "case", &["when", "else"])?;
         if !before.iter().all(|node| matches!(node, Node::Text(_)) && node.is_blank()) {
             return Err(
                 open.error("has content before its first `{% when %}`; move it above the `case`")
@@ -262,28 +266,37 @@ impl<'s> Parser<'s> {
                 _ if scan::split_at_separator(token.content, &["and", "&&", "||"]).is_some() => {
                     return Err(token.error("must separate its values with commas or `or`"));
                 }
-                _ => self.list(token.content, &[",", "or"]).map_err(|why| token.error(why))?,
+                _ => self
+                    .parse_operand_list(token.content, &[",", "or"])
+                    .map_err(|why| token.error(why))?,
             };
-            let (body, divider) = self.section(open, "case", &["when", "else"])?;
+            let (body, divider) = self.parse_section(open, "case", &["when", "else"])?;
             branches.push((values, body));
             next = divider;
         }
         Ok(Node::Case(subject, branches))
     }
 
-    fn list(&mut self, text: &str, separators: &[&'static str]) -> Result<Vec<Operand>, String> {
-        scan::split(text, separators).iter().map(|value| self.operands.operand(value)).collect()
+    fn parse_operand_list(
+        &mut self,
+        text: &str,
+        separators: &[&'static str],
+    ) -> Result<Vec<Operand>, String> {
+        scan::split(text, separators)
+            .iter()
+            .map(|value| self.operands.parse_operand(value))
+            .collect()
     }
 
-    fn cycle(&mut self, token: Token<'s>) -> Result<Node, String> {
+    fn parse_cycle(&mut self, token: Token<'s>) -> Result<Node, String> {
         if let Some((group, _, values)) = scan::split_at_separator(token.content, &[":"]) {
             return Ok(Node::Cycle {
-                group: self.operands.operand(group)?,
-                values: self.list(values, &[","])?,
+                group: self.operands.parse_operand(group)?,
+                values: self.parse_operand_list(values, &[","])?,
             });
         }
         // Unnamed cycles share their position only if they list the same literals.
-        let values = self.list(token.content, &[","])?;
+        let values = self.parse_operand_list(token.content, &[","])?;
         let key = values.iter().map(|value| match value {
             Operand::Literal(value) => value.clone(),
             _ => Value::List(vec![Value::Int(token.at as i64)]),
@@ -304,12 +317,13 @@ impl<'s> Parser<'s> {
         let outer = self.operands.bound.len();
         self.operands.bound.extend([item, if is_table { "tablerowloop" } else { "forloop" }]);
         self.loops += 1;
-        let (body, divider) = self.section(open, name, if is_table { &[] } else { &["else"] })?;
+        let (body, divider) =
+            self.parse_section(open, name, if is_table { &[] } else { &["else"] })?;
         self.loops -= 1;
         self.operands.bound.truncate(outer);
         each.body = body;
         if divider.is_some() {
-            each.otherwise = self.section(open, name, &[])?.0;
+            each.otherwise = self.parse_section(open, name, &[])?.0;
         }
         Ok(Box::new(each))
     }
@@ -331,7 +345,7 @@ impl<'s> Parser<'s> {
         let mut each = Loop {
             variable: item.to_owned(),
             name: format!("{item}-{collection}"),
-            collection: self.operands.operand(collection)?,
+            collection: self.operands.parse_operand(collection)?,
             limit: None,
             offset: None,
             columns: None,
@@ -346,9 +360,11 @@ impl<'s> Parser<'s> {
             match (name, value.strip_prefix(':').unwrap_or(value).trim()) {
                 ("reversed", "") if n == 0 && !is_table => each.reversed = true,
                 ("offset", "continue") if !is_table => each.resumes = true,
-                ("offset", value) => each.offset = Some(self.operands.operand(value)?),
-                ("limit", value) => each.limit = Some(self.operands.operand(value)?),
-                ("cols", value) if is_table => each.columns = Some(self.operands.operand(value)?),
+                ("offset", value) => each.offset = Some(self.operands.parse_operand(value)?),
+                ("limit", value) => each.limit = Some(self.operands.parse_operand(value)?),
+                ("cols", value) if is_table => {
+                    each.columns = Some(self.operands.parse_operand(value)?)
+                }
                 _ => {
                     let first = if is_table { "cols: 2" } else { "reversed" };
                     return Err(format!(
@@ -362,14 +378,14 @@ impl<'s> Parser<'s> {
 }
 
 /// The name of a variable that a tag sets.
-fn variable(text: &str) -> Option<&str> {
+fn parse_variable_name(text: &str) -> Option<&str> {
     let name = text.trim().trim_matches(['"', '\'']);
     (!name.is_empty() && !name.starts_with('-') && name.chars().all(scan::is_name_part))
         .then_some(name)
 }
 
 /// Suggests a replacement for an unsupported tag, such as `include` or `elif`.
-fn unsupported_logic(tag: &str) -> Option<&'static str> {
+fn unsupported_tag_advice(tag: &str) -> Option<&'static str> {
     Some(match tag {
         "include" | "render" | "section" | "layout" | "extends" | "block" => {
             "put shared content in an email layout"
@@ -386,7 +402,7 @@ fn unsupported_logic(tag: &str) -> Option<&'static str> {
 }
 
 fn suggest_tag(tag: &str) -> String {
-    if let Some(advice) = unsupported_logic(tag) {
+    if let Some(advice) = unsupported_tag_advice(tag) {
         return advice.to_owned();
     }
     let advice = match tag {

@@ -1,6 +1,6 @@
 //! Renders a parsed Liquid template within its step and memory limits.
 
-use super::evaluate::{Fragment, Origin, TrackedValue};
+use super::evaluate::{Fragment, Provenance, TrackedValue};
 use super::tree::{Node, Operand, Pipeline, Program};
 use super::{BYTES_PER_STEP, MAX_STEPS};
 use crate::data::value::Value;
@@ -54,7 +54,7 @@ impl Variables<'_> {
 #[derive(Default)]
 struct Output {
     fragments: Vec<Fragment>,
-    origin: Origin,
+    origin: Provenance,
     is_captured: bool,
 }
 
@@ -71,7 +71,7 @@ pub(super) struct Renderer<'a> {
     pub offsets: BTreeMap<&'a str, i64>,
     /// Tracks the missing values that made a filter fail. They prevent the message from being sent,
     /// even if the filter's result is never printed.
-    pub blocking: Origin,
+    pub blocking: Provenance,
     /// The indexes of the expressions that read `signal` in the conditions around the current node.
     pub signal_tests: Vec<usize>,
     pub date_warning: Option<String>,
@@ -101,7 +101,7 @@ impl Program {
             budget: budget.clone(),
             iterations: 0,
             offsets: BTreeMap::new(),
-            blocking: Origin::default(),
+            blocking: Provenance::default(),
             signal_tests: Vec::new(),
             date_warning: None,
             cycles: BTreeMap::new(),
@@ -116,7 +116,7 @@ impl Program {
             renderer.variables.assigned.insert(name, slot);
         }
 
-        renderer.nodes(&self.nodes)?;
+        renderer.render_nodes(&self.nodes)?;
         renderer.blocking.add(&renderer.output.origin);
         Ok(RenderOutput {
             fragments: renderer.output.fragments,
@@ -138,11 +138,11 @@ impl<'a> Renderer<'a> {
         Ok(self.budget.spend(steps * BYTES_PER_STEP)?)
     }
 
-    pub fn nodes(&mut self, nodes: &'a [Node]) -> Result<Flow, String> {
+    pub fn render_nodes(&mut self, nodes: &'a [Node]) -> Result<Flow, String> {
         for node in nodes {
             self.charge(1)?;
             let enclosing = self.signal_tests.len();
-            let flow = self.node(node)?;
+            let flow = self.render_node(node)?;
             self.signal_tests.truncate(enclosing);
             if flow != Flow::Next {
                 return Ok(flow);
@@ -151,12 +151,12 @@ impl<'a> Renderer<'a> {
         Ok(Flow::Next)
     }
 
-    fn node(&mut self, node: &'a Node) -> Result<Flow, String> {
+    fn render_node(&mut self, node: &'a Node) -> Result<Flow, String> {
         match node {
             Node::Text(text) | Node::Raw(text) => self.write(text)?,
-            Node::Output(pipeline) => self.output(pipeline)?,
+            Node::Output(pipeline) => self.render_output(pipeline)?,
             Node::Assign(name, pipeline) => {
-                let datum = self.pipeline(pipeline)?;
+                let datum = self.eval_pipeline(pipeline)?;
                 self.assign(name, datum);
             }
             Node::Capture(name, body) => {
@@ -167,16 +167,16 @@ impl<'a> Renderer<'a> {
             Node::If(branches) => {
                 for (condition, body) in branches {
                     if condition.as_ref().map_or(Ok(true), |condition| self.holds(condition))? {
-                        return self.nodes(body);
+                        return self.render_nodes(body);
                     }
                 }
             }
-            Node::Case(subject, branches) => return self.case(subject, branches),
+            Node::Case(subject, branches) => return self.render_case(subject, branches),
             Node::For(each) => return self.for_loop(each),
             Node::TableRow(each) => self.table_rows(each)?,
             Node::Break => return Ok(Flow::Break),
             Node::Continue => return Ok(Flow::Continue),
-            Node::Cycle { group, values } => self.cycle(group, values)?,
+            Node::Cycle { group, values } => self.render_cycle(group, values)?,
             Node::Count(name, step) => self.step_counter(name, *step)?,
             Node::IfChanged(body) => {
                 let (datum, flow) = self.capture(body)?;
@@ -216,8 +216,8 @@ impl<'a> Renderer<'a> {
         Ok(())
     }
 
-    fn output(&mut self, pipeline: &'a Pipeline) -> Result<(), String> {
-        let mut datum = self.pipeline(pipeline)?;
+    fn render_output(&mut self, pipeline: &'a Pipeline) -> Result<(), String> {
+        let mut datum = self.eval_pipeline(pipeline)?;
         self.charge(pipeline.source.len() / BYTES_PER_STEP + self.signal_tests.len())?;
         if pipeline.is_placeholder {
             let text = datum.value.to_text();
@@ -261,7 +261,7 @@ impl<'a> Renderer<'a> {
     fn capture(&mut self, body: &'a [Node]) -> Result<(TrackedValue, Flow), String> {
         let outer = std::mem::take(&mut self.output);
         self.output.is_captured = true;
-        let flow = self.nodes(body)?;
+        let flow = self.render_nodes(body)?;
         let Output { mut fragments, origin, .. } = std::mem::replace(&mut self.output, outer);
         mark_components(&mut fragments);
         let value = Value::String(fragments.iter().map(Fragment::text).collect());
@@ -269,7 +269,7 @@ impl<'a> Renderer<'a> {
     }
 
     /// Runs a `case` tag. As in Liquid, a branch runs once for every value that matches.
-    fn case(
+    fn render_case(
         &mut self,
         subject: &Operand,
         branches: &'a [(Vec<Operand>, Vec<Node>)],
@@ -284,7 +284,7 @@ impl<'a> Renderer<'a> {
                 }
             }
             for _ in 0..runs {
-                let flow = self.nodes(body)?;
+                let flow = self.render_nodes(body)?;
                 if flow != Flow::Next {
                     return Ok(flow);
                 }
@@ -293,14 +293,14 @@ impl<'a> Renderer<'a> {
         Ok(Flow::Next)
     }
 
-    fn cycle(&mut self, group: &Operand, values: &[Operand]) -> Result<(), String> {
-        let group = self.operand(group)?.value.to_json();
+    fn render_cycle(&mut self, group: &Operand, values: &[Operand]) -> Result<(), String> {
+        let group = self.eval_operand(group)?.value.to_json();
         self.budget.spend(group.len())?;
         let position = self.cycles.entry(group).or_default();
         let value = values.get(*position);
         *position = if *position + 1 < values.len() { *position + 1 } else { 0 };
         if let Some(value) = value {
-            let datum = self.operand(value)?;
+            let datum = self.eval_operand(value)?;
             self.print(&datum)?;
         }
         Ok(())

@@ -20,7 +20,7 @@ pub(super) fn is_truthy(value: &Value) -> bool {
 }
 
 /// Converts a value to a string, as Liquid's string filters do.
-pub(super) fn text(value: &Value) -> Cow<'_, str> {
+pub(super) fn to_liquid_text(value: &Value) -> Cow<'_, str> {
     Cow::Owned(match value {
         Value::String(text) => return Cow::Borrowed(text),
         // This also matches -0.0.
@@ -30,7 +30,7 @@ pub(super) fn text(value: &Value) -> Cow<'_, str> {
             let shown = list.iter().map(|item| match item {
                 Value::Null => "nil".into(),
                 Value::String(_) => item.to_json().into(),
-                _ => text(item),
+                _ => to_liquid_text(item),
             });
             format!("[{}]", shown.collect::<Vec<_>>().join(", "))
         }
@@ -40,7 +40,7 @@ pub(super) fn text(value: &Value) -> Cow<'_, str> {
 
 /// A value as the input of a list filter: nested lists are flattened, and a single value is a list
 /// of one.
-pub(super) fn items(value: &Value) -> Vec<&Value> {
+pub(super) fn to_flat_items(value: &Value) -> Vec<&Value> {
     fn flatten<'v>(value: &'v Value, into: &mut Vec<&'v Value>) {
         match value {
             Value::List(list) => list.iter().for_each(|item| flatten(item, into)),
@@ -55,7 +55,7 @@ pub(super) fn items(value: &Value) -> Vec<&Value> {
 }
 
 /// Converts a map entry to the `[key, value]` list that a loop receives.
-pub(super) fn pair((key, value): (&String, &Value)) -> Value {
+pub(super) fn entry_to_pair((key, value): (&String, &Value)) -> Value {
     Value::List(vec![Value::String(key.clone()), value.clone()])
 }
 
@@ -69,26 +69,26 @@ pub(super) fn size(value: &Value) -> Option<usize> {
 }
 
 /// The cost of copying a value, in evaluation steps.
-pub(super) fn weight(value: &Value) -> usize {
+pub(super) fn copy_cost(value: &Value) -> usize {
     1 + match value {
         Value::String(text) => text.len() / BYTES_PER_STEP,
         Value::Bytes(bytes) => bytes.len() / BYTES_PER_STEP,
-        Value::List(list) => list.iter().map(weight).sum(),
+        Value::List(list) => list.iter().map(copy_cost).sum(),
         Value::Map(map) => {
-            map.iter().map(|(key, value)| 1 + key.len() / BYTES_PER_STEP + weight(value)).sum()
+            map.iter().map(|(key, value)| 1 + key.len() / BYTES_PER_STEP + copy_cost(value)).sum()
         }
         _ => 0,
     }
 }
 
-/// The bytes that a value takes in memory or in print, beyond those that its [`weight`] counts.
-pub(super) fn overhead(value: &Value) -> usize {
+/// The bytes that a value takes in memory or in print, beyond those that its [`copy_cost`] counts.
+pub(super) fn overhead_bytes(value: &Value) -> usize {
     match value {
         Value::Double(n) if *n != 0.0 && !(1e-20..1e20).contains(&n.abs()) => MAX_NUMBER_DIGITS,
-        Value::List(list) => list.iter().map(overhead).sum(),
+        Value::List(list) => list.iter().map(overhead_bytes).sum(),
         Value::Map(map) => {
             let unused = MAP_BYTES.saturating_sub(2 * BYTES_PER_STEP * map.len());
-            unused + map.values().map(overhead).sum::<usize>()
+            unused + map.values().map(overhead_bytes).sum::<usize>()
         }
         _ => 0,
     }
@@ -96,7 +96,7 @@ pub(super) fn overhead(value: &Value) -> usize {
 
 /// The approximate size of a value in bytes.
 pub(in crate::language::template) fn footprint(value: &Value) -> usize {
-    weight(value) * BYTES_PER_STEP + overhead(value)
+    copy_cost(value) * BYTES_PER_STEP + overhead_bytes(value)
 }
 
 /// Reads a text that is exactly a number, such as `12` or `-1.5`.
@@ -113,8 +113,11 @@ pub(super) fn parse_number(text: &str) -> Option<Value> {
 }
 
 /// An argument that must be a whole number.
-pub(super) fn integer(value: &Value) -> Result<i64, String> {
-    text(value).trim().parse().map_err(|_| format!("needs a whole number, found {}", value.kind()))
+pub(super) fn require_integer(value: &Value) -> Result<i64, String> {
+    to_liquid_text(value)
+        .trim()
+        .parse()
+        .map_err(|_| format!("needs a whole number, found {}", value.kind()))
 }
 
 /// The whole number that a value starts with, or 0.
@@ -136,7 +139,7 @@ pub(super) fn leading_integer(value: &Value) -> Result<i64, String> {
                 .parse()
                 .map_err(|_| "has a number that is too large".to_owned())
         }
-        other => integer(other),
+        other => require_integer(other),
     }
 }
 

@@ -20,7 +20,10 @@ pub struct RecoveredConsent {
 }
 
 /// Reads the log that a restore of this backup would apply.
-pub async fn check(archive: &Archive, backup: &Manifest) -> Result<RecoveredConsent, BackupError> {
+pub async fn read_for_backup(
+    archive: &Archive,
+    backup: &Manifest,
+) -> Result<RecoveredConsent, BackupError> {
     let own = files::list(archive, files::CONSENT_FOLDER)
         .await?
         .into_iter()

@@ -1,7 +1,7 @@
 //! Keeps the consent log up to date in every backup location that this node can reach, and reports
 //! where it is not.
 
-use super::Positions;
+use super::GroupLogIndexes;
 use super::replica::Replica;
 use super::writer::Writer;
 use crate::backups::BackupError;
@@ -33,22 +33,22 @@ pub(crate) struct Recorder {
     node: Arc<ClusterContext>,
     scheduled: Option<String>,
     plan: config::Backup,
-    targets: Mutex<BTreeMap<String, Arc<Target>>>,
+    targets: Mutex<BTreeMap<String, Arc<TargetLocation>>>,
 }
 
 #[derive(Default)]
-struct Target {
+struct TargetLocation {
     place: String,
     is_scheduled: bool,
     writer: Arc<tokio::sync::Mutex<Option<Writer>>>,
-    progress: Mutex<Progress>,
+    progress: Mutex<WriteProgress>,
 }
 
 #[derive(Default)]
-struct Progress {
+struct WriteProgress {
     /// This is the scheduled location, and the cluster has made a backup there.
     is_required: bool,
-    written: Positions,
+    written: GroupLogIndexes,
     reached_at: Option<Instant>,
     writing_since: Option<Instant>,
     /// The latest error and its time, unless a write has succeeded since.
@@ -56,15 +56,15 @@ struct Progress {
     retry_after: Duration,
 }
 
-impl Progress {
+impl WriteProgress {
     /// Whether failures are a problem. `backup now` may have written to a machine that no node can
     /// reach.
-    fn is_expected(&self) -> bool {
+    fn is_expected_to_work(&self) -> bool {
         self.is_required || self.reached_at.is_some_and(|at| at.elapsed() < ASSUME_REMOVED_AFTER)
     }
 
     fn is_due(&self) -> bool {
-        let delay = if self.is_expected() { FIRST_RETRY_DELAY } else { self.retry_after };
+        let delay = if self.is_expected_to_work() { FIRST_RETRY_DELAY } else { self.retry_after };
         self.failure.as_ref().is_none_or(|(_, at)| at.elapsed() >= delay)
     }
 
@@ -86,7 +86,7 @@ impl Recorder {
     }
 
     /// The locations that the catalog and the configuration name now.
-    fn targets(&self) -> Vec<Arc<Target>> {
+    fn targets(&self) -> Vec<Arc<TargetLocation>> {
         if !self.node.catalog.level().has(Feature::ConsentLog) {
             return Vec::new();
         }
@@ -98,7 +98,7 @@ impl Recorder {
             let is_scheduled = self.scheduled.as_ref() == Some(place);
             let target = targets.entry(place.clone()).or_insert_with(|| {
                 let place = place.clone();
-                Arc::new(Target { place, is_scheduled, ..Target::default() })
+                Arc::new(TargetLocation { place, is_scheduled, ..TargetLocation::default() })
             });
             let mut progress = target.progress.lock();
             if is_scheduled && !progress.is_required && known.contains(place) {
@@ -136,19 +136,19 @@ impl Recorder {
     pub(crate) async fn flush(self: Arc<Self>) {
         let mut writes = Vec::new();
         for target in self.targets() {
-            writes.push(self.write_last(target));
+            writes.push(self.write_before_shutdown(target));
         }
         futures::future::join_all(writes).await;
     }
 
-    async fn write_last(&self, target: Arc<Target>) {
+    async fn write_before_shutdown(&self, target: Arc<TargetLocation>) {
         let writer = target.writer.clone().lock_owned().await;
         self.write(target, writer, true).await;
     }
 
     async fn write(
         &self,
-        target: Arc<Target>,
+        target: Arc<TargetLocation>,
         mut slot: OwnedMutexGuard<Option<Writer>>,
         is_last: bool,
     ) {
@@ -176,7 +176,7 @@ impl Recorder {
                 progress.reached_at = Some(Instant::now());
             }
             Err(error) => {
-                let awaits_first_backup = target.is_scheduled && !progress.is_expected();
+                let awaits_first_backup = target.is_scheduled && !progress.is_expected_to_work();
                 if progress.failure.is_none() && !awaits_first_backup {
                     tracing::warn!(place, %error, "opt-outs cannot be written to a backup location");
                 }
@@ -187,7 +187,7 @@ impl Recorder {
         }
     }
 
-    fn problem(&self, target: &Target) -> Option<String> {
+    fn problem(&self, target: &TargetLocation) -> Option<String> {
         let progress = target.progress.lock();
         let is_slow = progress.writing_since.is_some_and(|at| at.elapsed() > SLOW_WRITE_THRESHOLD);
         let why = match &progress.failure {
@@ -197,8 +197,8 @@ impl Recorder {
             }
             None => return None,
         };
-        let matters =
-            progress.is_required || (progress.is_expected() && progress.lacks_changes(&self.node));
+        let matters = progress.is_required
+            || (progress.is_expected_to_work() && progress.lacks_changes(&self.node));
         matters.then(|| {
             format!(
                 "the consent log in {} is behind, so a restore from there would lose recent opt-outs: {why}",
@@ -210,11 +210,11 @@ impl Recorder {
     /// The number of locations that lack a change which this node has applied, apart from those out
     /// of its reach.
     pub(crate) fn lagging_locations(&self) -> u64 {
-        let stops = super::stops::position(&self.node.catalog.state());
-        let is_behind = |target: &&Arc<Target>| {
+        let stops = super::stops::last_change_index(&self.node.catalog.state());
+        let is_behind = |target: &&Arc<TargetLocation>| {
             let progress = target.progress.lock();
             let lacks_stops = progress.written.get(&None).is_some_and(|at| *at < stops);
-            (progress.is_expected() || progress.failure.is_none())
+            (progress.is_expected_to_work() || progress.failure.is_none())
                 && (progress.lacks_changes(&self.node)
                     || (lacks_stops && progress.failure.is_none()))
         };

@@ -48,7 +48,7 @@ impl Replica {
     /// The log index after which the journal has every change.
     pub(super) fn journal_start(&self) -> u64 {
         match self {
-            Replica::Catalog(catalog) => catalog.list_journal().start(),
+            Replica::Catalog(catalog) => catalog.suppression_journal().start(),
             Replica::Shard(shard) => shard.machine.consent_journal.lock().start(),
         }
     }
@@ -56,7 +56,7 @@ impl Replica {
     /// The log index after which nothing has changed.
     pub(super) fn journal_end(&self) -> u64 {
         match self {
-            Replica::Catalog(catalog) => catalog.list_journal().end(),
+            Replica::Catalog(catalog) => catalog.suppression_journal().end(),
             Replica::Shard(shard) => shard.machine.consent_journal.lock().end(),
         }
     }
@@ -84,7 +84,7 @@ impl Replica {
             Replica::Catalog(catalog) => {
                 let catalog = catalog.clone();
                 let read = spawn_blocking(move || {
-                    let noted = catalog.list_journal().after(after);
+                    let noted = catalog.suppression_journal().after(after);
                     noted.unwrap_or_else(|| {
                         list_changes::snapshot(&catalog.state().suppressions, applied, now)
                     })
@@ -93,14 +93,17 @@ impl Replica {
             }
             Replica::Shard(shard) => {
                 let machine = shard.machine.clone();
-                let hashes = spawn_blocking(move || shard_changes::candidates(&machine, after))
-                    .await
-                    .map_err(BackupError::store)?;
+                let hashes =
+                    spawn_blocking(move || shard_changes::possibly_changed_hashes(&machine, after))
+                        .await
+                        .map_err(BackupError::store)?;
                 for page in hashes.chunks(CUSTOMERS_AT_ONCE) {
                     let machine = shard.machine.clone();
                     let page = page.to_vec();
                     let read = spawn_blocking(move || {
-                        let collect = |hash| shard_changes::collect(&machine, hash, &mut span);
+                        let collect = |hash| {
+                            shard_changes::collect_consent_changes(&machine, hash, &mut span)
+                        };
                         page.into_iter().try_for_each(collect).map(|()| span)
                     })
                     .await

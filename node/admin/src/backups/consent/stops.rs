@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 
 /// The log index after which no pause or revocation has changed. Other definitions have no
 /// position.
-pub(super) fn position(state: &CatalogState) -> u64 {
+pub(super) fn last_change_index(state: &CatalogState) -> u64 {
     state.position.max(state.access.position)
 }
 
@@ -40,7 +40,7 @@ impl StopsWriter {
         applied: u64,
     ) -> Result<(), BackupError> {
         let state = node.catalog.state();
-        let index = applied.max(position(&state));
+        let index = applied.max(last_change_index(&state));
         if !Feature::CarriedStops.is_available_at(state.cluster.level) || index == self.index {
             return Ok(());
         }

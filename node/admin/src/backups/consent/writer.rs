@@ -4,7 +4,7 @@
 //! the log goes, so a writer can be dropped at any moment.
 
 use super::replica::Replica;
-use super::{Positions, files, positions_of, stops};
+use super::{GroupLogIndexes, files, positions_of, stops};
 use crate::backups::BackupError;
 use crate::backups::archive::Archive;
 use prost::Message;
@@ -19,7 +19,7 @@ use tokio::time::Instant;
 /// A file is full once it has this many bytes of changes.
 const MAX_FILE_BYTES: usize = 32 << 10;
 /// How often the file is written when nothing changes, to show that the log is up to date.
-const HEARTBEAT: Duration = Duration::from_secs(30);
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(30);
 
 pub(super) struct Writer {
     archive: Archive,
@@ -29,7 +29,7 @@ pub(super) struct Writer {
     key_as_of: Option<BackupInfo>,
     origin: String,
     /// Where the log must begin for this location's oldest backup.
-    base: Positions,
+    base: GroupLogIndexes,
     /// A file that the location has as long as it is the same one, and not an empty mount point,
     /// for example.
     anchor: String,
@@ -69,7 +69,7 @@ impl Writer {
         .await
         .map_err(BackupError::store)??;
         let key_as_of = node.catalog.state().cluster.last_backup.clone();
-        archive.adopt_key(is_scheduled).await?;
+        archive.adopt_newest_backup_key(is_scheduled).await?;
 
         let found = match restored.filter(|_| is_scheduled) {
             Some(restored) => archive.list().await?.ids().pop().map(|id| {
@@ -103,12 +103,12 @@ impl Writer {
 
     /// How far this writer has read each group. After a successful [`Self::write`], the location
     /// has all of that.
-    pub(super) fn positions(&self) -> Positions {
+    pub(super) fn positions(&self) -> GroupLogIndexes {
         self.file.spans.iter().map(|span| (span.shard, span.up_to)).collect()
     }
 
     /// How far the location has each group, according to the newest file of each node.
-    async fn stored_positions(&self, cluster: &str) -> Result<Positions, BackupError> {
+    async fn stored_positions(&self, cluster: &str) -> Result<GroupLogIndexes, BackupError> {
         let mut newest = BTreeMap::new();
         for file in files::list(&self.archive, files::CONSENT_FOLDER).await? {
             if file.cluster == cluster {
@@ -139,7 +139,7 @@ impl Writer {
     ) -> Result<(), BackupError> {
         let last_backup = node.catalog.state().cluster.last_backup.clone();
         if last_backup != self.key_as_of {
-            self.archive.adopt_key(self.is_scheduled).await?;
+            self.archive.adopt_newest_backup_key(self.is_scheduled).await?;
             self.key_as_of = last_backup;
             self.has_unsaved_changes = true;
             self.stops = stops::StopsWriter::default();
@@ -177,7 +177,7 @@ impl Writer {
             }
         }
 
-        if self.has_unsaved_changes || is_last || self.saved_at.elapsed() >= HEARTBEAT {
+        if self.has_unsaved_changes || is_last || self.saved_at.elapsed() >= HEARTBEAT_INTERVAL {
             self.save(node).await?;
         }
         if let Some(applied) = self.positions().get(&None).copied() {

@@ -13,15 +13,15 @@ use std::collections::BTreeSet;
 
 /// A survivor whose replica of a group has nothing that the restored one lacks.
 #[derive(Clone, Copy)]
-pub(super) struct Holder {
+pub(super) struct ReplicaHolder {
     pub node: NodeId,
     /// The node's log has been truncated, so it may lack entries that it once acknowledged.
     pub was_truncated: bool,
 }
 
 /// A shard that has a surviving replica.
-pub(super) struct Shard {
-    pub holders: Vec<Holder>,
+pub(super) struct SurvivingShard {
+    pub holders: Vec<ReplicaHolder>,
     /// The time of the restored replica's last change.
     pub last_at: i64,
 }
@@ -29,8 +29,8 @@ pub(super) struct Shard {
 /// Which survivors hold each group.
 pub(super) struct Coverage {
     pub survivors: BTreeSet<NodeId>,
-    pub catalog: Vec<Holder>,
-    pub shards: Vec<Option<Shard>>,
+    pub catalog: Vec<ReplicaHolder>,
+    pub shards: Vec<Option<SurvivingShard>>,
 }
 
 #[derive(Default)]
@@ -88,7 +88,7 @@ pub(super) fn find(cluster: &ClusterState, coverage: &Coverage) -> Gaps {
         gaps.consent.push(format!(
             "the customers of {shards} are missing, even with their earlier opt-outs"
         ));
-        gaps.advice = other_nodes(cluster, coverage, &missing);
+        gaps.advice = describe_non_survivors(cluster, coverage, &missing);
     }
     if !outdated.is_empty() {
         gaps.lacks.push(format!(
@@ -160,7 +160,7 @@ impl Voters {
     }
 
     /// Whether every majority includes a holder that still has all it acknowledged.
-    fn are_covered_by(&self, holders: &[Holder]) -> bool {
+    fn are_covered_by(&self, holders: &[ReplicaHolder]) -> bool {
         let intact = || holders.iter().filter(|holder| !holder.was_truncated);
         let is_lost = |voter: &&NodeId| intact().all(|holder| holder.node != **voter);
         self.all.iter().filter(is_lost).count() < self.majority
@@ -168,7 +168,11 @@ impl Voters {
 }
 
 /// Names the nodes, other than the survivors, to which the layout gives one of these shards.
-fn other_nodes(cluster: &ClusterState, coverage: &Coverage, shards: &[usize]) -> Option<String> {
+fn describe_non_survivors(
+    cluster: &ClusterState,
+    coverage: &Coverage,
+    shards: &[usize],
+) -> Option<String> {
     let voters = |shard: &usize| Voters::of_shard(cluster, *shard).all;
     let all: BTreeSet<NodeId> = shards.iter().flat_map(voters).collect();
     let name = |id: &NodeId| match cluster.nodes.get(id) {

@@ -3,7 +3,7 @@
 //! "Newest" follows Raft's rule for elections: the last entry's term counts first, then its index.
 //! A longer log from an earlier term may end in entries that were never committed.
 
-use super::gaps::Holder;
+use super::gaps::ReplicaHolder;
 use super::survivor::{ReplayedState, Survivor};
 use crate::backups::BackupError::{self, Damaged};
 use sojourn_cluster::{Machine, NodeId, Position};
@@ -21,7 +21,7 @@ pub(super) struct ChosenReplica<M> {
     /// The node that had it.
     pub node: NodeId,
     /// The survivors that have a replica which is no newer than this one.
-    pub holders: Vec<Holder>,
+    pub holders: Vec<ReplicaHolder>,
 }
 
 /// A replica that could be replayed.
@@ -61,7 +61,7 @@ impl<'a> ReplicaSelector<'a> {
     }
 
     /// The newest catalog, whose audit trail is then in the new cluster's history.
-    pub(super) fn catalog(&mut self) -> Result<ChosenReplica<CatalogMachine>, BackupError> {
+    pub(super) fn select_catalog(&mut self) -> Result<ChosenReplica<CatalogMachine>, BackupError> {
         const GROUP: &str = "the catalog";
         let history = self.history.clone();
         let copy_audit_trail = |_: &Survivor, candidate: &Candidate<CatalogMachine>| {
@@ -75,7 +75,7 @@ impl<'a> ReplicaSelector<'a> {
         };
 
         let mut damage = Vec::new();
-        let candidates = self.replay(GROUP, Survivor::catalog, &mut damage);
+        let candidates = self.replay(GROUP, Survivor::replay_catalog, &mut damage);
         let chosen = self.choose(GROUP, &candidates, copy_audit_trail, &mut damage)?;
         self.tolerate_damage(GROUP, chosen, damage)?.ok_or_else(|| {
             let nodes = sojourn_node_runtime::health::format_numbered_list(
@@ -88,7 +88,7 @@ impl<'a> ReplicaSelector<'a> {
 
     /// The newest replica of a shard, running on the new cluster's history; `None` if no survivor
     /// has one.
-    pub(super) fn shard(
+    pub(super) fn select_shard(
         &mut self,
         shard: u16,
     ) -> Result<Option<ChosenReplica<ShardMachine>>, BackupError> {
@@ -100,14 +100,14 @@ impl<'a> ReplicaSelector<'a> {
                 history.forget_shard(shard).map_err(|e| e.to_string())?;
             }
             copy_history(&candidate.machine, &history)?;
-            match survivor.shard(shard, &history)? {
+            match survivor.replay_shard(shard, &history)? {
                 Some((machine, _)) if machine.hash() == candidate.machine.hash() => Ok(machine),
                 _ => Err("its state differs once its history has been copied".to_owned()),
             }
         };
 
         let mut damage = Vec::new();
-        let replay = |survivor: &Survivor| survivor.shard(shard, &survivor.history);
+        let replay = |survivor: &Survivor| survivor.replay_shard(shard, &survivor.history);
         let candidates = self.replay(&group, replay, &mut damage);
         for candidate in &candidates {
             let last_at = candidate.machine.state.lock().last_at.0;
@@ -206,9 +206,9 @@ impl<'a> ReplicaSelector<'a> {
         )))
     }
 
-    fn holder<M>(&self, candidate: &Candidate<M>) -> Holder {
+    fn holder<M>(&self, candidate: &Candidate<M>) -> ReplicaHolder {
         let survivor = &self.survivors[candidate.survivor];
-        Holder { node: survivor.node, was_truncated: survivor.was_truncated }
+        ReplicaHolder { node: survivor.node, was_truncated: survivor.was_truncated }
     }
 
     /// The time of the survivor that is furthest behind, once all shards have been selected.

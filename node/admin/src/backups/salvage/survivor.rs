@@ -71,7 +71,7 @@ impl Survivor {
     }
 
     /// Replays the catalog; `None` if the node never received it.
-    pub(super) fn catalog(&self) -> Result<Option<ReplayedState<CatalogMachine>>, String> {
+    pub(super) fn replay_catalog(&self) -> Result<Option<ReplayedState<CatalogMachine>>, String> {
         let machine = Arc::new(CatalogMachine::new(self.history.clone()));
         let position = self
             .host
@@ -82,7 +82,7 @@ impl Survivor {
 
     /// Replays a shard on top of `history`, which is this node's or has received the shard from it.
     /// Returns `None` if the node has no replica of the shard.
-    pub(super) fn shard(
+    pub(super) fn replay_shard(
         &self,
         shard: u16,
         history: &Arc<Store>,

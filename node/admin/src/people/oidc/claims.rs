@@ -1,8 +1,8 @@
 //! What a provider reports about a person. A claim of an unexpected type is ignored, and never
 //! fails a login.
 
-use super::http::Object;
-use crate::people::fields::normalise;
+use super::http::JsonObject;
+use crate::people::fields::normalise_email;
 use serde_json::Value;
 use sojourn_proto::v1::{LoginProvider, LoginRule, TestedClaim};
 use std::collections::BTreeMap;
@@ -14,26 +14,26 @@ pub struct Claims {
     /// Why the user info could not be read, although the ID token lacks a claim that is needed.
     pub user_info_error: Option<String>,
     /// User info that only a test has fetched. It is shown, but decides nothing.
-    pub(super) unused_user_info: Object,
+    pub(super) unused_user_info: JsonObject,
     /// The claim that an administrator vouches for with `--email-claim`, or an empty string.
     pub(super) chosen_claim: String,
-    id_token: Object,
-    user_info: Object,
+    id_token: JsonObject,
+    user_info: JsonObject,
 }
 
 impl Claims {
-    pub(super) fn new(subject: String, id_token: Object) -> Claims {
+    pub(super) fn new(subject: String, id_token: JsonObject) -> Claims {
         Claims {
             subject,
             user_info_error: None,
-            unused_user_info: Object::new(),
+            unused_user_info: JsonObject::new(),
             chosen_claim: String::new(),
             id_token,
-            user_info: Object::new(),
+            user_info: JsonObject::new(),
         }
     }
 
-    pub(super) fn add_user_info(&mut self, info: Object) -> Result<(), String> {
+    pub(super) fn add_user_info(&mut self, info: JsonObject) -> Result<(), String> {
         let is_same = match info.get("sub") {
             Some(Value::String(subject)) => *subject == self.subject,
             Some(Value::Number(subject)) => subject.to_string() == self.subject,
@@ -112,9 +112,9 @@ impl Claims {
         };
         let is_denied = |claim: &str| !sent(&format!("{claim}_verified")).all(is_true);
         let is_copy = sent("email")
-            .flat_map(items)
+            .flat_map(as_list)
             .filter_map(Value::as_str)
-            .any(|address| normalise(address) == normalise(value));
+            .any(|address| normalise_email(address) == normalise_email(value));
         let has_own_verdict = path.ends_with("email") && self.has(&format!("{path}_verified"));
         let has_email = sent("email").any(|email| email.to_string().contains('@'));
         let replaces_email =
@@ -150,7 +150,7 @@ impl Claims {
     }
 
     /// Explains why a rule does not match.
-    pub fn mismatch(&self, path: &str, value: &str) -> &'static str {
+    pub fn explain_mismatch(&self, path: &str, value: &str) -> &'static str {
         if !self.has(path) {
             "the provider did not send this claim"
         } else if self.has_value(path, value) {
@@ -169,12 +169,12 @@ impl Claims {
             Value::Object(roles) => roles.get(value).is_some_and(is_granted),
             Value::Null | Value::Array(_) => false,
         };
-        self.get(path).into_iter().flat_map(items).any(equals)
+        self.get(path).into_iter().flat_map(as_list).any(equals)
     }
 
     /// Explains a claim that a rule needs and that the provider left out for its size, as Entra ID
     /// does with groups.
-    pub fn overage(&self, provider: &LoginProvider) -> Option<String> {
+    pub fn explain_omitted_claim(&self, provider: &LoginProvider) -> Option<String> {
         let is_left_out = |claim: &&String| {
             let is_elsewhere = self.has(&format!("_claim_names.{claim}"))
                 || (*claim == "groups" && self.get("hasgroups").is_some_and(is_true));
@@ -212,7 +212,7 @@ fn email_claim(provider: &LoginProvider) -> &str {
 
 /// Follows a dotted path. A claim's own name may contain dots, as `https://example.org/groups`
 /// does.
-fn find<'a>(claims: &'a Object, path: &str) -> Option<&'a Value> {
+fn find<'a>(claims: &'a JsonObject, path: &str) -> Option<&'a Value> {
     let nested = || {
         path.match_indices('.')
             .find_map(|(at, _)| find(claims.get(&path[..at])?.as_object()?, &path[at + 1..]))
@@ -221,7 +221,7 @@ fn find<'a>(claims: &'a Object, path: &str) -> Option<&'a Value> {
 }
 
 /// The items of a list, or any other value on its own.
-fn items(value: &Value) -> &[Value] {
+fn as_list(value: &Value) -> &[Value] {
     match value {
         Value::Array(items) => items,
         one => std::slice::from_ref(one),
@@ -299,7 +299,7 @@ mod tests {
                 json!({ "sub": KIM, "email": email, "upn": "bo@example.org", "groups": ["staff"] });
             let claims = claims_from(&token, &json!({ "email_verified": false }));
             assert!(!claims.matches("email", KIM));
-            assert!(claims.mismatch("email", KIM).contains("not verified"));
+            assert!(claims.explain_mismatch("email", KIM).contains("not verified"));
             assert!(claims.matches("groups", "staff") && claims.matches("sub", KIM));
             assert!(claims.matches("upn", "bo@example.org"));
         }

@@ -18,7 +18,7 @@ const CONCURRENT_REQUESTS: usize = 32;
 /// How much of a provider's error message is quoted.
 const MAX_QUOTED_ERROR_CHARS: usize = 300;
 
-pub(super) type Object = Map<String, Value>;
+pub(super) type JsonObject = Map<String, Value>;
 
 /// Whether secrets may be sent to a URL: it uses HTTPS, or stays on this machine.
 pub fn is_safe_for_secrets(url: &Url) -> bool {
@@ -31,7 +31,7 @@ pub fn is_safe_for_secrets(url: &Url) -> bool {
     url.scheme() == "https" || (url.scheme() == "http" && loopback)
 }
 
-pub(super) struct Http {
+pub(super) struct ProviderHttpClient {
     /// Honours `HTTPS_PROXY` and `NO_PROXY`.
     https: OnceLock<Client>,
     /// Never uses a proxy, which could read the secrets in an unencrypted request.
@@ -39,9 +39,9 @@ pub(super) struct Http {
     requests: Semaphore,
 }
 
-impl Default for Http {
+impl Default for ProviderHttpClient {
     fn default() -> Self {
-        Http {
+        ProviderHttpClient {
             https: OnceLock::new(),
             loopback: OnceLock::new(),
             requests: Semaphore::new(CONCURRENT_REQUESTS),
@@ -49,7 +49,7 @@ impl Default for Http {
     }
 }
 
-impl Http {
+impl ProviderHttpClient {
     pub fn request(&self, method: Method, url: Url) -> Result<RequestBuilder, String> {
         if !is_safe_for_secrets(&url) {
             return Err(format!("{url} does not use HTTPS"));
@@ -61,8 +61,8 @@ impl Http {
         Ok(request.header(ACCEPT, "application/json"))
     }
 
-    pub async fn get(&self, url: Url) -> Result<Object, String> {
-        self.send(self.request(Method::GET, url)?).await?.object()
+    pub async fn get(&self, url: Url) -> Result<JsonObject, String> {
+        self.send(self.request(Method::GET, url)?).await?.parse_json_object()
     }
 
     pub async fn send(&self, request: RequestBuilder) -> Result<Response, String> {
@@ -114,7 +114,7 @@ pub(super) struct Response {
 impl Response {
     /// The body of a successful response. An error quotes only the provider's message, as the rest
     /// may contain tokens.
-    pub fn object(&self) -> Result<Object, String> {
+    pub fn parse_json_object(&self) -> Result<JsonObject, String> {
         let json = self.json();
         if let Some(error) = json["error"].as_str() {
             let message = match json["error_description"].as_str() {

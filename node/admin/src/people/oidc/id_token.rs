@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod tests;
 
-use super::http::Object;
+use super::http::JsonObject;
 use super::{Claims, Configuration};
 use serde_json::Value;
 use sojourn_engine::access::jws::Jwt;
@@ -22,7 +22,7 @@ pub(super) struct Verifier<'a> {
 
 impl Verifier<'_> {
     /// Verifies an ID token. `now` is in seconds since 1970.
-    pub fn id_token(&self, token: &str, nonce: &str, now: f64) -> Result<Claims, String> {
+    pub fn verify_id_token(&self, token: &str, nonce: &str, now: f64) -> Result<Claims, String> {
         let token = self.verify_signature(token, "id_token_signing_alg_values_supported")?;
         self.check_issuer(&token.claims)?;
         self.check_audience(&token.claims)?;
@@ -40,7 +40,7 @@ impl Verifier<'_> {
     }
 
     /// Verifies user info that came as a signed token.
-    pub fn user_info(&self, token: &str) -> Result<Object, String> {
+    pub fn verify_user_info(&self, token: &str) -> Result<JsonObject, String> {
         let Jwt { claims, .. } =
             self.verify_signature(token, "userinfo_signing_alg_values_supported")?;
         if claims.contains_key("iss") {
@@ -78,7 +78,7 @@ impl Verifier<'_> {
         ))
     }
 
-    fn check_issuer(&self, claims: &Object) -> Result<(), String> {
+    fn check_issuer(&self, claims: &JsonObject) -> Result<(), String> {
         let found = string_claim(claims, "iss")?;
         let expected = self.provider.issuer.as_str();
         // Google may leave out the scheme.
@@ -89,7 +89,7 @@ impl Verifier<'_> {
         Err(format!("its issuer is {found:?}, not {expected:?}"))
     }
 
-    fn check_audience(&self, claims: &Object) -> Result<(), String> {
+    fn check_audience(&self, claims: &JsonObject) -> Result<(), String> {
         let client = &self.provider.client_id;
         let audiences = match claims.get("aud") {
             Some(Value::Array(several)) => several.as_slice(),
@@ -118,7 +118,7 @@ impl Verifier<'_> {
     }
 }
 
-fn string_claim<'a>(claims: &'a Object, name: &str) -> Result<&'a str, String> {
+fn string_claim<'a>(claims: &'a JsonObject, name: &str) -> Result<&'a str, String> {
     claims
         .get(name)
         .and_then(Value::as_str)

@@ -1,10 +1,10 @@
 //! Logs people in through a provider, and turns its claims into accounts and grants.
 
 use super::{find_provider, require_provider, with_provider_timeout};
-use crate::people::oidc::{Attempt, Claims};
+use crate::people::oidc::{Claims, LoginAttempt};
 use crate::people::record::PersonRecord;
 use crate::people::sessions::{self, Device};
-use crate::people::{PeopleService, codes, commit, fields, invitations, login, refused};
+use crate::people::{PeopleService, codes, commit, fields, invitations, login, refusal_status};
 use sojourn_engine::access::{ALL_WORKSPACES, AccessState, EXTERNAL, Permissions};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::ExternalIdentity;
@@ -20,8 +20,8 @@ pub(crate) async fn begin_login(
 ) -> Result<v1::BeginLoginResponse, Status> {
     let provider = require_provider(&service.api, &request.provider)?;
     let secret = codes::generate();
-    let attempt = Attempt { provider: &provider, secret: &secret, is_test: false };
-    let secrets = service.api.catalog.secrets(ALL_WORKSPACES);
+    let attempt = LoginAttempt { provider: &provider, secret: &secret, is_test: false };
+    let secrets = service.api.catalog.secret_reader(ALL_WORKSPACES);
     let url = with_provider_timeout(&call, service.logins.providers.begin(attempt, secrets))
         .await
         .map_err(|why| {
@@ -30,7 +30,7 @@ pub(crate) async fn begin_login(
                 "{} is unavailable; try again, or ask an administrator to check the server's log",
                 provider.title
             );
-            refused("provider_failed", text)
+            refusal_status("provider_failed", text)
         })?;
     Ok(v1::BeginLoginResponse { url, secret })
 }
@@ -42,7 +42,7 @@ pub(in crate::people) async fn finish_login(
     device: Device<'_>,
 ) -> Result<v1::LoginResponse, Status> {
     let provider = require_provider(api, &request.provider)?;
-    let attempt = Attempt { provider: &provider, secret: &request.secret, is_test: false };
+    let attempt = LoginAttempt { provider: &provider, secret: &request.secret, is_test: false };
     if !attempt.has_state(&request.state) {
         let text = "this login was not started in this browser; start again";
         return Err(login::record_failure(api, call, "wrong_state", 0, text));
@@ -59,7 +59,7 @@ pub(in crate::people) async fn finish_login(
         tracing::warn!(provider = provider.name, why, "cannot finish a login");
         provider_failed()
     })?;
-    for why in warnings(&provider, &claims) {
+    for why in claim_warnings(&provider, &claims) {
         tracing::warn!(provider = provider.name, why, "a login lacks claims");
     }
 
@@ -68,14 +68,16 @@ pub(in crate::people) async fn finish_login(
         login::record_failure(api, call, "no_access", person, text)
     };
     // If missing user info may be why the login fails, the account is left as it was.
-    let is_inconclusive = claims.user_info_error.is_some() && claims.overage(&provider).is_none();
+    let is_inconclusive =
+        claims.user_info_error.is_some() && claims.explain_omitted_claim(&provider).is_none();
 
     let started = commit(api, call, |state, change| {
         let provider = find_provider(state, &provider.name)
             .filter(|now| now.issuer == provider.issuer)
             .ok_or_else(|| no_access(0))?;
-        let mut record = match identify(state, provider, &claims, &request.invitation) {
-            Err(_) if is_inconclusive && address(provider, &claims).is_err() => {
+        let mut record = match find_or_create_person(state, provider, &claims, &request.invitation)
+        {
+            Err(_) if is_inconclusive && stored_email_from_claims(provider, &claims).is_err() => {
                 return Err(provider_failed());
             }
             identified => identified?,
@@ -102,29 +104,29 @@ pub(in crate::people) async fn finish_login(
 pub(super) async fn fetch_claims(
     service: &PeopleService,
     call: &CallContext,
-    attempt: Attempt<'_>,
+    attempt: LoginAttempt<'_>,
     code: &str,
 ) -> Result<Claims, String> {
     // Slow user info must be given up on before the whole login is.
     let deadline = Instant::now() + call.time_left() * 2 / 3;
-    let secrets = service.api.catalog.secrets(ALL_WORKSPACES);
+    let secrets = service.api.catalog.secret_reader(ALL_WORKSPACES);
     let providers = &service.logins.providers;
     with_provider_timeout(call, providers.finish(attempt, secrets, code, deadline)).await
 }
 
 /// What an administrator should know about claims that are missing or unusable.
-pub(super) fn warnings(provider: &LoginProvider, claims: &Claims) -> Vec<String> {
+pub(super) fn claim_warnings(provider: &LoginProvider, claims: &Claims) -> Vec<String> {
     let user_info = claims.user_info_error.as_ref().map(|why| {
         format!("only the ID token was used, because the user info cannot be read: {why}")
     });
-    let address = address(provider, claims).err();
-    let all = [user_info, claims.overage(provider), address];
+    let address = stored_email_from_claims(provider, claims).err();
+    let all = [user_info, claims.explain_omitted_claim(provider), address];
     all.into_iter().flatten().collect()
 }
 
 pub(super) fn explain_no_access(provider: &LoginProvider, claims: &Claims) -> String {
     let title = &provider.title;
-    if claims.overage(provider).is_some() {
+    if claims.explain_omitted_claim(provider).is_some() {
         return format!(
             "{title} did not report your groups, because you are in too many; ask an administrator to limit the groups \
              that it sends to Sojourn, or to invite you"
@@ -136,14 +138,17 @@ pub(super) fn explain_no_access(provider: &LoginProvider, claims: &Claims) -> St
 }
 
 /// The person's address as it is stored, or the reason why there is none.
-pub(super) fn address(provider: &LoginProvider, claims: &Claims) -> Result<String, String> {
+pub(super) fn stored_email_from_claims(
+    provider: &LoginProvider,
+    claims: &Claims,
+) -> Result<String, String> {
     let given = claims.email(provider)?;
     fields::validate_email(given).map_err(|_| format!("{given:?} is not a valid email address"))
 }
 
 /// Finds or creates the person. The key is the issuer and subject, because addresses change and get
 /// reassigned.
-pub(super) fn identify(
+pub(super) fn find_or_create_person(
     state: &AccessState,
     provider: &LoginProvider,
     claims: &Claims,
@@ -158,7 +163,7 @@ pub(super) fn identify(
         |id: &ExternalIdentity| id.issuer == identity.issuer && id.subject == identity.subject;
     let known =
         PersonRecord::find(state, |_, person| person.identity.as_ref().is_some_and(is_same));
-    let email = address(provider, claims).ok();
+    let email = stored_email_from_claims(provider, claims).ok();
     let holder = email.as_ref().and_then(|email| PersonRecord::by_email(state, email));
 
     let mut record = match (known, &email) {
@@ -168,7 +173,7 @@ pub(super) fn identify(
                 provider.title,
                 known.email()
             );
-            return Err(refused("identity_taken", text));
+            return Err(refusal_status("identity_taken", text));
         }
         (Some(known), _) => known,
         (None, _) if !invitation.is_empty() => invitations::redeem(state, invitation)?,
@@ -181,14 +186,14 @@ pub(super) fn identify(
                  password reset link and continue with {0} from there",
                 provider.title
             );
-            return Err(refused("email_taken", text));
+            return Err(refusal_status("email_taken", text));
         }
         (None, None) => {
             let text = format!(
                 "{} did not report a verified email address; ask an administrator for an invitation",
                 provider.title
             );
-            return Err(refused("no_email", text));
+            return Err(refusal_status("no_email", text));
         }
     };
 
@@ -219,7 +224,7 @@ pub(super) fn apply_rules(
     for rule in &provider.rules {
         let overridden =
             (record.principal.grants.iter()).any(|grant| grant.workspace == rule.workspace);
-        if let Some(permissions) = state.profile(&rule.workspace, &rule.profile)
+        if let Some(permissions) = state.profile_permissions(&rule.workspace, &rule.profile)
             && claims.matches(&rule.claim, &rule.value)
             && !overridden
         {

@@ -6,7 +6,7 @@ use sojourn_journey::customers::audience::{Audiences, Memberships};
 use std::collections::BTreeMap;
 
 /// The audiences that the customer is in, has just left or is due to join.
-pub(super) fn memberships(index: &Audiences, stored: &Memberships) -> Json {
+pub(super) fn memberships_to_json(index: &Audiences, stored: &Memberships) -> Json {
     let entries = index.all().iter().filter_map(|saved| {
         let entry = stored.get(saved.audience.key())?;
         Some(json!({
@@ -20,7 +20,7 @@ pub(super) fn memberships(index: &Audiences, stored: &Memberships) -> Json {
 }
 
 /// What the record keeps for each `happened`, `count` and `sum` in an audience's condition.
-pub(super) fn measures(index: &Audiences, stored: &Memberships) -> Json {
+pub(super) fn measures_to_json(index: &Audiences, stored: &Memberships) -> Json {
     let mut measures = BTreeMap::new();
     for measure in index.all().iter().flat_map(|s| s.audience.measures()) {
         let slots: Vec<Json> = measure

@@ -26,12 +26,13 @@ impl HookExport {
         let mut shortened = 0;
 
         for kept in state.hook_data.events(&self.workspace) {
-            let Some(how) = kept.concerns(&self.person) else {
+            let Some(how) = kept.match_strength(&self.person) else {
                 continue;
             };
             // A request can be doubtful as a whole, and still have an item that is clearly theirs.
-            let content = self.content(&kept.event).filter(|(part, _)| {
-                self.is_theirs(how) || (kept.event.request.is_some() && self.mentions_person(part))
+            let content = self.exportable_content(&kept.event).filter(|(part, _)| {
+                self.belongs_to_person(how)
+                    || (kept.event.request.is_some() && self.mentions_person(part))
             });
             let line = content.map(|(mut line, is_whole)| {
                 line["kind"] = "hook_event".into();
@@ -67,7 +68,7 @@ impl HookExport {
         (lines, notes.chain(shortened).collect())
     }
 
-    fn is_theirs(&self, how: MatchStrength) -> bool {
+    fn belongs_to_person(&self, how: MatchStrength) -> bool {
         how == MatchStrength::Identifier || (how == MatchStrength::Address && !self.is_shared)
     }
 
@@ -76,12 +77,12 @@ impl HookExport {
     }
 
     fn mentions_person(&self, json: &Json) -> bool {
-        self.person.find_in(&self.read(json)).is_some_and(|how| self.is_theirs(how))
+        self.person.find_in(&self.read(json)).is_some_and(|how| self.belongs_to_person(how))
     }
 
     /// The person's part of an event, and whether that is all of it; `None` if it cannot be
     /// separated from other people's.
-    fn content(&self, event: &KeptEvent) -> Option<(Json, bool)> {
+    fn exportable_content(&self, event: &KeptEvent) -> Option<(Json, bool)> {
         let (is_whole, content) = match (&event.request, &event.signal) {
             (Some(request), _) => {
                 let mut body = parse(&request.body);

@@ -1,7 +1,7 @@
 //! The lines of an export. Their fields are a public format, described in
 //! `docs/customers/privacy.md`.
 
-use super::audiences::{measures, memberships};
+use super::audiences::{measures_to_json, memberships_to_json};
 use serde_json::{Map, Value as Json, json};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::topics::{REASON_JOINED, choice_key};
@@ -19,26 +19,26 @@ use sojourn_proto::stored::cause::Cause;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 
-fn value(value: &Value) -> Json {
+fn value_to_json(value: &Value) -> Json {
     serde_json::from_str(&value.to_json()).unwrap_or_else(|_| value.to_text().into())
 }
 
-fn values<'a>(all: impl IntoIterator<Item = (&'a String, &'a Value)>) -> Json {
-    let all = all.into_iter().map(|(name, one)| (name.clone(), value(one)));
+fn values_to_json<'a>(all: impl IntoIterator<Item = (&'a String, &'a Value)>) -> Json {
+    let all = all.into_iter().map(|(name, one)| (name.clone(), value_to_json(one)));
     Json::Object(all.collect::<Map<_, _>>())
 }
 
-fn identifier(identifier: &Identifier) -> Json {
+fn identifier_to_json(identifier: &Identifier) -> Json {
     json!({ "name": identifier.name, "value": identifier.value })
 }
 
-fn time(at: Time) -> String {
+fn format_time(at: Time) -> String {
     at.to_string()
 }
 
 /// Appends stored JSON to an object without parsing it, so that numbers and the order of keys stay
 /// as they were sent.
-fn with_raw(object: &Json, fields: &[(&str, &[u8])]) -> String {
+fn append_raw_json(object: &Json, fields: &[(&str, &[u8])]) -> String {
     let mut line = object.to_string();
     line.pop();
     for (name, raw) in fields {
@@ -54,34 +54,34 @@ fn with_raw(object: &Json, fields: &[(&str, &[u8])]) -> String {
     line + "}"
 }
 
-pub(super) fn customer(workspace: &str, customer: &Customer, audiences: &Audiences) -> String {
+pub(super) fn customer_line(workspace: &str, customer: &Customer, audiences: &Audiences) -> String {
     let attributes = customer.attributes.iter().map(|(name, a)| (name, &a.value));
     let linked = customer
         .links
         .linked
         .iter()
-        .map(|link| json!({ "identifier": identifier(&link.identifier), "at": time(link.at) }));
+        .map(|link| json!({ "identifier": identifier_to_json(&link.identifier), "at": format_time(link.at) }));
     let early = customer.early.iter().map(
-        |fact| json!({ "journey": fact.journey, "path": fact.path, "value": value(&fact.value) }),
+        |fact| json!({ "journey": fact.journey, "path": fact.path, "value": value_to_json(&fact.value) }),
     );
     // A conflict's owner is another person, so only the identifier that this customer's signals
     // carried is exported.
-    let conflicts = customer.links.conflicts.iter().map(|c| identifier(&c.identifier));
+    let conflicts = customer.links.conflicts.iter().map(|c| identifier_to_json(&c.identifier));
     let groups = customer.assignments.iter().map(|((journey, split), one)| {
-        json!({ "journey": journey, "split": split, "group": one.group, "at": time(one.at) })
+        json!({ "journey": journey, "split": split, "group": one.group, "at": format_time(one.at) })
     });
 
     let line = json!({
         "kind": "customer",
         "workspace": workspace,
-        "key": identifier(&customer.key),
-        "identifiers": customer.identifiers.iter().map(identifier).collect::<Json>(),
+        "key": identifier_to_json(&customer.key),
+        "identifiers": customer.identifiers.iter().map(identifier_to_json).collect::<Json>(),
         "linked": linked.collect::<Json>(),
         "not_linked": conflicts.collect::<Json>(),
-        "attributes": values(attributes),
+        "attributes": values_to_json(attributes),
         "groups": groups.collect::<Json>(),
-        "audiences": memberships(audiences, &customer.audiences),
-        "measures": measures(audiences, &customer.audiences),
+        "audiences": memberships_to_json(audiences, &customer.audiences),
+        "measures": measures_to_json(audiences, &customer.audiences),
         "lookback_facts": early.collect::<Json>(),
     });
     line.to_string()
@@ -89,7 +89,7 @@ pub(super) fn customer(workspace: &str, customer: &Customer, audiences: &Audienc
 
 /// The entries for any spelling of these addresses, each once, and the changes to them that streams
 /// keep.
-pub(super) fn suppressions(
+pub(super) fn suppression_lines(
     catalog: &CatalogState,
     workspace: &str,
     addresses: impl IntoIterator<Item = String>,
@@ -102,7 +102,7 @@ pub(super) fn suppressions(
         {
             let line = json!({
                 "kind": "suppression_event",
-                "at": time(Time(change.at)),
+                "at": format_time(Time(change.at)),
                 "stream": change.stream,
                 "address": address,
                 "removed": change.removed,
@@ -110,7 +110,7 @@ pub(super) fn suppressions(
             events.push(line.to_string());
         }
         for entry in catalog.suppressions_of(workspace, &address) {
-            let line = suppression(&address, &entry);
+            let line = suppression_line(&address, &entry);
             lines.insert((entry.address, entry.reason, entry.topic), line);
         }
     }
@@ -118,14 +118,15 @@ pub(super) fn suppressions(
 }
 
 /// The topics that the customers with these record IDs have subscribed to or left.
-pub(super) fn topics<'a>(
+pub(super) fn topic_lines<'a>(
     catalog: &CatalogState,
     workspace: &str,
     records: impl Iterator<Item = &'a String>,
 ) -> Vec<String> {
     let keys = records.filter_map(|id| Some(choice_key(workspace, RecordId::parse(id)?)));
-    let mut choices =
-        Vec::from_iter(keys.flat_map(|key| catalog.suppressions.listed_as(workspace, &key)));
+    let mut choices = Vec::from_iter(
+        keys.flat_map(|key| catalog.suppressions.for_exact_address(workspace, &key)),
+    );
     // Leaving a topic overrides a subscription to it. Without a topic, the later choice counts.
     choices.sort_by_key(|choice| {
         let has_left = choice.reason != REASON_JOINED;
@@ -137,27 +138,27 @@ pub(super) fn topics<'a>(
             "kind": "topic",
             "topic": choice.topic,
             "subscribed": choice.reason == REASON_JOINED,
-            "at": time(Time(choice.at)),
+            "at": format_time(Time(choice.at)),
         });
         lines.insert(choice.topic, line.to_string());
     }
     lines.into_values().collect()
 }
 
-fn suppression(address: &str, entry: &v1::Suppression) -> String {
+fn suppression_line(address: &str, entry: &v1::Suppression) -> String {
     let reason = entry.reason().as_str_name().trim_start_matches("SUPPRESSION_REASON_");
     let line = json!({
         "kind": "suppression",
         "address": address,
         "reason": reason.to_lowercase(),
-        "at": time(Time(entry.at)),
+        "at": format_time(Time(entry.at)),
         "note": entry.note,
         "topic": (!entry.topic.is_empty()).then_some(&entry.topic),
     });
     line.to_string()
 }
 
-pub(super) fn execution(workspace: &str, execution: &Execution) -> String {
+pub(super) fn execution_line(workspace: &str, execution: &Execution) -> String {
     let facts = execution.facts.iter().map(|(path, fact)| (path, &fact.value));
     let line = json!({
         "kind": "execution",
@@ -168,43 +169,43 @@ pub(super) fn execution(workspace: &str, execution: &Execution) -> String {
         "status": execution.status.word(),
         "stage": execution.visit.stage,
         "outcome": execution.outcome,
-        "started_at": time(execution.started.at),
-        "ended_at": execution.ended.map(|ended| time(ended.at)),
-        "facts": values(facts),
-        "variables": values(&execution.vars),
-        "kept": values(&execution.kept),
+        "started_at": format_time(execution.started.at),
+        "ended_at": execution.ended.map(|ended| format_time(ended.at)),
+        "facts": values_to_json(facts),
+        "variables": values_to_json(&execution.vars),
+        "kept": values_to_json(&execution.kept),
     });
     line.to_string()
 }
 
-pub(crate) fn signal(at: Time, signal: &v1::Signal) -> String {
+pub(crate) fn signal_line(at: Time, signal: &v1::Signal) -> String {
     let identifiers =
         signal.identifiers.iter().map(|one| json!({ "name": one.name, "value": one.value }));
     let head = json!({
         "kind": "signal",
-        "received_at": time(at),
+        "received_at": format_time(at),
         "id": signal.id,
         "source": signal.source,
         "type": signal.r#type,
-        "time": signal.time.map(|micros| time(Time(micros))),
+        "time": signal.time.map(|micros| format_time(Time(micros))),
         "identifiers": identifiers.collect::<Json>(),
     });
     let raw = [("data", &signal.data[..]), ("attributes", &signal.attributes[..])];
-    with_raw(&head, &raw)
+    append_raw_json(&head, &raw)
 }
 
 /// The decision's signal or command, followed by its events.
-pub(super) fn decision(decision: &Decision) -> Vec<String> {
-    let at = time(decision.at);
+pub(super) fn decision_lines(decision: &Decision) -> Vec<String> {
+    let at = format_time(decision.at);
     let mut lines = Vec::new();
     match &decision.cause {
-        Cause::Signal(sent) => lines.push(signal(decision.at, sent)),
+        Cause::Signal(sent) => lines.push(signal_line(decision.at, sent)),
         Cause::Action(cause)
             if !cause.delivery.is_empty()
                 && cause.delivery != CHANNEL_DELIVERY_MARKER.as_bytes() =>
         {
             let head = json!({ "kind": "email", "at": at, "execution": cause.execution, "action_number": cause.action });
-            lines.push(with_raw(&head, &[("details", &cause.delivery[..])]));
+            lines.push(append_raw_json(&head, &[("details", &cause.delivery[..])]));
         }
         Cause::Sweep(_) => lines.extend(exclusion_event(decision).map(|email| {
             let details =
@@ -228,13 +229,13 @@ pub(super) fn decision(decision: &Decision) -> Vec<String> {
 
     for part in &decision.parts {
         let id = decision.execution_id(part).to_string();
-        lines.extend(part.events.iter().filter_map(|one| event(&id, one)));
+        lines.extend(part.events.iter().filter_map(|one| event_line(&id, one)));
     }
     lines
 }
 
 /// An event's line; `None` for those that hold nothing about the customer, such as timers.
-fn event(execution: &str, event: &Event) -> Option<String> {
+fn event_line(execution: &str, event: &Event) -> Option<String> {
     let mut raw = Vec::new();
     let mut line = match &event.what {
         EventKind::Action(action) => {
@@ -267,7 +268,7 @@ fn event(execution: &str, event: &Event) -> Option<String> {
         EventKind::Fact { path: name, value: new, changed: true, .. }
         | EventKind::Variable { name, value: new, changed: true }
         | EventKind::Kept { name, value: new } => {
-            json!({ "kind": "event", "event": "set", "name": name, "value": value(new) })
+            json!({ "kind": "event", "event": "set", "name": name, "value": value_to_json(new) })
         }
         EventKind::Inherited(inherited) => {
             json!({ "kind": "event", "event": "inherited", "from": inherited.from.key.to_string() })
@@ -280,6 +281,6 @@ fn event(execution: &str, event: &Event) -> Option<String> {
 
     line["execution"] = execution.into();
     line["number"] = event.number.into();
-    line["at"] = time(event.at).into();
-    Some(with_raw(&line, &raw))
+    line["at"] = format_time(event.at).into();
+    Some(append_raw_json(&line, &raw))
 }

@@ -57,13 +57,13 @@ impl PageToken for Cursor {
 }
 
 /// Reads one page of one record, on its shard's owner.
-pub(crate) async fn page(
+pub(crate) async fn read_page(
     api: &PrivacyService,
     shard: Arc<Shard>,
     workspace: &str,
     request: &ExportRecord,
 ) -> Result<ExportedPage, Status> {
-    let cursor = Cursor::decode(&request.cursor).ok_or_else(page_token::invalid)?;
+    let cursor = Cursor::decode(&request.cursor).ok_or_else(page_token::invalid_token_error)?;
     let key = identifier_from_proto(request.key.clone().unwrap_or_default());
     let workspace = workspace.to_owned();
     // A node of an earlier release expects the suppressions from here.
@@ -78,7 +78,8 @@ pub(crate) async fn page(
         let mut page = Page { shard: &shard, hash, record, lines: Vec::new(), bytes: 0 };
         let mut next = Some(cursor);
         while let Some(cursor) = next.filter(|_| !page.is_full()) {
-            next = page.step(cursor, catalog.as_deref()).map_err(|e| read_error_status(&e))?;
+            next =
+                page.add_lines_at(cursor, catalog.as_deref()).map_err(|e| read_error_status(&e))?;
         }
         Ok(ExportedPage { lines: page.lines, cursor: next.encode() })
     })
@@ -104,7 +105,7 @@ impl Page<'_> {
     }
 
     /// Adds the lines at a cursor, and returns the next cursor.
-    fn step(
+    fn add_lines_at(
         &mut self,
         cursor: Cursor,
         catalog: Option<&CatalogState>,
@@ -121,12 +122,12 @@ impl Page<'_> {
                     let view = shard.context.view();
                     let audiences =
                         view.workspace(workspace).map(|w| w.audiences.clone()).unwrap_or_default();
-                    self.push(lines::customer(workspace, &record.customer, &audiences));
+                    self.push(lines::customer_line(workspace, &record.customer, &audiences));
                     if let Some(catalog) = catalog {
                         let addresses = ADDRESS_NAMES
                             .iter()
                             .flat_map(|name| addresses_of(&record.customer, name));
-                        self.lines.extend(lines::suppressions(catalog, workspace, addresses));
+                        self.lines.extend(lines::suppression_lines(catalog, workspace, addresses));
                     }
                 }
                 Cursor::Active(0)
@@ -134,7 +135,7 @@ impl Page<'_> {
 
             Cursor::Active(at) => match record.executions.get(at) {
                 Some(execution) => {
-                    self.push(lines::execution(workspace, execution));
+                    self.push(lines::execution_line(workspace, execution));
                     Cursor::Active(at + 1)
                 }
                 None => Cursor::Ended(0, 0),
@@ -147,7 +148,7 @@ impl Page<'_> {
                     read::ended_executions(shard, first, last, ENDED_EXECUTIONS_PER_READ + 1)?;
                 for ended in found.iter().take(ENDED_EXECUTIONS_PER_READ) {
                     if ended.workspace == workspace && ended.execution.customer == *key {
-                        self.push(lines::execution(workspace, &ended.execution));
+                        self.push(lines::execution_line(workspace, &ended.execution));
                     }
                 }
                 match found.get(ENDED_EXECUTIONS_PER_READ) {
@@ -166,7 +167,9 @@ impl Page<'_> {
                     let decision = Decision::decode(&entry.bytes)?;
                     let is_theirs = decision.workspace == workspace && decision.customer == *key;
                     if is_theirs && (entry.index, entry.sub) >= (index, sub) {
-                        lines::decision(&decision).into_iter().for_each(|line| self.push(line));
+                        lines::decision_lines(&decision)
+                            .into_iter()
+                            .for_each(|line| self.push(line));
                     }
                     Ok(true)
                 })?;

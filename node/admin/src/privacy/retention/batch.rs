@@ -27,7 +27,7 @@ const PSEUDONYM: &str = "inactive";
 pub(super) const ACTOR: &str = "sojourn";
 
 /// Describes a customer for a batch; `None` if they are no longer inactive.
-pub(super) async fn candidate(
+pub(super) async fn candidate_if_inactive(
     api: &PrivacyService,
     workspace: &str,
     id: String,
@@ -35,7 +35,7 @@ pub(super) async fn candidate(
 ) -> Result<Option<Erasure>, Status> {
     let call = CallContext::internal();
     let start = std::slice::from_ref(&id);
-    let found = records::find(api, &call, workspace, start, i64::MAX).await?;
+    let found = records::inspect_with_linked(api, &call, workspace, start, i64::MAX).await?;
     let since = found.get(&id).and_then(|record| record.inactive_since);
     if since.is_none_or(|since| since >= before) {
         return Ok(None);
@@ -68,7 +68,8 @@ pub(super) async fn start(
         // message.
         let mut suppress = Vec::new();
         for candidate in &candidates {
-            suppress.extend(records::hide_addresses(&mut candidate.clone(), state).suppress);
+            suppress
+                .extend(records::hash_suppressions_change(&mut candidate.clone(), state).suppress);
         }
         suppress.retain(|entry| {
             entry.reason() == SuppressionReason::Unsubscribed || outlasts_erasure(entry)
@@ -117,7 +118,7 @@ pub(in crate::privacy) async fn remove(
     let each = futures::stream::iter(each).buffered(MAX_CONCURRENT_CUSTOMERS);
     let erased: Vec<bool> = each.try_collect().await?;
     let finish = |stored: &mut Erasure, state: &CatalogState| finish(stored, &erased, state);
-    coordinator::update(api, std::slice::from_ref(&batch.id), finish).await
+    coordinator::update_erasures(api, std::slice::from_ref(&batch.id), finish).await
 }
 
 /// Returns whether the customer has been erased, now or by an earlier attempt.
@@ -174,7 +175,7 @@ fn finish(batch: &mut Erasure, erased: &[bool], state: &CatalogState) -> Erasure
     }
     let candidates = std::mem::take(&mut batch.candidates).into_iter();
     for (mut customer, _) in candidates.zip(erased).filter(|(_, erased)| **erased) {
-        change.lift.extend(records::hide_addresses(&mut customer, state).lift);
+        change.lift.extend(records::hash_suppressions_change(&mut customer, state).lift);
         batch.record_counts.push(customer.records.len() as u32);
         batch.address_counts.push(customer.addresses.len() as u32);
         batch.records.extend(customer.records);

@@ -1,11 +1,11 @@
 //! The retention period for history. Each shard's owner applies it; see [`sojourn_engine::expiry`].
 
-use super::{DAY_MICROS, change, policy, preview::dry_run};
+use super::{DAY_MICROS, change_period, policy, preview::dry_run};
 use crate::privacy::service::PrivacyService;
 use sojourn_engine::catalog::retention::HISTORY_SETTING;
 use sojourn_engine::clock;
 use sojourn_journey::data::time::Span;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;
 use tonic::Status;
@@ -15,7 +15,7 @@ pub(in crate::privacy) async fn get(
     _: &CallContext,
     request: &v1::GetRetentionRequest,
 ) -> Result<v1::RetentionPolicy, Status> {
-    Ok(policy(&api.catalog.state(), workspace(&request.workspace)?, HISTORY_SETTING))
+    Ok(policy(&api.catalog.state(), validate_workspace(&request.workspace)?, HISTORY_SETTING))
 }
 
 pub(in crate::privacy) async fn set(
@@ -23,7 +23,7 @@ pub(in crate::privacy) async fn set(
     call: &CallContext,
     request: &v1::SetRetentionRequest,
 ) -> Result<v1::RetentionPolicy, Status> {
-    change(api, call, request, HISTORY_SETTING).await
+    change_period(api, call, request, HISTORY_SETTING).await
 }
 
 pub(in crate::privacy) async fn preview(
@@ -36,7 +36,7 @@ pub(in crate::privacy) async fn preview(
 
 /// Sets a dry run's cutoff and warnings. `period` is how long a shard would keep history, in
 /// microseconds.
-pub(super) fn describe(
+pub(super) fn set_cutoff_and_warnings(
     api: &PrivacyService,
     space: &str,
     days: u32,

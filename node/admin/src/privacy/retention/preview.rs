@@ -4,7 +4,7 @@ use super::search::{self, MAX_EXAMPLES};
 use super::{CUSTOMERS_SETTING, DAY_MICROS, cutoff, history, validate};
 use crate::privacy::service::PrivacyService;
 use sojourn_engine::clock;
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::page_token::{self, Hex, PageToken, Protobuf};
 use sojourn_proto::cluster::FindInactive;
@@ -32,7 +32,7 @@ sojourn_node_runtime::page_token! {
 }
 
 /// Ties a token to one dry run.
-fn seal(
+fn token_signature(
     api: &PrivacyService,
     workspace: &str,
     setting: &str,
@@ -58,11 +58,11 @@ pub(super) fn is_valid_confirmation(
     Confirmation::decode(text).is_some_and(|found| {
         let age = clock::wall().0.abs_diff(found.started_at.0.cast_signed());
         age < DAY_MICROS.unsigned_abs()
-            && found.seal == seal(api, workspace, setting, days, found.started_at)
+            && found.seal == token_signature(api, workspace, setting, days, found.started_at)
     })
 }
 
-fn add(total: &mut v1::RetentionCounts, part: v1::RetentionCounts) {
+fn add_to_total(total: &mut v1::RetentionCounts, part: v1::RetentionCounts) {
     total.inactive = total.inactive.saturating_add(part.inactive);
     total.active = total.active.saturating_add(part.active);
     total.in_journey = total.in_journey.saturating_add(part.in_journey);
@@ -90,16 +90,17 @@ pub(super) async fn dry_run(
     request: v1::PreviewRetentionRequest,
     setting: &str,
 ) -> Result<v1::PreviewRetentionResponse, Status> {
-    let space = workspace(&request.workspace)?;
+    let space = validate_workspace(&request.workspace)?;
     let days = request.days;
     validate(days)?;
 
-    let belongs =
-        |token: &Progress| token.seal == seal(api, space, setting, days, token.started_at);
+    let belongs = |token: &Progress| {
+        token.seal == token_signature(api, space, setting, days, token.started_at)
+    };
     let mut progress = page_token::read_if(&request.page_token, belongs)?.unwrap_or_else(|| {
         let started_at = Hex(clock::wall().0.cast_unsigned());
         Progress {
-            seal: seal(api, space, setting, days, started_at),
+            seal: token_signature(api, space, setting, days, started_at),
             started_at,
             shard: 0,
             after: None,
@@ -122,13 +123,13 @@ pub(super) async fn dry_run(
         };
         let found = search::find_inactive(api, &call, space, part).await?;
         if setting != CUSTOMERS_SETTING {
-            history::describe(api, space, days, found.history_period, &mut response);
+            history::set_cutoff_and_warnings(api, space, days, found.history_period, &mut response);
         }
 
         let named = usize::try_from(progress.counts.0.inactive).unwrap_or(usize::MAX);
         let room = MAX_EXAMPLES.saturating_sub(named);
         response.examples.extend(found.examples.into_iter().take(room));
-        add(&mut progress.counts.0, found.counts.unwrap_or_default());
+        add_to_total(&mut progress.counts.0, found.counts.unwrap_or_default());
         progress.after = found.next.map(Hex);
         progress.shard += u16::from(found.next.is_none());
         if Instant::now() >= until {

@@ -8,7 +8,7 @@ use crate::privacy::settings;
 use futures::StreamExt;
 use serde::{Deserialize, Serialize};
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::retention::LATEST_RUN;
+use sojourn_engine::catalog::retention::LATEST_RUN_SETTING;
 use sojourn_engine::clock;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -29,8 +29,8 @@ const RETRY_DELAY: Duration = Duration::from_secs(60);
 /// How long a run waits for a batch to be erased.
 const BATCH_TIMEOUT: Duration = Duration::from_secs(60);
 /// A batch is full at this many customers, or once they have this many records and addresses.
-const BATCH_CUSTOMERS: usize = 250;
-const BATCH_HASHES: usize = 2_000;
+const MAX_CUSTOMERS_PER_BATCH: usize = 250;
+const MAX_HASHES_PER_BATCH: usize = 2_000;
 /// The most batches in the cluster that may wait for the nodes to purge. Every node keeps them
 /// decoded until then.
 const MAX_UNPURGED_BATCHES: usize = 2_000;
@@ -54,7 +54,7 @@ pub(super) struct Run {
 
 impl Run {
     pub fn latest(state: &CatalogState, workspace: &str) -> Option<Run> {
-        serde_json::from_str(&state.privacy_settings.get(workspace, LATEST_RUN)?.text).ok()
+        serde_json::from_str(&state.privacy_settings.get(workspace, LATEST_RUN_SETTING)?.text).ok()
     }
 
     pub fn to_proto(self) -> v1::RetentionRun {
@@ -162,8 +162,9 @@ impl ActiveRun<'_> {
         self.erase_batch().await?;
 
         let text = serde_json::to_string(&self.run).ok();
-        let prepare =
-            |state: &CatalogState| Ok(settings::change(state, workspace, LATEST_RUN, text));
+        let prepare = |state: &CatalogState| {
+            Ok(settings::change_if_different(state, workspace, LATEST_RUN_SETTING, text))
+        };
         api.catalog
             .change_without_awaiting_view(ACTOR, limits::DEFAULT_REQUEST_DEADLINE, prepare)
             .await
@@ -200,7 +201,7 @@ impl ActiveRun<'_> {
         let workspace = self.workspace;
         let mut each = Vec::new();
         for id in records {
-            each.push(batch::candidate(api, workspace, id, self.run.inactive_before));
+            each.push(batch::candidate_if_inactive(api, workspace, id, self.run.inactive_before));
         }
         let each = futures::stream::iter(each).buffered(MAX_CONCURRENT_CUSTOMERS);
 
@@ -216,7 +217,7 @@ impl ActiveRun<'_> {
             }
             let hashes: usize =
                 self.candidates.iter().map(|c| c.records.len() + c.addresses.len()).sum();
-            if self.candidates.len() >= BATCH_CUSTOMERS || hashes >= BATCH_HASHES {
+            if self.candidates.len() >= MAX_CUSTOMERS_PER_BATCH || hashes >= MAX_HASHES_PER_BATCH {
                 self.erase_batch().await?;
             }
         }

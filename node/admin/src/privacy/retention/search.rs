@@ -46,13 +46,13 @@ fn has_chosen_topics(state: &CatalogState, record: &CustomerState, since: i64) -
     let workspace = record.workspace.as_str();
     record.customer.owned_identifiers().any(|identifier| {
         let key = choice_key(workspace, RecordId::from_key(workspace, identifier));
-        let mut choices = state.suppressions.listed_as(workspace, &key);
+        let mut choices = state.suppressions.for_exact_address(workspace, &key);
         choices.any(|choice| choice.at >= since)
     })
 }
 
 /// Answers a request on the shard's owner.
-pub(in crate::privacy) async fn at_owner(
+pub(in crate::privacy) async fn scan_on_owner(
     api: &PrivacyService,
     shard: Arc<Shard>,
     workspace: String,
@@ -67,7 +67,7 @@ pub(in crate::privacy) async fn at_owner(
         let is_late = || Instant::now() >= until;
         let cutoff = (request.history_days > 0).then(|| {
             found.history_period =
-                expiry::period(&shard.context, &workspace, request.history_days).0;
+                expiry::effective_retention(&shard.context, &workspace, request.history_days).0;
             Time(clock::wall().0 - found.history_period)
         });
 

@@ -3,7 +3,7 @@
 
 use super::table::{AxisKey, Table};
 use super::{cell, drill_down_records, heading, plain_heading, total_heading};
-use crate::dashboards::conditions::short_name;
+use crate::dashboards::conditions::strip_property_prefix;
 use crate::dashboards::config::set_unless_empty;
 use crate::dashboards::definition::ATTRIBUTION_MODELS;
 use crate::dashboards::plan::CardPlan;
@@ -99,11 +99,15 @@ pub(super) fn table(plan: &CardPlan, report: &Attribution) -> Table {
         .card
         .variable
         .iter()
-        .map(|variable| plain_heading(format!("Sum of {}", short_name(variable))));
+        .map(|variable| plain_heading(format!("Sum of {}", strip_property_prefix(variable))));
     let name = ATTRIBUTION_MODELS.iter().find(|(key, _)| *key == model);
     let card = CardResult {
         metric: format!("Conversions by channel, {} model", name.map_or(model, |(_, name)| *name)),
-        row_heading: plan.card.channel.as_deref().map_or_else(|| "Channel".to_owned(), short_name),
+        row_heading: plan
+            .card
+            .channel
+            .as_deref()
+            .map_or_else(|| "Channel".to_owned(), strip_property_prefix),
         columns: std::iter::once(plain_heading("Conversions")).chain(value_column).collect(),
         rows,
         ..Default::default()

@@ -25,8 +25,8 @@ struct CohortProgress<'a> {
 impl<'a> CohortProgress<'a> {
     fn new(cohort: &'a Cohort, metric: Metric) -> Result<CohortProgress<'a>, &'static str> {
         let counts = match metric {
-            Metric::Conversion => Some(cohort.converted_in().ok_or(NO_GOAL_ERROR)?),
-            _ => cohort.active_in(),
+            Metric::Conversion => Some(cohort.conversions_per_period().ok_or(NO_GOAL_ERROR)?),
+            _ => cohort.active_per_period(),
         };
         match (counts, &cohort.bounds, cohort.started, cohort.complete) {
             (Some(counts), Some(bounds), Some(started), Some(complete))
@@ -97,11 +97,12 @@ pub(super) fn table(plan: &CardPlan, report: &Retention) -> Result<Table, String
         }
     }
 
-    let later = (0..periods).map(|at| plain_heading(format!("{} {at}", headings::title(unit))));
+    let later =
+        (0..periods).map(|at| plain_heading(format!("{} {at}", headings::axis_title(unit))));
     let keys = (AxisKey::ordinals(rows.len()), AxisKey::ordinals(1 + periods));
     let card = CardResult {
         metric: metric_label(plan),
-        row_heading: headings::title(&format!("begun_{unit}")),
+        row_heading: headings::axis_title(&format!("begun_{unit}")),
         columns: std::iter::once(plain_heading(path_noun(plan))).chain(later).collect(),
         rows,
         notes,

@@ -3,7 +3,7 @@
 use super::formula::BLANK_CELLS_WARNING;
 use super::table::{Axis, AxisKey, AxisPosition, Table};
 use super::{cell, headings, plain_heading};
-use crate::dashboards::conditions::short_name;
+use crate::dashboards::conditions::strip_property_prefix;
 use crate::dashboards::emails::{RATE_COLUMNS, purchase_window};
 use crate::dashboards::plan::CardPlan;
 use sojourn_proto::v1::{CardCell, CardResult, CardUnit};
@@ -40,7 +40,7 @@ pub(in crate::dashboards) fn emails_table(
         columns.extend([plain_heading("Conversions"), plain_heading("Revenue")]);
         notes.push(format!(
             "revenue is the {} of each {}, credited to the customer's last email if that was at most {} earlier, whether or not they opened it",
-            short_name(variable),
+            strip_property_prefix(variable),
             card.activities.join(" or "),
             purchase_window(card)
         ));
@@ -61,7 +61,7 @@ pub(in crate::dashboards) fn emails_table(
     let row_heading = match card.by.as_deref().unwrap_or_default() {
         "event.full_name" => "Message".to_owned(),
         "event.journey" => "Journey".to_owned(),
-        unit => headings::title(unit),
+        unit => headings::axis_title(unit),
     };
     Ok(Table {
         card: CardResult {

@@ -102,7 +102,7 @@ fn missing_periods(axis: &Axis, plan: &CardPlan) -> Vec<(AxisKey, CardHeading)> 
             let days = (1..).map(|count| grain.shift(*first, count)).take_while(|day| day < end);
             let entry =
                 |day| (AxisKey::Period(*grain, day), headings::period_heading(plan, *grain, day));
-            missing.extend(days.take(limits::CARD_EMPTY_PERIODS).map(entry));
+            missing.extend(days.take(limits::MAX_CARD_EMPTY_PERIODS).map(entry));
         }
     }
     missing

@@ -158,13 +158,13 @@ pub(super) fn table(plan: &CardPlan, report: &Funnel) -> Table {
     let columns = steps.into_iter().chain([plain_heading("Conversion rate")]);
     let result = CardResult {
         metric,
-        row_heading: headings::title(axis),
+        row_heading: headings::axis_title(axis),
         columns: columns.chain(stopped).collect(),
         notes: split_note(plan).into_iter().chain(card.by.iter().map(repeated)).collect(),
         rows,
         ..Default::default()
     };
-    let keys = (headings::keys(&groups), AxisKey::ordinals(result.columns.len()));
+    let keys = (headings::keys_with_total(&groups), AxisKey::ordinals(result.columns.len()));
     let nobody = StepCounts::new(plan, Vec::new(), Vec::new(), None);
     Table::new(result, keys, row(total_heading(), &nobody).cells)
 }

@@ -3,7 +3,7 @@
 use super::table::AxisKey;
 use super::{heading, plain_heading};
 use crate::dashboards::calendar::{Grain, midnight};
-use crate::dashboards::conditions::short_name;
+use crate::dashboards::conditions::strip_property_prefix;
 use crate::dashboards::plan::CardPlan;
 use crate::limits;
 use jiff::Timestamp;
@@ -31,13 +31,13 @@ pub(super) fn is_property(axis: &str) -> bool {
 }
 
 /// The name of a grouping.
-pub(super) fn title(axis: &str) -> String {
+pub(super) fn axis_title(axis: &str) -> String {
     let unit = |name: &str| match name {
         "weekday" => "day of the week".to_owned(),
         name => name.to_owned(),
     };
     if is_property(axis) {
-        return short_name(axis);
+        return strip_property_prefix(axis);
     }
     let words = match (axis, axis.strip_prefix("begun_")) {
         (_, Some(name)) => format!("start {}", unit(name)),
@@ -105,7 +105,7 @@ pub(super) fn groups(plan: &CardPlan, axis: &str, keys: &[AxisEntry]) -> Vec<Axi
 }
 
 /// The keys of these groups and of their total.
-pub(super) fn keys(groups: &[AxisGroup]) -> Vec<AxisKey> {
+pub(super) fn keys_with_total(groups: &[AxisGroup]) -> Vec<AxisKey> {
     groups.iter().map(|group| group.key.clone()).chain([AxisKey::Total]).collect()
 }
 
@@ -121,13 +121,13 @@ fn padding_periods(plan: &CardPlan, grain: Grain, days: &[Date]) -> (Vec<Date>, 
         std::iter::successors(start, move |day| Some(grain.shift(*day, step)))
     };
     let next = days.last().map(|day| grain.shift(*day, 1));
-    let after: Vec<Date> = from(next.or(first.map(|day| grain.start(day))), 1)
+    let after: Vec<Date> = from(next.or(first.map(|day| grain.first_day_of_unit(day))), 1)
         .take_while(|day| end.is_some_and(|end| *day <= end))
-        .take(limits::CARD_EMPTY_PERIODS)
+        .take(limits::MAX_CARD_EMPTY_PERIODS)
         .collect();
     let mut before: Vec<Date> = from(days.first().map(|day| grain.shift(*day, -1)), -1)
-        .take_while(|day| first.is_some_and(|first| *day >= grain.start(first)))
-        .take(limits::CARD_EMPTY_PERIODS)
+        .take_while(|day| first.is_some_and(|first| *day >= grain.first_day_of_unit(first)))
+        .take(limits::MAX_CARD_EMPTY_PERIODS)
         .collect();
     before.reverse();
     (before, after)

@@ -6,7 +6,7 @@ use super::{
     NO_GOAL_ERROR, cell, count_cell, drill_down_records, path_noun, plain_heading, share_cell,
     total_heading,
 };
-use crate::dashboards::conditions::{Conditions, short_name};
+use crate::dashboards::conditions::{Conditions, strip_property_prefix};
 use crate::dashboards::definition::Metric;
 use crate::dashboards::plan::CardPlan;
 use serde_json::{Value, json};
@@ -50,7 +50,7 @@ pub(super) fn table(plan: &CardPlan, report: &Pivot) -> Result<Table, String> {
     };
     let headings = columns.iter().map(|column| column.heading.clone());
     let result = CardResult {
-        row_heading: card.by.as_deref().map(headings::title).unwrap_or_default(),
+        row_heading: card.by.as_deref().map(headings::axis_title).unwrap_or_default(),
         columns: headings.chain([last]).collect(),
         rows: rows.iter().map(Some).chain([None]).map(row).collect(),
         warnings: missing_amounts_warning(plan, report)
@@ -61,12 +61,12 @@ pub(super) fn table(plan: &CardPlan, report: &Pivot) -> Result<Table, String> {
         metric,
         ..Default::default()
     };
-    let keys = (headings::keys(&rows), headings::keys(&columns));
+    let keys = (headings::keys_with_total(&rows), headings::keys_with_total(&columns));
     Ok(Table::new(result, keys, vec![metric_cell(plan, None, [None, None])]))
 }
 
 fn metric_label(plan: &CardPlan) -> String {
-    let variable = short_name(plan.card.variable.as_deref().unwrap_or_default());
+    let variable = strip_property_prefix(plan.card.variable.as_deref().unwrap_or_default());
     let (mut label, link) = match plan.card.metric() {
         Metric::Paths => (path_noun(plan).to_owned(), "reaching"),
         Metric::Customers => ("Customers".to_owned(), "reaching"),

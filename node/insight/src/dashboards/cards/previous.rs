@@ -93,7 +93,7 @@ fn match_axes(
         let mut is_partial = false;
         let mut is_unequal = false;
         let earlier = match *key {
-            AxisKey::Period(grain, day) => match comparison.counterpart(grain, day) {
+            AxisKey::Period(grain, day) => match comparison.earlier_unit_start(grain, day) {
                 Some(start) => {
                     let before = headings::period_heading(plan, grain, start);
                     is_partial = before.incomplete;

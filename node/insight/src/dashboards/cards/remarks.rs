@@ -21,7 +21,7 @@ pub(super) fn add_to_table(table: &mut Table, plan: &CardPlan, reported: Vec<War
         let is_about = |name: &str| warning.name.as_deref() == Some(name);
         // Names that the user did not write are not typos, even if the log does not have them yet.
         let is_built_in = plan.card.kind == Kind::Emails
-            && (is_about(emails::SENT) || plan.card.axes().any(is_about));
+            && (is_about(emails::SENT_ACTIVITY) || plan.card.axes().any(is_about));
         let filter = filters.iter().find(|one| is_about(&one.property.key()));
         let lacking = |whose: &str, filter: &FilterSelection| {
             format!("the filter {} needs {}, but {whose}", filter.title, filter.property)

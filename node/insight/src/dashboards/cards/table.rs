@@ -161,7 +161,7 @@ impl Table {
 
 /// Checks that a table with `each` numbers in every cell is small enough to be matched with others.
 pub(super) fn check_size(rows: &Axis, columns: &Axis, each: usize) -> Result<(), String> {
-    if rows.0.len() * columns.0.len() * each <= limits::NUMBERS_PER_CALCULATED_CARD {
+    if rows.0.len() * columns.0.len() * each <= limits::MAX_NUMBERS_PER_CALCULATED_CARD {
         Ok(())
     } else {
         Err(TOO_MANY_CELLS.to_owned())

@@ -10,7 +10,7 @@ use sojourn_proto::v1::{CardCell, CardFormat, CardResult, CardUnit};
 use std::collections::BTreeMap;
 
 /// Sets the formats of a card's columns and terms, and the texts of its cells.
-pub(in crate::dashboards) fn format(card: &mut CardResult, kind: Kind, unit: &Unit) {
+pub(in crate::dashboards) fn format_card(card: &mut CardResult, kind: Kind, unit: &Unit) {
     // On these cards, the unit is that of one column.
     let value_column = match kind {
         Kind::Attribution => Some(1),
@@ -44,7 +44,7 @@ pub(in crate::dashboards) fn format(card: &mut CardResult, kind: Kind, unit: &Un
         shared.merge(*values);
     }
     let formats = (0..columns.len()).map(|column| {
-        let plain = decimals[&group(column)].format();
+        let plain = decimals[&group(column)].choose_format();
         if has_unit(column) {
             CardFormat {
                 decimals: unit.decimals.map_or(plain.decimals, u32::from),
@@ -56,7 +56,7 @@ pub(in crate::dashboards) fn format(card: &mut CardResult, kind: Kind, unit: &Un
         }
     });
     let formats: Vec<CardFormat> = formats.collect();
-    let of_terms: Vec<CardFormat> = terms.iter().map(NumberSummary::format).collect();
+    let of_terms: Vec<CardFormat> = terms.iter().map(NumberSummary::choose_format).collect();
 
     for row in &mut card.rows {
         for (cell, format) in row.cells.iter_mut().zip(&formats) {
@@ -115,13 +115,13 @@ impl NumberSummary {
     }
 
     /// Whole numbers get no decimals. Small ones get enough for the largest to show two digits.
-    fn format(&self) -> CardFormat {
+    fn choose_format(&self) -> CardFormat {
         let usual = if self.unit == CardUnit::Share { 1 } else { 2 };
         let shows_two = |decimals: &u8| self.largest * 10_f64.powi((*decimals).into()) >= 10.0;
-        let decimals = (usual..limits::UNIT_DECIMALS).find(shows_two);
+        let decimals = (usual..limits::MAX_UNIT_DECIMALS).find(shows_two);
         CardFormat {
             decimals: if self.has_fractions {
-                decimals.unwrap_or(limits::UNIT_DECIMALS).into()
+                decimals.unwrap_or(limits::MAX_UNIT_DECIMALS).into()
             } else {
                 0
             },
@@ -141,14 +141,14 @@ fn set_text(cell: &mut CardCell, format: Option<&CardFormat>) {
 
 pub(super) fn plain_text(value: f64, unit: CardUnit) -> String {
     match unit {
-        CardUnit::Share => format!("{}%", decimal(value * 100.0, 1)),
+        CardUnit::Share => format!("{}%", format_decimal(value * 100.0, 1)),
         CardUnit::Seconds => {
             let units = [("d", 86_400.0), ("h", 3_600.0), ("min", 60.0)];
             let fitting = units.into_iter().find(|(_, size)| value.abs() >= *size);
             let (name, size) = fitting.unwrap_or(("s", 1.0));
-            format!("{} {name}", decimal(value / size, 1))
+            format!("{} {name}", format_decimal(value / size, 1))
         }
-        CardUnit::Count | CardUnit::Number | CardUnit::Unspecified => decimal(value, 2),
+        CardUnit::Count | CardUnit::Number | CardUnit::Unspecified => format_decimal(value, 2),
     }
 }
 
@@ -168,7 +168,7 @@ fn format_value(value: f64, unit: CardUnit, format: &CardFormat) -> String {
 }
 
 /// Formats a number with thousands separators. A whole number has no decimals.
-fn decimal(value: f64, decimals: usize) -> String {
+fn format_decimal(value: f64, decimals: usize) -> String {
     let plain = format!("{:.decimals$}", value.abs());
     let (integer, fraction) = plain.split_once('.').unwrap_or((&plain, ""));
     let mut text = String::from(if value < 0.0 { "-" } else { "" });

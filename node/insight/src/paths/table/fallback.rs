@@ -56,7 +56,7 @@ impl TraceFallback {
     }
 
     /// Replaces the traces on a page with rows.
-    pub fn convert(&self, shard: &mut v1::ShardTraces, with_links: bool) {
+    pub fn convert_traces_to_rows(&self, shard: &mut v1::ShardTraces, with_links: bool) {
         let mut records: BTreeMap<u64, Vec<u8>> = BTreeMap::new();
         for links in std::mem::take(&mut shard.linked).iter().filter(|_| with_links) {
             let key = links.key.clone().unwrap_or_default();
@@ -71,10 +71,10 @@ impl TraceFallback {
         for trace in std::mem::take(&mut shard.customers) {
             let rows = record_buffer(&mut records, trace.hash, &trace.identifier, &trace.customer);
             if self.journey.is_empty() {
-                signal_rows(&trace, rows)
+                write_signal_rows(&trace, rows)
             } else {
                 let changes = changes.get(&trace.hash).map_or(&[][..], Vec::as_slice);
-                execution_rows(&trace, changes, &shard.types, rows);
+                write_execution_rows(&trace, changes, &shard.types, rows);
             }
         }
         let (hashes, rows) =
@@ -123,7 +123,7 @@ fn encode_newest_values(trace: &v1::CustomerTrace) -> Vec<u8> {
     values
 }
 
-fn signal_rows(trace: &v1::CustomerTrace, rows: &mut Vec<u8>) {
+fn write_signal_rows(trace: &v1::CustomerTrace, rows: &mut Vec<u8>) {
     let mut changes = trace.changes.iter().peekable();
     let mut earlier = encode_newest_values(trace);
     let mut moment = (i64::MIN, 0);
@@ -145,7 +145,7 @@ fn signal_rows(trace: &v1::CustomerTrace, rows: &mut Vec<u8>) {
 }
 
 /// The journey is the last of `names`.
-fn execution_rows(
+fn write_execution_rows(
     trace: &v1::CustomerTrace,
     changes: &[v1::VariableChange],
     names: &[String],

@@ -89,7 +89,7 @@ impl LogCache {
 
         let records = contents.records;
         let renames = match &wanted.source {
-            LogSource::Stages(source) => stages::renames(records, source),
+            LogSource::Stages(source) => stages::find_renamed_stages(records, source),
             _ => Renames::new(),
         };
 
@@ -132,7 +132,7 @@ impl LogCache {
         });
 
         let mut all = self.0.lock();
-        if all.len() >= limits::CACHED_LOGS {
+        if all.len() >= limits::MAX_CACHED_LOGS_PER_TABLE {
             all.remove(0);
         }
         all.push(CachedLog {
@@ -147,7 +147,9 @@ impl LogCache {
 
 fn empty_builder(wanted: &LogRequest) -> LogBuilder {
     let mut log = match &wanted.source {
-        LogSource::Signals(signals) if signals.start_column().is_some() => LogBuilder::with_start(),
+        LogSource::Signals(signals) if signals.start_column().is_some() => {
+            LogBuilder::with_start_times()
+        }
         _ => LogBuilder::default(),
     };
     let (events, constants) = partition_columns(&wanted.columns);
@@ -165,8 +167,12 @@ fn write_cases(
 ) {
     let writer = &mut LogWriter::new(log, contents.records, contents.needs, &wanted.columns);
     match &wanted.source {
-        LogSource::Signals(source) => signals::write(writer, customers, source, contents.workspace),
-        LogSource::Stages(source) => stages::write(writer, customers, source, renames),
+        LogSource::Signals(source) => {
+            signals::write_customer_cases(writer, customers, source, contents.workspace)
+        }
+        LogSource::Stages(source) => {
+            stages::write_execution_cases(writer, customers, source, renames)
+        }
         LogSource::Assigned(journey, split) => {
             signals::write_split_assignments(writer, customers, journey, split)
         }

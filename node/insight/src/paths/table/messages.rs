@@ -1,21 +1,22 @@
 //! Turns what happened to a customer's emails into the events of the `messages` source.
 
 use sojourn_engine::catalog::WorkspaceView;
-use sojourn_engine::messages::{OTHER_RECIPIENT_CLASS, classify, fold};
+use sojourn_engine::messages::{OTHER_RECIPIENT_CLASS, fill_in_class, fold_into_records};
 use sojourn_journey::customers::broadcast;
 use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_node_journeys::journeys::messages::stage_and_label;
 use sojourn_proto::v1;
 
-const SENT: &str = "email.sent";
-const FAILED: &str = "email.failed";
-const OPENED: &str = "email.opened";
-const CLICKED: &str = "email.clicked";
+const SENT_ACTIVITY: &str = "email.sent";
+const FAILED_ACTIVITY: &str = "email.failed";
+const OPENED_ACTIVITY: &str = "email.opened";
+const CLICKED_ACTIVITY: &str = "email.clicked";
 /// The activities of emails.
-pub(in crate::paths) const EMAIL_TYPES: [&str; 4] = [SENT, FAILED, OPENED, CLICKED];
+pub(in crate::paths) const EMAIL_TYPES: [&str; 4] =
+    [SENT_ACTIVITY, FAILED_ACTIVITY, OPENED_ACTIVITY, CLICKED_ACTIVITY];
 /// The field that is 1 for the events of required emails. Unlike `class`, it is not a name that
 /// signals use too.
-pub(crate) const REQUIRED_EMAIL: &str = "__REQUIRED_EMAIL__";
+pub(crate) const REQUIRED_EMAIL_FIELD: &str = "__REQUIRED_EMAIL__";
 
 /// One event of the source.
 pub(super) struct EmailRow {
@@ -35,11 +36,11 @@ pub(super) fn replaces_signal_type(signal_type: &str) -> bool {
 /// anyone else are left out.
 pub(super) fn rows(mut events: Vec<v1::MessageEvent>, workspace: &WorkspaceView) -> Vec<EmailRow> {
     for event in &mut events {
-        classify(event, workspace);
+        fill_in_class(event, workspace);
     }
 
     let mut rows = Vec::new();
-    for email in fold(events).iter().filter(|email| {
+    for email in fold_into_records(events).iter().filter(|email| {
         email.class != MessageClass::Staff.word() && email.class != OTHER_RECIPIENT_CLASS
     }) {
         let mut add = |activity, time: Option<i64>, outcomes: &[(_, Option<i64>)]| {
@@ -63,10 +64,10 @@ pub(super) fn rows(mut events: Vec<v1::MessageEvent>, workspace: &WorkspaceView)
             ("bounced", email.bounced_at),
             ("complained", email.complained_at),
         ];
-        add(SENT, email.sent_at, &outcomes);
-        add(FAILED, email.failed_at, &[("bounced", email.bounced_at)]);
-        add(OPENED, email.opened_at, &[]);
-        add(CLICKED, email.clicked_at, &[]);
+        add(SENT_ACTIVITY, email.sent_at, &outcomes);
+        add(FAILED_ACTIVITY, email.failed_at, &[("bounced", email.bounced_at)]);
+        add(OPENED_ACTIVITY, email.opened_at, &[]);
+        add(CLICKED_ACTIVITY, email.clicked_at, &[]);
     }
 
     rows.sort_by_key(|row| row.time);
@@ -97,7 +98,7 @@ fn identifying_fields(
         ("class", event.class.clone()),
     ];
     if event.class == MessageClass::Required.word() {
-        fields.push((REQUIRED_EMAIL, "1".to_owned()));
+        fields.push((REQUIRED_EMAIL_FIELD, "1".to_owned()));
     }
     fields.retain(|(_, value)| !value.is_empty());
     fields

@@ -113,7 +113,7 @@ impl Records {
             // outlive their record.
             let mut record =
                 Record { bytes: Vec::from(bytes).into(), names: names.clone(), has_one_key: false };
-            self.index(hash, &mut record);
+            self.index_record(hash, &mut record);
             self.all.insert(hash, record);
         }
     }
@@ -125,7 +125,7 @@ impl Records {
         })
     }
 
-    fn index(&mut self, hash: u64, record: &mut Record) {
+    fn index_record(&mut self, hash: u64, record: &mut Record) {
         let mut has_mappings = false;
         let mut keys = 0;
         for row in record.rows() {
@@ -162,7 +162,7 @@ impl Records {
 
     /// Drops the connections between records that are gone. Update the logs first, because that
     /// needs them.
-    pub fn prune(&mut self) {
+    pub fn prune_stale_connections(&mut self) {
         let exists = |hash| self.all.contains_key(&hash);
         self.connections.retain(|&(a, b)| exists(a) || exists(b));
     }

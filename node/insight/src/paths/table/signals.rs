@@ -41,7 +41,7 @@ pub(super) fn step(activity: Activity, time: i64) -> Step {
 }
 
 /// Adds a case for each customer who has events.
-pub(super) fn write(
+pub(super) fn write_customer_cases(
     writer: &mut LogWriter<'_>,
     customers: &Customers<'_>,
     source: &SignalSource,

@@ -15,7 +15,7 @@ pub(super) type Renames = BTreeMap<usize, usize>;
 /// Finds the stages that migrations have renamed: the old name is gone from the live version, and
 /// the new one didn't exist next to it. Executions that were moved into an existing stage keep
 /// their earlier visits as they were.
-pub(super) fn renames(records: &Records, source: &StageSource) -> Renames {
+pub(super) fn find_renamed_stages(records: &Records, source: &StageSource) -> Renames {
     let has = |version: u32, name: usize| {
         let stages = source.names.get(&version);
         stages.is_some_and(|stages| stages.contains(&records.names[name]))
@@ -91,7 +91,7 @@ fn execution_fragments(
 }
 
 /// Adds a case for each execution.
-pub(super) fn write(
+pub(super) fn write_execution_cases(
     writer: &mut LogWriter<'_>,
     customers: &Customers<'_>,
     source: &StageSource,
@@ -152,7 +152,7 @@ pub(super) fn write(
 }
 
 /// The ending that a `Variable` row states, if any.
-pub(super) fn ending(mut values: Values<'_>) -> Ending {
+pub(super) fn decode_ending(mut values: Values<'_>) -> Ending {
     let value = values.next();
     let found = ENDINGS.iter().find(|(text, _)| value == Some((ENDING_COLUMN, *text)));
     found.map_or(Ending::Unknown, |(_, ending)| *ending)
@@ -184,11 +184,12 @@ fn write_visits(writer: &mut LogWriter<'_>, pieces: &[ExecutionFragment<'_>], wi
                 }
                 Row::Variable(values) => {
                     writer.set_signal_values(values);
-                    writer.ending = writer.ending.max(ending(values));
+                    writer.ending = writer.ending.max(decode_ending(values));
                 }
-                Row::Repeated(column) => {
-                    writer.column(column as usize).into_iter().for_each(|c| writer.rows.repeat(c))
-                }
+                Row::Repeated(column) => writer
+                    .column(column as usize)
+                    .into_iter()
+                    .for_each(|c| writer.rows.repeat_previous_value(c)),
                 Row::Cleared(column) => {
                     writer.column(column as usize).into_iter().for_each(|c| writer.rows.clear(c))
                 }

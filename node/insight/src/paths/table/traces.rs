@@ -4,7 +4,7 @@
 use super::customers::split_by_key;
 use super::signals::{EventNamer, step};
 use super::source::{Column, LogRequest, LogSource, SignalSource};
-use super::stages::ending;
+use super::stages::decode_ending;
 use sojourn_engine::table::rows::{Row, Rows};
 use sojourn_node_runtime::errors;
 use sojourn_paths::{Definition, Ending, Step, encode_steps};
@@ -14,7 +14,7 @@ use std::sync::Arc;
 use tonic::Status;
 
 /// Answers a request for traces from the page of rows that `read` returns.
-pub(in crate::paths) fn traces(
+pub(in crate::paths) fn traces_from_rows(
     request: &v1::TracesRequest,
     read: impl FnOnce(&v1::TableRequest) -> Result<v1::ShardTraces, Status>,
 ) -> Result<v1::ShardTraces, Status> {
@@ -170,7 +170,7 @@ impl<'a> TraceConverter<'a> {
                 Row::Continued(name) => {
                     visits.last_mut().into_iter().for_each(|current| current.activity = name)
                 }
-                Row::Variable(values) if ending(values) > Ending::InProgress => {
+                Row::Variable(values) if decode_ending(values) > Ending::InProgress => {
                     trace.ended_at = moved_at
                 }
                 Row::Execution { .. } => break,

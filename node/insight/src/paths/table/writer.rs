@@ -71,7 +71,7 @@ impl<'a> LogWriter<'a> {
     }
 
     pub fn start_case(&mut self) {
-        self.rows.start(self.event_columns.len());
+        self.rows.start_case(self.event_columns.len());
         self.times.fill(i64::MIN);
         self.ending = Ending::Unknown;
     }
@@ -92,7 +92,7 @@ impl<'a> LogWriter<'a> {
         while let Some((column, text)) = values.next_selected(|column| self.column(column)) {
             let value = self.log.intern_value(text);
             if time < self.times[column] {
-                self.rows.set_late(column, value)
+                self.rows.set_out_of_order(column, value)
             } else {
                 self.rows.set(column, value)
             }

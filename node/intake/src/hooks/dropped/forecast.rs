@@ -17,7 +17,7 @@ use tonic::Status;
 const MAX_CONCURRENT_LOOKUPS: usize = 64;
 
 /// Adds the signals' times, and the journeys that they would start, to the response of a dry run.
-pub(super) async fn describe(
+pub(super) async fn add_to_response(
     intake: &HookIntake,
     call: &CallContext,
     signals: &[v1::Signal],
@@ -51,7 +51,8 @@ async fn predict_journey_entries(
         return Ok(Vec::new());
     };
 
-    let cleaned = view.identity(space).map(|settings| settings.clean(&mut signal));
+    let cleaned =
+        view.identity(space).map(|settings| settings.route_and_rewrite_identifiers(&mut signal));
     let reached =
         customers_reached_by(&intake.api, call, space, "identifiers", &sent.identifiers).await?;
     if matches!(cleaned, Some(Err(_))) {

@@ -5,19 +5,19 @@
 //! effect.
 
 use super::{catalog_change, forecast};
-use crate::hooks::deliver::{HookIntake, Refusal, decode};
+use crate::hooks::deliver::{HookIntake, Refusal, run_with_decode_permit};
 use crate::hooks::deliveries::DeliveryOutcome;
 use crate::hooks::preview::check_signal;
 use crate::hooks::quotes;
 use crate::hooks::results::{EventResult, shorten};
-use crate::hooks::{HooksService, definition, records};
+use crate::hooks::{HooksService, hook_settings, records};
 use crate::integrations::outdated;
 use prost::Message;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::hook_data::events_in;
+use sojourn_engine::catalog::hook_data::event_count_in;
 use sojourn_formats::hook::{Item, Items, Request, Scope, pointer_items, preview};
 use sojourn_node_runtime::errors::change_failed;
-use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::{KeptEvent, KeptRequest, RecordLink};
 use sojourn_proto::v1;
@@ -65,12 +65,12 @@ pub(in crate::hooks) async fn replay(
     call: &CallContext,
     request: &v1::ReplayHookEventsRequest,
 ) -> Result<v1::ReplayHookEventsResponse, Status> {
-    let space = workspace(&request.workspace)?;
-    let by = actor(&request.actor)?;
+    let space = validate_workspace(&request.workspace)?;
+    let by = validate_actor(&request.actor)?;
 
     api.catalog.await_committed(call.until).await.map_err(change_failed)?;
     let (_, hook) = api.find_hook(space, &request.name)?;
-    let settings = definition(&hook);
+    let settings = hook_settings(&hook);
     let mut intake = HookIntake::new(api.clone(), hook, settings);
 
     let mut response = v1::ReplayHookEventsResponse::default();
@@ -102,8 +102,9 @@ pub(in crate::hooks) async fn replay(
             None => Ok(vec![replay_signal(&intake, &entry, unsent.as_mut()).await]),
         };
 
-        let all_failed =
-            |why: String| (0..events_in(&entry)).map(move |_| ReplayOutcome::Failed(why.clone()));
+        let all_failed = |why: String| {
+            (0..event_count_in(&entry)).map(move |_| ReplayOutcome::Failed(why.clone()))
+        };
         let fates = fates.unwrap_or_else(|why| all_failed(why).collect());
         match count_outcomes(fates, &mut response) {
             None => change.remove.push(entry.number),
@@ -115,7 +116,7 @@ pub(in crate::hooks) async fn replay(
     }
 
     if let Some(signals) = unsent {
-        Box::pin(forecast::describe(&intake, call, &signals, &mut response)).await?;
+        Box::pin(forecast::add_to_response(&intake, call, &signals, &mut response)).await?;
     } else {
         let prepare = |_: &CatalogState| Ok(Some(catalog_change(change)));
         api.catalog
@@ -161,7 +162,7 @@ fn count_outcomes(
     first
 }
 
-fn route(intake: &HookIntake, event: &KeptEvent) -> Vec<RecordLink> {
+fn record_links_for(intake: &HookIntake, event: &KeptEvent) -> Vec<RecordLink> {
     let state = intake.api.catalog.state();
     let hook = &intake.hook;
     let data = state.hook_data.get(&hook.workspace, &hook.name);
@@ -179,7 +180,7 @@ fn signals_for_links(
 }
 
 /// Adds the signals that an event would send to `unsent`.
-fn rehearse(intake: &HookIntake, item: Item, unsent: &mut Vec<v1::Signal>) -> ReplayOutcome {
+fn dry_run_event(intake: &HookIntake, item: Item, unsent: &mut Vec<v1::Signal>) -> ReplayOutcome {
     if let Ok(event) = &item.event
         && let Some(about) = &event.about
     {
@@ -189,7 +190,7 @@ fn rehearse(intake: &HookIntake, item: Item, unsent: &mut Vec<v1::Signal>) -> Re
             records: about.records.iter().map(records::key).collect(),
             ..KeptEvent::default()
         };
-        unsent.extend(signals_for_links(&event, route(intake, &event)));
+        unsent.extend(signals_for_links(&event, record_links_for(intake, &event)));
     }
     let event = preview::event(item, check_signal);
     unsent.extend(event.signal);
@@ -206,7 +207,7 @@ async fn replay_signal(
     event: &KeptEvent,
     unsent: Option<&mut Vec<v1::Signal>>,
 ) -> ReplayOutcome {
-    let links = route(intake, event);
+    let links = record_links_for(intake, event);
     if links.is_empty() {
         return ReplayOutcome::Failed(event.reason.clone());
     }
@@ -232,15 +233,17 @@ async fn map_request(intake: &HookIntake, kept: &KeptRequest) -> Result<Items, R
     let hook = intake.hook.clone();
     let settings = intake.settings.clone();
     let id = kept.id.clone();
-    decode(&intake.api, move || {
+    run_with_decode_permit(&intake.api, move || {
         let document = &settings.document;
         if document.is_empty() {
             return Ok(pointer_items(&settings, &request, &id)?);
         }
         let newer = || outdated::newer_document(&api, &hook, document);
-        let documents =
-            api.deliveries.definition(&hook, document, newer).map_err(Refusal::unavailable)?;
-        Ok(documents.items(&settings.name, &Scope::of(&request)?, &id)?)
+        let documents = api
+            .deliveries
+            .parsed_documents(&hook, document, newer)
+            .map_err(Refusal::unavailable)?;
+        Ok(documents.map_events(&settings.name, &Scope::of(&request)?, &id)?)
     })
     .await
 }
@@ -273,7 +276,11 @@ async fn replay_request(
     }
 
     if let Some(unsent) = unsent {
-        return Ok(items.items.into_iter().map(|item| rehearse(intake, item, unsent)).collect());
+        return Ok(items
+            .items
+            .into_iter()
+            .map(|item| dry_run_event(intake, item, unsent))
+            .collect());
     }
 
     let results = intake.replay(items).await.map_err(|r| r.message().to_owned())?.results;

@@ -30,7 +30,7 @@ impl OptOutRecorder<'_> {
         let is_deleted = opt_out.reason == Reason::Deleted;
         let is_erased = opt_out.address.as_ref().is_some_and(|address| {
             let state = self.api.catalog.state();
-            let listed = state.listed_form(space, address);
+            let listed = state.normalize_for_suppression(space, address);
             listed.is_ok_and(|listed| state.is_erased_address(space, &listed))
         });
         // A journey may handle deletions, and a returning customer's order can carry a copy of

@@ -1,7 +1,7 @@
 //! Lifts the opt-outs that are older than a person's explicit consent.
 
 use super::OptOutRecorder;
-use super::customer::{addresses, true_since};
+use super::customer::{covered_addresses, true_since};
 use serde_json::json;
 use sojourn_engine::catalog::topics::Subscriber;
 use sojourn_engine::erasure::{RecordId, hashed_address};
@@ -53,9 +53,11 @@ impl OptOutRecorder<'_> {
         let state = self.api.catalog.state();
         let space = &self.hook.workspace;
         let Ok(key) = Identifier::new(&key.name, &key.value) else { return false };
-        let Ok(address) = state.listed_form(space, &consent.address) else { return false };
+        let Ok(address) = state.normalize_for_suppression(space, &consent.address) else {
+            return false;
+        };
 
-        let erased = state.erasures.addresses_of(&RecordId::from_key(space, &key).to_string());
+        let erased = state.erasures.address_hashes_of(&RecordId::from_key(space, &key).to_string());
         let who = Subscriber { identifiers: vec![key], ..Subscriber::default() };
         let kept = state.inherited_opt_outs(space, &who).opt_outs;
         kept.iter().any(|entry| entry.at < consent.time)
@@ -86,7 +88,7 @@ impl OptOutRecorder<'_> {
 
         for key in keys.iter().filter(|_| consent.covers_customer) {
             let record = self.get(key).await?;
-            let own = record.as_ref().map(|record| addresses(record, &OptOut::default()));
+            let own = record.as_ref().map(|record| covered_addresses(record, &OptOut::default()));
             let is_own = own.iter().flatten().any(|a| a.eq_ignore_ascii_case(&consent.address));
             let is_needed = match record.and_then(|record| true_since(&record, UNSUBSCRIBED)) {
                 Some(at) => is_own && at < time,

@@ -25,13 +25,13 @@ const SEARCH_PAGE_SIZE: u32 = 1_000;
 const MAX_SEARCH_CHARS: usize = 100;
 
 /// An attribute's value and time.
-fn attribute<'r>(record: &'r Record, name: &str) -> Option<(&'r Kind, i64)> {
+fn attribute_with_time<'r>(record: &'r Record, name: &str) -> Option<(&'r Kind, i64)> {
     let fact = record.attributes.get(name)?;
     Some((fact.value.as_ref()?.kind.as_ref()?, fact.occurred))
 }
 
 pub(super) fn true_since(record: &Record, name: &str) -> Option<i64> {
-    let (value, time) = attribute(record, name)?;
+    let (value, time) = attribute_with_time(record, name)?;
     (*value == Kind::Bool(true)).then_some(time)
 }
 
@@ -40,17 +40,17 @@ pub(super) fn true_since(record: &Record, name: &str) -> Option<i64> {
 fn is_superseded(record: &Record, opt_out: &OptOut) -> bool {
     opt_out.reason == Reason::Unsubscribed
         && opt_out.channel == Some(EMAIL)
-        && attribute(record, RESUBSCRIBED_AT)
+        && attribute_with_time(record, RESUBSCRIBED_AT)
             .is_some_and(|(_, at)| Some(at) > opt_out.time && !clock::is_future(at))
 }
 
 /// The addresses of a record that an opt-out covers.
-pub(super) fn addresses(record: &Record, opt_out: &OptOut) -> Vec<String> {
+pub(super) fn covered_addresses(record: &Record, opt_out: &OptOut) -> Vec<String> {
     let name = opt_out.channel.unwrap_or(EMAIL);
     let mut all: Vec<String> =
         record.identifiers.iter().filter(|i| i.name == name).map(|i| i.value.clone()).collect();
     let is_bounce = opt_out.reason == Reason::HardBounce;
-    if let Some((Kind::String(address), since)) = attribute(record, name)
+    if let Some((Kind::String(address), since)) = attribute_with_time(record, name)
         && !address.trim().is_empty()
     {
         all.retain(|other| !other.eq_ignore_ascii_case(address));
@@ -121,7 +121,7 @@ impl OptOutRecorder<'_> {
 
         let status = match self.api.send(customer, input, &CallContext::internal()).await {
             Reply::Receipt(_) => return Ok(()),
-            other => errors::status_of(other),
+            other => errors::reply_to_status(other),
         };
         match status.code() {
             // The identifier is a placeholder, or the customer has been erased.
@@ -132,7 +132,7 @@ impl OptOutRecorder<'_> {
 
     /// Applies an opt-out to the existing customers with these keys. Returns the addresses to list,
     /// if they have any.
-    pub(super) async fn apply_to(
+    pub(super) async fn apply_to_customers(
         &self,
         keys: &[v1::Identifier],
         opt_out: &OptOut,
@@ -158,7 +158,7 @@ impl OptOutRecorder<'_> {
                 record = self.get(key).await?.unwrap_or(record);
             }
 
-            for address in addresses(&record, opt_out) {
+            for address in covered_addresses(&record, opt_out) {
                 found.get_or_insert_default().push(address);
             }
         }
@@ -175,7 +175,7 @@ impl OptOutRecorder<'_> {
         if opt_out.channel.is_none() {
             return Ok(Some(Vec::new()));
         }
-        let found = self.apply_to(keys, opt_out).await?;
+        let found = self.apply_to_customers(keys, opt_out).await?;
         if opt_out.address.is_some() {
             return Ok(Some(Vec::new()));
         }
@@ -184,12 +184,12 @@ impl OptOutRecorder<'_> {
         }
         // The record keeps the opt-out until an address arrives.
         self.mark_customer(keys, opt_out).await?;
-        self.apply_to(keys, opt_out).await
+        self.apply_to_customers(keys, opt_out).await
     }
 
     /// Applies an opt-out to the customers who carry one of its identifiers without being linked to
     /// it, and returns their addresses. Returns `None` if the search did not finish by `until`.
-    pub(super) async fn search(
+    pub(super) async fn search_and_apply(
         &self,
         until: Option<Instant>,
         opt_out: &OptOut,
@@ -233,7 +233,8 @@ impl OptOutRecorder<'_> {
                     .filter(|identifiers| identifiers.contains(wanted));
                 let keys = Vec::from_iter(carriers.filter_map(|all| all.into_iter().next()));
                 // These customers are unsubscribed even if a later page fails.
-                addresses.extend(self.apply_to(&keys, opt_out).await?.unwrap_or_default());
+                addresses
+                    .extend(self.apply_to_customers(&keys, opt_out).await?.unwrap_or_default());
                 found.extend(keys);
 
                 if page.next_page_token.is_empty() {

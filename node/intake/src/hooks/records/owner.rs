@@ -47,7 +47,7 @@ async fn apply(
     call: &CallContext,
     mut change: HookDataChange,
 ) -> Result<HookRoutes, Status> {
-    api.require(Feature::HookData)?;
+    api.require_feature(Feature::HookData)?;
 
     let mut routes = Vec::new();
     if !change.wait.is_empty() {
@@ -58,8 +58,8 @@ async fn apply(
             // An event must not overtake those that have waited for the same record.
             let mut keys = event.records.iter();
             let data = data
-                .filter(|data| !keys.any(|key| data.waiting.has_ready_about(key)))
-                .filter(|data| !data.is_settling(event, clock::wall().0));
+                .filter(|data| !keys.any(|key| data.waiting.has_ready_for_record(key)))
+                .filter(|data| !data.awaits_more_links(event, clock::wall().0));
             let links = data.map(|data| data.route(event)).unwrap_or_default();
             let must_wait = links.is_empty();
             routes.push(HookRoute { links });

@@ -50,7 +50,7 @@ fn find_due(api: &HooksService) -> (Vec<(HookIntake, Vec<RoutedEvent>)>, bool) {
         if state.workspaces.get(workspace).is_some_and(is_closed) {
             continue;
         }
-        let settled = data.waiting.ready().filter(|e| !data.is_settling(e, now));
+        let settled = data.waiting.ready().filter(|e| !data.awaits_more_links(e, now));
         let ready = settled.take(MAX_EVENTS_PER_TURN).map(|event| {
             let links = data.route(&event);
             (event, links)
@@ -86,7 +86,7 @@ async fn deliver(intake: HookIntake, events: Vec<RoutedEvent>) -> bool {
     if removed == 0 || !commit(api, change).await {
         return false;
     }
-    api.deliveries.count(&intake.hook, &counts);
+    api.deliveries.add_counts(&intake.hook, &counts);
     api.deliveries.data_changed.notify_one();
     removed == all
 }

@@ -18,13 +18,13 @@ pub(super) enum VerificationKeys<'a> {
     Shared(&'a [&'a str]),
 }
 
-fn key_set(body: &[u8]) -> Result<Vec<Value>, String> {
+fn parse_key_set(body: &[u8]) -> Result<Vec<Value>, String> {
     #[derive(Deserialize)]
-    struct Document {
+    struct JwksDocument {
         keys: Vec<Value>,
     }
 
-    let document = serde_json::from_slice::<Document>(body)
+    let document = serde_json::from_slice::<JwksDocument>(body)
         .map_err(|_| "the response is not a JSON Web Key Set".to_owned())?;
     Ok(document.keys)
 }
@@ -48,8 +48,10 @@ pub(super) async fn verify(
             let id = token.header.get("kid").and_then(Value::as_str);
             let matches = |key: &Value| id.is_none_or(|id| key["kid"] == id);
             let sets = &fetcher.api.deliveries.key_sets.jwks;
-            let keys =
-                sets.keys(fetcher, url, key_set, matches).await.map_err(Refusal::unavailable)?;
+            let keys = sets
+                .keys(fetcher, url, parse_key_set, matches)
+                .await
+                .map_err(Refusal::unavailable)?;
             keys.iter().any(|key| token.is_signed_with_key(key))
         }
         _ => false,

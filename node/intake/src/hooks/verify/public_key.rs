@@ -36,12 +36,12 @@ pub(super) fn parse(text: &str, kind: KeyKind) -> Vec<Vec<u8>> {
     blocks
         .iter()
         .filter_map(|block| from_der(block.contents(), kind))
-        .chain(rest.into_iter().flat_map(|text| bare_keys(text, kind)))
+        .chain(rest.into_iter().flat_map(|text| parse_bare_keys(text, kind)))
         .collect()
 }
 
 /// Reads one key per line, or one key in wrapped base64.
-fn bare_keys(text: &str, kind: KeyKind) -> Vec<Vec<u8>> {
+fn parse_bare_keys(text: &str, kind: KeyKind) -> Vec<Vec<u8>> {
     let key = |encoded: &str| {
         let encoded: String = encoded.split_whitespace().collect();
         let bytes = hex::decode(&encoded).ok().or_else(|| decode_base64(&encoded))?;

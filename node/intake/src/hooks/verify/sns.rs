@@ -73,7 +73,7 @@ fn is_certificate_url(url: &str, service: &str) -> bool {
     })
 }
 
-fn certificate_key(body: &[u8]) -> Result<Vec<Vec<u8>>, String> {
+fn parse_certificate_key(body: &[u8]) -> Result<Vec<Vec<u8>>, String> {
     // Any further certificates belong to the issuers of the first.
     let key = pem::parse(body)
         .ok()
@@ -111,7 +111,7 @@ pub(super) async fn verify(
         _ => return Err(Refusal::unauthorized("SignatureVersion must be 1 or 2")),
     };
     let certificates = &fetcher.api.deliveries.key_sets.certificates;
-    let keys = certificates.keys(fetcher, url, certificate_key, |_| true).await;
+    let keys = certificates.keys(fetcher, url, parse_certificate_key, |_| true).await;
     let given = decode_base64(&envelope.signature).unwrap_or_default();
     let signed = envelope.signed_text();
     let is_signed = keys.map_err(Refusal::unavailable)?.iter().any(|key| {
@@ -127,13 +127,18 @@ pub(super) async fn verify(
         // Its token would restore the subscription that someone has just deleted.
         MessageType::UnsubscribeConfirmation => Ok(VerifiedContent::Handshake),
         MessageType::SubscriptionConfirmation => {
-            confirm(fetcher, topic, envelope.token.as_deref().unwrap_or_default()).await?;
+            confirm_subscription(fetcher, topic, envelope.token.as_deref().unwrap_or_default())
+                .await?;
             Ok(VerifiedContent::Handshake)
         }
     }
 }
 
-async fn confirm(fetcher: KeyFetcher<'_>, topic: &Topic, token: &str) -> Result<(), Refusal> {
+async fn confirm_subscription(
+    fetcher: KeyFetcher<'_>,
+    topic: &Topic,
+    token: &str,
+) -> Result<(), Refusal> {
     let query = url::form_urlencoded::Serializer::new(String::new())
         .append_pair("Action", "ConfirmSubscription")
         .append_pair("TopicArn", &topic.arn)

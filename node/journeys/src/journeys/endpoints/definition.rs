@@ -33,7 +33,7 @@ pub(crate) async fn check_level(
 ) -> Result<(), Status> {
     match &request.endpoint {
         Some(e) if !e.definition.is_empty() || !e.credentials.is_empty() => {
-            api.require(Feature::Operations)
+            api.require_feature(Feature::Operations)
         }
         _ => Ok(()),
     }
@@ -80,10 +80,10 @@ pub async fn prepare(
     }
     let definition = parse(endpoint.definition.clone()).await?;
     if definition.detects_opt_outs() {
-        api.require(Feature::OptOutRules)?;
+        api.require_feature(Feature::OptOutRules)?;
     }
     if definition.has_options() {
-        api.require(Feature::EndpointOptions)?;
+        api.require_feature(Feature::EndpointOptions)?;
     }
     let given = std::mem::take(&mut endpoint.credentials);
     endpoint.credentials =
@@ -95,7 +95,7 @@ pub async fn prepare(
     let file = &mut endpoint.secret_file;
     let kept = is_same_host && *env == stored.secret_env && *file == stored.secret_file;
     secrets::authorize(api, call, Some(space), "endpoint.secret_file", env, file, kept)?;
-    let reader = api.catalog.secrets(space);
+    let reader = api.catalog.secret_reader(space);
     let mut warnings = Vec::new();
     for one in &mut endpoint.credentials {
         let kept = is_same_host && is_same_auth && stored.credentials.contains(one);

@@ -8,7 +8,7 @@ use sojourn_journey::data::value::Value;
 use sojourn_journey::language::endpoint::Definition;
 use sojourn_journey::problem::shorten;
 use sojourn_node_runtime::errors::{invalid_field, overloaded, with_reason};
-use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
 use sojourn_proto::v1;
@@ -61,7 +61,7 @@ fn parse_inputs(json: &str) -> Result<BTreeMap<String, Value>, String> {
 }
 
 impl EndpointsService {
-    fn trial<'a>(
+    fn build_test_call<'a>(
         &'a self,
         space: &'a str,
         endpoint: &'a v1::Endpoint,
@@ -93,12 +93,12 @@ impl EndpointsService {
         _: CallContext,
         request: v1::TryEndpointRequest,
     ) -> Result<v1::TryEndpointResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let view = self.api.catalog.newest_view();
         let endpoint = find(&view, space, &request.endpoint)?;
         Ok(v1::TryEndpointResponse {
             warnings: Vec::from_iter(self.blocking_reason(&view, space, endpoint)),
-            ..self.trial(space, endpoint, &request)?.preview()
+            ..self.build_test_call(space, endpoint, &request)?.preview()
         })
     }
 
@@ -107,10 +107,10 @@ impl EndpointsService {
         call: CallContext,
         request: v1::TryEndpointRequest,
     ) -> Result<v1::TryEndpointResponse, Status> {
-        let space = workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?;
         let view = self.api.catalog.newest_view();
         let endpoint = find(&view, space, &request.endpoint)?;
-        let trial = self.trial(space, endpoint, &request)?;
+        let trial = self.build_test_call(space, endpoint, &request)?;
 
         let _turn =
             self.turns.try_acquire().map_err(|_| overloaded("overloaded_trials", RETRY_DELAY))?;

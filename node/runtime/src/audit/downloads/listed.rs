@@ -50,7 +50,7 @@ fn customers_in_report(response: &v1::PathReportResponse) -> Vec<u64> {
 }
 
 /// Hashes of the keys or addresses in the encoded response of the RPC `path`.
-pub(super) fn customers(path: &str, response: &[u8]) -> Vec<u64> {
+pub(super) fn customer_hashes(path: &str, response: &[u8]) -> Vec<u64> {
     match path {
         rpc::audiences::ListMembers::PATH => {
             let page: v1::ListAudienceMembersResponse = decode(response);

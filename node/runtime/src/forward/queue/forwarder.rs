@@ -128,7 +128,7 @@ impl Forwarder {
                 }
                 () = sleep_until(wake) => {
                     next_retry = None;
-                    self.expire();
+                    self.fail_expired_signals();
                     self.advance_all(false);
                 }
                 () = stop.cancelled() => break,
@@ -194,7 +194,7 @@ impl Forwarder {
             QueueEvent::Broken { why, unknown, unsent } => {
                 tracing::debug!(why, unknown = unknown.len(), unsent = unsent.len());
                 for number in unknown {
-                    if let Some(item) = self.item(number) {
+                    if let Some(item) = self.queued_signal_mut(number) {
                         item.may_be_applied = true;
                     }
                     self.handle_reply(number, Reply::NotOwner);
@@ -206,7 +206,7 @@ impl Forwarder {
         }
     }
 
-    fn item(&mut self, number: u64) -> Option<&mut QueuedSignal> {
+    fn queued_signal_mut(&mut self, number: u64) -> Option<&mut QueuedSignal> {
         let queue = self.customers.get_mut(self.numbers.get(&number)?)?;
         let at = queue.items.binary_search_by_key(&number, |i| i.number);
         queue.items.get_mut(at.ok()?)
@@ -287,7 +287,7 @@ impl Forwarder {
     }
 
     /// Fails the signals that have waited too long.
-    fn expire(&mut self) {
+    fn fail_expired_signals(&mut self) {
         let now = Instant::now();
         while let Some((until, number)) = self.deadlines.first().copied() {
             if until > now {
@@ -429,7 +429,7 @@ impl Forwarder {
                 continue;
             };
 
-            responder.withdraw();
+            responder.drop_without_reply();
             if matches!(reply, Reply::NotOwner) || should_retry(&reply, &item.responder) {
                 queue.paused_until = Some(Instant::now() + RETRY_DELAY);
                 return;

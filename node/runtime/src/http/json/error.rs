@@ -9,7 +9,7 @@ use tonic_types::StatusExt;
 
 /// The response for a failed call.
 pub fn response(status: &Status) -> Response {
-    let (http_status, code) = describe(status.code());
+    let (http_status, code) = http_status_and_name(status.code());
     let details = status.get_error_details();
     let violations = details.bad_request().map(|bad| &bad.field_violations);
     let fields: Vec<_> = (violations.into_iter().flatten())
@@ -40,7 +40,7 @@ pub fn response(status: &Status) -> Response {
     response
 }
 
-fn describe(code: Code) -> (StatusCode, &'static str) {
+fn http_status_and_name(code: Code) -> (StatusCode, &'static str) {
     match code {
         Code::InvalidArgument => (StatusCode::BAD_REQUEST, "INVALID_ARGUMENT"),
         Code::OutOfRange => (StatusCode::BAD_REQUEST, "OUT_OF_RANGE"),

@@ -16,7 +16,7 @@ pub fn document(operations: &Operations) -> Value {
     // Requests come first, because a message that is also used in responses must not require more
     // of a caller.
     for operation in operations.all() {
-        schemas.message(&operation.method.input());
+        schemas.register_message(&operation.method.input());
     }
     schemas.in_responses = true;
 
@@ -24,10 +24,10 @@ pub fn document(operations: &Operations) -> Value {
     let mut tags = BTreeMap::new();
     for operation in operations.all() {
         let service = operation.method.parent_service();
-        let description = comment(&service.parent_file(), service.path());
+        let description = proto_comment(&service.parent_file(), service.path());
         let tag = json!({ "name": service.name(), "description": description });
         tags.insert(service.name().to_owned(), tag);
-        let post = describe(operation, &mut schemas);
+        let post = describe_operation(operation, &mut schemas);
         paths.insert(operation.path.clone(), json!({ "post": post }));
     }
 
@@ -40,7 +40,7 @@ pub fn document(operations: &Operations) -> Value {
         "components": {
             "schemas": schemas.by_name,
             "securitySchemes": { "token": { "type": "http", "scheme": "bearer" } },
-            "responses": { "Error": { "description": "The request failed.", "content": content(error_schema()) } },
+            "responses": { "Error": { "description": "The request failed.", "content": json_content(error_schema()) } },
             "parameters": { "timeout": {
                 "name": "timeout",
                 "in": "query",
@@ -56,7 +56,7 @@ pub fn document(operations: &Operations) -> Value {
     })
 }
 
-fn describe(operation: &Operation, schemas: &mut Schemas) -> Value {
+fn describe_operation(operation: &Operation, schemas: &mut Schemas) -> Value {
     let method = &operation.method;
     let service = method.parent_service();
     let security = match operation.rule {
@@ -70,18 +70,18 @@ fn describe(operation: &Operation, schemas: &mut Schemas) -> Value {
         "operationId": format!("{}{}", service.name(), method.name()),
         "tags": [service.name()],
         "summary": format!("{}.{}", service.name(), method.name()),
-        "description": comment(&method.parent_file(), method.path()),
+        "description": proto_comment(&method.parent_file(), method.path()),
         "security": security,
         "parameters": [{ "$ref": "#/components/parameters/timeout" }],
-        "requestBody": { "required": needs_body, "content": content(schemas.message(&input)) },
+        "requestBody": { "required": needs_body, "content": json_content(schemas.register_message(&input)) },
         "responses": {
-            "200": { "description": "The request succeeded.", "content": content(schemas.message(&method.output())) },
+            "200": { "description": "The request succeeded.", "content": json_content(schemas.register_message(&method.output())) },
             "default": { "$ref": "#/components/responses/Error" },
         },
     })
 }
 
-fn content(schema: Value) -> Value {
+fn json_content(schema: Value) -> Value {
     json!({ "application/json": { "schema": schema } })
 }
 
@@ -113,8 +113,8 @@ struct Schemas {
 
 impl Schemas {
     /// Adds a message's schema and returns a reference to it.
-    fn message(&mut self, message: &MessageDescriptor) -> Value {
-        if message.full_name() == schema::DYNAMIC_VALUE {
+    fn register_message(&mut self, message: &MessageDescriptor) -> Value {
+        if message.full_name() == schema::VALUE_MESSAGE_NAME {
             return json!({});
         }
         let name = message.full_name().trim_start_matches("sojourn.v1.");
@@ -122,7 +122,7 @@ impl Schemas {
             // The placeholder ends the recursion of a message that contains itself.
             self.by_name.insert(name.to_owned(), Value::Null);
             let properties: Map<_, _> = (message.fields())
-                .map(|field| (field.name().to_owned(), self.field(&field)))
+                .map(|field| (field.name().to_owned(), self.field_schema(&field)))
                 .collect();
             let required: Vec<_> = (message.fields())
                 .filter(|field| self.is_required(field))
@@ -132,7 +132,7 @@ impl Schemas {
             if !required.is_empty() {
                 object["required"] = required.into();
             }
-            let description = comment(&message.parent_file(), message.path());
+            let description = proto_comment(&message.parent_file(), message.path());
             self.by_name[name] = with_description(object, description);
         }
         json!({ "$ref": format!("#/components/schemas/{name}") })
@@ -144,20 +144,22 @@ impl Schemas {
         required::is_listed(field) || (self.in_responses && !field.supports_presence())
     }
 
-    fn field(&mut self, field: &FieldDescriptor) -> Value {
+    fn field_schema(&mut self, field: &FieldDescriptor) -> Value {
         let schema = match field.kind() {
             _ if schema::holds_json(field) => json!({}),
             _ if schema::is_signal_time(field) => {
                 json!({ "type": ["integer", "string"], "format": "int64" })
             }
             Kind::Message(entry) if field.is_map() => {
-                let values = self.value(&entry.map_entry_value_field().kind());
+                let values = self.value_schema(&entry.map_entry_value_field().kind());
                 json!({ "type": "object", "additionalProperties": values })
             }
-            kind if field.is_list() => json!({ "type": "array", "items": self.value(&kind) }),
-            kind => self.value(&kind),
+            kind if field.is_list() => {
+                json!({ "type": "array", "items": self.value_schema(&kind) })
+            }
+            kind => self.value_schema(&kind),
         };
-        let mut description = comment(&field.parent_file(), field.path());
+        let mut description = proto_comment(&field.parent_file(), field.path());
         if let Some(oneof) = field.containing_oneof().filter(|o| !o.is_synthetic()) {
             let names: Vec<_> = oneof.fields().map(|f| f.name().to_owned()).collect();
             description = format!("{description} (at most one of: {})", names.join(", "));
@@ -165,9 +167,9 @@ impl Schemas {
         with_description(schema, description.trim_start().to_owned())
     }
 
-    fn value(&mut self, kind: &Kind) -> Value {
+    fn value_schema(&mut self, kind: &Kind) -> Value {
         match kind {
-            Kind::Message(message) => self.message(message),
+            Kind::Message(message) => self.register_message(message),
             Kind::Enum(values) => {
                 let names: Vec<_> = values.values().map(|v| v.name().to_owned()).collect();
                 json!({ "type": "string", "enum": names })
@@ -201,7 +203,7 @@ fn with_description(mut schema: Value, description: String) -> Value {
 }
 
 /// The comments above and after a definition, on one line.
-pub(super) fn comment(file: &FileDescriptor, path: &[i32]) -> String {
+pub(super) fn proto_comment(file: &FileDescriptor, path: &[i32]) -> String {
     let source = file.file_descriptor_proto().source_code_info.as_ref();
     let comments = source
         .and_then(|source| source.location.iter().find(|l| l.path == path))

@@ -34,7 +34,7 @@ pub fn to_protobuf(schema: MessageDescriptor, body: &[u8]) -> Result<Vec<u8>, St
     }
     let json: &RawValue = serde_json::from_slice(body)
         .map_err(|error| errors::invalid_field("body", format!("invalid JSON: {error}")))?;
-    match Reader::default().message(schema, json, 0) {
+    match Reader::default().read_message(schema, json, 0) {
         Ok(message) => Ok(message.encode_to_vec()),
         Err(InvalidField { path, problem }) => {
             let field = path.strip_prefix('.').unwrap_or("body");
@@ -68,7 +68,7 @@ struct Reader {
 }
 
 impl Reader {
-    fn message(
+    fn read_message(
         &mut self,
         schema: MessageDescriptor,
         json: &RawValue,
@@ -103,8 +103,8 @@ impl Reader {
             ("null", true) => Value::Bytes(bytes::Bytes::new()),
             ("null", false) => return Ok(()),
             (text, true) => Value::Bytes(text.to_owned().into()),
-            _ if schema::is_signal_time(&field) => signal_time(message, json)?,
-            _ => self.field(&field, json, depth)?,
+            _ if schema::is_signal_time(&field) => parse_signal_time(message, json)?,
+            _ => self.read_field(&field, json, depth)?,
         };
 
         let rivals: Vec<_> = match field.containing_oneof() {
@@ -119,49 +119,54 @@ impl Reader {
         message.try_set_field(&field, value).map_err(|error| InvalidField::new(error.to_string()))
     }
 
-    fn field(
+    fn read_field(
         &mut self,
         field: &FieldDescriptor,
         json: &RawValue,
         depth: usize,
     ) -> Result<Value, InvalidField> {
         match field.kind() {
-            Kind::Message(entry) if field.is_map() => self.map(&entry, json, depth),
+            Kind::Message(entry) if field.is_map() => self.read_map(&entry, json, depth),
             kind if field.is_list() => {
                 let items: Vec<&RawValue> = parse(json, "a list")?;
-                self.count(items.len())?;
+                self.count_items(items.len())?;
                 let values = items.into_iter().enumerate().map(|(index, item)| {
-                    self.value(kind.clone(), item, depth)
+                    self.read_value(kind.clone(), item, depth)
                         .map_err(|invalid| invalid.nested_in(format_args!("[{index}]")))
                 });
                 values.collect::<Result<_, _>>().map(Value::List)
             }
-            kind => self.value(kind, json, depth),
+            kind => self.read_value(kind, json, depth),
         }
     }
 
-    fn map(
+    fn read_map(
         &mut self,
         entry: &MessageDescriptor,
         json: &RawValue,
         depth: usize,
     ) -> Result<Value, InvalidField> {
         let entries: Object<'_> = parse(json, "an object")?;
-        self.count(entries.len())?;
+        self.count_items(entries.len())?;
         let mut map = HashMap::new();
         for (name, json) in entries {
             let within = |invalid: InvalidField| invalid.nested_in(format_args!(".{name}"));
-            let key = map_key(&entry.map_entry_key_field().kind(), &name).map_err(within)?;
-            let value = self.value(entry.map_entry_value_field().kind(), json, depth);
+            let key = parse_map_key(&entry.map_entry_key_field().kind(), &name).map_err(within)?;
+            let value = self.read_value(entry.map_entry_value_field().kind(), json, depth);
             map.insert(key, value.map_err(within)?);
         }
         Ok(Value::Map(map))
     }
 
-    fn value(&mut self, kind: Kind, json: &RawValue, depth: usize) -> Result<Value, InvalidField> {
+    fn read_value(
+        &mut self,
+        kind: Kind,
+        json: &RawValue,
+        depth: usize,
+    ) -> Result<Value, InvalidField> {
         Ok(match kind {
-            Kind::Message(schema) => Value::Message(self.message(schema, json, depth + 1)?),
-            Kind::Enum(schema) => Value::EnumNumber(enum_number(&schema, json)?),
+            Kind::Message(schema) => Value::Message(self.read_message(schema, json, depth + 1)?),
+            Kind::Enum(schema) => Value::EnumNumber(parse_enum_number(&schema, json)?),
             Kind::Bool => Value::Bool(parse(json, "true or false")?),
             Kind::String => Value::String(parse(json, "a string")?),
             Kind::Double => Value::F64(parse(json, "a number")?),
@@ -172,11 +177,11 @@ impl Reader {
                     .map_err(|_| InvalidField::new("expected a base64 string"))?;
                 Value::Bytes(bytes.into())
             }
-            _ => integer(&kind, json.get().trim_matches('"'))?,
+            _ => parse_integer(&kind, json.get().trim_matches('"'))?,
         })
     }
 
-    fn count(&mut self, items: usize) -> Result<(), InvalidField> {
+    fn count_items(&mut self, items: usize) -> Result<(), InvalidField> {
         self.items += items;
         if self.items > MAX_REQUEST_ITEMS {
             return Err(InvalidField::new(format!(
@@ -192,8 +197,8 @@ fn parse<'a, T: Deserialize<'a>>(json: &'a RawValue, expected: &str) -> Result<T
 }
 
 /// Reads a signal's time. A date has no unit to guess, so it also sets the signal's `exact_time`.
-fn signal_time(signal: &mut DynamicMessage, json: &RawValue) -> Result<Value, InvalidField> {
-    if let Ok(number) = integer(&Kind::Int64, json.get().trim_matches('"')) {
+fn parse_signal_time(signal: &mut DynamicMessage, json: &RawValue) -> Result<Value, InvalidField> {
+    if let Ok(number) = parse_integer(&Kind::Int64, json.get().trim_matches('"')) {
         return Ok(number);
     }
     let text = serde_json::from_str::<String>(json.get()).unwrap_or_default();
@@ -208,7 +213,7 @@ fn signal_time(signal: &mut DynamicMessage, json: &RawValue) -> Result<Value, In
     Ok(Value::I64(time.0))
 }
 
-fn integer(kind: &Kind, digits: &str) -> Result<Value, InvalidField> {
+fn parse_integer(kind: &Kind, digits: &str) -> Result<Value, InvalidField> {
     fn parse_in_range<T: FromStr + std::fmt::Display>(
         digits: &str,
         min: T,
@@ -227,16 +232,16 @@ fn integer(kind: &Kind, digits: &str) -> Result<Value, InvalidField> {
     })
 }
 
-fn map_key(kind: &Kind, name: &str) -> Result<MapKey, InvalidField> {
+fn parse_map_key(kind: &Kind, name: &str) -> Result<MapKey, InvalidField> {
     let key = match kind {
         Kind::String => Some(MapKey::String(name.to_owned())),
         Kind::Bool => name.parse().ok().map(MapKey::Bool),
-        _ => integer(kind, name)?.into_map_key(),
+        _ => parse_integer(kind, name)?.into_map_key(),
     };
     key.ok_or_else(|| InvalidField::new("invalid key"))
 }
 
-fn enum_number(schema: &EnumDescriptor, json: &RawValue) -> Result<i32, InvalidField> {
+fn parse_enum_number(schema: &EnumDescriptor, json: &RawValue) -> Result<i32, InvalidField> {
     let name = serde_json::from_str::<String>(json.get()).unwrap_or_default();
     let value = schema.get_value_by_name(&name).ok_or_else(|| {
         let names: Vec<_> = schema.values().map(|v| v.name().to_owned()).collect();

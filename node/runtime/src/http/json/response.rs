@@ -18,14 +18,15 @@ const MAX_SAFE_INTEGER: u64 = (1 << 53) - 1;
 /// The message does not match its schema.
 pub fn to_json(schema: MessageDescriptor, encoded: &[u8]) -> Result<Vec<u8>, String> {
     let message = DynamicMessage::decode(schema, encoded).map_err(|error| error.to_string())?;
-    let mut json = serde_json::to_vec(&Message(&message)).map_err(|error| error.to_string())?;
+    let mut json =
+        serde_json::to_vec(&MessageAsJson(&message)).map_err(|error| error.to_string())?;
     json.push(b'\n');
     Ok(json)
 }
 
-struct Message<'a>(&'a DynamicMessage);
+struct MessageAsJson<'a>(&'a DynamicMessage);
 
-impl Serialize for Message<'_> {
+impl Serialize for MessageAsJson<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         use prost_reflect::ReflectMessage as _;
         let message = self.0;
@@ -35,28 +36,31 @@ impl Serialize for Message<'_> {
             schema.fields().filter(|field| !field.supports_presence() || message.has_field(field));
         let is_wrapper = matches!(
             schema.full_name(),
-            schema::DYNAMIC_VALUE | "sojourn.v1.ListValue" | "sojourn.v1.MapValue"
+            schema::VALUE_MESSAGE_NAME | "sojourn.v1.ListValue" | "sojourn.v1.MapValue"
         );
         if is_wrapper {
             return match fields.find(|field| field.name() != "null") {
-                Some(field) => Field(&field, &message.get_field(&field)).serialize(serializer),
+                Some(field) => {
+                    FieldAsJson(&field, &message.get_field(&field)).serialize(serializer)
+                }
                 None => serializer.serialize_none(),
             };
         }
         let mut object = serializer.serialize_map(None)?;
         for field in fields {
-            object.serialize_entry(field.name(), &Field(&field, &message.get_field(&field)))?;
+            object
+                .serialize_entry(field.name(), &FieldAsJson(&field, &message.get_field(&field)))?;
         }
         object.end()
     }
 }
 
 /// A field's value, or one item of it.
-struct Field<'a>(&'a FieldDescriptor, &'a Value);
+struct FieldAsJson<'a>(&'a FieldDescriptor, &'a Value);
 
-impl Serialize for Field<'_> {
+impl Serialize for FieldAsJson<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Field(field, value) = *self;
+        let FieldAsJson(field, value) = *self;
         match value {
             Value::I64(n) if n.unsigned_abs() > MAX_SAFE_INTEGER => serializer.collect_str(n),
             Value::U64(n) if *n > MAX_SAFE_INTEGER => serializer.collect_str(n),
@@ -72,8 +76,10 @@ impl Serialize for Field<'_> {
                 serialize_embedded_json(json, serializer)
             }
             Value::Bytes(bytes) => BASE64_STANDARD.encode(bytes).serialize(serializer),
-            Value::Message(message) => Message(message).serialize(serializer),
-            Value::List(items) => serializer.collect_seq(items.iter().map(|i| Field(field, i))),
+            Value::Message(message) => MessageAsJson(message).serialize(serializer),
+            Value::List(items) => {
+                serializer.collect_seq(items.iter().map(|i| FieldAsJson(field, i)))
+            }
             Value::EnumNumber(number) => {
                 // During an upgrade, a newer owner can return a value that this node has no name
                 // for.
@@ -88,7 +94,8 @@ impl Serialize for Field<'_> {
                     _ => field.clone(),
                 };
                 let sorted: BTreeMap<_, _> = entries.iter().collect();
-                let entries = sorted.into_iter().map(|(k, v)| (key_text(k), Field(&values, v)));
+                let entries =
+                    sorted.into_iter().map(|(k, v)| (key_text(k), FieldAsJson(&values, v)));
                 serializer.collect_map(entries)
             }
         }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 /// The message that appears as a plain JSON value. Only responses contain it.
-pub const DYNAMIC_VALUE: &str = "sojourn.v1.Value";
+pub const VALUE_MESSAGE_NAME: &str = "sojourn.v1.Value";
 
 /// The `bytes` fields that hold JSON, and so appear as JSON instead of base64.
 const JSON_FIELDS: &[&str] = &[
@@ -59,11 +59,11 @@ impl Operations {
     }
 
     fn by_path(&self) -> &BTreeMap<String, Operation> {
-        self.by_path.get_or_init(|| describe(&self.rules))
+        self.by_path.get_or_init(|| build_operations(&self.rules))
     }
 }
 
-fn describe(rules: &[(&'static str, Rule)]) -> BTreeMap<String, Operation> {
+fn build_operations(rules: &[(&'static str, Rule)]) -> BTreeMap<String, Operation> {
     let pool = DescriptorPool::decode(sojourn_proto::DESCRIPTORS)
         .expect("the build script compiled these descriptors");
     let unary = rules.iter().filter_map(|&(grpc_path, rule)| {
@@ -119,7 +119,7 @@ fn to_kebab_case(name: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::http::json::openapi::comment;
+    use crate::http::json::openapi::proto_comment;
     use prost_reflect::Kind;
 
     #[test]
@@ -131,7 +131,7 @@ mod tests {
             .flat_map(|message| message.fields().collect::<Vec<_>>());
         let mut listed = 0;
         for field in fields.filter(|field| field.kind() == Kind::Bytes) {
-            let comment = comment(&field.parent_file(), field.path());
+            let comment = proto_comment(&field.parent_file(), field.path());
             let is_json = comment.starts_with("JSON") || comment.contains("a JSON");
             let name = field.full_name();
             assert!(holds_json(&field) || !is_json, "add {name} to JSON_FIELDS");

@@ -2,7 +2,7 @@
 //! never its currency.
 
 use super::locale::Locale;
-use super::{Arguments, FilterResult, math, string};
+use super::{Arguments, FilterResult, math, string_result};
 use crate::data::value::Value;
 use crate::language::template::language;
 use crate::language::template::liquid::values;
@@ -12,41 +12,41 @@ const MAX_DECIMALS: u8 = 20;
 /// The most decimals that `number` shows unless it is told how many.
 const DEFAULT_DECIMALS: u8 = 3;
 
-pub(super) fn decimals(value: &Value) -> Result<u8, String> {
-    u8::try_from(values::integer(value)?)
+pub(super) fn parse_decimal_places(value: &Value) -> Result<u8, String> {
+    u8::try_from(values::require_integer(value)?)
         .ok()
         .filter(|count| *count <= MAX_DECIMALS)
         .ok_or_else(|| format!("takes 0 to {MAX_DECIMALS} decimals"))
 }
 
-pub(super) fn currency(code: &str) -> Result<String, String> {
-    language::currency(code.trim())
+pub(super) fn parse_currency_argument(code: &str) -> Result<String, String> {
+    language::parse_currency_code(code.trim())
         .map_err(|_| "needs a currency code such as \"EUR\" or \"USD\"".to_owned())
 }
 
-pub(super) fn number(a: &Arguments<'_>) -> FilterResult {
+pub(super) fn format_number(a: &Arguments<'_>) -> FilterResult {
     if is_blank(&a.input.value) {
         return Ok(Value::Null);
     }
     let (sign, digits) = format_digits(
         &a.input.value,
-        a.non_nil(0).map(decimals).transpose()?,
+        a.non_nil(0).map(parse_decimal_places).transpose()?,
         Locale::from_arguments(a),
     )?;
-    string(format!("{sign}{digits}"))
+    string_result(format!("{sign}{digits}"))
 }
 
-pub(super) fn money(a: &Arguments<'_>) -> FilterResult {
+pub(super) fn format_money(a: &Arguments<'_>) -> FilterResult {
     if is_blank(&a.input.value) {
         return Ok(Value::Null);
     }
     let code = match a.rest.first() {
-        Some(code) => currency(&code.text())?,
+        Some(code) => parse_currency_argument(&code.text())?,
         None => a.base.formats.currency.clone().unwrap_or_default(),
     };
     let locale = Locale::from_arguments(a);
     let (sign, digits) = format_digits(&a.input.value, Some(minor_digits(&code)), locale)?;
-    string(with_symbol(sign, &digits, &code, locale))
+    string_result(with_symbol(sign, &digits, &code, locale))
 }
 
 /// Writes a number as `money` does for an English reader, but with these decimals. `currency` may
@@ -61,7 +61,7 @@ fn with_symbol(sign: &str, digits: &str, code: &str, locale: Locale) -> String {
     if code.is_empty() {
         return format!("{sign}{digits}");
     }
-    let symbol = symbol(code, locale);
+    let symbol = currency_symbol(code, locale);
     let is_spaced =
         locale.symbol_spacing() == 1 || symbol.ends_with(|c: char| c.is_ascii_alphabetic());
     let space = if is_spaced { "\u{a0}" } else { "" };
@@ -82,7 +82,7 @@ pub fn minor_digits(code: &str) -> u8 {
 }
 
 /// The currency's symbol if it is unambiguous in this locale, and otherwise its ISO code.
-fn symbol(code: &str, locale: Locale) -> &str {
+fn currency_symbol(code: &str, locale: Locale) -> &str {
     match code {
         "EUR" => "€",
         "GBP" => "£",
@@ -103,7 +103,7 @@ fn format_digits(
 ) -> Result<(&'static str, String), String> {
     // Unlike in arithmetic, non-numeric values do not count as 0: nobody should be quoted a price
     // of 0.00 by mistake.
-    let parsed = values::parse_number(values::text(value).trim());
+    let parsed = values::parse_number(values::to_liquid_text(value).trim());
     let number =
         parsed.ok_or_else(|| format!("needs a number such as 1234.5, found {}", value.kind()))?;
     let rounded = math::round(&number, decimals.unwrap_or(DEFAULT_DECIMALS).into())?.to_text();

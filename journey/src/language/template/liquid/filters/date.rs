@@ -2,7 +2,7 @@
 
 use super::locale::Locale;
 use super::strftime::strftime;
-use super::{Arguments, FilterResult, string};
+use super::{Arguments, FilterResult, string_result};
 use crate::data::reading::{self, ParsingRules};
 use crate::data::time::Time;
 use crate::data::value::Value;
@@ -13,13 +13,13 @@ use jiff::tz::{Offset, TimeZone};
 /// The longest format, in bytes.
 const MAX_FORMAT_BYTES: usize = 256;
 
-pub(super) fn zone(name: &str) -> Result<TimeZone, String> {
-    reading::zone_or_offset(name)
+pub(super) fn parse_zone_argument(name: &str) -> Result<TimeZone, String> {
+    reading::parse_zone_or_offset(name)
         .map_err(|_| "needs a time zone such as \"Europe/Paris\"".to_owned())
 }
 
 pub(super) fn check_format(format: &str) -> Result<(), String> {
-    let format = expand(format, Locale::ENGLISH)?;
+    let format = expand_named_format(format, Locale::ENGLISH)?;
     if !format.is_empty() && !format.contains('%') {
         return Err(
             "needs a format such as \"%Y-%m-%d\", or \"short\", \"long\", \"full\" or \"time\""
@@ -32,29 +32,29 @@ pub(super) fn check_format(format: &str) -> Result<(), String> {
 /// The `date` filter. As in Liquid, a value that is not a date passes through unchanged.
 pub(super) fn date(a: &Arguments<'_>) -> FilterResult {
     let zone = match a.non_nil(1) {
-        Some(name) => zone(&name.to_text())?,
+        Some(name) => parse_zone_argument(&name.to_text())?,
         None => a.base.zone_for(a.scope.customer),
     };
     let format = a.text(0);
     let value = &a.input.value;
     let locale = Locale::from_arguments(a);
-    let format = expand(&format, locale)?;
+    let format = expand_named_format(&format, locale)?;
     if format.is_empty() {
         return Ok(value.clone());
     }
     if let Some(day) = format_day(a, format, locale) {
-        return string(day);
+        return string_result(day);
     }
-    let in_range = match read(a, &zone) {
+    let in_range = match parse_input_time(a, &zone) {
         Some(time) => Timestamp::from_microsecond(time.0).ok(),
         // An integer that is not a valid time is an error, because printing it unchanged would mean
         // nothing to the reader.
-        None if matches!(reading::number(value), Some(Value::Int(_))) => None,
+        None if matches!(reading::coerce_to_number(value), Some(Value::Int(_))) => None,
         None => return Ok(value.clone()),
     };
     let time = in_range
         .ok_or("needs a date before the year 10000, or Unix time in seconds or milliseconds")?;
-    string(strftime(&time.to_zoned(zone), format, locale)?)
+    string_result(strftime(&time.to_zoned(zone), format, locale)?)
 }
 
 /// Formats a calendar date, such as a birthday, without converting it to another time zone. Returns
@@ -63,13 +63,14 @@ fn format_day(a: &Arguments<'_>, format: &str, locale: Locale) -> Option<String>
     let value = &a.input.value;
     let date = match value {
         Value::Timestamp(_) => return None,
-        _ => reading::date(value, &TimeZone::UTC).ok()?,
+        _ => reading::parse_stored_date(value, &TimeZone::UTC).ok()?,
     };
     // A timestamp at midnight counts as a plain date only if it comes from the customer's
     // attributes, which often store dates that way. In a signal's data, midnight UTC may be a real
     // time, such as an evening appointment in America.
     let mut sources = a.input.origin.read.iter().filter_map(|index| a.expressions.get(*index));
-    let may_be_day = date.instant.is_some() && sources.all(|source| source.uses("customer"));
+    let may_be_day =
+        date.instant.is_some() && sources.all(|source| source.reads_builtin("customer"));
     let day = date.day().filter(|_| !date.has_time || may_be_day)?;
     let print = |day: Date, unit: i8| {
         let time = day.at(unit, unit, unit, i32::from(unit) * 10_000_000);
@@ -84,7 +85,7 @@ fn format_day(a: &Arguments<'_>, format: &str, locale: Locale) -> Option<String>
 }
 
 /// Expands a named format, such as `short`, to its `%` codes.
-fn expand(format: &str, locale: Locale) -> Result<&str, String> {
+fn expand_named_format(format: &str, locale: Locale) -> Result<&str, String> {
     Ok(match format {
         // Use the ISO format for locales that count years in eras or have their own digits.
         "short" if ["%E", "%O"].iter().any(|code| locale.date_format().contains(code)) => "%F",
@@ -102,10 +103,10 @@ fn expand(format: &str, locale: Locale) -> Result<&str, String> {
     })
 }
 
-fn read(a: &Arguments<'_>, shown_in: &TimeZone) -> Option<Time> {
+fn parse_input_time(a: &Arguments<'_>, shown_in: &TimeZone) -> Option<Time> {
     let value = &a.input.value;
     let Value::String(text) = value else {
-        return ParsingRules::Current.timestamp(value, shown_in).ok();
+        return ParsingRules::Current.parse_timestamp(value, shown_in).ok();
     };
     if ["now", "today"].iter().any(|word| text.trim().eq_ignore_ascii_case(word)) {
         return Some(a.scope.now);
@@ -113,8 +114,8 @@ fn read(a: &Arguments<'_>, shown_in: &TimeZone) -> Option<Time> {
     // A time without an offset is in the journey's zone. A plain date is read in the display zone,
     // so that it does not shift to another day.
     let of_journey = a.base.formats.zone.as_ref().filter(|_| text.contains(':'));
-    let number = reading::number(value);
+    let number = reading::coerce_to_number(value);
     let time = ParsingRules::Current
-        .timestamp(number.as_ref().unwrap_or(value), of_journey.unwrap_or(shown_in));
+        .parse_timestamp(number.as_ref().unwrap_or(value), of_journey.unwrap_or(shown_in));
     time.ok()
 }

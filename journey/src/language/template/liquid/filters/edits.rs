@@ -27,7 +27,7 @@ pub(super) fn trace_fragments(
     };
 
     let inserts_value =
-        filter.starts_with("replace") && matches!(argument(a, 1), Fragment::Value(_));
+        filter.starts_with("replace") && matches!(argument_fragment(a, 1), Fragment::Value(_));
     let mut parts = match &a.input.fragments {
         Some(parts) => flatten_fragments(parts),
         None if !inserts_value => return None,
@@ -50,7 +50,7 @@ pub(super) fn trace_fragments(
             parts.next()?.edit(capitalize);
             parts.for_each(|part| part.edit(str::to_lowercase));
         }
-        _ => parts = splice(parts, edits(filter, a, result)?),
+        _ => parts = splice(parts, filter_edits(filter, a, result)?),
     }
 
     let text: String = parts.iter().map(Fragment::text).collect();
@@ -66,7 +66,7 @@ pub(super) fn push(parts: &mut Vec<Fragment>, part: Fragment) {
     }
 }
 
-fn argument(a: &Arguments<'_>, at: usize) -> Fragment {
+fn argument_fragment(a: &Arguments<'_>, at: usize) -> Fragment {
     let text = a.text(at).into_owned();
     match a.rest.get(at).filter(|datum| !datum.origin.read.is_empty()) {
         Some(datum) => Fragment::Value(PrintedValue::new(text, datum.origin.encoded)),
@@ -76,11 +76,11 @@ fn argument(a: &Arguments<'_>, at: usize) -> Fragment {
 
 /// The replacements that a filter makes in its input, in order; `None` if they cannot be
 /// determined.
-fn edits(filter: &str, a: &Arguments<'_>, result: &str) -> Option<Vec<Edit>> {
+fn filter_edits(filter: &str, a: &Arguments<'_>, result: &str) -> Option<Vec<Edit>> {
     let text = a.input.text();
     let old = a.text(0);
     let written = |text: &str| Fragment::Text(text.to_owned());
-    let replace = |(at, _): (usize, &str)| (at..at + old.len(), argument(a, 1));
+    let replace = |(at, _): (usize, &str)| (at..at + old.len(), argument_fragment(a, 1));
 
     let edits: Vec<Edit> = match filter {
         "replace" | "remove" => {

@@ -1,8 +1,8 @@
 //! Filters for lists.
 
-use super::{Arguments, Filter, FilterResult, check_size, filter, math, string};
+use super::{Arguments, Filter, FilterResult, check_size, filter, math, string_result};
 use crate::data::value::Value;
-use crate::language::template::liquid::values::{self, items};
+use crate::language::template::liquid::values::{self, to_flat_items};
 use std::collections::BTreeSet;
 
 const PREDICATE_PARAMETERS: &[&str] = &["PROPERTY", "[VALUE]"];
@@ -15,26 +15,26 @@ pub(super) static FILTERS: &[Filter] = &[
     }),
     filter("first", &[], |a| match &a.input.value {
         Value::List(list) => Ok(list.first().cloned().unwrap_or(Value::Null)),
-        Value::Map(map) => Ok(map.iter().next().map_or(Value::Null, values::pair)),
-        Value::String(text) => string(String::from_iter(text.chars().next())),
+        Value::Map(map) => Ok(map.iter().next().map_or(Value::Null, values::entry_to_pair)),
+        Value::String(text) => string_result(String::from_iter(text.chars().next())),
         _ => Ok(Value::Null),
     }),
     filter("last", &[], |a| match &a.input.value {
         Value::List(list) => Ok(list.last().cloned().unwrap_or(Value::Null)),
-        Value::String(text) => string(String::from_iter(text.chars().next_back())),
+        Value::String(text) => string_result(String::from_iter(text.chars().next_back())),
         _ => Ok(Value::Null),
     }),
     filter("join", &["[SEPARATOR]"], join),
     filter("slice", &["START", "[LENGTH]"], slice),
-    filter("reverse", &[], |a| collect(items(&a.input.value).into_iter().rev())),
+    filter("reverse", &[], |a| collect_list(to_flat_items(&a.input.value).into_iter().rev())),
     filter("concat", &["LIST"], |a| {
-        collect(items(&a.input.value).into_iter().chain(list(a.value(0))?))
+        collect_list(to_flat_items(&a.input.value).into_iter().chain(require_list(a.value(0))?))
     }),
     filter("map", &["PROPERTY"], |a| map(&a.input.value, a.value(0))),
     filter("sum", KEY_PARAMETERS, sum),
     filter("compact", KEY_PARAMETERS, |a| {
         with_keys(a, |all| {
-            collect(all.iter().filter(|(key, _)| **key != Value::Null).map(|(_, item)| *item))
+            collect_list(all.iter().filter(|(key, _)| **key != Value::Null).map(|(_, item)| *item))
         })
     }),
     filter("uniq", KEY_PARAMETERS, |a| with_keys(a, unique)),
@@ -52,14 +52,14 @@ pub(super) static FILTERS: &[Filter] = &[
 /// Pairs of a comparison key and its item.
 type KeyedItems<'v> = Vec<(&'v Value, &'v Value)>;
 
-pub(super) fn list(value: &Value) -> Result<&[Value], String> {
+pub(super) fn require_list(value: &Value) -> Result<&[Value], String> {
     match value {
         Value::List(list) => Ok(list),
         other => Err(format!("needs a list, found {}", other.kind())),
     }
 }
 
-fn collect<'v>(items: impl IntoIterator<Item = &'v Value>) -> FilterResult {
+fn collect_list<'v>(items: impl IntoIterator<Item = &'v Value>) -> FilterResult {
     Ok(Value::List(items.into_iter().cloned().collect()))
 }
 
@@ -82,42 +82,43 @@ fn property<'v>(item: &'v Value, name: &'v Value) -> Result<Option<&'v Value>, S
 }
 
 fn join(a: &Arguments<'_>) -> FilterResult {
-    let parts: Vec<_> = items(&a.input.value).into_iter().map(values::text).collect();
+    let parts: Vec<_> =
+        to_flat_items(&a.input.value).into_iter().map(values::to_liquid_text).collect();
     let separator = a.text_or(0, " ");
     check_size(parts.len().saturating_mul(separator.len()))?;
-    string(parts.join(&separator))
+    string_result(parts.join(&separator))
 }
 
 fn slice(a: &Arguments<'_>) -> FilterResult {
-    let start = values::integer(a.value(0))?;
+    let start = values::require_integer(a.value(0))?;
     let length = Some(a.value(1)).filter(|length| values::is_truthy(length));
-    let length = usize::try_from(length.map_or(Ok(1), values::integer)?).unwrap_or(0);
+    let length = usize::try_from(length.map_or(Ok(1), values::require_integer)?).unwrap_or(0);
     let skipped = |size: usize| {
         usize::try_from(if start < 0 { start + size as i64 } else { start }).unwrap_or(size)
     };
     if let Value::List(list) = &a.input.value
         && a.input.fragments.is_none()
     {
-        return collect(list.iter().skip(skipped(list.len())).take(length));
+        return collect_list(list.iter().skip(skipped(list.len())).take(length));
     }
     let text = a.input.text();
-    string(text.chars().skip(skipped(text.chars().count())).take(length).collect::<String>())
+    string_result(text.chars().skip(skipped(text.chars().count())).take(length).collect::<String>())
 }
 
 fn map(input: &Value, name: &Value) -> FilterResult {
     let read = |item| Ok(property(item, name)?.cloned().unwrap_or(Value::Null));
-    items(input).into_iter().map(read).collect::<Result<_, _>>().map(Value::List)
+    to_flat_items(input).into_iter().map(read).collect::<Result<_, _>>().map(Value::List)
 }
 
 fn sum(a: &Arguments<'_>) -> FilterResult {
     let mapped = a.non_nil(0).map(|name| map(&a.input.value, name)).transpose()?;
-    let terms = items(mapped.as_ref().unwrap_or(&a.input.value));
+    let terms = to_flat_items(mapped.as_ref().unwrap_or(&a.input.value));
     terms.into_iter().try_fold(Value::Int(0), |sum, term| math::add(&sum, term))
 }
 
 fn with_keys(a: &Arguments<'_>, apply: fn(KeyedItems<'_>) -> FilterResult) -> FilterResult {
     let mut keyed = Vec::new();
-    for item in items(&a.input.value) {
+    for item in to_flat_items(&a.input.value) {
         match a.non_nil(0).map_or(Ok(Some(item)), |name| property(item, name))? {
             Some(key) => keyed.push((key, item)),
             None => return Ok(Value::Null),
@@ -129,7 +130,7 @@ fn with_keys(a: &Arguments<'_>, apply: fn(KeyedItems<'_>) -> FilterResult) -> Fi
 fn unique(mut all: KeyedItems<'_>) -> FilterResult {
     let mut seen = BTreeSet::new();
     all.retain(|(key, _)| seen.insert((key.kind(), key.to_json())));
-    collect(all.into_iter().map(|(_, item)| item))
+    collect_list(all.into_iter().map(|(_, item)| item))
 }
 
 fn sort(all: KeyedItems<'_>) -> FilterResult {
@@ -141,14 +142,14 @@ fn sort(all: KeyedItems<'_>) -> FilterResult {
         }
     }
     set.sort_by(|(a, _), (b, _)| values::order(a, b).unwrap_or(std::cmp::Ordering::Equal));
-    collect(set.into_iter().chain(unset).map(|(_, item)| item))
+    collect_list(set.into_iter().chain(unset).map(|(_, item)| item))
 }
 
 fn sort_natural(mut all: KeyedItems<'_>) -> FilterResult {
     all.sort_by_cached_key(|(key, _)| {
-        (**key == Value::Null, values::text(key).to_ascii_lowercase())
+        (**key == Value::Null, values::to_liquid_text(key).to_ascii_lowercase())
     });
-    collect(all.into_iter().map(|(_, item)| item))
+    collect_list(all.into_iter().map(|(_, item)| item))
 }
 
 /// Whether an item's property has the given value or, without one, is true.
@@ -159,17 +160,17 @@ fn matches_predicate(item: &Value, a: &Arguments<'_>) -> Result<Option<bool>, St
 
 fn select(a: &Arguments<'_>, wanted: bool) -> FilterResult {
     let mut selected = Vec::new();
-    for item in items(&a.input.value) {
+    for item in to_flat_items(&a.input.value) {
         match matches_predicate(item, a)? {
             None => return Ok(Value::Null),
             Some(passed) => selected.extend((passed == wanted).then_some(item)),
         }
     }
-    collect(selected)
+    collect_list(selected)
 }
 
 fn search(a: &Arguments<'_>, otherwise: Value, found: fn(i64, &Value) -> Value) -> FilterResult {
-    for (at, item) in (0..).zip(items(&a.input.value)) {
+    for (at, item) in (0..).zip(to_flat_items(&a.input.value)) {
         match matches_predicate(item, a)? {
             None => return Ok(Value::Null),
             Some(true) => return Ok(found(at, item)),

@@ -13,7 +13,7 @@ const AMBIGUOUS_NUMBER: &str =
 pub(super) static FILTERS: &[Filter] = &[
     filter("plus", &["NUMBER"], |a| add(&a.input.value, a.value(0))),
     filter("minus", &["NUMBER"], |a| {
-        compute(
+        apply_decimal_operation(
             &a.input.value,
             a.value(0),
             |a, b, scale| Some((a.checked_sub(b)?, scale)),
@@ -23,21 +23,21 @@ pub(super) static FILTERS: &[Filter] = &[
     filter("times", &["NUMBER"], |a| multiply(&a.input.value, a.value(0))),
     filter("divided_by", &["DIVISOR"], divide),
     filter("modulo", &["DIVISOR"], |a| {
-        compute(
+        apply_decimal_operation(
             &a.input.value,
-            &divisor(a.value(0))?,
+            &to_divisor(a.value(0))?,
             |a, b, scale| Some((modulo(a, b)?, scale)),
             |a, b| a - b * (a / b).floor(),
         )
     }),
     filter("abs", &[], |a| {
-        let input = number(&a.input.value)?;
-        multiply(&input, &Value::Int(if float(&input) < 0.0 { -1 } else { 1 }))
+        let input = to_liquid_number(&a.input.value)?;
+        multiply(&input, &Value::Int(if to_float(&input) < 0.0 { -1 } else { 1 }))
     }),
     filter("ceil", &[], |a| round_to_integer(&a.input.value, f64::ceil)),
     filter("floor", &[], |a| round_to_integer(&a.input.value, f64::floor)),
     filter("round", &["[PLACES]"], |a| {
-        round(&number(&a.input.value)?, float(&number(a.value(0))?) as i32)
+        round(&to_liquid_number(&a.input.value)?, to_float(&to_liquid_number(a.value(0))?) as i32)
     }),
     filter("at_least", &["NUMBER"], |a| clamp_to_argument(a, Ordering::Less)),
     filter("at_most", &["NUMBER"], |a| clamp_to_argument(a, Ordering::Greater)),
@@ -47,7 +47,7 @@ pub(super) static FILTERS: &[Filter] = &[
 type Decimal = (i128, u32);
 
 /// Converts a value as Liquid does, where anything that is not a number counts as 0.
-fn number(value: &Value) -> FilterResult {
+fn to_liquid_number(value: &Value) -> FilterResult {
     match value {
         Value::Int(_) | Value::Double(_) => Ok(value.clone()),
         Value::String(text) => match values::parse_number(text.trim()) {
@@ -75,13 +75,13 @@ fn has_later_digits(text: &str) -> bool {
     rest.contains(char::is_numeric)
 }
 
-pub(super) fn divisor(value: &Value) -> FilterResult {
-    Some(number(value)?)
-        .filter(|n| float(n) != 0.0)
+pub(super) fn to_divisor(value: &Value) -> FilterResult {
+    Some(to_liquid_number(value)?)
+        .filter(|n| to_float(n) != 0.0)
         .ok_or_else(|| "cannot divide by zero".to_owned())
 }
 
-fn float(number: &Value) -> f64 {
+fn to_float(number: &Value) -> f64 {
     match *number {
         Value::Int(whole) => whole as f64,
         Value::Double(number) => number,
@@ -89,7 +89,7 @@ fn float(number: &Value) -> f64 {
     }
 }
 
-fn decimal(number: &Value) -> Option<Decimal> {
+fn to_decimal(number: &Value) -> Option<Decimal> {
     let text = number.to_text();
     let (whole, fraction) = text.split_once('.').unwrap_or((&text, ""));
     Some(([whole, fraction].concat().parse().ok()?, fraction.len() as u32))
@@ -100,15 +100,15 @@ fn from_decimal((digits, scale): Decimal) -> Option<f64> {
 }
 
 /// The digits of two numbers at a common scale.
-fn align(a: &Value, b: &Value) -> Option<(i128, i128, u32)> {
-    let a = decimal(a)?;
-    let b = decimal(b)?;
+fn align_scales(a: &Value, b: &Value) -> Option<(i128, i128, u32)> {
+    let a = to_decimal(a)?;
+    let b = to_decimal(b)?;
     let scale = a.1.max(b.1);
     let widen = |(digits, own): Decimal| digits.checked_mul(10_i128.checked_pow(scale - own)?);
     Some((widen(a)?, widen(b)?, scale))
 }
 
-fn integer(digits: Option<i128>) -> FilterResult {
+fn integer_result(digits: Option<i128>) -> FilterResult {
     Ok(Value::Int(digits.and_then(|n| n.try_into().ok()).ok_or(TOO_LARGE)?))
 }
 
@@ -118,29 +118,31 @@ fn require_finite(number: f64) -> FilterResult {
 
 /// Applies an operation in exact decimal arithmetic, falling back to floating point (`approximate`)
 /// for fractions with too many digits.
-fn compute(
+fn apply_decimal_operation(
     a: &Value,
     b: &Value,
     exact: fn(i128, i128, u32) -> Option<Decimal>,
     approximate: fn(f64, f64) -> f64,
 ) -> FilterResult {
-    let a = number(a)?;
-    let b = number(b)?;
-    let result = align(&a, &b).and_then(|(a, b, scale)| exact(a, b, scale));
+    let a = to_liquid_number(a)?;
+    let b = to_liquid_number(b)?;
+    let result = align_scales(&a, &b).and_then(|(a, b, scale)| exact(a, b, scale));
     match (&a, &b) {
-        (Value::Int(_), Value::Int(_)) => integer(result.map(|(digits, _)| digits)),
+        (Value::Int(_), Value::Int(_)) => integer_result(result.map(|(digits, _)| digits)),
         _ => require_finite(
-            result.and_then(from_decimal).unwrap_or_else(|| approximate(float(&a), float(&b))),
+            result
+                .and_then(from_decimal)
+                .unwrap_or_else(|| approximate(to_float(&a), to_float(&b))),
         ),
     }
 }
 
 pub(super) fn add(a: &Value, b: &Value) -> FilterResult {
-    compute(a, b, |a, b, scale| Some((a.checked_add(b)?, scale)), |a, b| a + b)
+    apply_decimal_operation(a, b, |a, b, scale| Some((a.checked_add(b)?, scale)), |a, b| a + b)
 }
 
 fn multiply(a: &Value, b: &Value) -> FilterResult {
-    compute(a, b, |a, b, scale| Some((a.checked_mul(b)?, 2 * scale)), |a, b| a * b)
+    apply_decimal_operation(a, b, |a, b, scale| Some((a.checked_mul(b)?, 2 * scale)), |a, b| a * b)
 }
 
 /// The remainder, with the sign of the divisor.
@@ -149,27 +151,27 @@ fn modulo(a: i128, b: i128) -> Option<i128> {
 }
 
 fn divide(arguments: &Arguments<'_>) -> FilterResult {
-    let a = number(&arguments.input.value)?;
-    let b = divisor(arguments.value(0))?;
-    match (align(&a, &b), &a, &b) {
+    let a = to_liquid_number(&arguments.input.value)?;
+    let b = to_divisor(arguments.value(0))?;
+    match (align_scales(&a, &b), &a, &b) {
         (Some((a, b, _)), Value::Int(_), Value::Int(_)) => {
-            integer(modulo(a, b).map(|rest| (a - rest) / b))
+            integer_result(modulo(a, b).map(|rest| (a - rest) / b))
         }
         (Some((a, b, _)), ..) => require_finite(a as f64 / b as f64),
-        (None, ..) => require_finite(float(&a) / float(&b)),
+        (None, ..) => require_finite(to_float(&a) / to_float(&b)),
     }
 }
 
 fn round_to_integer(value: &Value, round: fn(f64) -> f64) -> FilterResult {
-    match number(value)? {
-        Value::Double(number) => integer(Some(round(number) as i128)),
+    match to_liquid_number(value)? {
+        Value::Double(number) => integer_result(Some(round(number) as i128)),
         whole => Ok(whole),
     }
 }
 
 /// Rounds halves away from zero. Without decimal places, the result is a whole number.
 pub(super) fn round(number: &Value, places: i32) -> FilterResult {
-    let (digits, scale) = decimal(number).ok_or(TOO_LARGE)?;
+    let (digits, scale) = to_decimal(number).ok_or(TOO_LARGE)?;
     let Ok(dropped) = u32::try_from(i64::from(scale) - i64::from(places)) else {
         return Ok(number.clone());
     };
@@ -178,12 +180,12 @@ pub(super) fn round(number: &Value, places: i32) -> FilterResult {
         .map_or(0, |unit| digits.saturating_add(digits.signum() * (unit / 2)) / unit);
     match places {
         1.. => require_finite(from_decimal((kept, places.unsigned_abs())).ok_or(TOO_LARGE)?),
-        _ => integer(kept.checked_mul(10_i128.saturating_pow(places.unsigned_abs()))),
+        _ => integer_result(kept.checked_mul(10_i128.saturating_pow(places.unsigned_abs()))),
     }
 }
 
 fn clamp_to_argument(a: &Arguments<'_>, beyond: Ordering) -> FilterResult {
-    let input = number(&a.input.value)?;
-    let limit = number(a.value(0))?;
+    let input = to_liquid_number(&a.input.value)?;
+    let limit = to_liquid_number(a.value(0))?;
     Ok(if values::order(&input, &limit) == Some(beyond) { limit } else { input })
 }

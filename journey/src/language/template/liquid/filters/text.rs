@@ -1,6 +1,6 @@
 //! Filters for text.
 
-use super::{Arguments, Filter, FilterResult, check_size, filter, string};
+use super::{Arguments, Filter, FilterResult, check_size, filter, string_result};
 use crate::data::value::Value;
 use crate::language::template::liquid::MAX_STEPS;
 use crate::language::template::liquid::values::{self, is_space};
@@ -8,17 +8,17 @@ use crate::language::template::printed::{escape_once, url_decode};
 use crate::language::template::{escape_html, url};
 
 pub(super) static FILTERS: &[Filter] = &[
-    filter("append", &["TEXT"], |a| string(a.input.text() + a.text(0))),
-    filter("prepend", &["TEXT"], |a| string(a.text(0) + a.input.text())),
-    filter("upcase", &[], |a| string(a.input.text().to_uppercase())),
-    filter("downcase", &[], |a| string(a.input.text().to_lowercase())),
-    filter("capitalize", &[], |a| string(capitalize(&a.input.text()))),
-    filter("strip", &[], |a| string(a.input.text().trim_matches(is_space))),
-    filter("lstrip", &[], |a| string(a.input.text().trim_start_matches(is_space))),
-    filter("rstrip", &[], |a| string(a.input.text().trim_end_matches(is_space))),
-    filter("squish", &[], |a| unless_nil(a, |text| string(words(text).join(" ")))),
-    filter("strip_newlines", &[], |a| string(replace_newlines(&a.input.text(), ""))),
-    filter("newline_to_br", &[], |a| string(replace_newlines(&a.input.text(), "<br />\n"))),
+    filter("append", &["TEXT"], |a| string_result(a.input.text() + a.text(0))),
+    filter("prepend", &["TEXT"], |a| string_result(a.text(0) + a.input.text())),
+    filter("upcase", &[], |a| string_result(a.input.text().to_uppercase())),
+    filter("downcase", &[], |a| string_result(a.input.text().to_lowercase())),
+    filter("capitalize", &[], |a| string_result(capitalize(&a.input.text()))),
+    filter("strip", &[], |a| string_result(a.input.text().trim_matches(is_space))),
+    filter("lstrip", &[], |a| string_result(a.input.text().trim_start_matches(is_space))),
+    filter("rstrip", &[], |a| string_result(a.input.text().trim_end_matches(is_space))),
+    filter("squish", &[], |a| unless_nil(a, |text| string_result(words(text).join(" ")))),
+    filter("strip_newlines", &[], |a| string_result(replace_newlines(&a.input.text(), ""))),
+    filter("newline_to_br", &[], |a| string_result(replace_newlines(&a.input.text(), "<br />\n"))),
     filter("strip_html", &[], strip_html),
     filter("remove", &["TEXT"], replace),
     filter("remove_first", &["TEXT"], replace_first),
@@ -33,23 +33,23 @@ pub(super) static FILTERS: &[Filter] = &[
     }),
     filter("pluralize", &["SINGULAR", "PLURAL"], |a| {
         let is_one = values::parse_number(&a.input.text()).is_some_and(|n| n.same(&Value::Int(1)));
-        string(a.text(usize::from(!is_one)))
+        string_result(a.text(usize::from(!is_one)))
     }),
-    filter("escape", &[], |a| unless_nil(a, |text| string(escape_html(text)))),
-    filter("escape_once", &[], |a| string(escape_once(&a.input.text()))),
+    filter("escape", &[], |a| unless_nil(a, |text| string_result(escape_html(text)))),
+    filter("escape_once", &[], |a| string_result(escape_once(&a.input.text()))),
     filter("url_encode", &[], |a| {
-        let link = a.input.link().filter(|link| url::is_link(link));
+        let link = a.input.to_encoded_url().filter(|link| url::has_safe_link_scheme(link));
         unless_nil(a, |text| {
-            string(url::escape(link.as_deref().unwrap_or(text), " ").replace(' ', "+"))
+            string_result(url::escape(link.as_deref().unwrap_or(text), " ").replace(' ', "+"))
         })
     }),
     filter("url_decode", &[], |a| {
-        unless_nil(a, |text| string(url_decode(text).ok_or("needs encoded UTF-8 text")?))
+        unless_nil(a, |text| string_result(url_decode(text).ok_or("needs encoded UTF-8 text")?))
     }),
-    filter("base64_encode", &[], |a| string(to_base64(&a.input.text()))),
+    filter("base64_encode", &[], |a| string_result(to_base64(&a.input.text()))),
     filter("base64_decode", &[], |a| from_base64(&a.input.text())),
     filter("base64_url_safe_encode", &[], |a| {
-        string(to_base64(&a.input.text()).replace('+', "-").replace('/', "_"))
+        string_result(to_base64(&a.input.text()).replace('+', "-").replace('/', "_"))
     }),
     filter("base64_url_safe_decode", &[], |a| {
         let text = a.input.text().replace('-', "+").replace('_', "/");
@@ -103,18 +103,18 @@ fn replace(a: &Arguments<'_>) -> FilterResult {
     let old = a.text(0);
     let new = a.text(1);
     check_size(text.matches(&*old).count().saturating_mul(new.len()))?;
-    string(text.replace(&*old, &new))
+    string_result(text.replace(&*old, &new))
 }
 
 fn replace_first(a: &Arguments<'_>) -> FilterResult {
-    string(a.input.text().replacen(&*a.text(0), &a.text(1), 1))
+    string_result(a.input.text().replacen(&*a.text(0), &a.text(1), 1))
 }
 
 fn replace_last(a: &Arguments<'_>) -> FilterResult {
     let text = a.input.text();
     match text.rsplit_once(&*a.text(0)) {
-        Some((before, after)) => string([before, &a.text(1), after].concat()),
-        None => string(text),
+        Some((before, after)) => string_result([before, &a.text(1), after].concat()),
+        None => string_result(text),
     }
 }
 
@@ -131,17 +131,17 @@ fn split(a: &Arguments<'_>) -> FilterResult {
     if parts.len() as u64 > MAX_STEPS {
         return Err(format!("would produce more than {MAX_STEPS} items"));
     }
-    parts.into_iter().map(string).collect::<Result<_, _>>().map(Value::List)
+    parts.into_iter().map(string_result).collect::<Result<_, _>>().map(Value::List)
 }
 
 fn truncate(text: &str, a: &Arguments<'_>) -> FilterResult {
     let length = a.integer_or(0, 50)?;
     let ending = a.text_or(1, "...");
     if text.chars().count() as i64 <= length {
-        return string(text);
+        return string_result(text);
     }
     let kept = usize::try_from(length).unwrap_or(0).saturating_sub(ending.chars().count());
-    string(text.chars().take(kept).collect::<String>() + &ending)
+    string_result(text.chars().take(kept).collect::<String>() + &ending)
 }
 
 fn truncate_words(text: &str, a: &Arguments<'_>) -> FilterResult {
@@ -149,14 +149,14 @@ fn truncate_words(text: &str, a: &Arguments<'_>) -> FilterResult {
     let words = words(text);
     // Liquid counts trailing whitespace as the start of another word.
     if words.len() + usize::from(text.ends_with(is_space)) <= kept {
-        return string(text);
+        return string_result(text);
     }
-    string(words[..kept].join(" ") + &a.text_or(1, "..."))
+    string_result(words[..kept].join(" ") + &a.text_or(1, "..."))
 }
 
 fn strip_html(a: &Arguments<'_>) -> FilterResult {
     let blocks = vec![("<script", "</script>"), ("<!--", "-->"), ("<style", "</style>")];
-    string(remove_spans(&remove_spans(&a.input.text(), blocks), vec![("<", ">")]))
+    string_result(remove_spans(&remove_spans(&a.input.text(), blocks), vec![("<", ">")]))
 }
 
 fn remove_spans(mut text: &str, mut spans: Vec<(&str, &str)>) -> String {
@@ -204,5 +204,5 @@ fn from_base64(text: &str) -> FilterResult {
     }
     // Encoding the result again reveals invalid digits and padding.
     let decoded = String::from_utf8(bytes).ok().filter(|decoded| to_base64(decoded) == text);
-    string(decoded.ok_or("needs UTF-8 text in Base64")?)
+    string_result(decoded.ok_or("needs UTF-8 text in Base64")?)
 }

@@ -22,10 +22,12 @@ fn five_nodes(shards: &[&[NodeId]]) -> ClusterState {
 
 /// Each shard is given as its holders and the time of its last change.
 fn coverage(survivors: &[NodeId], shards: &[(&[NodeId], i64)]) -> Coverage {
-    let holder = |node: &NodeId| Holder { node: *node, was_truncated: false };
+    let holder = |node: &NodeId| ReplicaHolder { node: *node, was_truncated: false };
     let shard = |(holders, last_at): &(&[NodeId], i64)| {
-        (!holders.is_empty())
-            .then(|| Shard { holders: holders.iter().map(holder).collect(), last_at: *last_at })
+        (!holders.is_empty()).then(|| SurvivingShard {
+            holders: holders.iter().map(holder).collect(),
+            last_at: *last_at,
+        })
     };
     Coverage {
         survivors: survivors.iter().copied().collect(),

@@ -46,8 +46,8 @@ fn refusals(token: &str) -> [Option<String>; 2] {
             client_secret: Some(SECRET.to_owned()),
         },
     };
-    let id_token = verifier.id_token(token, "n", NOW);
-    [id_token.err(), verifier.user_info(token).err()]
+    let id_token = verifier.verify_id_token(token, "n", NOW);
+    [id_token.err(), verifier.verify_user_info(token).err()]
 }
 
 /// Section 2.
