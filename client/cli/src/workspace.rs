@@ -122,7 +122,7 @@ struct SettingsArgs {
 
 impl SettingsArgs {
     /// The change that these options make to a workspace.
-    fn to_settings_update(self, current: Workspace) -> WorkspaceSettings {
+    fn into_settings_update(self, current: Workspace) -> WorkspaceSettings {
         let mut company = current.company.unwrap_or_default();
         let mut company_changed = false;
         for (field, new) in [
@@ -221,7 +221,7 @@ pub(super) async fn run(
         WorkspaceCommand::Create(args) => {
             let settings = WorkspaceSettings {
                 sandbox: args.sandbox.then_some(true),
-                ..args.settings.to_settings_update(Workspace::default())
+                ..args.settings.into_settings_update(Workspace::default())
             };
             let created = client.create_workspace(&args.name, settings, args.actor.name());
             let result = if args.sandbox {
@@ -292,7 +292,7 @@ async fn update(
     }
 
     let origins = current.allowed_origins.clone();
-    let mut settings = args.settings.to_settings_update(current);
+    let mut settings = args.settings.into_settings_update(current);
     if !args.remove_origin.is_empty() {
         settings.allowed_origins.get_or_insert(Origins { origins });
     }
