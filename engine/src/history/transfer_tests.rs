@@ -84,7 +84,7 @@ fn the_next_call_finishes_an_interrupted_deletion() {
         checkpoint(&store, SHARD + 1, 1..=9);
 
         // The process stops just after deleting the mark.
-        store.begin_shard_deletion(SHARD).expect("it is begun");
+        store.begin_shard_deletion(SHARD).expect("the deletion starts");
         drop(store);
         let store = open(dir.path());
         assert_eq!(store.partly_deleted_shards(), Ok(vec![SHARD]));

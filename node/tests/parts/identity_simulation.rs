@@ -37,7 +37,7 @@ impl Simulation {
             seeds.iter().map(|address| net.try_create_cluster(address, &seeds, 2_000)),
         )
         .await;
-        assert!(answers.iter().flatten().count() <= 1, "seed {seed}: two clusters were begun");
+        assert!(answers.iter().flatten().count() <= 1, "seed {seed}: two clusters were created");
         let folder = Folder {
             cluster: "first".into(),
             listed: (1..).zip(seeds.iter().cloned().map(Some)).collect(),
@@ -174,7 +174,7 @@ impl Simulation {
             self.net.try_create_cluster(&lost.address, seeds, 1).await,
             Err(FoundingError::ClusterExists(_))
         );
-        assert!(alone || !begins, "{}: a second cluster was begun", self.description);
+        assert!(alone || !begins, "{}: a second cluster was created", self.description);
 
         if alone {
             let folder = Folder {

@@ -75,7 +75,7 @@ async fn invalid_references_page_tokens_and_commands_are_rejected_with_the_field
             execution: Some(v1::ExecutionRef { id: id.into(), ..v1::ExecutionRef::default() }),
             options: None,
         };
-        let status = executions.get(request).await.err().context("an id that is none")?;
+        let status = executions.get(request).await.err().context("an invalid ID")?;
         violation(&status, "execution")?;
     }
 

@@ -134,7 +134,7 @@ async fn undecodable_messages_get_an_error_that_names_the_field() -> Result<()> 
     let status = raw::unary(channel.clone(), send, request)
         .await
         .err()
-        .context("an identifier that is no text")?;
+        .context("an identifier that is not text")?;
     let text = violation(&status, "signal.identifiers.value")?;
     ensure!(text.contains("UTF-8"), "{text}");
 

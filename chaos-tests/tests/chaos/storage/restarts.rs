@@ -245,7 +245,7 @@ async fn check_rebuild_after_corruption(story: &str, orderly: bool) -> Result<()
     }
     let folder = server.data().join("checkpoints");
     ensure!(corrupt_files(&folder)? > 0, "there is a checkpoint to destroy");
-    server.restart().await.context("with its checkpoints destroyed it starts all the same")?;
+    server.restart().await.context("the node starts although its checkpoints are destroyed")?;
     ensure!(server.stderr().contains("set aside"), "it says so:\n{}", server.stderr());
 
     let after = journey_snapshot(&client, "round").await?;

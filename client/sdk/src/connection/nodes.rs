@@ -291,7 +291,7 @@ mod tests {
 
         assert_eq!(pick(None, None), s1);
         assert_eq!((pick(Some(0), None), pick(Some(u64::MAX), None)), (n1.clone(), n2.clone()));
-        assert_eq!(pick(Some(0), Some(&n1)), s1, "an avoided owner is passed over");
+        assert_eq!(pick(Some(0), Some(&n1)), s1, "an avoided owner is skipped");
         assert_eq!(pick(None, Some(&s1)), s2);
         assert_eq!(pick(None, None), s1, "home stays home when it is avoided once");
 
