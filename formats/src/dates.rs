@@ -3,9 +3,15 @@
 
 use super::mapping::DateOrder;
 use jiff::Timestamp;
+use sojourn_journey::data::reading::{NumericTime, parse_finite_number, parse_numeric_time};
+use sojourn_journey::data::time::Time;
+use std::ops::Range;
 
 /// Advice for errors that no command-line option can resolve.
 const REFORMAT_ADVICE: &str = "format the column as yyyy-mm-dd hh:mm:ss and save the file again";
+
+/// The numbers that spreadsheets use for the days from 1927 to 2173.
+const SPREADSHEET_DAYS: Range<f64> = 10_000.0..100_000.0;
 
 /// English month names. Any prefix of three or more letters matches.
 const MONTHS: [&str; 12] = [
@@ -40,19 +46,14 @@ pub(super) struct IsoTime {
 pub(super) fn to_iso_time(text: &str, order: Option<DateOrder>) -> Result<Option<IsoTime>, String> {
     // .NET writes times in JSON as `/Date(1772703000250)/`.
     let text = text.strip_prefix("/Date(").and_then(|text| text.strip_suffix(")/")).unwrap_or(text);
-    if text.starts_with(|c: char| c.is_ascii_digit()) {
-        if let Some(time) = parse_unix_time(text) {
-            let text = time.to_string();
-            return Ok(Some(IsoTime { text, zone: None }));
-        }
-        if let Some(text) = parse_compact_time(text) {
-            return Ok(Some(IsoTime { text, zone: None }));
-        }
-        if text.replace(',', ".").parse::<f64>().is_ok() {
-            return Err(format!(
-                "is a number, probably a spreadsheet date that has lost its format; {REFORMAT_ADVICE}"
-            ));
-        }
+    if let Some(number) = parse_finite_number(&text.replace(',', ".")) {
+        let text = match parse_numeric_time(text, Time(Timestamp::now().as_microsecond())) {
+            Some(NumericTime::Day(day)) => day.to_string(),
+            Some(NumericTime::Local(local)) => local.to_string(),
+            Some(NumericTime::Unix { instant, .. }) => instant.to_string(),
+            None => return Err(explain_unreadable_number(text, number)),
+        };
+        return Ok(Some(IsoTime { text, zone: None }));
     }
 
     let mut parts = DateTimeParts::default();
@@ -70,39 +71,15 @@ pub(super) fn to_iso_time(text: &str, order: Option<DateOrder>) -> Result<Option
     Ok(text.map(|text| IsoTime { text, zone: parts.zone }))
 }
 
-/// Parses a Unix timestamp in seconds or smaller units. Numbers with this many digits cannot be
-/// anything else.
-fn parse_unix_time(text: &str) -> Option<Timestamp> {
-    let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
-    let digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
-    // A leading 1 covers 2001 to 2033. A number that starts with 2 could be a compact date such
-    // as 2026031409.
-    if !whole.starts_with('1') || !digits(whole) || !digits(fraction) {
-        return None;
+fn explain_unreadable_number(text: &str, number: f64) -> String {
+    if SPREADSHEET_DAYS.contains(&number) || text.contains("E+") {
+        return format!(
+            "is a number, probably a spreadsheet date that has lost its format; {REFORMAT_ADVICE}"
+        );
     }
-    let number: i128 = whole.parse().ok()?;
-    let nanos = match whole.len() {
-        10 => {
-            let fraction: String = fraction.chars().chain("000000000".chars()).take(9).collect();
-            number * 1_000_000_000 + fraction.parse::<i128>().ok()?
-        }
-        13 => number * 1_000_000,
-        16 => number * 1_000,
-        19 => number,
-        _ => return None,
-    };
-    Timestamp::from_nanosecond(nanos).ok()
-}
-
-/// Reads `2026031409`, `202603140900` and `20260314090000`.
-fn parse_compact_time(text: &str) -> Option<String> {
-    let is_digits =
-        matches!(text.len(), 10 | 12 | 14) && text.bytes().all(|byte| byte.is_ascii_digit());
-    if !is_digits || !matches!(&text[..2], "19" | "20") {
-        return None;
-    }
-    let usual = format!("{}T{}", &text[..8], &text[8..]);
-    usual.parse::<jiff::civil::DateTime>().ok().map(|local| local.to_string())
+    "is a number, but neither a recent Unix time nor a date such as 20260305 or 202603050930; write it as \
+     2026-03-05T09:30:00Z"
+        .to_owned()
 }
 
 /// The components of a date and time that have been parsed so far.

@@ -87,6 +87,7 @@ pub(crate) fn normalise_date_cell(
     // their separators.
     let whole = text.strip_suffix(".0").unwrap_or(text);
     if (is_numeric(text) || text.starts_with("--") || text.starts_with("0000-"))
+        && !reading::is_compact_local_time(whole)
         && let Some(stored) = to_stored_iso_date(whole)
         && !(whole.len() <= 8 && stored.contains('T'))
     {

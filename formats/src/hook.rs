@@ -18,6 +18,7 @@ mod reader;
 mod records;
 mod request;
 pub mod segment;
+mod time;
 mod verify;
 
 pub use definition::{Definition, Reply};
@@ -29,9 +30,6 @@ pub use records::{About, Link, Record};
 pub use request::{Request, decompress};
 pub use verify::{Algorithm, Proof, Topic, Verify};
 
-use super::RowError;
-use super::mapping::Mapping;
-use jiff::tz::TimeZone;
 use prost::Message as _;
 use sojourn_proto::v1;
 
@@ -240,15 +238,4 @@ fn composite_id<'a>(parts: impl IntoIterator<Item = &'a str>) -> String {
         .map(|part| part.replace('\\', "\\\\").replace('|', "\\|"))
         .collect::<Vec<_>>()
         .join("|")
-}
-
-/// Reads a time as in a file, or as seconds or milliseconds since 1970. Returns microseconds.
-fn read_time(place: &str, text: &str, zone: Option<TimeZone>) -> Result<i64, RowError> {
-    if let Some(number) = text.parse::<f64>().ok().filter(|n| n.is_finite()) {
-        // 1e11 seconds is in the year 5138, and 1e11 milliseconds in 1973.
-        let unit = if number.abs() < 1e11 { 1e6 } else { 1e3 };
-        return Ok((number * unit).round() as i64);
-    }
-    let mapping = Mapping { zone, ..Mapping::default() };
-    Ok(mapping.parse_time(place, text)?.as_microsecond())
 }

@@ -22,6 +22,8 @@ const URL_PLACEHOLDER: &str = "url";
 const LEVEL_9_SECTION_MARKER: &str = "# The rest needs feature level 9.";
 /// Like [`LEVEL_9_SECTION_MARKER`], for feature level 10.
 const LEVEL_10_SECTION_MARKER: &str = "# The rest needs feature level 10.";
+/// The comment that starts a block of rules that need feature level 11. A blank line ends it.
+const LEVEL_11_BLOCK_MARKER: &str = "# This block needs feature level 11.";
 /// The comment at the end of a single line that needs feature level 9.
 const LEVEL_9_LINE_MARKER: &str = "# This line needs feature level 9.";
 /// Like [`LEVEL_9_LINE_MARKER`], for feature level 10.
@@ -147,8 +149,17 @@ impl Files {
         }
     }
 
+    /// Removes the rules of a built-in preset that a node at feature level 10 cannot read.
+    pub fn restrict_to_level_10(&mut self) {
+        while let Some((before, block)) = self.hook.split_once(LEVEL_11_BLOCK_MARKER) {
+            let after = block.split_once("\n\n").map_or("", |(_, after)| after);
+            self.hook = format!("{before}{after}");
+        }
+    }
+
     /// Removes the rules of a built-in preset that a node at feature level 9 cannot read.
     pub fn restrict_to_level_9(&mut self) {
+        self.restrict_to_level_10();
         let lines = self
             .hook
             .split_inclusive('\n')
@@ -411,6 +422,21 @@ mod tests {
             let text = preset.example_values().unwrap().fill(&preset.files.hook);
             let hook = crate::hook::Definition::parse(&text.unwrap()).unwrap();
             assert!(hook.features.iter().all(|f| f.is_available_at(9)), "{name}");
+        }
+    }
+
+    #[test]
+    fn restricting_a_preset_to_feature_level_10_removes_only_newer_features() {
+        let features = |files: Files| {
+            let preset = Preset::parse(files).unwrap();
+            let text = preset.example_values().unwrap().fill(&preset.files.hook);
+            crate::hook::Definition::parse(&text.unwrap()).unwrap().features
+        };
+        for (name, mut files) in Files::built_in().filter(|(_, files)| !files.hook.is_empty()) {
+            let mut expected = features(files.clone());
+            expected.retain(|feature| feature.is_available_at(10));
+            files.restrict_to_level_10();
+            assert_eq!(features(files), expected, "{name}");
         }
     }
 

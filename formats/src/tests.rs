@@ -4,8 +4,10 @@ mod columnar;
 mod exports;
 mod hook_documents;
 mod hook_limits;
+mod hook_ranks;
 mod logs;
 mod spellings;
+mod times;
 mod workbooks;
 
 use super::*;

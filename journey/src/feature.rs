@@ -269,9 +269,13 @@ pub enum Feature {
     Drift,
     /// Uploaded pictures.
     Pictures,
+    /// The key `on` of variables.
+    VariableTriggers,
     /// Keeping restrictions across a restore, naming the definitions that it sets back, and making
     /// hooks and endpoints among them wait for a decision.
     ChangedDefinitions,
+    /// `rank` in hook documents.
+    HookRanks,
 }
 
 impl Feature {
@@ -428,7 +432,9 @@ impl Feature {
             Feature::Drift => (10, "drift detection"),
             Feature::Pictures => (10, "uploaded pictures"),
             Feature::FormerStaff => (10, "the record of removed staff"),
+            Feature::VariableTriggers => (11, "`on` in a variable"),
             Feature::ChangedDefinitions => (11, "decisions about restored definitions"),
+            Feature::HookRanks => (11, "`rank` in a hook document"),
         }
     }
 }

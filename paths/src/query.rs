@@ -16,6 +16,7 @@ use crate::property::Property;
 use crate::span::{Moment, Span};
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
+use sojourn_journey::data::reading::parse_zone_name;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A query. Every key is optional; a report that needs one is left out without it.
@@ -379,7 +380,7 @@ impl TryFrom<String> for GroupBy {
 
 pub(crate) fn time_zone<'de, D: Deserializer<'de>>(from: D) -> Result<Option<TimeZone>, D::Error> {
     let zone = |name: String| {
-        TimeZone::get(&name).map_err(|_| {
+        parse_zone_name(&name).map_err(|_| {
             D::Error::custom(format!("{name:?}: expected a time zone such as Europe/Amsterdam"))
         })
     };

@@ -3,6 +3,8 @@
 use jiff::Timestamp;
 use jiff::civil::{Date, DateTime};
 use jiff::tz::TimeZone;
+use sojourn_journey::data::reading::{NumericTime, parse_numeric_time};
+use sojourn_journey::data::time::Time;
 use sojourn_proto::v1::TimeRange;
 use std::str::FromStr;
 
@@ -28,6 +30,14 @@ impl FromStr for TimeArg {
             let time = Timestamp::from_microsecond(now_micros().saturating_sub(age));
             return Ok(TimeArg::Relative(time.unwrap_or(extreme_timestamp(age > 0))));
         }
+        if let Some(number) = parse_numeric_time(text, Time(now_micros())) {
+            return Ok(match number {
+                NumericTime::Day(day) => TimeArg::Day(day),
+                NumericTime::Local(local) => TimeArg::Local(local),
+                NumericTime::Unix { instant, .. } => TimeArg::Exact(instant),
+            });
+        }
+
         // The parser for dates also accepts a time of day, and discards it.
         let is_date = text.bytes().all(|b| b.is_ascii_digit() || b == b'-');
         let parsed = if is_date {
@@ -141,6 +151,8 @@ mod tests {
         for (text, expected, needs_zone) in [
             ("2026-12-01", "2026-11-30T23:00:00Z", true),
             ("20261201", "2026-11-30T23:00:00Z", true),
+            ("202612011000", "2026-12-01T09:00:00Z", true),
+            ("1772703000", "2026-03-05T09:30:00Z", false),
             ("2026-12-01T10:00", "2026-12-01T09:00:00Z", true),
             ("2026-12-01 10:00:30", "2026-12-01T09:00:30Z", true),
             // This local time does not exist, because daylight saving time starts.

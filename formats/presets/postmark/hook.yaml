@@ -16,6 +16,10 @@ id: body.ID
 customer:
   email: [body.Recipient, body.Email]
 time: [body.BouncedAt, body.ChangedAt, body.DeliveredAt, body.ReceivedAt]
+# This block needs feature level 11.
+# Bounces, complaints and opt-outs come last.
+rank: ['{"Delivery": 0, "Open": 1, "Click": 2}[body.RecordType]', 3]
+
 # This is the whole bounce message.
 omit: [Content]
 suppress:

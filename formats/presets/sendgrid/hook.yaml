@@ -10,6 +10,10 @@ id: item.sg_event_id
 customer:
   email: item.email
 time: item.timestamp
+# This block needs feature level 11.
+# Bounces, complaints and opt-outs come last.
+rank: ['{"processed": 0, "deferred": 1, "delivered": 2, "open": 3, "click": 4}[item.event]', 5]
+
 suppress:
   address: item.email
   reason:

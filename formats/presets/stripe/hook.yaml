@@ -24,6 +24,19 @@ customer:
     - body.data.object.customer.id
     - body.data.object.customer
 time: body.created
+# This block needs feature level 11.
+# Within a second, a record is created, awaits payment, is settled, is cancelled and is deleted, in that order.
+# Refunds and disputes follow their payment.
+rank:
+  - 'body.data.object.object in ["refund", "dispute"] ? (body.type.endsWith(".created") ? 6 : 7) : null'
+  - 'body.type.endsWith(".created") ? 0 : body.type.endsWith(".deleted") ? 5 : body.type == "charge.refunded" ? 4 : null'
+  - 'body.data.object.status == "draft" ? 1 : null'
+  - >-
+    body.data.object.status in ["incomplete", "open", "pending", "processing", "requires_action", "requires_capture",
+      "requires_confirmation", "requires_payment_method"] ? 2 : null
+  - 'body.data.object.status in ["canceled", "expired", "incomplete_expired", "void"] ? 4 : null'
+  - 3
+
 data: body.data.object
 # Anyone with this value can complete the payment.
 omit: [client_secret]

@@ -11,6 +11,9 @@ customer:
   email: [body.email, 'body.type.startsWith("zen:event-type:user.") ? body.detail.email : null']
   zendesk_id: [body.detail.requester_id, 'body.type.startsWith("zen:event-type:user.") ? body.detail.id : null']
 time: body.time
+# This block needs feature level 11.
+rank: 'body.type.endsWith(".created") ? 0 : body.type.matches("[.](soft_|permanently_)?deleted$") ? 2 : 1'
+
 # The rest needs feature level 10.
 person:
   identifier: zendesk_id

@@ -4,13 +4,13 @@
 use super::layout::{AddressLayout, check_stray_quotes, is_rounded_number, score_separator};
 use crate::cells::is_error_or_uncalculated;
 use crate::consent::{Channel, ConsentAnswers, ConsentReader, ConsentVerdict, FileKind};
+use crate::mapping::Mapping;
 use crate::table::MAX_PREAMBLE_ROWS;
 use crate::table::list::{ListFile, ListRows, Row};
 use crate::values::squash;
 use bytes::Bytes;
 use sojourn_journey::customers::contact::topic::check_name;
 use sojourn_journey::data::phone::Phone;
-use sojourn_journey::data::time::Time;
 use sojourn_proto::v1::{ConsentColumn, Suppression, SuppressionReason};
 use std::collections::BTreeSet;
 use std::iter::{Fuse, Skip};
@@ -261,7 +261,8 @@ impl SuppressionFile {
         let cell = |n: usize| if is_error_or_uncalculated(cell(n)) { "" } else { cell(n) };
         let addresses = self.addresses_in(&cell);
         let has_email = addresses.iter().any(|(_, channel)| *channel == Channel::Email);
-        let at = self.time.and_then(|n| Time::parse(cell(n)).ok()).map_or(0, |time| time.0);
+        let time = self.time.and_then(|n| Mapping::default().parse_time("at", cell(n)).ok());
+        let at = time.map_or(0, |time| time.as_microsecond());
         let note = self.note.or(self.reason.filter(|_| verdict.has_no_findings())).map_or("", cell);
 
         let mut is_listed = false;

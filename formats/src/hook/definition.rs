@@ -24,7 +24,7 @@ pub(super) const ITEM_VARIABLE: &str = "item";
 /// The names that every expression can read.
 pub(super) const REQUEST_VARIABLE_NAMES: [&str; 10] =
     ["body", "raw", "headers", "pairs", "query", "url", "path", "method", "params", "query_params"];
-const DOCUMENT_KEYS: [&str; 21] = [
+const DOCUMENT_KEYS: [&str; 22] = [
     "verify",
     "methods",
     "handshake",
@@ -38,6 +38,7 @@ const DOCUMENT_KEYS: [&str; 21] = [
     "about",
     "time",
     "zone",
+    "rank",
     "data",
     "omit",
     "add",
@@ -108,6 +109,7 @@ pub struct Definition {
     pub(super) customer: Vec<(String, Alternatives)>,
     pub(super) time: Alternatives,
     pub(super) zone: Alternatives,
+    pub(super) rank: Alternatives,
     pub(super) data: DataMapping,
     pub(super) omit: Vec<String>,
     pub(super) add: Vec<(String, Alternatives)>,
@@ -178,6 +180,12 @@ impl Definition {
         let common_signals =
             root.optional("common_signals", |entry| entry.one_of(&["true", "false"]))?;
 
+        if let (Some(rank), None) = (root.get("rank"), root.get("time")) {
+            return Err(
+                rank.error("a rank orders events that have the same time, so it needs `time`")
+            );
+        }
+
         let mut definition = Definition {
             common_signals: common_signals == Some("true"),
             features: Vec::new(),
@@ -196,6 +204,7 @@ impl Definition {
             customer: identifiers,
             time: root.parse_alternatives("time", item)?,
             zone: root.parse_alternatives("zone", item)?,
+            rank: root.parse_alternatives("rank", item)?,
             data,
             omit: omit.unwrap_or_default(),
             add: add.unwrap_or_default(),
@@ -225,6 +234,7 @@ impl Definition {
             sets_common_signals.then_some(Feature::MessageRecords),
             tracks_people.then_some(Feature::HookPeople),
             reshapes.then_some(Feature::HookDecoding),
+            (!self.rank.is_empty()).then_some(Feature::HookRanks),
             self.verify.as_ref().and_then(Verify::feature),
         ];
         features.into_iter().flatten().collect()

@@ -4,9 +4,7 @@ use super::definition::{DataMapping, Definition, REQUEST_VARIABLE_NAMES, Reply, 
 use super::opt_out::{Consent, OptOut, Reason, opts_out};
 use super::reader::{EvaluationBudget, Evaluator};
 use super::request::Request;
-use super::{
-    Event, Items, Skip, Unreadable, composite_id, each, form, invalid_json_error, read_time,
-};
+use super::{Event, Items, Skip, Unreadable, composite_id, each, form, invalid_json_error};
 use crate::names;
 use crate::{json, numbers};
 use sojourn_journey::customers::contact::consent::UNSUBSCRIBED;
@@ -305,9 +303,10 @@ impl Definition {
         let kind = scalar_text("type", &reader.required_value("type", &self.kind)?)?;
         let kind = validate_signal_type("type", kind)?;
         let id = self.evaluate_id(reader, &kind)?;
-        let time = self.evaluate_time(reader, &self.time)?;
+        let (time, rank_note) = self.evaluate_event_time(reader)?;
         let attributes = reader.eval_map("attributes", &self.attributes)?;
-        let (data, notes) = self.trim_data(self.evaluate_data(reader, item)?);
+        let (data, mut notes) = self.trim_data(self.evaluate_data(reader, item)?);
+        notes.extend(rank_note);
 
         Ok(Event {
             notes,
@@ -339,28 +338,6 @@ impl Definition {
             }
         }
         Ok((parts.len() > 1).then(|| composite_id(parts.iter().map(String::as_str))))
-    }
-
-    pub(super) fn evaluate_time(
-        &self,
-        reader: &Evaluator<'_>,
-        choice: &[Expression],
-    ) -> Result<Option<i64>, String> {
-        let Some(text) = reader.text("time", choice)? else {
-            return Ok(None);
-        };
-        let zone = reader
-            .text("zone", &self.zone)?
-            .map(|name| sojourn_journey::data::reading::parse_zone_or_offset(&name))
-            .transpose()
-            .map_err(|why| format!("zone: {why}"))?;
-        read_time("time", &text, zone).map(Some).map_err(|error| {
-            // The error suggests a command-line flag. Refer to the document's `zone` instead.
-            match error.in_body().split_once("--time-zone ") {
-                Some((before, after)) => format!("{before}{after} (the document's `zone`)"),
-                None => error.in_body(),
-            }
-        })
     }
 
     fn evaluate_data(
@@ -418,7 +395,7 @@ impl Definition {
         if !opts_out(&kind.unwrap_or_default(), attributes.collect()) {
             return None;
         }
-        let time = self.evaluate_time(reader, &self.time).ok().flatten();
+        let time = self.readable_event_time(reader);
         OptOut::in_signal(self.readable_identifiers(reader), time)
     }
 
@@ -471,14 +448,14 @@ impl Definition {
             Some(scalar_text(key, &reader.required_value(key, &rule.address)?)?)
         };
 
-        let mut times = [&rule.time, &self.time].into_iter();
+        let own_time = self.evaluate_time(reader, &rule.time).ok().flatten();
         let note = signal.text("suppress.note", &rule.note).ok().flatten();
         Ok(Some(OptOut {
             reason,
             address,
             channel: rule.channel,
             identifiers,
-            time: times.find_map(|choice| self.evaluate_time(reader, choice).ok()?),
+            time: own_time.or_else(|| self.readable_event_time(reader)),
             note: note.unwrap_or_default(),
             raises_signal: self.common_signals,
             ..OptOut::default()

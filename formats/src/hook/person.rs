@@ -144,13 +144,14 @@ impl Definition {
             condition.map_or(Ok(false), |condition| reader.condition_holds(key, condition))
         };
         let email = reader.text("person.email", &rule.email)?;
+        let is_copy = holds("person.copied", rule.copied.as_ref())?;
         Ok(Some(Person {
             id,
             same,
             duplicates,
             email: email.and_then(|address| valid_identifier("email", &address)),
-            is_copy: holds("person.copied", rule.copied.as_ref())?,
-            as_of: self.evaluate_time(reader, &rule.as_of).ok().flatten(),
+            is_copy,
+            as_of: self.evaluate_address_time(reader, &rule.as_of, is_copy),
             is_lead: holds("person.lead", rule.lead.as_ref())?,
         }))
     }

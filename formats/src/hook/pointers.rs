@@ -2,7 +2,8 @@
 
 use super::opt_out::{OptOut, is_opt_out};
 use super::request::{Request, split_json_array};
-use super::{Event, Items, Skip, Unreadable, composite_id, invalid_json_error, read_time};
+use super::time::read_time;
+use super::{Event, Items, Skip, Unreadable, composite_id, invalid_json_error};
 use crate::names;
 use crate::{RowError, identifiers, json};
 use serde_json::value::RawValue;

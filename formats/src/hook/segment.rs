@@ -2,6 +2,7 @@
 
 use super::opt_out::{OptOut, is_opt_out};
 use super::request::split_json_array;
+use super::time::read_time;
 use super::{Event, Items, Skip, Unreadable, invalid_json_error};
 use crate::{json, names};
 use serde::Deserialize;
@@ -140,7 +141,7 @@ impl<'a> Envelope<'a> {
             source,
             key: &key,
             context,
-            sent_at: sent_at.and_then(|time| Time::parse(time).ok()),
+            sent_at: sent_at.and_then(|time| read_time("sentAt", time, None).ok()).map(Time),
         };
 
         for text in calls {
@@ -423,9 +424,9 @@ impl CallMapper<'_> {
     }
 
     fn time(&self, fields: &Object) -> Result<Option<i64>, Skip> {
-        let read = |text: &str| super::read_time("timestamp", text, Some(jiff::tz::TimeZone::UTC));
+        let read = |text: &str| read_time("timestamp", text, Some(jiff::tz::TimeZone::UTC));
         // RudderStack's browser, mobile and Node libraries send only this field.
-        let original = || read(fields.get("originalTimestamp")?.as_str()?).ok();
+        let original = || read(&optional_text(fields, "originalTimestamp").ok()??).ok();
         let time = match optional_text(fields, "timestamp")? {
             Some(written) => Some(read(&written).map_err(|e| Skip::Invalid(e.in_body()))?),
             None => original(),

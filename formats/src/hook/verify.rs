@@ -2,7 +2,7 @@
 
 use super::definition::{Alternatives, DocumentValue};
 use super::evaluate::{REQUEST_BUDGET, Scope, into_list, scalar_text};
-use super::read_time;
+use super::time::read_time;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::expr::Expression;

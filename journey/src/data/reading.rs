@@ -2,6 +2,7 @@
 //! so that a value means the same in a journey, an audience, a template and an import.
 
 mod date;
+mod digits;
 mod spelled;
 #[cfg(test)]
 mod tests;
@@ -12,6 +13,7 @@ use crate::data::value::Value;
 use jiff::tz::TimeZone;
 
 pub use date::{DATE_FORMATS_ADVICE, DateError, StoredDate, parse_iso_time, parse_stored_date};
+pub use digits::{NumericTime, is_compact_local_time, parse_numeric_time};
 pub use zone::{
     ZONE_ATTRIBUTES, customer_zone, local_to_instant, parse_zone_name, parse_zone_or_offset,
     precise_instant, zone_attribute,
@@ -74,10 +76,10 @@ impl ParsingRules {
             (Some(time), _) => Ok(time),
             (None, ParsingRules::Earlier) => Err(DateError::NotADate),
             (None, ParsingRules::Current) => match coerce_to_number(value) {
-                Some(Value::Int(n)) if date::is_implausible_unix_time(n) => {
+                Some(Value::Int(n)) if digits::is_implausible_unix_time(n) => {
                     Err(DateError::NotADate)
                 }
-                Some(Value::Double(n)) if date::is_implausible_unix_time(n as i64) => {
+                Some(Value::Double(n)) if digits::is_implausible_unix_time(n as i64) => {
                     Err(DateError::NotADate)
                 }
                 _ => self.parse_entry_date(value, zone)?.time(zone),
@@ -93,7 +95,7 @@ impl ParsingRules {
     pub fn parse_timestamp(self, value: &Value, zone: &TimeZone) -> Result<Time, DateError> {
         match value {
             Value::Int(seconds)
-                if self == ParsingRules::Earlier || date::is_implausible_unix_time(*seconds) =>
+                if self == ParsingRules::Earlier || digits::is_implausible_unix_time(*seconds) =>
             {
                 let micros = seconds.checked_mul(1_000_000);
                 micros.map(Time).ok_or(DateError::NotADate)

@@ -113,6 +113,7 @@ async fn dates_and_history_are_never_reinterpreted() -> Result<()> {
         ("offset", json!("2023-11-14T23:13:20.5+01:00"), 1_700_000_000_500_000, 0),
         ("number", json!(number), number * 1_000, 1),
         ("too-small", json!(5), 5, 1),
+        ("calendar", json!(202_603_050_930_i64), 202_603_050_930, 1),
     ] {
         let receipt = &post(who, time).await?["receipt"];
         ensure!(receipt["occurred"] == occurred, "{who}: {receipt}");

@@ -20,6 +20,13 @@
         data: { object: { object: customer, id: cus_%, email: new%@example.org }, previous_attributes: { email: old%@example.org } } }
     - { id: c%, type: invoice.payment_failed, created: 1772445604,
         data: { object: { object: invoice, id: in_%, customer: cus_%, customer_email: old%@example.org, status_transitions: { finalized_at: 1772445602 } } } }
+# The address changes within the second in which the customer was created.
+- preset: stripe
+  one: [stripe_id=cus_%, email=old%@example.org, email=new%@example.org]
+  events:
+    - { id: a%, type: customer.created, created: 1772445601, data: { object: { object: customer, id: cus_%, email: old%@example.org } } }
+    - { id: b%, type: customer.updated, created: 1772445601,
+        data: { object: { object: customer, id: cus_%, email: new%@example.org }, previous_attributes: { email: old%@example.org } } }
 # An account that sends only invoices.
 - preset: stripe
   one: [stripe_id=cus_%, email=old%@example.org]

@@ -10,6 +10,7 @@ use crate::request::CustomerInput;
 use sojourn_journey::customers::contact::consent;
 use sojourn_journey::customers::turn::future_consent::opt_out_time;
 use sojourn_journey::customers::turn::{self, SignalDelivery};
+use sojourn_journey::data::reading::{NumericTime, parse_numeric_time};
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::time::Time;
 use sojourn_proto::v1;
@@ -17,7 +18,6 @@ use sojourn_proto::v1;
 const YEAR_MICROS: i64 = 365 * 24 * 3_600 * 1_000_000;
 /// A signal's time is plausible from ten years in the past to one year in the future.
 const PLAUSIBLE_AGE_MICROS: std::ops::RangeInclusive<i64> = -YEAR_MICROS..=10 * YEAR_MICROS;
-const MICROS_PER_UNIT: [(&str, i64); 2] = [("seconds", 1_000_000), ("milliseconds", 1_000)];
 
 /// The time to use instead of a signal's own, and the reason.
 pub(super) struct CorrectedTime {
@@ -34,18 +34,25 @@ impl CorrectedTime {
             return None;
         }
 
-        let corrected = MICROS_PER_UNIT.into_iter().find_map(|(unit, micros)| {
-            let time = Time(given.checked_mul(micros).filter(|t| is_plausible(*t))?);
+        let meaning = parse_numeric_time(&given.to_string(), now);
+        if let Some(NumericTime::Unix { instant, unit }) = meaning
+            && is_plausible(instant.as_microsecond())
+        {
+            let time = Time(instant.as_microsecond());
             let note = format!(
                 "`time` {given} was read as {unit}, which gives {time}; send microseconds since 1970 instead"
             );
-            Some(CorrectedTime { time, note })
-        });
-        Some(corrected.unwrap_or_else(|| {
-            let time = Time(given);
-            let note = format!("`time` {given} was read as microseconds, which gives {time}");
-            CorrectedTime { time, note }
-        }))
+            return Some(CorrectedTime { time, note });
+        }
+
+        let time = Time(given);
+        let mut note = format!("`time` {given} was read as microseconds, which gives {time}");
+        if matches!(meaning, Some(NumericTime::Day(_) | NumericTime::Local(_))) {
+            note.push_str(
+                "; it looks like a calendar date, so convert it to microseconds since 1970",
+            );
+        }
+        Some(CorrectedTime { time, note })
     }
 }
 

@@ -1,6 +1,7 @@
 //! Reads a date in the forms that other systems store it. Anything ambiguous, such as `05/06/1990`,
 //! is not a date.
 
+use super::digits::{NumericTime, parse_stored_number};
 use super::spelled;
 use super::zone::{ZONES, local_to_instant};
 use crate::data::time::Time;
@@ -17,15 +18,6 @@ pub const DATE_FORMATS_ADVICE: &str = "store dates as 1990-05-17, 1990/05/17, 17
 
 /// The year that stands in for a missing one. It has a 29 February.
 const LEAP_YEAR: i16 = 2000;
-/// Smaller numbers are more likely days, years or spreadsheet dates than Unix times.
-const MIN_UNIX_SECONDS: u64 = 100_000;
-/// Unix times below this are in seconds, which covers the years 1811 to 2128. Larger ones are in
-/// milliseconds.
-const MAX_UNIX_SECONDS: u64 = 5_000_000_000;
-/// The end of the year 9999 in Unix seconds, in any zone.
-const LAST_UNIX_SECOND: u64 = 253_402_400_000;
-/// The day that some systems write for "never".
-const NEVER_DATE: i64 = 99_991_231;
 /// The days that programming languages and databases write when they have no date.
 const PLACEHOLDER_DATES: [Date; 4] = [
     civil::date(1, 1, 1),
@@ -179,42 +171,20 @@ pub(super) fn parse_numeric_date(value: &Value, zone: &TimeZone) -> Option<Store
     }
 }
 
-/// Whether a number that would read as a Unix time before 1979 is probably something else, such as
-/// `31122027`, `202703050930` or a huge number of seconds that means "never". Real dates that old,
-/// such as birthdays, are midnight in some time zone, and therefore multiples of 15 minutes.
-pub(super) fn is_implausible_unix_time(number: i64) -> bool {
-    match number.unsigned_abs() {
-        _ if is_compact_day(number) => false,
-        0..MIN_UNIX_SECONDS => true,
-        MIN_UNIX_SECONDS..100_000_000 => number % 900 != 0,
-        MAX_UNIX_SECONDS..LAST_UNIX_SECOND => number % 900_000 != 0,
-        _ => false,
-    }
-}
-
-fn is_compact_day(number: i64) -> bool {
-    (19_000_000..22_000_000).contains(&number) || number == NEVER_DATE
-}
-
 /// Whether text starts like `05/06/1990` or `05-06`.
 fn is_ambiguous(text: &str) -> bool {
     let is_short = |field: &&str| field.len() <= 2 && field.parse::<u8>().is_ok();
     text.split(['/', '-']).take(2).filter(is_short).count() == 2
 }
 
-/// Reads `19900517`, or Unix time in seconds or milliseconds.
 fn from_number(number: i64, zone: &TimeZone) -> Option<StoredDate> {
-    if is_compact_day(number) {
-        let day: Date = number.to_string().parse().ok()?;
-        return Some(StoredDate::of_day(day));
+    match parse_stored_number(number)? {
+        NumericTime::Day(day) => Some(StoredDate::of_day(day)),
+        NumericTime::Local(local) => Some(StoredDate::of_local(local, true)),
+        NumericTime::Unix { instant, .. } => {
+            StoredDate::from_utc(Time(instant.as_microsecond()), zone)
+        }
     }
-    let micros = match number.unsigned_abs() {
-        size if size < MIN_UNIX_SECONDS => return None,
-        size if size < MAX_UNIX_SECONDS => number * 1_000_000,
-        size if size < MAX_UNIX_SECONDS * 1_000 => number * 1_000,
-        _ => return None,
-    };
-    StoredDate::from_utc(Time(micros), zone)
 }
 
 fn from_text(text: &str, zone: &TimeZone) -> Option<StoredDate> {

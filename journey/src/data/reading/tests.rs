@@ -61,6 +61,17 @@ fn ambiguous_incomplete_and_implausible_dates_are_rejected() {
 }
 
 #[test]
+fn ten_digits_are_a_calendar_hour_until_unix_time_reaches_them() {
+    let read = |now| parse_numeric_time("2026030509", Time::parse(now).expect(now));
+
+    let hour = jiff::civil::date(2026, 3, 5).at(9, 0, 0, 0);
+    assert_eq!(read("2027-01-01T00:00:00Z"), Some(NumericTime::Local(hour)));
+
+    let instant = jiff::Timestamp::constant(2_026_030_509, 0);
+    assert_eq!(read("2034-03-15T00:00:00Z"), Some(NumericTime::Unix { instant, unit: "seconds" }));
+}
+
+#[test]
 fn the_earlier_rules_read_only_seconds_and_iso_8601() {
     let read = |value| in_new_york(ParsingRules::Earlier, value);
     assert_eq!(read("19900517").as_deref(), Ok("1970-08-19T07:55:17Z"));

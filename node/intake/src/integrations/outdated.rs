@@ -29,6 +29,8 @@ pub(super) fn adapt_preset(
         files.restrict_to_level_8();
     } else if api.require_feature(Feature::HookPeople).is_err() {
         files.restrict_to_level_9();
+    } else if api.require_feature(Feature::HookRanks).is_err() {
+        files.restrict_to_level_10();
     }
 }
 
