@@ -1,9 +1,9 @@
 //! The mapping from columns to signal fields.
 
 use super::{RowError, dates};
+use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
-use jiff::{Timestamp, Zoned};
 use sojourn_journey::data::reading;
 use sojourn_types::Identifier;
 
@@ -241,8 +241,8 @@ impl Mapping {
 
     /// Parses a time in any supported format other than ISO 8601 with an offset.
     fn parse_local_time(&self, text: &str) -> Result<Timestamp, String> {
-        if let Ok(zoned) = text.parse::<Zoned>() {
-            return Ok(zoned.timestamp());
+        if let Some(time) = reading::parse_zoned_time(text) {
+            return Ok(time);
         }
         let wrong = match text.parse::<DateTime>() {
             Ok(local) => return self.resolve_in_zone(local, None),

@@ -8,7 +8,8 @@ use sojourn_journey::data::time::Time;
 use sojourn_proto::v1;
 
 /// Each spelling, and its meaning if local times are in UTC.
-const SPELLINGS: [(&str, &str); 20] = [
+const SPELLINGS: [(&str, &str); 21] = [
+    ("2026-03-05T10:30[Europe/Oslo]", "2026-03-05T09:30:00Z"),
     ("2026-03-05T10:30:00+01:00", "2026-03-05T09:30:00Z"),
     ("2026-03-05 09:30", "2026-03-05T09:30:00Z"),
     ("5.3.2026 9:30", "2026-03-05T09:30:00Z"),

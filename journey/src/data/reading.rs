@@ -16,7 +16,7 @@ pub use date::{DATE_FORMATS_ADVICE, DateError, StoredDate, parse_iso_time, parse
 pub use digits::{NumericTime, is_compact_local_time, parse_numeric_time};
 pub use zone::{
     ZONE_ATTRIBUTES, customer_zone, local_to_instant, parse_zone_name, parse_zone_or_offset,
-    precise_instant, zone_attribute,
+    parse_zoned_time, precise_instant, zone_attribute,
 };
 pub(crate) use zone::{gap_shifted_instant, source_attributes_of, upcoming_instant};
 

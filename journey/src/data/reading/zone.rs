@@ -6,6 +6,7 @@ use crate::customers::customer::Customer;
 use crate::data::time::Time;
 use crate::data::value::Value;
 use jiff::civil::DateTime;
+use jiff::fmt::temporal::DateTimeParser;
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone, TimeZoneDatabase};
 use std::sync::LazyLock;
 
@@ -71,6 +72,12 @@ pub fn parse_zone_name(name: &str) -> Result<TimeZone, String> {
             crate::problem::shorten(name)
         )
     })
+}
+
+/// Reads a time that names its zone, such as `2026-03-05T09:30[Europe/Oslo]`.
+pub fn parse_zoned_time(text: &str) -> Option<jiff::Timestamp> {
+    let zoned = DateTimeParser::new().parse_zoned_with(&ZONES, text).ok()?;
+    Some(zoned.timestamp())
 }
 
 /// Converts a local time to an instant. A time that daylight saving skips becomes the next valid
