@@ -226,9 +226,11 @@ fn invalid_json_error(error: &dyn std::fmt::Display) -> Unreadable {
     Unreadable::Malformed(format!("the body is not valid JSON: {error}"))
 }
 
-/// The source of a hook's signals.
+/// The source of a hook's signals is this prefix and the hook's name.
+pub const SOURCE_PREFIX: &str = "hook-";
+
 fn source(hook: &str) -> String {
-    format!("hook-{hook}")
+    format!("{SOURCE_PREFIX}{hook}")
 }
 
 /// Joins the parts of an ID so that different parts never give the same ID.

@@ -5,6 +5,7 @@
 //! so every replica gets the same result. If both customers were in one journey,
 //! [`crate::customers::adoption`] joins their executions.
 
+mod accounts;
 mod conflict;
 mod merge;
 mod seen;

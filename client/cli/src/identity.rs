@@ -20,6 +20,11 @@ pub enum IdentityCommand {
     Show,
     /// List identifiers that were not linked because they belong to someone else
     Conflicts,
+    /// List customers in whom a hook has joined two accounts
+    ///
+    /// In 0.4.0, merging two contacts in an application such as a CRM also merged their customers,
+    /// even if they had different values of a stronger identifier. This command changes nothing.
+    Joined,
     /// Link the identifiers that signals carried before `identity put`
     ///
     /// Without --yes, this only counts them. It is safe to interrupt and repeat.
@@ -78,6 +83,7 @@ pub(super) async fn run(
         IdentityCommand::Put(args) => put(&client, &args, output).await?,
         IdentityCommand::Show => show_settings(&client, output).await?,
         IdentityCommand::Conflicts => list_conflicts(&client, output).await?,
+        IdentityCommand::Joined => list_joined_accounts(&client, output).await?,
         IdentityCommand::Backfill(args) => backfill(&client, args.yes, output).await?,
     }
     Ok(Exit::Done)
@@ -193,6 +199,49 @@ async fn list_conflicts(client: &Client, output: &mut Output) -> Result<(), CliE
         }
         output.data(table);
     }
+    Ok(())
+}
+
+async fn list_joined_accounts(client: &Client, output: &mut Output) -> Result<(), CliError> {
+    let fetch = |token: String| async move { client.joined_accounts(&token).await };
+    let mut merges = Vec::new();
+    let mut pager = Pager::for_query();
+    while let Some(page) = pager.next(fetch).await? {
+        merges.extend(page.merges);
+    }
+    merges.sort_by_key(|merge| merge.link.as_ref().map(|link| link.at));
+
+    if output.json() {
+        for merge in &merges {
+            output.line(&json::joined_accounts_to_json(merge));
+        }
+        return Ok(());
+    }
+    if merges.is_empty() {
+        output.talk("no hook has joined two accounts");
+        return Ok(());
+    }
+
+    let headings = ["account", "joined with", "at", "by", "to separate, unlink"];
+    let mut table = Table::new(&headings.map(|heading| (heading, Align::Left)));
+    for merge in merges {
+        let link = merge.link.unwrap_or_default();
+        let signal_type = match link.cause {
+            Some(v1::identifier_link::Cause::Signal(signal)) => signal.r#type,
+            _ => String::new(),
+        };
+        table.row([
+            show::identifier(merge.accounts.first()),
+            show::identifier(merge.accounts.last()),
+            show::time(Some(link.at)),
+            signal_type,
+            show::identifier(link.identifier.as_ref()),
+        ]);
+    }
+    output.data(table);
+    output.talk(
+        "`sojourn customer unlink` separates two accounts, but their executions and attributes stay with the first",
+    );
     Ok(())
 }
 

@@ -29,6 +29,7 @@ pages!(
     ListConflictsResponse,
     ListCustomersResponse,
     ListErasuresResponse,
+    ListJoinedAccountsResponse,
     ListMessagesResponse,
     ListSuppressionsResponse,
     ListUnmatchedResponse,

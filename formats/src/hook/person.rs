@@ -110,6 +110,13 @@ fn valid_identifier(name: &str, value: &str) -> Option<Identifier> {
 }
 
 impl Definition {
+    /// The name of the sending application's own ID. Without `person`, that is the first name in
+    /// `customer` that is not an address.
+    pub fn application_id_name(&self) -> Option<&str> {
+        let declared = self.person.iter().map(|rule| rule.identifier.as_str());
+        let mapped = self.customer.iter().map(|(name, _)| name.as_str());
+        declared.chain(mapped).find(|name| !ADDRESS_NAMES.contains(name))
+    }
     /// The text of the parts of `person` that decide which customers are merged, if the document
     /// has it.
     pub fn merge_rule(&self) -> Option<(String, [Vec<String>; 2])> {

@@ -8,6 +8,7 @@ pub(crate) const HISTORY_IMPORT: &str = "history import";
 pub(crate) const CANCELLED: &str = "cancelled: the customer ";
 pub(crate) const TIME_PASSED: &str = "their local time has passed";
 pub(crate) const NOT_LINKED: &str = " was not linked: ";
+const REFUSED_MERGE: &str = "an application merged their contacts, but ";
 /// The text of [`Reason::NoRelay`].
 pub const NO_RELAY: &str =
     "not connected: this node has no email relay (`[email]` in the configuration)";
@@ -83,6 +84,26 @@ impl Reason<'_> {
 /// because the note starts with an identifier that the sender chose, so it has no fixed prefix.
 pub fn is_not_linked(note: &str) -> bool {
     note.contains(NOT_LINKED)
+}
+
+/// The reason for a conflict between two accounts whose contacts an application has merged.
+pub fn format_refused_merge([ours, theirs]: [impl std::fmt::Display; 2]) -> String {
+    format!("{REFUSED_MERGE}{ours} and {theirs} are different accounts")
+}
+
+/// Whether a conflict's reason comes from [`format_refused_merge`].
+pub fn is_refused_merge(reason: &str) -> bool {
+    reason.starts_with(REFUSED_MERGE)
+}
+
+/// The reason for a conflict over an address that a hook sent with an ID called `id_name`.
+pub fn format_ignored_address(id_name: &str, why: &str) -> String {
+    format!("it came with `{id_name}`, but {why}")
+}
+
+/// Whether a conflict's reason comes from [`format_ignored_address`] with this name.
+pub fn is_ignored_address(reason: &str, id_name: &str) -> bool {
+    reason.starts_with(&format_ignored_address(id_name, ""))
 }
 
 /// The text of [`Reason::Uncomputable`].

@@ -63,7 +63,7 @@ impl Settings {
 
     /// A customer's identifiers called `name`, including the one in `signal`. Identifiers from
     /// before linking was turned on count only if there are no others.
-    fn identifiers_named<'a>(
+    pub(super) fn identifiers_named<'a>(
         &self,
         customer: &'a Customer,
         signal: &'a [Identifier],

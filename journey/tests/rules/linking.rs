@@ -51,6 +51,66 @@ fn set(customer: &mut Customer, name: &str, value: Value, time: i64) {
     customer.attributes.insert(name.to_owned(), attribute);
 }
 
+fn settings_with_accounts() -> Settings {
+    let names = words("user email visitor crm billing");
+    Settings::new(names, words("visitor"), vec![]).expect("settings")
+}
+
+#[test]
+fn only_stronger_personal_identifiers_are_different_accounts() {
+    let settings = settings_with_accounts();
+    for (ours, theirs, id_name, are_different) in [
+        ("user=1 crm=1", "user=2 crm=2", "crm", true),
+        ("user=1 crm=1", "crm=2", "crm", false),
+        ("email=a@x visitor=1 crm=1", "email=b@x visitor=2 crm=2", "crm", false),
+        ("crm=1 billing=1", "crm=2 billing=2", "crm", false),
+        ("crm=1 billing=1", "crm=2 billing=2", "billing", true),
+        ("user=1", "user=2", "unlisted", false),
+    ] {
+        let [left, right] = [ours, theirs].map(customer);
+        let found = settings.find_different_accounts(&left, &right, id_name);
+        assert_eq!(found.is_some(), are_different, "{ours} and {theirs} for {id_name}");
+    }
+}
+
+#[test]
+fn an_accounts_address_is_protected_unless_the_application_supplied_it() {
+    let settings = settings_with_accounts();
+    let is_protected = |who: &Customer| settings.protects_address(who, "email", "crm", "hook-crm");
+    assert!(!is_protected(&customer("email=a@x crm=1")));
+    assert!(!is_protected(&customer("user=1 crm=1")));
+
+    let mut user = customer("user=1 email=a@x crm=1");
+    assert!(is_protected(&user));
+
+    user.links.linked[0].cause =
+        LinkCause::Signal { source: "hook-crm".into(), id: "1".into(), kind: "crm.edit".into() };
+    assert!(!is_protected(&user));
+
+    set(&mut user, "email", Value::String("a@x".into()), 5);
+    assert!(is_protected(&user));
+}
+
+#[test]
+fn only_the_link_that_joined_two_accounts_is_found_until_it_is_unlinked() {
+    let settings = settings_with_accounts();
+    let find_all = |who: &Customer, id_name: Option<&str>| {
+        let links = who.links.linked.iter();
+        Vec::from_iter(links.filter_map(|link| settings.find_joined_accounts(who, link, id_name)))
+    };
+    let mut joined = customer("user=1 email=a@x crm=1");
+    merge(&mut joined, &customer("user=2 email=b@x crm=2"));
+    merge(&mut joined, &customer("email=lead@x crm=3"));
+
+    for id_name in [Some("crm"), None] {
+        assert_eq!(find_all(&joined, id_name), [[id("user=1"), id("user=2")]]);
+    }
+    assert!(find_all(&joined, Some("user")).is_empty());
+
+    joined.unlink(&id("user=2")).expect("linked");
+    assert!(find_all(&joined, Some("crm")).is_empty());
+}
+
 #[test]
 fn settings_are_validated_and_may_only_grow() {
     for (names, shared, ignored, error) in [

@@ -1,6 +1,8 @@
 //! Presets follow people through merges, lead conversions and changes of address, whatever the
 //! order of events.
 
+mod accounts;
+
 use crate::consent::restores::{backup, restore};
 use crate::support::guarded::GuardedCluster;
 use crate::support::mailing::{OFFER_JOURNEY, Shop, eventually};

@@ -87,6 +87,14 @@ pub(crate) fn conflict_to_json(conflict: &v1::IdentityConflict) -> Value {
     })
 }
 
+pub(crate) fn joined_accounts_to_json(merge: &v1::JoinedAccounts) -> Value {
+    json!({
+        "customer": identifier_to_json(merge.customer.as_ref()),
+        "accounts": identifiers_to_json(&merge.accounts),
+        "link": merge.link.as_ref().map(link_to_json),
+    })
+}
+
 fn link_to_json(link: &v1::IdentifierLink) -> Value {
     let cause = match &link.cause {
         Some(Cause::Signal(signal)) => {

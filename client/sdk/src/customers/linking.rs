@@ -154,6 +154,22 @@ impl Client {
         self.call_patiently(rpc::linking::ListConflicts, request).await
     }
 
+    /// Returns a page of the merges in which a hook joined two accounts, as hooks could in 0.4.0.
+    /// Paging works as in [`Client::conflicts`].
+    ///
+    /// # Errors
+    /// A shard has no owner, or its owner runs an earlier release.
+    pub async fn joined_accounts(
+        &self,
+        page_token: &str,
+    ) -> Result<v1::ListJoinedAccountsResponse, Error> {
+        let request = v1::ListJoinedAccountsRequest {
+            workspace: self.workspace.to_string(),
+            page_token: page_token.to_owned(),
+        };
+        self.call_patiently(rpc::linking::ListJoinedAccounts, request).await
+    }
+
     /// Scans one page of the identifiers that signals carried before linking was turned on. Links
     /// them if `apply` is true, and otherwise only counts them. Paging works as in
     /// [`Client::conflicts`].

@@ -1,10 +1,11 @@
-//! Links, merges and unlinks that an operator or a backfill asks for.
+//! Links, merges and unlinks that an operator, a hook or a backfill asks for.
 
 use super::{LinkFailure, Router, is_same_customer};
 use crate::convert::event::author_to_proto;
 use crate::convert::linking::{cause_to_proto, conflict_to_proto};
 use crate::convert::value::identifier_to_proto;
 use crate::linking::{Answer, Step};
+use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::executions::event::Attribution;
 use sojourn_journey::linking::{Conflict, LinkCause, Settings, exceeds_limits};
@@ -27,15 +28,28 @@ impl Router<'_> {
         };
         let freeze = stored::Freeze { cause: Some(cause_to_proto(cause)), ..Default::default() };
         let conflicts = self.merge_identifiers(settings, identifiers, &freeze).await?;
+        let key = self.record_conflicts(strongest, &conflicts).await?;
+        Ok((key, conflicts))
+    }
+
+    /// Adds conflicts to the record of an identifier's customer, and returns that customer's key.
+    ///
+    /// # Errors
+    /// The deadline passed.
+    pub async fn record_conflicts(
+        &mut self,
+        identifier: &Identifier,
+        conflicts: &[Conflict],
+    ) -> Result<Identifier, LinkFailure> {
         loop {
-            let key = self.resolve(strongest).await?.customer.key.clone();
+            let key = self.resolve(identifier).await?.customer.key.clone();
             let note = Step::Conflicts(stored::LinkConflicts {
                 conflicts: conflicts.iter().map(conflict_to_proto).collect(),
             });
             if conflicts.is_empty()
                 || matches!(self.send_step(&key, note).await, Answer::Yes | Answer::Done)
             {
-                return Ok((key, conflicts));
+                return Ok(key);
             }
             self.back_off().await?;
         }
@@ -58,18 +72,22 @@ impl Router<'_> {
             target: Some(identifier_to_proto(into)),
             ..Default::default()
         };
-        self.merge_with_freeze(settings, (from, into), &freeze).await
+        self.merge_unless_refused(settings, (from, into), &freeze, |_, _| None).await
     }
 
-    /// Like [`Router::merge`], with the cause and command ID taken from `freeze`.
+    /// Like [`Router::merge`], with the cause and command ID taken from `freeze`. `find_refusal`
+    /// gets the customers of `into` and `from`, and is asked again if their links change before
+    /// they are merged.
     ///
     /// # Errors
-    /// The customers do not fit into one record, or the deadline passed.
-    pub async fn merge_with_freeze(
+    /// `find_refusal` gave a reason, the customers do not fit into one record, or the deadline
+    /// passed.
+    pub async fn merge_unless_refused(
         &mut self,
         settings: &Settings,
         (from, into): (&Identifier, &Identifier),
         freeze: &stored::Freeze,
+        find_refusal: impl Fn(&Customer, &Customer) -> Option<String>,
     ) -> Result<Identifier, LinkFailure> {
         let command_id = freeze.command_id.as_str();
         loop {
@@ -85,7 +103,9 @@ impl Router<'_> {
                 continue;
             }
 
-            if let Some(reason) = exceeds_limits(&ours.customer, &theirs.customer) {
+            let refusal = find_refusal(&ours.customer, &theirs.customer)
+                .or_else(|| exceeds_limits(&ours.customer, &theirs.customer));
+            if let Some(reason) = refusal {
                 return Err(LinkFailure::Refused(reason));
             }
             if self.try_merge(settings, &ours, &theirs, freeze).await? {

@@ -1,8 +1,10 @@
 //! Keeps a person one customer, with the right address, when their ID or address changes in the
 //! sending application.
 //!
-//! Every step is safe to repeat, and the result does not depend on the order in which events
-//! arrive.
+//! The application never joins two accounts of a stronger one, or replaces their addresses. Every
+//! step is safe to repeat.
+
+mod address;
 
 use super::deliver::HookIntake;
 use super::opt_outs::IncomingAddress;
@@ -15,9 +17,11 @@ use sojourn_formats::hook::{Event, Items, Person};
 use sojourn_journey::customers::address::UNDATED;
 use sojourn_journey::customers::contact::{EMAIL_CHANNEL, consent};
 use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::reason::{format_refused_merge, is_refused_merge};
 use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::time::Time;
 use sojourn_journey::feature::Feature;
-use sojourn_journey::linking::{LinkCause, Settings};
+use sojourn_journey::linking::{Conflict, LinkCause, Settings, unlink_conflict};
 use sojourn_node_journeys::linking::commands::resolve;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::router::merging_status;
@@ -27,31 +31,19 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// Events whose customers are read at the same time.
 const MAX_CONCURRENT_LOOKUPS: usize = 32;
-/// The time of a copied address of unknown age. It replaces other such copies, but never a dated
-/// address.
-const UNDATED_ADDRESS_TIME: i64 = UNDATED.0 + 1;
 
 /// The ID in the cause of a duplicate's merge, by which its late events are recognised.
 fn duplicate_merge_cause_id(id: &Identifier) -> String {
     format!("duplicate-{:016x}", xxh3_64(id.to_string().as_bytes()))
 }
 
-fn has_link_from(customer: &Customer, cause: &str) -> bool {
-    customer
-        .links
-        .linked
-        .iter()
-        .any(|link| matches!(&link.cause, LinkCause::Signal { id, .. } if id == cause))
-}
-
-/// A signal type without its last word, such as `zoho_crm.deal`.
-fn record_type(kind: &str) -> &str {
-    kind.rsplit_once('.').map_or(kind, |(record, _)| record)
+fn find_identifier(signal: &v1::Signal, name: &str) -> Option<Identifier> {
+    let sent = signal.identifiers.iter().find(|one| one.name == name)?;
+    Identifier::new(name, &sent.value).ok()
 }
 
 fn address_of(signal: &v1::Signal) -> Option<Identifier> {
-    let sent = signal.identifiers.iter().find(|one| one.name == EMAIL_CHANNEL)?;
-    Identifier::new(EMAIL_CHANNEL, &sent.value).ok()
+    find_identifier(signal, EMAIL_CHANNEL)
 }
 
 /// Applies `person` to one event.
@@ -149,13 +141,54 @@ impl<'a> PersonLinker<'a> {
         })
     }
 
-    /// Merges two customers. The newest address wins, unless it is a duplicate's.
-    async fn merge(&mut self, from: &Identifier, into: &Identifier) -> Result<(), Status> {
-        if self.predates_erasure() || self.settings.is_junk(from) || self.settings.is_junk(into) {
+    fn router(&self) -> Router<'a> {
+        let intake = self.intake;
+        Router::new(&*intake.api.router, &intake.hook.workspace, CallContext::internal().until)
+    }
+
+    /// Whether the customer's address called `name` comes from a stronger source than this hook.
+    fn is_address_protected(&self, customer: &Customer, name: &str) -> bool {
+        let source = &self.event.signal.source;
+        self.settings.protects_address(customer, name, &self.person.id.name, source)
+    }
+
+    /// Records at `customer` that `identifier` stays with `owner`.
+    async fn record_conflict(
+        &self,
+        customer: &Customer,
+        (identifier, owner): (&Identifier, &Customer),
+        reason: &str,
+    ) -> Result<(), Status> {
+        let conflicts = customer.links.new_conflicts(&[Conflict {
+            identifier: identifier.clone(),
+            owner: owner.key.clone(),
+            reason: reason.to_owned(),
+            // The customer sets the time when it records the conflict.
+            at: Time(0),
+        }]);
+        if conflicts.is_empty() || self.predates_erasure() {
             return Ok(());
         }
 
-        let intake = self.intake;
+        let mut router = self.router();
+        let recorded = Box::pin(router.record_conflicts(&customer.key, &conflicts)).await;
+        recorded.map(drop).map_err(|_| merging_status())
+    }
+
+    /// Merges two customers, unless they were unlinked or are different accounts. Returns the
+    /// reason for a refusal.
+    ///
+    /// A protected address wins. Otherwise the newest does, unless it is a duplicate's.
+    async fn merge(
+        &self,
+        (from, theirs): (&Identifier, &Customer),
+        (into, ours): (&Identifier, &Customer),
+    ) -> Result<Option<String>, Status> {
+        let settings = self.settings;
+        if self.predates_erasure() || settings.is_junk(from) || settings.is_junk(into) {
+            return Ok(None);
+        }
+
         let signal = &self.event.signal;
         let is_duplicate = self.person.duplicates.contains(from);
         let cause = LinkCause::Signal {
@@ -163,23 +196,30 @@ impl<'a> PersonLinker<'a> {
             id: if is_duplicate { duplicate_merge_cause_id(from) } else { signal.id.clone() },
             kind: signal.r#type.clone(),
         };
+        let target = match [theirs, ours].map(|side| self.is_address_protected(side, EMAIL_CHANNEL))
+        {
+            [true, false] => Some(from),
+            [false, true] => Some(into),
+            _ => is_duplicate.then_some(into),
+        };
         let terms = stored::Freeze {
             cause: Some(cause_to_proto(&cause)),
-            target: is_duplicate.then(|| identifier_to_proto(into)),
+            target: target.map(identifier_to_proto),
             occurred: signal.time,
             ..Default::default()
         };
 
-        let until = CallContext::internal().until;
-        let mut router = Router::new(&*intake.api.router, &intake.hook.workspace, until);
-        match Box::pin(router.merge_with_freeze(self.settings, (from, into), &terms)).await {
-            Ok(_) => {}
-            Err(LinkFailure::Refused(why)) => {
-                self.event.notes.push(format!("{from} was not merged: {why}"))
-            }
-            Err(LinkFailure::TimedOut) => return Err(merging_status()),
+        let find_refusal = |ours: &Customer, theirs: &Customer| {
+            let accounts = settings.find_different_accounts(ours, theirs, &self.person.id.name);
+            unlink_conflict(ours, theirs).or_else(|| accounts.map(format_refused_merge))
+        };
+        let mut router = self.router();
+        let merge = router.merge_unless_refused(settings, (from, into), &terms, find_refusal);
+        match Box::pin(merge).await {
+            Ok(_) => Ok(None),
+            Err(LinkFailure::Refused(why)) => Ok(Some(why)),
+            Err(LinkFailure::TimedOut) => Err(merging_status()),
         }
-        Ok(())
     }
 
     fn add_identifiers(&mut self, index: usize) -> Option<IncomingAddress> {
@@ -201,20 +241,26 @@ impl<'a> PersonLinker<'a> {
         pairs.extend(same.iter().zip(&same[1..]));
         let is_linked = self.settings.is_linkable(&id);
         let mut addresses = Vec::new();
+        let mut owners = vec![&id];
 
         for (from, into) in pairs {
             let theirs = self.customer(from).await?;
             let ours = self.customer(into).await?;
             let refusal = if is_linked {
-                sojourn_journey::linking::unlink_conflict(&ours, &theirs)
+                self.merge((from, &theirs), (into, &ours)).await?
             } else {
                 Some(format!("the workspace does not link `{}`", id.name))
             };
-            match &refusal {
-                Some(why) => self.event.notes.push(format!("{from} was not merged: {why}")),
-                None => self.merge(from, into).await?,
+            if let Some(why) = refusal {
+                self.event.notes.push(format!("{from} was not merged: {why}"));
+                if is_refused_merge(&why) {
+                    // Later opt-outs follow these conflicts from either account to the other.
+                    self.record_conflict(&ours, (from, &theirs), &why).await?;
+                    self.record_conflict(&theirs, (into, &ours), &why).await?;
+                    owners.extend([from, into]);
+                }
             }
-            if refusal.is_none() || !is_linked {
+            if unlink_conflict(&ours, &theirs).is_none() {
                 addresses.extend(consent::addresses(&theirs, EMAIL_CHANNEL));
                 addresses.extend(consent::addresses(&ours, EMAIL_CHANNEL));
             }
@@ -224,11 +270,17 @@ impl<'a> PersonLinker<'a> {
         if !is_linked {
             self.copy_addresses(&addresses);
         }
+
         // These inherit an opt-out but not a bounce, which concerns only one of them.
-        Ok(addresses
-            .into_iter()
-            .map(|address| IncomingAddress::new(index, &id, address, i64::MAX))
-            .collect())
+        owners.sort();
+        owners.dedup();
+        let mut arrivals = Vec::new();
+        for owner in owners {
+            for address in &addresses {
+                arrivals.push(IncomingAddress::new(index, owner, address.clone(), i64::MAX));
+            }
+        }
+        Ok(arrivals)
     }
 
     /// Gives the event's customer the addresses of those who cannot be merged with them, so that an
@@ -245,93 +297,6 @@ impl<'a> PersonLinker<'a> {
         // Without an attribute, a signal that nothing uses creates no record.
         if signal.attributes.is_empty() {
             signal.attributes = serde_json::json!({ EMAIL_CHANNEL: kept }).to_string().into();
-        }
-    }
-
-    /// Joins the customers of the event's ID and address where the signal alone would leave one
-    /// person split, and says from when the address counts.
-    async fn link_address(&mut self) -> Result<(), Status> {
-        let settings = self.settings;
-        let id = self.person.id.clone();
-        let address = address_of(&self.event.signal).filter(|one| settings.is_linkable(one));
-        let is_personal = settings.is_linkable(&id) && !settings.shared.contains(&id.name);
-        let Some(address) = address.filter(|_| is_personal) else {
-            return Ok(());
-        };
-
-        let mut ours = self.customer(&id).await?;
-        let is_duplicate = has_link_from(&ours, &duplicate_merge_cause_id(&id));
-        let is_former_lead = self.person.is_lead
-            && ours.owned_identifiers().any(|one| one.name == id.name && *one != id);
-        let is_weaker = !settings.keeps_key(&id, &address);
-
-        if !ours.owns(&address) {
-            let theirs = self.customer(&address).await?;
-            let has_moved =
-                is_weaker && ours.owned_identifiers().any(|one| one.name == EMAIL_CHANNEL);
-            // Colleagues can share an address, so it never joins two of the application's IDs.
-            let mut rules = settings.clone();
-            rules.names.retain(|name| *name != id.name);
-            rules.names.insert(0, id.name.clone());
-            let conflict = rules.conflict(&ours, &theirs, &[], &address);
-            match conflict {
-                Some(_) if is_weaker => return Ok(()),
-                None if has_moved => self.merge(&address, &id).await?,
-                _ => {}
-            }
-            // The ID is new to a customer who has already replaced this address.
-            if conflict.is_none()
-                && theirs
-                    .address(EMAIL_CHANNEL)
-                    .is_some_and(|now| !now.eq_ignore_ascii_case(&address.value))
-            {
-                ours = theirs;
-            }
-        }
-
-        let signal = &self.event.signal;
-        // A stronger application, such as a CRM, may have replaced the address that this one still
-        // has.
-        let is_outranked =
-            is_weaker && !settings.keeps_key(&address, &ours.key) && signal.attributes.is_empty();
-        let is_known = ours.identifiers.contains(&address) && !has_link_from(&ours, &signal.id);
-        let time = if is_duplicate || (is_known && (is_outranked || is_former_lead)) {
-            UNDATED.0
-        } else if self.person.is_copy {
-            self.copied_address_time(&ours, is_known).unwrap_or(UNDATED.0)
-        } else {
-            self.person.as_of.unwrap_or_else(|| self.time())
-        };
-        self.event.signal.address_time = Some(time);
-        Ok(())
-    }
-
-    /// From when a copied address counts, or `None` if it only fills a gap. A change wins over a
-    /// copy with the same time.
-    fn copied_address_time(&self, customer: &Customer, is_known: bool) -> Option<i64> {
-        let origin = self.address_origin(customer);
-        match self.person.as_of {
-            // The date orders this application's addresses, but it may not have heard of a change
-            // made elsewhere.
-            Some(time) if time > UNDATED.0 => (!is_known || origin.is_some()).then_some(time - 1),
-            _ if is_known => None,
-            Some(_) if origin != Some(record_type(&self.event.signal.r#type)) => None,
-            Some(_) => Some(UNDATED_ADDRESS_TIME),
-            None => Some(self.time().saturating_sub(1)),
-        }
-    }
-
-    /// The type of record that supplied the customer's current address, if it came through this
-    /// hook.
-    fn address_origin<'c>(&self, customer: &'c Customer) -> Option<&'c str> {
-        let current = Identifier::new(EMAIL_CHANNEL, &customer.address(EMAIL_CHANNEL)?).ok()?;
-        let linked = if current == customer.key { &self.person.id } else { &current };
-        let mut links = customer.links.linked.iter();
-        match &links.find(|link| link.identifier == *linked)?.cause {
-            LinkCause::Signal { source, kind, .. } if *source == self.event.signal.source => {
-                Some(record_type(kind))
-            }
-            _ => None,
         }
     }
 }

@@ -1,6 +1,8 @@
 //! `ListConflicts` and `Backfill`, which scan all customers. Each page covers part of one shard, on
 //! its owner.
 
+pub(super) mod joined;
+
 use super::convert::conflict_to_proto;
 use super::{
     LinkingService, MAX_CONCURRENT_CUSTOMERS, customer_or_empty, is_linking_enabled, settings,

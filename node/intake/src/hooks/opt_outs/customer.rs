@@ -9,11 +9,13 @@ use sojourn_formats::hook::{OptOut, Reason};
 use sojourn_journey::customers::contact::consent::{
     RESUBSCRIBED_AT, UNSUBSCRIBED, UNSUBSCRIBED_SIGNAL,
 };
+use sojourn_journey::data::reason::{is_ignored_address, is_refused_merge};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_node_journeys::customers::CustomersService;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1::{self, GetCustomerResponse as Record, value::Kind};
+use std::collections::VecDeque;
 use tokio::time::Instant;
 use tonic::{Code, Status};
 
@@ -60,6 +62,32 @@ pub(super) fn covered_addresses(record: &Record, opt_out: &OptOut) -> Vec<String
         }
     }
     if is_bounce { Vec::from_iter(all.pop()) } else { all }
+}
+
+/// Like [`covered_addresses`], with those that only the application whose ID is called `id_name`
+/// has for the customer. Its bounce concerns the newest of those, and not the customer's own.
+fn addresses_to_suppress(record: &Record, opt_out: &OptOut, id_name: &str) -> Vec<String> {
+    let mut addresses = covered_addresses(record, opt_out);
+    let ignored = record
+        .conflicts
+        .iter()
+        .filter(|conflict| is_ignored_address(&conflict.reason, id_name))
+        .filter_map(|conflict| conflict.identifier.as_ref())
+        .filter(|address| Some(address.name.as_str()) == opt_out.channel);
+    addresses.extend(ignored.map(|address| address.value.clone()));
+    if opt_out.reason == Reason::HardBounce { Vec::from_iter(addresses.pop()) } else { addresses }
+}
+
+/// The other accounts that are one contact with this record in the application whose ID is called
+/// `id_name`.
+fn accounts_of_same_contact(record: &Record, id_name: &str) -> Vec<v1::Identifier> {
+    record
+        .conflicts
+        .iter()
+        .filter(|conflict| is_refused_merge(&conflict.reason))
+        .filter_map(|conflict| conflict.identifier.clone())
+        .filter(|id| id.name == id_name)
+        .collect()
 }
 
 impl OptOutRecorder<'_> {
@@ -130,8 +158,8 @@ impl OptOutRecorder<'_> {
         }
     }
 
-    /// Applies an opt-out to the existing customers with these keys. Returns the addresses to list,
-    /// if they have any.
+    /// Applies an opt-out to the existing customers with these keys, and to the other accounts of
+    /// the same contact. Returns the addresses to list, if they have any.
     pub(super) async fn apply_to_customers(
         &self,
         keys: &[v1::Identifier],
@@ -139,7 +167,14 @@ impl OptOutRecorder<'_> {
     ) -> Result<Option<Vec<String>>, Status> {
         let unsubscribes = opt_out.channel == Some(EMAIL) && opt_out.reason != Reason::HardBounce;
         let mut found: Option<Vec<String>> = None;
-        for key in keys {
+        let mut pending = VecDeque::from(keys.to_vec());
+        let mut visited = Vec::new();
+        while let Some(key) = &pending.pop_front() {
+            if visited.contains(key) {
+                continue;
+            }
+            visited.push(key.clone());
+
             let Some(mut record) = self.get(key).await? else {
                 continue;
             };
@@ -158,8 +193,11 @@ impl OptOutRecorder<'_> {
                 record = self.get(key).await?.unwrap_or(record);
             }
 
-            for address in covered_addresses(&record, opt_out) {
+            for address in addresses_to_suppress(&record, opt_out, &key.name) {
                 found.get_or_insert_default().push(address);
+            }
+            if opt_out.reason != Reason::HardBounce {
+                pending.extend(accounts_of_same_contact(&record, &key.name));
             }
         }
         Ok(found)

@@ -80,6 +80,10 @@ pub(super) fn customer_hashes(path: &str, response: &[u8]) -> Vec<u64> {
             let page: v1::ListConflictsResponse = decode(response);
             key_hashes(&page.conflicts, |row| row.customer.as_ref())
         }
+        rpc::linking::ListJoinedAccounts::PATH => {
+            let page: v1::ListJoinedAccountsResponse = decode(response);
+            key_hashes(&page.merges, |row| row.customer.as_ref())
+        }
         rpc::paths::Report::PATH => customers_in_report(&decode(response)),
         rpc::paths::Reports::PATH => {
             let page: v1::PathReportsResponse = decode(response);

@@ -1,0 +1,230 @@
+//! Decides whether the address in an event is its person's, and from when it counts.
+
+use super::{PersonLinker, address_of, duplicate_merge_cause_id, find_identifier};
+use serde_json::value::RawValue;
+use sojourn_journey::customers::address::{ADDRESS_NAMES, UNDATED};
+use sojourn_journey::customers::contact::EMAIL_CHANNEL;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::reason::format_ignored_address;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::linking::LinkCause;
+use sojourn_proto::v1;
+use std::collections::BTreeMap;
+use tonic::Status;
+
+/// The time of a copied address of unknown age. It replaces other such copies, but never a dated
+/// address.
+const UNDATED_ADDRESS_TIME: i64 = UNDATED.0 + 1;
+
+fn has_link_from(customer: &Customer, cause: &str) -> bool {
+    customer
+        .links
+        .linked
+        .iter()
+        .any(|link| matches!(&link.cause, LinkCause::Signal { id, .. } if id == cause))
+}
+
+/// A signal type without its last word, such as `zoho_crm.deal`.
+fn record_type(kind: &str) -> &str {
+    kind.rsplit_once('.').map_or(kind, |(record, _)| record)
+}
+
+/// Whether the customer has a current address of this kind, and it is not `address`.
+fn has_other_address(customer: &Customer, address: &Identifier) -> bool {
+    customer
+        .address(&address.name)
+        .is_some_and(|current| !current.eq_ignore_ascii_case(&address.value))
+}
+
+/// Removes one attribute, and leaves the text of the others as it was sent.
+fn remove_attribute(signal: &mut v1::Signal, name: &str) {
+    let parsed = serde_json::from_slice::<BTreeMap<String, Box<RawValue>>>(&signal.attributes);
+    if let Ok(mut attributes) = parsed
+        && attributes.remove(name).is_some()
+    {
+        signal.attributes = serde_json::to_vec(&attributes).unwrap_or_default().into();
+    }
+}
+
+impl PersonLinker<'_> {
+    /// Removes the event's addresses that are not its person's, and follows an email address that
+    /// is.
+    pub(super) async fn link_address(&mut self) -> Result<(), Status> {
+        let settings = self.settings;
+        let id = &self.person.id;
+        let is_personal = settings.is_linkable(id) && !settings.shared.contains(&id.name);
+        let addresses: Vec<Identifier> = ADDRESS_NAMES
+            .iter()
+            .filter_map(|name| find_identifier(&self.event.signal, name))
+            .filter(|address| settings.is_linkable(address))
+            .collect();
+        if !is_personal || addresses.is_empty() {
+            return Ok(());
+        }
+
+        let ours = self.customer(&self.strongest_id()).await?;
+        let mut email_owner = None;
+        for address in &addresses {
+            if ours.owns(address) {
+                continue;
+            }
+            let theirs = self.customer(address).await?;
+            self.drop_address_if_foreign(&ours, (address, &theirs)).await?;
+            if address.name == EMAIL_CHANNEL {
+                email_owner = Some(theirs);
+            }
+        }
+
+        match address_of(&self.event.signal).filter(|email| addresses.contains(email)) {
+            Some(email) => Box::pin(self.follow_email(&email, ours, email_owner)).await,
+            None => Ok(()),
+        }
+    }
+
+    /// The account that the event names, if any, or else its application's ID.
+    fn strongest_id(&self) -> Identifier {
+        let id = &self.person.id;
+        self.settings
+            .names
+            .iter()
+            .filter_map(|name| find_identifier(&self.event.signal, name))
+            .find(|sent| self.settings.is_account(sent, &id.name))
+            .unwrap_or_else(|| id.clone())
+    }
+
+    /// Why `address` must not join its owner to our customer; `None` if it may.
+    fn find_address_conflict(
+        &self,
+        ours: &Customer,
+        (address, theirs): (&Identifier, &Customer),
+    ) -> Option<String> {
+        let id_name = &self.person.id.name;
+        if let Some([left, right]) = self.settings.find_different_accounts(ours, theirs, id_name) {
+            return Some(format!(
+                "{left} and {right} are different accounts, and it belongs to {right}"
+            ));
+        }
+
+        // Colleagues can share an address, so it never joins two of the application's IDs.
+        let mut rules = self.settings.clone();
+        rules.names.retain(|name| name != id_name);
+        rules.names.insert(0, id_name.clone());
+        rules.conflict(ours, theirs, &[], address)
+    }
+
+    /// Removes an address that our customer does not own from the signal, if it would take the
+    /// event to someone else or replace a protected address. It remains in the signal's data.
+    async fn drop_address_if_foreign(
+        &mut self,
+        ours: &Customer,
+        (address, theirs): (&Identifier, &Customer),
+    ) -> Result<(), Status> {
+        let settings = self.settings;
+        let first = self.event.signal.identifiers.first();
+        // Such a signal belongs to a record of its own, such as an order, and links nothing.
+        if first.is_none_or(|first| settings.rank(&first.name).is_none()) {
+            return Ok(());
+        }
+
+        let conflict = self.find_address_conflict(ours, (address, theirs));
+        // A record that has only the application's ID does not say whose the event is.
+        let is_identified = ours.owned_identifiers().any(|one| one.name != self.person.id.name);
+        let would_divert = is_identified
+            && conflict.is_some()
+            && !settings.keeps_key(&self.strongest_id(), address);
+        let would_replace =
+            self.is_address_protected(ours, &address.name) && has_other_address(ours, address);
+        if !would_divert && !would_replace {
+            return Ok(());
+        }
+
+        let why = conflict
+            .unwrap_or_else(|| format!("{} has an address from a stronger source", ours.key));
+        let reason = format_ignored_address(&self.person.id.name, &why);
+        self.record_conflict(ours, (address, theirs), &reason).await?;
+        self.event.notes.push(format!("{address} was ignored: {why}"));
+
+        let signal = &mut self.event.signal;
+        signal.identifiers.retain(|one| one.name != address.name);
+        // The first identifier must still be a linked one.
+        signal.identifiers.sort_by_key(|one| one.name != self.person.id.name);
+        remove_attribute(signal, &address.name);
+        Ok(())
+    }
+
+    /// Joins the customers of the event's ID and address where the signal alone would leave one
+    /// person split or with the wrong address, and dates the address. `owner` is the address's
+    /// customer, unless that is `ours`.
+    async fn follow_email(
+        &mut self,
+        address: &Identifier,
+        mut ours: Customer,
+        owner: Option<Customer>,
+    ) -> Result<(), Status> {
+        let id = self.person.id.clone();
+        let is_duplicate = has_link_from(&ours, &duplicate_merge_cause_id(&id));
+        let is_former_lead = self.person.is_lead
+            && ours.owned_identifiers().any(|one| one.name == id.name && *one != id);
+        let is_weaker = !self.settings.keeps_key(&id, address);
+
+        match owner {
+            Some(theirs) if self.find_address_conflict(&ours, (address, &theirs)).is_none() => {
+                let is_protected = self.is_address_protected(&theirs, EMAIL_CHANNEL);
+                let has_moved = ours.owned_identifiers().any(|one| one.name == EMAIL_CHANNEL);
+                if has_moved && (is_weaker || is_protected) {
+                    let refusal = self.merge((address, &theirs), (&ours.key, &ours)).await?;
+                    let note = refusal.map(|why| format!("{address} was not merged: {why}"));
+                    self.event.notes.extend(note);
+                }
+                // The ID is new to a customer who has their address from elsewhere.
+                if is_protected || has_other_address(&theirs, address) {
+                    ours = theirs;
+                }
+            }
+            Some(_) if is_weaker => return Ok(()),
+            _ => {}
+        }
+
+        let is_protected = self.is_address_protected(&ours, EMAIL_CHANNEL);
+        let is_known =
+            ours.identifiers.contains(address) && !has_link_from(&ours, &self.event.signal.id);
+        let time = if is_duplicate || is_protected || (is_known && is_former_lead) {
+            UNDATED.0
+        } else if self.person.is_copy {
+            self.copied_address_time(&ours, is_known).unwrap_or(UNDATED.0)
+        } else {
+            self.person.as_of.unwrap_or_else(|| self.time())
+        };
+        self.event.signal.address_time = Some(time);
+        Ok(())
+    }
+
+    /// From when a copied address counts, or `None` if it only fills a gap. A change wins over a
+    /// copy with the same time.
+    fn copied_address_time(&self, customer: &Customer, is_known: bool) -> Option<i64> {
+        let origin = self.address_origin(customer);
+        match self.person.as_of {
+            // The date orders this application's addresses, but it may not have heard of a change
+            // made elsewhere.
+            Some(time) if time > UNDATED.0 => (!is_known || origin.is_some()).then_some(time - 1),
+            _ if is_known => None,
+            Some(_) if origin != Some(record_type(&self.event.signal.r#type)) => None,
+            Some(_) => Some(UNDATED_ADDRESS_TIME),
+            None => Some(self.time().saturating_sub(1)),
+        }
+    }
+
+    /// The type of record that supplied the customer's current address, if it came through this
+    /// hook.
+    fn address_origin<'c>(&self, customer: &'c Customer) -> Option<&'c str> {
+        let current = Identifier::new(EMAIL_CHANNEL, &customer.address(EMAIL_CHANNEL)?).ok()?;
+        let linked = if current == customer.key { &self.person.id } else { &current };
+        let mut links = customer.links.linked.iter();
+        match &links.find(|link| link.identifier == *linked)?.cause {
+            LinkCause::Signal { source, kind, .. } if *source == self.event.signal.source => {
+                Some(record_type(kind))
+            }
+            _ => None,
+        }
+    }
+}
