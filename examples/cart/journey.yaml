@@ -3,9 +3,9 @@ title: Abandoned cart
 description: Email shoppers who leave items behind, every three days until they buy. The last reminder has a discount.
 reentry: { mode: after_exit }
 variables:
-  item: { type: text, from: signal.data.item }
-  items: { type: any, from: signal.data.items } # each with a name, quantity, price and image
-  total: { type: number, from: signal.data.total }
+  item: { type: text, from: signal.data.item, on: shop.cart.updated }
+  items: { type: any, from: signal.data.items, on: shop.cart.updated } # each with a name, quantity, price and image
+  total: { type: number, from: signal.data.total, on: [shop.cart.updated, shop.order.placed] }
 entry:
   - on: shop.cart.updated
 exit:

@@ -6,7 +6,7 @@ identify_by: [application_id, lead_id, email, phone]   # order = precedence
 instance_key: signal.data.application_id               # optional: many at once for one customer
 reentry: { mode: after_exit, wait: 1d }                # never | after_exit | concurrent
 variables:
-  amount: { type: number, from: signal.data.amount }
+  amount: { type: number, from: signal.data.amount, on: web.form.submitted }
 entry:
   - on: web.form.submitted
     where: signal.data.form == "loan"

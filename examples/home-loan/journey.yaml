@@ -4,8 +4,8 @@ description: Collect three documents, check the applicant's credit, and refer bo
 goal: { stage: paid_out, within: 45d }
 reentry: { mode: after_exit }
 variables:
-  amount: { type: number, from: signal.data.amount }
-  score: { type: number, from: signal.data.score }
+  amount: { type: number, from: signal.data.amount, on: loan.application.submitted }
+  score: { type: number, from: signal.data.score, on: loan.credit.scored }
 entry:
   - on: loan.application.submitted
 exit:

@@ -4,7 +4,7 @@ description: Take a new account from a won deal to its first paid invoice, with 
 goal: { stage: active, within: 30d }
 deadline: { after: 45d, move: inactive }
 variables:
-  plan: { type: text, from: signal.data.plan }
+  plan: { type: text, from: signal.data.plan, on: crm.deal.won }
 entry:
   - on: crm.deal.won
 exit:

@@ -4,8 +4,8 @@ description: Follow a buyer from the first enquiry, through a viewing and an off
 goal: { stage: sold, within: 120d }
 reentry: { mode: after_exit }
 variables:
-  property: { type: text, from: signal.data.property }
-  viewing_at: { type: time, from: signal.data.viewing_at }
+  property: { type: text, from: signal.data.property, on: [web.brochure.downloaded, web.enquiry.submitted] }
+  viewing_at: { type: time, from: signal.data.viewing_at, on: crm.viewing.booked }
 entry:
   - on: web.brochure.downloaded
   - { on: web.enquiry.submitted, stage: enquired }

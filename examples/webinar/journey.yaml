@@ -4,8 +4,8 @@ description: Invite people, remind them before the start, and follow up whether 
 goal: { stage: consultation, within: 30d }
 reentry: { mode: after_exit }
 variables:
-  topic: { type: text, from: signal.data.topic }
-  starts: { type: time, from: signal.data.starts }
+  topic: { type: text, from: signal.data.topic, on: [crm.contact.invited, webinar.attendee.registered] }
+  starts: { type: time, from: signal.data.starts, on: [crm.contact.invited, webinar.attendee.registered] }
 entry:
   - on: crm.contact.invited
   - { on: webinar.attendee.registered, stage: registered } # without an invitation

@@ -4,7 +4,7 @@ title: From sign-up to first order
 goal: { stage: customer, within: 30d }
 deadline: { after: 60d, move: lost }
 variables:
-  plan: { type: text, from: signal.data.plan }
+  plan: { type: text, from: signal.data.plan, on: web.signup }
 entry:
   - on: web.signup
 exit:

@@ -1,10 +1,13 @@
-//! The committed JSON Schema is up to date, and agrees with the compiler on valid and invalid
-//! journeys.
+//! The committed JSON Schemas are up to date, and agree with the readers on valid and invalid
+//! journeys and test files.
 
 #![allow(clippy::disallowed_methods)] // a test may read files: it reads the committed schema
 
 use serde_json::Value;
 use sojourn_journey::language::compile::{CompileContext, Journey};
+use sojourn_journey::testing::testfile;
+use std::path::Path;
+use std::sync::Arc;
 
 #[test]
 fn the_committed_schema_is_up_to_date() {
@@ -16,6 +19,82 @@ fn the_committed_schema_is_up_to_date() {
         sojourn_journey::language::schema::text(),
         "the schema is old: cargo run --example schema > journey/schema/journey.schema.json"
     );
+}
+
+#[test]
+fn the_committed_schema_of_test_files_is_up_to_date() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/schema/journey-test.schema.json");
+    assert_eq!(
+        std::fs::read_to_string(path).unwrap_or_default(),
+        testfile::schema_text(),
+        "the schema is old: cargo run --example test_schema > journey/schema/journey-test.schema.json"
+    );
+}
+
+#[test]
+fn the_schemas_accept_every_journey_and_test_file_in_the_manual_and_examples() {
+    let mut documents = Vec::new();
+    for folder in ["../docs", "../examples", "tests/interactions"] {
+        collect_yaml(&Path::new(env!("CARGO_MANIFEST_DIR")).join(folder), &mut documents);
+    }
+
+    for (keys, schema) in [
+        (&["journey:", "stages:"][..], sojourn_journey::language::schema::text()),
+        (&["tests:"][..], testfile::schema_text()),
+    ] {
+        let root: Value = serde_json::from_str(&schema).expect("the schema is JSON");
+        let has_keys =
+            |text: &&String| keys.iter().all(|key| text.lines().any(|line| line.starts_with(key)));
+        let matching = Vec::from_iter(documents.iter().filter(has_keys));
+        assert!(matching.len() > 40, "only {} documents have {keys:?}", matching.len());
+        for text in matching {
+            assert!(is_valid(&root, &root, &parse_yaml(text)), "{text}");
+        }
+    }
+}
+
+#[test]
+fn the_schema_and_the_reader_reject_the_same_test_steps() {
+    let root: Value = serde_json::from_str(&testfile::schema_text()).expect("the schema is JSON");
+    let source = "{ journey: j, stages: [{ stage: x, end: done }] }";
+    let checked = Journey::compile(source, &CompileContext::default()).expect("a journey");
+    let journey = Arc::new(checked.compiled);
+    for (step, expected) in [
+        ("signal: a.b, id: 7, time: -2h", true),
+        ("singal: a.b", false),
+        ("signal: a.b, data: [1]", false),
+        ("expect: { state: x }", false),
+        ("expect: { sent: [{ title: x }] }", false),
+        ("result: { action: x }", false),
+    ] {
+        let text = format!("tests: [{{ test: t, customer: {{ id: 1 }}, steps: [{{ {step} }}] }}]");
+        assert_eq!(testfile::run(&text, &journey).is_ok(), expected, "reader: {step}");
+        assert_eq!(is_valid(&root, &root, &parse_yaml(&text)), expected, "schema: {step}");
+    }
+}
+
+/// Collects the YAML files under `path`, and the YAML blocks of its Markdown files.
+fn collect_yaml(path: &Path, documents: &mut Vec<String>) {
+    let read = || std::fs::read_to_string(path).expect("a text file");
+    match path.extension().and_then(|extension| extension.to_str()) {
+        Some("yaml") => documents.push(read()),
+        Some("md") => {
+            let page = read();
+            let blocks = page.split("```").filter_map(|block| block.strip_prefix("yaml\n"));
+            documents.extend(blocks.map(str::to_owned));
+        }
+        _ if path.is_dir() => {
+            for entry in std::fs::read_dir(path).expect("a folder") {
+                collect_yaml(&entry.expect("an entry").path(), documents);
+            }
+        }
+        _ => {}
+    }
+}
+
+fn parse_yaml(text: &str) -> Value {
+    let options = serde_saphyr::options! { strict_booleans: true };
+    serde_saphyr::from_str_with_options(text, options).expect(text)
 }
 
 /// Validates `value` against `schema`. Fails on any keyword that our schema does not use.
@@ -39,6 +118,7 @@ fn is_valid(root: &Value, schema: &Value, value: &Value) -> bool {
         "allOf" => {
             wanted.as_array().expect("allOf is a list").iter().all(|s| is_valid(root, s, value))
         }
+        "enum" => wanted.as_array().expect("enum is a list").contains(value),
         "type" => match wanted {
             Value::Array(types) => types.iter().any(|t| is_a(t, value)),
             one => is_a(one, value),
@@ -108,12 +188,14 @@ fn the_schema_and_the_compiler_accept_the_same_transitions() {
         r#"{"to": "y", "when": true}"#,
         r#"{"to": "y", "on": "a.b", "do": [{"webhook": {"to": "crm", "body": {"a": [1, null]}, "await": true}}, {"log": {"x": 1}}]}"#,
         r#"{"to": "y", "on": null}"#,
+        r#"{"to": "y", "on": "a.b", "do": [{"log": "text"}]}"#,
         r#"{"on": "a.b", "do": [{"task": {"to": "sales", "outcomes": ["won"], "cancel_on_leave": true}}]}"#,
         r#"{"to": "y", "all": ["a.b", {"on": "a.b", "where": "signal.data.x == 1"}]}"#,
     ];
     let wrong = [
         r#"{"on": "a.b"}"#,
         r#"{"to": "Y"}"#,
+        r#"{"to": "y", "on": "a.b", "do": [{"webhook": "crm"}]}"#,
         r#"{"to": "y", "all": [{"where": "signal.data.x == 1"}]}"#,
         r#"{"to": "y", "onn": "a.b"}"#,
         r#"{"to": "y", "on": []}"#,

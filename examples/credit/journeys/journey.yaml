@@ -4,7 +4,7 @@ journey: credit
 title: From asking to an answer
 goal: { stage: granted, within: 3d }
 variables:
-  amount: { type: number, from: signal.data.amount }
+  amount: { type: number, from: signal.data.amount, on: web.credit.asked }
 entry:
   - on: web.credit.asked
 stages:

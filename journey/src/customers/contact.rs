@@ -21,6 +21,7 @@ use jiff::Timestamp;
 use jiff::civil;
 use jiff::tz::TimeZone;
 use queue::QueuePosition;
+use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, de::Error as _};
 use std::collections::BTreeSet;
 
@@ -70,7 +71,7 @@ pub fn receipt_remarks(
 }
 
 /// A workspace's topics, caps and quiet hours.
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, JsonSchema, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct ContactPolicy {
     /// Endpoints and calls that contact customers, besides those that a cap or quiet hours name.
@@ -86,19 +87,22 @@ pub struct ContactPolicy {
 }
 
 /// A frequency cap: the maximum number of messages that a customer may get within a period.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, JsonSchema, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FrequencyCap {
     /// The channels that are counted together.
     #[serde(deserialize_with = "deserialize_names")]
+    #[schemars(with = "OneOrManyNames")]
     pub of: Vec<String>,
     pub at_most: usize,
     #[serde(deserialize_with = "deserialize_span")]
+    #[schemars(with = "String")]
     pub within: Span,
     /// Whether a message over the cap waits for it to clear, instead of being skipped.
     pub postpone: Option<bool>,
     /// How long a postponed message may wait; by default [`limits::DEFAULT_MAX_POSTPONEMENT`].
     #[serde(default, deserialize_with = "deserialize_optional_span")]
+    #[schemars(with = "Option<String>", description = "How long a postponed message may wait.")]
     pub max_delay: Option<Span>,
 }
 
@@ -111,20 +115,24 @@ impl FrequencyCap {
 }
 
 /// Hours of the customer's day in which nothing is sent.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, JsonSchema, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct QuietHours {
     /// The channels that the quiet hours apply to.
     #[serde(deserialize_with = "deserialize_names")]
+    #[schemars(with = "OneOrManyNames")]
     pub of: Vec<String>,
     /// The local start time.
     #[serde(deserialize_with = "deserialize_time_of_day")]
+    #[schemars(with = "String")]
     pub from: civil::Time,
     /// The local end time, which is on the next day if it is earlier than `from`.
     #[serde(deserialize_with = "deserialize_time_of_day")]
+    #[schemars(with = "String")]
     pub to: civil::Time,
     /// The fallback for customers without a time zone of their own.
     #[serde(default = "utc", deserialize_with = "deserialize_zone")]
+    #[schemars(with = "String")]
     pub zone: TimeZone,
 }
 
@@ -166,13 +174,14 @@ impl ContactVerdict {
     }
 }
 
+#[derive(Deserialize, JsonSchema)]
+#[serde(untagged)]
+enum OneOrManyNames {
+    One(String),
+    Many(Vec<String>),
+}
+
 fn deserialize_names<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
-    #[derive(Deserialize)]
-    #[serde(untagged)]
-    enum OneOrManyNames {
-        One(String),
-        Many(Vec<String>),
-    }
     Ok(match OneOrManyNames::deserialize(from)? {
         OneOrManyNames::One(one) => vec![one],
         OneOrManyNames::Many(many) => many,

@@ -289,8 +289,8 @@ impl Explainer<'_> {
             waits_for,
             Guard { when: exit.when.as_ref(), sees_signal: true },
         );
-        if exit.on.is_empty() && exit.when.as_ref().is_some_and(|w| w.reads_builtin("signal")) {
-            way.text.push_str("; without `on`, this rule can miss signals that change no value");
+        if exit.tests_every_signal() {
+            way.text.push_str("; checked on every signal");
         }
         way
     }

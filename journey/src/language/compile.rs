@@ -179,7 +179,7 @@ fn compile(text: &str, known: &CompileContext) -> Result<CheckedJourney, Vec<Pro
     let mut problems = builder.problems;
 
     if let Some(compiled) = &compiled {
-        lint::lint(&definition, compiled, &mut problems);
+        lint::lint(&definition, compiled, known.seen.as_ref(), &mut problems);
         lint::email::lint(&definition, compiled, known, &mut problems);
         if let Some(now) = known.now {
             lint::dates::lint(&definition, compiled, now, &mut problems);

@@ -3,6 +3,7 @@
 //! keeps neither the source file nor line numbers.
 
 use crate::customers::date_rule::DateRule;
+use crate::data::signal::Signal;
 use crate::data::time::{Span, Time};
 use crate::executions::reminder::Reminder;
 use crate::executions::split::{Group, Split};
@@ -47,8 +48,8 @@ pub struct CompiledJourney {
     /// disables this.
     pub lookback: Span,
     pub variables: Vec<Variable>,
-    /// The signal types named by entry rules, exit rules and transitions, including the internal
-    /// types behind `joins` and `leaves`.
+    /// The signal types named by entry rules, exit rules, transitions and variables, including the
+    /// internal types behind `joins` and `leaves`.
     pub listens: BTreeSet<String>,
     /// The signal types named in `happened` calls and `idle` triggers. Customer records track when
     /// these occurred.
@@ -125,7 +126,8 @@ impl CompiledJourney {
 
     /// Computes [`CompiledJourney::wakes_on_customer`].
     pub(crate) fn depends_on_customer(&self) -> bool {
-        let mut asking = self.variables.iter().filter_map(|v| v.from.as_ref());
+        let unrestricted = self.variables.iter().filter(|variable| variable.on.is_empty());
+        let mut asking = unrestricted.filter_map(|variable| variable.from.as_ref());
         asking.any(|e| e.reads_builtin("customer"))
             || self
                 .exit
@@ -391,6 +393,13 @@ pub struct Exit {
     pub outcome: Option<String>,
 }
 
+impl Exit {
+    /// Whether the rule reads `signal` without naming a type, so that any signal may satisfy it.
+    pub(crate) fn tests_every_signal(&self) -> bool {
+        self.on.is_empty() && self.when.as_ref().is_some_and(|when| when.reads_builtin("signal"))
+    }
+}
+
 #[derive(Debug)]
 pub struct Goal {
     /// The index of the goal stage.
@@ -461,6 +470,26 @@ pub struct Variable {
     pub kind: VariableKind,
     /// The expression that updates the variable, if any.
     pub from: Option<Expression>,
+    /// The only signal types that update the variable. If empty, any input may update it.
+    pub on: Vec<String>,
+}
+
+impl Variable {
+    /// Whether `on` lets this signal update the variable. `None` stands for any other input.
+    pub(crate) fn accepts(&self, signal: Option<&Signal>) -> bool {
+        self.on.is_empty() || signal.is_some_and(|signal| self.on.contains(&signal.kind))
+    }
+
+    /// Whether the value belongs to a particular signal, and so cannot be computed without it.
+    pub(crate) fn is_set_by_signal(&self) -> bool {
+        self.from.as_ref().is_some_and(|from| !self.on.is_empty() || from.reads_builtin("signal"))
+    }
+
+    /// Whether the variable holds the journey's instance key, and so never changes.
+    pub(crate) fn copies_instance_key(&self, journey: &CompiledJourney) -> bool {
+        let both = self.from.as_ref().zip(journey.instance_key.as_ref());
+        both.is_some_and(|(from, key)| from.source.trim() == key.source.trim())
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

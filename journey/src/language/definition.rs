@@ -130,6 +130,8 @@ document! {
         "type" kind: Option<Prose>,
         /// An expression that updates the variable on each signal for which it has a value.
         "from" from: Option<Condition>,
+        /// The signal types that update the variable. Default: all types, including Sojourn's own.
+        "on" on: Option<Several<SignalType>>,
     }
 }
 
@@ -175,7 +177,7 @@ document! {
     /// A rule that ends an execution.
     Exit, "an exit rule" {
         /// The signal types that trigger the rule. A rule without a trigger is checked whenever a
-        /// fact, a variable or the customer changes.
+        /// fact, a variable or the customer changes, and on every signal if it reads `signal`.
         "on" on: Option<Several<SignalType>>,
         /// The customer joins any of these audiences.
         "joins" joins: Option<Several<Slug>>,

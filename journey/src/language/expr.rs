@@ -395,6 +395,20 @@ impl Expression {
         need::never_known(&self.node, tree::Root::from_name(root))
     }
 
+    /// Whether the expression can get a value from a signal's data, if that has only the fields
+    /// that `has_field` accepts.
+    pub(crate) fn can_use_signal_data(&self, has_field: &dyn Fn(&[String]) -> bool) -> bool {
+        let is_present = |root: &str, fields: &[String]| {
+            let (first, field) = fields.split_first()?;
+            (root == "signal" && first == "data").then(|| field.is_empty() || has_field(field))
+        };
+        let is_missing = |path: &tree::Path| is_present(&path.name, &path.fields) == Some(false);
+
+        let mut paths = self.builtins().iter().filter_map(|path| path.0.split_first());
+        paths.any(|(root, fields)| is_present(root, fields) == Some(true))
+            && !need::needs_missing_path(&self.node, &is_missing)
+    }
+
     /// Whether the condition can never be true if `root` is unavailable.
     pub(crate) fn never_holds_without(&self, root: &str) -> bool {
         need::never_holds(&self.node, tree::Root::from_name(root))

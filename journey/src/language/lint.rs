@@ -11,9 +11,11 @@ pub(crate) mod dates;
 pub(crate) mod email;
 mod engagement;
 pub(crate) mod flow;
+mod habits;
 mod happened;
 mod names;
 mod order;
+mod overwritten;
 pub(crate) mod seen;
 mod signal;
 mod split;
@@ -22,11 +24,13 @@ mod task;
 
 use crate::language::compiled::{Action, Body, CompiledJourney};
 use crate::language::definition::{self, Problems};
+use crate::language::seen::SeenNames;
 use crate::language::template::Template;
 
 pub(crate) fn lint(
     definition: &definition::Journey,
     compiled: &CompiledJourney,
+    seen: Option<&SeenNames>,
     problems: &mut Problems,
 ) {
     if compiled.entry.is_empty() {
@@ -36,7 +40,7 @@ pub(crate) fn lint(
     branches::lint(definition, compiled, problems);
     split::lint(definition, compiled, problems);
     order::lint(definition, compiled, problems);
-    names::lint(definition, compiled, problems);
+    names::lint(definition, compiled, seen, problems);
     happened::lint(definition, compiled, problems);
     engagement::lint(definition, compiled, problems);
     audience::lint(definition, compiled, problems);
@@ -44,6 +48,9 @@ pub(crate) fn lint(
     signal::lint(definition, compiled, problems);
     action::lint(definition, compiled, problems);
     task::lint(definition, compiled, problems);
+    if let Some(seen) = seen {
+        overwritten::lint(definition, compiled, seen, problems);
+    }
 }
 
 /// All actions, as written and as compiled.

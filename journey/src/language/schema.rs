@@ -8,8 +8,6 @@ use serde_json::Value;
 /// The schema as JSON, with a line feed at its end.
 pub fn text() -> String {
     let mut schema = schemars::schema_for!(crate::language::definition::Journey);
-    schema.insert("title".to_owned(), "A journey of Sojourn".into());
-    RecursiveTransform(unwrap_description).transform(&mut schema);
 
     let transition = schema.get_mut("$defs").and_then(|defs| defs.get_mut("Transition"));
     if let Some(transition) = transition {
@@ -17,6 +15,14 @@ pub fn text() -> String {
         let keys = ["to", "do", "keep"].map(|key| serde_json::json!({ "required": [key] }));
         transition["allOf"] = serde_json::json!([{ "anyOf": keys }]);
     }
+
+    format_for_editors(schema, "A journey of Sojourn")
+}
+
+/// Gives a schema its title, and formats it as JSON with a line feed at its end.
+pub(crate) fn format_for_editors(mut schema: Schema, title: &str) -> String {
+    schema.insert("title".to_owned(), title.into());
+    RecursiveTransform(unwrap_description).transform(&mut schema);
 
     // A schema has text keys only, so it is JSON.
     let mut text = serde_json::to_string_pretty(&schema).unwrap_or_default();

@@ -44,6 +44,24 @@ pub struct Fields {
     pub incomplete: bool,
 }
 
+/// The data fields of the signals that Sojourn sends itself, which are known before any arrives.
+pub(crate) fn built_in_fields() -> impl Iterator<Item = (&'static str, Vec<&'static str>)> {
+    const EMAIL: &[&str] = &["journey", "instance", "run", "place", "template"];
+    const TRACKING: &[&str] = &["version", "user_agent", "sent_at", "seconds_since_sent"];
+    BUILT_IN_TYPES.into_iter().map(|kind| {
+        let groups: &[&[&str]] = match kind {
+            "action.failed" => &[&["name", "place", "kind", "error"]],
+            "email.bounced" => &[EMAIL, &["to", "error", "hard"]],
+            "email.clicked" => &[EMAIL, TRACKING, &["url"]],
+            "email.complained" | "email.sent" | "email.unsubscribed" => &[EMAIL, &["to"]],
+            "email.opened" => &[EMAIL, TRACKING],
+            "email.preferences.changed" => &[&["actor", "subscribed", "unsubscribed"]],
+            _ => &[],
+        };
+        (kind, groups.concat())
+    })
+}
+
 /// Whether Sojourn sends signals of this type itself.
 pub fn is_built_in(kind: &str) -> bool {
     BUILT_IN_TYPES.contains(&kind) || crate::customers::notice::is_internal(kind)

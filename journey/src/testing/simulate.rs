@@ -269,8 +269,8 @@ impl<'w> Simulation<'w> {
         let id = key.id(&self.workspace);
         let at = self.now();
         self.problems.push(format!(
-            "execution {id} of journey `{}`: {MAX_TIMERS_PER_INSTANT} timers fired at {at} and more are due (last {}), so it is no \
-             longer simulated",
+            "stopped simulating execution {id} of journey `{}` because its timers loop: \
+             {MAX_TIMERS_PER_INSTANT} fired at {at} and more are due; check the wait at {}",
             key.journey, timer.place
         ));
     }

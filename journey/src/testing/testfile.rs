@@ -147,6 +147,12 @@ pub fn run_with(
     Ok(TestReport { tests })
 }
 
+/// The JSON Schema of a test file, for editors.
+pub fn schema_text() -> String {
+    let schema = schemars::schema_for!(form::File);
+    crate::language::schema::format_for_editors(schema, "A Sojourn journey test file")
+}
+
 fn read(text: &str) -> Result<form::File, Problem> {
     if text.len() > MAX_TEST_FILE_BYTES {
         return Err(problem(
@@ -395,7 +401,7 @@ impl<'c> TestRun<'c> {
             id: step.id.clone().unwrap_or_else(|| format!("test-{}", self.signals)),
             source: step.source.clone().unwrap_or_else(|| source.to_owned()),
             kind: kind.to_owned(),
-            time: Some(step.time.as_deref().map_or(Ok(now), parse_time)?),
+            time: Some(step.time.as_deref().map_or(Ok(now), |time| parse_event_time(time, now))?),
             identifiers: step.customer.as_ref().map_or_else(
                 || Ok(self.identifiers.clone()),
                 |c| parse_identifiers(c, &self.compiled, self.simulation.identity()),
@@ -567,6 +573,14 @@ fn parse_time(text: &str) -> Result<Time, String> {
     Time::parse(text).map_err(|_| {
         format!("{:?} is not a valid time: expected one such as {DEFAULT_START}", shorten(text))
     })
+}
+
+/// Parses a signal's `time`, which is a time, or an offset from `now` such as `-2h`.
+fn parse_event_time(text: &str, now: Time) -> Result<Time, String> {
+    if text.starts_with('-') {
+        return Ok(now.plus(parse_span(text)?));
+    }
+    parse_time(text).map_err(|error| format!("{error}, or an offset into the past such as -2h"))
 }
 
 fn parse_span(text: &str) -> Result<Span, String> {

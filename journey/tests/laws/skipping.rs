@@ -87,11 +87,28 @@ fn skipping_gives_the_same_events_as_deciding() {
 }
 
 #[test]
+fn a_page_view_is_skipped_unless_an_exit_rule_holds_or_fails() {
+    let journey = compile(
+        "journey: j\nentry: [{ on: shop.order }]\nexit: [{ when: signal.data.n > 1 }]\nstages: [{ stage: open }]",
+    );
+    let mut simulation = Simulation::new([journey], WORKSPACE);
+    simulation.signal(&signal("shop.order", "{}", "{}"));
+    for (data, expected) in
+        [("{}", true), (r#"{"n": 1}"#, true), (r#"{"n": 2}"#, false), (r#"{"n": "x"}"#, false)]
+    {
+        let view = signal("web.viewed", data, "{}");
+        assert_eq!(is_skipped(&simulation, &view, Moment::now(time(60))), Ok(expected), "{data}");
+    }
+}
+
+#[test]
 fn a_page_view_is_skipped_unless_it_sets_a_variable() {
     for (variable, expected) in [
         ("from: signal.data.total", true),
         ("from: customer.plan", true),
         ("from: signal.data.page", false),
+        ("from: signal.data.page, on: shop.order", true),
+        ("from: signal.data.page, on: web.viewed", false),
         ("from: signal.type", false),
         ("from: now", false),
         ("from: 1 / signal.data.zero", false),

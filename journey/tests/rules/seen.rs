@@ -143,6 +143,47 @@ fn nothing_is_reported_while_the_signal_catalogue_lacks_data() {
 }
 
 #[test]
+fn a_variable_that_another_type_would_overwrite_is_reported() {
+    let with_variable = |keys: &str| CART.replace("from: signal.data.coupon", keys);
+    let warning = |other: &str, intended: &str| {
+        format!(
+            "variables.coupon: `{other}` would overwrite the variable `coupon` (name the signal types that should \
+             set it, as in `on: [{intended}]`)"
+        )
+    };
+
+    let link = with_variable("from: signal.data.url");
+    assert_eq!(
+        warnings(&link, SeenNames::default()),
+        [warning("email.clicked", "shop.cart.updated")]
+    );
+
+    let mut seen = shop();
+    seen.types.insert("page.viewed".to_owned(), fields(&["coupon", "title"]));
+    assert_eq!(warnings(CART, seen.clone()), [warning("page.viewed", "shop.order.placed")]);
+
+    for safe in [
+        with_variable("from: signal.data.coupon, on: shop.order.placed"),
+        with_variable("from: signal.data.coupon + signal.data.status"),
+        with_variable("from: signal.data.title"),
+        with_variable("from: \"signal.type == 'page.viewed' ? vars.coupon : signal.data.coupon\""),
+        format!("{CART}instance_key: signal.data.coupon"),
+    ] {
+        assert_eq!(warnings(&safe, seen.clone()), [""; 0], "{safe}");
+    }
+}
+
+#[test]
+fn a_name_that_resembles_a_mistake_is_accepted_once_it_has_been_received() {
+    let mut seen = shop();
+    seen.types.insert("user.updated".to_owned(), fields(&["plan", "boat", "boat.length"]));
+    seen.customer.paths.extend(fields(&["attributes", "attributes.plan"]).paths);
+    for name in ["user.plan", "user.boat.length", "customer.attributes.plan"] {
+        assert_eq!(warnings(&CART.replace("customer.country", name), seen.clone()), [""; 0]);
+    }
+}
+
+#[test]
 fn a_journey_may_wait_for_its_own_signals() {
     let text = CART
         .replace("email.clicked", "cart.scored")

@@ -112,7 +112,7 @@ stages:
     world.step("0s", "a.start");
     world.simulation.advance(at("1m"));
     let troubles = world.simulation.problems();
-    assert!(troubles.len() == 1 && troubles[0].contains("no longer simulated"), "{troubles:?}");
+    assert!(troubles.len() == 1 && troubles[0].contains("its timers loop"), "{troubles:?}");
 }
 
 #[test]

@@ -1,7 +1,10 @@
-//! Warnings about branches, past dates, shared `await` names and what a migration loses.
+//! Warnings about branches, past dates, shared `await` names, habits from other products and what a
+//! migration loses.
 
 use crate::helper::{at, compile};
 use sojourn_journey::executions::migration::{Migration, MigrationVersions, describe_losses};
+use sojourn_journey::feature::Feature;
+use sojourn_journey::language::changes::changes;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 
 /// A journey whose first stage has these keys.
@@ -61,6 +64,54 @@ fn duplicate_await_names_in_a_stage_get_a_warning() {
         )
     };
     check(&[(&tasks("a"), "also has `await: a`"), (&tasks("b"), "")]);
+}
+
+#[test]
+fn habits_from_other_products_get_a_warning_and_their_corrections_do_not() {
+    for (condition, words) in [
+        ("event.data.amount > 1", "provides `event.data.amount`"),
+        ("data.amount > 1", "provides `data.amount`"),
+        ("user.plan == 'pro'", "provides `user.plan`"),
+        ("user.plan == 'pro' && happened('user.updated', '1d')", ""),
+        ("customer.attributes.plan == 'pro'", "provides `customer.attributes.plan`"),
+        ("customer.plan == 'pro' && signal.data.event.amount > 1", ""),
+        ("items.length > 1", "a field named `length`"),
+        ("signal.data.items.length > 1", "a field named `length`"),
+        ("size(signal.data.items) > signal.data.length + a.length", ""),
+        ("action.x.status == 'success'", "is never \"success\""),
+        ("action.x.status in ['done', 'error']", "is never \"error\""),
+        ("action.x.status in ['done', 'skipped']", ""),
+        ("now - execution.entered_at > 3", "cannot be compared with a number"),
+        ("3 * 86400 < signal.time - timestamp(customer.since)", "cannot be compared with a number"),
+        ("duration('72h') == 3", "cannot be compared with a number"),
+        ("now - execution.entered_at > duration('72h')", ""),
+        ("(now - execution.entered_at).getHours() > 3", ""),
+    ] {
+        let stage = format!(
+            "enter: [{{ call: {{ to: q, await: x }} }}], \
+             transitions: [{{ to: end, on: a.x, where: \"{condition}\" }}, {{ to: end, after: 1d }}]"
+        );
+        check(&[(&stage, words)]);
+    }
+}
+
+#[test]
+fn adding_on_to_a_variable_needs_its_feature_and_appears_in_plans() {
+    let with_keys = |keys: &str| {
+        let stages = journey("transitions: [{ to: end, on: a.x }]");
+        compile(&format!("{stages}variables: {{ url: {{ from: signal.data.url{keys} }} }}"))
+    };
+    let old = &*with_keys("");
+    let new = &*with_keys(", on: a.start");
+    assert!(!old.features.contains(&Feature::VariableTriggers));
+    assert!(new.features.contains(&Feature::VariableTriggers));
+
+    let changed = changes(Some(old), new).journey;
+    assert!(changed.len() == 1 && changed[0].text.contains("a.start"), "{changed:?}");
+
+    let migration = &Migration { from: 1, to: 2, ..Migration::default() };
+    let losses = describe_losses(MigrationVersions { migration, old, new }, "one");
+    assert!(losses.len() == 1 && losses[0].contains("keeps its current value"), "{losses:?}");
 }
 
 #[test]

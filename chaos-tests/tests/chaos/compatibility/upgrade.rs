@@ -232,13 +232,19 @@ async fn a_cluster_at_level_9_keeps_its_features_and_its_level_until_the_upgrade
 -> Result<()> {
     let cluster = Cluster::grow(start_on_fixture("0.3.0").await?, 1, Setup::default()).await?;
     let cli = cluster.commands();
+    // Today's example needs a later level, so publish the one from that release.
+    let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/0.3.0/examples.tar.gz");
+    let release = cluster.node(0).scratch().join("release");
+    tar::Archive::new(GzDecoder::new(std::fs::File::open(archive)?)).unpack(&release)?;
+    let publish = format!("journey publish {}/examples/cart/journey.yaml", release.display());
+
     for command in [
         "execution daily",
         "template put brand examples/brand.md",
         "template put cart_saved examples/cart/cart_saved.md",
         "template put cart_reminder examples/cart/cart_reminder.md",
         "template put cart_price_drop examples/cart/cart_price_drop.md",
-        "journey publish examples/cart/journey.yaml",
+        publish.as_str(),
         "sending pause --reason upgrade",
     ] {
         run_until_success(&cli, command).await?;

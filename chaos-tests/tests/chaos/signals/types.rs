@@ -31,6 +31,23 @@ async fn warnings(client: &Client, text: &str) -> Result<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_click_would_overwrite_a_variable_unless_it_has_on() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let client = server.client()?;
+    let unrestricted = format!("{CART_JOURNEY}variables: {{ url: {{ from: signal.data.url }} }}");
+    ensure_contains(&warnings(&client, &unrestricted).await?, "`email.clicked` would overwrite")?;
+
+    let restricted = unrestricted.replace("data.url", "data.url, on: shop.cart.updated");
+    publish(&client, &restricted).await?;
+    for (kind, url) in [("shop.cart.updated", "/cart/77"), ("email.clicked", "/help")] {
+        let sent = signal(kind, &customer("ann"), kind).data(&json!({ "url": url }))?;
+        send(&client, sent.attributes(&json!({ "country": "US" }))?).await?;
+    }
+    let show = ["execution", "show", "--customer", "id=ann", "--journey", "cart"];
+    ensure_contains(&server.commands().expect_exit(0, &show).await?, "/cart/77")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn types_and_fields_are_listed_checked_by_lint_and_kept_through_restarts() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;

@@ -5,11 +5,12 @@ use super::ContactPolicy;
 use super::message::MessageOptions;
 use crate::limits;
 use crate::problem::{nearest, shorten};
+use schemars::JsonSchema;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
 /// A topic in a contact policy.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, JsonSchema, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Topic {
     /// The name that journeys and opt-outs use.
@@ -25,7 +26,7 @@ pub struct Topic {
     translations: BTreeMap<String, Translation>,
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, JsonSchema, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum Subscription {
     #[default]
@@ -33,7 +34,7 @@ enum Subscription {
     Unsubscribed,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, JsonSchema, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 struct Translation {
     title: String,

@@ -201,7 +201,7 @@ fn may_overtake(
 }
 
 /// Whether a signal would move a run now, count towards a trigger of its stage, or only supply
-/// facts.
+/// facts and variables.
 fn is_usable_now(
     version: &CompiledJourney,
     customer: &Customer,
@@ -209,8 +209,13 @@ fn is_usable_now(
     waiting: &QueuedSignal,
 ) -> bool {
     let kind = &waiting.signal.kind;
-    if !version.listens.contains(kind) {
-        return waiting.entry.is_none() && version.uses_signal_type(kind);
+    let only_sets_variables = version.variables.iter().any(|variable| variable.on.contains(kind))
+        && !version.starts_on(kind)
+        && !version.moves_on(kind);
+    if only_sets_variables || !version.listens.contains(kind) {
+        let supplies_values = waiting.entry.is_none() && version.uses_signal_type(kind);
+        let may_exit = version.exit.iter().any(|exit| exit.tests_every_signal());
+        return supplies_values || (may_exit && would_move(version, customer, run, waiting));
     }
     let mut ways =
         stage_named(version, &run.visit.stage).into_iter().flat_map(|stage| &stage.transitions);

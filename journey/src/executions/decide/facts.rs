@@ -89,11 +89,14 @@ impl DecisionBuilder<'_> {
 
     pub(super) fn update_variable(&mut self, variable: &Variable, signal: Option<&Signal>) {
         let Some(from) = &variable.from else { return };
+        if !variable.accepts(signal) {
+            return;
+        }
 
         // A late signal must not overwrite a value copied from a newer one. Accumulators, which
         // read `vars`, are exempt because they must count every signal.
         let follows =
-            signal.is_some() && from.reads_builtin("signal") && !from.reads_builtin("vars");
+            signal.is_some() && variable.is_set_by_signal() && !from.reads_builtin("vars");
         if follows && Some(self.occurred) < self.state.value_since(&variable.name) {
             return;
         }
@@ -143,12 +146,8 @@ impl DecisionBuilder<'_> {
 
     /// Records the event time of a variable's value, so that an older signal cannot overwrite it.
     fn record_value_time(&mut self, variable: &Variable) {
-        let key = self.compiled.instance_key.as_ref();
         // A variable that copies the instance key never changes, so it needs no event time.
-        let constant = key.is_some_and(|key| {
-            let from = variable.from.as_ref();
-            from.is_some_and(|from| from.source.trim() == key.source.trim())
-        });
+        let constant = variable.copies_instance_key(self.compiled);
         if constant || self.state.value_since(&variable.name) == Some(self.occurred) {
             return;
         }

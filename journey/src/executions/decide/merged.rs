@@ -220,13 +220,13 @@ impl DecisionBuilder<'_> {
         for variable in &compiled.variables {
             match &variable.from {
                 Some(from) if from.reads_builtin("vars") => {}
-                Some(from)
-                    if from.reads_builtin("signal")
+                Some(_)
+                    if variable.is_set_by_signal()
                         && other.value_since(&variable.name) >= earliest =>
                 {
                     self.inherit_variable(variable, other);
                 }
-                Some(from) if from.reads_builtin("signal") => {}
+                Some(_) if variable.is_set_by_signal() => {}
                 Some(from) if !from.mentioned_facts().is_empty() => {
                     self.update_variable(variable, None)
                 }

@@ -225,11 +225,16 @@ impl DecisionBuilder<'_> {
         Ok(moved)
     }
 
-    /// Tries the exit rules that name the signal and, if any value has changed, those without `on`.
+    /// Tries the exit rules that name or test the signal and, if any value has changed, all those
+    /// without `on`.
     fn try_exits(&mut self, signal: &Signal) -> Result<bool, EvaluationFailed> {
         let all = self.changed || self.customer_updated;
         self.take_first_exit(Some(signal), |exit| {
-            if exit.on.is_empty() { all } else { exit.on.contains(&signal.kind) }
+            if exit.on.is_empty() {
+                all || exit.tests_every_signal()
+            } else {
+                exit.on.contains(&signal.kind)
+            }
         })
     }
 

@@ -9,7 +9,7 @@ use crate::data::signal::Signal;
 use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::{Execution, Status};
 use crate::executions::satisfied::awaits_condition;
-use crate::language::compiled::{CompiledJourney, Variable};
+use crate::language::compiled::{CompiledJourney, Exit, Variable};
 use crate::language::expr::{EvalFailure, Scope};
 
 /// The `Unmatched` event for a signal, if that is certain to be all that
@@ -49,11 +49,18 @@ pub fn skip_if_unmatched(
         }
     };
 
+    let may_exit = |exit: &Exit| {
+        let result =
+            exit.when.as_ref().map(|when| when.holds(&compiled.base, &scope(Some(signal))));
+        !matches!(result, Some(Ok(false) | Err(EvalFailure::Unknown(_))))
+    };
+
     let stage = compiled.stages.get(*compiled.by_name.get(&state.visit.stage)?)?;
     let facts = &compiled.facts.paths;
     let has_use = (compiled.wakes_on_customer && may_change_customer(compiled, signal))
         || (!facts.is_empty() && facts_of(signal, facts.iter()).next().is_some())
-        || compiled.variables.iter().any(may_set)
+        || compiled.variables.iter().filter(|variable| variable.accepts(Some(signal))).any(may_set)
+        || compiled.exit.iter().filter(|exit| exit.tests_every_signal()).any(may_exit)
         || awaits_condition(stage, state, &compiled.base, &scope(None));
 
     (!has_use).then(|| Event {

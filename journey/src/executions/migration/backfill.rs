@@ -268,9 +268,9 @@ pub(crate) fn new_variables<'a>(
     new.variables.iter().filter(is_new)
 }
 
-/// Whether a variable reads signals or accumulates, so that the current state is not enough to
+/// Whether a variable follows signals or accumulates, so that the current state is not enough to
 /// compute it.
 pub(crate) fn needs_signals(variable: &Variable) -> bool {
     let from = variable.from.as_ref();
-    from.is_some_and(|from| from.reads_builtin("signal") || from.reads_builtin("vars"))
+    variable.is_set_by_signal() || from.is_some_and(|from| from.reads_builtin("vars"))
 }

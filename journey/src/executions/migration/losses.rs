@@ -48,6 +48,14 @@ pub fn describe_losses(versions: MigrationVersions<'_>, stage: &str) -> Vec<Stri
         ))
     }));
 
+    found.extend(variables_with_changed_types(old, new).map(|name| {
+        format!(
+            "the variable `{name}` has a different `on` in version {}, but keeps its current value; rename it to \
+             compute it again from earlier signals",
+            versions.migration.to
+        )
+    }));
+
     found.sort();
     found.dedup();
     found
@@ -65,6 +73,18 @@ fn awaited_signal_types<'a>(
         });
     let exits = version.exit.iter().flat_map(|exit| &exit.on);
     in_stage.chain(exits).collect()
+}
+
+/// The names of the variables that both versions have, but update on different signal types.
+fn variables_with_changed_types<'a>(
+    old: &'a CompiledJourney,
+    new: &'a CompiledJourney,
+) -> impl Iterator<Item = &'a str> {
+    new.variables.iter().filter_map(|after| {
+        let before = old.variables.iter().find(|before| before.name == after.name)?;
+        let has_changed = BTreeSet::from_iter(&before.on) != BTreeSet::from_iter(&after.on);
+        has_changed.then_some(after.name.as_str())
+    })
 }
 
 /// The `await` names whose status or result a version's conditions test.

@@ -318,6 +318,7 @@ fn variable_part(variable: &Variable) -> Part {
         named(variable.name.clone(), String::new()),
         named(format!("{} {kind}", variable.name), kind),
         labelled_field("from ", from),
+        labelled_field("on ", notice::describe_signal_types(&variable.on)),
     ];
     let place = format!("variables/{}", variable.name);
     Part::new(&place, format!("variable `{}`", variable.name), fields)

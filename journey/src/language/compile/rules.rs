@@ -2,6 +2,7 @@
 
 use super::{JourneyCompiler, MAX_LIST_ITEMS, MAX_VARIABLES, items_or_empty};
 use crate::data::time::Span;
+use crate::feature::Feature;
 use crate::language::compiled::{Deadline, Exit, Goal, Reentry, Variable, VariableKind};
 use crate::language::definition::{self, Several};
 use crate::language::place::Part;
@@ -206,8 +207,13 @@ impl JourneyCompiler<'_> {
                     }
                 };
 
+                let on = self.listen_to_types(definition::items(variable.on.as_ref()));
+                if variable.on.is_some() {
+                    self.features.insert(Feature::VariableTriggers);
+                }
+
                 let from = self.optional_expression(variable.from.as_ref())?;
-                Some(Variable { name: name.text.clone(), kind, from })
+                Some(Variable { name: name.text.clone(), kind, from, on })
             })
             .collect();
         variables.into_iter().collect()

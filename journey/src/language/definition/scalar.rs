@@ -415,6 +415,11 @@ impl JsonSchema for Action {
                     }
                 });
 
+                if !kind.has_body_key() {
+                    // These kinds also take a single value, as in `log: "hello"`.
+                    schema["type"] = serde_json::json!(["object", "string", "number", "boolean", "array", "null"]);
+                }
+
                 let options = [
                     ("required", kind.can_be_message(), "Send it despite opt-outs, caps, quiet hours and exits."),
                     ("only_in_stage", kind.can_be_message(), "Withdraw it if the customer leaves the stage before it is sent. Default: true inside `repeat` and `remind`."),

@@ -2,7 +2,8 @@
 
 use super::Expression;
 use super::division::operands;
-use super::tree::{Node, Op};
+use super::functions::Function;
+use super::tree::{Node, Op, Root};
 use crate::data::value::Value;
 use crate::language::compiled::FactPath;
 
@@ -18,7 +19,38 @@ impl Expression {
     pub(crate) fn paths_compared_with_numbers(&self) -> Vec<FactPath> {
         let mut found = Vec::new();
         collect_numeric(&self.node, &mut found);
-        found
+        let paths = found.into_iter().filter_map(|node| {
+            let Node::Path(path) = node else { return None };
+            let segments = std::iter::once(&path.name).chain(&path.fields);
+            Some(FactPath(segments.cloned().collect()))
+        });
+        paths.collect()
+    }
+
+    /// Whether a time or a duration is compared with a number. `time_variables` names the variables
+    /// of type `time`.
+    pub(crate) fn compares_time_with_number(&self, time_variables: &[&str]) -> bool {
+        let mut found = Vec::new();
+        collect_numeric(&self.node, &mut found);
+        found.into_iter().any(|node| is_time_or_duration(node, time_variables))
+    }
+}
+
+fn is_time_or_duration(node: &Node, time_variables: &[&str]) -> bool {
+    match node {
+        Node::Literal(value) => matches!(value, Value::Timestamp(_) | Value::Duration(_)),
+        Node::Call(function, _) => matches!(function, Function::ToTime | Function::ToDuration),
+        Node::Path(path) => match (path.root, path.fields.as_slice()) {
+            (Root::Now, []) => true,
+            (Root::Signal, [field]) => field == "time",
+            (Root::Execution, [field]) => field == "entered_at" || field == "started_at",
+            (Root::Vars, [name]) => time_variables.contains(&name.as_str()),
+            _ => false,
+        },
+        Node::Negate(_) | Node::Binary(Op::Add | Op::Subtract, _) => {
+            operands(node).into_iter().any(|operand| is_time_or_duration(operand, time_variables))
+        }
+        _ => false,
     }
 }
 
@@ -26,19 +58,20 @@ fn is_number(node: &Node) -> bool {
     match node {
         Node::Literal(value) => matches!(value, Value::Int(_) | Value::Double(_)),
         Node::Negate(operand) => is_number(operand),
+        Node::Binary(Op::Multiply, sides) => sides.iter().all(is_number),
         _ => false,
     }
 }
 
-fn collect_numeric(node: &Node, found: &mut Vec<FactPath>) {
+/// Collects the operands that are compared with a constant number.
+fn collect_numeric<'n>(node: &'n Node, found: &mut Vec<&'n Node>) {
     use Op::{Equal, Greater, GreaterOrEqual, Less, LessOrEqual, NotEqual};
     if let Node::Binary(Equal | NotEqual | Less | LessOrEqual | Greater | GreaterOrEqual, sides) =
         node
-        && let [Node::Path(path), other] | [other, Node::Path(path)] = sides.as_ref()
-        && is_number(other)
     {
-        let segments = std::iter::once(&path.name).chain(&path.fields);
-        found.push(FactPath(segments.cloned().collect()));
+        let [left, right] = sides.as_ref();
+        found.extend(is_number(right).then_some(left));
+        found.extend(is_number(left).then_some(right));
     }
     for operand in operands(node) {
         collect_numeric(operand, found);

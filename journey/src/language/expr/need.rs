@@ -1,14 +1,19 @@
 //! Statically determines what an expression can evaluate to when a value is always missing.
 
-use super::tree::{Node, Root};
+use super::tree::{Node, Path, Root};
 
 /// Whether the result is always unknown if `root` is unavailable.
 pub(super) fn never_known(node: &Node, root: Root) -> bool {
-    let unknown = |node: &Node| never_known(node, root);
+    needs_missing_path(node, &|path| path.root == root)
+}
+
+/// Whether the result is always unknown if the paths that `is_missing` accepts have no value.
+pub(super) fn needs_missing_path(node: &Node, is_missing: &dyn Fn(&Path) -> bool) -> bool {
+    let unknown = |node: &Node| needs_missing_path(node, is_missing);
     match node {
         Node::Literal(_) | Node::Local | Node::Has(_) | Node::Happened(_) => false,
         Node::Measure(_) | Node::InAudience(_) => false,
-        Node::Path(path) => path.root == root,
+        Node::Path(path) => is_missing(path),
         Node::Select(operand, _)
         | Node::Not(operand)
         | Node::Negate(operand)

@@ -1,13 +1,16 @@
 //! Finds names in expressions that can never have a value. Facts can come from any signal, so this
 //! reports only names that can never arrive or that differ from a known name only in case. It
-//! visits every expression, so it also reports divisions that may drop a fraction.
+//! visits every expression, so it also reports divisions that may drop a fraction, and runs the
+//! checks in `habits`.
 
+use super::habits::HabitLinter;
 use super::{actions, templates};
 use crate::executions::execution::ROUND;
 use crate::language::compiled::{CompiledJourney, FactPath, Trigger};
 use crate::language::definition::{self, Condition, Location, Problems};
 use crate::language::expr::Expression;
 use crate::language::place::Place;
+use crate::language::seen::SeenNames;
 use crate::language::wait::Wait;
 use crate::problem::nearest;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,9 +18,10 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) fn lint(
     definition: &definition::Journey,
     compiled: &CompiledJourney,
+    seen: Option<&SeenNames>,
     problems: &mut Problems,
 ) {
-    let mut lint = NameLinter::new(compiled, problems);
+    let mut lint = NameLinter::new(compiled, seen, problems);
     lint.check_rules(definition, compiled);
 
     for (written, stage) in definition.stages.iter().zip(&compiled.stages) {
@@ -53,6 +57,7 @@ pub(super) fn lint(
 
 struct NameLinter<'a> {
     problems: &'a mut Problems,
+    habits: HabitLinter<'a>,
     variables: BTreeMap<&'a str, bool>,
     /// Variables that never hold a whole number.
     fractional: BTreeSet<&'a str>,
@@ -84,7 +89,11 @@ const BUILTIN_FIELDS: [(&str, &[&str]); 2] = [
 ];
 
 impl<'a> NameLinter<'a> {
-    fn new(compiled: &'a CompiledJourney, problems: &'a mut Problems) -> NameLinter<'a> {
+    fn new(
+        compiled: &'a CompiledJourney,
+        seen: Option<&'a SeenNames>,
+        problems: &'a mut Problems,
+    ) -> NameLinter<'a> {
         let mut objects = BTreeMap::new();
         for kind in &compiled.listens {
             if let Some((object, _)) = kind.rsplit_once('.') {
@@ -94,6 +103,7 @@ impl<'a> NameLinter<'a> {
         let all = compiled.actions();
         NameLinter {
             problems,
+            habits: HabitLinter { compiled, seen },
             variables: compiled
                 .variables
                 .iter()
@@ -286,6 +296,7 @@ impl<'a> NameLinter<'a> {
         for path in expression.mentioned_facts() {
             self.check_fact(path, place);
         }
+        self.habits.check(expression, place, self.problems);
 
         for (dividend, divisor) in expression.truncating_divisions(&self.fractional) {
             self.problems.warning(

@@ -265,7 +265,10 @@ impl<'a> UnseenNameLinter<'a> {
 
 /// Splits a fact's path into object and field, if signals of type `kind` can set it. For
 /// `Books.Invoice.updated`, `Books.Invoice.Status` gives `Books.Invoice` and `Status`.
-fn split_fact_path<'p>(path: &'p FactPath, kind: &str) -> Option<(String, &'p [String])> {
+pub(super) fn split_fact_path<'p>(
+    path: &'p FactPath,
+    kind: &str,
+) -> Option<(String, &'p [String])> {
     let (object, _) = kind.rsplit_once('.')?;
     let mut segments = path.0.as_slice();
     for part in object.split('.') {

@@ -14,14 +14,11 @@ pub(super) fn lint(
 ) {
     let mut lint = SignalUseLinter { problems };
     for (written, rule) in definition.exit.iter().flatten().zip(&compiled.exit) {
-        if rule.on.is_empty()
-            && let Some(when) = &rule.when
-            && when.reads_builtin("signal")
-        {
+        if rule.tests_every_signal() {
             lint.problems.warning(
                 &written.place,
-                "this exit rule has no `on`, so it may be evaluated with any signal, or with none",
-                "name the signals with `on`, or keep what is needed in a variable and test `vars.…`",
+                "this exit rule has no `on`, so a signal of any type can end the execution",
+                "name the signal types with `on`",
             );
         }
     }

@@ -1,7 +1,7 @@
 //! The steps that concern more than one execution: migrations, links, merges and imports.
 
 use super::form::{Migrate, Step};
-use super::{TestRun, parse_identifiers, parse_time};
+use super::{TestRun, parse_event_time, parse_identifiers};
 use crate::data::signal::Identifier;
 use crate::executions::migration::Migration;
 use crate::testing::simulate::Key;
@@ -71,7 +71,7 @@ impl TestRun<'_> {
             let (Some(kind), Some(when), true) = (&row.signal, &row.time, is_plain) else {
                 return Err("a row of `history` needs `signal` and `time`, and can have only the keys of a signal".to_owned());
             };
-            let when = parse_time(when)?;
+            let when = parse_event_time(when, now)?;
             if when > now {
                 return Err(format!(
                     "a row of `history` has the time {when}, but the clock is only at {now}"
