@@ -343,6 +343,13 @@ fn unimplemented_response<T>() -> Result<Response<T>, Status> {
 /// Implements only enough of the service to publish a journey and check that it exists.
 #[tonic::async_trait]
 impl journeys_server::Journeys for MockCluster {
+    async fn get_stale_entries(
+        &self,
+        _: Request<v1::GetStaleEntriesRequest>,
+    ) -> Result<Response<v1::GetStaleEntriesResponse>, Status> {
+        unimplemented_response()
+    }
+
     async fn get_daily_counts(
         &self,
         _: Request<v1::GetDailyCountsRequest>,

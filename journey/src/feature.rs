@@ -274,6 +274,10 @@ pub enum Feature {
     /// Keeping restrictions across a restore, naming the definitions that it sets back, and making
     /// hooks and endpoints among them wait for a decision.
     ChangedDefinitions,
+    /// Every `joins` and `leaves` rule follows a change of membership that has no notice.
+    QuietChanges,
+    /// Counting and admitting the audience entries that waited over 24 hours.
+    StaleEntries,
     /// `rank` in hook documents.
     HookRanks,
 }
@@ -434,6 +438,8 @@ impl Feature {
             Feature::FormerStaff => (10, "the record of removed staff"),
             Feature::VariableTriggers => (11, "`on` in a variable"),
             Feature::ChangedDefinitions => (11, "decisions about restored definitions"),
+            Feature::QuietChanges => (11, "following quiet changes of membership"),
+            Feature::StaleEntries => (11, "counting and admitting stale entries"),
             Feature::HookRanks => (11, "`rank` in a hook document"),
         }
     }

@@ -134,6 +134,13 @@ pub struct ActivateArgs {
     /// enrolments
     #[arg(long)]
     discard_entries: bool,
+    /// Also admit the customers who joined or left an audience over 24 hours ago, if that change
+    /// still holds
+    #[arg(long, conflicts_with = "discard_entries")]
+    admit_stale: bool,
+    /// Count the entries that are over 24 hours old, without activating the journey
+    #[arg(long)]
+    dry_run: bool,
     #[command(flatten)]
     by: ActorArgs,
 }

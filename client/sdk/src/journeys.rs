@@ -100,9 +100,55 @@ impl Client {
     ) -> Result<v1::ActivateResponse, Error> {
         let request = v1::ActivateRequest {
             discard_entries,
+            admit_stale_entries: false,
             workspace: self.workspace.to_string(),
             journey: name.to_owned(),
             actor: actor.to_owned(),
+        };
+        self.call_patiently(rpc::journeys::Activate, request).await
+    }
+
+    /// Counts the customers whose entries into a paused journey are over 24 hours old, and those of
+    /// them whom [`Client::activate_with_stale_entries`] would admit.
+    ///
+    /// # Errors
+    /// The journey does not exist, or the cluster is below feature level 11.
+    pub async fn stale_entries(&self, name: &str) -> Result<v1::GetStaleEntriesResponse, Error> {
+        let mut total = v1::GetStaleEntriesResponse::default();
+        let mut page_token = String::new();
+        loop {
+            let request = v1::GetStaleEntriesRequest {
+                workspace: self.workspace.to_string(),
+                journey: name.to_owned(),
+                page_token,
+            };
+            let page = self.call(rpc::journeys::GetStaleEntries, request).await?;
+            total.stale += page.stale;
+            total.admissible += page.admissible;
+            page_token = page.next_page_token;
+            if page_token.is_empty() {
+                return Ok(total);
+            }
+        }
+    }
+
+    /// Like [`Client::resume_journey`], but also admits the `joins` and `leaves` entries that are
+    /// over 24 hours old, if the change of membership still holds. Servers before 0.5.0 refuse
+    /// those entries anyway, so call [`Client::stale_entries`] first, which fails on them.
+    ///
+    /// # Errors
+    /// The journey does not exist, or the cluster is below feature level 11.
+    pub async fn activate_with_stale_entries(
+        &self,
+        name: &str,
+        actor: &str,
+    ) -> Result<v1::ActivateResponse, Error> {
+        let request = v1::ActivateRequest {
+            workspace: self.workspace.to_string(),
+            journey: name.to_owned(),
+            actor: actor.to_owned(),
+            discard_entries: false,
+            admit_stale_entries: true,
         };
         self.call_patiently(rpc::journeys::Activate, request).await
     }

@@ -131,6 +131,7 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
             let detail = match (new.deleted, new.version) {
                 (true, 0) => "deleted".to_owned(),
                 (true, version) => format!("deleted version {version}"),
+                (false, _) if new.admit_stale_entries => "active, with stale entries".to_owned(),
                 (false, _) => last_word(state.as_str_name()),
             };
             row.set_object(&new.workspace, "journey", &new.journey).set_detail(detail)
@@ -161,6 +162,7 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
             let (journey, detail) = match &change.step {
                 Some(Step::Pause(_)) => ("", "paused".to_owned()),
                 Some(Step::Hold(true)) => ("", "held, with timers".to_owned()),
+                Some(Step::AdmitStaleEntries(_)) => ("", "stale entries admitted".to_owned()),
                 Some(Step::Hold(false)) => ("", "hold released".to_owned()),
                 Some(Step::Resume(_)) | None => ("", "resumed".to_owned()),
                 Some(Step::Discard(journey)) => (journey.as_str(), "discard started".to_owned()),

@@ -2,8 +2,8 @@
 
 use super::{Unreadable, require_field};
 use sojourn_journey::customers::audience::{
-    ArmedDate, AudienceKey, ChangeCause, Departure, DepartureKind, Membership, MembershipRecord,
-    Memberships, Tally,
+    ArmedDate, AudienceKey, ChangeCause, Membership, MembershipRecord, Memberships, QuietChange,
+    QuietTiming, Tally,
 };
 use sojourn_journey::data::time::Time;
 use sojourn_proto::stored;
@@ -21,24 +21,28 @@ const STORED_CHANGE_CAUSES: [ChangeCause; 7] = [
     ChangeCause::Refused,
 ];
 
-/// A kind of departure is stored as its index in this list, so the order must not change.
-const STORED_DEPARTURE_KINDS: [DepartureKind; 3] =
-    [DepartureKind::Settling, DepartureKind::Settled, DepartureKind::Redefined];
+/// A timing is stored as its index in this list, so the order must not change.
+const STORED_QUIET_TIMINGS: [QuietTiming; 3] =
+    [QuietTiming::Settling, QuietTiming::Settled, QuietTiming::Redefined];
 
-fn departure_to_proto(departure: &Departure) -> stored::AudienceDeparture {
-    let kind = STORED_DEPARTURE_KINDS.iter().position(|kind| *kind == departure.kind);
-    stored::AudienceDeparture {
-        key: departure.key.0,
-        at: departure.at.0,
+fn quiet_change_to_proto(change: &QuietChange) -> stored::QuietChange {
+    let kind = STORED_QUIET_TIMINGS.iter().position(|timing| *timing == change.timing);
+    stored::QuietChange {
+        key: change.key.0,
+        at: change.at.0,
         kind: kind.unwrap_or_default() as u32,
+        joined: change.joined,
+        exempt_runs: change.exempt_runs.iter().map(|started| started.0).collect(),
     }
 }
 
-fn departure_from_proto(departure: &stored::AudienceDeparture) -> Option<Departure> {
-    Some(Departure {
-        key: AudienceKey(departure.key),
-        at: Time(departure.at),
-        kind: *STORED_DEPARTURE_KINDS.get(departure.kind as usize)?,
+fn quiet_change_from_proto(change: &stored::QuietChange) -> Option<QuietChange> {
+    Some(QuietChange {
+        key: AudienceKey(change.key),
+        joined: change.joined,
+        at: Time(change.at),
+        timing: *STORED_QUIET_TIMINGS.get(change.kind as usize)?,
+        exempt_runs: change.exempt_runs.iter().copied().map(Time).collect(),
     })
 }
 
@@ -78,7 +82,8 @@ pub fn memberships_to_proto(memberships: &Memberships) -> stored::Memberships {
         dates: dates.collect(),
         due: record.due.map(|time| time.0),
         dropped: record.dropped,
-        departures: record.departures.iter().map(departure_to_proto).collect(),
+        quiet_changes: record.quiet_changes.iter().map(quiet_change_to_proto).collect(),
+        tracks_joins: record.tracks_joins,
     }
 }
 
@@ -119,9 +124,10 @@ pub fn memberships_from_proto(from: stored::Memberships) -> Result<Memberships, 
         dates: dates.collect(),
         due: from.due.map(Time),
         dropped: from.dropped,
-        departures: require_field(
-            from.departures.iter().map(departure_from_proto).collect(),
-            "a departure from an audience",
+        tracks_joins: from.tracks_joins,
+        quiet_changes: require_field(
+            from.quiet_changes.iter().map(quiet_change_from_proto).collect(),
+            "a quiet change of membership",
         )?,
     }))
 }
@@ -199,8 +205,15 @@ mod tests {
                 schedule: Some(u64::MAX),
             }],
             dropped: 2,
-            departures: STORED_DEPARTURE_KINDS
-                .map(|kind| Departure { key: AudienceKey(4), at: Time(NOW), kind })
+            tracks_joins: true,
+            quiet_changes: STORED_QUIET_TIMINGS
+                .map(|timing| QuietChange {
+                    key: AudienceKey(4),
+                    joined: timing == QuietTiming::Settled,
+                    at: Time(NOW),
+                    timing,
+                    exempt_runs: vec![Time(NOW - 1)],
+                })
                 .into(),
             ..in_ten_audiences()
         });

@@ -11,7 +11,6 @@
 
 mod dates;
 mod definition;
-mod departure;
 mod explain;
 mod fill;
 mod forecast;
@@ -19,13 +18,13 @@ mod index;
 mod measure;
 mod merge;
 mod notice;
+mod quiet;
 mod record;
 mod update;
 
 pub use dates::*;
 pub(crate) use definition::AudienceOptions;
 pub use definition::{Audience, is_valid_name};
-pub use departure::{Departure, DepartureKind};
 pub use explain::{MembershipExplanation, MembershipVerdict};
 pub use fill::TallyBackfill;
 pub use index::{Audiences, MAX_AUDIENCES, MAX_MEASURES, SavedAudience};
@@ -34,5 +33,6 @@ pub use measure::{GapAssumption, Measure, Tally};
 pub use notice::{
     MAX_NOTICE_DELAY, NOTICE_SOURCE, joined_signal_type, left_signal_type, parse_notice_type,
 };
+pub use quiet::{QuietChange, QuietTiming};
 pub use record::{ArmedDate, AudienceKey, ChangeCause, Membership, MembershipRecord, Memberships};
 pub use update::is_recent;

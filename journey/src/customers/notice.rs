@@ -2,7 +2,7 @@
 //! joined or left an audience, and the signals of date entry rules.
 
 use crate::customers::audience::parse_notice_type;
-use crate::language::compiled::{CompiledJourney, Trigger};
+use crate::language::compiled::{CompiledJourney, Stage, Trigger};
 use std::collections::BTreeSet;
 
 /// Whether this is the type of a notice, a date signal or an import. Applications cannot use these
@@ -39,16 +39,21 @@ impl CompiledJourney {
     /// Whether an exit rule or a transition listens for this audience `joined` or `left` signal, so
     /// that running executions must receive it.
     pub(crate) fn awaits_notice(&self, signal_type: &str) -> bool {
-        let is_in = |kinds: &[String]| kinds.iter().any(|kind| kind == signal_type);
-        let mut transitions = self.stages.iter().flat_map(|stage| &stage.transitions);
         self.listens.contains(signal_type)
-            && (self.exit.iter().any(|exit| is_in(&exit.on))
-                || transitions.any(|way| match &way.trigger {
-                    Trigger::Any(kinds)
-                    | Trigger::All { kinds, .. }
-                    | Trigger::Sequence { kinds, .. } => is_in(kinds),
-                    // The remaining triggers cannot use `joins` or `leaves`.
-                    _ => false,
-                }))
+            && (self.exit.iter().flat_map(|exit| &exit.on).any(|kind| kind == signal_type)
+                || self.stages.iter().any(|stage| stage.awaits_notice(signal_type)))
+    }
+}
+
+impl Stage {
+    /// Whether one of the stage's transitions listens for this `joined` or `left` signal.
+    pub(crate) fn awaits_notice(&self, signal_type: &str) -> bool {
+        self.transitions.iter().any(|transition| match &transition.trigger {
+            Trigger::Any(kinds) | Trigger::All { kinds, .. } | Trigger::Sequence { kinds, .. } => {
+                kinds.iter().any(|kind| kind == signal_type)
+            }
+            // The remaining triggers cannot use `joins` or `leaves`.
+            _ => false,
+        })
     }
 }

@@ -76,8 +76,8 @@ enum TurnPurpose {
     Notice(Box<(Signal, TurnOutcome)>),
     /// A signal that was queued while its journey was paused, and is now being released.
     QueuedSignal(Box<Signal>),
-    /// The exits of a customer who has left an audience without a notice.
-    Departure,
+    /// A change of membership that has no notice has settled.
+    QuietChange,
     Enrolment,
     Command,
     /// A timer, an action's result, or the release of an input that was queued during a hold.
@@ -207,16 +207,16 @@ fn prepare_due_notice(
 ) -> Result<PreparedTurn, MissingData> {
     let audiences = context.catalog.audiences();
     let executions = context.record.map_or(&[][..], |record| record.executions);
-    let leaving = audiences.settle_departures(
+    let following = audiences.settle_quiet_changes(
         context.catalog,
         Arc::make_mut(&mut customer),
         executions,
         context.moment.at,
     );
-    if !leaving.is_empty() {
+    if !following.is_empty() {
         let changes = Changes::new(customer, context.moment);
-        let mut turn = Turn::new(TurnPurpose::Departure, changes, Vec::new());
-        turn.touched = leaving.into_iter();
+        let mut turn = Turn::new(TurnPurpose::QuietChange, changes, Vec::new());
+        turn.touched = following.into_iter();
         return Ok(PreparedTurn::Ask(turn));
     }
 

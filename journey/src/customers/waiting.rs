@@ -6,9 +6,12 @@
 //! force at that time.
 
 mod queue;
+mod stale;
 
 pub(crate) use queue::{PausedSignalQueue, has_queued_move, is_for_later_stage, unpaused_due};
 pub use queue::{can_release, is_catching_up};
+pub(crate) use stale::EntryObstacle;
+pub use stale::StaleEntry;
 
 use crate::customers::customer::Customer;
 use crate::data::identifier::{Origin, hash_of};
@@ -32,6 +35,9 @@ pub struct JourneyPause {
     /// Entries that were queued before this catalog position are discarded instead of starting a
     /// run.
     pub discarded: u64,
+    /// `joins` and `leaves` entries that were queued before this catalog position start a run
+    /// however old they are.
+    pub admitted: u64,
 }
 
 /// A signal that is queued in a customer's record until a paused journey can take it.

@@ -5,13 +5,13 @@
 mod action;
 mod all;
 mod command;
-mod departed;
 mod facts;
 mod failed;
 mod goal;
 mod history;
 mod idle;
 mod incident;
+mod membership;
 pub(crate) mod merged;
 mod migrate;
 mod moves;
@@ -44,6 +44,7 @@ use crate::language::compiled::{CompiledJourney, Stage};
 use crate::language::expr::{EvalFailure, Expression, Scope};
 pub use command::check_outcome;
 use history::Replay;
+pub use membership::is_ended_by_edit;
 pub use migrate::migrate;
 pub(crate) use migrate::{replay_signal, simulate_migration};
 pub(crate) use moves::stalled_place;
@@ -347,6 +348,10 @@ pub fn decide_and_evolve(
     moment: Moment,
 ) -> Result<(Vec<Event>, Execution), Refusal> {
     let mut deciding = DecisionBuilder::new(compiled, customer, state.clone(), moment);
+    // A change of membership that settled during a hold goes before the overdue timers.
+    if !moment.waited && !matches!(input, ExecutionInput::Command(_)) {
+        deciding.take_quiet_transitions();
+    }
     match input {
         ExecutionInput::Signal(signal) => deciding.handle_signal(signal),
         ExecutionInput::Customer => {
@@ -399,10 +404,10 @@ pub(crate) struct DecisionBuilder<'a> {
     by_timer: bool,
     /// See [`Moment::waited`].
     waited: bool,
-    quiet_exit: Option<Box<departed::QuietExit>>,
+    quiet_end: Option<Box<membership::QuietEnd>>,
     /// Set for an entry and for an operator's move or retry, which go ahead even if the customer
-    /// has left an audience.
-    ignores_departures: bool,
+    /// has quietly joined or left an audience.
+    ignores_quiet_changes: bool,
     /// The trace context to attach to new actions.
     trace: Option<TraceParent>,
 }
@@ -446,8 +451,8 @@ impl<'a> DecisionBuilder<'a> {
             keeps_overdue_timers: false,
             by_timer: false,
             waited: moment.waited,
-            quiet_exit: None,
-            ignores_departures: false,
+            quiet_end: None,
+            ignores_quiet_changes: false,
             trace: moment.trace,
         };
         if moment.history {
@@ -463,7 +468,7 @@ impl<'a> DecisionBuilder<'a> {
     }
 
     fn finalize_events(&mut self) {
-        self.exit_if_departed();
+        self.follow_quiet_changes();
         // An input that produced no events must leave the execution untouched, so skip the cleanup
         // below.
         if self.events.is_empty() {
@@ -480,7 +485,7 @@ impl<'a> DecisionBuilder<'a> {
 
     /// Records an event and applies it to the state.
     pub(crate) fn emit(&mut self, what: EventKind) {
-        self.check_departures(&what);
+        self.check_quiet_end(&what);
         let event = Event { number: self.state.next, at: self.at, occurred: self.occurred, what };
         crate::executions::evolve::evolve(&mut self.state, &event);
         self.events.push(event);

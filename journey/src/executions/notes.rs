@@ -39,6 +39,10 @@ pub enum NoteKey<'a> {
     /// as a cart reminder when the purchase arrived while the journey was paused. Covers the
     /// actions from the event number stored in the note up to the note's own event.
     Answered,
+    /// When the execution last followed a quiet change of membership with this notice type.
+    Followed(&'a str),
+    /// The numbers of the unsent messages that a quiet change of membership caused.
+    Silenced,
     /// Marks an execution that a public form started.
     FromForm,
     /// A broadcast recipient's email address at enrolment, stored if their email waits for a local
@@ -57,6 +61,8 @@ impl<'a> NoteKey<'a> {
             Some(("history", "wake")) => NoteKey::Wake,
             Some(("waiting", "untimed")) => NoteKey::Untimed,
             Some(("waiting", "answered")) => NoteKey::Answered,
+            Some(("followed", kind)) => NoteKey::Followed(kind),
+            Some(("quiet", "messages")) => NoteKey::Silenced,
             Some(("start", "form")) => NoteKey::FromForm,
             Some(("start", "address")) => NoteKey::EntryAddress,
             Some(_) => NoteKey::Progress(name),
@@ -71,6 +77,8 @@ impl<'a> NoteKey<'a> {
             NoteKey::Wake => ("history/", "wake"),
             NoteKey::Untimed => ("waiting/", "untimed"),
             NoteKey::Answered => ("waiting/", "answered"),
+            NoteKey::Followed(kind) => ("followed/", kind),
+            NoteKey::Silenced => ("quiet/", "messages"),
             NoteKey::FromForm => ("start/", "form"),
             NoteKey::EntryAddress => ("start/", "address"),
         };
@@ -192,6 +200,21 @@ pub(crate) fn obsolete_actions_event(first: u64) -> EventKind {
     NoteKey::Answered.to_event(encode_number(&first), false, None)
 }
 
+/// The event that records that the execution has followed the quiet changes with this notice type
+/// up to `time`.
+pub(crate) fn followed_change_event(kind: &str, time: Time) -> EventKind {
+    NoteKey::Followed(kind).to_event(Value::Bool(true), false, Some(time))
+}
+
+/// The event that replaces the list in [`NoteKey::Silenced`].
+pub(crate) fn silenced_actions_event(actions: &[u64]) -> EventKind {
+    NoteKey::Silenced.to_event(
+        Value::List(actions.iter().map(encode_number).collect()),
+        false,
+        None,
+    )
+}
+
 /// The event that records the newest action with an `await` name.
 pub(crate) fn newest_action_event(name: &str, number: u64) -> EventKind {
     NoteKey::NewestAction(name).to_event(encode_number(&number), false, None)
@@ -300,6 +323,17 @@ impl Execution {
             decode_number::<u64>(&note.value)
                 .is_some_and(|first| (first..note.position).contains(&action))
         })
+    }
+
+    /// Whether the execution has followed the quiet change at `changed_at` with this notice type.
+    pub(crate) fn has_followed(&self, kind: &str, changed_at: Time) -> bool {
+        self.note(NoteKey::Followed(kind)).is_some_and(|note| note.occurred >= changed_at)
+    }
+
+    /// Whether a quiet change of membership caused this message.
+    pub(crate) fn is_action_silenced(&self, action: u64) -> bool {
+        let note = self.note(NoteKey::Silenced).map(|note| &note.value);
+        matches!(note, Some(Value::List(all)) if all.contains(&encode_number(&action)))
     }
 
     /// The stage before the current visit, if the journey keeps track of it.

@@ -18,6 +18,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use words::{describe_rule, summary_sentence};
 
+mod membership;
 mod stay;
 mod wait;
 mod words;
@@ -328,6 +329,9 @@ impl Explainer<'_> {
         });
 
         let mut text = describe_rule(&lead, &waits_for, &parts, self.scope.now, &self.early);
+        for remark in waits_for.iter().filter_map(|awaited| self.explain_membership(awaited)) {
+            let _ = write!(text, "; {remark}");
+        }
         let mut too_early = missing.clone();
         too_early.retain(|path| self.early.contains_key(path));
         if !too_early.is_empty() {

@@ -352,6 +352,30 @@ fn a_restore_drops_the_notices_that_became_due_before_it() {
 }
 
 #[test]
+fn a_long_hold_after_a_restore_drops_its_notices_unless_they_are_admitted() {
+    let mut world = world(IS_DORMANT);
+    world.step("0s", "app.login");
+    // The customer joins on day 14, and the hold ends on day 17.
+    for (resumed, admits, now, is_delivered) in [
+        ("13d", false, "17d", false),
+        ("13d", true, "17d", true),
+        ("13d", true, "19d", false),
+        ("15d", true, "17d", false),
+    ] {
+        let saved = world.simulation.audiences().all().to_vec();
+        let mut restored = Audiences::new(saved, DateEntries::default(), Some((100, at(resumed))));
+        if admits {
+            restored = restored.admitting_held_notices(at("17d"));
+        }
+        let mut customer = customer(&world).clone();
+        let fill = restored.start_backfill(&customer);
+        restored.catch_up(&mut customer, fill, at(now));
+        let notice = restored.take_notice(&mut customer, at(now));
+        assert_eq!(notice.is_some(), is_delivered, "{resumed} {admits} {now}");
+    }
+}
+
+#[test]
 fn a_refused_entry_is_recorded() {
     let mut world = world(IS_PRO);
     check(

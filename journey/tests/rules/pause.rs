@@ -6,6 +6,7 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use sojourn_journey::customers::audience::Audience;
 use sojourn_journey::customers::contact::ContactPolicy;
+use sojourn_journey::customers::waiting::{JourneyPause, StaleEntry};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::linking::Settings;
 use std::sync::Arc;
@@ -108,6 +109,28 @@ fn a_queued_join_enters_only_if_it_is_recent_and_still_holds() {
         world.step("2h", &format!(r#"a.set attributes={{"plan":"{plan}"}}"#));
         world.step(until, "wait");
         assert_eq!(stages_after_activation(world).len(), runs, "{plan} {until}");
+    }
+}
+
+#[test]
+fn a_stale_join_is_counted_and_can_be_admitted_only_if_it_still_holds() {
+    for (plan, until, counted, runs) in [
+        ("pro", "23h", None, 1),
+        ("pro", "3d", Some(StaleEntry::Admissible), 1),
+        ("free", "3d", Some(StaleEntry::Expired), 0),
+    ] {
+        let mut world = World::new(&[&CART.replace("on: cart.updated", "joins: pro, per_day: 9")]);
+        let pro = Audience::parse("{ audience: pro, when: customer.plan == 'pro' }")
+            .expect("an audience");
+        world.simulation.put_audience(Arc::new(pro)).expect("room");
+        let mut world = paused(world, &[r#"a.set attributes={"plan":"pro"}"#]);
+        world.step("2h", &format!(r#"a.set attributes={{"plan":"{plan}"}}"#));
+        world.step(until, "wait");
+
+        let customer = world.simulation.customer(&key()).expect("a record");
+        assert_eq!(customer.stale_entry("cart", JourneyPause::default(), at(until)), counted);
+        world.simulation.activate_with_stale_entries("cart");
+        assert_eq!(stages(&world).len(), runs, "{plan} {until}");
     }
 }
 

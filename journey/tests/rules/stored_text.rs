@@ -50,6 +50,8 @@ fn note_paths_are_distinguished_from_fact_paths() {
         ("vars.start/form", NoteKey::FromForm),
         ("vars.start/address", NoteKey::EntryAddress),
         ("vars.history/wake", NoteKey::Wake),
+        ("vars.followed/customer.a.joined", NoteKey::Followed("customer.a.joined")),
+        ("vars.quiet/messages", NoteKey::Silenced),
         ("vars.stage/a/remind/0", NoteKey::Progress("stage/a/remind/0")),
     ] {
         assert_eq!(NoteKey::from_path(path), Some(key));

@@ -34,6 +34,9 @@ pub struct BeginArgs {
 /// `sojourn cluster release`.
 #[derive(Debug, clap::Args)]
 pub struct ReleaseArgs {
+    /// Also start journeys for the audience joins and leaves that were held for over 24 hours
+    #[arg(long)]
+    admit_stale: bool,
     #[command(flatten)]
     by: ActorArgs,
 }
@@ -241,9 +244,17 @@ pub(super) async fn release(
         Some(restore) => restore.consent_until.max(restore.at),
     };
 
-    let released = client.cluster_release(args.by.name()).await?;
+    let released = if args.admit_stale {
+        client.cluster_release_with_stale_entries(args.by.name()).await?
+    } else {
+        client.cluster_release(args.by.name()).await?
+    };
     if released && before.at - stopped_at > MAX_NOTICE_DELAY.0 {
-        output.talk("warning: any audience notices and date entries that were held for over 24 hours are dropped");
+        let dropped =
+            if args.admit_stale { "date entries" } else { "audience notices and date entries" };
+        output.talk(format_args!(
+            "warning: any {dropped} that were held for over 24 hours are dropped"
+        ));
     }
 
     if output.json() {

@@ -5,7 +5,7 @@ use crate::exit::{CliError, Exit};
 use crate::show::{count, journey_state};
 use crate::{GlobalOpts, Output, json};
 use sojourn_proto::v1;
-use sojourn_sdk::Deactivation;
+use sojourn_sdk::{Client, Code, Deactivation};
 
 pub(super) async fn activate(
     args: &ActivateArgs,
@@ -13,7 +13,26 @@ pub(super) async fn activate(
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let client = global.client().await?;
-    let response = client.resume_journey(&args.name, args.discard_entries, args.by.name()).await?;
+    if args.dry_run {
+        print_stale_entries(&client.stale_entries(&args.name).await?, output);
+        return Ok(Exit::Done);
+    }
+
+    let counted = count_stale_entries(args, &client, output).await?;
+    let stale = counted.as_ref().map(|counted| counted.stale);
+    let admissible = counted.map_or(0, |counted| counted.admissible);
+    let question = format!(
+        "{} waited over 24 hours to enter, but their membership is unchanged. Admit them too?",
+        customer_count_text(admissible)
+    );
+    let admits = args.admit_stale || (admissible > 0 && output.confirm(&question) == Some(true));
+    let admitted = if admits { admissible } else { 0 };
+
+    let response = if admits {
+        client.activate_with_stale_entries(&args.name, args.by.name()).await?
+    } else {
+        client.resume_journey(&args.name, args.discard_entries, args.by.name()).await?
+    };
     let waited = response.waiting_customers;
     let refused = response.refused_entries;
     let info = response.journey.unwrap_or_default();
@@ -22,6 +41,8 @@ pub(super) async fn activate(
         let mut value = json::journey_to_json(&info);
         value["waited"] = waited.into();
         value["refused"] = refused.into();
+        value["stale"] = stale.into();
+        value["admitted"] = admitted.into();
         value["cancelled_enrolments"] = response.cancelled_enrolments.into();
         output.value(&value);
         return Ok(Exit::Done);
@@ -29,13 +50,26 @@ pub(super) async fn activate(
 
     print_journey_state(&info, output);
     if waited > 0 {
-        let noun = if waited == 1 { "customer" } else { "customers" };
+        let too_old = stale.unwrap_or_default().saturating_sub(admitted);
         let fate = if args.discard_entries {
-            "their entries are discarded"
+            "their entries are discarded".to_owned()
+        } else if too_old == 0 {
+            "they enter now, subject to the entry rules".to_owned()
+        } else if too_old >= waited {
+            "their entries are stale (over 24 hours old), and are refused".to_owned()
         } else {
-            "they enter now, subject to the entry rules"
+            format!(
+                "refused {} as stale (over 24 hours old); the rest enter now, subject to the entry rules",
+                count(too_old)
+            )
         };
-        output.talk(format_args!("{} {noun} waited to enter; {fate}", count(waited)));
+        output.talk(format_args!("{} waited to enter; {fate}", customer_count_text(waited)));
+    }
+    if admissible > admitted {
+        output.talk(format_args!(
+            "--admit-stale would have admitted {}; to reach members now, use `sojourn audience enrol`",
+            customer_count_text(admissible)
+        ));
     }
     match response.cancelled_enrolments {
         0 => {}
@@ -48,6 +82,46 @@ pub(super) async fn activate(
         output.talk(format_args!("the hold refused {}", entry_count_text(refused)));
     }
     Ok(Exit::Done)
+}
+
+/// Counts the stale entries before an activation, unless they are to be discarded. Without
+/// `--admit-stale`, a failure to count them does not prevent the activation.
+async fn count_stale_entries(
+    args: &ActivateArgs,
+    client: &Client,
+    output: &mut Output,
+) -> Result<Option<v1::GetStaleEntriesResponse>, CliError> {
+    if args.discard_entries {
+        return Ok(None);
+    }
+    match client.stale_entries(&args.name).await {
+        Ok(counted) => Ok(Some(counted)),
+        Err(error) if args.admit_stale => Err(error.into()),
+        Err(error) => {
+            if error.code() != Code::NotFound {
+                output.talk(format_args!("warning: stale entries were not counted: {error}"));
+            }
+            Ok(None)
+        }
+    }
+}
+
+fn print_stale_entries(counted: &v1::GetStaleEntriesResponse, output: &mut Output) {
+    if output.json() {
+        output.value(
+            &serde_json::json!({ "stale": counted.stale, "admissible": counted.admissible }),
+        );
+        return;
+    }
+    output.data(format_args!(
+        "activating would refuse {} as stale (over 24 hours old); --admit-stale would admit {} of them",
+        customer_count_text(counted.stale),
+        count(counted.admissible)
+    ));
+}
+
+fn customer_count_text(number: u64) -> String {
+    format!("{} {}", count(number), if number == 1 { "customer" } else { "customers" })
 }
 
 pub(super) async fn deactivate(

@@ -83,7 +83,11 @@ impl Client {
                 self.call_patiently(rpc::sending::Resume, request).await
             }
             SendingScope::Cluster => {
-                let request = v1::ResumeClusterSendingRequest { actor, only_hold: false };
+                let request = v1::ResumeClusterSendingRequest {
+                    actor,
+                    only_hold: false,
+                    admit_stale_entries: false,
+                };
                 self.call_patiently(rpc::sending::ResumeCluster, request).await
             }
         }
@@ -116,12 +120,28 @@ impl Client {
     /// # Errors
     /// The waiting messages are being discarded.
     pub async fn cluster_release(&self, actor: &str) -> Result<bool, Error> {
+        self.release_hold(actor, false).await
+    }
+
+    /// Like [`Client::cluster_release`], but also delivers the audience joins and leaves that the
+    /// hold has delayed by over 24 hours.
+    ///
+    /// # Errors
+    /// The waiting messages are being discarded, or the cluster is below feature level 11.
+    pub async fn cluster_release_with_stale_entries(&self, actor: &str) -> Result<bool, Error> {
+        self.release_hold(actor, true).await
+    }
+
+    async fn release_hold(&self, actor: &str, admit_stale_entries: bool) -> Result<bool, Error> {
         // An older server would ignore `only_hold`, and end any pause.
         let status = self.sending_status(SendingScope::Cluster, false).await?;
         let is_held = status.pauses.iter().any(|pause| pause.holds_timers);
         if is_held {
-            let request =
-                v1::ResumeClusterSendingRequest { actor: actor.to_owned(), only_hold: true };
+            let request = v1::ResumeClusterSendingRequest {
+                actor: actor.to_owned(),
+                only_hold: true,
+                admit_stale_entries,
+            };
             self.call_patiently(rpc::sending::ResumeCluster, request).await?;
         }
         Ok(is_held)

@@ -4,6 +4,7 @@ import { Checkbox, ConfirmDialog, Notice, Tag, useActorFields } from "../../comp
 import { pluralise, formatNumber } from "../../format/numbers";
 import { journeyTitle, humaniseId } from "../../format/states";
 import { callWrite, withLegacyFallback, type JourneyInfo, Journeys, JourneyState, refreshAll } from "../../api";
+import { StaleEntries, useStaleEntries } from "./stale-entries";
 import style from "./state.module.css";
 import { stateStyleOf, stateStyles } from "./state-tag";
 
@@ -70,6 +71,11 @@ export function ChangeStateDialog({ workspace, journey, close }: DialogProps) {
   const [entriesWait, setEntriesWait] = useState(journey.state !== JourneyState.HELD || journey.entriesWait);
   const isHeld = state === JourneyState.HELD;
   const waiting = journey.waitingCustomers > 0n && pluralise(journey.waitingCustomers, "customer");
+  const [admitsStale, setAdmitsStale] = useState(false);
+  const releasesEntries =
+    waiting !== false && state === JourneyState.ACTIVE && state !== journey.state && !discardEntries;
+  const stale = useStaleEntries(workspace, journey.name, releasesEntries);
+  const isCounting = releasesEntries && !stale.data && !stale.error;
   const who = useActorFields({ why: false });
   const title = journeyTitle(journey);
   const word = stateStyleOf(state)?.word ?? "";
@@ -82,7 +88,11 @@ export function ChangeStateDialog({ workspace, journey, close }: DialogProps) {
       state === journey.state ? send(entriesWait) : withLegacyFallback(isHeld && entriesWait, send);
     const done =
       state === JourneyState.ACTIVE
-        ? callWrite(Journeys.method.activate, { ...request, discardEntries })
+        ? callWrite(Journeys.method.activate, {
+            ...request,
+            discardEntries,
+            admitStaleEntries: releasesEntries && admitsStale,
+          })
         : deactivate();
     return done.finally(refreshAll);
   };
@@ -91,7 +101,7 @@ export function ChangeStateDialog({ workspace, journey, close }: DialogProps) {
       title={`Change the status of ${title}`}
       verb={`${stateChanges[state]?.verb} journey`}
       danger={state === JourneyState.DROPPED}
-      ready={state !== journey.state || (isHeld && entriesWait !== journey.entriesWait)}
+      ready={(state !== journey.state && !isCounting) || (isHeld && entriesWait !== journey.entriesWait)}
       needs={who.needs}
       close={close}
       act={act}
@@ -124,11 +134,12 @@ export function ChangeStateDialog({ workspace, journey, close }: DialogProps) {
       {waiting && state === JourneyState.ACTIVE && (
         <Checkbox
           label={`Discard the entries of ${waiting} who waited`}
-          hint="This also cancels any waiting enrolment of an audience. Otherwise they enter now, within the journey’s entry limits. Dates and audience changes over 24 hours old are skipped."
+          hint="This also cancels any waiting enrolment of an audience. Otherwise they enter now, within the journey’s entry limits."
           checked={discardEntries}
           onChange={({ target }) => setDiscardEntries(target.checked)}
         />
       )}
+      {releasesEntries && <StaleEntries counts={stale} admits={admitsStale} setAdmits={setAdmitsStale} />}
       {waiting && state !== JourneyState.ACTIVE && !isHeld && (
         <Notice tone="warn">
           This discards the entries of {waiting} who waited, and cancels any waiting enrolment.

@@ -78,13 +78,21 @@ impl Scheduler {
             return false;
         };
         let audiences = &view.workspace_or_empty(&customer.workspace).audiences;
+        let record = &*customer.customer;
+        let pending_changes = |key: AudienceKey| {
+            let entry = record.audiences.get(key);
+            let notice = entry.and_then(|entry| Some((entry.since, audiences.notice_due(entry)?)));
+            let quiet = record.audiences.record().quiet_changes.iter();
+            quiet
+                .filter(move |change| change.key == key)
+                .filter_map(move |change| Some((change.at, audiences.settles_at(change, record)?)))
+                .chain(notice)
+        };
         view.version_of(&customer.workspace, execution)
             .into_iter()
             .flat_map(|version| &version.listens)
-            .filter_map(|kind| {
-                customer.customer.audiences.get(AudienceKey::from_name(parse_notice_type(kind)?.0))
-            })
-            .filter_map(|entry| Some((entry.since, audiences.notice_due(entry)?)))
+            .filter_map(|kind| Some(AudienceKey::from_name(parse_notice_type(kind)?.0)))
+            .flat_map(pending_changes)
             .any(|notice| notice_precedes_timer(notice, gap, timer, self.started, now))
     }
 

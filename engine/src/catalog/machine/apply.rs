@@ -186,7 +186,7 @@ impl CatalogState {
         self.adopt_corrections(index, at);
         if Feature::Audiences.is_available_at(self.cluster.level) {
             let position = index;
-            self.resumed = Some(stored::Resumed { position, at, released_at: None });
+            self.resumed = Some(stored::Resumed { position, at, ..Default::default() });
         }
         self.cluster.position = index;
         Advance
@@ -211,6 +211,13 @@ impl CatalogState {
             && let Some(backup) = &self.cluster.last_backup
         {
             self.erasures.record_backup(backup);
+        }
+        // The index of audiences depends on this feature, so the views must be rebuilt.
+        if !Feature::QuietChanges.is_available_at(self.cluster.level)
+            && Feature::QuietChanges.is_available_at(level)
+            && self.audiences.all().next().is_some()
+        {
+            self.position = index;
         }
         self.cluster.level = self.cluster.level.max(level);
         self.adopt_corrections(index, at);
@@ -406,6 +413,11 @@ impl CatalogState {
         change: stored::SendingChange,
     ) -> Result<PositionEffect, String> {
         let was_held = self.sending.holds_timers();
+        if let Some(stored::sending_change::Step::AdmitStaleEntries(admits)) = change.step
+            && let Some(resumed) = &mut self.resumed
+        {
+            resumed.admits_stale_entries = admits;
+        }
         self.sending.apply_change(index, at, actor, change)?;
         if was_held
             && !self.sending.holds_timers()

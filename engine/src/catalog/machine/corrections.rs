@@ -16,7 +16,7 @@ impl CatalogState {
         if self.journeys.is_empty() && self.audiences.all().next().is_none() {
             self.corrected = Some(stored::Resumed::default());
         } else {
-            self.corrected = Some(stored::Resumed { position, at, released_at: None });
+            self.corrected = Some(stored::Resumed { position, at, ..Default::default() });
             self.position = position;
         }
     }

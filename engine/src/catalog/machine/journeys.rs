@@ -90,6 +90,9 @@ impl CatalogState {
             if s.discard_entries {
                 journey.discarded_position = index;
             }
+            if s.admit_stale_entries {
+                journey.admitted_position = index;
+            }
             journey.deleted = s.deleted;
         }
     }

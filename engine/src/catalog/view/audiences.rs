@@ -35,7 +35,11 @@ pub(super) fn add_to_view(view: &mut View, state: &CatalogState, old: &View) {
         if let Some(upgrade) = state.corrected.filter(|upgrade| upgrade.position > 0) {
             index = index.with_parsing_upgrade(upgrade.position, Time(upgrade.at));
         }
-        workspace.audiences = Arc::new(index);
+        let admitting = state.resumed.filter(|resumed| resumed.admits_stale_entries);
+        if let Some(released_at) = admitting.and_then(|resumed| resumed.released_at) {
+            index = index.admitting_held_notices(Time(released_at));
+        }
+        workspace.audiences = Arc::new(index.at_level(state.cluster.level));
     }
 }
 

@@ -154,6 +154,7 @@ pub(super) fn journey_view(
             entries_wait: journey.entries_wait,
             position: journey.state_position,
             discarded: journey.discarded_position,
+            admitted: journey.admitted_position,
         },
         deleted: journey.deleted,
         live: journey.live,

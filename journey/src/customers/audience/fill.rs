@@ -22,7 +22,7 @@ pub struct TallyBackfill {
     /// outside a measure's period by then are not counted.
     from: Time,
     /// The latest time of each `joined` or `left` signal type. Shows which audiences the customer
-    /// left before the upgrade to feature level 10, when departures were not recorded.
+    /// left before the upgrade to feature level 10, when quiet changes were not recorded.
     pub(super) notices: BTreeMap<String, Option<Time>>,
     /// Set if the history of a merged customer was unavailable. The tallies may then be incomplete
     /// and must not be stored.

@@ -22,7 +22,8 @@ impl Audiences {
         let record = merged.audiences.edit();
         let known = record.known_since.into_iter().chain(theirs.known_since);
         record.known_since = Some(known.min().unwrap_or(now));
-        record.departures.extend(&theirs.departures);
+        record.quiet_changes.extend_from_slice(&theirs.quiet_changes);
+        record.tracks_joins |= theirs.tracks_joins;
 
         for tally in &theirs.tallies {
             let Some(tracked) = self.tracked.get(&tally.key) else {
@@ -55,8 +56,12 @@ impl Audiences {
                 entry.announced = announced;
                 let cause = if is_quiet { ChangeCause::Merge } else { ChangeCause::Live };
                 entry.change(member, saved.effective_cause(cause), now);
-                let departure = saved.departure(announced, &entry);
-                merged.audiences.edit().departures.extend(departure);
+                if entry.announced != announced {
+                    self.record_quiet_change(saved, merged, &entry);
+                }
+            }
+            if member && sides().filter(|side| side.announced).count() == 1 {
+                self.record_join_by_merge(saved, merged, &other, now);
             }
             merged.audiences.edit().store(Membership { next, ..entry });
         }

@@ -60,20 +60,23 @@ impl Audiences {
         // before it starts again.
         due.sort_by_key(|(due, entry)| (*due, entry.member));
 
-        let record = customer.audiences.edit();
+        let is_admitting = self.admitted_at.is_some_and(|released| released >= drop_before);
+        let drop_notices_before = if is_admitting { resumed } else { drop_before };
         let mut signal = None;
         for (due, mut entry) in due {
             entry.announced = entry.member;
-            if due < drop_before {
+            if due < drop_notices_before {
                 entry.cause = ChangeCause::Late;
-                let saved = self.by_key(entry.key);
-                record.departures.extend(saved.and_then(|s| s.departure(true, &entry)));
+                if let Some(saved) = self.by_key(entry.key) {
+                    self.record_quiet_change(saved, customer, &entry);
+                }
+                let record = customer.audiences.edit();
                 record.dropped = record.dropped.saturating_add(1);
                 record.store(entry);
                 continue;
             }
 
-            record.store(entry);
+            customer.audiences.edit().store(entry);
             signal =
                 self.by_key(entry.key).map(|saved| notice_signal(&saved.audience.name, &entry));
             break;
@@ -81,7 +84,7 @@ impl Audiences {
 
         if signal.is_none() {
             let mut dates = before.dates().to_vec();
-            let mut dropped = record.dropped;
+            let mut dropped = customer.audiences.record().dropped;
             signal = self.dates.take_due(customer, &mut dates, now, drop_before, &mut dropped);
             let record = customer.audiences.edit();
             record.dates = dates;
@@ -92,6 +95,14 @@ impl Audiences {
         // Strip the identifiers: they would count as the customer's newest, and could bring back an
         // old address.
         signal.map(|signal| Signal { identifiers: Vec::new(), ..signal })
+    }
+
+    /// Records that a notice or date signal waited too long for a paused journey. Like any that is
+    /// dropped for being late, it raises an alert.
+    pub(crate) fn note_stale_entry(customer: &mut Customer, signal: &Signal) {
+        Audiences::note_refusal(customer, signal);
+        let record = customer.audiences.edit();
+        record.dropped = record.dropped.saturating_add(1);
     }
 
     /// Marks a membership as [`ChangeCause::Refused`] after its `joined` or `left` signal was not

@@ -1,6 +1,6 @@
 //! The part of a customer's record that belongs to audiences and date entries.
 
-use super::{Departure, Tally};
+use super::{QuietChange, Tally};
 use crate::data::time::Time;
 use std::sync::Arc;
 
@@ -114,10 +114,12 @@ pub struct MembershipRecord {
     pub tallies: Vec<Tally>,
     /// When each date entry rule last fired for this customer, and when it fires next.
     pub dates: Vec<ArmedDate>,
-    /// The audiences that the customer left during a run without journeys being notified. Stored
-    /// from feature level 10.
-    pub departures: Vec<Departure>,
-    /// When the next membership change, notice, departure or date entry is due.
+    /// The joins and leaves during a run of which journeys got no notice. Stored from feature level
+    /// 10.
+    pub quiet_changes: Vec<QuietChange>,
+    /// Whether `quiet_changes` includes the joins, which are not recorded below feature level 11.
+    pub tracks_joins: bool,
+    /// When the next membership change, notice, quiet change or date entry is due.
     pub due: Option<Time>,
     /// How many of the customer's notices and dates have been dropped for being too late.
     pub dropped: u32,
@@ -136,7 +138,8 @@ static EMPTY: MembershipRecord = MembershipRecord {
     entries: Vec::new(),
     tallies: Vec::new(),
     dates: Vec::new(),
-    departures: Vec::new(),
+    quiet_changes: Vec::new(),
+    tracks_joins: false,
     due: None,
     dropped: 0,
 };
@@ -188,7 +191,7 @@ impl Memberships {
         &self.record().dates
     }
 
-    /// When the next membership change, notice, departure or date entry is due.
+    /// When the next membership change, notice, quiet change or date entry is due.
     pub fn due(&self) -> Option<Time> {
         self.record().due
     }
@@ -231,7 +234,7 @@ impl MembershipRecord {
         self.entries == other.entries
             && self.tallies == other.tallies
             && self.dates == other.dates
-            && self.departures == other.departures
+            && self.quiet_changes == other.quiet_changes
             && self.due == other.due
             && self.dropped == other.dropped
     }

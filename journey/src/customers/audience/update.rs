@@ -62,7 +62,7 @@ impl Audiences {
         let before = customer.audiences.clone();
         customer.audiences.edit().known_since.get_or_insert(now);
         for saved in self.all() {
-            evaluate_membership(saved, customer, cause, now);
+            self.evaluate_membership(saved, customer, cause, now);
         }
         self.rearm(customer, now);
         self.finish_update(customer, &before, now);
@@ -93,8 +93,9 @@ impl Audiences {
         for entry in &mut record.entries {
             entry.since = entry.since.min(now);
         }
-        for departure in &mut record.departures {
-            departure.at = departure.at.min(now);
+        for change in &mut record.quiet_changes {
+            change.at = change.at.min(now);
+            change.exempt_runs.iter_mut().for_each(|started| *started = now.min(*started));
         }
         for tally in &mut record.tallies {
             let Some(tracked) = self.tracked.get(&tally.key) else {
@@ -167,7 +168,15 @@ impl Audiences {
         let is_live = !signal.history && signal.kind != IMPORTED && is_recent(occurred, now);
         let cause = if is_live { ChangeCause::Live } else { ChangeCause::Past };
         for place in affected {
-            evaluate_membership(&self.all()[place], customer, cause, now);
+            self.evaluate_membership(&self.all()[place], customer, cause, now);
+        }
+        if signal.history {
+            // Imported rows arrive together, but a change that the next row undoes may have lasted
+            // for months.
+            let known = before.record().quiet_changes.len();
+            for change in &mut customer.audiences.edit().quiet_changes[known..] {
+                change.exempt_runs.clear();
+            }
         }
         if moves_dates {
             self.rearm(customer, now);
@@ -222,10 +231,10 @@ impl Audiences {
                     && saved.audience.membership_and_next_change(customer, due.plus(Span(-1)))
                         != (false, Some(due));
                 let cause = cause_of_timed_change(saved, &customer.audiences, due, may_close_gap);
-                set_membership(saved, customer, (!entry.member, None), cause, due);
+                self.set_membership(saved, customer, (!entry.member, None), cause, due);
             }
 
-            evaluate_membership(saved, customer, ChangeCause::Definition, at);
+            self.evaluate_membership(saved, customer, ChangeCause::Definition, at);
         }
 
         let mut dates = customer.audiences.dates().to_vec();
@@ -260,8 +269,44 @@ impl Audiences {
         };
         while let Some((saved, due)) = customer.audiences.entries().iter().find_map(overdue) {
             let cause = cause_of_timed_change(saved, &customer.audiences, due, false);
-            evaluate_membership(saved, customer, cause, due);
+            self.evaluate_membership(saved, customer, cause, due);
         }
+    }
+
+    /// Evaluates one audience as of `at`, and records the result.
+    fn evaluate_membership(
+        &self,
+        saved: &SavedAudience,
+        customer: &mut Customer,
+        cause: ChangeCause,
+        at: Time,
+    ) {
+        let assessed = saved.audience.membership_and_next_change(customer, at);
+        self.set_membership(saved, customer, assessed, cause, at);
+    }
+
+    /// Records whether the customer is a member, and when that will change. Only a live change
+    /// leaves a notice pending.
+    fn set_membership(
+        &self,
+        saved: &SavedAudience,
+        customer: &mut Customer,
+        (member, next): (bool, Option<Time>),
+        cause: ChangeCause,
+        at: Time,
+    ) {
+        let key = saved.audience.key();
+        let mut entry =
+            customer.audiences.get(key).copied().unwrap_or(Membership::non_member(key, at));
+        entry.next = next;
+        if entry.member != member {
+            let was_announced = entry.announced;
+            entry.change(member, saved.effective_cause(cause), at);
+            if entry.announced != was_announced {
+                self.record_quiet_change(saved, customer, &entry);
+            }
+        }
+        customer.audiences.edit().store(entry);
     }
 
     fn rearm(&self, customer: &mut Customer, now: Time) {
@@ -278,7 +323,7 @@ impl Audiences {
         before: &Memberships,
         now: Time,
     ) -> bool {
-        let settles = self.prune_departures(customer);
+        let settles = self.prune_quiet_changes(customer);
         let record = customer.audiences.edit();
         record.tallies.retain_mut(|tally| {
             if let Some(tracked) = self.tracked.get(&tally.key) {
@@ -316,38 +361,6 @@ fn cause_of_timed_change(
     } else {
         ChangeCause::Live
     }
-}
-
-/// Evaluates one audience as of `at`, and records the result.
-fn evaluate_membership(
-    saved: &SavedAudience,
-    customer: &mut Customer,
-    cause: ChangeCause,
-    at: Time,
-) {
-    let assessed = saved.audience.membership_and_next_change(customer, at);
-    set_membership(saved, customer, assessed, cause, at);
-}
-
-/// Records whether the customer is a member, and when that will change. Only a live change leaves a
-/// notice pending.
-fn set_membership(
-    saved: &SavedAudience,
-    customer: &mut Customer,
-    (member, next): (bool, Option<Time>),
-    cause: ChangeCause,
-    at: Time,
-) {
-    let key = saved.audience.key();
-    let mut entry = customer.audiences.get(key).copied().unwrap_or(Membership::non_member(key, at));
-    entry.next = next;
-    if entry.member != member {
-        let was_announced = entry.announced;
-        entry.change(member, saved.effective_cause(cause), at);
-        let departure = saved.departure(was_announced, &entry);
-        customer.audiences.edit().departures.extend(departure);
-    }
-    customer.audiences.edit().store(entry);
 }
 
 impl SavedAudience {

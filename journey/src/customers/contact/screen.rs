@@ -167,11 +167,15 @@ impl SendScreen<'_> {
             let options = &defined.options;
             let is_answered = options.only_in_stage.unwrap_or(!options.required)
                 && self.execution.is_action_obsolete(owed.number);
+            let is_silenced = !options.required && self.execution.is_action_silenced(owed.number);
             reminder::outdated_reason(version, execution, self.customer, owed, self.now)
                 .or(self
                     .is_replaced_by_later_round(defined, owed)
                     .then_some("a later round has replaced it"))
                 .or(is_answered.then_some("the customer moved on while its timer was paused"))
+                .or(is_silenced.then_some(
+                    "an import, a merge or a late change of membership moved the customer",
+                ))
                 .or(misaddressed)
         };
         match (standing == SendStatus::Wanted).then(obsolete).flatten() {

@@ -129,12 +129,13 @@ impl TurnContext<'_> {
             return Ok(Some(customer));
         }
 
-        let departures = audiences.reconstruct_pre_upgrade_departures(
+        audiences.reconstruct_pre_upgrade_joins(&mut customer);
+        let leaves = audiences.reconstruct_pre_upgrade_leaves(
             self.catalog,
             record,
             self.fetched.fill.as_ref(),
         )?;
-        if departures.is_some() || self.has_stale_memberships(record, input) {
+        if leaves.is_some() || self.has_stale_memberships(record, input) {
             let fill = if audiences.is_empty() || audiences.is_current(&customer) {
                 TallyBackfill::default()
             } else {
@@ -142,8 +143,8 @@ impl TurnContext<'_> {
             };
             audiences.catch_up(Arc::make_mut(&mut customer), fill, self.moment.at);
         }
-        if let Some(departures) = departures {
-            audiences.add_departures(Arc::make_mut(&mut customer), departures);
+        if let Some(leaves) = leaves {
+            audiences.add_reconstructed_leaves(Arc::make_mut(&mut customer), leaves);
         }
         Ok(Some(customer))
     }

@@ -5,13 +5,13 @@ use super::{
     Changes, DecisionPart, EventlessFate, MissingData, PreparedTurn, Turn, TurnContext, TurnInput,
     TurnOutcome, TurnPurpose,
 };
-use crate::customers::audience::{AudienceKey, MAX_NOTICE_DELAY, parse_notice_type};
+use crate::customers::audience::Audiences;
 use crate::customers::customer::Customer;
 use crate::customers::notice::is_internal;
 use crate::customers::plan::{ENTRY_REFUSED_REASON, Instance, PlanPart, instance_of, plan_journey};
 use crate::customers::waiting::{
-    EntryChange, PausedSignalQueue, QueuedSignal, ReleaseStep, is_for_later_stage, run_hash,
-    unpaused_due,
+    EntryChange, EntryObstacle, PausedSignalQueue, QueuedSignal, ReleaseStep, is_for_later_stage,
+    run_hash, unpaused_due,
 };
 use crate::data::signal::Signal;
 use crate::data::time::Time;
@@ -268,7 +268,8 @@ pub(super) fn prepare_queued_signal_release(
     };
 
     let recalled = context.backfill_activity(&mut customer)?;
-    let planned = plan_release(context, &customer, waiting, &step);
+    let mut planned = plan_release(context, &customer, waiting, &step);
+    admit_or_refuse_entry(context, &mut customer, waiting, &mut planned);
     context.require_reservations(&planned, at)?;
     step.started = planned.iter().find_map(|part| started_run_hash(context, part));
 
@@ -309,46 +310,35 @@ fn plan_release(
         });
     }
 
-    for part in &mut planned {
-        if let PlanPart::Enter { instance, .. } = part
-            && let Some(reason) = entry_refusal_reason(context, customer, waiting)
-        {
-            *part = PlanPart::Refused {
-                journey: journey.clone(),
-                instance: instance.take(),
-                reason: reason.to_owned(),
-            };
-        }
-    }
     planned
 }
 
-/// The reason, if any, to refuse an entry that was queued while its journey was paused.
-fn entry_refusal_reason(
+/// Refuses the entry in `planned` if it has lapsed during the pause. Otherwise, lets the new run
+/// follow the changes of membership that it has missed.
+fn admit_or_refuse_entry(
     context: &TurnContext<'_>,
-    customer: &Customer,
+    customer: &mut Arc<Customer>,
     waiting: &QueuedSignal,
-) -> Option<&'static str> {
+    planned: &mut [PlanPart],
+) {
     let now = context.moment.at;
-    let signal = &waiting.signal;
-    let is_undone = |(audience, joined)| {
-        customer.audiences.is_member(AudienceKey::from_name(audience), now) != joined
-    };
-    let mut later = customer.waiting_for(&waiting.journey).filter(|w| w.at >= waiting.at);
+    let pause = context.catalog.pause(&waiting.journey);
+    for part in planned {
+        let PlanPart::Enter { instance, .. } = part else {
+            continue;
+        };
+        let Some(obstacle) = waiting.entry_obstacle(customer, pause, now) else {
+            context.catalog.audiences().extend_quiet_changes_to_entry(customer, waiting.at, now);
+            continue;
+        };
 
-    if waiting.entry? < context.catalog.pause(&waiting.journey).discarded {
-        Some("the entry waited while the journey was paused, and was discarded")
-    } else if later.any(QueuedSignal::is_lost_signal_marker) {
-        Some(
-            "the entry was discarded, because the queue had no room for a later signal that might have ended the run",
-        )
-    } else if is_internal(&signal.kind) && now.since(waiting.occurred()) > MAX_NOTICE_DELAY {
-        Some(
-            "the journey was paused, and the date or change of membership is now over 24 hours old",
-        )
-    } else if parse_notice_type(&signal.kind).is_some_and(is_undone) {
-        Some("the change of membership was undone while the journey was paused")
-    } else {
-        None
+        *part = PlanPart::Refused {
+            journey: waiting.journey.clone(),
+            instance: instance.take(),
+            reason: obstacle.reason().to_owned(),
+        };
+        if obstacle == EntryObstacle::Stale {
+            Audiences::note_stale_entry(Arc::make_mut(customer), &waiting.signal);
+        }
     }
 }

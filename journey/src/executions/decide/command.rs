@@ -32,7 +32,7 @@ impl DecisionBuilder<'_> {
 
     pub(super) fn handle_command(&mut self, command: &Command) -> Result<(), Refusal> {
         let by = self.validate_command(command)?;
-        self.ignores_departures = matches!(
+        self.ignores_quiet_changes = matches!(
             command.what,
             CommandKind::Override { .. }
                 | CommandKind::RetryAction { .. }

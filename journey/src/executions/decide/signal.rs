@@ -149,7 +149,7 @@ impl DecisionBuilder<'_> {
     /// Processes the entry signal: sets facts and variables, starts the first visit, and takes
     /// automatic transitions.
     pub(crate) fn handle_entry_signal(&mut self, signal: &Signal) {
-        self.ignores_departures = true;
+        self.ignores_quiet_changes = true;
         if self.waited {
             // The entry signal was queued while the journey was paused, so it was recorded before
             // this execution began. Copy it into the timeline, where a later migration may need to

@@ -24,7 +24,7 @@ pub fn skip_if_unmatched(
     signal: &Signal,
     moment: Moment,
 ) -> Option<Event> {
-    if compiled.listens.contains(&signal.kind) || !is_at_rest(state, customer, moment) {
+    if compiled.listens.contains(&signal.kind) || !is_at_rest(compiled, state, customer, moment) {
         return None;
     }
 
@@ -71,9 +71,15 @@ pub fn skip_if_unmatched(
     })
 }
 
-/// Whether the execution is running normally, with no hold, import, queue, failure or audience
-/// departure that even an unrelated signal could act on.
-fn is_at_rest(state: &Execution, customer: &Customer, moment: Moment) -> bool {
+/// Whether the execution is running normally, with no hold, import, queue, failure or quiet change
+/// of membership that even an unrelated signal could act on.
+fn is_at_rest(
+    compiled: &CompiledJourney,
+    state: &Execution,
+    customer: &Customer,
+    moment: Moment,
+) -> bool {
+    let mut quiet_changes = customer.audiences.record().quiet_changes.iter();
     moment.gate == JourneyGate::Open
         && !moment.history
         && !moment.waited
@@ -82,5 +88,6 @@ fn is_at_rest(state: &Execution, customer: &Customer, moment: Moment) -> bool {
         && state.failed.is_empty()
         && !state.has_queued_inputs()
         && !state.awaits_wake()
-        && customer.audiences.record().departures.is_empty()
+        && quiet_changes
+            .all(|change| change.missed_notice(compiled, customer, state, moment.at).is_none())
 }

@@ -131,6 +131,9 @@ impl DecisionBuilder<'_> {
         let replacement = self.state.next;
         self.emit(EventKind::Action(action));
         self.assign_to_owner(defined, replacement);
+        if self.state.is_action_silenced(number) {
+            self.silence_messages_since(replacement);
+        }
         if decides {
             self.await_result(defined, replacement, "pending");
         }

@@ -33,6 +33,14 @@ impl Simulation<'_> {
         self.advance(self.now());
     }
 
+    /// Activates a paused journey, and also admits the `joins` and `leaves` entries that are over
+    /// 24 hours old.
+    pub fn activate_with_stale_entries(&mut self, journey: &str) {
+        let pause = self.journeys.pauses.entry(journey.to_owned()).or_default();
+        pause.admitted = pause.position + 1;
+        self.activate(journey, false);
+    }
+
     pub(super) fn release_entries(&mut self, key: &Identifier, journey: &str) {
         let entries = ExecutionKey::new(journey.to_owned(), None, 0);
         while self.customer(key).is_some_and(|c| {

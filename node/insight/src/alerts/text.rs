@@ -91,7 +91,7 @@ pub(crate) fn with_title_and_description(
         AlertKind::Late => (
             "Audience changes or dates were too late to act on".to_owned(),
             "Some customers joined or left an audience, or reached a date, long before Sojourn could process it, as \
-             after an outage. No journey heard of it; `sojourn audience enrol` can admit an audience's members."
+             after an outage or a long pause. They were not entered; `sojourn audience enrol` can admit an audience's members."
                 .to_owned(),
         ),
         AlertKind::Overrides | AlertKind::Unspecified => (

@@ -14,10 +14,11 @@ use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::read;
 use sojourn_engine::shard::queries::scan::RecordDetail;
 use sojourn_journey::customers::audience::{
-    Audience, Audiences, Departure, DepartureKind, MembershipVerdict,
+    Audience, Audiences, MembershipVerdict, QuietChange, QuietTiming,
 };
 use sojourn_journey::data::reading::ParsingRules;
 use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::decide::{Moment, is_ended_by_edit};
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -34,6 +35,8 @@ struct DefinitionComparison {
     before: Arc<Audiences>,
     after: Audiences,
     now: Time,
+    /// The cluster's feature level.
+    level: u32,
     catalog: Option<Arc<CatalogState>>,
 }
 
@@ -74,6 +77,7 @@ pub(super) async fn preview(
         audience,
         before,
         now,
+        level: api.catalog.state().cluster.level,
         catalog: catalog_if_current(api),
     });
 
@@ -147,7 +151,9 @@ impl DefinitionComparison {
         let is_saved = self.before.by_key(key).is_some();
         let mut page = v1::PreviewAudienceResponse::default();
         let view = shard.context.view();
-        let departure = Departure { key, at: now, kind: DepartureKind::Redefined };
+        let moment = Moment { level: self.level, ..Moment::now(now) };
+        let has_listeners = self.before.by_key(key).is_some_and(|saved| saved.has_listeners);
+        let may_end_runs = has_listeners && view.rules == ParsingRules::Current;
         let reads_history = !self.audience.measures().is_empty();
         let detail =
             if is_saved { RecordDetail::Whole } else { RecordDetail::Verdict(&self.audience) };
@@ -162,7 +168,7 @@ impl DefinitionComparison {
                 let fill = self.after.start_backfill_for(&self.audience, &record.customer);
                 fill_from_history(&shard.context, fill, hash, &record)
             });
-            let member = was_member.then(|| record.clone());
+            let running = (may_end_runs && !record.executions.is_empty()).then(|| record.clone());
             // Unless the customer is shared, adding the tallies does not copy it.
             let mut customer = record.customer;
             if let Some(fill) = fill.transpose()? {
@@ -174,17 +180,21 @@ impl DefinitionComparison {
             page.customers += 1;
             page.members += u64::from(is_member);
             page.added += u64::from(is_member && !was_member);
+            page.removed += u64::from(was_member && !is_member);
 
-            if !is_member && let Some(record) = member {
+            if is_member != was_member
+                && let Some(record) = running
+            {
                 let customer =
                     with_current_memberships(&shard.context, &self.after, hash, &record, now)?;
-                let exits = record.executions.iter().filter_map(|e| {
-                    departure.exit_rule(view.version_of(&self.workspace, e)?, &customer, e, now)
+                let mut change = QuietChange::new(key, is_member, now, QuietTiming::Redefined);
+                change.exempt_runs_if_undoing(&record.customer);
+                let ended = record.executions.iter().filter(|run| {
+                    view.version_of(&self.workspace, run).is_some_and(|version| {
+                        is_ended_by_edit(&change, version, run, &customer, moment)
+                    })
                 });
-                page.removed += 1;
-                if view.rules == ParsingRules::Current {
-                    page.exits += exits.count() as u64;
-                }
+                page.exits += ended.count() as u64;
             }
 
             match verdict {

@@ -126,31 +126,40 @@ fn describe_announcement(audience: &Audience, membership: &Membership) -> Option
         ChangeCause::Merge => "it came from a manual or backfilled merge",
         ChangeCause::Late => "its notice was overdue after an outage or a restore",
     };
-    Some(format!("No journey heard of the join, because {reason}."))
+    Some(format!("The join started no journey, because {reason}."))
 }
 
 /// The journeys that refused the customer's latest notice from an audience, and why.
 fn describe_refused_entries(known: &FoundCustomer, audience: &str) -> Result<String, ReadError> {
     let record = &known.customer;
     let mut refusals = Vec::new();
+    // The paused journeys that have queued the notice. They decide on it when they are activated.
+    let mut paused: Vec<String> = Vec::new();
     read::records_while(&*known.shard, known.hash, record.first_index, |stored| {
         let decision = Decision::decode(&stored.bytes)?;
-        let stored::cause::Cause::Signal(signal) = &decision.cause else {
-            return Ok(true);
-        };
-        if decision.workspace != record.workspace
-            || decision.customer != record.customer.key
-            || parse_notice_type(&signal.r#type).is_none_or(|(name, _)| name != audience)
-        {
+        if decision.workspace != record.workspace || decision.customer != record.customer.key {
             return Ok(true);
         }
-        refusals.clear();
+        let is_notice = matches!(decision.cause, stored::cause::Cause::Signal(_));
+        if let stored::cause::Cause::Signal(signal) = &decision.cause {
+            if parse_notice_type(&signal.r#type).is_none_or(|(name, _)| name != audience) {
+                return Ok(true);
+            }
+            refusals.clear();
+            paused.clear();
+        }
+
         for part in decision.parts.iter().filter(|part| part.run == 0) {
-            if let Fate::Refused { reason } = part.fate() {
-                refusals.push(format!(
-                    "journey {} refused entry at {}: {}",
-                    part.journey, decision.at, reason
-                ));
+            match part.fate() {
+                Fate::Refused { reason } if is_notice || paused.contains(&part.journey) => {
+                    paused.retain(|journey| *journey != part.journey);
+                    refusals.push(format!(
+                        "journey {} refused entry at {}: {}",
+                        part.journey, decision.at, reason
+                    ));
+                }
+                Fate::Held if is_notice => paused.push(part.journey.clone()),
+                _ => {}
             }
         }
         Ok(true)

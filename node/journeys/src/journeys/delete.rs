@@ -93,6 +93,7 @@ impl JourneysService {
                     version: request.version,
                     entries_wait: earlier.is_some_and(|j| j.pause.entries_wait),
                     discard_entries: false,
+                    admit_stale_entries: false,
                 })))
             });
         changed.await.map_err(errors::change_failed)

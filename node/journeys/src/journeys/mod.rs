@@ -22,6 +22,7 @@ pub(crate) mod replay;
 pub(crate) mod report;
 mod rollout;
 mod sender_warnings;
+mod stale_entries;
 mod state;
 pub mod template_values;
 pub mod templates;

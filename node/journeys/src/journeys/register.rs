@@ -1,7 +1,7 @@
 //! Registers the RPCs for journeys, drafts and endpoints.
 
 use super::endpoints::trial::{EndpointsService, MAX_CONCURRENT_TRIALS};
-use super::{JourneysService, drafts, endpoints};
+use super::{JourneysService, drafts, endpoints, stale_entries};
 use sojourn_node_runtime::jobs::Job;
 use sojourn_node_runtime::registry::Registry;
 use sojourn_node_runtime::rpcs;
@@ -12,7 +12,8 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         Publish => JourneysService::publish, CatalogOwner, JourneysPublish, check JourneysService::check_publish;
         List => JourneysService::list, Receiver, JourneysRead;
         Get => JourneysService::get, Receiver, JourneysRead;
-        Activate => JourneysService::activate, CatalogOwner, JourneysPublish;
+        Activate => JourneysService::activate, CatalogOwner, JourneysPublish, check JourneysService::check_activation;
+        GetStaleEntries => stale_entries::count, Receiver, JourneysPublish, needs StaleEntries;
         Deactivate => JourneysService::deactivate, CatalogOwner, JourneysPublish, check JourneysService::check_pause;
         Delete => JourneysService::delete, CatalogOwner, JourneysPublish, needs JourneyDeletion;
         Report => JourneysService::report, Receiver, ReportsRead;

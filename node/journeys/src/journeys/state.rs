@@ -22,9 +22,26 @@ struct TargetState {
     state: v1::JourneyState,
     entries_wait: bool,
     discard_entries: bool,
+    admit_stale_entries: bool,
 }
 
 impl JourneysService {
+    /// An older owner would ignore `admit_stale_entries`, and refuse the entries.
+    pub(super) async fn check_activation(
+        &self,
+        _: &CallContext,
+        request: &v1::ActivateRequest,
+    ) -> Result<(), Status> {
+        if request.admit_stale_entries {
+            if request.discard_entries {
+                let why = "cannot be combined with discard_entries";
+                return Err(errors::invalid_field("admit_stale_entries", why));
+            }
+            self.api.require_feature(Feature::StaleEntries)?;
+        }
+        Ok(())
+    }
+
     pub(super) async fn activate(
         &self,
         call: &CallContext,
@@ -41,6 +58,7 @@ impl JourneysService {
             state: v1::JourneyState::Active,
             entries_wait: false,
             discard_entries: request.discard_entries,
+            admit_stale_entries: request.admit_stale_entries,
         };
         let info = self.set_state(call, space, &request.journey, target, &request.actor);
         Ok(v1::ActivateResponse {
@@ -84,6 +102,7 @@ impl JourneysService {
             state: mode,
             entries_wait: request.entries_wait,
             discard_entries: !is_held,
+            admit_stale_entries: false,
         };
         let info = self.set_state(call, space, &request.journey, target, &request.actor);
         Ok(v1::DeactivateResponse { journey: Some(info.await?) })
@@ -133,6 +152,7 @@ impl JourneysService {
                     version: 0,
                     entries_wait,
                     discard_entries,
+                    admit_stale_entries: target.admit_stale_entries,
                 })))
             })
             .await

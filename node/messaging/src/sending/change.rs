@@ -77,6 +77,19 @@ pub(super) async fn resume(
     Ok(status::collect(api, call, scope, false).await)
 }
 
+/// Keeps the audience notices that a restore's hold has delayed from being dropped when it ends.
+pub(super) async fn admit_stale_entries(
+    api: &SendingService,
+    call: &CallContext,
+    actor: &str,
+) -> Result<(), tonic::Status> {
+    commit_step(api, call, ALL_WORKSPACES, actor, |state| {
+        Ok(state.sending.holds_timers().then_some(Step::AdmitStaleEntries(true)))
+    })
+    .await?;
+    Ok(())
+}
+
 /// Starts or ends the hold on a restored cluster's timers and messages.
 pub(super) async fn set_restore_hold(
     api: &SendingService,

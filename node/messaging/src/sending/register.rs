@@ -21,7 +21,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> SendingService {
         Discard => SendingService::discard, CatalogOwner, ExecutionsOverride, needs SendingPause;
         GetCluster => SendingService::get_cluster, CatalogOwner, ClusterRead, needs SendingPause;
         PauseCluster => SendingService::pause_cluster, CatalogOwner, ClusterChange, needs SendingPause;
-        ResumeCluster => SendingService::resume_cluster, CatalogOwner, ClusterChange, needs SendingPause;
+        ResumeCluster => SendingService::resume_cluster, CatalogOwner, ClusterChange, needs SendingPause, check SendingService::check_resume_cluster;
         DiscardCluster => SendingService::discard_cluster, CatalogOwner, ClusterChange, needs SendingPause;
         GetShard => status::get_shard, Receiver, NodesOnly;
     });

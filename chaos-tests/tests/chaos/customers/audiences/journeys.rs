@@ -74,6 +74,53 @@ async fn an_evicted_customer_joins_a_time_based_audience_once_despite_a_crash() 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn stale_entries_are_counted_and_admitted_on_request_and_their_runs_follow_a_late_join()
+-> Result<()> {
+    let server = Server::start(Setup::default().with_faults()).await?;
+    let client = server.client()?;
+    let cli = server.commands();
+    save_audience(&server, "paying", PRO_CONDITION).await?;
+    save_audience(&server, "buyers", "happened(shop.paid, 30d)").await?;
+    let greeting = greeting_journey("paying", 10).replace("on: app.thanked", "joins: buyers");
+    for name in ["greeting", "strict"] {
+        publish(&client, &greeting.replace("greeting", name)).await?;
+        client.pause_journey(name, "test").await?;
+    }
+    let expect_in_total = async |waiting: u64, active: u64| {
+        until("the journeys have caught up", HEALTHY_TIMEOUT, async || {
+            let journeys = client.journeys().await?;
+            let found_waiting: u64 = journeys.iter().map(|j| j.waiting_customers).sum();
+            let found_active: u64 = journeys.iter().map(|j| j.active).sum();
+            Ok((found_waiting == waiting && found_active == active).then_some(()))
+        })
+        .await
+    };
+
+    set_plan(&client, "ann", "pro").await?;
+    set_plan(&client, "bob", "pro").await?;
+    expect_in_total(4, 0).await?;
+    set_plan(&client, "bob", "free").await?;
+    server.faults()?.skip(Duration::from_hours(48))?;
+    until("the entries are stale", HEALTHY_TIMEOUT, async || {
+        let counted = cli.json(&words("journey activate greeting --dry-run")).await?;
+        Ok((counted == json!({ "stale": 2, "admissible": 1 })).then_some(()))
+    })
+    .await?;
+
+    for (arguments, admitted) in [("strict", 0), ("greeting --admit-stale", 1)] {
+        let activated = cli.json(&words(&format!("journey activate {arguments}"))).await?;
+        ensure!(activated["stale"] == 2 && activated["admitted"] == admitted, "{activated}");
+    }
+    expect_in_total(0, 1).await?;
+    ensure!(count(&cli, "--journey greeting --customer id=ann").await? == 1);
+    let explained = why(&cli, "paying", "id=ann").await?.to_string();
+    ensure_contains(&explained, "journey strict refused entry")?;
+
+    send(&client, event("shop.paid", "ann").time(days_ago(2)?)).await?;
+    expect_in_total(0, 0).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn audience_edits_and_history_imports_start_no_executions() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;

@@ -62,7 +62,7 @@ async fn finishing_the_upgrade_corrects_audiences_and_starts_no_journey() -> Res
     buy(&client, "ada", "200.00").await?;
     wait_for_members(&cli, "large", &["id=ada", "id=bob"]).await?;
     for who in ["id=ada", "id=bob"] {
-        ensure_contains(&why(&cli, "large", who).await?.to_string(), "No journey heard")?;
+        ensure_contains(&why(&cli, "large", who).await?.to_string(), "started no journey")?;
     }
     ensure!(client.put_audience(with_key, None, "test").await?.changed);
     buy(&client, "cy", "150.00").await?;

@@ -3,14 +3,17 @@
 
 use crate::helper::{World, at, compile, key, signal};
 use sojourn_journey::customers::activity::HistoryCollector;
-use sojourn_journey::customers::audience::{Audience, Audiences, DateEntries, SavedAudience};
+use sojourn_journey::customers::audience::{
+    Audience, Audiences, DateEntries, MembershipRecord, SavedAudience,
+};
 use sojourn_journey::customers::plan::{Catalog, JourneyState};
 use sojourn_journey::customers::turn::{
     self, FetchedData, PreparedTurn, RecordBeforeTurn, SignalDelivery, TurnContext, TurnInput,
 };
 use sojourn_journey::data::reading::ParsingRules;
+use sojourn_journey::data::signal::Signal;
 use sojourn_journey::executions::decide::{self, Moment};
-use sojourn_journey::executions::execution::Status;
+use sojourn_journey::executions::execution::{Execution, Status};
 use sojourn_journey::language::compiled::CompiledJourney;
 use std::sync::Arc;
 
@@ -48,11 +51,12 @@ fn result<'a>(world: &'a mut World, when: &str) -> (Status, Option<&'a str>, usi
 }
 
 const RUNNING: (Status, Option<&str>, usize) = (Status::Active, None, 0);
-const CONVERTED: (Status, Option<&str>, usize) = (Status::Exited, Some("converted"), 0);
+/// The only action is the stage's `leave` action.
+const CONVERTED: (Status, Option<&str>, usize) = (Status::Exited, Some("converted"), 1);
 const OFFERED: (Status, Option<&str>, usize) = (Status::Completed, Some("lost"), 2);
 
 #[test]
-fn leaving_through_late_or_imported_data_exits_silently_after_the_settle_period() {
+fn leaving_through_late_or_imported_data_exits_after_the_settle_period() {
     for history in [false, true] {
         let mut world = started_on_plan(OFFER, "free");
         let mut upgrade = signal(LATE_UPGRADE, "upgrade", at("3d1h"));
@@ -142,6 +146,66 @@ impl Catalog for UpgradedCatalog {
 }
 
 #[test]
+fn a_customer_who_joined_quietly_before_level_11_exits_at_the_next_move_after_the_upgrade() {
+    let journey = OFFER.replace("leaves: free", "joins: free");
+    let mut world = started_on_plan(&journey, "team");
+    world.step("3d1h", r#"a.set attributes={"plan":"free"} at=-26h"#);
+    let mut customer = world.simulation.customer(&key()).expect("a record").clone();
+    let record = customer.audiences.record().clone();
+    customer.audiences =
+        MembershipRecord { quiet_changes: Vec::new(), tracks_joins: false, due: None, ..record }
+            .into();
+    let customer = Arc::new(customer);
+
+    for (level, next, expected, actions) in [
+        (10, "a.asked", Status::Completed, 2),
+        (11, "a.asked", Status::Exited, 0),
+        (11, "a.viewed", Status::Active, 0),
+    ] {
+        let saved = world.simulation.audiences().all().to_vec();
+        let audiences = Audiences::new(saved, DateEntries::new(Vec::new()), None);
+        let catalog = UpgradedCatalog(compile(&journey), audiences.at_level(level));
+        let next = signal(next, "next", at("3d2h"));
+        let moment = Moment { level, ..Moment::now(at("3d2h")) };
+        let context = TurnContext {
+            workspace: "default",
+            catalog: &catalog,
+            key: &key(),
+            record: Some(RecordBeforeTurn {
+                customer: &customer,
+                executions: &[Arc::new(world.execution().clone())],
+                last_at: at("3d1h"),
+                is_vacant: false,
+            }),
+            moment,
+            clock: None,
+            is_swept: &|| true,
+            activity: Some(&customer.activity),
+            fetched: &FetchedData::default(),
+        };
+        let after = state_after(&context, &catalog.0, world.execution(), &next);
+        assert_eq!((after.status, after.owed.len()), (expected, actions), "level {level}");
+    }
+}
+
+fn state_after(
+    context: &TurnContext<'_>,
+    journey: &CompiledJourney,
+    run: &Execution,
+    next: &Signal,
+) -> Execution {
+    let delivery = SignalDelivery::unrestricted(next);
+    let Ok(PreparedTurn::Ask(prepared)) = turn::prepare(context, TurnInput::Signal(delivery))
+    else {
+        panic!("the signal does not reach the run");
+    };
+    let input = decide::ExecutionInput::Signal(next);
+    let decided =
+        decide::decide_and_evolve(journey, run, prepared.customer(), input, context.moment);
+    decided.expect("a decision").1
+}
+
+#[test]
 fn a_customer_who_joined_and_left_before_the_upgrade_exits_at_the_next_move() {
     let free = |rules| {
         let text = "{ audience: free, when: customer.plan == 'free' }";
@@ -204,20 +268,8 @@ fn a_customer_who_joined_and_left_before_the_upgrade_exits_at_the_next_move() {
                 activity: Some(&customer.activity),
                 fetched: &FetchedData { fill: Some(fill.clone()), ..FetchedData::default() },
             };
-            let Ok(PreparedTurn::Ask(turn)) =
-                turn::prepare(&context, TurnInput::Signal(SignalDelivery::unrestricted(&next)))
-            else {
-                panic!("the signal does not reach the run");
-            };
-            let input = decide::ExecutionInput::Signal(&next);
-            let decided = decide::decide_and_evolve(
-                &catalog.0,
-                world.execution(),
-                turn.customer(),
-                input,
-                moment,
-            );
-            assert_eq!(decided.expect("a decision").1.status, expected, "{plan} {then}");
+            let after = state_after(&context, &catalog.0, world.execution(), &next);
+            assert_eq!(after.status, expected, "{plan} {then}");
         }
     }
 }

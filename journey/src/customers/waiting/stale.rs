@@ -1,0 +1,97 @@
+//! Decides whether an entry that waited for a paused journey may still start a run. The release and
+//! the count that precedes an activation both ask here.
+
+use super::{JourneyPause, QueuedSignal};
+use crate::customers::audience::{AudienceKey, MAX_NOTICE_DELAY, parse_notice_type};
+use crate::customers::customer::Customer;
+use crate::customers::notice::is_internal;
+use crate::data::time::Time;
+
+/// Why a queued entry starts no run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum EntryObstacle {
+    Discarded,
+    LostSignal,
+    Undone,
+    Stale,
+}
+
+impl EntryObstacle {
+    pub(crate) fn reason(self) -> &'static str {
+        match self {
+            EntryObstacle::Discarded => {
+                "the entry waited while the journey was paused, and was discarded"
+            }
+            EntryObstacle::LostSignal => {
+                "the entry was discarded, because the queue had no room for a later signal that might have ended the run"
+            }
+            EntryObstacle::Undone => {
+                "the change of membership was undone while the journey was paused"
+            }
+            EntryObstacle::Stale => {
+                "the journey was paused, and the date or change of membership is now over 24 hours old"
+            }
+        }
+    }
+}
+
+/// What an activation can do for a customer whose entry is over 24 hours old.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StaleEntry {
+    /// Their change of membership still holds, so they can be admitted.
+    Admissible,
+    /// They cannot enter, for example because their date has passed or they have left again.
+    Expired,
+}
+
+impl QueuedSignal {
+    fn is_stale(&self, now: Time) -> bool {
+        is_internal(&self.signal.kind) && now.since(self.occurred()) > MAX_NOTICE_DELAY
+    }
+
+    /// The reason, if any, to refuse this entry when it is released.
+    pub(crate) fn entry_obstacle(
+        &self,
+        customer: &Customer,
+        pause: JourneyPause,
+        now: Time,
+    ) -> Option<EntryObstacle> {
+        let position = self.entry?;
+        let change = parse_notice_type(&self.signal.kind);
+        let is_admitted = change.is_some() && position < pause.admitted;
+        let is_undone = change.is_some_and(|(audience, joined)| {
+            customer.audiences.is_member(AudienceKey::from_name(audience), now) != joined
+        });
+        let mut later = customer.waiting_for(&self.journey).filter(|queued| queued.at >= self.at);
+
+        if position < pause.discarded {
+            Some(EntryObstacle::Discarded)
+        } else if later.any(QueuedSignal::is_lost_signal_marker) {
+            Some(EntryObstacle::LostSignal)
+        } else if is_undone {
+            Some(EntryObstacle::Undone)
+        } else if self.is_stale(now) && !is_admitted {
+            Some(EntryObstacle::Stale)
+        } else {
+            None
+        }
+    }
+}
+
+impl Customer {
+    /// Whether the customer has waited too long to enter a paused journey. Returns `None` if no
+    /// entry is stale, or another one lets them in anyway.
+    pub fn stale_entry(&self, journey: &str, pause: JourneyPause, now: Time) -> Option<StaleEntry> {
+        let mut found = None;
+        for queued in self.waiting_for(journey).filter(|queued| queued.entry.is_some()) {
+            let obstacle = queued.entry_obstacle(self, pause, now)?;
+            let is_notice = parse_notice_type(&queued.signal.kind).is_some();
+            if obstacle == EntryObstacle::Stale && is_notice {
+                found = Some(StaleEntry::Admissible);
+            } else if queued.is_stale(now) {
+                found = found.or(Some(StaleEntry::Expired));
+            }
+        }
+        found
+    }
+}

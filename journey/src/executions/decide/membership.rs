@@ -1,0 +1,261 @@
+//! Makes an execution follow its customer's [quiet changes](QuietChange) of membership.
+//!
+//! A change that has settled acts like the notice that the execution missed, except that it
+//! contacts nobody and starts no journey. Its true time is unknown, so it goes to the first stage
+//! that waits for it. An edit to the audience can only end the execution, and runs no actions.
+
+use super::{AttemptResult, DecisionBuilder, Moment};
+use crate::customers::audience::{QuietChange, QuietTiming};
+use crate::customers::customer::Customer;
+use crate::data::signal::Signal;
+use crate::executions::event::{Cause, EventKind};
+use crate::executions::execution::{Execution, PendingAction, Status};
+use crate::executions::migration::stage_named;
+use crate::executions::notes;
+use crate::executions::split::CONVERTED_OUTCOME;
+use crate::feature::Feature;
+use crate::language::action_kind::Destination;
+use crate::language::compiled::CompiledJourney;
+use crate::limits;
+
+/// A snapshot of the decision at the point where a quiet change ends the execution. Evaluation
+/// continues, but is rolled back to here at the end.
+pub(super) struct QuietEnd {
+    state: Execution,
+    events: usize,
+    notice: Signal,
+    /// The move to an end stage; `None` for an exit rule.
+    last_move: Option<EventKind>,
+    outcome: Option<String>,
+    is_redefined: bool,
+}
+
+/// Whether an edit that causes `change` would end an execution in its current stage. `customer`
+/// must have the memberships that result from the edit.
+pub fn is_ended_by_edit(
+    change: &QuietChange,
+    compiled: &CompiledJourney,
+    state: &Execution,
+    customer: &Customer,
+    moment: Moment,
+) -> bool {
+    let deciding = DecisionBuilder::new(compiled, customer, state.clone(), moment);
+    deciding.end_caused_by(change).is_some()
+}
+
+impl<'a> DecisionBuilder<'a> {
+    fn quiet_changes(&self) -> &'a [QuietChange] {
+        if self.replay.is_some() || self.ignores_quiet_changes {
+            return &[];
+        }
+        &self.customer.audiences.record().quiet_changes
+    }
+
+    /// Takes a [`QuietEnd`] snapshot if the execution is about to move or act, but a quiet change
+    /// ends it.
+    pub(super) fn check_quiet_end(&mut self, next: &EventKind) {
+        let acts = matches!(
+            next,
+            EventKind::Moved { .. }
+                | EventKind::Acted { .. }
+                | EventKind::Action(_)
+                | EventKind::Unrendered { .. }
+        );
+        if acts && self.quiet_end.is_none() {
+            self.quiet_end = self.find_quiet_end(|change| match change.timing {
+                QuietTiming::Settling => false,
+                // A signal that was queued during a hold, before the change, still takes effect.
+                QuietTiming::Settled => {
+                    self.occurred > change.at
+                        || !self.events.iter().any(|e| e.what == EventKind::SignalTaken)
+                }
+                QuietTiming::Redefined => true,
+            });
+        }
+    }
+
+    /// Applies the quiet changes that are due at the end of a decision.
+    pub(super) fn follow_quiet_changes(&mut self) {
+        // An entry that waited for a paused journey has missed the changes since it arrived.
+        self.ignores_quiet_changes &= !self.waited;
+        self.take_quiet_transitions();
+
+        let marked = self.quiet_end.take();
+        let is_due = |change: &QuietChange| self.is_due(change) && !self.must_queue_input();
+        if let Some(end) = marked.or_else(|| self.find_quiet_end(is_due)) {
+            self.end_quietly(*end);
+        }
+    }
+
+    /// Whether a change has settled, and no signal from before it is still queued for the
+    /// execution.
+    fn is_due(&self, change: &QuietChange) -> bool {
+        let state = &self.state;
+        let is_behind_hold = state.waiting.iter().any(|signal| signal.time <= Some(change.at));
+        let is_behind_pause = self.customer.waiting_for(&state.journey).any(|queued| {
+            queued.at <= change.at
+                && queued.is_new_to(state)
+                && self.compiled.moves_on(&queued.signal.kind)
+        });
+        change.timing == QuietTiming::Settled && !is_behind_hold && !is_behind_pause
+    }
+
+    /// Offers the current stage each settled change that it waits for. An execution is offered a
+    /// change only once, so that a loop or an act-and-stay does not repeat.
+    pub(super) fn take_quiet_transitions(&mut self) {
+        for _ in self.quiet_changes() {
+            let Some((change, notice)) = self.next_awaited_change() else {
+                return;
+            };
+            let visit = self.state.visit.number;
+            let first_event = self.state.next;
+            let arrival = self.events.iter().rfind(|event| {
+                matches!(event.what, EventKind::Started { .. } | EventKind::Moved { .. })
+            });
+            let arrival = arrival.map(|event| event.number);
+
+            let occurred = self.occurred;
+            self.occurred = change.at.max(self.state.visit.began.occurred).min(self.at);
+            self.emit(notes::followed_change_event(&notice.kind, self.at.max(change.at)));
+            self.apply_signal(&notice, false);
+            self.skip_hand_offs_since(first_event);
+
+            // A stage that is left in the decision that entered it sends no messages either.
+            let passed = arrival.filter(|_| self.state.visit.number != visit);
+            self.silence_messages_since(passed.unwrap_or(first_event));
+            self.occurred = occurred;
+        }
+    }
+
+    fn next_awaited_change(&self) -> Option<(&'a QuietChange, Signal)> {
+        // Exit rules take precedence over transitions.
+        if !self.has_feature(Feature::QuietChanges)
+            || self.is_ended_or_held()
+            || self.quiet_end.is_some()
+            || self.find_quiet_end(|change| self.is_due(change)).is_some()
+        {
+            return None;
+        }
+
+        let stage = self.stage()?;
+        self.quiet_changes().iter().filter(|change| self.is_due(change)).find_map(|change| {
+            let notice =
+                change.missed_notice(self.compiled, self.customer, &self.state, self.at)?;
+            let is_awaited = stage.awaits_notice(&notice.kind)
+                && !self.state.has_followed(&notice.kind, change.at);
+            is_awaited.then_some((change, notice))
+        })
+    }
+
+    fn find_quiet_end(&self, is_due: impl Fn(&QuietChange) -> bool) -> Option<Box<QuietEnd>> {
+        let mut due = self.quiet_changes().iter().filter(|change| is_due(change));
+        due.find_map(|change| self.end_caused_by(change))
+    }
+
+    /// How a change would end the execution: by an exit rule or, after an edit, by a transition to
+    /// an end stage.
+    fn end_caused_by(&self, change: &QuietChange) -> Option<Box<QuietEnd>> {
+        let is_redefined = change.timing == QuietTiming::Redefined;
+        let follows_every_rule = self.has_feature(Feature::QuietChanges);
+        if change.joined && !follows_every_rule {
+            return None;
+        }
+
+        let notice = change.missed_notice(self.compiled, self.customer, &self.state, self.at)?;
+        let (last_move, outcome) = match self.compiled.exit_on_notice(&self.scope(Some(&notice))) {
+            Some(exit) => (None, exit.outcome.clone()),
+            None if is_redefined && follows_every_rule => {
+                let (last_move, outcome) = self.move_to_end_on(&notice)?;
+                (Some(last_move), Some(outcome))
+            }
+            None => return None,
+        };
+        Some(Box::new(QuietEnd {
+            state: self.state.clone(),
+            events: self.events.len(),
+            notice,
+            last_move,
+            outcome,
+            is_redefined,
+        }))
+    }
+
+    /// The move that a notice would cause and the outcome, if it leads straight to an end stage.
+    fn move_to_end_on(&self, notice: &Signal) -> Option<(EventKind, String)> {
+        if !self.stage()?.awaits_notice(&notice.kind) {
+            return None;
+        }
+        let moment = Moment { level: self.level, ..Moment::now(self.at) };
+        let mut trial =
+            DecisionBuilder::new(self.compiled, self.customer, self.state.clone(), moment);
+        trial.ignores_quiet_changes = true;
+        trial.apply_signal(notice, false);
+
+        let mut events = trial.events.into_iter().map(|event| event.what);
+        let first_move = events.find(|what| matches!(what, EventKind::Moved { .. }))?;
+        let EventKind::Moved { to, cause: Cause::Signal { .. }, .. } = &first_move else {
+            return None;
+        };
+        let outcome = stage_named(self.compiled, to)?.end.clone()?;
+        Some((first_move, outcome))
+    }
+
+    /// Rolls back to the snapshot and ends the execution.
+    fn end_quietly(&mut self, end: QuietEnd) {
+        self.events.truncate(end.events);
+        self.state = end.state;
+        self.state.set_round(None);
+        self.ignores_quiet_changes = true;
+
+        let first_event = self.state.next;
+        if end.is_redefined || !self.has_feature(Feature::QuietChanges) {
+            self.cancel_tasks();
+        } else {
+            self.leave_stage(Some(&end.notice));
+            self.silence_messages_since(first_event);
+        }
+
+        // After an edit, the run counts as timed out, and never as a conversion.
+        self.by_timer = end.is_redefined;
+        let outcome =
+            end.outcome.filter(|outcome| !end.is_redefined || outcome != CONVERTED_OUTCOME);
+        let status = if end.last_move.is_some() { Status::Completed } else { Status::Exited };
+        if let Some(last_move) = end.last_move {
+            self.emit(last_move);
+        }
+        self.end(status, outcome, None);
+        self.skip_hand_offs_since(first_event);
+    }
+
+    /// Skips the actions since event `first` that could start another journey.
+    fn skip_hand_offs_since(&mut self, first: u64) {
+        let is_hand_off = |owed: &&PendingAction| {
+            owed.number >= first && owed.action.kind.goes_to(Destination::Journeys)
+        };
+        // The limit stops a journey that repeats such an action until it succeeds.
+        for _ in 0..limits::MAX_PENDING_ACTIONS {
+            let Some(number) = self.state.owed.iter().find(is_hand_off).map(|owed| owed.number)
+            else {
+                return;
+            };
+            let reason = "a quiet change of membership starts no journey".to_owned();
+            self.handle_action_result(number, 1, AttemptResult::Skipped { reason });
+        }
+    }
+
+    /// Marks the possible messages since event `first` as caused by a quiet change. Only the [send
+    /// screen](crate::customers::contact::screen) knows which of them go to the customer.
+    pub(super) fn silence_messages_since(&mut self, first: u64) {
+        let state = &self.state;
+        let pending = state.owed.iter().map(|owed| (owed.number, owed.action.kind));
+        let failed = state.failed.iter().map(|failed| (failed.number, failed.action.kind));
+        let silenced: Vec<u64> = pending
+            .chain(failed)
+            .filter_map(|(number, kind)| kind.can_be_message().then_some(number))
+            .filter(|number| *number >= first || state.is_action_silenced(*number))
+            .collect();
+        if silenced.iter().any(|number| *number >= first) {
+            self.emit(notes::silenced_actions_event(&silenced));
+        }
+    }
+}

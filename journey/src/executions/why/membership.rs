@@ -1,0 +1,39 @@
+//! Explains why a rule still waits for a join or a leave that has already happened.
+
+use super::{AwaitedTrigger, Explainer};
+use crate::customers::audience::{AudienceKey, QuietTiming, parse_notice_type};
+
+impl Explainer<'_> {
+    pub(super) fn explain_membership(&self, awaited: &AwaitedTrigger) -> Option<String> {
+        let AwaitedTrigger::Signal { kind, .. } = awaited else {
+            return None;
+        };
+        let (audience, joined) = parse_notice_type(kind)?;
+        let key = AudienceKey::from_name(audience);
+        let customer = self.scope.customer;
+        let now = self.scope.now;
+        if customer.audiences.is_member(key, now) != joined {
+            return None;
+        }
+
+        let quiet = customer.audiences.record().quiet_changes.iter().find(|change| {
+            change.key == key
+                && !self.state.has_followed(kind, change.at)
+                && change.missed_notice(self.compiled, customer, self.state, now).is_some()
+        });
+        let is_unannounced = customer.audiences.get(key).is_some_and(|e| e.announced != joined);
+        let timing =
+            quiet.map(|change| change.timing).or(is_unannounced.then_some(QuietTiming::Settling));
+
+        let consequence = match timing {
+            Some(QuietTiming::Settling) => ", which counts after the audience's `settle` period",
+            Some(QuietTiming::Settled) => ", which counts once nothing holds this rule back",
+            Some(QuietTiming::Redefined) => {
+                " after an edit or an upgrade, which can only end the execution, at its next step"
+            }
+            None => ", but this rule needs a new change; `in_audience` tests the membership itself",
+        };
+        let side = if joined { "in" } else { "outside" };
+        Some(format!("the customer is already {side} `{audience}`{consequence}"))
+    }
+}
