@@ -7,6 +7,7 @@
 
 pub(crate) mod old_ids;
 pub(crate) mod page;
+pub mod recall;
 
 use crate::convert::signal::signal_from_stored;
 use crate::limits;

@@ -1,6 +1,7 @@
 //! The rules for one execution: `decide` turns an input into events, and `evolve` applies them to
 //! the state.
 
+pub mod catch_up;
 pub mod decide;
 pub mod enter;
 pub mod event;

@@ -269,6 +269,8 @@ pub enum Feature {
     Drift,
     /// Uploaded pictures.
     Pictures,
+    /// The journey key `reorder_within`, and catching up on signals that arrived early.
+    EventOrder,
     /// The key `on` of variables.
     VariableTriggers,
     /// Keeping restrictions across a restore, naming the definitions that it sets back, and making
@@ -436,6 +438,7 @@ impl Feature {
             Feature::Drift => (10, "drift detection"),
             Feature::Pictures => (10, "uploaded pictures"),
             Feature::FormerStaff => (10, "the record of removed staff"),
+            Feature::EventOrder => (11, "`reorder_within`"),
             Feature::VariableTriggers => (11, "`on` in a variable"),
             Feature::ChangedDefinitions => (11, "decisions about restored definitions"),
             Feature::QuietChanges => (11, "following quiet changes of membership"),

@@ -85,6 +85,18 @@ pub const MAX_ATTRIBUTE_BYTES: usize = 8 * 1024;
 /// How far back a journey may count facts that came before its entry.
 pub const MAX_LOOKBACK: Span = Span::from_seconds(86_400);
 
+/// The longest `reorder_within`.
+pub const MAX_REORDER_PERIOD: Span = Span::from_seconds(7 * 86_400);
+
+/// How long before the start of an execution a signal may have occurred without being stale.
+pub const CLOCK_SKEW_TOLERANCE: Span = Span::from_seconds(5 * 60);
+
+/// The most signals that one turn offers an execution that is catching up.
+pub const MAX_OFFERED_SIGNALS: usize = 500;
+
+/// The largest total size of those signals.
+pub const MAX_OFFERED_SIGNAL_BYTES: usize = 1024 * 1024;
+
 /// The most facts kept per customer for `lookback`. Beyond this, the oldest are dropped.
 pub const MAX_EARLY_FACTS: usize = 64;
 

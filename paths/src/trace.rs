@@ -47,6 +47,11 @@ impl Trace {
         self.events
     }
 
+    /// The time of the latest event.
+    pub fn last_time(&self) -> Option<i64> {
+        (self.events > 0).then_some(self.last)
+    }
+
     /// Appends an event, raising its time to the previous event's if it is earlier.
     pub fn append(&mut self, activity: Activity, time: i64) {
         let time = if self.events == 0 { time } else { time.max(self.last) };

@@ -17,6 +17,7 @@ use crate::shard::replica::apply::panic_text;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::turn;
+use sojourn_journey::executions::catch_up::RecalledHistory;
 use sojourn_journey::executions::decide::{self, Moment, Refusal};
 use sojourn_journey::executions::enter::ExecutionStart;
 use sojourn_journey::executions::execution::Execution;
@@ -43,6 +44,8 @@ pub struct ExecutionRequest {
     pub start: Option<ExecutionStart>,
     /// For a migration: the version to move to.
     pub target: Option<Box<MigrationTarget>>,
+    /// The signals that may have overtaken the input.
+    pub history: Option<Box<RecalledHistory>>,
     /// Whether the signal is for other executions, so that this one only sees the change to the
     /// customer.
     pub touched: bool,
@@ -101,9 +104,12 @@ impl ExecutionRequest {
         let compiled = &*self.compiled;
         let customer = &*self.customer;
         let input = self.input.to_turn_input().filter(|_| !self.touched);
-        let start = self.start.clone();
-        let target = self.target.as_deref();
-        turn::answer_question(compiled, state, customer, input, start, target, self.moment)
+        let data = turn::QuestionData {
+            start: self.start.clone(),
+            target: self.target.as_deref(),
+            history: self.history.as_deref(),
+        };
+        turn::answer_question(compiled, state, customer, input, data, self.moment)
     }
 
     /// Converts the input for the rules of a single execution.

@@ -23,6 +23,7 @@ use prost::Message;
 use sojourn_journey::customers::plan::JourneyState;
 use sojourn_journey::data::reading::ParsingRules;
 use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::catch_up::ResendPeriod;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::language::endpoint;
 use sojourn_journey::language::expr::allowance;
@@ -59,6 +60,14 @@ pub struct View {
     pub batches: Batches,
     /// The unfinished batches that this build can read, by number.
     pub selections: BTreeMap<u64, Arc<Selection>>,
+}
+
+/// The time from the restored backup to the end of the hold, if the cluster began with one.
+fn resend_period(state: &CatalogState) -> Option<ResendPeriod> {
+    let from = Time(state.cluster.restored.as_ref()?.at);
+    let until =
+        if state.sending.holds_timers() { None } else { Some(Time(state.resumed?.released_at?)) };
+    Some(ResendPeriod { from, until })
 }
 
 impl View {
@@ -128,6 +137,7 @@ impl View {
         for ((workspace, name), journey) in &state.journeys {
             let to = self.workspaces.entry(workspace.clone()).or_default();
             to.holds_timers = self.sending.holds_timers();
+            to.resend_period = resend_period(state);
             let before = old
                 .workspaces
                 .get(workspace)
@@ -151,7 +161,7 @@ impl View {
             let in_use = built.versions.values().filter(|v| !v.deleted && !built.deleted);
             for compiled in in_use.filter_map(|v| v.compiled.as_ref().ok()) {
                 Arc::make_mut(&mut to.watchers).add(compiled);
-                to.index.measured.extend(compiled.measured_signal_types().cloned());
+                to.index.add_in_use(compiled);
             }
             to.insert(name.clone(), built);
         }

@@ -12,6 +12,7 @@ use super::value::{identifier_from_proto, identifier_to_proto, value_from_proto,
 use super::{Unreadable, require_field};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::trace_parent::TraceParent;
+use sojourn_journey::executions::catch_up::EarlySignal;
 use sojourn_journey::executions::event::{
     Action, ActionOutcome, Attribution, Cause, Event, EventKind,
 };
@@ -36,18 +37,20 @@ pub fn event_to_stored(event: &Event) -> v1::Event {
     v1::Event { number: 0, at: 0, occurred: 0, what: Some(event_kind_to_proto(&event.what)) }
 }
 
+/// Restores an event. `occurred` is the event time of the part's previous event or, for the first,
+/// of the decision.
 pub fn event_from_stored(
     event: v1::Event,
     number: u64,
     at: Time,
     occurred: Time,
 ) -> Result<Event, Unreadable> {
-    Ok(Event {
-        number,
-        at,
-        occurred,
-        what: event_kind_from_proto(require_field(event.what, "an event")?)?,
-    })
+    let what = event_kind_from_proto(require_field(event.what, "an event")?)?;
+    let occurred = match &what {
+        EventKind::CaughtUp(early) => early.occurred(),
+        _ => occurred,
+    };
+    Ok(Event { number, at, occurred, what })
 }
 
 fn event_kind_to_proto(what: &EventKind) -> wire::What {
@@ -169,6 +172,11 @@ fn event_kind_to_proto(what: &EventKind) -> wire::What {
         EventKind::Resumed { actor, reason } => {
             wire::What::Resumed(v1::By { actor: actor.clone(), reason: reason.clone() })
         }
+        EventKind::CaughtUp(early) => wire::What::CaughtUp(wire::CaughtUp {
+            signal: Some(signal_to_proto(&early.signal)),
+            arrived: early.arrived.0,
+            repeated: early.is_repeat,
+        }),
         EventKind::SignalWaits(signal) => wire::What::SignalWaits(signal_to_proto(signal)),
         EventKind::SignalTaken => wire::What::SignalTaken(wire::SignalTaken {}),
         EventKind::TimerWaits { visit, place, round } => {
@@ -286,6 +294,11 @@ fn event_kind_from_proto(what: wire::What) -> Result<EventKind, Unreadable> {
         },
         wire::What::Held(by) => EventKind::Held { actor: by.actor, reason: by.reason },
         wire::What::Resumed(by) => EventKind::Resumed { actor: by.actor, reason: by.reason },
+        wire::What::CaughtUp(early) => EventKind::CaughtUp(Box::new(EarlySignal {
+            signal: signal_from_stored(require_field(early.signal, "an early signal")?)?,
+            arrived: Time(early.arrived),
+            is_repeat: early.repeated,
+        })),
         wire::What::SignalWaits(s) => EventKind::SignalWaits(Box::new(signal_from_stored(s)?)),
         wire::What::SignalTaken(_) => EventKind::SignalTaken,
         wire::What::TimerWaits(t) => {

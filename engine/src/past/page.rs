@@ -25,6 +25,8 @@ const MAX_DECISIONS_PER_PAGE: usize = 4_096;
 /// The fields `change`, `parts`, `returned` and `counted` of `stored::Decision`, which say nothing
 /// about its signal.
 const EFFECT_FIELDS: &[u32] = &[8, 9, 14, 40];
+/// The same fields, apart from `parts`.
+const RECORD_FIELDS: &[u32] = &[8, 14, 40];
 
 /// Reads a page of a committed record's signals. Blocks.
 pub(crate) fn read(
@@ -33,6 +35,10 @@ pub(crate) fn read(
     record: &CustomerState,
     request: &PastRequest,
 ) -> Result<PastPage, ReadError> {
+    if let Some(time) = request.decided_after {
+        return read_decisions(context, hash, record, request.from, time);
+    }
+
     let mut page = match (request.from == 0).then(|| from_trace(context, record, request)) {
         Some((page, true)) => page,
         _ => from_history(context, hash, record, request)?,
@@ -41,6 +47,37 @@ pub(crate) fn read(
         let first = read::decisions_at(context, hash, record.first_index)?;
         page.expired_at = first.iter().find(|d| d.is_expiry()).map(|d| d.at.0);
     }
+    Ok(page)
+}
+
+/// Reads a page of the decisions that were made after `time`, starting at the log index `from`.
+fn read_decisions(
+    context: &ShardContext,
+    hash: u64,
+    record: &CustomerState,
+    from: u64,
+    time: i64,
+) -> Result<PastPage, ReadError> {
+    let mut page = PastPage::default();
+    let mut bytes = 0;
+    let mut previous = 0;
+
+    let from = from.max(record.history_complete_from());
+    visit_decisions(context, hash, record, from, |index, encoded| {
+        if index > previous && bytes >= PAGE_BYTES {
+            page.next = Some(index);
+            return Ok(false);
+        }
+        previous = index;
+
+        if index >= from && wire::field(encoded, 5)?.value.cast_signed() > time {
+            let decision =
+                wire::without_fields(encoded, |field| RECORD_FIELDS.contains(&field.number));
+            bytes += decision.len();
+            page.decisions.push(decision);
+        }
+        Ok(true)
+    })?;
     Ok(page)
 }
 

@@ -181,8 +181,11 @@ impl Decision {
         for p in message.parts {
             let at = p.at.map_or(at, Time);
             let mut events = Vec::with_capacity(p.events.len());
+            let mut occurred = occurred;
             for (number, event) in (p.first..).zip(p.events) {
-                events.push(event_from_stored(event, number, at, occurred)?);
+                let event = event_from_stored(event, number, at, occurred)?;
+                occurred = event.occurred;
+                events.push(event);
             }
             parts.push(DecisionPart {
                 journey: p.journey,

@@ -27,8 +27,10 @@ mod sender;
 pub use catalog::{Catalog, JourneyState, TypeIndex};
 pub use counters::DateCounters;
 pub use enrol::{Enrolment, EnrolmentObstacle};
+pub(crate) use entry::matches_entry_rule;
 use entry::{Admission, reentry_refusal, try_entry_rules};
 pub(crate) use instance::{Instance, instance_of};
+pub(crate) use sender::is_about_other_run;
 
 /// The reason in the receipt of a signal for a journey that is deactivated with `drop`.
 pub(crate) const SIGNAL_DROPPED_REASON: &str = "the journey is deactivated and drops signals";
@@ -386,12 +388,7 @@ impl Planner<'_> {
             return false;
         }
 
-        // A signal about an email, such as an open, goes only to the concurrent run that sent that
-        // email.
-        if compiled.as_ref().is_some_and(|c| c.reentry == Reentry::Concurrent)
-            && sender::run(self.signal, &run.journey)
-                .is_some_and(|sender| sender != run.public_run())
-        {
+        if compiled.as_ref().is_some_and(|c| is_about_other_run(c, self.signal, run.public_run())) {
             return false;
         }
 

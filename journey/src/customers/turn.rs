@@ -21,7 +21,9 @@ mod replay;
 
 pub use changes::{Changes, DecisionPart, EventlessFate, ExecutionCursor, TurnOutcome};
 pub use context::{FetchedData, MissingData, RecordBeforeTurn, Reservation, TurnContext};
-pub use execution::{ExecutionAnswer, ExecutionQuestion, MigrationTarget, answer_question};
+pub use execution::{
+    ExecutionAnswer, ExecutionQuestion, MigrationTarget, QuestionData, answer_question,
+};
 pub use input::{ExecutionKey, SignalDelivery, TurnInput};
 pub use replay::{OverdueReplay, OverdueTurn};
 
@@ -362,11 +364,17 @@ impl Turn {
                     .before_release
                     .as_ref()
                     .filter(|_| events().any(|what| matches!(what, EventKind::SignalTaken)));
-                let signal = input.signal().or_else(|| {
-                    taken.and_then(|run| run.waiting.first().filter(|s| !run.is_untimed(s)))
-                })?;
+                let caught_up = events().rev().find_map(|what| match what {
+                    EventKind::CaughtUp(early) => Some(&**early),
+                    _ => None,
+                });
+                let arrived = caught_up.map_or(changes.moment.at, |early| early.arrived);
+                let signal =
+                    caught_up.map(|early| &early.signal).or(input.signal()).or_else(|| {
+                        taken.and_then(|run| run.waiting.first().filter(|s| !run.is_untimed(s)))
+                    })?;
                 let (_, live) = catalog.entering(&part.journey, &changes.customer.key)?;
-                let time = late::ending_time(&live, signal)?.min(changes.moment.at);
+                let time = late::ending_time(&live, signal)?.min(arrived);
                 Some((
                     ExecutionKey::new(part.journey.clone(), part.instance.clone(), part.run),
                     time,

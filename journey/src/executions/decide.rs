@@ -15,6 +15,7 @@ mod membership;
 pub(crate) mod merged;
 mod migrate;
 mod moves;
+mod out_of_order;
 mod owner;
 mod release;
 mod remind;
@@ -48,9 +49,11 @@ pub use membership::is_ended_by_edit;
 pub use migrate::migrate;
 pub(crate) use migrate::{replay_signal, simulate_migration};
 pub(crate) use moves::stalled_place;
+pub(crate) use out_of_order::SignalStanding;
 pub use release::state_after_backlog;
 pub use repair_time::repair_time;
 pub use set_aside::{PANIC_MESSAGE, hold_after_panic};
+pub(crate) use signal::may_change_customer;
 pub use skip::skip_if_unmatched;
 use std::fmt;
 
@@ -347,35 +350,7 @@ pub fn decide_and_evolve(
     input: ExecutionInput<'_>,
     moment: Moment,
 ) -> Result<(Vec<Event>, Execution), Refusal> {
-    let mut deciding = DecisionBuilder::new(compiled, customer, state.clone(), moment);
-    // A change of membership that settled during a hold goes before the overdue timers.
-    if !moment.waited && !matches!(input, ExecutionInput::Command(_)) {
-        deciding.take_quiet_transitions();
-    }
-    match input {
-        ExecutionInput::Signal(signal) => deciding.handle_signal(signal),
-        ExecutionInput::Customer => {
-            deciding.handle_customer_change();
-            deciding.retry_unrendered();
-        }
-        ExecutionInput::Timer { visit, place, round } => deciding.handle_timer(visit, place, round),
-        ExecutionInput::ActionResult { action, attempt, result } => {
-            deciding.handle_action_result(action, attempt, result)
-        }
-        ExecutionInput::Command(command) => deciding.handle_command(command)?,
-        ExecutionInput::Release => deciding.release_next_queued_input(),
-    }
-
-    // Unrendered actions may render now: the value they lacked may be an action's result, or may
-    // have arrived during a hold.
-    let supplies =
-        |event: &Event| matches!(event.what, EventKind::Fact { .. } | EventKind::Resumed { .. });
-    if !deciding.state.failed.is_empty() && deciding.events.iter().any(supplies) {
-        deciding.retry_unrendered();
-    }
-
-    deciding.finalize_events();
-    Ok((deciding.events, deciding.state))
+    DecisionBuilder::new(compiled, customer, state.clone(), moment).decide(input)
 }
 
 /// Collects the events of one decision, applying each to a working copy of the state.
@@ -408,6 +383,7 @@ pub(crate) struct DecisionBuilder<'a> {
     /// Set for an entry and for an operator's move or retry, which go ahead even if the customer
     /// has quietly joined or left an audience.
     ignores_quiet_changes: bool,
+    standing: &'a SignalStanding,
     /// The trace context to attach to new actions.
     trace: Option<TraceParent>,
 }
@@ -453,6 +429,7 @@ impl<'a> DecisionBuilder<'a> {
             waited: moment.waited,
             quiet_end: None,
             ignores_quiet_changes: false,
+            standing: &out_of_order::IN_ORDER,
             trace: moment.trace,
         };
         if moment.history {
@@ -460,6 +437,42 @@ impl<'a> DecisionBuilder<'a> {
             deciding.rewind_clock(replay.until, replay);
         }
         deciding
+    }
+
+    /// Decides one input, and returns its events and the state that they lead to.
+    pub(crate) fn decide(
+        mut self,
+        input: ExecutionInput<'_>,
+    ) -> Result<(Vec<Event>, Execution), Refusal> {
+        // A change of membership that settled during a hold goes before the overdue timers.
+        if !self.waited && !matches!(input, ExecutionInput::Command(_)) {
+            self.take_quiet_transitions();
+        }
+        match input {
+            ExecutionInput::Signal(signal) => self.handle_signal(signal),
+            ExecutionInput::Customer => {
+                self.handle_customer_change();
+                self.retry_unrendered();
+            }
+            ExecutionInput::Timer { visit, place, round } => self.handle_timer(visit, place, round),
+            ExecutionInput::ActionResult { action, attempt, result } => {
+                self.handle_action_result(action, attempt, result)
+            }
+            ExecutionInput::Command(command) => self.handle_command(command)?,
+            ExecutionInput::Release => self.release_next_queued_input(),
+        }
+
+        // Unrendered actions may render now: the value they lacked may be an action's result, or may
+        // have arrived during a hold.
+        let supplies = |event: &Event| {
+            matches!(event.what, EventKind::Fact { .. } | EventKind::Resumed { .. })
+        };
+        if !self.state.failed.is_empty() && self.events.iter().any(supplies) {
+            self.retry_unrendered();
+        }
+
+        self.finalize_events();
+        Ok((self.events, self.state))
     }
 
     pub(crate) fn finish(mut self) -> Vec<Event> {

@@ -6,13 +6,15 @@ use crate::data::signal::{Identifier, Signal};
 use crate::data::time::Time;
 use crate::data::trace_parent::TraceParent;
 use crate::data::value::Value;
+use crate::executions::catch_up::EarlySignal;
 use crate::executions::execution::{RecentSignal, RenderContext, Status, Timer};
 use crate::executions::migration::MigrationEvent;
 use crate::executions::split::GroupAssignment;
 use crate::language::action_kind::ActionKind;
 use std::collections::BTreeMap;
 
-/// One event of one execution. All events of a decision have the same two timestamps.
+/// One event of one execution. All events of a decision have the same two timestamps, except that
+/// [`EventKind::CaughtUp`] changes the event time from there on.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Event {
     /// 0, 1, 2 … within the execution, without gaps.
@@ -235,6 +237,9 @@ pub enum EventKind {
     SignalWaits(Box<Signal>),
     /// The oldest queued signal was removed from the queue and processed.
     SignalTaken,
+    /// A signal that had arrived early was processed. The events that follow it in the decision are
+    /// its effects, and have its event time.
+    CaughtUp(Box<EarlySignal>),
     /// A timer came due during a hold, and was queued to fire afterwards.
     TimerWaits {
         /// The visit that the timer belongs to; 0 for a timer of the whole execution.

@@ -66,9 +66,10 @@ impl Execution {
         !matches!(self.status, Status::Active | Status::Held)
     }
 
-    /// Whether any signals or due timers from a hold are still queued.
+    /// Whether any signals or due timers from a hold are still queued, or missed signals have yet
+    /// to be offered.
     pub fn has_queued_inputs(&self) -> bool {
-        !self.waiting.is_empty() || self.timers.iter().any(|t| t.waits)
+        !self.waiting.is_empty() || self.timers.iter().any(|t| t.waits) || self.awaits_catch_up()
     }
 }
 
@@ -78,7 +79,10 @@ pub fn evolve(state: &mut Execution, event: &Event) {
 
     match &event.what {
         // `Execution::begin` handles `Started`.
-        EventKind::Started { .. } | EventKind::Unmatched { .. } | EventKind::Refused { .. } => {}
+        EventKind::Started { .. }
+        | EventKind::Unmatched { .. }
+        | EventKind::Refused { .. }
+        | EventKind::CaughtUp(_) => {}
         EventKind::Fact { path, value, occurred, .. } => {
             let fact = Fact {
                 value: value.clone(),

@@ -11,12 +11,16 @@ use crate::executions::event::EventKind;
 use crate::executions::execution::{Execution, Fact};
 use crate::executions::migration::MovedNote;
 use crate::language::place::Place;
+use std::ops::Range;
 
 /// The prefix of every note's path. Use [`NoteKey::from_path`] to recognise a note.
 pub const NOTE_PATH_PREFIX: &str = "vars.";
 
 /// The maximum number of signals that [`NoteKey::Untimed`] can list.
 const MAX_UNTIMED_SIGNALS: usize = 32;
+
+/// The path of [`NoteKey::CatchUp`], which every input looks up.
+const CATCH_UP_PATH: &str = "vars.order/pending";
 
 /// Identifies a note.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,6 +47,15 @@ pub enum NoteKey<'a> {
     Followed(&'a str),
     /// The numbers of the unsent messages that a quiet change of membership caused.
     Silenced,
+    /// Whether a merge or a migration has left signals for the execution to catch up on.
+    CatchUp,
+    /// The numbers of the pending actions of stages that catching up has passed.
+    Overtaken,
+    /// Whether the entry signal had a time of day from its sender. Stored only if the execution's
+    /// start times suggest otherwise.
+    StatedStart,
+    /// Marks an instance's first run whose number is not 1.
+    FirstRun,
     /// Marks an execution that a public form started.
     FromForm,
     /// A broadcast recipient's email address at enrolment, stored if their email waits for a local
@@ -63,6 +76,10 @@ impl<'a> NoteKey<'a> {
             Some(("waiting", "answered")) => NoteKey::Answered,
             Some(("followed", kind)) => NoteKey::Followed(kind),
             Some(("quiet", "messages")) => NoteKey::Silenced,
+            Some(("order", "pending")) => NoteKey::CatchUp,
+            Some(("order", "overtaken")) => NoteKey::Overtaken,
+            Some(("start", "stated")) => NoteKey::StatedStart,
+            Some(("start", "first")) => NoteKey::FirstRun,
             Some(("start", "form")) => NoteKey::FromForm,
             Some(("start", "address")) => NoteKey::EntryAddress,
             Some(_) => NoteKey::Progress(name),
@@ -79,6 +96,10 @@ impl<'a> NoteKey<'a> {
             NoteKey::Answered => ("waiting/", "answered"),
             NoteKey::Followed(kind) => ("followed/", kind),
             NoteKey::Silenced => ("quiet/", "messages"),
+            NoteKey::CatchUp => return CATCH_UP_PATH.to_owned(),
+            NoteKey::Overtaken => ("order/", "overtaken"),
+            NoteKey::StatedStart => ("start/", "stated"),
+            NoteKey::FirstRun => ("start/", "first"),
             NoteKey::FromForm => ("start/", "form"),
             NoteKey::EntryAddress => ("start/", "address"),
         };
@@ -226,6 +247,31 @@ pub(crate) fn previous_stage_event(visit: u32, stage: &str) -> EventKind {
     NoteKey::PreviousStage.to_event(Value::List(note), false, None)
 }
 
+/// The event that sets or clears [`Execution::awaits_catch_up`].
+pub(crate) fn catch_up_event(awaits: bool) -> EventKind {
+    NoteKey::CatchUp.to_event(Value::Bool(awaits), false, None)
+}
+
+/// The event that marks the pending actions with these event numbers as overtaken; `None` if there
+/// are none.
+pub(crate) fn overtaken_actions_event(state: &Execution, new: &Range<u64>) -> Option<EventKind> {
+    let pending = || state.owed.iter().map(|owed| &owed.number);
+    pending().find(|number| new.contains(*number))?;
+    let all =
+        pending().filter(|number| new.contains(*number) || state.is_action_overtaken(**number));
+    Some(NoteKey::Overtaken.to_event(Value::List(all.map(encode_number).collect()), false, None))
+}
+
+/// The event that sets [`Execution::has_stated_start`].
+pub(crate) fn stated_start_event(is_stated: bool) -> EventKind {
+    NoteKey::StatedStart.to_event(Value::Bool(is_stated), false, None)
+}
+
+/// The event that sets [`Execution::is_first_run`].
+pub(crate) fn first_run_event() -> EventKind {
+    NoteKey::FirstRun.to_event(Value::Bool(true), false, None)
+}
+
 /// The event that marks an execution as started by a public form.
 pub(crate) fn from_form_event() -> EventKind {
     NoteKey::FromForm.to_event(Value::Bool(true), false, None)
@@ -251,6 +297,30 @@ impl Execution {
             Some(Value::String(address)) => Some(address),
             _ => Some(&self.owed.first()?.action.to),
         }
+    }
+
+    /// Whether the execution must catch up on missed signals before it takes another input.
+    pub fn awaits_catch_up(&self) -> bool {
+        let note = self.facts.get(CATCH_UP_PATH);
+        note.is_some_and(|note| note.value == Value::Bool(true)) && !self.is_ended()
+    }
+
+    /// Whether an action belongs to a stage that catching up has passed.
+    pub fn is_action_overtaken(&self, action: u64) -> bool {
+        let note = self.note(NoteKey::Overtaken).map(|note| &note.value);
+        matches!(note, Some(Value::List(all)) if all.contains(&encode_number(&action)))
+    }
+
+    /// Whether the execution's start time is one that the entry signal's sender gave.
+    pub(crate) fn has_stated_start(&self) -> bool {
+        let is_before_arrival = self.started.occurred < self.started.at;
+        self.note(NoteKey::StatedStart)
+            .map_or(is_before_arrival, |note| note.value == Value::Bool(true))
+    }
+
+    /// Whether the customer had no earlier run of this instance.
+    pub(crate) fn is_first_run(&self) -> bool {
+        self.public_run() == 1 || self.note(NoteKey::FirstRun).is_some()
     }
 
     /// Whether a public form started this execution.

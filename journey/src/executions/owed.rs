@@ -89,17 +89,24 @@ pub fn ready_actions(state: &Execution) -> impl Iterator<Item = &PendingAction> 
     state.owed.iter().filter(|owed| predecessors(state, owed).next().is_none())
 }
 
-/// The pending actions that come before `owed` in its list.
+/// The pending actions that must finish before `owed` starts.
 pub(crate) fn predecessors<'a>(
     state: &'a Execution,
     owed: &'a PendingAction,
 ) -> impl Iterator<Item = &'a PendingAction> {
     let place = LazyCell::new(|| Place::parse(&owed.action.place));
-    state
-        .owed
-        .iter()
-        .take_while(|o| o.number < owed.number)
-        .filter(move |before| follows_in_action_list(before, owed, *place))
+    state.owed.iter().take_while(|o| o.number < owed.number).filter(move |before| {
+        follows_in_action_list(before, owed, *place) || follows_passed_stage(state, before, owed)
+    })
+}
+
+/// Whether `before` has yet to tell the same endpoint about a stage that catching up has passed.
+/// Both were created at once, so they would otherwise race. A failed attempt holds up nothing.
+fn follows_passed_stage(state: &Execution, before: &PendingAction, owed: &PendingAction) -> bool {
+    before.action.kind.has_endpoint()
+        && before.action.to == owed.action.to
+        && before.next.is_none()
+        && state.is_action_overtaken(before.number)
 }
 
 /// Whether `owed`, at `place`, comes after `before` in the same action list and decision. A list's

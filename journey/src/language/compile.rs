@@ -277,6 +277,8 @@ impl<'k> JourneyCompiler<'k> {
         let instance_key = definition.instance_key.as_ref().map(|key| self.compile_expression(key));
         let reentry = self.compile_reentry(definition.reentry.as_ref());
         let lookback = self.parse_lookback(definition.lookback.as_ref());
+        let reorder_within =
+            definition.reorder_within.as_ref().and_then(|text| self.parse_reorder_period(text));
         let variables = self.compile_variables(definition);
         let stages: Vec<_> =
             definition.stages.iter().map(|stage| self.compile_stage(stage)).collect();
@@ -316,6 +318,7 @@ impl<'k> JourneyCompiler<'k> {
             },
             reentry: reentry?,
             lookback: lookback?,
+            reorder_within,
             variables: variables?,
             listens: std::mem::take(&mut self.listens),
             happened: std::mem::take(&mut self.texts.happened),

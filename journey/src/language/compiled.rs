@@ -47,6 +47,9 @@ pub struct CompiledJourney {
     /// Facts that arrived up to this long before an execution started still count for it. Zero
     /// disables this.
     pub lookback: Span,
+    /// For how long after its arrival an execution can [catch up](crate::executions::catch_up) on a
+    /// signal. If `None`, signals count only when they arrive.
+    pub reorder_within: Option<Span>,
     pub variables: Vec<Variable>,
     /// The signal types named by entry rules, exit rules, transitions and variables, including the
     /// internal types behind `joins` and `leaves`.
@@ -84,14 +87,17 @@ impl CompiledJourney {
     /// Whether the journey uses this signal type: a rule or `happened` names it, or an expression
     /// reads a fact that it can set (as `Books.Invoice.updated` sets `Books.Invoice.Status`).
     pub fn uses_signal_type(&self, kind: &str) -> bool {
+        self.listens.contains(kind) || self.happened.contains(kind) || self.reads_facts_of(kind)
+    }
+
+    /// Whether an expression reads a fact that signals of this type can set.
+    pub(crate) fn reads_facts_of(&self, kind: &str) -> bool {
         let mut object: Vec<&str> = kind.split('.').collect();
         object.pop();
         let is_of = |path: &FactPath| {
             path.0.len() > object.len() && path.0.iter().zip(&object).all(|(a, b)| a == b)
         };
-        self.listens.contains(kind)
-            || self.happened.contains(kind)
-            || (!object.is_empty() && self.facts.paths.iter().any(is_of))
+        !object.is_empty() && self.facts.paths.iter().any(is_of)
     }
 
     pub fn actions(&self) -> impl Iterator<Item = &Action> {
@@ -289,6 +295,14 @@ impl Trigger {
             self,
             Trigger::After(_) | Trigger::At(_) | Trigger::Absent { .. } | Trigger::Idle { .. }
         )
+    }
+
+    /// The signal type of each entry of `all` or `sequence`.
+    pub(crate) fn members(&self) -> &[String] {
+        match self {
+            Trigger::All { kinds, .. } | Trigger::Sequence { kinds, .. } => kinds,
+            _ => &[],
+        }
     }
 
     /// The `where` of each entry of `all` or `sequence`.

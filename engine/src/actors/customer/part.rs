@@ -11,6 +11,7 @@ use ractor::ActorStatus;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::JourneyState;
 use sojourn_journey::customers::turn::EventlessFate;
+use sojourn_journey::executions::catch_up::{CatchUpWindow, RecalledHistory};
 use sojourn_journey::executions::decide::{JourneyGate, Moment, PANIC_MESSAGE, skip_if_unmatched};
 use sojourn_journey::executions::enter::ExecutionStart;
 use sojourn_journey::executions::event::{Event, EventKind};
@@ -98,8 +99,30 @@ impl AwakeCustomer {
         };
         let moment = Moment { gate, ..context.moment };
 
+        // If other signals may have overtaken this input, read them for the execution to catch up.
+        let input = context.input.to_turn_input().filter(|_| !context.touched);
+        let window = CatchUpWindow::for_input(
+            context.workspace,
+            compiled,
+            pending.as_deref(),
+            input,
+            moment,
+        );
+        let mut history = None;
+        if let Some(window) = window.filter(|w| self.state.may_have_signal_after(w.occurred_after))
+        {
+            let empty = RecalledHistory::new(
+                window,
+                compiled.clone(),
+                context.customer.clone(),
+                key.instance.clone(),
+            );
+            history = Box::pin(self.state.past_reader().recall(Box::new(empty))).await?;
+        }
+
         let awake = self.actors.iter().position(|(other, _)| *other == key);
         if start.is_none()
+            && history.is_none()
             && let Some(state) = &pending
             && let Some(event) = unmatched_event_if_skippable(&context, compiled, state, moment)
         {
@@ -132,6 +155,7 @@ impl AwakeCustomer {
             moment,
             start,
             target,
+            history,
             touched: context.touched,
             recovery: RecoveryMode::Attempt(1),
             reply: tx,

@@ -3,7 +3,7 @@
 
 use super::state::PendingState;
 use crate::linking::Answer;
-use crate::past::{PastSignalScan, page};
+use crate::past::{PastSignalScan, page, recall};
 use crate::request::Reply;
 use crate::shard::queries::read::ReadError;
 use crate::shard::replica::customer::CustomerState;
@@ -11,6 +11,7 @@ use sojourn_journey::customers::activity::{
     ActiveTimes, ActiveTimesCollector, Activity, ActivityWatchers, HistoryCollector,
 };
 use sojourn_journey::customers::audience::{Audiences, TallyBackfill};
+use sojourn_journey::executions::catch_up::RecalledHistory;
 use sojourn_proto::stored;
 use std::sync::Arc;
 use std::time::Duration;
@@ -72,6 +73,34 @@ impl<'a> PastSignalReader<'a> {
         let record = self.state.record_with_trace()?;
         let reading = PastSignalScan::new(&self.state.context, times, &record.customer, false);
         Ok(self.read_all(reading, &record).await?.collector.found)
+    }
+
+    /// Fills `history` for an execution that may have to catch up. Returns `None` if the customer
+    /// has no signal that it needs.
+    pub(super) async fn recall(
+        self,
+        mut history: Box<RecalledHistory>,
+    ) -> Result<Option<Box<RecalledHistory>>, Reply> {
+        let state = self.state;
+        state.await_decision(state.last_decision()).await;
+        let record = state.record_with_trace()?;
+        if !recall::may_have_needed_signal(&state.context, &record, &history) {
+            return Ok(None);
+        }
+
+        recall::read_merged_records(
+            &state.context,
+            &record.workspace,
+            &record.customer,
+            &mut history,
+        )
+        .await
+        .map_err(read_error_reply)?;
+        state
+            .read_blocking(move |shard, hash| {
+                recall::read_own_record(shard, hash, &record, &mut history).map(|()| Some(history))
+            })
+            .await
     }
 
     /// Returns a page of this record's signals to the customer that it was merged into.

@@ -64,6 +64,8 @@ pub(super) struct PendingState {
     /// The summary of the customer's earlier signals, and the catalog position that it was read
     /// for.
     pub cached_activity: Option<(u64, Activity)>,
+    /// The latest event time of the record's own signals, including those not yet applied.
+    newest_signal: Option<Time>,
 }
 
 impl PendingState {
@@ -78,6 +80,7 @@ impl PendingState {
             reloaded_bytes: None,
             load_status: LoadStatus::Woken,
             cached_activity: None,
+            newest_signal: None,
         }
     }
 
@@ -140,6 +143,17 @@ impl PendingState {
             &self.customer_key.workspace,
             &self.customer_key.key,
         );
+        self.newest_signal = bucket.iter().filter_map(|r| r.trace.last_time()).max().map(Time);
+    }
+
+    /// Whether any of the customer's records may have a signal that occurred after `time`. This is
+    /// false for a signal that arrives in order.
+    pub(super) fn may_have_signal_after(&self, time: Time) -> bool {
+        self.unerased_record().is_some_and(|known| {
+            // The activity summary covers all the signals of merged records.
+            let mut summary = known.customer.activity.signals.values();
+            self.newest_signal > Some(time) || summary.any(|times| times.last > time)
+        })
     }
 
     /// The pending record, unless it has been erased.
@@ -364,6 +378,9 @@ impl PendingState {
         if !decision.is_passive() {
             known.last_at = decision.at;
             known.active_at = decision.active_at();
+        }
+        if decision.traced {
+            self.newest_signal = self.newest_signal.max(Some(decision.occurred));
         }
         if let Some(hash) = decision.id_hash {
             known.remember_signal_id(RecentSignalId { hash, index: 0 });

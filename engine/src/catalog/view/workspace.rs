@@ -9,6 +9,7 @@ use sojourn_journey::customers::plan::{Catalog, JourneyState, TypeIndex};
 use sojourn_journey::customers::waiting::JourneyPause;
 use sojourn_journey::data::draw::is_in_share;
 use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::executions::catch_up::ResendPeriod;
 use sojourn_journey::language::compiled::{CompiledJourney, Reentry};
 use sojourn_journey::language::endpoint;
 use sojourn_journey::linking::Settings;
@@ -62,6 +63,7 @@ pub struct WorkspaceView {
     pub(super) charted: HashSet<String>,
     pub(super) records_everything: bool,
     pub(super) holds_timers: bool,
+    pub(super) resend_period: Option<ResendPeriod>,
     /// Active path definitions.
     pub(super) paths: Vec<Definition>,
     /// Journeys that accept signals, but whose live version this build cannot compile.
@@ -191,6 +193,10 @@ impl Catalog for WorkspaceView {
             && matches!(self.state(journey), JourneyState::Active | JourneyState::Draining)
     }
 
+    fn resend_period(&self) -> Option<ResendPeriod> {
+        self.resend_period
+    }
+
     fn looking_back(&self) -> Vec<String> {
         self.index.looking_back.clone()
     }
@@ -205,6 +211,7 @@ impl Catalog for WorkspaceView {
 
     fn records(&self, kind: &str) -> bool {
         self.records_everything
+            || self.holds_timers
             || self.index.must_record(kind)
             || self.paths.iter().any(|paths| paths.uses_type(kind))
             || self

@@ -36,16 +36,14 @@ pub fn settle_merge(
         };
 
         let slot = (before.journey.clone(), before.instance.clone());
+        let is_adopted = adoption.adopted.contains(&id(before));
         let merging = MergeContext {
             catalog,
             compiled: &compiled,
             customer,
             milestones: adoption.milestones.get(&slot).map_or(&[], Vec::as_slice),
-            other_side: if adoption.adopted.contains(&id(before)) {
-                &adoption.into
-            } else {
-                &adoption.from
-            },
+            other_side: if is_adopted { &adoption.into } else { &adoption.from },
+            is_other_side_complete: !is_adopted,
             cause: adoption.cause.as_deref(),
             moment: Moment { gate, ..moment },
         };

@@ -165,8 +165,9 @@ impl SendScreen<'_> {
         let standing = message::send_status(version, defined, execution, journey);
         let obsolete = || {
             let options = &defined.options;
-            let is_answered = options.only_in_stage.unwrap_or(!options.required)
-                && self.execution.is_action_obsolete(owed.number);
+            let can_lapse = options.only_in_stage.unwrap_or(!options.required);
+            let is_answered = can_lapse && self.execution.is_action_obsolete(owed.number);
+            let is_overtaken = can_lapse && self.execution.is_action_overtaken(owed.number);
             let is_silenced = !options.required && self.execution.is_action_silenced(owed.number);
             reminder::outdated_reason(version, execution, self.customer, owed, self.now)
                 .or(self
@@ -176,6 +177,7 @@ impl SendScreen<'_> {
                 .or(is_silenced.then_some(
                     "an import, a merge or a late change of membership moved the customer",
                 ))
+                .or(is_overtaken.then_some("overtaken by a signal that had already arrived"))
                 .or(misaddressed)
         };
         match (standing == SendStatus::Wanted).then(obsolete).flatten() {

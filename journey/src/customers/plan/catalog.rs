@@ -5,6 +5,7 @@ use crate::customers::audience::Audiences;
 use crate::customers::waiting::JourneyPause;
 use crate::data::signal::Identifier;
 use crate::data::time::Span;
+use crate::executions::catch_up::ResendPeriod;
 use crate::language::compiled::CompiledJourney;
 use crate::linking::Settings;
 use std::collections::{BTreeMap, BTreeSet};
@@ -56,6 +57,11 @@ pub trait Catalog {
     /// Whether a running journey's timers are held while signals are resent after a restore.
     fn holds_timers(&self, _journey: &str) -> bool {
         false
+    }
+
+    /// The period in which signals were lost and resent, if the cluster was restored with a hold.
+    fn resend_period(&self) -> Option<ResendPeriod> {
+        None
     }
 
     /// The journeys whose live version has a `lookback`, in a fixed order.
@@ -120,6 +126,8 @@ pub struct TypeIndex {
     /// The signal types that experiment metrics count, in any version. They must be recorded even
     /// after a customer has left the journey.
     pub measured: BTreeSet<String>,
+    /// The signal types that an execution may catch up on, in any version.
+    reordered: BTreeSet<String>,
     /// The objects whose facts are read, such as `Books.Invoice`.
     objects: BTreeSet<String>,
 }
@@ -140,6 +148,15 @@ impl TypeIndex {
         }
     }
 
+    /// Adds a version that executions may be on.
+    pub fn add_in_use(&mut self, version: &CompiledJourney) {
+        self.measured.extend(version.measured_signal_types().cloned());
+        if version.reorder_within.is_some() {
+            let types = version.listens.iter().filter(|kind| version.catches_up_on(kind));
+            self.reordered.extend(types.cloned());
+        }
+    }
+
     /// Whether a journey reads the facts that signals of this type set.
     pub fn reads_facts_of(&self, kind: &str) -> bool {
         let object = kind.rsplit_once('.').map_or("", |(object, _)| object);
@@ -148,6 +165,6 @@ impl TypeIndex {
 
     /// Whether the journeys need this type [recorded](Catalog::records).
     pub fn must_record(&self, kind: &str) -> bool {
-        self.reads_facts_of(kind) || self.measured.contains(kind)
+        self.reads_facts_of(kind) || self.measured.contains(kind) || self.reordered.contains(kind)
     }
 }

@@ -91,6 +91,18 @@ pub(super) fn try_entry_rules<'c>(
     Ok(if reasons.is_empty() { Admission::NoMatch } else { Admission::Closed(reasons.join("; ")) })
 }
 
+/// Whether a signal matches any entry rule, whatever the rule's dates and caps.
+pub(crate) fn matches_entry_rule(
+    compiled: &CompiledJourney,
+    customer: &Customer,
+    signal: &Signal,
+    at: Time,
+) -> bool {
+    let scope = Scope { signal: Some(signal), customer, execution: None, now: at };
+    let mut named = compiled.entry.iter().filter(|rule| rule.on.contains(&signal.kind));
+    named.any(|rule| matches(compiled, rule, &scope) == Ok(true))
+}
+
 fn matches(
     compiled: &CompiledJourney,
     rule: &CompiledEntry,

@@ -1,28 +1,17 @@
 //! Keeps a signal that arrives late from restarting a journey that a newer signal has ended.
 
 use crate::customers::customer::Run;
-use crate::customers::notice::is_internal;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
+use crate::executions::catch_up::precision::{last_covered_instant, stated_time};
 use crate::language::compiled::{CompiledJourney, Reentry};
-use jiff::tz::TimeZone;
-
-const SECOND: i64 = 1_000_000;
 
 /// The event time to compare when checking for a late entry; `None` unless the re-entry mode is
 /// `after_exit`. A time of exactly midnight is ignored, because the sender may have known only the
 /// date.
 fn comparable_event_time(compiled: &CompiledJourney, signal: &Signal) -> Option<Time> {
     let compares = matches!(compiled.reentry, Reentry::AfterExit { .. });
-    let time = signal.time.filter(|_| compares && !is_internal(&signal.kind))?;
-    let instant = jiff::Timestamp::from_microsecond(time.0).ok()?;
-    let is_midnight =
-        |zone: &TimeZone| zone.to_datetime(instant).time() == jiff::civil::Time::midnight();
-    let base = &compiled.base;
-    let is_day = is_midnight(&TimeZone::UTC)
-        || is_midnight(&base.zone)
-        || base.formats.workspace_zone.as_ref().is_some_and(is_midnight);
-    (!is_day).then_some(time)
+    stated_time(compiled, signal).filter(|_| compares)
 }
 
 /// The time to remember for a run that this signal has ended. Returns `None` if the signal's type
@@ -40,10 +29,7 @@ pub(super) fn late_entry_refusal(
 ) -> Option<String> {
     let ended = last.past.ended_by.filter(|_| !signal.history)?;
     let time = comparable_event_time(compiled, signal)?;
-    // A time with no fraction of a second may have been truncated, so refuse the signal only if it
-    // is a full second older.
-    let precision = if time.0 % SECOND == 0 { SECOND } else { 1 };
-    (ended.since(time).0 >= precision).then(|| {
+    (last_covered_instant(compiled, time) < ended).then(|| {
         format!(
             "re-entry: this signal arrived late; it occurred at {time}, before the signal that ended run {} at {ended} \
              (`after_exit`)",

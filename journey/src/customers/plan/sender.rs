@@ -4,6 +4,7 @@
 use super::Instance;
 use crate::data::signal::Signal;
 use crate::data::value::Value;
+use crate::language::compiled::{CompiledJourney, Reentry};
 
 /// The signals about one message. `email.unsubscribed` is about the customer, and reaches all their
 /// executions.
@@ -19,8 +20,14 @@ pub(super) fn sending_instance(signal: &Signal, journey: &str) -> Option<Instanc
     }
 }
 
+/// Whether the signal is about an email that another of the customer's concurrent runs sent.
+pub(crate) fn is_about_other_run(compiled: &CompiledJourney, signal: &Signal, run: u32) -> bool {
+    compiled.reentry == Reentry::Concurrent
+        && sending_run(signal, &compiled.name).is_some_and(|sender| sender != run)
+}
+
 /// The run of this journey that sent the email, if the signal names one.
-pub(super) fn run(signal: &Signal, journey: &str) -> Option<u32> {
+fn sending_run(signal: &Signal, journey: &str) -> Option<u32> {
     match email_signal_field(signal, journey, "run")? {
         Value::Int(run) => u32::try_from(*run).ok(),
         _ => None,

@@ -7,12 +7,15 @@ use super::{
 use crate::customers::activity::ActiveTimesCollector;
 use crate::customers::customer::{Customer, Run};
 use crate::customers::plan::PlanPart;
+use crate::data::time::Time;
+use crate::executions::catch_up::{self, CatchUpWindow, RecalledHistory};
 use crate::executions::decide::{self as rules, CommandKind, Moment, Refusal};
 use crate::executions::enter::{self, ExecutionStart};
 use crate::executions::event::Event;
 use crate::executions::evolve::evolve;
 use crate::executions::execution::Execution;
 use crate::executions::migration::{BackfilledValues, MigrationVersions};
+use crate::executions::owed::first_overdue;
 use crate::feature::Feature;
 use crate::language::compiled::CompiledJourney;
 use std::sync::Arc;
@@ -134,8 +137,9 @@ pub(super) fn prepare_for_execution(
         changes.change.activity = context.backfill_activity(&mut changes.customer)?;
     }
 
-    if let Some(time) =
-        unsettled(run).and_then(|run| entries::unpaused_timer_time(&changes, run, input))
+    if let Some(state) = unsettled(run)
+        && let Some(time) = entries::unpaused_timer_time(&changes, state, input)
+            .or_else(|| reordered_timer_time(context, &changes.customer, state, input))
     {
         changes.moment.occurred = time;
     }
@@ -161,6 +165,40 @@ pub(super) fn prepare_for_execution(
     Ok(PreparedTurn::Ask(turn))
 }
 
+/// The event time of the timer that an input fires, if the execution catches up from there.
+fn reordered_timer_time(
+    context: &TurnContext<'_>,
+    customer: &Customer,
+    state: &Execution,
+    input: TurnInput<'_>,
+) -> Option<Time> {
+    let timer = match input {
+        TurnInput::Timer { place, .. } => state.timers.iter().find(|timer| timer.place == place)?,
+        TurnInput::Release(_) if !state.awaits_catch_up() => first_overdue(state)?,
+        _ => return None,
+    };
+    let compiled = context.catalog.version(&state.journey, state.version)?;
+    let catches_up_from =
+        |time| CatchUpWindow::after(context.catalog, &compiled, time, context.moment).is_some();
+    if !catches_up_from(state.visit.began.occurred) {
+        return None;
+    }
+
+    let time = catch_up::timer_event_time(&compiled, state, customer, timer)?;
+    (time <= context.moment.at && catches_up_from(time)).then_some(time)
+}
+
+/// The data that only some [`ExecutionQuestion`]s need.
+#[derive(Default)]
+pub struct QuestionData<'a> {
+    /// The question's [`ExecutionQuestion::start`].
+    pub start: Option<ExecutionStart>,
+    /// Set for a migration.
+    pub target: Option<&'a MigrationTarget>,
+    /// Set if the input has a [`CatchUpWindow`] and the customer may have signals in it.
+    pub history: Option<&'a RecalledHistory>,
+}
+
 /// The version that an execution is migrated to.
 pub struct MigrationTarget {
     pub compiled: Arc<CompiledJourney>,
@@ -175,8 +213,7 @@ pub struct ExecutionAnswer {
     pub after: Option<Arc<Execution>>,
 }
 
-/// Answers an [`ExecutionQuestion`]. `input` is `None` if [`ExecutionQuestion::touched`] is set. A
-/// migration also needs `target`.
+/// Answers an [`ExecutionQuestion`]. `input` is `None` if [`ExecutionQuestion::touched`] is set.
 ///
 /// # Errors
 /// The execution refuses a command.
@@ -185,8 +222,7 @@ pub fn answer_question(
     state: Option<&Arc<Execution>>,
     customer: &Customer,
     input: Option<TurnInput<'_>>,
-    start: Option<ExecutionStart>,
-    target: Option<&MigrationTarget>,
+    QuestionData { start, target, history }: QuestionData<'_>,
     moment: Moment,
 ) -> Result<ExecutionAnswer, Refusal> {
     let mut after = state.cloned();
@@ -199,7 +235,18 @@ pub fn answer_question(
         // the run makes its first automatic moves at their historical time.
         let moment = Moment { gate: rules::JourneyGate::Open, ..moment };
         events = enter::start(compiled, start, customer, signal, moment);
-        after = Execution::replay(&events).map(Arc::new);
+        if let Some(mut state) = Execution::replay(&events) {
+            if let Some(history) = history {
+                (events, state) = catch_up::catch_up_after_start(
+                    compiled,
+                    customer,
+                    (events, state),
+                    history,
+                    moment,
+                );
+            }
+            after = Some(Arc::new(state));
+        }
     } else if let Some(state) = &mut after {
         if let Some(target) = target
             && let Some(TurnInput::Command(_, command)) = input
@@ -210,8 +257,12 @@ pub fn answer_question(
             events.iter().for_each(|e| evolve(Arc::make_mut(state), e));
         } else {
             let input = input.map_or(rules::ExecutionInput::Customer, TurnInput::for_execution);
-            let (new_events, evolved) =
-                rules::decide_and_evolve(compiled, state, customer, input, moment)?;
+            let (new_events, evolved) = match history {
+                None => rules::decide_and_evolve(compiled, state, customer, input, moment)?,
+                Some(history) => catch_up::decide_and_catch_up(
+                    compiled, state, customer, &input, history, moment,
+                )?,
+            };
             if !new_events.is_empty() {
                 events = new_events;
                 *state = Arc::new(evolved);

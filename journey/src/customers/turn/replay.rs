@@ -1,5 +1,5 @@
-//! Fires the timers that imported history has left overdue, before the customer's next input is
-//! processed.
+//! Lists the turns that must precede a customer's next input: catching up after a merge or a
+//! migration, and the timers that imported history has left overdue.
 
 use super::{ExecutionKey, TurnInput};
 use crate::data::time::Time;
@@ -20,9 +20,11 @@ pub struct OverdueReplay {
     /// The next event number of each execution when its last timer fired. If the number has not
     /// advanced, the execution is stuck and is skipped.
     fired: Vec<(ExecutionKey, u64)>,
+    /// The executions that have yet to catch up, last first.
+    behind: Vec<ExecutionKey>,
 }
 
-/// Work that a history import has left for one execution: a timer to fire, or conditions to
+/// Work that is left for one execution: a timer to fire, signals to catch up on, or conditions to
 /// re-evaluate.
 pub struct OverdueTurn {
     pub execution: ExecutionKey,
@@ -41,7 +43,7 @@ impl OverdueTurn {
 }
 
 impl OverdueReplay {
-    /// The replay that must run before `input`, if a history import has left work pending. Almost
+    /// The replay that must run before `input`, if any work is pending. Almost
     /// always `None` for live traffic.
     pub fn needed_before(
         input: TurnInput<'_>,
@@ -49,9 +51,16 @@ impl OverdueReplay {
     ) -> Option<OverdueReplay> {
         let mut timers = executions.iter().flat_map(|e| &e.timers);
         let mut replay = OverdueReplay::default();
+        if matches!(input, TurnInput::Signal(_)) {
+            let behind = executions.iter().rev().filter(|e| e.awaits_catch_up());
+            replay.behind.extend(behind.map(|e| ExecutionKey::of(e)));
+        }
+
         match input {
             TurnInput::Wake => replay.woken = Some(Vec::new()),
-            _ if timers.all(|timer| timer.replay_at.is_none()) => return None,
+            _ if replay.behind.is_empty() && timers.all(|timer| timer.replay_at.is_none()) => {
+                return None;
+            }
             TurnInput::EndHistory => {}
             TurnInput::Signal(sent) => {
                 replay.until = sent.signal.time.filter(|_| sent.signal.history)
@@ -73,6 +82,10 @@ impl OverdueReplay {
     /// The next overdue turn, given the executions' current states. Timers fire in order of due
     /// time, and then executions are woken to re-evaluate their conditions.
     pub fn next(&mut self, executions: &[Arc<Execution>], now: Time) -> Option<OverdueTurn> {
+        if let Some(execution) = self.behind.pop() {
+            return Some(OverdueTurn { execution, timer: None, moment: Moment::now(now) });
+        }
+
         let until = self.until.map_or(now, |until| until.min(now));
         let mut all = executions.iter().map(|e| &**e);
         let wanted = all.clone().filter(|e| {

@@ -11,6 +11,7 @@ use crate::customers::adoption::Milestone;
 use crate::customers::customer::Customer;
 use crate::customers::plan::Catalog;
 use crate::data::identifier::Origin;
+use crate::executions::catch_up::CatchUpWindow;
 use crate::executions::event::{Event, EventKind, InheritedState};
 use crate::executions::execution::{Execution, Status};
 use crate::executions::notes;
@@ -40,6 +41,8 @@ pub(crate) struct MergeContext<'a> {
     pub milestones: &'a [Milestone],
     /// The other customer's activity, whose signals this execution has not received.
     pub other_side: &'a Activity,
+    /// Whether `other_side` covers every signal type, and not only the watched ones.
+    pub is_other_side_complete: bool,
     /// The type of the signal that causes the merge, if any. That signal is processed after the
     /// merge.
     pub cause: Option<&'a str>,
@@ -106,7 +109,22 @@ impl MergeContext<'_> {
             deciding.changed = true;
             deciding.reevaluate();
         }
+
+        if self.may_have_missed_signals(state) {
+            deciding.request_catch_up();
+        }
         deciding.finish()
+    }
+
+    /// Whether the other customer may have signals that the execution should catch up on.
+    fn may_have_missed_signals(&self, state: &Execution) -> bool {
+        let window = CatchUpWindow::for_whole_run(self.catalog, self.compiled, state, self.moment);
+        window.is_some_and(|window| {
+            !self.is_other_side_complete
+                || self.other_side.signals.iter().any(|(kind, times)| {
+                    times.last > window.occurred_after && self.compiled.catches_up_on(kind)
+                })
+        })
     }
 }
 

@@ -40,6 +40,9 @@ pub fn migrate(
     let by = deciding.validate_command(command)?;
     deciding.change_version(versions, state, filled, by)?;
     deciding.reevaluate();
+    if versions.adds_reordering() {
+        deciding.request_catch_up();
+    }
     Ok(deciding.finish())
 }
 
@@ -64,6 +67,13 @@ pub(crate) fn simulate_migration(
         }
     }
     Ok((timers, deciding.finish()))
+}
+
+impl MigrationVersions<'_> {
+    /// Whether only the new version has `reorder_within`, so that a migrated execution catches up.
+    pub fn adds_reordering(&self) -> bool {
+        self.old.reorder_within.is_none() && self.new.reorder_within.is_some()
+    }
 }
 
 impl DecisionBuilder<'_> {

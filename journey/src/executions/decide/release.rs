@@ -7,6 +7,7 @@ use crate::customers::customer::Customer;
 use crate::data::time::Time;
 use crate::executions::event::EventKind;
 use crate::executions::execution::{Execution, Timer, TimerKind};
+use crate::executions::notes;
 use crate::executions::owed::{first_overdue, needs_release, next_replay_timer};
 use crate::language::compiled::CompiledJourney;
 
@@ -19,7 +20,7 @@ pub fn state_after_backlog(
     now: Time,
 ) -> Execution {
     let mut deciding = DecisionBuilder::new(compiled, customer, state.clone(), Moment::now(now));
-    for _ in 0..state.waiting.len() + state.timers.len() {
+    for _ in 0..state.waiting.len() + state.timers.len() + usize::from(state.awaits_catch_up()) {
         if !needs_release(&deciding.state) {
             break;
         }
@@ -34,6 +35,13 @@ impl DecisionBuilder<'_> {
     /// conditions.
     pub(super) fn release_next_queued_input(&mut self) {
         if self.is_ended_or_held() {
+            return;
+        }
+
+        // The missed signals go first. `catch_up::decide_and_catch_up` offers them after this.
+        if self.state.awaits_catch_up() {
+            self.emit(notes::catch_up_event(false));
+            self.reevaluate();
             return;
         }
 

@@ -108,8 +108,15 @@ impl DecisionBuilder<'_> {
                 && may_change_customer(self.compiled, signal)
                 && !self.state.awaits_wake());
 
+        if let Some(reason) = self.stale_reason(signal) {
+            self.apply_stale_signal(signal, reason, reported);
+            return;
+        }
+
         let before = self.events.len();
-        self.update_facts(signal);
+        if !self.standing.is_repeat {
+            self.update_facts(signal);
+        }
         // An evaluation error has already raised an incident, and causes no move.
         let moved = self.try_rules(signal).unwrap_or_default();
 
@@ -162,6 +169,7 @@ impl DecisionBuilder<'_> {
             self.emit(notes::from_form_event());
         }
 
+        self.note_entry(signal);
         self.apply_early_facts(signal);
         self.update_facts(signal);
         self.arm_journey_deadlines(Some(signal));
@@ -211,7 +219,7 @@ impl DecisionBuilder<'_> {
         // Restart `idle` triggers even if another rule failed to evaluate. Do it before
         // `take_automatic_transitions`, which could take an `idle` transition whose period had run
         // out.
-        if !matches!(moved, Ok(true)) {
+        if !matches!(moved, Ok(true)) && !self.standing.is_repeat {
             self.restart_idle(signal);
         }
         let moved = moved?;
@@ -279,16 +287,18 @@ impl DecisionBuilder<'_> {
         for transition in &stage.transitions {
             let per_signal = matches!(transition.trigger, Trigger::Any(_));
             let stays = transition.to.is_none();
-            let skipped =
-                if per_signal { handled } else { stays && self.state.has_acted(&transition.place) };
-            if skipped {
+            let has_acted = || self.standing.has_acted || self.state.has_acted(&transition.place);
+            let skipped = if per_signal { handled } else { stays && has_acted() };
+            if skipped || self.standing.closed_places.contains(&transition.place) {
                 continue;
             }
             match self.match_trigger(transition, signal) {
                 Ok(TriggerMatch::No) => {}
                 Ok(TriggerMatch::Advances(events)) => seen.extend(events),
+                Ok(TriggerMatch::Fires(_)) if stays && self.standing.has_acted => handled = true,
                 Ok(TriggerMatch::Fires(events)) => {
                     events.into_iter().for_each(|e| self.emit(e));
+                    let signal = self.switch_to_last_member(transition).unwrap_or(signal);
                     let cause = Cause::Signal { place: transition.place.clone() };
                     self.take_transition(transition, cause, Some(signal));
                     if !stays {
@@ -555,7 +565,7 @@ impl DecisionBuilder<'_> {
 
 /// Whether a signal may change what the journey knows about its customer: it has attributes or
 /// further identifiers, or the journey asks whether it has happened.
-pub(super) fn may_change_customer(compiled: &CompiledJourney, signal: &Signal) -> bool {
+pub(crate) fn may_change_customer(compiled: &CompiledJourney, signal: &Signal) -> bool {
     !signal.attributes.is_empty()
         || signal.identifiers.len() > 1
         || compiled.happened.contains(&signal.kind)

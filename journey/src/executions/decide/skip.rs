@@ -1,6 +1,7 @@
 //! A fast path for signals that cannot affect an execution.
 
 use super::facts::convert_to_kind;
+use super::out_of_order::predates_run;
 use super::signal::may_change_customer;
 use super::{JourneyGate, Moment};
 use crate::customers::customer::Customer;
@@ -24,7 +25,10 @@ pub fn skip_if_unmatched(
     signal: &Signal,
     moment: Moment,
 ) -> Option<Event> {
-    if compiled.listens.contains(&signal.kind) || !is_at_rest(compiled, state, customer, moment) {
+    if compiled.listens.contains(&signal.kind)
+        || !is_at_rest(compiled, state, customer, moment)
+        || predates_run(compiled, state, customer, signal, moment.at)
+    {
         return None;
     }
 

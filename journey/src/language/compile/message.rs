@@ -58,7 +58,7 @@ impl JourneyCompiler<'_> {
         let during_visit =
             self.staying || (stage.is_some() && !matches!(part, Part::Leave | Part::Transition(_)));
         if !during_visit
-            && options.only_in_stage.take() == Some(true)
+            && options.only_in_stage.take_if(|is_tied| *is_tied).is_some()
             && let Some((_, at)) = entries.get("only_in_stage")
         {
             self.problems.warning(

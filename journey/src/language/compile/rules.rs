@@ -180,6 +180,22 @@ impl JourneyCompiler<'_> {
         None
     }
 
+    pub(super) fn parse_reorder_period(&mut self, text: &definition::Prose) -> Option<Span> {
+        self.features.insert(Feature::EventOrder);
+        let span = self.exact_duration(text)?;
+        if (Span(1)..=limits::MAX_REORDER_PERIOD).contains(&span) {
+            return Some(span);
+        }
+        self.problems.error(
+            &text.place,
+            format!(
+                "`reorder_within: {}` is out of range; expected a positive duration of up to 7 days, such as `3d`",
+                crate::problem::shorten(&text.text)
+            ),
+        );
+        None
+    }
+
     pub(super) fn compile_variables(
         &mut self,
         journey: &definition::Journey,

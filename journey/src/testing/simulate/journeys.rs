@@ -104,7 +104,9 @@ impl Journeys {
 
     fn index(&mut self) {
         self.types = TypeIndex::default();
-        self.types.measured = self.all().flat_map(|v| v.measured_signal_types()).cloned().collect();
+        for version in self.by_name.values().flatten() {
+            self.types.add_in_use(version);
+        }
         for live in self.by_name.values().filter_map(|versions| versions.last()) {
             self.types.add(live);
             Arc::make_mut(&mut self.watchers).add(live);

@@ -4,9 +4,10 @@ use super::{PartOutcome, Simulation};
 use crate::customers::activity::{Activity, ActivityRebuilder, HistoryCollector, OccurrenceRange};
 use crate::customers::audience::TallyBackfill;
 use crate::customers::customer::Customer;
-use crate::customers::turn::ExecutionKey;
+use crate::customers::turn::{Changes, DecisionPart, ExecutionKey};
 use crate::data::signal::{Identifier, Signal};
 use crate::data::time::Time;
+use crate::executions::catch_up::RecalledHistory;
 use crate::executions::execution::Execution;
 use crate::feature::Feature;
 use std::collections::BTreeMap;
@@ -25,6 +26,14 @@ pub(super) struct SimulatedCustomer {
     receipts: BTreeMap<u128, Vec<PartOutcome>>,
     /// The customer's signals and when they occurred, if timelines are kept.
     signals: Vec<(Time, Signal)>,
+    /// The customer's decisions, if an execution may have to catch up.
+    decisions: Vec<PastDecision>,
+}
+
+struct PastDecision {
+    at: Time,
+    signal: Option<Signal>,
+    parts: Vec<DecisionPart>,
 }
 
 impl SimulatedCustomer {
@@ -55,6 +64,32 @@ impl Simulation<'_> {
         for (time, signal) in self.records_of(customer).flat_map(|record| &record.signals) {
             into.add(&signal.kind, *time, Some(signal));
         }
+    }
+
+    /// Feeds `history` the decisions in its window, from all of the customer's records.
+    pub fn recall_decisions(&self, customer: &Customer, history: &mut RecalledHistory) {
+        for record in self.records_of(customer) {
+            let first = record.decisions.partition_point(|d| d.at <= history.window.decided_after);
+            for PastDecision { at, signal, parts } in &record.decisions[first..] {
+                history.add_decision(&record.customer.key, *at, signal.as_ref(), parts);
+            }
+        }
+    }
+
+    /// Keeps a decision if a journey has `reorder_within`, or may be migrated to a version with it.
+    pub(super) fn keep_decision(&mut self, changes: &Changes, signal: Option<&Signal>) {
+        if self.timelines.is_none() && self.journeys.all().all(|v| v.reorder_within.is_none()) {
+            return;
+        }
+
+        let mut parts = changes.parts.clone();
+        for part in &mut parts {
+            let mut states = changes.executions.iter();
+            let state = states.find(|e| e.is_run(&part.journey, &part.instance, part.run));
+            part.origin = state.and_then(|state| state.origin.clone());
+        }
+        let decision = PastDecision { at: changes.moment.at, signal: signal.cloned(), parts };
+        self.record_mut(&changes.customer.key).decisions.push(decision);
     }
 
     pub(super) fn backfill_tallies(&self, customer: &Customer) -> TallyBackfill {
@@ -97,6 +132,7 @@ impl Simulation<'_> {
             activity: Activity::default(),
             receipts: BTreeMap::new(),
             signals: Vec::new(),
+            decisions: Vec::new(),
         })
     }
 

@@ -26,6 +26,7 @@ impl Simulation<'_> {
         input: &decide::ExecutionInput<'_>,
         cause: Option<&Signal>,
     ) {
+        self.keep_decision(&changes, cause);
         let customer = changes.customer.key.clone();
         let record = self.record_mut(&customer);
         record.customer = changes.customer;

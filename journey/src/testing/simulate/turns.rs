@@ -5,9 +5,11 @@ use super::{Notice, PartOutcome, SignalOutcome, Simulation};
 use crate::customers::plan::Catalog;
 use crate::customers::turn::{
     self, DecisionPart, ExecutionQuestion, FetchedData, MissingData, OverdueReplay, PreparedTurn,
-    RecordBeforeTurn, Reservation, SignalDelivery, Turn, TurnContext, TurnInput, TurnOutcome,
+    QuestionData, RecordBeforeTurn, Reservation, SignalDelivery, Turn, TurnContext, TurnInput,
+    TurnOutcome,
 };
 use crate::data::signal::Identifier;
+use crate::executions::catch_up::{CatchUpWindow, RecalledHistory};
 use crate::executions::decide::{JourneyGate, Moment, Refusal};
 
 impl Simulation<'_> {
@@ -191,9 +193,23 @@ impl Simulation<'_> {
             .map(|(to, state)| self.prepare_migration_target(to, &compiled, state, &customer))
             .transpose()?;
         let input = (!question.touched).then_some(input);
-        let target = target.as_ref();
-        let decided =
-            turn::answer_question(&compiled, state, &customer, input, start, target, moment)?;
+        let window = CatchUpWindow::for_input(
+            &self.journeys,
+            &compiled,
+            state.map(|state| &**state),
+            input,
+            moment,
+        );
+        let history = window.map(|window| {
+            let instance = key.instance.clone();
+            let mut history =
+                RecalledHistory::new(window, compiled.clone(), customer.clone(), instance);
+            self.recall_decisions(&customer, &mut history);
+            history
+        });
+
+        let data = QuestionData { start, target: target.as_ref(), history: history.as_ref() };
+        let decided = turn::answer_question(&compiled, state, &customer, input, data, moment)?;
         turn.record_answer(DecisionPart::new(key, decided.events), decided.after);
         Ok(())
     }

@@ -1,0 +1,122 @@
+//! Reads the decisions that an execution needs to [catch
+//! up](sojourn_journey::executions::catch_up).
+
+use super::{page, query_record};
+use crate::convert::signal::signal_from_stored;
+use crate::limits::MIN_TRUNCATED_TRACE_EVENTS;
+use crate::linking::{Answer, Step};
+use crate::shard::decision::Decision;
+use crate::shard::leader::context::ShardContext;
+use crate::shard::queries::read::ReadError;
+use crate::shard::replica::customer::CustomerState;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::catch_up::RecalledHistory;
+use sojourn_proto::stored::{PastPage, PastRequest, cause::Cause};
+
+/// Whether a committed customer may have a signal that `history` needs. Reads only memory.
+pub fn may_have_needed_signal(
+    context: &ShardContext,
+    record: &CustomerState,
+    history: &RecalledHistory,
+) -> bool {
+    let after = history.window.occurred_after;
+    let steps = || sojourn_paths::steps(record.trace.bytes());
+    let may_have_lost_one = record.trace.event_count() >= MIN_TRUNCATED_TRACE_EVENTS
+        && steps().next().is_some_and(|oldest| oldest.time > after.0);
+    if may_have_lost_one || may_be_in_merged_record(&record.customer, history) {
+        return true;
+    }
+
+    let state = context.state.lock();
+    steps().filter(|step| step.time > after.0).any(|step| {
+        let kind = state.traces.types().get((step.activity as usize).wrapping_sub(1));
+        kind.is_none_or(|kind| history.needs_signal(kind, Time(step.time)))
+    })
+}
+
+fn may_be_in_merged_record(customer: &Customer, history: &RecalledHistory) -> bool {
+    let is_recent = customer.links.linked.iter().any(|link| link.at > history.window.decided_after);
+    is_recent
+        && customer.activity.signals.iter().any(|(kind, times)| {
+            customer.may_have_merged(kind) && history.needs_signal(kind, times.last)
+        })
+}
+
+/// Adds the decisions of a committed record of this shard. Blocks.
+///
+/// # Errors
+/// The history cannot be read.
+pub fn read_own_record(
+    context: &ShardContext,
+    hash: u64,
+    record: &CustomerState,
+    history: &mut RecalledHistory,
+) -> Result<(), ReadError> {
+    let mut next = Some(0);
+    while let Some(from) = next {
+        let page = page::read(context, hash, record, &page_request(history, from))?;
+        add_page(history, &record.workspace, &record.customer.key, &page)?;
+        next = page.next;
+    }
+    Ok(())
+}
+
+/// Adds the decisions of the records that were merged into a customer, if they can matter.
+///
+/// # Errors
+/// The owner of one of those records does not respond.
+pub async fn read_merged_records(
+    context: &ShardContext,
+    workspace: &str,
+    customer: &Customer,
+    history: &mut RecalledHistory,
+) -> Result<(), ReadError> {
+    if !may_be_in_merged_record(customer, history) {
+        return Ok(());
+    }
+
+    let decided_after = history.window.decided_after;
+    for link in &customer.links.linked {
+        let mut next = (link.at > decided_after).then_some(0);
+        while let Some(from) = next {
+            let step = Step::Past(page_request(history, from));
+            let Answer::Past(page) =
+                query_record(context, workspace, &link.identifier, step).await?
+            else {
+                return Err(ReadError::Elsewhere);
+            };
+            add_page(history, workspace, &link.identifier, &page)?;
+            next = page.next;
+        }
+    }
+    Ok(())
+}
+
+fn page_request(history: &RecalledHistory, from: u64) -> PastRequest {
+    PastRequest { decided_after: Some(history.window.decided_after.0), from, ..Default::default() }
+}
+
+fn add_page(
+    history: &mut RecalledHistory,
+    workspace: &str,
+    key: &Identifier,
+    page: &PastPage,
+) -> Result<(), ReadError> {
+    for encoded in &page.decisions {
+        let decision = Decision::decode(encoded)?;
+        if decision.workspace != workspace || decision.customer != *key {
+            continue;
+        }
+
+        let signal = match decision.cause {
+            Cause::Signal(sent) if history.needs_signal(&sent.r#type, decision.occurred) => {
+                Some(signal_from_stored(sent)?)
+            }
+            _ => None,
+        };
+        history.add_decision(key, decision.at, signal.as_ref(), &decision.parts);
+    }
+    Ok(())
+}

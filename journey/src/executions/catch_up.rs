@@ -1,0 +1,54 @@
+//! Catching up: gives an execution the signals that arrived before it could use them, so that the
+//! order of arrival does not matter.
+//!
+//! 1. [`CatchUpWindow::for_input`] says which earlier signals could matter to an input. Usually the
+//!    customer has none, and that is all the work there is.
+//! 2. Otherwise the caller feeds the customer's recent decisions to a [`RecalledHistory`].
+//! 3. [`answer_question`](crate::customers::turn::answer_question) decides the input, and then
+//!    offers the execution each unused signal that occurred after it, oldest first.
+//!
+//! Which signals are used is read from the timeline, so a signal that arrives in order stores
+//! nothing extra. `docs/decisions/0033-catching-up.md` gives the reasons.
+
+mod offers;
+pub(crate) mod precision;
+mod recall;
+mod timer_time;
+mod usage;
+mod window;
+
+pub use offers::predict_catch_up;
+pub(crate) use offers::{catch_up_after_start, decide_and_catch_up};
+pub use recall::RecalledHistory;
+pub(crate) use timer_time::timer_event_time;
+pub use window::{CatchUpWindow, ResendPeriod};
+
+use crate::customers::notice::is_internal;
+use crate::data::signal::Signal;
+use crate::data::time::Time;
+use crate::language::compiled::CompiledJourney;
+
+/// A signal that arrived before an execution could use it.
+#[derive(Clone, Debug, PartialEq)]
+pub struct EarlySignal {
+    pub signal: Signal,
+    pub arrived: Time,
+    /// Whether the execution has received the signal before, and so already has its values.
+    pub is_repeat: bool,
+}
+
+impl EarlySignal {
+    /// The signal's event time. A missing or future time counts as the arrival.
+    pub fn occurred(&self) -> Time {
+        self.signal.time.map_or(self.arrived, |time| time.min(self.arrived))
+    }
+}
+
+impl CompiledJourney {
+    /// Whether catching up offers signals of this type: they can move an execution, or set one of
+    /// its values. `idle` and `happened` already follow event time.
+    pub fn catches_up_on(&self, kind: &str) -> bool {
+        let sets_variable = || self.variables.iter().flat_map(|v| &v.on).any(|on| on == kind);
+        !is_internal(kind) && (self.moves_on(kind) || self.reads_facts_of(kind) || sets_variable())
+    }
+}

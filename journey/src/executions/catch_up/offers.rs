@@ -1,0 +1,377 @@
+//! Decides an input that arrived late, and then offers the execution the signals that overtook it.
+
+use super::precision::latest_occurrence;
+use super::usage::{SignalMove, SignalRef, UsageLedger, is_progress, signal_hash};
+use super::{EarlySignal, RecalledHistory};
+use crate::customers::customer::Customer;
+use crate::customers::plan::{is_about_other_run, matches_entry_rule};
+use crate::data::identifier::Origin;
+use crate::data::signal::{Identifier, Signal};
+use crate::data::time::Time;
+use crate::executions::decide::{
+    DecisionBuilder, ExecutionInput, Moment, Refusal, SignalStanding, may_change_customer,
+};
+use crate::executions::event::{Cause, Event, EventKind};
+use crate::executions::execution::{EventTimes, Execution};
+use crate::executions::migration::stage_named;
+use crate::executions::notes;
+use crate::language::compiled::{CompiledJourney, Transition, Trigger};
+use crate::language::place::Part;
+use crate::limits;
+use std::borrow::Cow;
+use std::ops::Range;
+
+/// A decision's events, and the state that they lead to.
+type Decided = (Vec<Event>, Execution);
+
+/// Adds to the first events of an execution those of the signals that overtook its entry.
+pub(crate) fn catch_up_after_start(
+    compiled: &CompiledJourney,
+    customer: &Customer,
+    (events, state): Decided,
+    history: &RecalledHistory,
+    moment: Moment,
+) -> Decided {
+    let mut catch_up = CatchUp::new(compiled, &state, customer, history, moment);
+    catch_up.accept((events, state));
+    catch_up.offer_signals(OfferScope::After(history.window.occurred_after));
+    catch_up.finish()
+}
+
+/// Like [`decide_and_evolve`](crate::executions::decide::decide_and_evolve), for an input that
+/// other signals may have overtaken.
+pub(crate) fn decide_and_catch_up(
+    compiled: &CompiledJourney,
+    state: &Execution,
+    customer: &Customer,
+    input: &ExecutionInput<'_>,
+    history: &RecalledHistory,
+    moment: Moment,
+) -> Result<Decided, Refusal> {
+    let signal = match input {
+        ExecutionInput::Signal(signal) => Some(*signal),
+        ExecutionInput::Release if !state.awaits_catch_up() => state.waiting.first(),
+        _ => None,
+    };
+    let cause = signal.map(|signal| SignalRef::new(compiled, signal, moment.at));
+
+    let mut catch_up = CatchUp::new(compiled, state, customer, history, moment);
+    let mut standing = SignalStanding::default();
+    if let Some(cause) = &cause {
+        catch_up.add_later_members(&mut standing, cause);
+    }
+    let mut decided = catch_up.builder(&standing).decide(input.clone())?;
+    standing.stale_reason = cause.and_then(|cause| catch_up.stale_return_reason(&cause, &decided));
+    if standing.stale_reason.is_some() {
+        decided = catch_up.builder(&standing).decide(input.clone())?;
+    }
+
+    // Imported history never catches up, even if it was queued during a hold.
+    let is_imported = signal.is_some_and(|signal| signal.history)
+        || decided.0.iter().any(|event| event.at != moment.at);
+    let scope = if state.awaits_catch_up() {
+        Some(OfferScope::Missed)
+    } else {
+        catch_up.progress_time(signal, &decided.0).filter(|_| !is_imported).map(OfferScope::After)
+    };
+    catch_up.accept(decided);
+    if let Some(scope) = scope {
+        catch_up.offer_signals(scope);
+    }
+    Ok(catch_up.finish())
+}
+
+/// The events that would follow if an execution caught up on everything that it has missed, as it
+/// does when a migration gives it `reorder_within`. Changes nothing.
+pub fn predict_catch_up(
+    compiled: &CompiledJourney,
+    state: &Execution,
+    customer: &Customer,
+    history: &RecalledHistory,
+    moment: Moment,
+) -> Vec<Event> {
+    let mut catch_up = CatchUp::new(compiled, state, customer, history, moment);
+    catch_up.offer_signals(OfferScope::Missed);
+    catch_up.finish().0
+}
+
+/// The signals with which catching up starts. Once one of them makes progress, all those that
+/// occurred after it are offered too.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum OfferScope {
+    /// Those that occurred after this time.
+    After(Time),
+    /// Those that the execution has [missed](CatchUp::is_missed).
+    Missed,
+}
+
+/// One decision, which grows with each signal that the execution catches up on.
+struct CatchUp<'a> {
+    compiled: &'a CompiledJourney,
+    customer: Cow<'a, Customer>,
+    history: &'a RecalledHistory,
+    moment: Moment,
+    ledger: UsageLedger<'a>,
+    state: Execution,
+    events: Vec<Event>,
+    /// The event numbers from the decision's first move to the start of its last one. Their actions
+    /// belong to stages that were only passed.
+    passed: Option<Range<u64>>,
+}
+
+impl<'a> CatchUp<'a> {
+    fn new(
+        compiled: &'a CompiledJourney,
+        state: &Execution,
+        customer: &'a Customer,
+        history: &'a RecalledHistory,
+        moment: Moment,
+    ) -> Self {
+        CatchUp {
+            compiled,
+            customer: Cow::Borrowed(customer),
+            history,
+            moment,
+            ledger: UsageLedger::read(compiled, state, &history.steps),
+            state: state.clone(),
+            events: Vec::new(),
+            passed: None,
+        }
+    }
+
+    /// Starts a trial decision, which counts only if it is [accepted](Self::accept).
+    fn builder<'b>(&'b self, standing: &'b SignalStanding) -> DecisionBuilder<'b> {
+        DecisionBuilder::new(self.compiled, &self.customer, self.state.clone(), self.moment)
+            .with_standing(standing)
+    }
+
+    fn accept(&mut self, (events, state): Decided) {
+        if events.iter().any(starts_or_ends_visit) {
+            let first = events[0].number;
+            self.passed.get_or_insert(first..first).end = first;
+        }
+        if let Some(assigned) = self.customer.with_assignments(&state.journey, &events) {
+            self.customer = Cow::Owned(assigned);
+        }
+        if let Some(last) = events.last() {
+            self.moment.occurred = last.occurred;
+        }
+
+        self.ledger.record(None, &events);
+        self.events.extend(events);
+        self.state = state;
+    }
+
+    /// The time from which to catch up after an input's events; `None` if it made no progress.
+    fn progress_time(&self, signal: Option<&Signal>, events: &[Event]) -> Option<Time> {
+        let first = events.first()?;
+        let changes_customer = signal.is_some_and(|s| may_change_customer(self.compiled, s));
+        if !changes_customer && !events.iter().any(is_progress) {
+            return None;
+        }
+
+        let time = self.latest(EventTimes { at: first.at, occurred: first.occurred });
+        // A value that is older than the visit could not have had an effect before the visit began.
+        let is_trigger = events.iter().any(is_move_by_signal);
+        Some(if is_trigger { time } else { time.max(self.latest(self.state.visit.began)) })
+    }
+
+    fn offer_signals(&mut self, scope: OfferScope) {
+        let mut after = match scope {
+            OfferScope::After(time) => Some(time),
+            OfferScope::Missed => None,
+        };
+
+        for (order, early) in &self.history.signals {
+            if self.state.is_ended() {
+                return;
+            }
+            let occurred = early.occurred();
+            let is_next = after.is_some_and(|after| occurred > after)
+                && occurred >= self.state.visit.began.occurred;
+            let is_due =
+                is_next || (scope == OfferScope::Missed && self.is_missed(early, &order.record));
+            if is_due && self.is_available(&early.signal) {
+                let progress = self.offer(early);
+                after = after.into_iter().chain(progress).min();
+            }
+        }
+
+        if self.history.is_truncated && !self.state.is_ended() {
+            let message = format!(
+                "caught up on only the oldest signals that arrived early, because the limit is {} signals or {} bytes; \
+                 check the stage, and correct it with `sojourn execution override`",
+                limits::MAX_OFFERED_SIGNALS,
+                limits::MAX_OFFERED_SIGNAL_BYTES
+            );
+            self.append(|builder| builder.raise_incident(Part::Whole.place_in(None), message));
+        }
+    }
+
+    /// Whether the execution never received a signal that occurred since it started, or received it
+    /// before an older input that made progress. `record` is the record that the signal went to.
+    fn is_missed(&self, early: &EarlySignal, record: &Identifier) -> bool {
+        let state = &self.state;
+        let occurred = early.occurred();
+        let (own_record, _) =
+            Origin::key_and_run(state.origin.as_deref(), &state.customer, state.run);
+
+        match self.ledger.usage_of(&early.signal).last_event {
+            Some(number) => {
+                occurred >= state.visit.began.occurred
+                    && self.ledger.has_older_progress_since(number, occurred)
+            }
+            None if record == own_record => occurred > self.latest(state.started),
+            None => {
+                self.latest(EventTimes { at: early.arrived, occurred }) >= state.started.occurred
+            }
+        }
+    }
+
+    /// Whether a signal is for this run, unused, and not waiting in a queue.
+    fn is_available(&self, signal: &Signal) -> bool {
+        let state = &self.state;
+        let usage = self.ledger.usage_of(signal);
+        let is_used = usage.is_spent
+            || (usage.is_spent_elsewhere
+                && matches_entry_rule(self.compiled, &self.customer, signal, self.moment.at));
+
+        let paused = self.customer.waiting_for(&state.journey).filter(|w| w.is_new_to(state));
+        let mut queued = paused.map(|waiting| &waiting.signal).chain(&state.waiting);
+        let is_queued = queued.any(|other| other.id == signal.id && other.source == signal.source);
+
+        !is_used && !is_queued && !is_about_other_run(self.compiled, signal, state.public_run())
+    }
+
+    /// Offers one signal, and returns its [progress time](Self::progress_time).
+    fn offer(&mut self, early: &EarlySignal) -> Option<Time> {
+        let usage = self.ledger.usage_of(&early.signal);
+        let early = EarlySignal { is_repeat: usage.is_received, ..early.clone() };
+        let cause = SignalRef::new(self.compiled, &early.signal, early.arrived);
+
+        let closed = self.transitions().filter(|way| self.is_closed_to(way, &cause));
+        let mut standing = SignalStanding {
+            is_repeat: usage.is_received,
+            has_acted: usage.has_acted,
+            closed_places: closed.map(|way| way.place.clone()).collect(),
+            ..SignalStanding::default()
+        };
+        self.add_later_members(&mut standing, &cause);
+
+        let mut decided = self.builder(&standing).decide_early_signal(&early);
+        standing.stale_reason = self.stale_return_reason(&cause, &decided);
+        if standing.stale_reason.is_some() {
+            decided = self.builder(&standing).decide_early_signal(&early);
+        }
+
+        // Leave no trace of a repeated offer that does nothing.
+        if decided.0.len() == 1 && usage.last_event.is_some() {
+            return None;
+        }
+        let progress = self.progress_time(None, &decided.0);
+        self.accept(decided);
+        progress
+    }
+
+    /// Whether a trigger has counted this signal or, if its order matters, a later one.
+    fn is_closed_to(&self, transition: &Transition, signal: &SignalRef) -> bool {
+        let mut counted = self.ledger.counted.get(&transition.place).into_iter().flatten();
+        match transition.trigger {
+            Trigger::Any(_) => false,
+            Trigger::All { .. } => counted.any(|member| member.hash == signal.hash),
+            _ => counted
+                .any(|member| member.hash == signal.hash || member.occurred > signal.occurred),
+        }
+    }
+
+    /// Fills [`SignalStanding::later_members`].
+    fn add_later_members(&self, standing: &mut SignalStanding, signal: &SignalRef) {
+        for way in
+            self.transitions().filter(|way| way.to.is_some() && !way.trigger.members().is_empty())
+        {
+            let counted = self.ledger.counted.get(&way.place).map_or(&[][..], Vec::as_slice);
+            let newest_first = self.history.signals.values().rev();
+            let member =
+                newest_first.take_while(|early| early.occurred() > signal.occurred).find(|early| {
+                    counted.iter().any(|member| member.hash == signal_hash(&early.signal))
+                });
+            if let Some(member) = member {
+                let member = EarlySignal { is_repeat: true, ..member.clone() };
+                standing.later_members.insert(way.place.clone(), member);
+            }
+        }
+    }
+
+    /// Why a signal is stale, if its trial decision would undo a move that a later signal made.
+    fn stale_return_reason(&self, signal: &SignalRef, (events, after): &Decided) -> Option<String> {
+        let stage = &after.visit.stage;
+        if self.compiled.reorder_within.is_none()
+            || !signal.is_timed
+            || *stage == self.state.visit.stage
+        {
+            return None;
+        }
+
+        let moved = events.iter().find(|event| is_move_by_signal(event))?;
+        let time = self.latest(EventTimes { at: moved.at, occurred: moved.occurred });
+        let later = self.ledger.moves.iter().rfind(|made| {
+            let later = &made.signal;
+            later.is_timed
+                && later.occurred > time
+                && self.history.needs_signal(&later.kind, later.occurred)
+                && self.leads_out_of(made, stage)
+        })?;
+        Some(format!(
+            "stale: this signal occurred at {}, and would undo the move to `{}` that `{}` caused at {}",
+            signal.occurred, later.to, later.signal.kind, later.signal.occurred
+        ))
+    }
+
+    /// Whether a move left this stage, or its signal leads from there to the same place. A payment
+    /// that ends the second dunning stage thus also keeps an older failure out of the first.
+    fn leads_out_of(&self, made: &SignalMove, stage: &str) -> bool {
+        let target = self.compiled.by_name.get(&made.to).copied();
+        let mut ways = stage_named(self.compiled, stage).into_iter().flat_map(|s| &s.transitions);
+        made.from == stage || ways.any(|way| {
+            way.to == target
+                && matches!(&way.trigger, Trigger::Any(kinds) if kinds.contains(&made.signal.kind))
+        })
+    }
+
+    fn transitions(&self) -> impl Iterator<Item = &Transition> {
+        stage_named(self.compiled, &self.state.visit.stage).into_iter().flat_map(|s| &s.transitions)
+    }
+
+    fn latest(&self, times: EventTimes) -> Time {
+        latest_occurrence(self.compiled, times)
+    }
+
+    /// Adds events that no signal causes.
+    fn append(&mut self, emit: impl FnOnce(&mut DecisionBuilder<'_>)) {
+        let mut builder =
+            DecisionBuilder::new(self.compiled, &self.customer, self.state.clone(), self.moment);
+        emit(&mut builder);
+        self.events.append(&mut builder.events);
+        self.state = builder.state;
+    }
+
+    /// Marks the actions of the passed stages as overtaken, and returns the decision.
+    fn finish(mut self) -> Decided {
+        let passed = self.passed.take().unwrap_or_default();
+        if let Some(note) = notes::overtaken_actions_event(&self.state, &passed) {
+            self.append(|builder| builder.emit(note));
+        }
+        (self.events, self.state)
+    }
+}
+
+fn is_move_by_signal(event: &Event) -> bool {
+    matches!(event.what, EventKind::Moved { cause: Cause::Signal { .. }, .. })
+}
+
+fn starts_or_ends_visit(event: &Event) -> bool {
+    matches!(
+        event.what,
+        EventKind::Started { .. } | EventKind::Moved { .. } | EventKind::Ended { .. }
+    )
+}

@@ -1,0 +1,132 @@
+//! Collects the part of a customer's history that one execution needs in order to catch up.
+
+use super::usage::{SignalRef, TimelineStep};
+use super::{CatchUpWindow, EarlySignal};
+use crate::customers::customer::Customer;
+use crate::customers::plan::{Instance, SIGNAL_DROPPED_REASON, instance_of};
+use crate::customers::turn::DecisionPart;
+use crate::customers::waiting::run_hash;
+use crate::data::identifier::Origin;
+use crate::data::signal::{Identifier, Signal};
+use crate::data::time::Time;
+use crate::language::compiled::CompiledJourney;
+use crate::limits;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Sorts signals by event time and then by arrival.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct OfferOrder {
+    occurred: Time,
+    arrived: Time,
+    /// The key of the record that the signal went to.
+    pub record: Identifier,
+    decision: u64,
+}
+
+/// The signals in a [`CatchUpWindow`] that reach one instance of a journey, and what that
+/// instance's runs have done with them.
+#[derive(Debug)]
+pub struct RecalledHistory {
+    pub window: CatchUpWindow,
+    compiled: Arc<CompiledJourney>,
+    customer: Arc<Customer>,
+    instance: Option<String>,
+    pub(super) signals: BTreeMap<OfferOrder, EarlySignal>,
+    pub(super) steps: Vec<TimelineStep>,
+    /// Whether the newest signals were left out, because there were too many.
+    pub(super) is_truncated: bool,
+    signal_bytes: usize,
+    decisions: u64,
+}
+
+impl RecalledHistory {
+    pub fn new(
+        window: CatchUpWindow,
+        compiled: Arc<CompiledJourney>,
+        customer: Arc<Customer>,
+        instance: Option<String>,
+    ) -> RecalledHistory {
+        RecalledHistory {
+            window,
+            compiled,
+            customer,
+            instance,
+            signals: BTreeMap::new(),
+            steps: Vec::new(),
+            is_truncated: false,
+            signal_bytes: 0,
+            decisions: 0,
+        }
+    }
+
+    /// Whether a signal with this type and event time matters. If none of the customer's signals
+    /// does, their history need not be read.
+    pub fn needs_signal(&self, kind: &str, occurred: Time) -> bool {
+        occurred > self.window.occurred_after && self.compiled.catches_up_on(kind)
+    }
+
+    /// Adds a decision of one of the customer's records. Each record's decisions must be added in
+    /// order. `signal` is the decision's cause, and may be `None` unless it is
+    /// [needed](Self::needs_signal).
+    pub fn add_decision(
+        &mut self,
+        record: &Identifier,
+        at: Time,
+        signal: Option<&Signal>,
+        parts: &[DecisionPart],
+    ) {
+        self.decisions += 1;
+        let signal = signal.filter(|signal| self.reaches_instance(signal, at));
+        let cause = signal
+            .map(|signal| SignalRef::new(&self.compiled, signal, at))
+            .filter(|cause| self.needs_signal(&cause.kind, cause.occurred));
+
+        let mut is_dropped = false;
+        for part in parts {
+            if part.journey == self.compiled.name && part.instance == self.instance {
+                let (key, run) = Origin::key_and_run(part.origin.as_deref(), record, part.run);
+                let run = run_hash(key, part.instance.as_deref(), run);
+                self.steps.extend(TimelineStep::new(run, cause.clone(), &part.events));
+                is_dropped |= part.refusal() == Some(SIGNAL_DROPPED_REASON);
+            }
+        }
+
+        if let Some(signal) = signal
+            && cause.is_some()
+            && !signal.history
+            && !is_dropped
+            && self.window.admits_arrival(at)
+        {
+            self.keep_signal(record, signal, at);
+        }
+    }
+
+    fn reaches_instance(&self, signal: &Signal, at: Time) -> bool {
+        match instance_of(&self.compiled, &self.customer, signal, at) {
+            Instance::Known(instance) => instance == self.instance,
+            Instance::Unknown => true,
+            Instance::Invalid(_) => false,
+        }
+    }
+
+    fn keep_signal(&mut self, record: &Identifier, signal: &Signal, arrived: Time) {
+        let early = EarlySignal { signal: signal.clone(), arrived, is_repeat: false };
+        let order = OfferOrder {
+            occurred: early.occurred(),
+            arrived,
+            record: record.clone(),
+            decision: self.decisions,
+        };
+        self.signal_bytes += signal.size();
+        self.signals.insert(order, early);
+
+        while (self.signals.len() > limits::MAX_OFFERED_SIGNALS
+            || self.signal_bytes > limits::MAX_OFFERED_SIGNAL_BYTES)
+            && let Some((_, newest)) = self.signals.pop_last()
+        {
+            self.signal_bytes -= newest.signal.size();
+            self.is_truncated = true;
+        }
+    }
+}

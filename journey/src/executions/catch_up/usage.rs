@@ -1,0 +1,313 @@
+//! Reads from timelines what an execution has already done with each signal.
+
+use super::precision::{latest_occurrence, stated_time};
+use crate::customers::waiting::run_hash;
+use crate::data::identifier::hash_of;
+use crate::data::signal::Signal;
+use crate::data::time::Time;
+use crate::executions::event::{Event, EventKind};
+use crate::executions::execution::{EventTimes, Execution, RecentSignal};
+use crate::language::compiled::CompiledJourney;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Identifies a signal by its source and ID.
+pub(super) fn signal_hash(signal: &Signal) -> u64 {
+    hash_of(&[&signal.source, &signal.id])
+}
+
+/// A signal without its data.
+#[derive(Clone, Debug)]
+pub(super) struct SignalRef {
+    pub hash: u64,
+    pub kind: String,
+    pub occurred: Time,
+    /// Whether `occurred` is a time of day from the sender.
+    pub is_timed: bool,
+}
+
+impl SignalRef {
+    pub fn new(compiled: &CompiledJourney, signal: &Signal, arrived: Time) -> SignalRef {
+        SignalRef {
+            hash: signal_hash(signal),
+            kind: signal.kind.clone(),
+            occurred: signal.time.map_or(arrived, |time| time.min(arrived)),
+            is_timed: stated_time(compiled, signal).is_some_and(|time| time <= arrived),
+        }
+    }
+}
+
+/// Whether an event may let the execution use a signal that it could not use before.
+pub(super) fn is_progress(event: &Event) -> bool {
+    matches!(
+        event.what,
+        EventKind::Started { .. }
+            | EventKind::Moved { .. }
+            | EventKind::Seen { .. }
+            | EventKind::Acted { .. }
+            | EventKind::Fact { changed: true, .. }
+            | EventKind::Variable { changed: true, .. }
+    )
+}
+
+/// One run's events in one decision.
+#[derive(Debug)]
+pub(super) struct TimelineStep {
+    run: u64,
+    cause: Option<SignalRef>,
+    events: Vec<Event>,
+}
+
+impl TimelineStep {
+    /// Keeps the events that say something about a signal; `None` if there are none.
+    pub fn new(run: u64, cause: Option<SignalRef>, events: &[Event]) -> Option<TimelineStep> {
+        let is_telling = |event: &Event| {
+            is_progress(event)
+                || matches!(
+                    event.what,
+                    EventKind::SignalWaits(_)
+                        | EventKind::SignalTaken
+                        | EventKind::CaughtUp(_)
+                        | EventKind::Forgotten { .. }
+                        | EventKind::Refused { .. }
+                        | EventKind::Migrated(_)
+                        | EventKind::Inherited(_)
+                        | EventKind::Ended { .. }
+                )
+        };
+        // Any first event shows that the run received the cause.
+        let receipt = cause.as_ref().and(events.first()).map(|event| event.number);
+        let kept = events.iter().filter(|event| is_telling(event) || Some(event.number) == receipt);
+        let events = Vec::from_iter(kept.cloned());
+        (!events.is_empty()).then_some(TimelineStep { run, cause, events })
+    }
+}
+
+/// What has been done with one signal.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct SignalUsage {
+    /// The number of the last event that the signal caused in this execution itself.
+    pub last_event: Option<u64>,
+    /// The signal has set its values, in this execution or one that was merged into it.
+    pub is_received: bool,
+    /// The signal has run a transition without `to`.
+    pub has_acted: bool,
+    /// The signal has started, moved or ended the run, or the run has refused it.
+    pub is_spent: bool,
+    /// Like `is_spent`, but for another run of the same instance.
+    pub is_spent_elsewhere: bool,
+}
+
+/// A move that a signal caused.
+#[derive(Debug)]
+pub(super) struct SignalMove {
+    pub signal: SignalRef,
+    pub from: String,
+    pub to: String,
+}
+
+/// The use that one execution has made of signals.
+pub(super) struct UsageLedger<'a> {
+    compiled: &'a CompiledJourney,
+    usage: BTreeMap<u64, SignalUsage>,
+    /// The signals that have counted towards each trigger of the current visit, by its place.
+    pub counted: BTreeMap<String, Vec<SignalRef>>,
+    pub moves: Vec<SignalMove>,
+    /// The number and the latest possible event time of each event that made progress.
+    progress: Vec<(u64, Time)>,
+    /// The signals that were processed, by processing time.
+    processed: BTreeMap<Time, Vec<SignalRef>>,
+    queued: Vec<SignalRef>,
+}
+
+impl<'a> UsageLedger<'a> {
+    fn empty(compiled: &'a CompiledJourney) -> Self {
+        UsageLedger {
+            compiled,
+            usage: BTreeMap::new(),
+            counted: BTreeMap::new(),
+            moves: Vec::new(),
+            progress: Vec::new(),
+            processed: BTreeMap::new(),
+            queued: Vec::new(),
+        }
+    }
+
+    /// Builds an execution's ledger from the steps of all the runs of its instance.
+    pub fn read(compiled: &'a CompiledJourney, state: &Execution, steps: &[TimelineStep]) -> Self {
+        let mut timelines: BTreeMap<u64, Vec<&TimelineStep>> = BTreeMap::new();
+        for step in steps {
+            timelines.entry(step.run).or_default().push(step);
+        }
+
+        let instance = state.instance.as_deref();
+        let mut ledger =
+            UsageLedger::take_run(compiled, instance, state.run_hash(), &mut timelines);
+        while let Some(&run) = timelines.keys().next() {
+            let other = UsageLedger::take_run(compiled, instance, run, &mut timelines);
+            for (hash, usage) in other.usage {
+                ledger.usage.entry(hash).or_default().is_spent_elsewhere |= usage.is_spent;
+            }
+        }
+        ledger
+    }
+
+    /// Reads and removes the timelines of one run and of those that were merged into it.
+    fn take_run(
+        compiled: &'a CompiledJourney,
+        instance: Option<&str>,
+        run: u64,
+        timelines: &mut BTreeMap<u64, Vec<&TimelineStep>>,
+    ) -> Self {
+        // A merge spreads a timeline over several records, which are read in any order.
+        let mut steps = timelines.remove(&run).unwrap_or_default();
+        steps.sort_by_key(|step| step.events[0].number);
+
+        let mut ledger = UsageLedger::empty(compiled);
+        for step in steps {
+            for event in &step.events {
+                if let EventKind::Inherited(inherited) = &event.what {
+                    let merged = run_hash(&inherited.from.key, instance, inherited.from.run);
+                    ledger.inherit(UsageLedger::take_run(compiled, instance, merged, timelines));
+                }
+            }
+            ledger.record(step.cause.as_ref(), &step.events);
+        }
+        ledger
+    }
+
+    fn inherit(&mut self, merged: UsageLedger<'_>) {
+        for (hash, theirs) in merged.usage {
+            let ours = self.usage.entry(hash).or_default();
+            ours.is_received |= theirs.is_received;
+            ours.has_acted |= theirs.has_acted;
+            ours.is_spent |= theirs.is_spent;
+        }
+        for (at, signals) in merged.processed {
+            self.processed.entry(at).or_default().extend(signals);
+        }
+    }
+
+    pub fn usage_of(&self, signal: &Signal) -> SignalUsage {
+        self.usage.get(&signal_hash(signal)).copied().unwrap_or_default()
+    }
+
+    /// Whether anything that occurred before `time` has made progress since event `number`.
+    pub fn has_older_progress_since(&self, number: u64, time: Time) -> bool {
+        let mut since = self.progress.iter().rev().take_while(|(event, _)| *event > number);
+        since.any(|(_, occurred)| *occurred < time)
+    }
+
+    /// Adds the execution's events in one decision, and the signal that caused it.
+    pub fn record(&mut self, cause: Option<&SignalRef>, events: &[Event]) {
+        let mut current = cause.cloned();
+        let mut is_entry = false;
+
+        for event in events {
+            match &event.what {
+                EventKind::Started { .. } => is_entry = true,
+                EventKind::SignalWaits(signal) => {
+                    self.queued.push(SignalRef::new(self.compiled, signal, event.occurred));
+                    current = None;
+                }
+                // The timeline may start after the head of the queue was added, so find the signal
+                // by its time.
+                EventKind::SignalTaken => {
+                    let index = self.queued.iter().position(|s| s.occurred == event.occurred);
+                    current = index.map(|index| self.queued.remove(index));
+                }
+                EventKind::CaughtUp(early) => {
+                    current = Some(SignalRef::new(self.compiled, &early.signal, early.arrived));
+                    is_entry = false;
+                }
+                _ => {}
+            }
+
+            if let Some(signal) = &current {
+                self.record_use(signal, event, is_entry);
+            }
+            self.record_trigger_progress(event);
+        }
+    }
+
+    /// Records an event that a signal has caused.
+    fn record_use(&mut self, signal: &SignalRef, event: &Event, is_entry: bool) {
+        let processed = self.processed.entry(event.at).or_default();
+        if processed.last().is_none_or(|last| last.hash != signal.hash) {
+            processed.push(signal.clone());
+        }
+
+        let usage = self.usage.entry(signal.hash).or_default();
+        usage.last_event = Some(event.number);
+        usage.is_received = true;
+        usage.is_spent |= is_entry;
+        match &event.what {
+            EventKind::Seen { place, .. } => {
+                self.counted.entry(place.clone()).or_default().push(signal.clone());
+            }
+            EventKind::Acted { .. } => usage.has_acted = true,
+            EventKind::Ended { .. } | EventKind::Refused { .. } => usage.is_spent = true,
+            EventKind::Moved { from, to, .. } => {
+                usage.is_spent = true;
+                self.moves.push(SignalMove {
+                    signal: signal.clone(),
+                    from: from.clone(),
+                    to: to.clone(),
+                });
+            }
+            _ => {}
+        }
+    }
+
+    /// Records what an event does to the signals that triggers have counted.
+    fn record_trigger_progress(&mut self, event: &Event) {
+        if is_progress(event) {
+            let times = EventTimes { at: event.at, occurred: event.occurred };
+            self.progress.push((event.number, latest_occurrence(self.compiled, times)));
+        }
+
+        match &event.what {
+            EventKind::Moved { cause, .. } => {
+                for member in self.counted.remove(cause.place()).unwrap_or_default() {
+                    self.usage.entry(member.hash).or_default().is_spent = true;
+                }
+                self.counted.clear();
+            }
+            EventKind::Acted { place } => {
+                for member in self.counted.remove(place).unwrap_or_default() {
+                    self.usage.entry(member.hash).or_default().has_acted = true;
+                }
+            }
+            EventKind::Forgotten { place } => drop(self.counted.remove(place)),
+            EventKind::Inherited(inherited) => self.recount(&inherited.patterns),
+            EventKind::Migrated(migrated) => {
+                self.counted.clear();
+                self.recount(&migrated.patterns);
+                for stage in self.moves.iter_mut().flat_map(|m| [&mut m.from, &mut m.to]) {
+                    if let Some(renamed) = migrated.stages.get(stage) {
+                        stage.clone_from(renamed);
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Finds the signals behind the trigger progress that a merge or a migration has replaced. It
+    /// names only their steps and processing times.
+    fn recount(&mut self, patterns: &BTreeMap<String, Vec<RecentSignal>>) {
+        for (place, steps) in patterns {
+            let mut transitions = self.compiled.stages.iter().flat_map(|stage| &stage.transitions);
+            let kinds =
+                transitions.find(|way| way.place == *place).map(|way| way.trigger.members());
+
+            let mut found = BTreeSet::new();
+            let members = steps.iter().filter_map(|seen| {
+                let kind = kinds.and_then(|kinds| kinds.get(seen.step as usize));
+                self.processed.get(&seen.at)?.iter().find(|signal| {
+                    kind.is_none_or(|kind| *kind == signal.kind) && found.insert(signal.hash)
+                })
+            });
+            self.counted.insert(place.clone(), members.cloned().collect());
+        }
+    }
+}
