@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::time::Duration;
 
-pub const JOURNEY: &str = "examples/loan/journey.yaml";
+const JOURNEY: &str = include_str!("../../examples/loan/journey.yaml");
 /// The mapping from rows to signals.
 pub const MAPPING_FILE: &str = "examples/loan/map.toml";
 /// The path definition of the example.
@@ -73,9 +73,21 @@ impl LoanSample {
     }
 }
 
+/// Writes the loan journey without its `reorder_within`. The oracle takes rows in file order, and
+/// catching up would hide a fault that reorders them.
+pub fn write_journey() -> Result<tempfile::NamedTempFile> {
+    let mut file = tempfile::Builder::new().suffix(".yaml").tempfile()?;
+    for line in JOURNEY.lines().filter(|line| !line.starts_with("reorder_within:")) {
+        writeln!(file, "{line}")?;
+    }
+    Ok(file)
+}
+
 /// Publishes the loan journey, which is then live on every shard.
 pub async fn publish(cli: &Cli) -> Result<()> {
-    let output = cli.run(["journey", "publish", JOURNEY]).await?;
+    let file = write_journey()?;
+    let path = file.path().display().to_string();
+    let output = cli.run(["journey", "publish", path.as_str()]).await?;
     ensure!(output.status.success(), "publish: {}", String::from_utf8_lossy(&output.stderr));
     Ok(())
 }

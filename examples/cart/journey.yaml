@@ -2,6 +2,7 @@ journey: abandoned_cart
 title: Abandoned cart
 description: Email shoppers who leave items behind, every three days until they buy. The last reminder has a discount.
 reentry: { mode: after_exit }
+reorder_within: 3d
 variables:
   item: { type: text, from: signal.data.item, on: shop.cart.updated }
   items: { type: any, from: signal.data.items, on: shop.cart.updated } # each with a name, quantity, price and image

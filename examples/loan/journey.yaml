@@ -3,6 +3,7 @@
 journey: loan
 title: Loan application
 reentry: { mode: never }
+reorder_within: 3d
 entry:
   - on: bank.A_SUBMITTED
 stages:

@@ -24,6 +24,15 @@ pub enum PathSelection {
     Listed(Vec<Vec<String>>),
 }
 
+/// The order in which a drafted journey takes its signals.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SignalOrder {
+    /// By event time, like the paths themselves. The journey gets `reorder_within`.
+    EventTime,
+    /// As they arrive, for a cluster whose feature level does not allow that key.
+    Arrival,
+}
+
 /// A journey generated from observed paths.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Draft {
@@ -104,7 +113,13 @@ impl<'a> SelectedPaths<'a> {
 impl Draft {
     /// Generates a journey called `name`, in which ending at one of the `goals` is a conversion.
     /// Returns `None` if no customer took the selected paths.
-    pub fn new(log: &Log, name: &str, along: &PathSelection, goals: &[String]) -> Option<Draft> {
+    pub fn new(
+        log: &Log,
+        name: &str,
+        along: &PathSelection,
+        goals: &[String],
+        order: SignalOrder,
+    ) -> Option<Draft> {
         let mut chosen = SelectedPaths::default();
         let mut followed = BTreeSet::new();
         let mut customers = 0;
@@ -134,6 +149,9 @@ impl Draft {
             followed.len(),
             (100 * customers + all / 2) / all.max(1),
         );
+        if order == SignalOrder::EventTime {
+            push_line(&mut text, "reorder_within: 3d");
+        }
 
         let dfg = report::directly_follows_graph(log);
         let called = |goal| log.find_activity(goal).map_or(goal, |number| log.name(number));

@@ -1,6 +1,7 @@
 # Double opt-in: a form asks for the newsletter, and the owner of the address confirms.
 journey: signup
 title: Newsletter sign-up
+reorder_within: 3d
 entry:
   - on: newsletter.requested
 stages:

@@ -54,6 +54,7 @@ mod splits;
 mod stay;
 mod steps;
 mod stored_text;
+mod swapped_examples;
 mod tasks;
 mod testfile;
 mod time;

@@ -73,7 +73,9 @@ fn the_journeys_of_the_language_page_compile_and_pass() {
     let journeys: usize = counts.iter().map(|count| count.0).sum();
     let tests: usize = counts.iter().map(|count| count.1).sum();
     assert!(journeys >= 4 && tests >= 2, "{journeys} journeys, {tests} test files");
-    for page in ["docs/journeys/reminders.md", "docs/journeys/tasks.md"] {
+    for page in
+        ["docs/journeys/event-order.md", "docs/journeys/reminders.md", "docs/journeys/tasks.md"]
+    {
         assert_eq!(check_page(page), (1, 1), "{page}");
     }
     assert_eq!(check_page("docs/journeys/journey-tests.md"), (2, 6));

@@ -10,7 +10,7 @@ use sojourn_chaos_tests::cli::output;
 use sojourn_chaos_tests::data::{self, Log, Row, synthetic};
 use sojourn_chaos_tests::invariants::journey_snapshot;
 use sojourn_chaos_tests::loan::{
-    self, JOURNEY, LoanSample, MAPPING_FILE, RunningImport, check_fates, check_repeated_import,
+    self, LoanSample, MAPPING_FILE, RunningImport, check_fates, check_repeated_import,
     check_report, import_whole,
 };
 use sojourn_chaos_tests::oracle::ExpectedResults;
@@ -54,10 +54,13 @@ async fn check_import(file: &Path, expected: &ExpectedResults) -> Result<()> {
 
 /// Runs `sojourn simulate` in file order or time order, and checks its results.
 async fn check_simulation(file: &Path, file_order: bool, expected: &ExpectedResults) -> Result<()> {
+    let journey = loan::write_journey()?;
     let mut command = Command::new(binary::sojourn()?);
     command
         .current_dir(binary::workspace())
-        .args(["--json", "simulate", JOURNEY, "--map", MAPPING_FILE, "--input"])
+        .args(["--json", "simulate"])
+        .arg(journey.path())
+        .args(["--map", MAPPING_FILE, "--input"])
         .arg(file)
         .args(file_order.then_some("--file-order"));
     let simulated = json(&output(command).await?)?;

@@ -8,7 +8,7 @@ use crate::show::count;
 use crate::{GlobalOpts, Output};
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::testing::replay;
-use sojourn_paths::draft::{Draft, PathSelection, ReplayResult};
+use sojourn_paths::draft::{Draft, PathSelection, ReplayResult, SignalOrder};
 use sojourn_paths::report;
 use std::sync::Arc;
 
@@ -53,7 +53,8 @@ pub(super) async fn run(
                 .map_err(|e| invalid_config(&e))?;
             let log = narrowed.as_ref().unwrap_or(&opened.log);
             let along = PathSelection::Top(args.variants);
-            let draft = Draft::new(log, &args.journey, &along, &opened.query.goals)
+            let goals = &opened.query.goals;
+            let draft = Draft::new(log, &args.journey, &along, goals, SignalOrder::EventTime)
                 .ok_or_else(|| CliError::failure("no customers"))?;
 
             let compiled =

@@ -378,6 +378,15 @@ fn lint_warns_if_a_signal_may_arrive_before_its_condition_holds() {
 }
 
 #[test]
+fn lint_warns_despite_reorder_within_if_a_signal_may_occur_before_its_condition_holds() {
+    let text = format!(
+        "{ENTRY}reorder_within: 3d\nstages:\n - stage: x\n   transitions: [{{ to: y, on: c.d, when: A.B.c == 1 }}]\n - {{ stage: y, end: done }}"
+    );
+    let expected: &[&str] = &["6:stages[0].transitions[0].when even with `reorder_within`"];
+    assert_problems(&[(&text, expected)]);
+}
+
+#[test]
 fn lint_warns_if_a_click_trigger_does_not_identify_its_email() {
     for (trigger, warns) in [
         ("on: email.clicked", true),

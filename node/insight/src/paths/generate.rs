@@ -6,6 +6,7 @@ use super::snapshot::ViewSpec;
 use super::table::{LogRequest, LogSource, RefreshedLog, SignalSource};
 use super::{loading, parse_query, report_error_status, signal_keys, validate_variables};
 use sojourn_engine::catalog::JourneyView;
+use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::reports::conformance;
 use sojourn_journey::testing::replay;
@@ -13,7 +14,7 @@ use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::signal_types::titles;
-use sojourn_paths::draft::{Draft, PathSelection};
+use sojourn_paths::draft::{Draft, PathSelection, SignalOrder};
 use sojourn_paths::{Log, Model, Query, report};
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -50,7 +51,10 @@ pub(crate) async fn draft(
         exclude: ViewSpec::exclusion(&query, &columns),
         definition: None,
     };
-    let write = move || draft_from_log(&request, &query, &snapshot.view(&view, &columns));
+    let can_reorder = api.catalog.level().has(Feature::EventOrder);
+    let order = if can_reorder { SignalOrder::EventTime } else { SignalOrder::Arrival };
+
+    let write = move || draft_from_log(&request, &query, &snapshot.view(&view, &columns), order);
     let mut drafted = api.cache.compute_with_permit(call, write).await?;
     drafted.missing_shards = coverage.missing_shards;
     drafted.dropped = coverage.dropped;
@@ -61,6 +65,7 @@ fn draft_from_log(
     request: &v1::PathDraftRequest,
     query: &Query,
     all: &Log,
+    order: SignalOrder,
 ) -> Result<v1::PathDraftResponse, Status> {
     let narrowed =
         report::apply_filters(all, query).map_err(|error| report_error_status(&error))?;
@@ -77,7 +82,7 @@ fn draft_from_log(
         name => name,
     };
 
-    let draft = Draft::new(log, name, &along, &query.goals).ok_or_else(|| {
+    let draft = Draft::new(log, name, &along, &query.goals, order).ok_or_else(|| {
         let text = "no customer took these paths";
         errors::with_reason(Code::NotFound, "no_paths", text)
     })?;
