@@ -23,7 +23,7 @@ use decision::DecisionOutline;
 use executions::{EncodedDecision, ExecutionRowCollector};
 use messages::EmailEventCollector;
 use prost::Message;
-use rows::{Row, SHARED_SIGNAL_COLUMN, Values, put_value};
+use rows::{Row, Values};
 use signals::SignalRowCollector;
 use sojourn_journey::customers::broadcast::{ENROLLED_SIGNAL_TYPE, broadcast_of_journey};
 use sojourn_proto::v1::{self, table_column::Kind};
@@ -249,8 +249,7 @@ impl<'a> TableReader<'a> {
             && !self.wanted.columns.is_empty()
             && repeats_journey(bytes)?
         {
-            let id = xxhash_rust::xxh3::xxh3_64_with_seed(signal, outline.at.cast_unsigned());
-            put_value(&mut self.values, SHARED_SIGNAL_COLUMN, &format!("{id:x}"));
+            executions::mark_shared_signal(signal, outline.at, &mut self.values)?;
         }
 
         let decided = EncodedDecision {

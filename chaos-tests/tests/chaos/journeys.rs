@@ -10,6 +10,7 @@ mod hostile;
 mod idle;
 mod incidents;
 mod migrations;
+mod out_of_order;
 mod reminders;
 mod timers;
 mod why;

@@ -1,5 +1,6 @@
 //! `execution`: inspects and manages executions.
 
+mod arrivals;
 mod daily;
 pub(crate) mod filter;
 mod text;
@@ -8,6 +9,7 @@ mod weekly;
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
 use super::{ActorArgs, GlobalOpts, Output, endpoint, json, show};
+use arrivals::ArrivalOrder;
 use filter::{FilterArgs, status_to_proto};
 use futures_util::StreamExt as _;
 use sojourn_proto::v1;
@@ -294,8 +296,10 @@ pub(super) async fn run(
         ExecutionCommand::Timeline(args) => {
             let named = args.journey.is_none() && args.id.is_none();
             let mut entries = std::pin::pin!(client.timeline(args.reference()?, read));
+            let mut arrivals = ArrivalOrder::default();
             while let Some(entry) = entries.next().await {
-                print_timeline_entry(&entry.map_err(CliError::from_query)?, named, output);
+                let entry = entry.map_err(CliError::from_query)?;
+                print_timeline_entry(&entry, named, &mut arrivals, output);
             }
         }
         ExecutionCommand::Why(args) => {
@@ -575,7 +579,10 @@ async fn watch(
             Watched::Missed(count) => output.talk(format_args!(
                 "{count} entries were missed because they were not read fast enough"
             )),
-            Watched::Entry(entry) => print_timeline_entry(&entry, id.is_empty(), output),
+            // A watch can mix customers, so each entry is judged alone.
+            Watched::Entry(entry) => {
+                print_timeline_entry(&entry, id.is_empty(), &mut ArrivalOrder::default(), output)
+            }
         }
     }
     Err(CliError::new(Exit::Unreachable, "the server ended the watch; start it again"))
@@ -583,10 +590,15 @@ async fn watch(
 
 /// Prints a timeline entry. Set `named` to include the execution ID when the output mixes several
 /// executions.
-fn print_timeline_entry(entry: &v1::TimelineEntry, named: bool, output: &mut Output) {
+fn print_timeline_entry(
+    entry: &v1::TimelineEntry,
+    named: bool,
+    arrivals: &mut ArrivalOrder,
+    output: &mut Output,
+) {
     if output.json() {
         output.line(&json::timeline_entry_to_json(entry));
     } else {
-        output.data(entry_text(entry, named));
+        output.data(entry_text(entry, named, arrivals.add(entry)));
     }
 }

@@ -2,7 +2,7 @@
 
 use super::exit::{CliError, Exit};
 use super::problems::{format_problem, print_compiler_problems, print_server_problems};
-use super::report::Report;
+
 use super::show::count_with_noun;
 use super::table::{Align, Table};
 use super::{ActorArgs, GlobalOpts, Output, json, show};
@@ -22,6 +22,7 @@ mod migrate;
 mod plan;
 mod publish;
 mod replay;
+mod report;
 mod state;
 mod test;
 
@@ -231,18 +232,7 @@ pub(super) async fn run(
             Ok(Exit::Done)
         }
         JourneyCommand::Graph(args) => graph(&args, global, output).await,
-        JourneyCommand::Report(args) => {
-            let client = global.client().await?;
-            let report = Report::fetch(&client, &args.name, args.version)
-                .await
-                .map_err(CliError::from_query)?;
-            if output.json() {
-                output.value(&report.json());
-            } else {
-                output.data(report.text());
-            }
-            Ok(Exit::Done)
-        }
+        JourneyCommand::Report(args) => report::run(&args.name, args.version, global, output).await,
         JourneyCommand::Activate(args) => state::activate(&args, global, output).await,
         JourneyCommand::Delete(args) => {
             let client = global.client().await?;

@@ -344,6 +344,10 @@ fn event_to_json(e: &v1::Event) -> Value {
         Some(W::Held(b)) => ("held", actor_and_reason_json(b)),
         Some(W::Resumed(b)) => ("resumed", actor_and_reason_json(b)),
         Some(W::SignalWaits(s)) => ("signal_waits", json!({ "signal": signal_to_json(s) })),
+        Some(W::CaughtUp(c)) => (
+            "caught_up",
+            json!({ "signal": c.signal.as_ref().map(signal_to_json), "arrived": time_to_json(Some(c.arrived)), "repeated": c.repeated }),
+        ),
         Some(W::SignalTaken(_)) => ("signal_taken", json!({})),
         Some(W::Ended(x)) => (
             "ended",
@@ -365,6 +369,8 @@ pub(super) fn why_response_to_json(why: &v1::WhyResponse) -> Value {
     let ways = |ways: &[v1::Way]| -> Vec<Value> { ways.iter().map(transition_to_json).collect() };
     without_nulls(json!({
         "summary": why.summary,
+        "out_of_order": Some(&why.out_of_order).filter(|sentences| !sentences.is_empty()),
+        "stranded": why.stranded.then_some(true),
         "quota": Some(&why.quota).filter(|text| !text.is_empty()),
         "refused_entry": Some(&why.refused_entry).filter(|text| !text.is_empty()),
         "execution": why.execution.as_ref().map(execution_to_json),

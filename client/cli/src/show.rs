@@ -299,6 +299,12 @@ pub(super) fn describe_event(event: &v1::Event) -> String {
         Some(W::Held(e)) => format!("held{}", by(Some(e))),
         Some(W::Resumed(e)) => format!("resumed{}", by(Some(e))),
         Some(W::SignalWaits(e)) => format!("signal {} waits", e.r#type),
+        Some(W::CaughtUp(e)) => format!(
+            "caught up on signal {}, which occurred {} and arrived early, {}",
+            e.signal.as_ref().map_or_else(String::new, |s| format!("{} {}", s.r#type, s.id)),
+            time(Some(event.occurred)),
+            time(Some(e.arrived))
+        ),
         Some(W::SignalTaken(_)) => "a waiting signal was processed".to_owned(),
         Some(W::TimerWaits(e)) => format!("timer waits: {}", e.place),
         Some(W::Ended(e)) => {

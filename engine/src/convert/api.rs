@@ -160,6 +160,8 @@ pub fn why_to_proto(
         summary,
         refused_entry: String::new(),
         quota: String::new(),
+        out_of_order: Vec::new(),
+        stranded: false,
     }
 }
 

@@ -92,6 +92,11 @@ impl<'a> AddressBook<'a> {
                         self.versions.insert(run.clone(), migrated.version);
                     }
                     EventKind::Variable { name, value, .. } => self.note_holders(name, value),
+                    EventKind::CaughtUp(early) => {
+                        for (name, value) in &early.signal.data {
+                            self.note_holders(name, value);
+                        }
+                    }
                     EventKind::Action(action) => {
                         self.add_action(&part.journey, self.versions.get(&run).copied(), action);
                     }

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use sojourn_journey::customers::broadcast;
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::trace_parent::TraceParent;
+use sojourn_journey::executions::catch_up::EarlySignal;
 use sojourn_journey::executions::event::{self, Event, EventKind};
 use sojourn_proto::stored::{cause::Cause, link_step::Step};
 use sojourn_proto::v1;
@@ -94,11 +95,17 @@ fn to_json(kind: &str, decision: &Decision, part: &DecisionPart, event: &Event) 
     let execution = decision.execution_id(part).to_string();
     // A restored execution reuses event numbers, but a decision's ID is unique forever.
     let identity = format!("{}/{execution}/{}", decision.id, event.number);
-    let signal = match &decision.cause {
-        Cause::Signal(sent) => Some(sent),
-        _ => None,
+    let earlier = part.events.iter().take_while(|other| other.number < event.number);
+    let (signal, trace) = match (earlier.filter_map(Event::early_signal).last(), &decision.cause) {
+        (Some(EarlySignal { signal, .. }), _) => {
+            (json!({ "id": signal.id, "source": signal.source, "type": signal.kind }), signal.trace)
+        }
+        (None, Cause::Signal(sent)) => (
+            json!({ "id": sent.id, "source": sent.source, "type": sent.r#type }),
+            TraceParent::parse(&sent.traceparent),
+        ),
+        (None, _) => (Value::Null, None),
     };
-    let trace = signal.and_then(|sent| TraceParent::parse(&sent.traceparent));
     json!({
         "id": format!("evt_{:032x}", xxh3_128(identity.as_bytes())),
         "type": kind,
@@ -110,7 +117,7 @@ fn to_json(kind: &str, decision: &Decision, part: &DecisionPart, event: &Event) 
         "execution": execution,
         "sequence": event.number,
         "imported": is_imported(decision, event),
-        "signal": signal.map(|sent| json!({ "id": sent.id, "source": sent.source, "type": sent.r#type })),
+        "signal": signal,
         "traceparent": trace.map(|trace| trace.to_string()),
         "data": event_data_json(&event.what),
     })

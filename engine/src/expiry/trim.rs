@@ -90,6 +90,7 @@ fn is_incidental(event: &Event) -> bool {
         event.what,
         EventKind::Unmatched { .. }
             | EventKind::Refused { .. }
+            | EventKind::CaughtUp(_)
             | EventKind::Fact { .. }
             | EventKind::Seen { .. }
             | EventKind::Forgotten { .. }

@@ -9,11 +9,44 @@ use crate::shard::decision::Decision;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
 use crate::shard::replica::customer::CustomerState;
+use sojourn_cluster::Executor;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::catch_up::RecalledHistory;
 use sojourn_proto::stored::{PastPage, PastRequest, cause::Cause};
+use std::time::Duration;
+use tokio::runtime::Handle;
+
+/// How long a query waits for a customer's merged records.
+const MERGED_READ_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Fills `history` for a query, or returns `None` if the customer has no signal that it needs. Call
+/// it on one of the runtime's blocking threads.
+///
+/// # Errors
+/// The history cannot be read, here or at a merged record.
+pub fn read_all_records(
+    context: &ShardContext,
+    hash: u64,
+    record: &CustomerState,
+    mut history: RecalledHistory,
+) -> Result<Option<RecalledHistory>, ReadError> {
+    if !may_have_needed_signal(context, record, &history) {
+        return Ok(None);
+    }
+
+    if may_be_in_merged_record(&record.customer, &history) {
+        // Simulations run blocking work on the runtime's own thread, where `block_on` is not
+        // allowed.
+        let Executor::Threads = &context.env.executor else { return Err(ReadError::Elsewhere) };
+        let read = read_merged_records(context, &record.workspace, &record.customer, &mut history);
+        let result = Handle::current().block_on(tokio::time::timeout(MERGED_READ_TIMEOUT, read));
+        result.map_err(|_| ReadError::Elsewhere)??;
+    }
+    read_own_record(context, hash, record, &mut history)?;
+    Ok(Some(history))
+}
 
 /// Whether a committed customer may have a signal that `history` needs. Reads only memory.
 pub fn may_have_needed_signal(

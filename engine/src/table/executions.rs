@@ -3,7 +3,8 @@
 use super::columns::Columns;
 use super::decision::{DecisionOutline, Part};
 use super::rows::{
-    AFTER_SPLIT_COLUMN, ENDING_COLUMN, ENDINGS, Row, Rows, SHARED_SIGNAL_COLUMN, Values, put_value,
+    AFTER_SPLIT_COLUMN, ENDING_COLUMN, ENDINGS, REPEATED_SIGNAL_COLUMN, Row, Rows,
+    SHARED_SIGNAL_COLUMN, Values, put_value,
 };
 use super::state::{decode, put_named_value};
 use crate::convert::Unreadable;
@@ -20,6 +21,8 @@ use sojourn_paths::Ending;
 use sojourn_proto::stored::{self, event_moves::What};
 use sojourn_proto::v1::{self, CauseKind};
 use std::collections::HashMap;
+use std::ops::Range;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 // Protobuf field numbers of the event kinds in `v1::Event`.
 const STARTED_FIELD: u32 = 10;
@@ -30,6 +33,7 @@ const SIGNAL_WAITS_FIELD: u32 = 29;
 const SIGNAL_TAKEN_FIELD: u32 = 30;
 const ENDED_FIELD: u32 = 32;
 const REFUSED_FIELD: u32 = 33;
+const CAUGHT_UP_FIELD: u32 = 51;
 const ASSIGNED_FIELD: u32 = 130;
 /// Field numbers of the remaining events that reports use. These are rare, so they are fully
 /// decoded as `stored::EventMoves`.
@@ -58,6 +62,8 @@ struct Execution {
     rows: Vec<u8>,
     /// The offset of the last input's row, if that input only supplied column values.
     idle_input: Option<usize>,
+    /// The ranges of `rows` that are left out, because the next input overwrites all their values.
+    overwritten: Vec<Range<usize>>,
     ending: Ending,
 }
 
@@ -92,9 +98,14 @@ impl Execution {
             }
             _ => false,
         };
-        let start = self.idle_input.filter(is_overwritten).unwrap_or(self.rows.len());
-        self.rows.truncate(start);
-        self.idle_input = Some(start);
+        let end = self.rows.len();
+        if let Some(start) = self.idle_input.filter(is_overwritten) {
+            match self.overwritten.last_mut() {
+                Some(previous) if previous.end == start => previous.end = end,
+                _ => self.overwritten.push(start..end),
+            }
+        }
+        self.idle_input = Some(end);
         Row::Input { time, values }.write(&mut self.rows);
     }
 }
@@ -109,7 +120,12 @@ impl ExecutionRowCollector {
     pub fn write(&self, to: &mut Vec<u8>) {
         let mut value = Vec::new();
         for one in &self.all {
-            to.extend_from_slice(&one.rows);
+            let mut start = 0;
+            for skipped in &one.overwritten {
+                to.extend_from_slice(&one.rows[start..skipped.start]);
+                start = skipped.end;
+            }
+            to.extend_from_slice(&one.rows[start..]);
             value.clear();
             for (text, _) in ENDINGS.iter().filter(|(_, ending)| *ending == one.ending) {
                 put_value(&mut value, ENDING_COLUMN, text);
@@ -145,9 +161,9 @@ impl ExecutionRowCollector {
             index = Some(self.start(decided, &part, 0, names)?);
         }
 
-        let time = decided.outline.occurred;
-        let input = |values| Row::Input { time, values };
-        let mut current = input(decided.values);
+        let mut time = decided.outline.occurred;
+        let mut early_values;
+        let mut current = Row::Input { time, values: decided.values };
         // Work out whether the signal was addressed to this execution. A signal that changes the
         // customer also re-evaluates their other instances, which must not get its column values.
         let mut has_reached = part.instance.is_none() || !decided.outline.changes_customer;
@@ -156,6 +172,9 @@ impl ExecutionRowCollector {
         let mut may_have_reached = false;
         let mut waiting = Vec::new();
         let mut ends = None;
+        let is_addressed = |has_reached: bool, may_have_reached: bool| {
+            has_reached || may_have_reached && decided.is_first_journey_part(bytes, part.journey)
+        };
 
         for event in fields(bytes) {
             let event = event?;
@@ -182,9 +201,25 @@ impl ExecutionRowCollector {
                 REFUSED_FIELD if is_released_signal(current) => {
                     current = Row::Taken { is_refused: true }
                 }
-                REFUSED_FIELD => current = input(Values::default()),
+                REFUSED_FIELD => current = input_without_values(time),
+                CAUGHT_UP_FIELD => {
+                    if !is_addressed(has_reached, may_have_reached) && !is_released_signal(current)
+                    {
+                        current = input_without_values(time);
+                    }
+                    self.flush(index, current, &mut waiting);
+                    // Reports move the early signal to this point, so it may no longer overwrite
+                    // the inputs that arrived before it.
+                    if let Some(index) = index {
+                        self.all[index].overwritten.clear();
+                    }
+
+                    (time, early_values) = read_early_signal(what.bytes, &part, columns)?;
+                    current = Row::Input { time, values: Values(&early_values) };
+                    has_reached = true;
+                }
                 SIGNAL_WAITS_FIELD => {
-                    current = input(Values::default());
+                    current = input_without_values(time);
                     let mut values = Vec::new();
                     columns.evaluate_signal(what.bytes, &mut values)?;
                     for (column, text) in
@@ -212,11 +247,10 @@ impl ExecutionRowCollector {
             }
         }
 
-        let has_reached =
-            has_reached || may_have_reached && decided.is_first_journey_part(bytes, part.journey);
+        let has_reached = is_addressed(has_reached, may_have_reached);
         let had_ended = index.is_some_and(|index| self.all[index].ending != Ending::InProgress);
         if (had_ended || !has_reached) && !is_released_signal(current) {
-            current = input(Values::default());
+            current = input_without_values(time);
         }
 
         if part.has_events {
@@ -308,7 +342,12 @@ impl ExecutionRowCollector {
         header.write(&mut rows);
 
         self.indexes.insert((slot, part.run), self.all.len());
-        self.all.push(Execution { rows, idle_input: None, ending: Ending::InProgress });
+        self.all.push(Execution {
+            rows,
+            idle_input: None,
+            overwritten: Vec::new(),
+            ending: Ending::InProgress,
+        });
         Ok(self.all.len() - 1)
     }
 
@@ -397,6 +436,45 @@ impl ExecutionRowCollector {
             row.write(&mut self.moves);
         }
     }
+}
+
+/// Sets [`SHARED_SIGNAL_COLUMN`] for an encoded `v1::Signal`.
+pub(super) fn mark_shared_signal(
+    signal: &[u8],
+    arrived: i64,
+    values: &mut Vec<u8>,
+) -> Result<(), Unreadable> {
+    let source = xxh3_64_with_seed(field(signal, 2)?.bytes, arrived.cast_unsigned());
+    let id = xxh3_64_with_seed(field(signal, 1)?.bytes, source);
+    put_value(values, SHARED_SIGNAL_COLUMN, &format!("{id:x}"));
+    Ok(())
+}
+
+/// Returns the event time and the column values of the signal in an encoded `CaughtUp` event.
+fn read_early_signal(
+    event: &[u8],
+    part: &Part<'_>,
+    columns: &mut Columns<'_>,
+) -> Result<(i64, Vec<u8>), Unreadable> {
+    let early: v1::event::CaughtUp = decode(event)?;
+    let stated = early.signal.and_then(|signal| signal.time);
+    let time = stated.map_or(early.arrived, |time| time.min(early.arrived));
+
+    let signal = field(event, 1)?.bytes;
+    let mut values = Vec::new();
+    if early.repeated {
+        put_value(&mut values, REPEATED_SIGNAL_COLUMN, "true");
+    }
+    columns.evaluate_signal(signal, &mut values)?;
+    // Other instances may catch up on the same signal in other decisions.
+    if part.instance.is_some() {
+        mark_shared_signal(signal, early.arrived, &mut values)?;
+    }
+    Ok((time, values))
+}
+
+fn input_without_values(time: i64) -> Row<'static> {
+    Row::Input { time, values: Values::default() }
 }
 
 fn to_ending(ended: &v1::event::Ended) -> Ending {

@@ -20,6 +20,9 @@ pub const ENDING_COLUMN: usize = 1_001;
 /// A column of [`Row::Signal`] with the text `JOURNEY SPLIT`. It shows that the signal arrived
 /// after the customer passed that split, when both have times within the same second.
 pub const AFTER_SPLIT_COLUMN: usize = 1_002;
+/// The first column of a [`Row::Input`] whose signal the execution had received before, and has now
+/// caught up on.
+pub const REPEATED_SIGNAL_COLUMN: usize = 1_003;
 /// The values of the column [`ENDING_COLUMN`].
 pub const ENDINGS: [(&str, Ending); 4] = [
     ("p", Ending::InProgress),

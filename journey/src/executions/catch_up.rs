@@ -10,6 +10,7 @@
 //! Which signals are used is read from the timeline, so a signal that arrives in order stores
 //! nothing extra. `docs/decisions/0033-catching-up.md` gives the reasons.
 
+mod diagnosis;
 mod offers;
 pub(crate) mod precision;
 mod recall;
@@ -17,10 +18,12 @@ mod timer_time;
 mod usage;
 mod window;
 
+pub use diagnosis::{MissedMove, explain_signals_before_visit};
 pub use offers::predict_catch_up;
 pub(crate) use offers::{catch_up_after_start, decide_and_catch_up};
 pub use recall::RecalledHistory;
 pub(crate) use timer_time::timer_event_time;
+pub(crate) use usage::is_progress;
 pub use window::{CatchUpWindow, ResendPeriod};
 
 use crate::customers::notice::is_internal;

@@ -47,7 +47,7 @@ pub use command::check_outcome;
 use history::Replay;
 pub use membership::is_ended_by_edit;
 pub use migrate::migrate;
-pub(crate) use migrate::{replay_signal, simulate_migration};
+pub(crate) use migrate::{ReplayKind, replay_signal, simulate_migration};
 pub(crate) use moves::stalled_place;
 pub(crate) use out_of_order::SignalStanding;
 pub use release::state_after_backlog;
@@ -462,8 +462,8 @@ impl<'a> DecisionBuilder<'a> {
             ExecutionInput::Release => self.release_next_queued_input(),
         }
 
-        // Unrendered actions may render now: the value they lacked may be an action's result, or may
-        // have arrived during a hold.
+        // Unrendered actions may render now: the value they lacked may be an action's result, or
+        // may have arrived during a hold.
         let supplies = |event: &Event| {
             matches!(event.what, EventKind::Fact { .. } | EventKind::Resumed { .. })
         };

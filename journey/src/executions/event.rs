@@ -26,6 +26,21 @@ pub struct Event {
     pub what: EventKind,
 }
 
+impl Event {
+    /// The signal that the execution caught up on, which caused the events after this one.
+    pub fn early_signal(&self) -> Option<&EarlySignal> {
+        match &self.what {
+            EventKind::CaughtUp(early) => Some(early),
+            _ => None,
+        }
+    }
+
+    /// Whether the event refuses a signal because it is stale.
+    pub fn is_stale_refusal(&self) -> bool {
+        matches!(&self.what, EventKind::Refused { reason, .. } if reason.starts_with("stale:"))
+    }
+}
+
 #[derive(Clone, Debug, PartialEq)]
 pub enum EventKind {
     /// The execution started, with visit 1.

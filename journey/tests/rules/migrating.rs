@@ -148,7 +148,7 @@ impl Run {
         let moment = Moment::now(self.now);
         let events = migrate(versions, state, customer, &order, &filled, moment)
             .map_err(|refusal| refusal.text)?;
-        let predicted = preview(versions, state, customer, &filled, moment);
+        let predicted = preview(versions, state, customer, &filled, None, moment);
 
         self.reported = self.decisions.len();
         self.apply(None, events);

@@ -5,7 +5,7 @@ use sojourn_journey::executions::notes::NoteKey;
 use sojourn_proto::v1;
 
 /// One decision: a line for its cause, then one for each event.
-pub(super) fn entry_text(entry: &v1::TimelineEntry, named: bool) -> String {
+pub(super) fn entry_text(entry: &v1::TimelineEntry, named: bool, is_late: bool) -> String {
     let mut text = format!(
         "{}  {}",
         show::time(Some(entry.occurred)),
@@ -13,6 +13,9 @@ pub(super) fn entry_text(entry: &v1::TimelineEntry, named: bool) -> String {
     );
     if entry.at.abs_diff(entry.occurred) >= 1_000 {
         text.push_str(&format!("  (decided {})", show::time(Some(entry.at))));
+    }
+    if is_late {
+        text.push_str("  (arrived late)");
     }
     for part in &entry.parts {
         if named || entry.parts.len() > 1 {
@@ -123,7 +126,7 @@ fn failed_action_text(f: &v1::FailedInfo) -> String {
 
 pub(super) fn why_text(why: &v1::WhyResponse) -> String {
     let mut lines = vec![why.summary.clone()];
-    for note in [&why.refused_entry, &why.quota] {
+    for note in [&why.refused_entry, &why.quota].into_iter().chain(&why.out_of_order) {
         if !note.is_empty() {
             lines.push(format!("  {note}"));
         }
@@ -330,8 +333,8 @@ mod tests {
         let body = "       7  kept officer = \"Ada\"\n       8  moved accepted > offer_sent (signal, visit 5)";
         let head =
             "2011-09-30T22:38:44.546Z  signal bank.O_SENT e1  (decided 2011-09-30T22:38:45.000Z)";
-        assert_eq!(entry_text(&entry, false), format!("{head}\n{body}"));
-        assert_eq!(entry_text(&entry, true), format!("{head}\n    loan a-b-1\n{body}"));
+        assert_eq!(entry_text(&entry, false, false), format!("{head}\n{body}"));
+        assert_eq!(entry_text(&entry, true, false), format!("{head}\n    loan a-b-1\n{body}"));
 
         let json = json::timeline_entry_to_json(&entry);
         assert_eq!(json["parts"][0]["events"][1]["what"], "moved");

@@ -48,7 +48,7 @@ pub fn from_history(
 /// The entry cannot be read.
 pub fn from_entry(entry: v1::TimelineEntry, backfill: &mut Backfill) -> Result<(), Unreadable> {
     let at = Time(entry.at);
-    let occurred = Time(entry.occurred);
+
     let signal = match entry.cause.and_then(|cause| cause.cause) {
         Some(v1::timeline_entry::cause::Cause::Signal(sent)) => Some(signal_from_stored(sent)?),
         _ => None,
@@ -59,6 +59,7 @@ pub fn from_entry(entry: v1::TimelineEntry, backfill: &mut Backfill) -> Result<(
         .flat_map(|part| part.events)
         .map(|event| {
             let number = event.number;
+            let occurred = Time(event.occurred);
             event_from_stored(event, number, at, occurred)
         })
         .collect::<Result<Vec<Event>, _>>()?;

@@ -9,6 +9,8 @@ use crate::customers::waiting::run_hash;
 use crate::data::identifier::Origin;
 use crate::data::signal::{Identifier, Signal};
 use crate::data::time::Time;
+use crate::executions::event::Event;
+use crate::executions::execution::Execution;
 use crate::language::compiled::CompiledJourney;
 use crate::limits;
 use std::collections::BTreeMap;
@@ -100,6 +102,11 @@ impl RecalledHistory {
         {
             self.keep_signal(record, signal, at);
         }
+    }
+
+    /// Adds an execution's events in a decision that is only predicted.
+    pub(crate) fn add_predicted_events(&mut self, state: &Execution, events: &[Event]) {
+        self.steps.extend(TimelineStep::new(state.run_hash(), None, events));
     }
 
     fn reaches_instance(&self, signal: &Signal, at: Time) -> bool {

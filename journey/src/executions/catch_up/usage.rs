@@ -37,7 +37,7 @@ impl SignalRef {
 }
 
 /// Whether an event may let the execution use a signal that it could not use before.
-pub(super) fn is_progress(event: &Event) -> bool {
+pub(crate) fn is_progress(event: &Event) -> bool {
     matches!(
         event.what,
         EventKind::Started { .. }

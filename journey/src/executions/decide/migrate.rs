@@ -4,6 +4,7 @@
 mod actions;
 mod notes;
 mod progress;
+mod simulate;
 mod timers;
 
 use super::facts::{convert_to_kind, describe_kind};
@@ -15,13 +16,14 @@ use crate::executions::migration::backfill::{needs_signals, new_variables};
 use crate::executions::migration::{
     BackfilledValues, MigrationEvent, MigrationVersions, TimerChange, TimerFate, stage_named,
 };
-use crate::executions::owed::next_timer;
+
 use crate::feature::Feature;
-use crate::limits;
+
 use std::collections::{BTreeMap, BTreeSet};
 use timers::TimerTransfer;
 
-pub(crate) use progress::replay_signal;
+pub(crate) use progress::{ReplayKind, replay_signal};
+pub(crate) use simulate::simulate_migration;
 
 /// Decides a command to migrate. `filled` comes from a [`crate::executions::migration::Backfill`],
 /// if the new version needs one.
@@ -44,29 +46,6 @@ pub fn migrate(
         deciding.request_catch_up();
     }
     Ok(deciding.finish())
-}
-
-/// Like [`migrate`], but also fires the timers that would be due immediately, and reports what
-/// happens to each timer.
-pub(crate) fn simulate_migration(
-    versions: MigrationVersions<'_>,
-    state: &Execution,
-    customer: &Customer,
-    filled: &BackfilledValues,
-    moment: Moment,
-) -> Result<(Vec<TimerChange>, Vec<Event>), Refusal> {
-    let mut deciding = DecisionBuilder::new(versions.new, customer, state.clone(), moment);
-    let by = Attribution { actor: String::new(), reason: String::new() };
-    let timers = deciding.change_version(versions, state, filled, by)?;
-    deciding.reevaluate();
-    for _ in 0..limits::MAX_CONSECUTIVE_MOVES {
-        let due = next_timer(&deciding.state).filter(|timer| timer.due <= moment.at);
-        match due.cloned() {
-            Some(timer) if !deciding.must_queue_input() => deciding.fire(&timer),
-            _ => break,
-        }
-    }
-    Ok((timers, deciding.finish()))
 }
 
 impl MigrationVersions<'_> {

@@ -5,16 +5,17 @@ use super::counterparts::keeps_progress;
 use super::{Migration, MigrationVersions, stage_named};
 use crate::customers::customer::Customer;
 use crate::customers::plan::{Instance, instance_of};
+use crate::data::identifier::hash_of;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::data::value::Value;
-use crate::executions::decide::{Refusal, replay_signal};
+use crate::executions::decide::{Refusal, ReplayKind, replay_signal};
 use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::{Execution, Fact, RecentSignal};
 use crate::executions::notes::{NoteKey, Progress};
 use crate::language::compiled::{CompiledJourney, FactPath, Transition, Trigger, Variable};
 use crate::limits::RESERVED_APPLICATIONS;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 /// The values that the new version would have collected.
@@ -40,6 +41,9 @@ pub struct Backfill {
     scratch: Option<Execution>,
     /// The places of the triggers whose progress is rebuilt.
     rebuilt: Vec<String>,
+    /// A hash of each rebuilt trigger's place with each signal that it has counted. Catching up can
+    /// offer a signal again, but it counts once.
+    counted: BTreeSet<u64>,
     /// The signals that a hold had queued at this point in the timeline. They are replayed when
     /// they are released.
     waiting: VecDeque<Signal>,
@@ -73,7 +77,13 @@ impl Backfill {
 
         let mut scratch = execution.clone();
         scratch.visit.stage = migration.rename(&execution.visit.stage).to_owned();
-        scratch.facts.retain(|path, _| path.starts_with("action."));
+        scratch.facts.retain(|path, _| {
+            path.starts_with("action.")
+                || matches!(
+                    NoteKey::from_path(path),
+                    Some(NoteKey::StatedStart | NoteKey::FirstRun)
+                )
+        });
         scratch.vars.clear();
         scratch.patterns.clear();
         scratch.timers.clear();
@@ -85,6 +95,7 @@ impl Backfill {
             customer: customer.clone(),
             scratch: Some(scratch),
             rebuilt: rebuilt.iter().map(|way| way.place.clone()).collect(),
+            counted: BTreeSet::new(),
             waiting: VecDeque::new(),
             has_gaps: (customer.links.linked.iter())
                 .any(|link| link.at >= execution.visit.began.at),
@@ -97,14 +108,17 @@ impl Backfill {
 
     /// Adds one decision: the execution's events in it, and the signal that caused it, if any.
     pub fn record(&mut self, cause: Option<&Signal>, events: &[Event]) {
+        let is_stale = events.iter().any(Event::is_stale_refusal);
+        let first_offer = if is_stale { ReplayKind::Stale } else { ReplayKind::First };
         let is_put_aside = |event: &Event| {
             matches!(event.what, EventKind::Refused { .. } | EventKind::SignalWaits(_))
+                && !event.is_stale_refusal()
         };
         if let Some(signal) = cause
             && let Some(event) = events.first()
             && !events.iter().any(is_put_aside)
         {
-            self.replay(signal, event.at);
+            self.replay(signal, event.at, first_offer);
         }
         self.has_gaps |= cause.is_some_and(|signal| signal.history);
 
@@ -122,8 +136,13 @@ impl Backfill {
                 }
                 EventKind::SignalTaken => {
                     if let Some(signal) = self.waiting.pop_front() {
-                        self.replay(&signal, event.at);
+                        self.replay(&signal, event.at, first_offer);
                     }
+                }
+                EventKind::CaughtUp(early) => {
+                    let signal = Signal { time: Some(early.occurred()), ..early.signal.clone() };
+                    let kind = if early.is_repeat { ReplayKind::Repeat } else { ReplayKind::First };
+                    self.replay(&signal, event.at, kind);
                 }
                 _ => {}
             }
@@ -198,19 +217,29 @@ impl Backfill {
         if self.has_gaps { last.possible } else { last.certain }
     }
 
-    fn replay(&mut self, signal: &Signal, at: Time) {
-        let old = &self.old;
-        let new = &self.new;
-        let customer = &self.customer;
-        let triggers = if self.visit.1 { &self.rebuilt[..] } else { &[] };
-        self.scratch = self.scratch.take().map(|scratch| {
-            match instance_of(old, customer, signal, at) {
-                // The signal was for another instance, and is in this timeline only because it
-                // changed the customer.
-                Instance::Known(instance) if instance != scratch.instance => scratch,
-                _ => replay_signal(new, customer, scratch, triggers, signal, at),
+    fn replay(&mut self, signal: &Signal, at: Time, kind: ReplayKind) {
+        // A signal for another instance is in this timeline only because it changed the customer.
+        let instance = instance_of(&self.old, &self.customer, signal, at);
+        let Some(before) = self.scratch.take_if(
+            |scratch| !matches!(&instance, Instance::Known(other) if *other != scratch.instance),
+        ) else {
+            return;
+        };
+
+        let hash_at = |place: &str| hash_of(&[place, &signal.source, &signal.id]);
+        let mut places = if self.visit.1 { self.rebuilt.clone() } else { Vec::new() };
+        if kind == ReplayKind::Repeat {
+            places.retain(|place| !self.counted.contains(&hash_at(place)));
+        }
+        let patterns = before.patterns.clone();
+
+        let after = replay_signal(&self.new, &self.customer, before, &places, signal, at, kind);
+        for place in &places {
+            if after.patterns.get(place) != patterns.get(place) {
+                self.counted.insert(hash_at(place));
             }
-        });
+        }
+        self.scratch = Some(after);
     }
 }
 

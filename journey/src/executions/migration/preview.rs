@@ -1,10 +1,13 @@
 //! Predicts the effect of a migration on one execution.
 
 use super::{BackfilledValues, MigrationVersions};
+use crate::customers::contact::message::action_at;
 use crate::customers::customer::Customer;
+use crate::executions::catch_up::RecalledHistory;
 use crate::executions::decide::{Moment, Refusal, simulate_migration};
-use crate::executions::event::{Action, EventKind};
+use crate::executions::event::{Action, Event, EventKind};
 use crate::executions::execution::Execution;
+use crate::language::action_kind::Destination;
 use crate::language::compiled::{CompiledJourney, Deadline};
 use crate::language::place::{Part, Place};
 
@@ -27,7 +30,8 @@ pub struct TimerChange {
     pub fate: TimerFate,
 }
 
-/// The effect of a migration, including that of the timers that would be due immediately.
+/// The effect of a migration, including that of catching up and of the timers that would be due
+/// immediately.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Preview {
     /// The pending and new timers.
@@ -36,9 +40,50 @@ pub struct Preview {
     pub moves: bool,
     /// The actions that would run.
     pub actions: Vec<Action>,
+    /// Whether the execution would use signals that it has missed, at once or after its hold.
+    pub catches_up: bool,
 }
 
-/// Predicts a migration without changing anything.
+impl Preview {
+    /// Summarises the predicted events, which lead to the state `after`.
+    pub(crate) fn new(
+        compiled: &CompiledJourney,
+        timers: Vec<TimerChange>,
+        catches_up: bool,
+        events: Vec<Event>,
+        after: &Execution,
+    ) -> Preview {
+        let mut preview = Preview { timers, moves: false, actions: Vec::new(), catches_up };
+        for event in events {
+            match event.what {
+                EventKind::Moved { .. } | EventKind::Ended { .. } => preview.moves = true,
+                EventKind::Action(action) => {
+                    let is_overtaken = after.is_action_overtaken(event.number);
+                    if !(is_overtaken && is_withdrawn_if_overtaken(compiled, &action)) {
+                        preview.actions.push(action);
+                    }
+                }
+                _ => {}
+            }
+        }
+        preview
+    }
+}
+
+/// Whether an action is certainly an ordinary message. For a webhook, a call or an email to a fixed
+/// address, that depends on the recipient, so the plan assumes that they run.
+fn is_withdrawn_if_overtaken(compiled: &CompiledJourney, action: &Action) -> bool {
+    action_at(compiled, &action.place).is_some_and(|defined| {
+        let options = &defined.options;
+        let has_fixed_address = defined.to.as_ref().is_some_and(|to| to.is_plain());
+        defined.kind.goes_to(Destination::Relay)
+            && !options.internal.unwrap_or(has_fixed_address)
+            && options.only_in_stage.unwrap_or(!options.required)
+    })
+}
+
+/// Predicts a migration without changing anything. `history` is needed only if the migration
+/// [adds reordering](MigrationVersions::adds_reordering).
 ///
 /// # Errors
 /// The execution cannot be migrated.
@@ -47,18 +92,10 @@ pub fn preview(
     state: &Execution,
     customer: &Customer,
     filled: &BackfilledValues,
+    history: Option<RecalledHistory>,
     moment: Moment,
 ) -> Result<Preview, Refusal> {
-    let (timers, events) = simulate_migration(versions, state, customer, filled, moment)?;
-    let mut preview = Preview { timers, moves: false, actions: Vec::new() };
-    for event in events {
-        match event.what {
-            EventKind::Moved { .. } | EventKind::Ended { .. } => preview.moves = true,
-            EventKind::Action(action) => preview.actions.push(action),
-            _ => {}
-        }
-    }
-    Ok(preview)
+    simulate_migration(versions, state, customer, filled, history, moment)
 }
 
 /// Describes the timer at a place, such as ``after 14d, to `lost` ``.

@@ -175,6 +175,7 @@ fn event_size(event: &Event) -> usize {
         | EventKind::Kept { value, .. } => value.size(),
         EventKind::Action(action) => action.body.len(),
         EventKind::SignalWaits(signal) => signal.size(),
+        EventKind::CaughtUp(early) => early.signal.size(),
         _ => 0,
     }
 }

@@ -3,6 +3,7 @@
 //! record 19 explains the design.
 
 mod customers;
+mod early_signals;
 mod fallback;
 mod logs;
 mod messages;

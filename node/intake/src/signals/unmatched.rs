@@ -12,7 +12,7 @@ use sojourn_engine::shard::decision::{Decision, DecisionPart};
 use sojourn_engine::shard::queries::read::{self, ReadError};
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::identifier::{ExecutionId, Origin, customer_hash};
-use sojourn_journey::executions::event::EventKind;
+use sojourn_journey::executions::event::{Event, EventKind};
 use sojourn_node_journeys::executions::read_error_status;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::every_node::{self, PeerSelection};
@@ -26,6 +26,8 @@ use tonic::Status;
 
 /// The time limit for filling a page. After it, a short page is returned with a token to continue.
 const PAGE_TIME_LIMIT: Duration = Duration::from_secs(1);
+/// How many of a customer's decisions are searched for a later use of an unmatched signal.
+const MAX_LATER_DECISIONS: usize = 200;
 
 /// A log index, and a position within that entry.
 type RecordPosition = (u64, u32);
@@ -312,8 +314,43 @@ fn had_other_effect(decision: &Decision) -> bool {
     !decision.change.attributes.is_empty() || !decision.parts.iter().all(nothing)
 }
 
-/// Converts an entry for the API. With `nothing_at_all`, skips a signal that had an effect
-/// elsewhere.
+/// Whether the execution has since caught up on a signal that was unmatched when it arrived.
+fn was_caught_up(
+    shard: &Shard,
+    hash: u64,
+    execution: ExecutionId,
+    entry: &stored::UnmatchedSignal,
+) -> Result<bool, ReadError> {
+    let view = shard.view();
+    let Some(space) = view.workspace(&entry.workspace) else { return Ok(false) };
+    let journey = space.journeys.get(&entry.journey);
+    let versions = journey.into_iter().flat_map(|journey| journey.versions.values());
+    let may_be_offered =
+        versions.filter_map(|version| version.compiled.as_ref().ok()).any(|compiled| {
+            (compiled.reorder_within.is_some() || space.resend_period().is_some())
+                && compiled.catches_up_on(&entry.r#type)
+        });
+    if !may_be_offered {
+        return Ok(false);
+    }
+
+    let mut is_found = false;
+    let mut examined = 0;
+    read::records_while(shard, hash, entry.index, |record| {
+        let decision = Decision::decode(&record.bytes)?;
+        let parts = decision.parts.iter().filter(|part| decision.execution_id(part) == execution);
+        is_found |= parts
+            .flat_map(|part| &part.events)
+            .filter_map(Event::early_signal)
+            .any(|early| early.signal.id == entry.signal_id && early.signal.source == entry.source);
+        examined += 1;
+        Ok(!is_found && examined < MAX_LATER_DECISIONS)
+    })?;
+    Ok(is_found)
+}
+
+/// Converts an entry for the API, unless its signal was used later. With `nothing_at_all`, also
+/// skips a signal that had an effect elsewhere.
 fn entry_to_proto(
     shard: &Shard,
     from: stored::UnmatchedSignal,
@@ -325,6 +362,10 @@ fn entry_to_proto(
     let origin = origin_from_proto(from.origin.clone())?;
     let (began, run) = Origin::key_and_run(origin.as_deref(), &key, from.run);
     let id = ExecutionId::new(&from.workspace, began, &from.journey, from.instance.as_deref(), run);
+
+    if was_caught_up(shard, hash, id, &from)? {
+        return Ok(None);
+    }
 
     let decisions = read::decisions_at(shard, hash, from.index)?;
     let decision = decisions.into_iter().find(|d| match &d.cause {

@@ -6,6 +6,7 @@ pub(crate) mod filter;
 pub(crate) mod joined;
 pub mod list;
 pub(crate) mod ordered;
+pub(crate) mod out_of_order;
 mod queries;
 mod refusal;
 mod register;
@@ -71,6 +72,8 @@ fn why(found: &FoundExecution) -> Result<v1::WhyResponse, Status> {
             instance,
         );
         response.refused_entry = refusal.map_err(|e| read_error_status(&e))?.unwrap_or_default();
+    } else {
+        out_of_order::add_explanation(found, &compiled, &why, now, &mut response)?;
     }
 
     let view = found.shard.view();

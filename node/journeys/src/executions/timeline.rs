@@ -275,7 +275,10 @@ fn is_of_kind(
                     | Event::Ended { .. }
             )
         }),
-        v1::TimelineKind::Signals => matches!(decision.cause, Cause::Signal(_)),
+        v1::TimelineKind::Signals => {
+            matches!(decision.cause, Cause::Signal(_))
+                || events.any(|e| matches!(e, Event::CaughtUp(_)))
+        }
         v1::TimelineKind::Actions => {
             matches!(decision.cause, Cause::Action(_))
                 || events.any(|e| {
@@ -320,7 +323,7 @@ pub fn timeline_entry(
         decision: decision.id.to_string(),
         at: decision.at.0,
         occurred: decision.occurred.0,
-        cause: Some(cause_to_proto(&decision.cause)),
+        cause: Some(cause_to_proto(decision)),
         parts,
     }
 }
@@ -330,14 +333,25 @@ pub fn execution_id(decision: &Decision, part: &DecisionPart) -> ExecutionId {
     decision.execution_id(part)
 }
 
-fn cause_to_proto(cause: &stored::cause::Cause) -> v1::timeline_entry::Cause {
+/// Whether a release offers the signals that a merge or a migration left to catch up on.
+fn is_catch_up(release: &Decision) -> bool {
+    use sojourn_journey::executions::event::EventKind::Fact;
+    use sojourn_journey::executions::notes::NoteKey;
+    release.parts.iter().flat_map(|part| &part.events).any(|event| {
+        matches!(&event.what, Fact { path, .. } if NoteKey::from_path(path) == Some(NoteKey::CatchUp))
+    })
+}
+
+fn cause_to_proto(decision: &Decision) -> v1::timeline_entry::Cause {
     use stored::cause::Cause as From;
     use v1::timeline_entry::cause::Cause as To;
+    let cause = &decision.cause;
     let to = match cause {
         From::Signal(s) => To::Signal(s.clone()),
         From::Timer(t) => To::Timer(t.timer.clone().unwrap_or_default()),
         From::Command(c) => To::Command(format!("{} {}", c.kind, c.id)),
         From::Action(a) => To::Action(a.action),
+        From::Release(_) if is_catch_up(decision) => To::Other("check for missed signals".into()),
         From::Release(_) => To::Other("release".into()),
         From::Sweep(s) => To::Other(s.why.clone()),
         From::Link(step) => To::Other(describe(step).unwrap_or_default()),

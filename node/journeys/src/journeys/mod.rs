@@ -24,6 +24,7 @@ mod rollout;
 mod sender_warnings;
 mod stale_entries;
 mod state;
+mod stranded;
 pub mod template_values;
 pub mod templates;
 pub mod trial;

@@ -67,7 +67,7 @@ pub(crate) fn steps_from_history(
 
         for part in decision.parts.iter().filter(|p| p.journey == journey) {
             let execution = decision.execution_id(part).to_string();
-            found.add_results(&execution, &part.events, decision.at, decision.occurred);
+            found.add_results(&execution, &part.events, decision.at);
         }
         match decision.cause {
             Cause::Signal(signal) => found.add_signal(signal, decision.occurred, customer),
@@ -107,9 +107,9 @@ pub(crate) fn steps_from_timeline(
             let events = part
                 .events
                 .iter()
-                .map(|e| event_from_stored(e.clone(), e.number, at, occurred))
+                .map(|e| event_from_stored(e.clone(), e.number, at, Time(e.occurred)))
                 .collect::<Result<Vec<Event>, _>>()?;
-            found.add_results(&part.execution, &events, at, occurred);
+            found.add_results(&part.execution, &events, at);
         }
         match entry.cause.and_then(|cause| cause.cause) {
             Some(EntryCause::Signal(signal)) => found.add_signal(signal, occurred, customer),
@@ -159,12 +159,12 @@ impl RecordedSteps {
 
     /// Records the results of awaited actions. Each comes as long after its action as it originally
     /// did.
-    fn add_results(&mut self, execution: &str, events: &[Event], at: Time, occurred: Time) {
+    fn add_results(&mut self, execution: &str, events: &[Event], at: Time) {
         for event in events {
             match &event.what {
                 EventKind::Action(action) => {
                     if let Some(name) = action.awaited.clone() {
-                        let made = AwaitedAction { name, at, occurred };
+                        let made = AwaitedAction { name, at, occurred: event.occurred };
                         self.awaited.insert((execution.to_owned(), event.number), made);
                     }
                 }

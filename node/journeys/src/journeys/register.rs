@@ -1,7 +1,7 @@
 //! Registers the RPCs for journeys, drafts and endpoints.
 
 use super::endpoints::trial::{EndpointsService, MAX_CONCURRENT_TRIALS};
-use super::{JourneysService, drafts, endpoints, stale_entries};
+use super::{JourneysService, drafts, endpoints, stale_entries, stranded};
 use sojourn_node_runtime::jobs::Job;
 use sojourn_node_runtime::registry::Registry;
 use sojourn_node_runtime::rpcs;
@@ -17,6 +17,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         Deactivate => JourneysService::deactivate, CatalogOwner, JourneysPublish, check JourneysService::check_pause;
         Delete => JourneysService::delete, CatalogOwner, JourneysPublish, needs JourneyDeletion;
         Report => JourneysService::report, Receiver, ReportsRead;
+        GetStranded => stranded::count, Receiver, ReportsRead, needs EventOrder;
         GetDailyCounts => JourneysService::daily_counts, Receiver, ReportsRead, needs DailyCounts;
         PutEndpoint => JourneysService::put_endpoint, CatalogOwner, EndpointsWrite, check endpoints::definition::check_level;
         ListEndpoints => JourneysService::list_endpoints, Receiver, EndpointsRead;

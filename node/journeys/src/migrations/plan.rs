@@ -6,6 +6,7 @@ use super::{CheckedMigration, require_migration, validate};
 use crate::audiences::{audience_index, membership};
 use crate::executions::filter::{Filter, require_audiences, require_level};
 use crate::executions::list::walk;
+use crate::executions::out_of_order::MissedSignalReader;
 use crate::executions::{read_error_status, run_blocking_read};
 use crate::journeys::{JourneysService, find_published, reject_broadcast_journey};
 use sojourn_engine::owner::Shard;
@@ -161,7 +162,23 @@ impl Trial<'_> {
         };
 
         let versions = self.checked.versions();
-        match filled.and_then(|f| preview(versions, execution, &customer, &f, self.moment)) {
+        let reader = MissedSignalReader {
+            shard: self.shard,
+            hash,
+            record: known,
+            execution,
+            compiled: new,
+            now: self.moment.at,
+        };
+        let period = new.reorder_within.filter(|_| versions.adds_reordering());
+        let history = match period.map_or(Ok(None), |period| reader.read_within(period)) {
+            // A merged record is unavailable, so the execution counts as not examined.
+            Err(ReadError::Elsewhere) => return Ok(()),
+            history => history?,
+        };
+
+        match filled.and_then(|f| preview(versions, execution, &customer, &f, history, self.moment))
+        {
             Ok(preview) => {
                 let reaches_customer = |action: &Action| {
                     let defined = action_at(new, &action.place);

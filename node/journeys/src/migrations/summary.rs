@@ -34,6 +34,7 @@ impl MigrationSummary {
         self.totals.act_at_once += u64::from(!preview.actions.is_empty());
         self.totals.contacted_at_once += u64::from(contacts);
         self.totals.held += u64::from(is_held);
+        self.totals.catch_up += u64::from(preview.catches_up);
         for change in preview.timers {
             let key = (change.fate == TimerFate::Dropped, change.place);
             let row = self.timers.entry(key).or_default();
@@ -101,6 +102,7 @@ pub(super) fn merge(
         all.totals.act_at_once += part.act_at_once;
         all.totals.contacted_at_once += part.contacted_at_once;
         all.totals.held += part.held;
+        all.totals.catch_up += part.catch_up;
         all.totals.refused += part.refused;
         for stage in part.stages {
             *all.stages.entry(stage.stage).or_default() += stage.executions;

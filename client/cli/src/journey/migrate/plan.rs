@@ -81,6 +81,11 @@ fn effects_text(plan: &v1::PlanMigrationResponse) -> String {
         count(plan.contacted_at_once)
     )];
 
+    if plan.catch_up > 0 {
+        let executions = count(plan.catch_up);
+        lines
+            .insert(0, format!("{executions} would catch up on signals that arrived out of order"));
+    }
     if plan.held > 0 {
         let held = count(plan.held);
         lines.push(format!("{held} on hold may move or act when resumed"));
@@ -127,6 +132,6 @@ pub(super) fn plan_to_json(
         "move_at_once": plan.move_at_once, "act_at_once": plan.act_at_once,
         "contacted_at_once": plan.contacted_at_once, "held": plan.held, "refused": plan.refused,
         "refusals": plan.refusals.iter().map(refusal).collect::<Vec<_>>(),
-        "missing_shards": plan.missing_shards, "losses": plan.losses,
+        "missing_shards": plan.missing_shards, "losses": plan.losses, "catch_up": plan.catch_up,
     })
 }

@@ -9,8 +9,19 @@ use crate::executions::execution::{Execution, RecentSignal};
 use crate::language::compiled::{CompiledJourney, Transition, Trigger};
 use std::mem::discriminant;
 
-/// Gives `state` the facts and variables of a signal that arrived at `at`, and counts the signal
-/// towards the triggers at `places`. Nothing moves or acts, and no period of absence runs out.
+/// How the execution originally took a replayed signal.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ReplayKind {
+    First,
+    /// It caught up on a signal that had already set its values.
+    Repeat,
+    /// It refused the signal as stale.
+    Stale,
+}
+
+/// Gives `state` the facts and variables of a signal that was processed at `at`, and counts the
+/// signal towards the triggers at `places`. Nothing moves or acts, and no period of absence runs
+/// out.
 pub(crate) fn replay_signal(
     compiled: &CompiledJourney,
     customer: &Customer,
@@ -18,13 +29,25 @@ pub(crate) fn replay_signal(
     places: &[String],
     signal: &Signal,
     at: Time,
+    replay: ReplayKind,
 ) -> Execution {
     let mut deciding = DecisionBuilder::new(compiled, customer, state, Moment::of(signal, at));
-    deciding.update_facts(signal);
+    let is_repeat = replay == ReplayKind::Repeat;
+    let is_stale = replay == ReplayKind::Stale || deciding.stale_reason(signal).is_some();
+    let age = deciding.state.started.occurred.since(deciding.occurred);
+    let is_too_old = is_stale && age > compiled.lookback;
+    if !is_repeat && !is_too_old {
+        deciding.update_facts(signal);
+    }
+    if is_stale {
+        return deciding.state;
+    }
 
     let ways = deciding.stage().into_iter().flat_map(|s| &s.transitions);
     for way in ways.filter(|way| places.contains(&way.place)) {
-        deciding.observe_activity(way, signal);
+        if !is_repeat {
+            deciding.observe_activity(way, signal);
+        }
         let Trigger::Absent { kind, after: None, .. } = &way.trigger else {
             deciding.advance_trigger(way, signal);
             continue;

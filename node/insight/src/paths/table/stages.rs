@@ -1,6 +1,7 @@
 //! Builds the log that has a case for each execution of a journey.
 
 use super::customers::{CustomerRecord, Customers};
+use super::early_signals::{is_repeated_signal, move_early_signals};
 use super::records::Records;
 use super::source::StageSource;
 use super::writer::LogWriter;
@@ -160,6 +161,26 @@ pub(super) fn decode_ending(mut values: Values<'_>) -> Ending {
 
 /// Writes the events of one execution.
 fn write_visits(writer: &mut LogWriter<'_>, pieces: &[ExecutionFragment<'_>], with_details: bool) {
+    let rows = || pieces.iter().flat_map(|piece| piece.rows().map(move |row| (piece, row)));
+
+    // Few executions have caught up, so assume that this one has not, and start again if it has.
+    let mut has_caught_up = false;
+    let in_order = rows().take_while(|(_, row)| {
+        has_caught_up = matches!(row, Row::Input { values, .. } if is_repeated_signal(*values));
+        !has_caught_up
+    });
+    write_rows(writer, in_order, with_details);
+    if has_caught_up {
+        write_rows(writer, move_early_signals(rows()).into_iter(), with_details);
+    }
+}
+
+/// Starts a case, and fills it from an execution's rows.
+fn write_rows<'p, 'a: 'p>(
+    writer: &mut LogWriter<'_>,
+    rows: impl Iterator<Item = (&'p ExecutionFragment<'a>, Row<'a>)>,
+    with_details: bool,
+) {
     writer.start_case();
     let mut waiting: VecDeque<(i64, Values<'_>)> = VecDeque::new();
     // Details come after all visits of their time.
@@ -168,61 +189,55 @@ fn write_visits(writer: &mut LogWriter<'_>, pieces: &[ExecutionFragment<'_>], wi
     let mut latest = i64::MIN;
     let mut current = None;
 
-    for piece in pieces {
+    for (piece, row) in rows {
         let step = |writer: &mut LogWriter<'_>, name, time| {
             let activity = writer.activity(piece.member.name_index(name))?;
             Some(Step { activity, time, start: time })
         };
-        for row in piece.rows() {
-            match row {
-                Row::Input { time, values } => writer.start_signal(time, values),
-                Row::Waiting { time, values } => waiting.push_back((time, values)),
-                Row::Taken { is_refused } => {
-                    let (time, values) =
-                        waiting.pop_front().filter(|_| !is_refused).unwrap_or_default();
-                    writer.start_signal(time, values);
-                }
-                Row::Variable(values) => {
-                    writer.set_signal_values(values);
-                    writer.ending = writer.ending.max(decode_ending(values));
-                }
-                Row::Repeated(column) => writer
-                    .column(column as usize)
-                    .into_iter()
-                    .for_each(|c| writer.rows.repeat_previous_value(c)),
-                Row::Cleared(column) => {
-                    writer.column(column as usize).into_iter().for_each(|c| writer.rows.clear(c))
-                }
-                Row::Visit { name, time, is_caused } => {
-                    // Stages keep the order in which they were entered, even if a late signal
-                    // caused a move.
-                    latest = latest.max(time);
-                    let Some(step) = step(writer, name, latest) else {
-                        continue;
-                    };
-                    while let Some(detail) = details.pop_front_if(|detail| detail.time < latest) {
-                        writer.rows.add_without_values(detail);
-                    }
-                    current = Some(writer.rows.steps_mut().len());
-                    if is_caused {
-                        writer.rows.add(step)
-                    } else {
-                        writer.rows.add_without_values(step)
-                    }
-                }
-                Row::Detail { name, time } if with_details => {
-                    let earliest = details.back().map_or(latest, |last| last.time);
-                    details.extend(step(writer, name, time.max(earliest)));
-                }
-                Row::Continued(name) => {
-                    if let Some(step) = step(writer, name, latest)
-                        && let Some(at) = current
-                    {
-                        writer.rows.steps_mut()[at].activity = step.activity;
-                    }
-                }
-                _ => {}
+        match row {
+            Row::Input { time, values } => writer.start_signal(time, values),
+            Row::Waiting { time, values } => waiting.push_back((time, values)),
+            Row::Taken { is_refused } => {
+                let (time, values) =
+                    waiting.pop_front().filter(|_| !is_refused).unwrap_or_default();
+                writer.start_signal(time, values);
             }
+            Row::Variable(values) => {
+                writer.set_signal_values(values);
+                writer.ending = writer.ending.max(decode_ending(values));
+            }
+            Row::Repeated(column) => writer
+                .column(column as usize)
+                .into_iter()
+                .for_each(|c| writer.rows.repeat_previous_value(c)),
+            Row::Cleared(column) => {
+                writer.column(column as usize).into_iter().for_each(|c| writer.rows.clear(c))
+            }
+            Row::Visit { name, time, is_caused } => {
+                // Stages keep the order in which they were entered, even if a late signal
+                // caused a move.
+                latest = latest.max(time);
+                let Some(step) = step(writer, name, latest) else {
+                    continue;
+                };
+                while let Some(detail) = details.pop_front_if(|detail| detail.time < latest) {
+                    writer.rows.add_without_values(detail);
+                }
+                current = Some(writer.rows.steps_mut().len());
+                if is_caused { writer.rows.add(step) } else { writer.rows.add_without_values(step) }
+            }
+            Row::Detail { name, time } if with_details => {
+                let earliest = details.back().map_or(latest, |last| last.time);
+                details.extend(step(writer, name, time.max(earliest)));
+            }
+            Row::Continued(name) => {
+                if let Some(step) = step(writer, name, latest)
+                    && let Some(at) = current
+                {
+                    writer.rows.steps_mut()[at].activity = step.activity;
+                }
+            }
+            _ => {}
         }
     }
 

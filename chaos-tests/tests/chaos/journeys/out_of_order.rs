@@ -1,0 +1,118 @@
+//! What reports, explanations and migration plans say about signals that arrived out of order.
+
+use crate::support::{customer, ensure_contains, publish, send, signal, until_execution};
+use anyhow::{Result, ensure};
+use jiff::{SignedDuration, Timestamp};
+use serde_json::{Value, json};
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_client::{Client, Paths};
+
+const KEY: &str = "reorder_within: 3d";
+
+fn order_journey(name: &str, keys: &str) -> String {
+    format!(
+        r#"
+journey: {name}
+{keys}
+entry: [{{ on: {name}.order.placed }}]
+stages:
+  - {{ stage: placed, transitions: [{{ to: paid, on: {name}.order.paid }}] }}
+  - stage: paid
+    enter: [{{ email: {{ to: "{{{{ customer.id }}}}@example.org", subject: Soon, text: Soon }} }}]
+    transitions: [{{ to: shipped, on: {name}.order.shipped }}]
+  - {{ stage: shipped, transitions: [{{ to: done, on: {name}.order.rated }}] }}
+  - {{ stage: done, end: converted }}
+"#
+    )
+}
+
+/// Sends signals such as `paid2`, which occurred at minute 2. Only a parcel has a `weight`.
+async fn send_all(client: &Client, journey: &str, who: &str, arrivals: &str) -> Result<()> {
+    let start: Timestamp = "2025-03-03T10:00:00Z".parse()?;
+    for id in arrivals.split(' ') {
+        let (step, minute) = id.split_at(id.len() - 1);
+        let data = if step == "shipped" { json!({ "weight": 7 }) } else { json!({}) };
+        let sent = signal(&format!("{journey}.order.{step}"), &customer(who), id);
+        let time = start + SignedDuration::from_mins(minute.parse()?);
+        send(client, sent.time(time).data(&data)?).await?;
+    }
+    Ok(())
+}
+
+fn words(line: &str) -> Vec<&str> {
+    line.split(' ').collect()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_stranded_customer_is_counted_explained_and_freed_by_a_migration() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let client = server.client()?;
+    let cli = server.commands();
+    let run = async |line: &str| cli.expect_exit(0, &words(line)).await;
+    publish(&client, &order_journey("shop", "")).await?;
+    send_all(&client, "shop", "ann", "placed1 shipped3 paid2").await?;
+    // Bob's parcel really did precede his payment.
+    send_all(&client, "shop", "bob", "placed1 shipped2 paid3").await?;
+
+    let report = cli.json(&words("journey report shop")).await?;
+    let stranded = &report["stranded"];
+    ensure!([&stranded["customers"], &stranded["recoverable"]] == [1, 1], "{report}");
+    let why = run("execution why --customer id=ann --journey shop").await?;
+    ensure_contains(&why, "would have moved the customer to `shipped`; add `reorder_within`")?;
+
+    publish(&client, &order_journey("shop", KEY)).await?;
+    let migrate = "journey migrate shop --from 1 --to 2";
+    let plan = cli.json(&words(migrate)).await?;
+    let counts = ["executions", "catch_up", "move_at_once"].map(|key| &plan[key]);
+    ensure!(counts == [2, 1, 1], "{plan}");
+    run(&format!("{migrate} --reason fix --yes --wait")).await?;
+    until_execution(&client, &customer("ann"), "shop", "catches up", |e| e.stage == "shipped")
+        .await?;
+
+    ensure!(client.stranded("shop", None).await?.customers == 0);
+    let timeline = run("execution timeline --customer id=ann --journey shop").await?;
+    ensure_contains(&timeline, "caught up on signal shop.order.shipped shipped3")?;
+    let late = Vec::from_iter(timeline.lines().filter(|line| line.contains("arrived late")));
+    ensure!(late.len() == 1 && late[0].contains("paid2"), "{timeline}");
+    let why = run("execution why --customer id=bob --journey shop").await?;
+    ensure_contains(&why, "`shop.order.shipped` has arrived but does not count")?;
+    let unmatched = run("signal unmatched --journey shop").await?;
+    ensure!(unmatched.contains("id=bob") && !unmatched.contains("id=ann"), "{unmatched}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn reports_and_backfilled_values_are_the_same_in_any_order_of_arrival() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let client = server.client()?;
+    let cli = server.commands();
+    let config = r#"{"measure": "event.weight", "pivot": {"rows": "activity"}}"#;
+
+    let mut in_order = None;
+    for (journey, arrivals) in [
+        ("ordered", "placed1 paid2 shipped5"),
+        ("swapped", "placed1 shipped5 paid2"),
+        ("reversed", "shipped5 paid2 placed1"),
+    ] {
+        publish(&client, &order_journey(journey, KEY)).await?;
+        send_all(&client, journey, journey, arrivals).await?;
+
+        let stages = client.report(journey, None).await?.stages;
+        ensure!([stages[0].mean_seconds, stages[1].mean_seconds] == [60.0, 180.0], "{stages:?}");
+        let paths = Paths::Stages { journey, version: 0 };
+        let report = client.path_report("totals,pivot", config, paths).await?.report;
+        let report: Value = serde_json::from_str(&report)?;
+        ensure!(report["totals"]["value"]["sum"] == 7.0, "{report}");
+        let expected = in_order.get_or_insert_with(|| report.clone());
+        ensure!(report == *expected, "{arrivals}: {report}, not {expected}");
+
+        let total = "variables: { total: { type: number, from: 'vars.?total.orValue(0) + signal.data.weight' } }";
+        publish(&client, &order_journey(journey, &format!("{KEY}\n{total}"))).await?;
+        let execution = format!("--customer id={journey} --journey {journey}");
+        cli.expect_exit(0, &words(&format!("execution migrate {execution} --to 2 --reason sum")))
+            .await?;
+        let shown = cli.json(&words(&format!("execution show {execution}"))).await?;
+        ensure!(shown["variables"]["total"] == 7.0, "{arrivals}: {shown}");
+    }
+    Ok(())
+}

@@ -1,0 +1,123 @@
+//! Finds what an execution has missed because its signals arrived out of order.
+
+use super::{FoundExecution, read_error_status};
+use sojourn_engine::owner::Shard;
+use sojourn_engine::past::recall;
+use sojourn_engine::shard::queries::read::ReadError;
+use sojourn_engine::shard::replica::customer::CustomerState;
+use sojourn_journey::data::time::{Span, Time};
+use sojourn_journey::executions::catch_up::{
+    CatchUpWindow, MissedMove, RecalledHistory, explain_signals_before_visit,
+};
+use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::executions::why::Explanation;
+use sojourn_journey::feature::Feature;
+use sojourn_journey::language::compiled::CompiledJourney;
+use sojourn_proto::v1;
+use std::sync::Arc;
+use tonic::Status;
+
+/// Reads the signals that one running execution may have missed. Its methods block.
+pub(crate) struct MissedSignalReader<'a> {
+    pub shard: &'a Shard,
+    pub hash: u64,
+    pub record: &'a CustomerState,
+    pub execution: &'a Execution,
+    /// The version whose rules apply.
+    pub compiled: &'a Arc<CompiledJourney>,
+    pub now: Time,
+}
+
+impl MissedSignalReader<'_> {
+    /// Reads the signals that arrived within a period before now; `None` if none of them matters.
+    pub fn read_within(&self, period: Span) -> Result<Option<RecalledHistory>, ReadError> {
+        self.read(self.window(period))
+    }
+
+    /// The move that the execution has missed, however long ago.
+    pub fn missed_move(&self) -> Result<Option<MissedMove>, ReadError> {
+        self.missed_move_within(self.now.since(self.execution.started.occurred))
+    }
+
+    /// The move that catching up over this period would make.
+    pub fn missed_move_within(&self, period: Span) -> Result<Option<MissedMove>, ReadError> {
+        // Most customers have no relevant signal after their visit began, which memory can tell.
+        let customer = &self.record.customer;
+        let mut since_visit = self.window(period);
+        since_visit.occurred_after = self.execution.visit.began.occurred;
+        let probe = self.empty_history(since_visit);
+        if customer.links.linked.is_empty()
+            && !recall::may_have_needed_signal(&self.shard.context, self.record, &probe)
+        {
+            return Ok(None);
+        }
+
+        let Some(history) = self.read_within(period)? else { return Ok(None) };
+        Ok(MissedMove::find(self.compiled, self.execution, customer, &history, self.now))
+    }
+
+    fn explain(&self, why: &Explanation, response: &mut v1::WhyResponse) -> Result<(), ReadError> {
+        if let Some(missed) = self.missed_move()? {
+            response.stranded = self.compiled.reorder_within.is_none();
+            response.out_of_order.push(missed.describe(self.compiled, self.now));
+        }
+
+        let Some(period) = self.compiled.reorder_within else { return Ok(()) };
+        let since = self.execution.visit.began.occurred.plus(Span(-period.0));
+        let mut window = CatchUpWindow::for_prediction(self.execution, since);
+        window.occurred_after = since;
+        window.decided_after = since;
+        if let Some(history) = self.read(window)? {
+            let unused = explain_signals_before_visit(self.compiled, self.execution, why, &history);
+            response.out_of_order.extend(unused);
+        }
+        Ok(())
+    }
+
+    fn window(&self, period: Span) -> CatchUpWindow {
+        CatchUpWindow::for_prediction(self.execution, self.now.plus(Span(-period.0)))
+    }
+
+    fn read(&self, window: CatchUpWindow) -> Result<Option<RecalledHistory>, ReadError> {
+        let history = self.empty_history(window);
+        recall::read_all_records(&self.shard.context, self.hash, self.record, history)
+    }
+
+    fn empty_history(&self, window: CatchUpWindow) -> RecalledHistory {
+        let customer = self.record.customer.clone();
+        RecalledHistory::new(
+            window,
+            self.compiled.clone(),
+            customer,
+            self.execution.instance.clone(),
+        )
+    }
+}
+
+/// Fills `out_of_order` and `stranded` in the explanation of a running execution.
+pub(super) fn add_explanation(
+    found: &FoundExecution,
+    compiled: &Arc<CompiledJourney>,
+    why: &Explanation,
+    now: Time,
+    response: &mut v1::WhyResponse,
+) -> Result<(), Status> {
+    let FoundExecution { shard, hash, customer: record, execution, .. } = found;
+    if !shard.context.has(Feature::EventOrder) {
+        return Ok(());
+    }
+
+    let remark = if execution.awaits_catch_up() {
+        "because of a merge or a migration, the execution will catch up on missed signals as soon as it continues"
+    } else {
+        let reader = MissedSignalReader { shard, hash: *hash, record, execution, compiled, now };
+        match reader.explain(why, response) {
+            Err(ReadError::Elsewhere) => {
+                "signals that arrived out of order were not checked, because a merged record is unavailable"
+            }
+            result => return result.map_err(|error| read_error_status(&error)),
+        }
+    };
+    response.out_of_order.push(remark.to_owned());
+    Ok(())
+}
