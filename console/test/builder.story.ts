@@ -163,7 +163,9 @@ describe("the builder", () => {
       await user.open(address);
       const { page } = user;
       await user.click(user.button("Code"));
-      await codeEditor(page).getByText("within: 3d").click();
+      await codeEditor(page)
+        .getByText(/\bwithin: 3d/)
+        .click();
       await page.keyboard.press("End");
       await page.keyboard.press("Enter");
       await page.keyboard.type("wen");
@@ -172,7 +174,7 @@ describe("the builder", () => {
       await user.click(user.button("Canvas"));
       await row(page, "applied", 2).locator('[title*="wen"]').waitFor();
       await user.click(user.button("1 problem"));
-      await user.click(user.button(/^Line 39 wen /));
+      await user.click(user.button(/^Line 40 wen /));
       await codeEditor(page).getByText("wen").waitFor();
       await page.keyboard.press("Control+s");
       await user.sees(/Draft saved at/);

@@ -87,6 +87,7 @@ test("an abandoned cart journey that emails every three days until purchase is b
   expect(await liveJourney(workspace, "abandoned_cart")).toEqual({
     journey: "abandoned_cart",
     title: "Abandoned cart",
+    reorder_within: "3d",
     reentry: { wait: "1w" },
     entry: [{ on: "cart.updated", where: "signal.data.total > 20" }],
     exit: [{ on: "cart.emptied", outcome: "cart_emptied" }],
@@ -150,6 +151,7 @@ test(
 
     await block("Act and stay").click();
     await enter(panel, "Signal", "webinar.moved");
+    await button(panel, "Update starts too").click();
     await choose(panel, "Add to actions on transition", "Send email");
     await enter(panel, "Subject", "New date");
     await enter(panel, "Message", "The webinar has moved.");
@@ -206,7 +208,8 @@ test(
       journey: "webinar_2027",
       title: "Webinar 2027",
       zone: "Europe/Amsterdam",
-      variables: { starts: { type: "time", from: "signal.data.starts" } },
+      reorder_within: "3d",
+      variables: { starts: { type: "time", from: "signal.data.starts", on: ["webinar.registered", "webinar.moved"] } },
       entry: [{ on: "webinar.registered" }],
       stages: [
         {
@@ -352,6 +355,7 @@ test(
     expect(await liveJourney(workspace, "loan")).toEqual({
       journey: "loan",
       title: "Loan",
+      reorder_within: "3d",
       entry: [
         {
           on: "loan.applied",

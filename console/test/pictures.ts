@@ -144,7 +144,7 @@ test("screenshots of every page with data", { timeout: 600_000 }, () =>
   withFreshServer(async ({ api, page }) => {
     await seed(api, receiver, { crowd: 2_000, applications: 400 });
     const { text, tests } = await api.journeys.get({ workspace, journey: "loan" });
-    const draft = { text: text.replace("within: 3d", "within: 5d"), tests, baseVersion: 1, actor: "Kim" };
+    const draft = { text: text.replace(" within: 3d", " within: 5d"), tests, baseVersion: 1, actor: "Kim" };
     await api.journeys.putDraft({ workspace, journey: "loan", ...draft });
     for (const [name, asked] of savedReports) {
       await api.views.put({ workspace, name, address: `/paths#view=figures&${asked}`, actor: "Kim" });

@@ -10,7 +10,7 @@ import { Notice } from "./notice";
 import { ErrorBox } from "./panel";
 import { MutedText, LoadingSkeleton } from "./text";
 
-type CountKey = "executions" | "examined" | "moveAtOnce" | "actAtOnce" | "contactedAtOnce" | "held";
+type CountKey = "executions" | "examined" | "moveAtOnce" | "actAtOnce" | "contactedAtOnce" | "held" | "catchUp";
 const timerOutcomes = [
   ["kept", "kept"],
   ["rescheduled", "rescheduled"],
@@ -115,6 +115,8 @@ function MigrationEffects({ plan, from = 0, to, title }: Props & { plan: Migrati
         </dl>
       )}
       <Notice tone={isQuiet && !isPartial ? "good" : "warn"}>
+        {plan.catchUp > 0n &&
+          `${pluralise(plan.catchUp, "customer")} would catch up on signals that arrived out of order. `}
         {isQuiet
           ? "Nobody would move or be contacted immediately."
           : `Straight away, ${formatNumber(plan.moveAtOnce)} would move, ${formatNumber(plan.actAtOnce)} would run actions and ` +

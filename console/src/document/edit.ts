@@ -179,6 +179,7 @@ const KEY_ORDER: Record<"journey" | "stage" | "transition" | "rule" | "deadline"
     "identify_by",
     "instance_key",
     "lookback",
+    "reorder_within",
     "topic",
     "reentry",
     "variables",

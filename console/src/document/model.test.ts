@@ -62,7 +62,7 @@ test("deadlines are numbered after transitions", () => {
 
 test("a text offset resolves to its stage and transition", () => {
   const loan = journey(colourExample);
-  const found = locateOffset(loan, colourExample.indexOf("within: 3d"));
+  const found = locateOffset(loan, colourExample.indexOf(" within: 3d"));
   expect([found?.stage.name, found?.way?.to]).toEqual(["applied", "nudged"]);
   expect(locateOffset(loan, 0)).toBeUndefined();
 });

@@ -4,7 +4,7 @@ import { toMicros, setClockSettings } from "../../format/times";
 import { type TimelineEntry, TimelineEntrySchema } from "../generated/sojourn/v1/executions_pb";
 import { MessageRecordSchema } from "../generated/sojourn/v1/message_events_pb";
 import { Status } from "../generated/sojourn/v1/types_pb";
-import { groupByDay, timelineItems, attributeSource } from "./timeline";
+import { describeEffect, groupByDay, timelineItems, attributeSource } from "./timeline";
 import { plainTimelineItems } from "./timeline-plain";
 
 beforeAll(() => setClockSettings({ locale: "en-GB", zone: "UTC" }));
@@ -51,6 +51,53 @@ test("the timeline groups a cause with its effects, and lists the newest entry f
     { text: "Applied → Nudged → Abandoned; Status set to Lost; send email", tone: "plain" },
   ]);
 });
+
+const move = (from: string, to: string) => ({ what: { case: "moved", value: { from, to } } }) as const;
+const refusal = (reason: string) => ({ what: { case: "refused", value: { reason } } }) as const;
+const unmatched = { what: { case: "unmatched", value: {} } } as const;
+
+test("swapped signals are marked as early and late, and each move is credited to its own signal", () => {
+  const shipped = signal("shipped", { id: "3" });
+  const caughtUp = { what: { case: "caughtUp", value: { signal: shipped.value } } } as const;
+  const items = plainTimelineItems(
+    [
+      entry(1, signal("placed", { id: "3", source: "shop" }), [
+        { what: { case: "started", value: { stage: "placed" } } },
+      ]),
+      entry(3, shipped, [unmatched]),
+      entry(2, signal("paid", { id: "2" }), [move("placed", "paid"), caughtUp, move("paid", "shipped")]),
+    ],
+    noJourney,
+  );
+  expect(items.map(({ title, arrival }) => [title, arrival])).toEqual([
+    ["shipped", "early"],
+    ["paid", "late"],
+    ["placed", undefined],
+  ]);
+  expect(items[1]?.effects.map((effect) => describeEffect(effect, () => "Parcel sent"))).toEqual([
+    "Placed → Paid",
+    "caught up on “Parcel sent”, which arrived early: Paid → Shipped",
+  ]);
+});
+
+test("without catching up, a signal is late only if a newer one has affected the execution", () => {
+  const arrivalAfter = (events: Events) =>
+    timelineItems([entry(3, signal("b"), events), entry(2, signal("a"), [move("x", "y")])], noJourney)[1]?.arrival;
+  expect(arrivalAfter([move("w", "x")])).toBe("late");
+  expect(arrivalAfter([unmatched])).toBeUndefined();
+});
+
+test.each([
+  ["stale: this signal occurred at 1, before the run started at 2", "entered the journey"],
+  ["stale: this signal occurred at 1, and would undo the move to `paid` that `a.b` caused at 2", "moved to Paid"],
+])("a signal that is refused with “%s” is explained in plain words", (reason, since) =>
+  expect(timelineItems([entry(1, signal("failed"), [refusal(reason)])], noJourney)).toMatchObject([
+    {
+      arrival: "stale",
+      effects: [{ text: `no move, because it happened before the customer ${since}`, tone: "warn" }],
+    },
+  ]),
+);
 
 test("an action's attempts collapse into one line with the final outcome", () => {
   const attempted = { what: { case: "attempted", value: { action: 3n, attempt: 1, error: "503" } } } as const;

@@ -9,10 +9,11 @@ import { formatTimePhrase, dayKey } from "../../format/times";
 import type { ExecutionEvents, TimelineEntry } from "../generated/sojourn/v1/executions_pb";
 import { type Event, Status } from "../generated/sojourn/v1/types_pb";
 import { type ActionLabels, actionName, describeAction } from "./actions";
+import { type Arrival, classifyArrivals, splitAtCatchUps } from "./arrival";
 import { toStatusKeyword } from "./list";
 import { ATTRIBUTE_EDIT_SIGNAL } from "../signals/signals";
 import { readJson, formatPlainValue, formatProtoValue } from "../core/values";
-import { changesIdentity, isImportSkip } from "../core/legacy";
+import { changesIdentity, decodeStaleReason, isImportSkip } from "../core/legacy";
 
 export type Tone = "bad" | "warn" | "good" | "plain" | "quiet";
 
@@ -22,6 +23,8 @@ export interface JourneyEffect {
   execution: string;
   text: string;
   tone: Tone;
+  /** The type of the signal that caused this, if it is not the item's own but one that had arrived early. */
+  earlySignal?: string;
   /** Nothing happened in this journey. */
   empty: boolean;
 }
@@ -31,6 +34,8 @@ export interface TimelineItem {
   at: bigint;
   /** When the event was processed, if that was noticeably later than it occurred. */
   decidedAt?: bigint;
+  /** Set if the item is a signal that arrived out of order. */
+  arrival?: Arrival;
   /** Who caused the event: an application, the clock or a person. */
   source: string;
   sourceKind: "application" | "clock" | "person" | "action" | "email" | "server";
@@ -153,8 +158,12 @@ function describeEvent(
         outcome === "converted" ? "good" : "plain",
       );
     }
-    case "refused":
-      return toPhrase(`refused: ${what.value.reason}`, "bad");
+    case "refused": {
+      const stale = decodeStaleReason(what.value.reason);
+      if (!stale) return toPhrase(`refused: ${what.value.reason}`, "bad");
+      const since = stale.stage === undefined ? "entered the journey" : `moved to ${title(stale.stage)}`;
+      return toPhrase(`no move, because it happened before the customer ${since}`, "warn");
+    }
     case "retried":
       return toPhrase(`${actionOf(what.value.action).name} retried${describeActor(what.value.by)}`);
     case "claimed": {
@@ -195,24 +204,25 @@ function joinMoves(events: readonly Event[], title: (stage: string) => string): 
 const worstTone = (tones: Tone[]): Tone =>
   (["bad", "warn", "good", "plain"] as const).find((tone) => tones.includes(tone)) ?? "quiet";
 
-function toJourneyEffect(part: ExecutionEvents, telling: WordingContext): JourneyEffect {
+/** Describes `events`, which are those of `part` that one signal or other cause led to. */
+function toJourneyEffect(part: ExecutionEvents, events: readonly Event[], telling: WordingContext): JourneyEffect {
   // An action that failed permanently or could not be rendered also produces an incident and a fact. Report it only
   // once.
   const settled = part.events.some(({ what }) => what.case === "settled" || what.case === "unrendered");
-  const reported = part.events.filter(
+  const reported = events.filter(
     ({ what }) =>
       !(settled && what.case === "incident" && what.value.action !== undefined) &&
       !(what.case === "fact" && what.value.path.startsWith("action.")),
   );
-  const reached = part.events.flatMap(({ what }) => (what.case === "moved" ? telling.title(what.value.to) : [])).at(-1);
+  const reached = events.flatMap(({ what }) => (what.case === "moved" ? telling.title(what.value.to) : [])).at(-1);
   const phrases = reported
     .map((event) => describeEvent(event, telling, reached))
     .filter((words) => words !== undefined);
-  const path = joinMoves(part.events, telling.title);
+  const path = joinMoves(events, telling.title);
   // An action that is settled in the same decision was never queued.
   const isSettled = (number: bigint) =>
     part.events.some(({ what }) => what.case === "settled" && what.value.action === number);
-  const owed = part.events.flatMap(({ what, number }) =>
+  const owed = events.flatMap(({ what, number }) =>
     what.case === "action" && !isSettled(number) ? [describeAction(what.value).queued] : [],
   );
   const words = [...(path === undefined ? [] : [path]), ...new Set(phrases.map(({ text }) => text))];
@@ -225,6 +235,19 @@ function toJourneyEffect(part: ExecutionEvents, telling: WordingContext): Journe
   ];
   return { journey: part.journey, execution: part.execution, text, tone: worstTone(tones), empty: nothing };
 }
+
+/** The effect of a decision's cause on an execution, and then that of each signal that it caught up on. */
+const toJourneyEffects = (part: ExecutionEvents, telling: WordingContext): JourneyEffect[] =>
+  splitAtCatchUps(part.events)
+    .map(({ signal, events }) => ({
+      ...toJourneyEffect(part, events, { ...telling, type: signal?.type ?? telling.type }),
+      ...(signal && { earlySignal: signal.type }),
+    }))
+    .filter(({ empty }, index, all) => !empty || index > 0 || all.length === 1);
+
+/** An effect's text, after the name of the early signal that caused it, if one did. */
+export const describeEffect = ({ earlySignal, text }: JourneyEffect, signalTitle: (type: string) => string) =>
+  earlySignal === undefined ? text : `caught up on “${signalTitle(earlySignal)}”, which arrived early: ${text}`;
 
 const commandLabels: Record<string, string> = {
   override: "Moved manually",
@@ -341,13 +364,14 @@ export function timelineItems(
       if (action) actions.set(`${part.execution} ${number}`, describeAction(action));
     }
   }
+  const arrivals = classifyArrivals(entries);
   const items: TimelineItem[] = [];
   const attempts = new Map<string, TimelineItem>();
   for (const entry of entries) {
     const cause = describeCause(entry, find, actions);
     const type = entry.cause?.cause.case === "signal" ? entry.cause.cause.value.type : "";
-    const effects = entry.parts.map((part) =>
-      toJourneyEffect(
+    const effects = entry.parts.flatMap((part) =>
+      toJourneyEffects(
         { ...part, events: part.events.filter((event) => shows(event, part)) },
         {
           title: stageTitleLookup(find(part.journey)),
@@ -362,11 +386,13 @@ export function timelineItems(
       ),
     );
     const note = editedAttributes(entry);
-    const routine = note === undefined && effects.every((effect) => effect.tone === "quiet");
+    const arrival = arrivals.get(entry);
+    const routine = note === undefined && arrival === undefined && effects.every((effect) => effect.tone === "quiet");
     const item: TimelineItem = {
       key: `${entry.position?.shard} ${entry.position?.index} ${entry.decision}`,
       at: entry.occurred,
       decidedAt: entry.at - entry.occurred > NOTABLE_DELAY_MICROS ? entry.at : undefined,
+      arrival,
       ...cause,
       effects,
       note,

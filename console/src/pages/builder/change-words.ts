@@ -1,6 +1,7 @@
 // Describes the changes between two versions with titles and plain words, in place of IDs and expressions.
-import { parseJourney, humaniseId } from "../../document";
+import { parseJourney, humaniseId, textOf, valueAt } from "../../document";
 import { actionKey } from "../../document/actions";
+import { spellOutDuration } from "../../document/duration";
 import { collectConditionSources, inPlainWords } from "../../document/sentences";
 import { ChangeKind, type JourneyChange } from "../../api";
 import { parsePlace } from "../../document/place";
@@ -15,6 +16,11 @@ export function changeWording(before: string, after: string) {
   const title = (stage: string) => stages.find(({ name }) => name === stage)?.title ?? humaniseId(stage);
 
   const change = ({ kind, place, text }: Pick<JourneyChange, "kind" | "place" | "text">): string => {
+    if (place === "reorder_within") {
+      const period = spellOutDuration(textOf(valueAt(now?.value, [place])));
+      return `If signals arrive out of order: ${period === "" ? "don’t catch up" : `catch up within ${period}`}`;
+    }
+
     const { stage: name, part } = parsePlace(place);
     const stage = (kind === ChangeKind.REMOVED ? old : now)?.journey.stages.find((one) => one.name === name);
     const action = stage?.actions.find(({ path }) => actionKey(path.slice(2)) === actionKey(place));

@@ -2,8 +2,10 @@
 // server yet is also kept in this browser, so nothing is lost if the page closes or the server is down.
 import { parsePlainValue, textOf, valueAt } from "../../document";
 import { isId } from "../../document/ids";
+import { prepareNewJourney } from "../../document/new-journey";
 import { currentUserName } from "../../format/me";
 import { type Draft, Journeys, call, callWrite } from "../../api";
+import { clusterFeatureLevel } from "../../api/access/session";
 import { createUnderFreeId, fetchJourneyIds, wasPublished } from "../../api/journeys/journey-ids";
 import { zoneForNewJourney } from "../../api/workspaces/workspaces";
 import { blankJourney } from "./gestures";
@@ -83,7 +85,7 @@ export async function openDraft(
   // If the server is down, the ID is checked again when the draft is saved.
   if (name === undefined) {
     const [taken, zone] = await Promise.all([fetchJourneyIds(workspace).catch(() => []), zoneForNewJourney(workspace)]);
-    return unchanged({ text: blankJourney(taken, zone), tests: "" }, 0);
+    return unchanged({ text: prepareNewJourney(blankJourney(taken, zone), clusterFeatureLevel()), tests: "" }, 0);
   }
 
   const get = (version?: number) => call(Journeys.method.get, { workspace, journey: name, version }, signal);

@@ -8,14 +8,17 @@ import { actionIcons } from "../../components/drawing";
 import { formatDateTime, toDate } from "../../format/times";
 import { type TriedAction, type TriedStep, readJson } from "../../api";
 import { findStage, stageTitle } from "../../api/journeys/journey";
-import { timelineItems } from "../../api/executions/timeline";
-import { CommittingInput } from "./forms/input";
+import { describeEffect, timelineItems } from "../../api/executions/timeline";
+import { CommittingInput, DurationInput } from "./forms/input";
 import { PairRows, parseValue, formatValue } from "./forms/pairs";
 import { InlineCode } from "../../components/inline-code";
 import type { TrialStep } from "./trial";
 import { parsePlace } from "../../document/place";
-import { decodeActionError } from "../../api/core/legacy";
+import { decodeActionError, decodeStaleReason } from "../../api/core/legacy";
 import style from "./try.module.css";
+
+/** A step's `time` is an offset from the signal's arrival, such as `-2h`, or else a time. */
+const isOffset = (time: string) => time.startsWith("-");
 
 function describeStepCauses(
   step: TrialStep,
@@ -23,10 +26,12 @@ function describeStepCauses(
   signalTitle: (type: string) => string,
 ): { icon: IconName; words: string }[] {
   const text = (...path: string[]) => textOf(valueAt(step, path));
+  const time = text("time");
   const all: [string, IconName, string][] = [
     ["after", "clock", `Skip ahead ${spellOutDuration(text("after"))}`],
     ["at", "clock", `Skip to ${text("at")}`],
     ["signal", "signal", signalTitle(text("signal"))],
+    ["time", "clock", isOffset(time) ? `Happened ${spellOutDuration(time.slice(1))} earlier` : `Happened at ${time}`],
     ["result", "action", `${humaniseId(text("result", "action"))} ${text("result", "is")}`.trim()],
     ["override", "hand", `Move to ${stageTitle(journey, text("override"))}`],
     ["hold", "pause", `Pause: ${text("hold")}`],
@@ -80,7 +85,7 @@ export function actionAt(journey: Journey, place: string) {
 }
 
 /** What happened during a step, oldest first, with a line for each action and each incident. */
-function stepResultLines(tried: TriedStep, journey: Journey): ResultLine[] {
+function stepResultLines(tried: TriedStep, journey: Journey, signalTitle: (type: string) => string): ResultLine[] {
   // A failure is reported by the action, its result, an incident and the test. It is shown once.
   const errors = tried.actions.map(({ error }) => error).filter((error) => error !== "");
   const isShown = (text: string) => errors.some((error) => text.includes(error));
@@ -100,7 +105,8 @@ function stepResultLines(tried: TriedStep, journey: Journey): ResultLine[] {
     }));
     const effects = timelineItems([{ ...entry, parts }], () => journey)
       .flatMap((item) => item.effects)
-      .filter(({ tone }) => tone !== "quiet");
+      .filter(({ tone }) => tone !== "quiet")
+      .map((effect) => ({ text: describeEffect(effect, signalTitle), tone: effect.tone }));
     const actions = tried.actions.filter(({ execution, number }) =>
       entry.parts.some((part) => part.execution === execution && part.events.some((event) => event.number === number)),
     );
@@ -117,7 +123,7 @@ function stepResultLines(tried: TriedStep, journey: Journey): ResultLine[] {
   for (const { fate } of tried.parts) {
     if (fate?.fate.case !== "refused") continue;
     const { reason } = fate.fate.value;
-    if (!results.some(({ text }) => text.includes(reason)))
+    if (!decodeStaleReason(reason) && !results.some(({ text }) => text.includes(reason)))
       results.push({ at: tried.at, icon: "blocked", text: `Entry refused: ${reason}`, tone: "warn" });
   }
   if (results.length === 0) {
@@ -158,6 +164,30 @@ function StepData({
         set={(name, next) => write(Object.entries({ ...entries, [name]: next }))}
         rename={(from, to) => write(Object.entries(entries).map(([name, other]) => [name === from ? to : name, other]))}
       />
+    </div>
+  );
+}
+
+/** When the signal happened. A time that was written in the test file is edited as text. */
+function StepTime({ time, change }: { time: string; change: (time: string | undefined) => void }) {
+  const isRelative = time === "" || isOffset(time);
+  const label = isRelative ? "Happened earlier by" : "Happened at";
+  return (
+    <div>
+      <h3>{label}</h3>
+      <div className={style.time}>
+        {isRelative ? (
+          <DurationInput
+            control={{ "aria-label": label, placeholder: "0" }}
+            label={label}
+            text={time.slice(1)}
+            initialUnit="m"
+            commit={(delay) => change(delay === "" ? undefined : `-${delay}`)}
+          />
+        ) : (
+          <CommittingInput code whole aria-label={label} value={time} commit={(text) => change(text || undefined)} />
+        )}
+      </div>
     </div>
   );
 }
@@ -204,7 +234,7 @@ export function StepLine({ step, tried, journey, start, signalTitle, change, rem
       </div>
       <div>
         {tried &&
-          stepResultLines(tried, journey).map(({ at, icon, text, tone }, index) => (
+          stepResultLines(tried, journey, signalTitle).map(({ at, icon, text, tone }, index) => (
             <p key={`${index} ${text}`} className={style.result}>
               {at === undefined ? (
                 <span />
@@ -241,6 +271,7 @@ export function StepLine({ step, tried, journey, start, signalTitle, change, rem
             value={step["attributes"]}
             change={(data) => change(["attributes"], data)}
           />
+          <StepTime time={textOf(step["time"])} change={(time) => change(["time"], time)} />
         </div>
       )}
     </li>

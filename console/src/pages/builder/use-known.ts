@@ -9,6 +9,7 @@ import { customerFields } from "../../api/customers/customer-fields";
 import { Integrations } from "../../api/integrations/integrations";
 import { Templates } from "../../api/messaging/templates";
 import { useTopics } from "../../api/messaging/topics";
+import { listTriggerSignals } from "./variable-signals";
 
 export interface WorkspaceVocabulary extends KnownNames {
   templates: readonly { name: string; subject: string }[];
@@ -80,11 +81,11 @@ export function useWorkspaceVocabulary(
     };
   }, [catalogue, integrations]);
   return useMemo(() => {
-    const { entry = [], exit = [], stages = [] } = journey ?? {};
+    const stages = journey?.stages ?? [];
     const declared = valueAt(value, ["variables"]);
     const variables = isMap(declared) ? Object.keys(declared) : [];
     const mentioned = JSON.stringify(value).match(/\b(?:customer|signal\.data)(?:\.[A-Za-z_]\w*\b(?!\())+/g) ?? [];
-    const named = [...entry, ...exit, ...stages.flatMap((s) => s.ways)].flatMap((rule) => rule.signals);
+    const named = journey ? listTriggerSignals(journey) : [];
     const values = new Map([...received.examples, ...resultFields(value)]);
     return {
       stages,

@@ -15,6 +15,7 @@ import type { ProblemMarker } from "../../components/drawing";
 import type { EditorProblem } from "../../components/editor";
 import { Journeys, type Problem as ServerProblem, call, toApiError } from "../../api";
 import { type ValidationFinding, checkJourney } from "./checks";
+import { type PropertiesBySignal, checkVariableSignals } from "./variable-signals";
 
 export interface LocatedProblem extends EditorProblem, ValidationFinding {
   key: string;
@@ -162,16 +163,22 @@ export interface ProblemsState {
 
 export const ID_TAKEN_MESSAGE = "Another journey or draft already uses this ID.";
 
-export function useProblems(workspace: string, text: string, idTaken: boolean): ProblemsState {
+export function useProblems(
+  workspace: string,
+  text: string,
+  idTaken: boolean,
+  properties: PropertiesBySignal,
+): ProblemsState {
   const validated = useServerValidation(workspace, text);
   const fromServer = useMemo(() => (validated ? serverProblems(validated) : []), [validated]);
   return useMemo(() => {
     const reading = parseJourney(text);
     const own = "value" in reading ? checkJourney(reading.value) : [];
+    if ("journey" in reading) own.push(...checkVariableSignals(reading.journey, reading.value, properties));
     if (idTaken) own.push({ path: ["journey"], message: ID_TAKEN_MESSAGE, warning: false, blank: false });
     const list = [...own.map((finding, index) => locateProblem(text, finding, index)), ...fromServer].toSorted(
       (a, b) => Number(a.warning) - Number(b.warning) || a.from - b.from,
     );
     return { list, errors: list.filter((p) => !p.warning).length, pending: !validated, failed: validated?.failed };
-  }, [text, idTaken, fromServer, validated]);
+  }, [text, idTaken, properties, fromServer, validated]);
 }

@@ -69,7 +69,8 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
 
   const known = useWorkspaceVocabulary(workspace, journey, value);
   const takenIds = useTakenIds(workspace, isNew && dialog !== "publish", autosave.name);
-  const problems = useProblems(workspace, source.shown, takenIds?.includes(journey?.name ?? "") ?? false);
+  const isIdTaken = takenIds?.includes(journey?.name ?? "") ?? false;
+  const problems = useProblems(workspace, source.shown, isIdTaken, known.properties);
   const selection = useSelection(place.at, journey, editor, panel);
   const { stage, way, select } = selection;
   const act = useApplyEdit(editor, selection, setTests, publishedStages);

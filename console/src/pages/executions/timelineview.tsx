@@ -11,6 +11,7 @@ import {
   type IconName,
   Panel,
   ReadResult,
+  Tag,
   Time,
 } from "../../components";
 import { pluralise, formatNumber } from "../../format/numbers";
@@ -33,7 +34,9 @@ import { useAudienceTitles } from "../../api/audiences/audience-list";
 import { useJourneys, type JourneyVersionRef } from "../../api/journeys/journey";
 import { useSentMessages } from "../../api/messaging/messages";
 import { useSignalTitles } from "../../api/signals/signal-titles";
+import type { Arrival } from "../../api/executions/arrival";
 import {
+  describeEffect,
   groupByDay,
   type JourneyEffect,
   type TimelineItem,
@@ -112,6 +115,12 @@ const sourceIcons: Record<TimelineItem["sourceKind"], IconName> = {
   action: "action",
   email: "email",
   server: "record",
+};
+
+const arrivalLabels: Record<Arrival, string> = {
+  early: "Arrived early",
+  late: "Arrived late",
+  stale: "Arrived too late",
 };
 
 /** An opened entry: its times and data and, as technical detail, the events that the server wrote. */
@@ -203,7 +212,7 @@ const EffectLine = ({
 );
 
 function TimelineRow({ item, technical, journeyTitle }: { item: TimelineItem } & DisplayOptions) {
-  const { sourceKind, note, effects, entries } = item;
+  const { sourceKind, arrival, note, effects, entries } = item;
   return (
     <li>
       <details className={style.entry}>
@@ -215,7 +224,12 @@ function TimelineRow({ item, technical, journeyTitle }: { item: TimelineItem } &
             <Icon name={sourceIcons[sourceKind]} size={14} />
           </span>
           <span className={style.what}>
-            {item.title}
+            {item.title}{" "}
+            {arrival && (
+              <Tag tone={arrival === "stale" ? "warn" : "quiet"} icon="clock">
+                {arrivalLabels[arrival]}
+              </Tag>
+            )}
             {technical && entries.length > 1 && <small> {pluralise(entries.length, "event")}</small>}
           </span>{" "}
           <span className={style.source}>
@@ -226,8 +240,8 @@ function TimelineRow({ item, technical, journeyTitle }: { item: TimelineItem } &
             {note && <span>{note}</span>}
             {effects
               .filter(({ tone }) => !note || tone !== "quiet")
-              .map((effect) => (
-                <EffectLine key={`${effect.journey} ${effect.execution}`} effect={effect} journeyTitle={journeyTitle} />
+              .map((effect, index) => (
+                <EffectLine key={`${index} ${effect.execution}`} effect={effect} journeyTitle={journeyTitle} />
               ))}
             {technical && effects.length === 0 && !note && sourceKind !== "server" && (
               <span data-tone="quiet">matched no journey</span>
@@ -286,6 +300,7 @@ export function TimelineView({ workspace, customer, read, versions, kind, choose
   const shown = (only ? items.filter(only) : items).map((item) => ({
     ...item,
     title: describeNoticeSignal(item.title, audienceTitle) ?? signalTitles.of(item.title),
+    effects: item.effects.map((effect) => ({ ...effect, text: describeEffect(effect, signalTitles.of) })),
   }));
   const journeyTitle = several ? (name: string) => titleOfJourney({ name, title: find(name)?.title }) : undefined;
   return (

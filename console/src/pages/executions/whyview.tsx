@@ -9,6 +9,7 @@ import {
   Icon,
   type IconName,
   MutedText,
+  Notice,
   ReadResult,
   ScreenReaderText,
   Tag,
@@ -18,7 +19,7 @@ import {
 import { InlineCode } from "../../components/inline-code";
 import { pluralise } from "../../format/numbers";
 import { describePlace } from "../../document/place-words";
-import { journeyTitle, humaniseId } from "../../format/states";
+import { journeyTitle, humaniseId, toSentence } from "../../format/states";
 import { formatTimePhrase, formatExactTime, formatElapsed } from "../../format/times";
 import {
   type Execution,
@@ -421,6 +422,7 @@ export function ExecutionCard({ workspace, id, brief }: { workspace: string; id:
                 <WhySummary workspace={workspace} why={why} journey={journey} />
                 {why.refusedEntry !== "" && <InlineCode>{` Since then, ${why.refusedEntry}.`}</InlineCode>}
               </p>
+              {why.outOfOrder.length > 0 && <Notice tone="warn">{why.outOfOrder.map(toSentence).join(" ")}</Notice>}
               <PendingActions execution={execution} />
               <TransitionList folded={brief} workspace={workspace} why={why} journey={journey} />
               {deed && (

@@ -30,6 +30,7 @@ import {
 import style from "./forms.module.css";
 import { CommittingInput, Select } from "./input";
 import { SectionItem, ListSection } from "./list";
+import { MovedOnField } from "./moved-on";
 import { OperationFields, operationTitle, useOperations } from "./operation";
 import { KeyValueFields } from "./pairs";
 import { SmsFields, newSms, sendsSms } from "./sms";
@@ -60,7 +61,6 @@ function EndpointField({ path }: ActionBodyProps) {
 }
 
 function DeliveryFields({ path }: ActionBodyProps) {
-  const [required] = useValue([...path, "required"]);
   return (
     <>
       {path.at(-1) !== "email" && (
@@ -73,13 +73,9 @@ function DeliveryFields({ path }: ActionBodyProps) {
       <CheckboxField
         path={[...path, "required"]}
         label="Transactional"
-        hint="Sent despite unsubscribes, frequency caps, quiet hours and exits."
+        hint="Sent despite unsubscribes, frequency caps and quiet hours."
       />
-      <CheckboxField
-        path={[...path, "only_in_stage"]}
-        label="Cancel if the customer leaves the stage first"
-        fallback={(path.includes("repeat") || path.includes("remind")) && required !== true}
-      />
+      <MovedOnField path={path} />
     </>
   );
 }

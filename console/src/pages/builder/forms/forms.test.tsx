@@ -1,6 +1,6 @@
 import { QueryClientProvider } from "@tanstack/react-query";
 import { renderToStaticMarkup } from "react-dom/server";
-import { expect, test, vi } from "vitest";
+import { beforeEach, expect, test, vi } from "vitest";
 import { queryClient } from "../../../api";
 import { type Path, type Value, isMap, itemPaths, parseJourney, valueAt, isWithinPath } from "../../../document";
 import { actionKinds } from "../../../document/actions";
@@ -10,6 +10,15 @@ import { type FormContextValue, FormContext } from "./context";
 import { loadForms } from "./on-demand";
 import { parseValue, formatValue } from "./pairs";
 import { SidePanel } from "./panel";
+
+const cluster = vi.hoisted(() => ({ level: 0 }));
+vi.mock(import("../../../api/access/session"), async (original) => ({
+  ...(await original()),
+  clusterFeatureLevel: () => cluster.level,
+}));
+beforeEach(() => {
+  cluster.level = Infinity;
+});
 
 /** Has every kind of trigger, wait and action. It sets few optional keys: a form must offer them while they are absent. */
 const sample = `
@@ -46,8 +55,8 @@ const pathsIn = (value: Value | undefined, path: Path): Path[] => [
   ).flatMap((child) => pathsIn(valueAt(value, child.slice(-1)), child)),
 ];
 
-/** The paths of all fields that the side panel shows, with each selection and each list item expanded. */
-function renderedPaths(text: string): Path[] {
+/** The side panel's HTML, with each selection and each list item expanded. */
+function renderForms(text: string): string {
   const reading = parseJourney(text);
   if (!("journey" in reading)) throw new Error(reading.unreadable.message);
   const { journey, value } = reading;
@@ -85,7 +94,12 @@ function renderedPaths(text: string): Path[] {
       </QueryClientProvider>,
     );
   });
-  const paths = new Set([...html.join("").matchAll(/data-path="([^"]+)"/g)].map((match) => match[1] ?? ""));
+  return html.join("");
+}
+
+/** The paths of all fields that the side panel shows. */
+function renderedPaths(text: string): Path[] {
+  const paths = new Set([...renderForms(text).matchAll(/data-path="([^"]+)"/g)].map((match) => match[1] ?? ""));
   return [...paths].map((path) => path.split(".").map((step) => (/^\d+$/.test(step) ? Number(step) : step)));
 }
 
@@ -118,6 +132,29 @@ test("every key of the journey schema has a form field", { timeout: 60_000 }, as
   );
   expect(objects.length).toBeGreaterThan(10);
   expect(missing).toEqual([]);
+});
+
+test("below level 11, its keys have a field only if the journey already has them", () => {
+  cluster.level = 10;
+  const newFields = /If signals arrive out of order|Updated by/;
+  expect(renderForms("journey: a\nvariables: { b: {} }\nstages: []")).not.toMatch(newFields);
+
+  const html = renderForms("journey: a\nreorder_within: 36h\nvariables: { b: { on: c } }\nstages: []");
+  expect(html).toContain('selected="">Catch up within 36 hours');
+  expect(html).toContain("Updated by");
+});
+
+test.each([
+  ["enter: [{ email: { required: true } }]", 'selected="">Yes'],
+  ["enter: [{ email: { required: true, only_in_stage: true } }]", 'selected="">No, like'],
+  ["repeat: [{ do: [{ email: { required: true } }] }]", 'selected="">Yes'],
+  ["remind: [{ do: [{ email: { required: true } }] }]", 'selected="">No, like'],
+  ["transitions: [{ on: c, do: [{ email: { required: true } }] }]", 'selected="">Yes'],
+  ["transitions: [{ to: b, on: c, do: [{ email: { required: true } }] }]", "is sent even if"],
+  ["leave: [{ email: { required: true } }]", "is sent even if"],
+])("the form of %s says whether it is sent after the customer has moved on", async (actions, answer) => {
+  await loadForms();
+  expect(renderForms(`journey: a\nstages: [{ stage: b, ${actions} }]`)).toContain(answer);
 });
 
 test.each<Value>([

@@ -1,9 +1,10 @@
 // The form of the journey as a whole.
-import { type Path, isMap, renameKey, textOf, humaniseId, valueAt } from "../../../document";
+import { type Path, renameKey, humaniseId } from "../../../document";
 import { firstUnusedId } from "../../../document/ids";
 import { appendAndOpenItem, setOrRemove } from "../edits";
 import { setJourneyTitle } from "../gestures";
 import { ID_TAKEN_MESSAGE } from "../use-problems";
+import { readVariables } from "../variable-signals";
 import { useForm, useValue } from "./context";
 import {
   ChipsField,
@@ -25,9 +26,11 @@ import style from "./forms.module.css";
 import { CommittingInput } from "./input";
 import { AddButton, SectionItem, ListSection } from "./list";
 import { OwnerFields } from "./owner";
+import { ReorderField } from "./reorder";
 import { RuleTriggerFields, ruleKindOf } from "./rule-trigger";
 import { DeadlinesSection } from "./timers";
 import { TopicField } from "./topic";
+import { VariableSourceFields } from "./variable-fields";
 import { DurationField, WaitField } from "./wait";
 
 function EntryTriggersSection() {
@@ -104,8 +107,8 @@ const variableTypes = [
 
 function VariablesSection() {
   const { value, act, open } = useForm();
-  const variables = valueAt(value, ["variables"]);
-  const names = isMap(variables) ? Object.keys(variables) : [];
+  const variables = readVariables(value);
+  const names = variables.map(({ name }) => name);
   const add = () => {
     const path = ["variables", firstUnusedId("variable", names)];
     act((text) => ({ ...setOrRemove(path, { from: "" })(text), reveal: [...path, "name"] }));
@@ -117,7 +120,8 @@ function VariablesSection() {
       hint="Remember values from signals for use in conditions, waits and messages."
       add={<AddButton what="variable" onClick={add} />}
     >
-      {names.map((name, index) => {
+      {variables.map((variable, index) => {
+        const { name, from } = variable;
         const path = ["variables", name];
         return (
           // Keyed by position, so that the form keeps the focus when the variable is renamed.
@@ -128,7 +132,7 @@ function VariablesSection() {
             noun={`variable ${name}`}
             icon="code"
             title={name}
-            detail={textOf(valueAt(value, [...path, "from"])) || undefined}
+            detail={from || undefined}
           >
             <div className={style.pair}>
               <Field path={[...path, "name"]} label="Variable name">
@@ -148,13 +152,7 @@ function VariablesSection() {
               </Field>
               <DropdownField path={[...path, "type"]} label="Type" options={variableTypes} fallback="any" />
             </div>
-            <ExpressionField
-              keep
-              path={[...path, "from"]}
-              label="Value from"
-              placeholder="signal.data.…"
-              hint={`Use it elsewhere as vars.${name}.`}
-            />
+            <VariableSourceFields variable={variable} />
           </SectionItem>
         );
       })}
@@ -196,6 +194,7 @@ function GoalAndReentry() {
         {goal !== undefined && <WaitField optional path={["goal", "within"]} label="Reach the goal within" />}
       </div>
       <ZoneField path={["zone"]} label="Time zone" placeholder="UTC" />
+      <ReorderField />
     </div>
   );
 }

@@ -8,6 +8,7 @@ import { useForm } from "./context";
 import { Field, SignalsField } from "./fields";
 import { Select } from "./input";
 import { AudienceEntry, AudienceField, DateEntry } from "./on-demand";
+import { VariableUpdateOffer } from "./variable-fields";
 
 const ruleKindTitles = { ...triggerKinds, date: "On a date" };
 const entryKinds = ["on", "joins", "leaves", "date"] as const;
@@ -62,6 +63,7 @@ export function RuleTriggerFields({ path }: { path: Path }) {
       {(kind === "joins" || kind === "leaves") &&
         (isEntry ? <AudienceEntry path={key} /> : <AudienceField path={key} />)}
       <TriggerConditions path={path} signal={kind === "on"} required={kind === "when"} />
+      <VariableUpdateOffer path={path} />
     </>
   );
 }

@@ -45,6 +45,7 @@ import { SplitFields } from "./split";
 import { SignalStepsField } from "./steps";
 import { TaskTriggerFields } from "./task-trigger";
 import { DeadlinesSection, RemindersSection, RepeatsSection } from "./timers";
+import { VariableUpdateOffer } from "./variable-fields";
 import { WaitField } from "./wait";
 
 const DateTrigger = lazy(() => import("./date-trigger"));
@@ -298,6 +299,7 @@ function TransitionFields({ stage, way }: { stage: Stage; way: Transition }) {
         {!["when", "task", "otherwise", "manual"].includes(kind) && (
           <TriggerConditions path={way.path} signal={!isAudienceChange && kind !== "after" && kind !== "at"} />
         )}
+        <VariableUpdateOffer path={way.path} />
       </div>
       <ActionsSection path={key("do")} title="Actions on transition" />
       <AdvancedFields path={way.path} keys={["keep"]}>

@@ -2,6 +2,7 @@
 import { applyChanges, parsePlainValue, setAtPath, textOf, valueAt } from "../../../document";
 import { duplicateJourney } from "../../../document/duplicate";
 import { firstUnusedId, slugify } from "../../../document/ids";
+import { prepareNewJourney } from "../../../document/new-journey";
 import { ErrorBox, useWrite } from "../../../components";
 import { OperationError } from "../../../format/api-error";
 import { currentUserName } from "../../../format/me";
@@ -11,6 +12,7 @@ import { Templates } from "../../../api/messaging/templates";
 import type { Edit } from "../edits";
 import { BLANK_TITLE } from "../gestures";
 import { useCan } from "../../../api/access/can";
+import { clusterFeatureLevel } from "../../../api/access/session";
 import style from "./starters.module.css";
 import { type Starter, starters, withoutLiquid } from "./starters";
 
@@ -43,7 +45,8 @@ const applyStarter =
   (text) => {
     const typed = textOf(valueAt(parsePlainValue(text), ["title"]));
     const title = typed === "" || typed === BLANK_TITLE ? starter.title : typed;
-    const copy = duplicateJourney(starter.text, firstUnusedId(slugify(title, "journey"), takenIds), title);
+    const source = prepareNewJourney(starter.text, clusterFeatureLevel());
+    const copy = duplicateJourney(source, firstUnusedId(slugify(title, "journey"), takenIds), title);
     const zone = valueAt(parsePlainValue(copy), ["zone"]) ?? valueAt(parsePlainValue(text), ["zone"]);
     const insert = zone === undefined ? copy : applyChanges(copy, setAtPath(copy, ["zone"], zone));
     return { changes: [{ from: 0, to: text.length, insert }], notice };

@@ -1,0 +1,7 @@
+// The feature levels that keys of the journey language need, and the defaults that depend on them.
+
+export const REORDER_FEATURE_LEVEL = 11;
+export const VARIABLE_SIGNALS_FEATURE_LEVEL = 11;
+
+/** The `reorder_within` of a new journey. */
+export const DEFAULT_REORDER_PERIOD = "3d";

@@ -1,0 +1,72 @@
+// The fields that say where a variable's value comes from, in its own form and beside a trigger.
+import type { Path } from "../../../document";
+import { VARIABLE_SIGNALS_FEATURE_LEVEL } from "../../../document/feature-levels";
+import { Button } from "../../../components";
+import { formatList } from "../../../format/numbers";
+import { clusterFeatureLevel } from "../../../api/access/session";
+import {
+  type Variable,
+  maySupplyValue,
+  readVariables,
+  setVariableSignals,
+  setVariableSource,
+  suggestSignals,
+} from "../variable-signals";
+import { useForm } from "./context";
+import { ChipsField, ExpressionField, validateSignalType } from "./fields";
+import style from "./forms.module.css";
+import { signalsAt } from "./use-fields";
+
+export function VariableSourceFields({ variable }: { variable: Variable }) {
+  const { journey, known, act } = useForm();
+  const { name, on } = variable;
+  const canNameSignals = clusterFeatureLevel() >= VARIABLE_SIGNALS_FEATURE_LEVEL;
+  const setSource = (from: string) =>
+    act(setVariableSource(variable, from, canNameSignals ? suggestSignals(from, journey, known.properties) : []));
+  return (
+    <>
+      <ExpressionField
+        whole
+        path={["variables", name, "from"]}
+        label="Value from"
+        placeholder="signal.data.…"
+        hint={`Use it elsewhere as vars.${name}.`}
+        commit={setSource}
+      />
+      {(canNameSignals || on.length > 0) && (
+        <ChipsField
+          one
+          path={["variables", name, "on"]}
+          label="Updated by"
+          placeholder="Any signal"
+          suggestions={known.signals}
+          validate={validateSignalType}
+          hint="If you name none, any signal can overwrite the value, even a click in an email."
+        />
+      )}
+    </>
+  );
+}
+
+/** Offers to let the trigger at `path` update the variables that ignore its signals, such as a rescheduled date. */
+export function VariableUpdateOffer({ path }: { path: Path }) {
+  const { value, known, act } = useForm();
+  const types = signalsAt(value, path).filter((type) => type !== "");
+  const offers = readVariables(value).flatMap(({ name, from, on }) => {
+    const ignored = types.filter((type) => !on.includes(type) && maySupplyValue(type, from, known.properties));
+    return on.length > 0 && ignored.length > 0 ? { name, on: [...new Set([...on, ...ignored])] } : [];
+  });
+  if (offers.length === 0) return null;
+
+  return (
+    <p className={style.hint}>
+      {types.length > 1 ? "Not all of these signals update" : "This signal doesn’t update"} the{" "}
+      {offers.length > 1 ? "variables" : "variable"} {formatList(offers.map(({ name }) => `“${name}”`))}.{" "}
+      {offers.map(({ name, on }) => (
+        <Button key={name} small look="quiet" onClick={() => act(setVariableSignals(name, on))}>
+          Update {name} too
+        </Button>
+      ))}
+    </p>
+  );
+}

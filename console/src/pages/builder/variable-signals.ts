@@ -1,0 +1,76 @@
+// Works out which signals should update a variable, which its `on` names.
+import { type Journey, type Value, isMap, textOf, toStringList, valueAt } from "../../document";
+import type { ValidationFinding } from "./checks";
+import { type Edit, combineEdits, setOrRemove } from "./edits";
+
+/** The properties that each signal type is known to have, such as `signal.data.total`. */
+export type PropertiesBySignal = ReadonlyMap<string, readonly string[]>;
+
+export interface Variable {
+  name: string;
+  from: string;
+  on: string[];
+}
+
+export function readVariables(root: Value): Variable[] {
+  const variables = valueAt(root, ["variables"]);
+  return Object.entries(isMap(variables) ? variables : {}).map(([name, body]) => ({
+    name,
+    from: textOf(valueAt(body, ["from"])),
+    on: toStringList(valueAt(body, ["on"])),
+  }));
+}
+
+/** The signal types that the journey's entry triggers, transitions and exit rules name. */
+export function listTriggerSignals({ entry, stages, exit }: Journey): string[] {
+  const rules = [...entry, ...stages.flatMap(({ ways }) => ways), ...exit];
+  return [...new Set(rules.flatMap(({ signals }) => signals))].filter((type) => type !== "");
+}
+
+/** The top-level properties of a signal's data that an expression reads. */
+const findPropertyNames = (expression: string) =>
+  [...expression.matchAll(/\bsignal\.data(?:\.(\w+)|\[["'](.+?)["']\])/g)].map(([, bare, quoted]) => bare ?? quoted);
+
+/** Whether a signal can have a property that `from` reads. A type that has never arrived may have any. */
+export function maySupplyValue(type: string, from: string, properties: PropertiesBySignal): boolean {
+  const known = properties.get(type)?.flatMap(findPropertyNames);
+  return findPropertyNames(from).some((name) => known?.includes(name) ?? true);
+}
+
+/** The journey's own signals that may have the value or, if there are none, the workspace's. */
+export function suggestSignals(from: string, journey: Journey, properties: PropertiesBySignal): string[] {
+  // A click has a `url` and a `subject` too, but they are rarely the ones that are meant.
+  const isCandidate = (type: string) =>
+    maySupplyValue(type, from, properties) &&
+    (!type.startsWith("email.") || journey.entry.some(({ signals }) => signals.includes(type)));
+  const own = listTriggerSignals(journey).filter(isCandidate);
+  return own.length > 0 ? own : [...properties.keys()].filter(isCandidate);
+}
+
+export const setVariableSignals = (name: string, types: string[]): Edit =>
+  setOrRemove(["variables", name, "on"], types.length > 1 ? types : types[0]);
+
+/** Sets a variable's source. If it starts to read signals and names none, it gets the suggested ones. */
+export function setVariableSource(variable: Variable, from: string, suggested: string[]): Edit {
+  const setSource = setOrRemove(["variables", variable.name, "from"], from);
+  const needsSignals = variable.on.length === 0 && findPropertyNames(variable.from).length === 0;
+  return needsSignals ? combineEdits(setSource, setVariableSignals(variable.name, suggested)) : setSource;
+}
+
+/** Warns about a signal that only a variable names, as happens after a starter's triggers are renamed. */
+export function checkVariableSignals(
+  journey: Journey,
+  root: Value,
+  properties: PropertiesBySignal,
+): ValidationFinding[] {
+  const triggers = listTriggerSignals(journey);
+  const isUnknown = (type: string) => !triggers.includes(type) && !properties.has(type) && !type.startsWith("email.");
+  return readVariables(root).flatMap(({ name, on }) =>
+    on.filter(isUnknown).map((type) => ({
+      path: ["variables", name, "on"],
+      message: `The variable \`${name}\` is updated by \`${type}\`, which no trigger uses and which has not arrived yet.`,
+      warning: true,
+      blank: false,
+    })),
+  );
+}

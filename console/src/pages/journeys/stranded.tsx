@@ -1,0 +1,45 @@
+// Counts the customers whom catching up would have moved, and suggests turning it on.
+import { Link } from "../../routing";
+import { REORDER_FEATURE_LEVEL } from "../../document/feature-levels";
+import { Notice } from "../../components";
+import { pluralise } from "../../format/numbers";
+import { Journeys, useRead } from "../../api";
+import { clusterFeatureLevel } from "../../api/access/session";
+
+interface Props {
+  workspace: string;
+  journey: string;
+  /** All versions are counted if this is undefined. */
+  version: number | undefined;
+}
+
+export default function StrandedNotice({ workspace, journey, version }: Props) {
+  const canCount = clusterFeatureLevel() >= REORDER_FEATURE_LEVEL;
+  // Counting reads the customers' history, so it is not polled.
+  const read = useRead(Journeys.method.getStranded, { workspace, journey, version }, { every: false, when: canCount });
+  const stranded = read.data;
+  const hasStranded = stranded !== undefined && stranded.customers > 0n;
+  const live = useRead(Journeys.method.get, { workspace, journey, values: true }, { when: hasStranded }).data;
+  if (!hasStranded || !live) return null;
+
+  const { customers, executions, recoverable, atLeast, examples } = stranded;
+  const liveCatchesUp = "reorder_within" in (JSON.parse(live.values || "{}") as object);
+  return (
+    <Notice tone="warn">
+      {atLeast && "At least "}
+      {pluralise(customers, "customer")} would have moved on, but their signals arrived out of order.{" "}
+      {liveCatchesUp ? (
+        "The live version catches up on such signals."
+      ) : (
+        <>
+          To prevent this, <Link to={{ page: "builder", name: journey }}>change the journey</Link> and choose to catch
+          up under “If signals arrive out of order”.
+        </>
+      )}{" "}
+      {recoverable > 0n && "Migrating customers to that version moves those whose signals arrived within its period. "}
+      {recoverable < executions &&
+        `Move ${pluralise(executions - recoverable, "record")} manually, because the signals are over 7 days old. `}
+      {examples[0] !== undefined && <Link to={{ page: "execution", id: examples[0] }}>See an example</Link>}
+    </Notice>
+  );
+}
