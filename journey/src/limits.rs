@@ -91,6 +91,11 @@ pub const MAX_REORDER_PERIOD: Span = Span::from_seconds(7 * 86_400);
 /// How long before the start of an execution a signal may have occurred without being stale.
 pub const CLOCK_SKEW_TOLERANCE: Span = Span::from_seconds(5 * 60);
 
+/// A hook orders a vendor's events within a second by adding up to this many microseconds to their
+/// times. Such a time still covers its whole second, so it claims no precision that the sender
+/// lacks.
+pub const MAX_RANK_MICROS: i64 = 9;
+
 /// The most signals that one turn offers an execution that is catching up.
 pub const MAX_OFFERED_SIGNALS: usize = 500;
 

@@ -9,10 +9,8 @@ use jiff::tz::TimeZone;
 use sojourn_journey::data::reading::{coerce_to_number, parse_zone_or_offset};
 use sojourn_journey::data::value::Value;
 use sojourn_journey::language::expr::Expression;
+use sojourn_journey::limits::MAX_RANK_MICROS;
 
-/// The highest rank. Journeys treat a time whose fraction is below a millisecond as covering its
-/// whole second, so a rank claims no precision that the sender lacks.
-const MAX_RANK_MICROS: i64 = 999;
 const MICROS_PER_SECOND: i64 = 1_000_000;
 
 /// Reads a time exactly as in a file. Returns microseconds.

@@ -38,12 +38,12 @@ fn assert_ordered(preset: &str, bodies: &[Value]) {
 #[test]
 fn a_valid_rank_is_added_to_a_whole_second_and_an_invalid_one_gets_a_note() {
     for (time, rank, fraction, notes) in [
-        (SECOND, json!(999), Some(999), 0),
+        (SECOND, json!(9), Some(9), 0),
         (SECOND, json!("2"), Some(2), 0),
         (SECOND, json!(null), Some(0), 0),
         ("2026-03-05T09:30:00.25Z", json!(2), Some(250_000), 0),
         ("", json!(2), None, 0),
-        (SECOND, json!(1_000), Some(0), 1),
+        (SECOND, json!(10), Some(0), 1),
         (SECOND, json!(-1), Some(0), 1),
         (SECOND, json!("last"), Some(0), 1),
     ] {

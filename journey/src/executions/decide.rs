@@ -459,6 +459,9 @@ impl<'a> DecisionBuilder<'a> {
                 self.handle_action_result(action, attempt, result)
             }
             ExecutionInput::Command(command) => self.handle_command(command)?,
+            // A released signal has its own event time, so it needs a decision of its own.
+            ExecutionInput::Release
+                if !self.events.is_empty() && self.state.has_queued_inputs() => {}
             ExecutionInput::Release => self.release_next_queued_input(),
         }
 
@@ -499,6 +502,12 @@ impl<'a> DecisionBuilder<'a> {
     /// Records an event and applies it to the state.
     pub(crate) fn emit(&mut self, what: EventKind) {
         self.check_quiet_end(&what);
+        debug_assert!(
+            matches!(what, EventKind::CaughtUp(_))
+                || self.events.last().is_none_or(|last| last.occurred == self.occurred),
+            "the log cannot store this change of event time within a decision"
+        );
+
         let event = Event { number: self.state.next, at: self.at, occurred: self.occurred, what };
         crate::executions::evolve::evolve(&mut self.state, &event);
         self.events.push(event);

@@ -6,14 +6,13 @@ use crate::data::signal::Signal;
 use crate::data::time::{Span, Time};
 use crate::executions::execution::EventTimes;
 use crate::language::compiled::CompiledJourney;
+use crate::limits::MAX_RANK_MICROS;
 use jiff::tz::TimeZone;
 
 const SECOND: Span = Span::from_seconds(1);
 const MINUTE: Span = Span::from_seconds(60);
 /// The longest day, on which the clocks go back.
 pub(super) const LONGEST_DAY: Span = Span::from_seconds(25 * 3_600);
-/// A hook orders a vendor's events within a second by adding up to this much to their times.
-const MAX_RANK_OFFSET: Span = Span(9);
 
 /// If `time` is midnight in UTC or in the journey's or workspace's zone, the next midnight there.
 fn next_midnight(compiled: &CompiledJourney, time: Time) -> Option<Time> {
@@ -39,7 +38,7 @@ pub(crate) fn is_date_only(compiled: &CompiledJourney, time: Time) -> bool {
 /// The last instant that an event time covers.
 pub(crate) fn last_covered_instant(compiled: &CompiledJourney, time: Time) -> Time {
     let fraction = time.0.rem_euclid(SECOND.0);
-    if fraction > MAX_RANK_OFFSET.0 {
+    if fraction > MAX_RANK_MICROS {
         return time;
     }
     let next = next_midnight(compiled, time).unwrap_or(time.plus(Span(SECOND.0 - fraction)));

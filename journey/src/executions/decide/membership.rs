@@ -4,6 +4,7 @@
 //! contacts nobody and starts no journey. Its true time is unknown, so it goes to the first stage
 //! that waits for it. An edit to the audience can only end the execution, and runs no actions.
 
+use super::out_of_order::IN_ORDER;
 use super::{AttemptResult, DecisionBuilder, Moment};
 use crate::customers::audience::{QuietChange, QuietTiming};
 use crate::customers::customer::Customer;
@@ -114,8 +115,9 @@ impl<'a> DecisionBuilder<'a> {
             });
             let arrival = arrival.map(|event| event.number);
 
-            let occurred = self.occurred;
-            self.occurred = change.at.max(self.state.visit.began.occurred).min(self.at);
+            // The decision's own signal may be early or stale, but the notice is neither.
+            let standing = std::mem::replace(&mut self.standing, &IN_ORDER);
+            // The move keeps the decision's event time, because the log stores no other for it.
             self.emit(notes::followed_change_event(&notice.kind, self.at.max(change.at)));
             self.apply_signal(&notice, false);
             self.skip_hand_offs_since(first_event);
@@ -123,7 +125,8 @@ impl<'a> DecisionBuilder<'a> {
             // A stage that is left in the decision that entered it sends no messages either.
             let passed = arrival.filter(|_| self.state.visit.number != visit);
             self.silence_messages_since(passed.unwrap_or(first_event));
-            self.occurred = occurred;
+
+            self.standing = standing;
         }
     }
 
