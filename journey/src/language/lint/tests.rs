@@ -193,7 +193,7 @@ fn undefined_names_and_invalid_action_keys_are_reported() {
         ),
         (
             "title: t",
-            "when: action.s.status == 1",
+            "when: action.s.status == 'done'",
             vec!["6:stages[0].transitions[0].when nothing provides `action.s.status`"],
         ),
         (
