@@ -4,6 +4,7 @@ import { type Journey, type Value, isMap, textOf, toStringList, valueAt } from "
 import { allActionPaths, actionKindOf } from "../../document/actions";
 import type { KnownNames } from "../../document/complete";
 import { type EndpointOperation, Journeys, useRead } from "../../api";
+import { clusterFeatureLevel } from "../../api/access/session";
 import { fieldExpression, useCatalogue } from "../../api/signals/catalogue";
 import { customerFields } from "../../api/customers/customer-fields";
 import { Integrations } from "../../api/integrations/integrations";
@@ -12,6 +13,8 @@ import { useTopics } from "../../api/messaging/topics";
 import { listTriggerSignals } from "./variable-signals";
 
 export interface WorkspaceVocabulary extends KnownNames {
+  /** The cluster's feature level, which decides the keys that the forms offer. */
+  featureLevel: number;
   templates: readonly { name: string; subject: string }[];
   /** The ID and title of each topic in the contact policy. */
   topics?: readonly (readonly [string, string])[];
@@ -88,6 +91,7 @@ export function useWorkspaceVocabulary(
     const named = journey ? listTriggerSignals(journey) : [];
     const values = new Map([...received.examples, ...resultFields(value)]);
     return {
+      featureLevel: clusterFeatureLevel(),
       stages,
       variables,
       endpoints: endpoints?.map(({ name }) => name) ?? [],

@@ -1,6 +1,6 @@
 import { QueryClientProvider } from "@tanstack/react-query";
 import { renderToStaticMarkup } from "react-dom/server";
-import { beforeEach, expect, test, vi } from "vitest";
+import { expect, test, vi } from "vitest";
 import { queryClient } from "../../../api";
 import { type Path, type Value, isMap, itemPaths, parseJourney, valueAt, isWithinPath } from "../../../document";
 import { actionKinds } from "../../../document/actions";
@@ -10,15 +10,6 @@ import { type FormContextValue, FormContext } from "./context";
 import { loadForms } from "./on-demand";
 import { parseValue, formatValue } from "./pairs";
 import { SidePanel } from "./panel";
-
-const cluster = vi.hoisted(() => ({ level: 0 }));
-vi.mock(import("../../../api/access/session"), async (original) => ({
-  ...(await original()),
-  clusterFeatureLevel: () => cluster.level,
-}));
-beforeEach(() => {
-  cluster.level = Infinity;
-});
 
 /** Has every kind of trigger, wait and action. It sets few optional keys: a form must offer them while they are absent. */
 const sample = `
@@ -56,11 +47,12 @@ const pathsIn = (value: Value | undefined, path: Path): Path[] => [
 ];
 
 /** The side panel's HTML, with each selection and each list item expanded. */
-function renderForms(text: string): string {
+function renderForms(text: string, featureLevel = Infinity): string {
   const reading = parseJourney(text);
   if (!("journey" in reading)) throw new Error(reading.unreadable.message);
   const { journey, value } = reading;
   const known: FormContextValue["known"] = {
+    featureLevel,
     stages: [],
     endpoints: [],
     signals: [],
@@ -135,11 +127,10 @@ test("every key of the journey schema has a form field", { timeout: 60_000 }, as
 });
 
 test("below level 11, its keys have a field only if the journey already has them", () => {
-  cluster.level = 10;
   const newFields = /If signals arrive out of order|Updated by/;
-  expect(renderForms("journey: a\nvariables: { b: {} }\nstages: []")).not.toMatch(newFields);
+  expect(renderForms("journey: a\nvariables: { b: {} }\nstages: []", 10)).not.toMatch(newFields);
 
-  const html = renderForms("journey: a\nreorder_within: 36h\nvariables: { b: { on: c } }\nstages: []");
+  const html = renderForms("journey: a\nreorder_within: 36h\nvariables: { b: { on: c } }\nstages: []", 10);
   expect(html).toContain('selected="">Catch up within 36 hours');
   expect(html).toContain("Updated by");
 });

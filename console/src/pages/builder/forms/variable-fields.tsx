@@ -3,7 +3,6 @@ import type { Path } from "../../../document";
 import { VARIABLE_SIGNALS_FEATURE_LEVEL } from "../../../document/feature-levels";
 import { Button } from "../../../components";
 import { formatList } from "../../../format/numbers";
-import { clusterFeatureLevel } from "../../../api/access/session";
 import {
   type Variable,
   maySupplyValue,
@@ -20,7 +19,7 @@ import { signalsAt } from "./use-fields";
 export function VariableSourceFields({ variable }: { variable: Variable }) {
   const { journey, known, act } = useForm();
   const { name, on } = variable;
-  const canNameSignals = clusterFeatureLevel() >= VARIABLE_SIGNALS_FEATURE_LEVEL;
+  const canNameSignals = known.featureLevel >= VARIABLE_SIGNALS_FEATURE_LEVEL;
   const setSource = (from: string) =>
     act(setVariableSource(variable, from, canNameSignals ? suggestSignals(from, journey, known.properties) : []));
   return (
