@@ -55,7 +55,7 @@ pub struct Engine {
     clock: Arc<AtomicI64>,
     catalog: CatalogState,
     views: watch::Sender<Arc<View>>,
-    _may_own: watch::Sender<bool>,
+    may_own: watch::Sender<bool>,
     stop: CancellationToken,
     host: Host,
     runtime: Runtime,
@@ -126,7 +126,7 @@ impl Engine {
             clock,
             catalog: CatalogState::default(),
             views,
-            _may_own: may_own,
+            may_own,
             stop,
             host,
             runtime,
@@ -199,6 +199,13 @@ impl Engine {
             // refused.
             Step::Unlink(who) => _ = self.run(async { self.router().unlink(who, &by, &id).await }),
             Step::Broadcast(name) => crate::broadcasts::send(self, name),
+            Step::Restart => self.run(async {
+                let mut open = self.shard.watch_open();
+                for may_own in [false, true] {
+                    self.may_own.send_replace(may_own);
+                    open.wait_for(|is_open| *is_open == may_own).await.expect("the shard runs");
+                }
+            }),
             Step::ContactPolicy(_) => {}
         }
         None

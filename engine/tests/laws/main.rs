@@ -4,6 +4,7 @@
 
 mod broadcasts;
 mod engine;
+mod order;
 mod partial;
 mod past;
 mod script;
@@ -20,6 +21,11 @@ mod generators {
     pub mod audiences {
         pub mod oracle;
         pub mod steps;
+    }
+    pub mod order {
+        pub mod arrivals;
+        pub mod linear;
+        pub mod model;
     }
 }
 

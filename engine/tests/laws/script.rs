@@ -42,6 +42,8 @@ pub enum Step {
     Unlink(Identifier),
     /// Sends a broadcast with this name to the audience `readers`. The simulator has no broadcasts.
     Broadcast(String),
+    /// Ends the engine's leadership and starts another, which has only the committed state.
+    Restart,
 }
 
 impl fmt::Display for Step {

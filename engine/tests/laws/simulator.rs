@@ -58,7 +58,7 @@ fn the_shortcut_for_plain_journeys_changes_no_receipt_or_event() {
         send("7", "x.paid"),
     ];
     let mut seen = BTreeSet::new();
-    assert_eq!(compare_runs(&steps, &mut seen), Ok(()));
+    assert_eq!(run_on_both(&steps, &mut seen).err(), None);
     assert!(seen.contains("unmatched") && seen.contains("ended"), "{seen:?}");
 
     let mut engine = Engine::start();
@@ -70,9 +70,9 @@ fn the_shortcut_for_plain_journeys_changes_no_receipt_or_event() {
 
 /// Checks that the engine and the simulator agree, and that the scripts covered the `expected`
 /// kinds of receipt and event.
-fn check_agreement(generate: fn(&mut Random) -> Vec<Step>, expected: &[&str]) {
+pub fn check_agreement(generate: fn(&mut Random) -> Vec<Step>, expected: &[&str]) {
     let mut seen = BTreeSet::new();
-    crate::check(generate, |steps| compare_runs(steps, &mut seen));
+    crate::check(generate, |steps| run_on_both(steps, &mut seen).map(drop));
     for word in expected.iter().filter(|_| crate::seeds().count() >= 30) {
         assert!(seen.contains(*word), "no script caused `{word}`: {seen:?}");
     }
@@ -111,7 +111,9 @@ impl Log {
     }
 }
 
-fn compare_runs(steps: &[Step], seen: &mut BTreeSet<String>) -> Result<(), String> {
+/// Runs a script on the engine and the simulator, and returns the timelines if they agree. Adds the
+/// kinds of receipt and event that occurred to `seen`.
+pub fn run_on_both(steps: &[Step], seen: &mut BTreeSet<String>) -> Result<Timelines, String> {
     let log = RefCell::new(Log::default());
     let mut engine = Engine::start();
     let mut simulation = Simulation::new([], WORKSPACE);
@@ -163,7 +165,7 @@ fn compare_runs(steps: &[Step], seen: &mut BTreeSet<String>) -> Result<(), Strin
         let key = &record.customer.key;
         check_equal(key, simulation.customer(key).map(summary), Some(summary(&record.customer)))?;
     }
-    Ok(())
+    Ok(real)
 }
 
 /// Performs a step on the engine and the simulator, and compares their replies.
@@ -239,6 +241,7 @@ fn perform(
         }
         Step::Merge { from, into } => _ = simulation.merge(from, into),
         Step::Unlink(who) => _ = simulation.unlink(who),
+        Step::Restart => {}
         Step::Broadcast(_) => unreachable!("its scripts have none"),
     }
     Ok(())

@@ -429,7 +429,7 @@ impl Turn {
         }
 
         for part in &changes.parts {
-            part.update_runs(&mut changes.customer);
+            part.update_runs(&mut changes.customer, &changes.change);
         }
         if let Some(stored) = self.memberships_to_restore {
             Arc::make_mut(&mut changes.customer).audiences = stored;

@@ -147,6 +147,10 @@ impl EntryChange {
             });
         }
         customer.waiting.extend(self.added.iter().cloned());
+        self.apply_endings(customer);
+    }
+
+    pub(crate) fn apply_endings(&self, customer: &mut Customer) {
         for (key, time) in &self.endings {
             let mut runs = customer.runs.iter_mut();
             if let Some(run) = runs

@@ -11,6 +11,7 @@
 //! nothing extra. `docs/decisions/0033-catching-up.md` gives the reasons.
 
 mod diagnosis;
+mod early_values;
 mod offers;
 pub(crate) mod precision;
 mod recall;

@@ -305,6 +305,11 @@ impl Execution {
         note.is_some_and(|note| note.value == Value::Bool(true)) && !self.is_ended()
     }
 
+    /// The time of the merge or migration after which the execution has yet to catch up.
+    pub(crate) fn catch_up_requested_at(&self) -> Option<Time> {
+        self.facts.get(CATCH_UP_PATH).filter(|_| self.awaits_catch_up()).map(|note| note.occurred)
+    }
+
     /// Whether an action belongs to a stage that catching up has passed.
     pub fn is_action_overtaken(&self, action: u64) -> bool {
         let note = self.note(NoteKey::Overtaken).map(|note| &note.value);

@@ -12,6 +12,7 @@ mod merges;
 mod messages;
 mod migrations;
 mod names;
+mod order;
 mod print;
 mod random;
 mod scenario;

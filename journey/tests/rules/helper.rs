@@ -384,6 +384,7 @@ pub fn format_event(event: &Event) -> Option<String> {
         EventKind::Refused { reason, .. } => format!("refused {reason}"),
         EventKind::SignalWaits(signal) => format!("queue {}", signal.kind),
         EventKind::SignalTaken => "take".to_owned(),
+        EventKind::CaughtUp(early) => format!("catch up {}", early.signal.kind),
         EventKind::Ended { status, stage, outcome, by, .. } => format!(
             "{} {stage} {}{}",
             status.word(),

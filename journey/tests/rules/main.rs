@@ -15,6 +15,7 @@ mod edges;
 mod emails;
 mod entry;
 mod entry_options;
+mod event_order;
 mod experiments;
 mod expressions;
 mod failed;

@@ -89,15 +89,25 @@ async fn resent_signals_come_before_overdue_timers() -> Result<()> {
     // This signal responds to a reminder that the restored execution has not reached yet.
     new.send_with_address("cart.declined", "decliner").await?;
     new.send_with_address("cart.bought", "buyer").await?;
-    // Both of these signals are from after the backup.
-    for (kind, minutes_ago) in [("cart.filled", 100), ("cart.declined", 10)] {
+    // All of these signals are from after the backup.
+    for (kind, who, minutes_ago) in [
+        ("cart.filled", "late", 100),
+        ("cart.declined", "late", 10),
+        // The journey has no `reorder_within`, but catches up during the hold.
+        ("cart.bought", "swapped", 90),
+        ("cart.filled", "swapped", 100),
+        ("cart.declined", "late-swapped", 10),
+        ("cart.filled", "late-swapped", 100),
+    ] {
         let time = jiff::Timestamp::from_microsecond(
             new.server.faults()?.now()? - minutes_ago * 60_000_000,
         )?;
-        run(&new.server, 0, &format!("signal send {kind} --customer id=late --time {time}"))
+        run(&new.server, 0, &format!("signal send {kind} --customer id={who} --time {time}"))
             .await?;
     }
-    for (who, stage) in [("buyer", "bought"), ("idler", "filled"), ("newcomer", "filled")] {
+    for (who, stage) in
+        [("buyer", "bought"), ("swapped", "bought"), ("idler", "filled"), ("newcomer", "filled")]
+    {
         ensure!(execution(&new.client, &customer(who), "cart").await?.stage == stage, "{who}");
     }
     ensure!(new.relay.received().is_empty());
@@ -114,10 +124,10 @@ async fn resent_signals_come_before_overdue_timers() -> Result<()> {
     .await?;
     ensure!(new.subjects("decliner@example.org").is_empty());
     new.server.faults()?.skip(DAY / 12)?;
-    until_execution(&new.client, &customer("late"), "cart", "has declined", |e| {
-        e.stage == "declined"
-    })
-    .await?;
+    for who in ["late", "late-swapped"].map(customer) {
+        until_execution(&new.client, &who, "cart", "has declined", |e| e.stage == "declined")
+            .await?;
+    }
     run(&new.server, 1, "cluster begin-restored --hold").await?;
     ensure_contains(&run(&new.server, 0, "cluster release").await?, "not held")
 }

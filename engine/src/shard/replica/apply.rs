@@ -337,7 +337,7 @@ fn change_customer<'a>(
             (None, None) => {
                 let before = before.cloned().or_else(|| carried_execution(decision));
                 let record = &mut to.customer;
-                catch_unwind(AssertUnwindSafe(|| evolve_part(record, before, part)))
+                catch_unwind(AssertUnwindSafe(|| evolve_part(record, before, decision, part)))
             }
         };
 
@@ -435,6 +435,7 @@ fn state_from_events(before: &CustomerState, decision: &Decision, index: u64) ->
 fn evolve_part(
     record: &mut Arc<Customer>,
     before: Option<Arc<Execution>>,
+    decision: &Decision,
     part: &DecisionPart,
 ) -> Option<Arc<Execution>> {
     let mut events = part.events.iter();
@@ -446,7 +447,7 @@ fn evolve_part(
     for event in events {
         evolve(now, event);
     }
-    part.update_runs(record);
+    part.update_runs(record, &decision.change);
     Some(execution)
 }
 

@@ -105,7 +105,7 @@ impl Changes {
     /// lead to.
     pub fn add_events(&mut self, after: Execution, events: Vec<Event>) {
         let part = DecisionPart::new(ExecutionKey::of(&after), events);
-        part.update_runs(&mut self.customer);
+        part.update_runs(&mut self.customer, &self.change);
         self.parts.push(part);
         self.executions.push(Arc::new(after));
     }
@@ -206,8 +206,8 @@ impl DecisionPart {
     }
 
     /// Brings the record's runs up to date with the events. A shared record is copied only if it
-    /// changes.
-    pub fn update_runs(&self, customer: &mut Arc<Customer>) {
+    /// changes. `change` is the same decision's, and has already been applied.
+    pub fn update_runs(&self, customer: &mut Arc<Customer>, change: &CustomerChange) {
         for event in self.events.iter().filter(|event| Customer::is_affected_by(event)) {
             Arc::make_mut(customer).apply_event(
                 &self.journey,
@@ -215,6 +215,13 @@ impl DecisionPart {
                 self.run,
                 event,
             );
+        }
+
+        // Catching up can end a run that did not exist yet when the change was applied.
+        if let Some(entries) = &change.entries
+            && self.events.iter().any(|event| matches!(event.what, EventKind::CaughtUp(_)))
+        {
+            entries.apply_endings(Arc::make_mut(customer));
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Decides an input that arrived late, and then offers the execution the signals that overtook it.
 
+use super::early_values::DecidedInput;
 use super::precision::latest_occurrence;
 use super::usage::{SignalMove, SignalRef, UsageLedger, is_progress, signal_hash};
 use super::{EarlySignal, RecalledHistory};
@@ -33,7 +34,7 @@ pub(crate) fn catch_up_after_start(
     moment: Moment,
 ) -> Decided {
     let mut catch_up = CatchUp::new(compiled, &state, customer, history, moment);
-    catch_up.accept((events, state));
+    catch_up.accept(None, (events, state));
     catch_up.offer_signals(OfferScope::After(history.window.occurred_after));
     catch_up.finish()
 }
@@ -74,7 +75,7 @@ pub(crate) fn decide_and_catch_up(
     } else {
         catch_up.progress_time(signal, &decided.0).filter(|_| !is_imported).map(OfferScope::After)
     };
-    catch_up.accept(decided);
+    catch_up.accept(signal, decided);
     if let Some(scope) = scope {
         catch_up.offer_signals(scope);
     }
@@ -145,10 +146,14 @@ impl<'a> CatchUp<'a> {
             .with_standing(standing)
     }
 
-    fn accept(&mut self, (events, state): Decided) {
+    fn accept(&mut self, signal: Option<&Signal>, (events, state): Decided) {
+        self.ledger.record(None, &events);
         if events.iter().any(starts_or_ends_visit) {
             let first = events[0].number;
-            self.passed.get_or_insert(first..first).end = first;
+            let input =
+                DecidedInput { compiled: self.compiled, signal, events: &events, after: &state };
+            let last_move = input.find_overtaking_move(&self.ledger).unwrap_or(first);
+            self.passed.get_or_insert(first..first).end = last_move;
         }
         if let Some(assigned) = self.customer.with_assignments(&state.journey, &events) {
             self.customer = Cow::Owned(assigned);
@@ -157,7 +162,6 @@ impl<'a> CatchUp<'a> {
             self.moment.occurred = last.occurred;
         }
 
-        self.ledger.record(None, &events);
         self.events.extend(events);
         self.state = state;
     }
@@ -269,7 +273,7 @@ impl<'a> CatchUp<'a> {
             return None;
         }
         let progress = self.progress_time(None, &decided.0);
-        self.accept(decided);
+        self.accept(Some(&early.signal), decided);
         progress
     }
 
@@ -303,14 +307,16 @@ impl<'a> CatchUp<'a> {
     }
 
     /// Why a signal is stale, if its trial decision would undo a move that a later signal made.
-    fn stale_return_reason(&self, signal: &SignalRef, (events, after): &Decided) -> Option<String> {
-        let stage = &after.visit.stage;
-        if self.compiled.reorder_within.is_none()
-            || !signal.is_timed
-            || *stage == self.state.visit.stage
-        {
+    fn stale_return_reason(&self, signal: &SignalRef, (events, _): &Decided) -> Option<String> {
+        if self.compiled.reorder_within.is_none() || !signal.is_timed {
             return None;
         }
+
+        // A stage counts even if a condition leaves it at once, because its messages would be sent.
+        let entered = Vec::from_iter(events.iter().filter_map(|event| match &event.what {
+            EventKind::Moved { to, .. } if *to != self.state.visit.stage => Some(to),
+            _ => None,
+        }));
 
         let moved = events.iter().find(|event| is_move_by_signal(event))?;
         let time = self.latest(EventTimes { at: moved.at, occurred: moved.occurred });
@@ -319,7 +325,7 @@ impl<'a> CatchUp<'a> {
             later.is_timed
                 && later.occurred > time
                 && self.history.needs_signal(&later.kind, later.occurred)
-                && self.leads_out_of(made, stage)
+                && entered.iter().any(|stage| self.leads_out_of(made, stage))
         })?;
         Some(format!(
             "stale: this signal occurred at {}, and would undo the move to `{}` that `{}` caused at {}",

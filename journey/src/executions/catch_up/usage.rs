@@ -97,7 +97,7 @@ pub(super) struct SignalUsage {
     pub is_spent_elsewhere: bool,
 }
 
-/// A move that a signal caused.
+/// The first move that a signal caused.
 #[derive(Debug)]
 pub(super) struct SignalMove {
     pub signal: SignalRef,
@@ -112,6 +112,10 @@ pub(super) struct UsageLedger<'a> {
     /// The signals that have counted towards each trigger of the current visit, by its place.
     pub counted: BTreeMap<String, Vec<SignalRef>>,
     pub moves: Vec<SignalMove>,
+    /// The event time of each fact's last change, by its path.
+    pub fact_changes: BTreeMap<String, Time>,
+    /// The event time of the last signal that changed each variable, by its name.
+    pub variable_changes: BTreeMap<String, Time>,
     /// The number and the latest possible event time of each event that made progress.
     progress: Vec<(u64, Time)>,
     /// The signals that were processed, by processing time.
@@ -126,6 +130,8 @@ impl<'a> UsageLedger<'a> {
             usage: BTreeMap::new(),
             counted: BTreeMap::new(),
             moves: Vec::new(),
+            fact_changes: BTreeMap::new(),
+            variable_changes: BTreeMap::new(),
             progress: Vec::new(),
             processed: BTreeMap::new(),
             queued: Vec::new(),
@@ -205,6 +211,9 @@ impl<'a> UsageLedger<'a> {
         for event in events {
             match &event.what {
                 EventKind::Started { .. } => is_entry = true,
+                EventKind::Fact { path, changed: true, occurred, .. } => {
+                    self.fact_changes.insert(path.clone(), occurred.unwrap_or(event.occurred));
+                }
                 EventKind::SignalWaits(signal) => {
                     self.queued.push(SignalRef::new(self.compiled, signal, event.occurred));
                     current = None;
@@ -244,9 +253,15 @@ impl<'a> UsageLedger<'a> {
             EventKind::Seen { place, .. } => {
                 self.counted.entry(place.clone()).or_default().push(signal.clone());
             }
+            EventKind::Variable { name, changed: true, .. }
+                if self.compiled.catches_up_on(&signal.kind) =>
+            {
+                self.variable_changes.insert(name.clone(), signal.occurred);
+            }
             EventKind::Acted { .. } => usage.has_acted = true,
             EventKind::Ended { .. } | EventKind::Refused { .. } => usage.is_spent = true,
-            EventKind::Moved { from, to, .. } => {
+            // Any further moves leave stages that the signal itself has entered.
+            EventKind::Moved { from, to, .. } if !usage.is_spent => {
                 usage.is_spent = true;
                 self.moves.push(SignalMove {
                     signal: signal.clone(),

@@ -85,7 +85,11 @@ impl CatchUpWindow {
         };
 
         let latest = latest_occurrence(compiled, EventTimes { at: moment.at, occurred });
-        CatchUpWindow::after(catalog, compiled, latest, moment).filter(|_| latest < moment.at)
+        // A hold or a pause must not use up the period. Queues keep an input's event time but not
+        // its arrival, so the period counts back from there.
+        let was_queued = moment.waited || matches!(input, Some(TurnInput::Release(_)));
+        let arrival = Moment { at: if was_queued { latest } else { moment.at }, ..moment };
+        CatchUpWindow::after(catalog, compiled, latest, arrival).filter(|_| latest < moment.at)
     }
 
     /// The window for the signals that occurred after `time`; `None` if the journey takes signals
@@ -117,13 +121,17 @@ impl CatchUpWindow {
         state: &Execution,
         moment: Moment,
     ) -> Option<CatchUpWindow> {
-        let window = CatchUpWindow::after(catalog, compiled, state.started.occurred, moment)?;
-        let starts = [window.arrived_since, window.resends.map(|period| period.from)];
-        let widest = CatchUpWindow::for_prediction(state, starts.into_iter().flatten().min()?);
+        let started = state.started.occurred;
+        let request = Moment { at: state.catch_up_requested_at().unwrap_or(moment.at), ..moment };
+        let CatchUpWindow { arrived_since, resends, .. } =
+            CatchUpWindow::after(catalog, compiled, started, request)?;
+
+        // Read all of the run's decisions, because a move from before the period can make a signal
+        // stale.
         Some(CatchUpWindow {
-            arrived_since: window.arrived_since,
-            resends: window.resends,
-            ..widest
+            arrived_since,
+            resends,
+            ..CatchUpWindow::for_prediction(state, started)
         })
     }
 

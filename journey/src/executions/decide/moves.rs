@@ -182,6 +182,7 @@ impl DecisionBuilder<'_> {
                         transition.trigger,
                         Trigger::All { .. } | Trigger::Sequence { .. }
                     );
+                    let signal = self.switch_to_last_member(transition).or(signal);
                     self.take_transition(transition, cause, signal.filter(|_| pattern));
                     // A transition without `to` is taken once per visit, so it cannot loop.
                     if transition.to.is_some() {

@@ -1,0 +1,72 @@
+//! `reorder_within` on a real server, where early signals are read back from history.
+
+use crate::support::mailing::Shop;
+use crate::support::{customer, ensure_contains, execution, now, publish, send, signal};
+use anyhow::{Result, ensure};
+use jiff::Timestamp;
+use sojourn_chaos_tests::hook::Hook;
+use sojourn_chaos_tests::process::Setup;
+use sojourn_client::{Identifier, Signal};
+
+const ORDER_JOURNEY: &str = r#"
+journey: order
+reorder_within: 3d
+entry: [{ on: order.placed }]
+stages:
+  - stage: placed
+    enter:
+      - email: { to: "{{ customer.id }}@example.org", subject: Demand, text: Hello. }
+      - webhook: { to: erp, body: { stage: placed } }
+    transitions: [{ to: paid, on: order.paid }]
+  - stage: paid
+    enter:
+      - email: { to: "{{ customer.id }}@example.org", subject: Receipt, text: Hello., required: true }
+      - webhook: { to: erp, body: { stage: paid } }
+    transitions: [{ to: shipped, on: order.shipped }]
+  - stage: shipped
+    enter:
+      - webhook: { to: erp, body: { stage: shipped } }
+      - email: { to: "{{ customer.id }}@example.org", subject: Parcel, text: Hello. }
+    end: converted
+"#;
+
+fn order_signal(step: &str, who: &Identifier, minutes_ago: i64) -> Result<Signal> {
+    let time = Timestamp::from_microsecond(now() - minutes_ago * 60_000_000)?;
+    Ok(signal(&format!("order.{step}"), who, &format!("{step}-{}", who.value)).time(time))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn early_signals_survive_a_kill_and_a_merge_but_not_an_erasure() -> Result<()> {
+    let erp = Hook::listen(b"").await?;
+    let mut shop = Shop::open(Setup { shards: 2, ..Setup::default() }).await?;
+    shop.run(&["endpoint", "put", "erp", "--url", erp.url()]).await?;
+    shop.run(&["identity", "put", "id", "payer"]).await?;
+    publish(&shop.client, ORDER_JOURNEY).await?;
+
+    let [ann, bob, erased] = ["ann", "bob", "erased"].map(customer);
+    let payer = Identifier::new("payer", "p1");
+    // A time in the future counts as the arrival.
+    send(&shop.client, order_signal("shipped", &ann, -2)?).await?;
+    for who in [&ann, &payer, &erased] {
+        send(&shop.client, order_signal("paid", who, 20)?).await?;
+    }
+    shop.server.kill_and_restart().await?;
+    shop.client = shop.server.client()?;
+
+    send(&shop.client, order_signal("placed", &ann, 30)?).await?;
+    ensure_contains(&shop.wait_until_settled("ann", "order").await?, "overtaken")?;
+    let subjects = shop.subjects("ann@example.org");
+    ensure!(subjects == ["Parcel", "Receipt"], "{subjects:?}");
+    let stages = Vec::from_iter(erp.received().iter().map(|call| call.body["stage"].clone()));
+    ensure!(stages == ["placed", "paid", "shipped"], "{stages:?}");
+
+    // Only the shipment says that the payer is Bob.
+    send(&shop.client, order_signal("placed", &bob, 30)?).await?;
+    send(&shop.client, order_signal("shipped", &bob, 10)?.customer("payer", "p1")).await?;
+    ensure!(execution(&shop.client, &bob, "order").await?.stage == "shipped");
+
+    shop.run(&["customer", "erase", "id=erased", "--reason=asked", "--yes"]).await?;
+    send(&shop.client, order_signal("placed", &erased, 30)?).await?;
+    ensure!(execution(&shop.client, &erased, "order").await?.stage == "placed");
+    Ok(())
+}

@@ -1,0 +1,125 @@
+//! The laws of `reorder_within`, with restarts. Every script must also give the same receipts and
+//! events in the simulator.
+
+use crate::generators::order::arrivals::Case;
+use crate::generators::order::{linear, model};
+use crate::random::Random;
+use crate::script::{self, Operation, Step};
+use crate::simulator::{check_agreement, run_on_both};
+use sojourn_journey::data::time::Span;
+use sojourn_journey::executions::decide::CommandKind;
+use sojourn_journey::executions::event::EventKind;
+use std::collections::BTreeSet;
+
+#[test]
+fn catching_up_strands_nobody() {
+    check_cases(model::generate);
+}
+
+#[test]
+fn a_linear_journey_completes_in_any_order_of_arrival() {
+    check_cases(linear::generate);
+}
+
+/// Holds, merges and imports are left out, because they give an execution signals after they
+/// occurred.
+#[test]
+fn the_key_changes_nothing_if_signals_arrive_as_they_occur() {
+    let generate = |random: &mut Random| {
+        let mut steps = script::journeys(random);
+        let mut ids = BTreeSet::new();
+        steps.retain(|step| match step {
+            Step::Merge { .. } | Step::Command(_, Operation::Plain(CommandKind::Hold)) => false,
+            // The key records the signals of unknown customers, so a second copy is a duplicate.
+            Step::Send(signal) => !signal.history && ids.insert(signal.id.clone()),
+            _ => true,
+        });
+        set_event_times(&mut steps, || Some(Span(0)));
+        add_restarts(steps, random)
+    };
+    crate::check(generate, |steps| {
+        let mut with_key = steps.to_vec();
+        add_key(&mut with_key, || Some("7d"));
+        let expected = list_moves_and_messages(steps)?;
+        let found = list_moves_and_messages(&with_key)?;
+        (expected == found).then_some(()).ok_or_else(|| format!("{expected:#?} became {found:#?}"))
+    });
+}
+
+#[test]
+fn the_engine_and_the_simulator_agree_on_shuffled_signals() {
+    let generate = |random: &mut Random| {
+        let mut steps = script::journeys(random);
+        add_key(&mut steps, || random.pick(&[None, Some("9h"), Some("7d"), Some("7d")]));
+        set_event_times(&mut steps, || {
+            let hours = random.pick(&[None, Some(0), Some(1), Some(3), Some(8), Some(20)]);
+            hours.map(|hours: i64| Span::from_seconds(hours * 3_600))
+        });
+        add_restarts(steps, random)
+    };
+    check_agreement(generate, &["CaughtUp", "Refused", "Inherited", "Migrated", "SignalTaken"]);
+}
+
+fn check_cases(generate: fn(&mut Random) -> Case) {
+    for seed in crate::seeds() {
+        let mut random = Random(seed);
+        let case = generate(&mut random);
+        let mut steps = vec![Step::Publish("j", case.journey.clone())];
+        for arrival in &case.arrivals {
+            steps.extend([Step::Advance(arrival.arrived), Step::Send(arrival.to_signal())]);
+        }
+
+        let timelines = run_on_both(&add_restarts(steps, &mut random), &mut BTreeSet::new())
+            .unwrap_or_else(|why| panic!("seed {seed}: {why}\n{}", case.journey));
+        case.check(seed, &Vec::from_iter(timelines.into_values().flatten()));
+    }
+}
+
+/// Gives each version of the journey the `reorder_within` that `choose_period` returns.
+fn add_key(steps: &mut [Step], mut choose_period: impl FnMut() -> Option<&'static str>) {
+    for step in steps {
+        if let Step::Publish(_, text) = step {
+            text.extend(choose_period().map(|period| format!("reorder_within: {period}\n")));
+        }
+    }
+}
+
+/// Dates each live signal before its arrival, or leaves it without a time.
+fn set_event_times(steps: &mut [Step], mut choose_delay: impl FnMut() -> Option<Span>) {
+    let mut now = script::start();
+    for step in steps {
+        match step {
+            Step::Advance(to) => now = *to,
+            Step::Send(signal) if !signal.history => {
+                signal.time = choose_delay().map(|delay| now.plus(Span(-delay.0)));
+            }
+            _ => {}
+        }
+    }
+}
+
+fn add_restarts(steps: Vec<Step>, random: &mut Random) -> Vec<Step> {
+    let mut script = Vec::new();
+    for step in steps {
+        if matches!(step, Step::Advance(_)) && random.one_in(6) {
+            script.push(Step::Restart);
+        }
+        script.push(step);
+    }
+    script
+}
+
+fn list_moves_and_messages(steps: &[Step]) -> Result<Vec<String>, String> {
+    let events = run_on_both(steps, &mut BTreeSet::new())?.into_values().flatten();
+    let lines = events.filter_map(|event| {
+        let what = match event.what {
+            EventKind::Started { stage, .. } | EventKind::Moved { to: stage, .. } => stage,
+            EventKind::Ended { outcome, .. } => format!("ends as {outcome:?}"),
+            EventKind::Action(action) => action.place,
+            EventKind::Settled { outcome, .. } => format!("{outcome:?}"),
+            _ => return None,
+        };
+        Some(format!("{} {what}", event.at))
+    });
+    Ok(lines.collect())
+}

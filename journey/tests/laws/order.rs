@@ -1,0 +1,58 @@
+//! The laws of `reorder_within`. `engine/tests/laws` checks the same ones on a real shard.
+
+mod arrivals;
+mod linear;
+mod model;
+
+use crate::journeys::ALL_FEATURES;
+use crate::random::Random;
+use crate::scenario::{Operation, Scenario};
+use crate::world::{WORKSPACE, World, compile};
+use crate::{check, compare_lines, seeds};
+use arrivals::{Case, RECORDS};
+use sojourn_journey::linking::Settings;
+use sojourn_journey::testing::simulate::Simulation;
+
+#[test]
+fn catching_up_strands_nobody() {
+    check_cases(model::generate);
+}
+
+#[test]
+fn a_linear_journey_completes_in_any_order_of_arrival() {
+    check_cases(linear::generate);
+}
+
+/// Holds and merges are left out, because they give an execution signals after they occurred.
+#[test]
+fn the_key_changes_nothing_if_signals_arrive_as_they_occur() {
+    let generate = |random: &mut Random| {
+        Scenario::random(random, ALL_FEATURES, &["a"]).without(|step| step.what == Operation::Hold)
+    };
+    check(generate, |scenario| {
+        let mut with_key = scenario.clone();
+        with_key.journey.extras.push("reorder_within: 7d".to_owned());
+        compare_lines(&World::run(scenario).behaviour(), &World::run(&with_key).behaviour())?;
+        Ok(true)
+    });
+}
+
+fn check_cases(generate: fn(&mut Random) -> Case) {
+    let mut caught_up = 0;
+    for seed in seeds() {
+        let case = generate(&mut Random(seed));
+        let mut events = Vec::new();
+        let mut simulation = Simulation::new([compile(&case.journey)], WORKSPACE);
+        let names = RECORDS.map(str::to_owned).into();
+        simulation.link_identifiers(Settings { names, ..Settings::default() });
+        simulation.watch(|watched| events.push(watched.event.clone()));
+
+        for arrival in &case.arrivals {
+            simulation.advance(arrival.arrived);
+            simulation.signal(&arrival.to_signal());
+        }
+        drop(simulation);
+        caught_up += usize::from(case.check(seed, &events));
+    }
+    assert!(caught_up >= seeds().count() / 3, "only {caught_up} cases had to catch up");
+}
