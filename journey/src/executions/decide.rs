@@ -462,6 +462,10 @@ impl<'a> DecisionBuilder<'a> {
             // A released signal has its own event time, so it needs a decision of its own.
             ExecutionInput::Release
                 if !self.events.is_empty() && self.state.has_queued_inputs() => {}
+            // A decision has one event time, so after a quiet move the queue waits for the next
+            // release.
+            ExecutionInput::Release
+                if !self.events.is_empty() && self.state.has_queued_inputs() => {}
             ExecutionInput::Release => self.release_next_queued_input(),
         }
 

@@ -73,6 +73,16 @@ fn started(journey: &str) -> World {
     world
 }
 
+/// Sends a signal from an unknown device, and merges that record into the customer an hour later.
+fn merge_with_device(world: &mut World, text: &str) {
+    let device = Identifier::new("device", "d7").expect("an identifier");
+    let mut sent = signal(text, "from-device", at("3d1h"));
+    sent.identifiers = vec![device.clone()];
+    world.simulation.signal(&sent);
+    world.step("3d2h", "wait");
+    world.simulation.merge(&device, &key()).expect("a merge");
+}
+
 /// The run's outcome or else its stage, followed by the emails that have been sent.
 fn result(world: &mut World, when: &str) -> String {
     world.step(when, "wait");
@@ -113,12 +123,7 @@ fn every_rule_follows_a_change_whose_notice_an_outage_dropped() {
 fn every_rule_follows_a_merge_with_a_member() {
     for journey in every_rule() {
         let mut world = started(&journey);
-        let device = Identifier::new("device", "d7").expect("an identifier");
-        let mut upgrade = signal(r#"a.set attributes={"plan":"pro"}"#, "upgrade", at("3d1h"));
-        upgrade.identifiers = vec![device.clone()];
-        world.simulation.signal(&upgrade);
-        world.step("3d2h", "wait");
-        world.simulation.merge(&device, &key()).expect("a merge");
+        merge_with_device(&mut world, r#"a.set attributes={"plan":"pro"}"#);
         assert_eq!(result(&mut world, "9d"), "converted", "{journey}");
     }
 }
@@ -126,12 +131,8 @@ fn every_rule_follows_a_merge_with_a_member() {
 #[test]
 fn a_member_who_absorbs_a_non_member_has_not_joined() {
     let mut world = started(&trial("{ to: won, joins: free }"));
-    let device = Identifier::new("device", "d7").expect("an identifier");
-    let mut visit = signal(r#"a.set attributes={"browser":"x"}"#, "visit", at("3d1h"));
-    visit.identifiers = vec![device.clone()];
-    world.simulation.signal(&visit);
-    world.simulation.merge(&device, &key()).expect("a merge");
-    assert_eq!(result(&mut world, "3d2h"), "trying");
+    merge_with_device(&mut world, r#"a.set attributes={"browser":"x"}"#);
+    assert_eq!(result(&mut world, "3d3h"), "trying");
 }
 
 #[test]
@@ -168,6 +169,28 @@ fn a_change_during_a_pause_reaches_running_and_waiting_customers() {
             assert_eq!(result(&mut world, "9d"), "converted", "{before_pause} {journey}");
         }
     }
+}
+
+#[test]
+fn a_signal_that_is_queued_after_a_quiet_change_finds_the_run_in_its_new_stage() {
+    let mut world = started(&trial("{ to: using, joins: paying }, { to: asked, on: a.renewed }"));
+    world.simulation.pause("trial");
+    world.step("3d1h", LATE_UPGRADE);
+    world.step("3d2h", "a.renewed");
+    world.step("3d3h", "wait");
+    world.simulation.activate("trial", false);
+    assert_eq!(result(&mut world, "9d"), "converted thanks");
+}
+
+#[test]
+fn a_paused_run_follows_a_merge_before_the_signals_that_came_after_it() {
+    let mut world = started(&trial("{ to: using, joins: paying }"));
+    world.simulation.pause("trial");
+    merge_with_device(&mut world, r#"a.set attributes={"plan":"pro"}"#);
+    world.step("3d3h", "a.renewed");
+    world.step("3d4h", "wait");
+    world.simulation.activate("trial", false);
+    assert_eq!(result(&mut world, "9d"), "converted thanks");
 }
 
 #[test]

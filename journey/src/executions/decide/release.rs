@@ -24,6 +24,8 @@ pub fn state_after_backlog(
         if !needs_release(&deciding.state) {
             break;
         }
+        // Each release is a decision of its own, with its own event time.
+        deciding.events.clear();
         deciding.occurred = first_overdue(&deciding.state).map_or(now, |timer| timer.due.min(now));
         deciding.release_next_queued_input();
     }
