@@ -106,11 +106,14 @@ async fn reports_and_backfilled_values_are_the_same_in_any_order_of_arrival() ->
         let expected = in_order.get_or_insert_with(|| report.clone());
         ensure!(report == *expected, "{arrivals}: {report}, not {expected}");
 
-        let total = "variables: { total: { type: number, from: 'vars.?total.orValue(0) + signal.data.weight' } }";
+        let total = "variables: { total: { type: number, from: '(has(vars.total) ? vars.total : 0) + signal.data.weight' } }";
         publish(&client, &order_journey(journey, &format!("{KEY}\n{total}"))).await?;
         let execution = format!("--customer id={journey} --journey {journey}");
-        cli.expect_exit(0, &words(&format!("execution migrate {execution} --to 2 --reason sum")))
-            .await?;
+        cli.expect_exit(
+            0,
+            &words(&format!("execution migrate {execution} --from 1 --to 2 --reason sum")),
+        )
+        .await?;
         let shown = cli.json(&words(&format!("execution show {execution}"))).await?;
         ensure!(shown["variables"]["total"] == 7.0, "{arrivals}: {shown}");
     }
