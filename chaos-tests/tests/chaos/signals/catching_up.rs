@@ -43,8 +43,8 @@ async fn early_signals_survive_a_kill_and_a_merge_but_not_an_erasure() -> Result
     shop.run(&["identity", "put", "id", "payer"]).await?;
     publish(&shop.client, ORDER_JOURNEY).await?;
 
-    let [ann, bob, erased] = ["ann", "bob", "erased"].map(customer);
-    let payer = Identifier::new("payer", "p1");
+    let [ann, bob, cy] = ["ann", "bob", "cy"].map(customer);
+    let [payer, erased] = ["p1", "erased"].map(|value| Identifier::new("payer", value));
     // A time in the future counts as the arrival.
     send(&shop.client, order_signal("shipped", &ann, -2)?).await?;
     for who in [&ann, &payer, &erased] {
@@ -65,8 +65,10 @@ async fn early_signals_survive_a_kill_and_a_merge_but_not_an_erasure() -> Result
     send(&shop.client, order_signal("shipped", &bob, 10)?.customer("payer", "p1")).await?;
     ensure!(execution(&shop.client, &bob, "order").await?.stage == "shipped");
 
-    shop.run(&["customer", "erase", "id=erased", "--reason=asked", "--yes"]).await?;
-    send(&shop.client, order_signal("placed", &erased, 30)?).await?;
-    ensure!(execution(&shop.client, &erased, "order").await?.stage == "placed");
+    // The same link finds no payment if the payer has been erased.
+    send(&shop.client, order_signal("placed", &cy, 30)?).await?;
+    shop.run(&["customer", "erase", "payer=erased", "--reason=asked", "--yes"]).await?;
+    send(&shop.client, signal("order.shipped", &cy, "link").customer("payer", "erased")).await?;
+    ensure!(execution(&shop.client, &cy, "order").await?.stage == "placed");
     Ok(())
 }
