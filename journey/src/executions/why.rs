@@ -283,17 +283,13 @@ impl Explainer<'_> {
         }
         let lead =
             exit.outcome.as_ref().map_or("exit".to_owned(), |o| format!("exit with outcome `{o}`"));
-        let mut way = self.describe(
+        self.describe(
             &exit.place,
             exit.outcome.clone().unwrap_or_default(),
             lead,
             waits_for,
             Guard { when: exit.when.as_ref(), sees_signal: true },
-        );
-        if exit.tests_every_signal() {
-            way.text.push_str("; checked on every signal");
-        }
-        way
+        )
     }
 
     fn describe(

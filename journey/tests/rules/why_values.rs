@@ -113,7 +113,7 @@ fn only_rules_that_can_read_a_signal_are_checked_on_each_one() {
         let is_per_signal = why.ways[0].parts[0].state == ConditionResult::PerSignal;
         assert_eq!(is_per_signal, reads_signal, "{trigger}");
         assert_eq!(why.exits[0].parts[0].state, ConditionResult::PerSignal);
-        assert!(why.exits[0].text.ends_with("miss signals that change no value"));
+        assert!(why.exits[0].text.ends_with("(checked on each signal)"));
     }
 }
 

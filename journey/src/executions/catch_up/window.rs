@@ -38,6 +38,7 @@ fn may_affect(compiled: &CompiledJourney, signal: &Signal) -> bool {
     compiled.uses_signal_type(&signal.kind)
         || may_change_customer(compiled, signal)
         || compiled.variables.iter().any(|variable| variable.accepts(Some(signal)))
+        || compiled.exit.iter().any(|exit| exit.tests_every_signal())
 }
 
 /// The event times and arrival times of the signals that an execution may be offered.

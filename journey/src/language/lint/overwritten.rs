@@ -85,10 +85,13 @@ fn guess_intended_sources<'a>(
         return entries;
     }
 
-    let named = compiled.entry.iter().flat_map(|rule| &rule.on).chain(&compiled.listens);
-    let not_received = named.map(String::as_str).filter(|kind| !seen.types.contains_key(*kind));
+    let is_unseen = |kind: &&str| !seen.types.contains_key(*kind);
+    let entry_types = compiled.entry.iter().flat_map(|rule| &rule.on);
+    let unseen_entries = entry_types.map(String::as_str).filter(is_unseen);
+    let unseen_others = compiled.listens.iter().map(String::as_str).filter(is_unseen);
     let named_sources = all().filter(|kind| compiled.listens.contains(*kind));
-    let mut candidates = named_sources.chain(not_received).chain(all());
+
+    let mut candidates = named_sources.chain(unseen_entries).chain(all()).chain(unseen_others);
     let best = candidates.find(|kind| !is_built_in(kind)).or_else(|| all().next());
     Vec::from_iter(best)
 }
