@@ -51,7 +51,8 @@ async fn new_identifiers_link_across_an_upgrade_an_import_an_erasure_and_a_resto
     let cli = server.commands();
     let scratch = server.scratch().display().to_string();
     run(&cli, 0, IDENTITY_PUT_COMMAND).await?;
-    publish(&client, LEAD).await?;
+    // Level 8 does not allow `reorder_within`.
+    publish(&client, &LEAD.replace("reorder_within:", "# reorder_within:")).await?;
     emit(&client, VIEWED, "crm_id=early visitor=early").await?;
     is_linked(&client, "early", "browsing").await?;
     run(&cli, 0, "cluster upgrade --finish").await?;
