@@ -34,6 +34,8 @@ fn the_key_changes_nothing_if_signals_arrive_as_they_occur() {
             Step::Send(signal) => !signal.history && ids.insert(signal.id.clone()),
             _ => true,
         });
+        // Each script runs twice, so keep it short.
+        steps.truncate(30);
         set_event_times(&mut steps, || Some(Span(0)));
         add_restarts(steps, random)
     };
