@@ -121,6 +121,25 @@ async fn stale_entries_are_counted_and_admitted_on_request_and_their_runs_follow
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_join_that_a_restore_held_for_two_days_enters_if_the_release_admits_it() -> Result<()> {
+    let mut lost = Server::start(Setup::default()).await?;
+    save_audience(&lost, "paying", PRO_CONDITION).await?;
+    publish(&lost.client()?, &greeting_journey("paying", 10)).await?;
+    let place = lost.scratch().join("backups").display().to_string();
+    lost.commands().json(&["backup", "now", "--to", &place]).await?;
+    lost.kill()?;
+
+    let (server, _) = restore_server(&place, Setup::default().with_faults()).await?;
+    let cli = server.commands();
+    cli.expect_exit(0, &words("cluster begin-restored --hold")).await?;
+    set_plan(&server.client()?, "ann", "pro").await?;
+    server.faults()?.skip(Duration::from_hours(48))?;
+    expect_greeting_count(&cli, 0).await?;
+    cli.expect_exit(0, &words("cluster release --admit-stale")).await?;
+    expect_greeting_count(&cli, 1).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn audience_edits_and_history_imports_start_no_executions() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
