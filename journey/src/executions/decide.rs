@@ -459,9 +459,6 @@ impl<'a> DecisionBuilder<'a> {
                 self.handle_action_result(action, attempt, result)
             }
             ExecutionInput::Command(command) => self.handle_command(command)?,
-            // A released signal has its own event time, so it needs a decision of its own.
-            ExecutionInput::Release
-                if !self.events.is_empty() && self.state.has_queued_inputs() => {}
             // A decision has one event time, so after a quiet move the queue waits for the next
             // release.
             ExecutionInput::Release

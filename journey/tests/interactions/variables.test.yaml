@@ -78,6 +78,12 @@ tests:
       - { signal: crm.updated, data: { status: open }, expect: { receipt: unmatched } }
       - { signal: crm.updated, data: { status: cancelled }, expect: { receipt: exited, outcome: cancelled } }
 
+  - test: a signal that an exit rule cannot read raises an incident, but still moves the execution
+    customer: { user: 1 }
+    steps:
+      - signal: cart.started
+      - { signal: payment.started, data: { amount: { cents: 500 } }, expect: { stage: paying, incident: exit/0 } }
+
   - test: an imported row from before the start ends nothing
     customer: { user: 1 }
     steps:

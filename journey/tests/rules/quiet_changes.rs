@@ -281,6 +281,17 @@ fn an_edit_ends_a_run_at_its_next_move_without_actions_or_a_conversion() {
 }
 
 #[test]
+fn a_run_that_an_edit_ends_while_it_catches_up_keeps_the_event_time_of_its_input() {
+    let journey = trial("{ on: a.x, do: [{ log: x }] }, { to: won, all: [a.x, a.y] }");
+    let mut world = started(&format!("{journey}reorder_within: 1d\nexit: [{{ joins: paying }}]"));
+    world.step("3d3h", "a.y");
+    define_audiences(&mut world, "free");
+    world.step("3d4h", "a.x at=-2h");
+    assert_eq!(result(&mut world, "3d5h"), "ended");
+    assert_eq!(world.execution().ended.map(|ended| ended.occurred), Some(at("3d2h")));
+}
+
+#[test]
 fn an_edit_takes_no_transition_to_an_ordinary_stage() {
     let mut world = started(&trial("{ to: using, joins: paying }"));
     define_audiences(&mut world, "free");

@@ -4,8 +4,9 @@
 use crate::helper::{World, at, compile, key, signal};
 use sojourn_journey::customers::activity::HistoryCollector;
 use sojourn_journey::customers::audience::{
-    Audience, Audiences, DateEntries, MembershipRecord, SavedAudience,
+    Audience, Audiences, DateEntries, MembershipRecord, QuietTiming, SavedAudience,
 };
+use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::{Catalog, JourneyState};
 use sojourn_journey::customers::turn::{
     self, FetchedData, PreparedTurn, RecordBeforeTurn, SignalDelivery, TurnContext, TurnInput,
@@ -162,30 +163,56 @@ fn a_customer_who_joined_quietly_before_level_11_exits_at_the_next_move_after_th
         (11, "a.asked", Status::Exited, 0),
         (11, "a.viewed", Status::Active, 0),
     ] {
-        let saved = world.simulation.audiences().all().to_vec();
-        let audiences = Audiences::new(saved, DateEntries::new(Vec::new()), None);
-        let catalog = UpgradedCatalog(compile(&journey), audiences.at_level(level));
-        let next = signal(next, "next", at("3d2h"));
-        let moment = Moment { level, ..Moment::now(at("3d2h")) };
-        let context = TurnContext {
-            workspace: "default",
-            catalog: &catalog,
-            key: &key(),
-            record: Some(RecordBeforeTurn {
-                customer: &customer,
-                executions: &[Arc::new(world.execution().clone())],
-                last_at: at("3d1h"),
-                is_vacant: false,
-            }),
-            moment,
-            clock: None,
-            is_swept: &|| true,
-            activity: Some(&customer.activity),
-            fetched: &FetchedData::default(),
-        };
-        let after = state_after(&context, &catalog.0, world.execution(), &next);
+        let after = decide_at_level(&world, &journey, &customer, level, next);
         assert_eq!((after.status, after.owed.len()), (expected, actions), "level {level}");
     }
+}
+
+#[test]
+fn a_leave_that_settled_before_level_11_fires_no_transition_but_keeps_a_pending_exit() {
+    let by_transition = OFFER.replace("leaves: free", "on: a.paid");
+    let by_transition = by_transition.replace("on: a.asked", "leaves: free");
+    for (journey, outcome) in [(by_transition.as_str(), None), (OFFER, Some("converted"))] {
+        let mut world = started_on_plan(journey, "free");
+        world.step("3d1h", LATE_UPGRADE);
+        let mut customer = world.simulation.customer(&key()).expect("a record").clone();
+        let mut record = customer.audiences.record().clone();
+        record.quiet_changes[0].timing = QuietTiming::Settled;
+        customer.audiences = MembershipRecord { tracks_joins: false, due: None, ..record }.into();
+
+        let after = decide_at_level(&world, journey, &Arc::new(customer), 11, "a.viewed");
+        assert_eq!((after.visit.stage.as_str(), after.outcome.as_deref()), ("invited", outcome));
+    }
+}
+
+/// The world's run after the signal `next`, if the cluster is at `level` and has stored `customer`.
+fn decide_at_level(
+    world: &World,
+    journey: &str,
+    customer: &Arc<Customer>,
+    level: u32,
+    next: &str,
+) -> Execution {
+    let saved = world.simulation.audiences().all().to_vec();
+    let audiences = Audiences::new(saved, DateEntries::new(Vec::new()), None);
+    let catalog = UpgradedCatalog(compile(journey), audiences.at_level(level));
+    let context = TurnContext {
+        workspace: "default",
+        catalog: &catalog,
+        key: &key(),
+        record: Some(RecordBeforeTurn {
+            customer,
+            executions: &[Arc::new(world.execution().clone())],
+            last_at: at("3d1h"),
+            is_vacant: false,
+        }),
+        moment: Moment { level, ..Moment::now(at("3d2h")) },
+        clock: None,
+        is_swept: &|| true,
+        activity: Some(&customer.activity),
+        fetched: &FetchedData::default(),
+    };
+    state_after(&context, &catalog.0, world.execution(), &signal(next, "next", at("3d2h")))
 }
 
 fn state_after(

@@ -278,7 +278,11 @@ impl Audiences {
         });
 
         if kept != before.record().quiet_changes {
+            let has_settled = kept.iter().any(|change| change.timing == QuietTiming::Settled);
             customer.audiences.edit().quiet_changes = kept;
+            if has_settled && !self.only_follows_leaves {
+                self.start_tracking_joins(customer);
+            }
             self.finish_update(customer, &before, now);
         }
 

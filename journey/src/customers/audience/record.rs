@@ -118,6 +118,7 @@ pub struct MembershipRecord {
     /// 10.
     pub quiet_changes: Vec<QuietChange>,
     /// Whether `quiet_changes` includes the joins, which are not recorded below feature level 11.
+    /// Until this is set, every settled leave is from before that level.
     pub tracks_joins: bool,
     /// When the next membership change, notice, quiet change or date entry is due.
     pub due: Option<Time>,

@@ -9,6 +9,7 @@ use super::{AttemptResult, DecisionBuilder, Moment};
 use crate::customers::audience::{QuietChange, QuietTiming};
 use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
+use crate::data::time::Time;
 use crate::executions::event::{Cause, EventKind};
 use crate::executions::execution::{Execution, PendingAction, Status};
 use crate::executions::migration::stage_named;
@@ -24,6 +25,8 @@ use crate::limits;
 pub(super) struct QuietEnd {
     state: Execution,
     events: usize,
+    /// The decision's event time, which a discarded `CaughtUp` event may have changed since.
+    occurred: Time,
     notice: Signal,
     /// The move to an end stage; `None` for an exit rule.
     last_move: Option<EventKind>,
@@ -176,6 +179,7 @@ impl<'a> DecisionBuilder<'a> {
         Some(Box::new(QuietEnd {
             state: self.state.clone(),
             events: self.events.len(),
+            occurred: self.occurred,
             notice,
             last_move,
             outcome,
@@ -207,6 +211,7 @@ impl<'a> DecisionBuilder<'a> {
     fn end_quietly(&mut self, end: QuietEnd) {
         self.events.truncate(end.events);
         self.state = end.state;
+        self.occurred = end.occurred;
         self.state.set_round(None);
         self.ignores_quiet_changes = true;
 

@@ -236,14 +236,23 @@ impl DecisionBuilder<'_> {
     /// Tries the exit rules that name or test the signal and, if any value has changed, all those
     /// without `on`.
     fn try_exits(&mut self, signal: &Signal) -> Result<bool, EvaluationFailed> {
-        let all = self.changed || self.customer_updated;
-        self.take_first_exit(Some(signal), |exit| {
-            if exit.on.is_empty() {
-                all || exit.tests_every_signal()
+        let compiled = self.compiled;
+        let has_changed = self.changed || self.customer_updated;
+        for exit in &compiled.exit {
+            let applies =
+                if exit.on.is_empty() { has_changed } else { exit.on.contains(&signal.kind) };
+            let has_exited = if applies {
+                self.try_exit(exit, Some(signal))?
             } else {
-                exit.on.contains(&signal.kind)
+                // The rule may not be meant for this signal's data, so an error raises its incident
+                // but leaves the signal to the other rules.
+                exit.tests_every_signal() && self.try_exit(exit, Some(signal)).unwrap_or_default()
+            };
+            if has_exited {
+                return Ok(true);
             }
-        })
+        }
+        Ok(false)
     }
 
     /// Tries the exit rules without `on`. Returns whether the execution exited.
@@ -251,24 +260,23 @@ impl DecisionBuilder<'_> {
         &mut self,
         signal: Option<&Signal>,
     ) -> Result<bool, EvaluationFailed> {
-        self.take_first_exit(signal, |exit| exit.on.is_empty())
-    }
-
-    fn take_first_exit(
-        &mut self,
-        signal: Option<&Signal>,
-        tried: impl Fn(&Exit) -> bool,
-    ) -> Result<bool, EvaluationFailed> {
         let compiled = self.compiled;
-        for exit in compiled.exit.iter().filter(|e| tried(e)) {
-            let tests = [exit.where_.as_ref(), exit.when.as_ref()];
-            if self.conditions_hold(&exit.place, signal, tests)? {
-                self.leave_stage(signal);
-                self.end(Status::Exited, exit.outcome.clone(), None);
+        for exit in compiled.exit.iter().filter(|exit| exit.on.is_empty()) {
+            if self.try_exit(exit, signal)? {
                 return Ok(true);
             }
         }
         Ok(false)
+    }
+
+    fn try_exit(&mut self, exit: &Exit, signal: Option<&Signal>) -> Result<bool, EvaluationFailed> {
+        let conditions = [exit.where_.as_ref(), exit.when.as_ref()];
+        let holds = self.conditions_hold(&exit.place, signal, conditions)?;
+        if holds {
+            self.leave_stage(signal);
+            self.end(Status::Exited, exit.outcome.clone(), None);
+        }
+        Ok(holds)
     }
 
     /// Takes the first transition that the signal fires. The progress of other triggers is recorded

@@ -9,8 +9,10 @@ use crate::customers::audience::{
 use crate::customers::customer::Customer;
 use crate::customers::plan::Catalog;
 use crate::customers::turn::{MissingData, RecordBeforeTurn};
+use crate::data::time::Time;
+use crate::executions::execution::Execution;
 use crate::language::compiled::CompiledJourney;
-use crate::language::expr::Expression;
+use crate::language::expr::{Expression, Scope};
 use std::sync::Arc;
 
 impl CompiledJourney {
@@ -32,6 +34,23 @@ impl CompiledJourney {
                     && exit.where_.is_none()
                     && exit.on.contains(&left_signal_type(audience))
             })
+    }
+}
+
+impl QuietChange {
+    fn triggers_exit(
+        &self,
+        catalog: &dyn Catalog,
+        customer: &Customer,
+        run: &Execution,
+        now: Time,
+    ) -> bool {
+        let Some(version) = catalog.version(&run.journey, run.version) else {
+            return false;
+        };
+        let notice = self.missed_notice(&version, customer, run, now);
+        let scope = Scope { signal: notice.as_ref(), customer, execution: Some(run), now };
+        version.exit_on_notice(&scope).is_some()
     }
 }
 
@@ -93,6 +112,32 @@ impl Audiences {
     ) {
         customer.audiences.edit().quiet_changes.extend(leaves);
         self.prune_quiet_changes(customer);
+    }
+
+    /// Makes the leaves that settled below feature level 11 count like an edit, because transitions
+    /// would otherwise act on them long afterwards. A leave that a held run has yet to exit on
+    /// stays as it is, so that the run keeps its outcome.
+    pub(crate) fn adopt_pre_upgrade_leaves(
+        &self,
+        catalog: &dyn Catalog,
+        record: RecordBeforeTurn<'_>,
+        customer: &mut Arc<Customer>,
+        now: Time,
+    ) {
+        let stored = record.customer.audiences.record();
+        if self.only_follows_leaves || stored.tracks_joins {
+            return;
+        }
+
+        for (index, change) in stored.quiet_changes.iter().enumerate() {
+            let mut runs = record.executions.iter();
+            if change.timing == QuietTiming::Settled
+                && !runs.any(|run| change.triggers_exit(catalog, record.customer, run, now))
+            {
+                let adopted = Arc::make_mut(customer).audiences.edit();
+                adopted.quiet_changes[index].timing = QuietTiming::Redefined;
+            }
+        }
     }
 
     /// Adds the quiet joins from before feature level 11 to a record, if it has any.
