@@ -15,7 +15,7 @@ pub use conflict::{exceeds_limits, unlink_conflict};
 pub use settings::{Route, Settings};
 
 use crate::customers::customer::{Customer, CustomerChange};
-use crate::data::reason::NOT_LINKED;
+use crate::data::reason::{NOT_LINKED, extends_opt_outs};
 use crate::data::signal::Identifier;
 use crate::data::time::Time;
 use crate::executions::event::Attribution;
@@ -111,10 +111,14 @@ impl Links {
         *self == Links::default()
     }
 
-    /// The conflicts among `found` that are not recorded yet.
+    /// The conflicts among `found` that are not recorded yet, or that more opt-outs must follow.
     pub fn new_conflicts(&self, found: &[Conflict]) -> Vec<Conflict> {
         let is_known = |new: &Conflict| {
-            self.conflicts.iter().any(|c| c.identifier == new.identifier && c.owner == new.owner)
+            self.conflicts.iter().any(|known| {
+                known.identifier == new.identifier
+                    && known.owner == new.owner
+                    && !extends_opt_outs(&new.reason, &known.reason)
+            })
         };
         found.iter().filter(|c| !is_known(c)).cloned().collect()
     }

@@ -117,6 +117,7 @@ impl Definition {
         let mapped = self.customer.iter().map(|(name, _)| name.as_str());
         declared.chain(mapped).find(|name| !ADDRESS_NAMES.contains(name))
     }
+
     /// The text of the parts of `person` that decide which customers are merged, if the document
     /// has it.
     pub fn merge_rule(&self) -> Option<(String, [Vec<String>; 2])> {

@@ -9,6 +9,9 @@ pub(crate) const CANCELLED: &str = "cancelled: the customer ";
 pub(crate) const TIME_PASSED: &str = "their local time has passed";
 pub(crate) const NOT_LINKED: &str = " was not linked: ";
 const REFUSED_MERGE: &str = "an application merged their contacts, but ";
+const IGNORED_ADDRESS: &str = "it came with `";
+const ID_NAME_SEPARATOR: &str = "` and `";
+const ID_NAMES_END: &str = "`, but ";
 /// The text of [`Reason::NoRelay`].
 pub const NO_RELAY: &str =
     "not connected: this node has no email relay (`[email]` in the configuration)";
@@ -97,13 +100,31 @@ pub fn is_refused_merge(reason: &str) -> bool {
 }
 
 /// The reason for a conflict over an address that a hook sent with an ID called `id_name`.
-pub fn format_ignored_address(id_name: &str, why: &str) -> String {
-    format!("it came with `{id_name}`, but {why}")
+/// An address has only one conflict, so this keeps the names in its `earlier` reason.
+pub fn format_ignored_address(id_name: &str, why: &str, earlier: Option<&str>) -> String {
+    let mut names = earlier.map(parse_id_names).unwrap_or_default();
+    if !names.contains(&id_name) {
+        names.push(id_name);
+    }
+    format!("{IGNORED_ADDRESS}{}{ID_NAMES_END}{why}", names.join(ID_NAME_SEPARATOR))
+}
+
+/// The names in a reason from [`format_ignored_address`]. Other reasons have none.
+fn parse_id_names(reason: &str) -> Vec<&str> {
+    let parts = reason.strip_prefix(IGNORED_ADDRESS).and_then(|rest| rest.split_once(ID_NAMES_END));
+    parts.map(|(names, _)| names.split(ID_NAME_SEPARATOR).collect()).unwrap_or_default()
 }
 
 /// Whether a conflict's reason comes from [`format_ignored_address`] with this name.
 pub fn is_ignored_address(reason: &str, id_name: &str) -> bool {
-    reason.starts_with(&format_ignored_address(id_name, ""))
+    parse_id_names(reason).contains(&id_name)
+}
+
+/// Whether opt-outs or bounces that would not follow a conflict with the `known` reason would
+/// follow it with the `new` one.
+pub(crate) fn extends_opt_outs(new: &str, known: &str) -> bool {
+    (is_refused_merge(new) && !is_refused_merge(known))
+        || parse_id_names(new).into_iter().any(|name| !is_ignored_address(known, name))
 }
 
 /// The text of [`Reason::Uncomputable`].

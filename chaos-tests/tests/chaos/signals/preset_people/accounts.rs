@@ -76,7 +76,7 @@ async fn accounts_whose_contacts_are_merged_stay_apart_and_share_opt_outs() -> R
         ensure_contains(&suppressed, &address_of(right))?;
     }
     let conflicts = run(shop, "identity conflicts").await?;
-    ensure_contains(&conflicts, "user_id=1 and user_id=2 are different accounts")?;
+    ensure_contains(&conflicts, "user_id:1 and user_id:2 are different accounts")?;
 
     // A lead has no account, so it is merged. The user keeps their address, even after the
     // contact's has changed and bounced.
@@ -115,6 +115,25 @@ async fn a_payment_with_another_billing_address_reaches_the_payer_at_their_own()
         }
     }
     Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_bounce_of_an_address_that_two_applications_sent_spares_the_users_own() -> Result<()> {
+    let shop = &open_with_users("user_id stripe_id hubspot_id email", "hubspot_id", 1).await?;
+    run(shop, "signal send app.billed --customer user_id=1 --customer stripe_id=1").await?;
+    let stripe = &install(shop, "stripe").await?;
+    let hubspot = &install(shop, "hubspot").await?;
+
+    let billing = "accounts@example.org";
+    let record = json!({ "object": "customer", "id": "1", "email": billing });
+    let update = json!({ "id": "1", "type": "customer.updated", "data": { "object": record } });
+    deliver(stripe, &update).await?;
+    deliver(hubspot, &contact_change(1, "email", billing)).await?;
+    deliver(hubspot, &contact_change(1, "hs_email_bad_address", "true")).await?;
+
+    let suppressed = run(shop, "suppression list").await?;
+    ensure!(suppressed.contains(billing) && !suppressed.contains(&address_of(1)), "{suppressed}");
+    ensure_contains(&run(shop, "identity conflicts").await?, "`stripe_id` and `hubspot_id`")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

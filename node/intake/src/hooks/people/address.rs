@@ -140,7 +140,9 @@ impl PersonLinker<'_> {
 
         let why = conflict
             .unwrap_or_else(|| format!("{} has an address from a stronger source", ours.key));
-        let reason = format_ignored_address(&self.person.id.name, &why);
+        let earlier = ours.links.conflicts.iter().find(|known| known.identifier == *address);
+        let earlier_reason = earlier.map(|known| known.reason.as_str());
+        let reason = format_ignored_address(&self.person.id.name, &why, earlier_reason);
         self.record_conflict(ours, (address, theirs), &reason).await?;
         self.event.notes.push(format!("{address} was ignored: {why}"));
 
