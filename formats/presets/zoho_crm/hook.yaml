@@ -1,6 +1,6 @@
 # Accepts two kinds of request:
 # - A workflow's webhook, with the secret in the header X-Webhook-Token. Its JSON or form has `event` (such as deal.won),
-#   `id`, `email` or `contact_id`, optionally `modified_time`, and any other fields.
+#   `id`, `email` or `contact_id`, optionally `modified_time` and `occurred_at`, and any other fields.
 # - A notification of the Notification API, with the secret as its `token`. It has the IDs of records and, on request,
 #   the values that changed.
 verify:
@@ -26,7 +26,12 @@ customer:
     - 'has(item.contact_id) && has(item.module) && !(item.module in ["Contacts", "Leads"]) ? null : item.Email'
   zoho_crm_id: [item.contact_id, 'item.module in ["Contacts", "Leads"] ? item.id : null']
   zoho_crm_record: 'has(item.server_time) && !(item.module in ["Contacts", "Leads"]) ? item.id : null'
-time: item.server_time
+# `modified_time` does not date the event, because a scheduled rule can run months after the record's last change.
+time:
+  - item.server_time
+  - >-
+    item.occurred_at != null && string(item.occurred_at).matches("^[0-9]{4}-[0-9-]{5}[T ][0-9:.]+(Z|[+-][0-9:]+)$")
+      ? item.occurred_at : null
 omit: [token]
 # The rest needs feature level 9.
 suppress:

@@ -18,3 +18,5 @@ setup: >-
   Notification API, watch that field and set `return_affected_field_values`. Deal events without a contact go to the
   contact that the deal’s other events name, so add a rule that sends `contact_id` when a deal is created or its contact changes.
   Watch `Email` too. When a lead is converted, send the event lead.converted with its `id` and the new `contact_id`.
+  If a rule runs as soon as its record changes, send Modified Time as `occurred_at`, with its offset, as in 2026-03-05T09:30:00Z.
+  Other workflow events are dated when they arrive.

@@ -3,12 +3,13 @@
 use super::*;
 use crate::hook::segment::{Envelope, Source};
 use crate::hook::{Definition, Items, Request, hook_signal, preview};
+use crate::presets::Files;
 use serde_json::{Value, json};
 use sojourn_journey::data::time::Time;
 use sojourn_proto::v1;
 
 /// Each spelling, and its meaning if local times are in UTC.
-const SPELLINGS: [(&str, &str); 21] = [
+const SPELLINGS: [(&str, &str); 22] = [
     ("2026-03-05T10:30[Europe/Oslo]", "2026-03-05T09:30:00Z"),
     ("2026-03-05T10:30:00+01:00", "2026-03-05T09:30:00Z"),
     ("2026-03-05 09:30", "2026-03-05T09:30:00Z"),
@@ -24,6 +25,7 @@ const SPELLINGS: [(&str, &str); 21] = [
     ("1772703015", "2026-03-05T09:30:15Z"),
     ("1772703015.25", "2026-03-05T09:30:15.25Z"),
     ("1.772703015E9", "2026-03-05T09:30:15Z"),
+    ("1.7727E9", "2026-03-05T08:40:00Z"),
     ("1772703015250", "2026-03-05T09:30:15.25Z"),
     ("1772703015250.5", "2026-03-05T09:30:15.2505Z"),
     ("1772703015250001", "2026-03-05T09:30:15.250001Z"),
@@ -164,6 +166,25 @@ fn a_hook_reads_calendar_digits_in_its_zone_and_refuses_them_without_one() {
     let expected = Time::parse("2026-03-05T00:30:00Z").unwrap().0;
     assert_eq!(read_by_pointer(body, "Asia/Tokyo"), Ok(Some(expected)));
     assert!(read_by_pointer(body, "").unwrap_err().contains("--time-zone"));
+}
+
+#[test]
+fn a_zoho_crm_workflow_event_is_dated_only_by_an_occurred_at_with_an_offset() {
+    let (_, files) = Files::built_in().find(|(name, _)| *name == "zoho_crm").unwrap();
+    let definition = Definition::parse(&files.hook).unwrap();
+    let won_at = Time::parse("2026-03-05T09:30:00Z").unwrap().0;
+
+    for (field, text, expected) in [
+        ("occurred_at", "2026-03-05T10:30:00+01:00", Some(won_at)),
+        ("occurred_at", "2026-03-05 09:30:00Z", Some(won_at)),
+        ("occurred_at", "2026-03-05 09:30:00", None),
+        ("modified_time", "2026-03-05T09:30:00Z", None),
+    ] {
+        let body = json!({ "event": "deal.won", "id": "1", "contact_id": "2", field: text });
+        let request = Request { body: body.to_string().into_bytes(), ..Request::default() };
+        let items = preview::document_items("crm", &definition, &request).unwrap();
+        assert_eq!(read_first_item(items), Ok(expected), "{body}");
+    }
 }
 
 #[test]

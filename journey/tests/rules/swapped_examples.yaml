@@ -45,7 +45,7 @@
   outcome: converted
   exceptions:
     - late: 1
-      because: A Zoho CRM workflow sends no event time, so the payment seems older than the deal. The guide gives a remedy.
+      because: This workflow omits the `occurred_at` that the guide asks for, so the payment seems older than the deal.
       expect: { stage: setting_up, waits: [stripe.invoice.paid] }
 
 - file: docs/guides/win-back.md

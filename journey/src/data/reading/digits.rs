@@ -108,12 +108,15 @@ fn split_decimal(text: &str) -> Option<(&str, &str)> {
     is_number.then(|| (whole, fraction.trim_end_matches('0')))
 }
 
-/// Writes a number such as `1.772703015E9` in full, unless it appears to have been rounded.
+/// Writes a number such as `1.772703015E9` in full, unless a spreadsheet appears to have rounded
+/// it. Java also writes few digits, as in `1.7727E9`, but they are exact, and it omits the `+`.
 fn expand_exponent(text: &str) -> Option<String> {
-    let (mantissa, _) = text.split_once(['e', 'E'])?;
+    let (mantissa, exponent) = text.split_once(['e', 'E'])?;
     let (whole, fraction) = split_decimal(mantissa)?;
     let number: f64 = text.parse().ok()?;
-    (whole.len() + fraction.len() > MAX_ROUNDED_DIGITS).then(|| number.to_string())
+    let is_short = whole.len() + fraction.len() <= MAX_ROUNDED_DIGITS;
+    let is_rounded = is_short && exponent.starts_with('+');
+    (!is_rounded).then(|| number.to_string())
 }
 
 fn parse_recent_unix_time(whole: &str, fraction: &str, now: Time) -> Option<NumericTime> {
