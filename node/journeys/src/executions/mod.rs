@@ -73,7 +73,7 @@ fn why(found: &FoundExecution) -> Result<v1::WhyResponse, Status> {
         );
         response.refused_entry = refusal.map_err(|e| read_error_status(&e))?.unwrap_or_default();
     } else {
-        out_of_order::add_explanation(found, &compiled, &why, now, &mut response)?;
+        out_of_order::add_explanation(found, &compiled, &why, now, &mut response);
     }
 
     let view = found.shard.view();

@@ -15,7 +15,6 @@ use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_proto::v1;
 use std::sync::Arc;
-use tonic::Status;
 
 /// Reads the signals that one running execution may have missed. Its methods block.
 pub(crate) struct MissedSignalReader<'a> {
@@ -94,30 +93,31 @@ impl MissedSignalReader<'_> {
     }
 }
 
-/// Fills `out_of_order` and `stranded` in the explanation of a running execution.
+/// Fills `out_of_order` and `stranded` in the explanation of a running execution. The rest of it
+/// needs no history, so a failed read only adds a remark.
 pub(super) fn add_explanation(
     found: &FoundExecution,
     compiled: &Arc<CompiledJourney>,
     why: &Explanation,
     now: Time,
     response: &mut v1::WhyResponse,
-) -> Result<(), Status> {
+) {
     let FoundExecution { shard, hash, customer: record, execution, .. } = found;
     if !shard.context.has(Feature::EventOrder) {
-        return Ok(());
+        return;
     }
 
-    let remark = if execution.awaits_catch_up() {
-        "because of a merge or a migration, the execution will catch up on missed signals as soon as it continues"
-    } else {
-        let reader = MissedSignalReader { shard, hash: *hash, record, execution, compiled, now };
-        match reader.explain(why, response) {
-            Err(ReadError::Elsewhere) => {
-                "signals that arrived out of order were not checked, because a merged record is unavailable"
-            }
-            result => return result.map_err(|error| read_error_status(&error)),
-        }
-    };
-    response.out_of_order.push(remark.to_owned());
-    Ok(())
+    if execution.awaits_catch_up() {
+        let remark = "because of a merge or a migration, the execution will catch up on missed signals as soon as it continues";
+        response.out_of_order.push(remark.to_owned());
+        return;
+    }
+
+    let reader = MissedSignalReader { shard, hash: *hash, record, execution, compiled, now };
+    if let Err(error) = reader.explain(why, response) {
+        let status = read_error_status(&error);
+        let reason = status.message();
+        let remark = format!("signals that arrived out of order were not checked: {reason}");
+        response.out_of_order.push(remark);
+    }
 }
