@@ -25,6 +25,7 @@ mod set_aside;
 mod signal;
 mod skip;
 mod split;
+mod superseded;
 mod task;
 mod timer;
 mod unrendered;

@@ -174,6 +174,39 @@ fn a_late_value_or_start_of_an_absence_also_catches_up() {
 }
 
 #[test]
+fn conditions_see_each_status_in_turn_although_a_later_one_arrived_first() {
+    for status in ["$status", "vars.status"] {
+        let by_status = journey(&format!(
+            "entry: [{{ on: $placed }}]
+variables: {{ status: {{ on: [$paid, $shipped, $delivered], from: signal.data.status }} }}
+stages:
+  - {{ stage: placed, transitions: [{{ to: paid, when: {status} == 'paid' }}] }}
+  - stage: paid
+    enter: [{{ email: {{ MAIL packing }} }}]
+    transitions: [{{ to: shipped, when: {status} == 'shipped' }}]
+  - {{ stage: shipped, transitions: [{{ to: delivered, when: {status} == 'delivered' }}] }}
+  - {{ stage: delivered, enter: [{{ email: {{ MAIL enjoy }} }}] }}"
+        ));
+
+        for script in [
+            "placed1 shipped3 paid2 delivered4",
+            "placed1 delivered4 shipped3 paid2",
+            "placed1 shipped3 delivered4 paid2",
+            "delivered4 placed1 shipped3 paid2",
+        ] {
+            let delivered = run(&by_status, script);
+            assert_eq!(delivered.path(), "placed paid shipped delivered", "{status}: {script}");
+            assert_eq!(delivered.sent_subjects(), "enjoy", "{status}: {script}");
+        }
+        check_paths(&by_status, &[("placed1 paid3 shipped2", "placed paid")]);
+
+        let waiting = run(&by_status, "placed1 delivered4 paid2");
+        assert_eq!(waiting.path(), "placed paid");
+        assert!(waiting.variable("status").contains("delivered"), "the newest value is kept");
+    }
+}
+
+#[test]
 fn a_timer_counts_from_arrival_but_its_visit_starts_by_event_time() {
     check_paths(
         &with_trigger("after: 1h"),

@@ -20,6 +20,7 @@ use crate::language::compiled::{CompiledJourney, Transition, Trigger};
 use crate::language::place::Part;
 use crate::limits;
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 /// A decision's events, and the state that they lead to.
@@ -60,6 +61,7 @@ pub(crate) fn decide_and_catch_up(
     let mut standing = SignalStanding::default();
     if let Some(cause) = &cause {
         catch_up.add_later_members(&mut standing, cause);
+        standing.offered_times = catch_up.offered_times_from(cause);
     }
     let mut decided = catch_up.builder(&standing).decide(input.clone())?;
     standing.stale_reason = cause.and_then(|cause| catch_up.stale_return_reason(&cause, &decided));
@@ -258,6 +260,7 @@ impl<'a> CatchUp<'a> {
             is_repeat: usage.is_received,
             has_acted: usage.has_acted,
             closed_places: closed.map(|way| way.place.clone()).collect(),
+            offered_times: self.offered_times_from(&cause),
             ..SignalStanding::default()
         };
         self.add_later_members(&mut standing, &cause);
@@ -286,6 +289,26 @@ impl<'a> CatchUp<'a> {
             _ => counted
                 .any(|member| member.hash == signal.hash || member.occurred > signal.occurred),
         }
+    }
+
+    /// Computes [`SignalStanding::offered_times`]. A signal that is older than the visit gets none,
+    /// because the visit may depend on newer values.
+    fn offered_times_from(&self, signal: &SignalRef) -> BTreeSet<Time> {
+        if signal.occurred < self.state.visit.began.occurred {
+            return BTreeSet::new();
+        }
+
+        // Notes hold the times of variables, so `facts` has the times of all values.
+        let value_times = BTreeSet::from_iter(self.state.facts.values().map(|fact| fact.occurred));
+        self.history
+            .signals
+            .values()
+            .filter(|early| {
+                early.occurred() >= signal.occurred && value_times.contains(&early.occurred())
+            })
+            .filter(|early| self.is_available(&early.signal))
+            .map(EarlySignal::occurred)
+            .collect()
     }
 
     /// Fills [`SignalStanding::later_members`].

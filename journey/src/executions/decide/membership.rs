@@ -23,7 +23,7 @@ use crate::limits;
 /// A snapshot of the decision at the point where a quiet change ends the execution. Evaluation
 /// continues, but is rolled back to here at the end.
 pub(super) struct QuietEnd {
-    state: Execution,
+    pub state: Execution,
     events: usize,
     /// The decision's event time, which a discarded `CaughtUp` event may have changed since.
     occurred: Time,

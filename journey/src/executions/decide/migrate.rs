@@ -49,9 +49,10 @@ pub fn migrate(
 }
 
 impl MigrationVersions<'_> {
-    /// Whether only the new version has `reorder_within`, so that a migrated execution catches up.
+    /// Whether the new version adds or lengthens `reorder_within`, so that a migrated execution
+    /// catches up.
     pub fn adds_reordering(&self) -> bool {
-        self.old.reorder_within.is_none() && self.new.reorder_within.is_some()
+        self.new.reorder_within > self.old.reorder_within
     }
 }
 

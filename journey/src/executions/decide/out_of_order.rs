@@ -27,6 +27,8 @@ pub(crate) struct SignalStanding {
     /// For each `all` or `sequence` that has counted signals which occurred after this one, the
     /// latest of them.
     pub later_members: BTreeMap<String, EarlySignal>,
+    /// The event times of the current values whose signals catching up has yet to offer.
+    pub offered_times: BTreeSet<Time>,
     /// Set if the signal would undo a later signal's move.
     pub stale_reason: Option<String>,
 }
@@ -37,6 +39,7 @@ pub(super) static IN_ORDER: SignalStanding = SignalStanding {
     has_acted: false,
     closed_places: BTreeSet::new(),
     later_members: BTreeMap::new(),
+    offered_times: BTreeSet::new(),
     stale_reason: None,
 };
 

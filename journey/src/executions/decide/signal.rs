@@ -118,7 +118,7 @@ impl DecisionBuilder<'_> {
             self.update_facts(signal);
         }
         // An evaluation error has already raised an incident, and causes no move.
-        let moved = self.try_rules(signal).unwrap_or_default();
+        let moved = self.with_values_of(signal, |this| this.try_rules(signal)).unwrap_or_default();
 
         if (self.changed || self.customer_updated) && !self.state.is_ended() {
             self.reschedule_changed_timers();
