@@ -28,7 +28,7 @@ const MAX_FILE_BYTES: u64 = 64 * 1024;
 const MAX_NAME_BYTES: usize = 128;
 
 /// Extracts `NAME` from `secret:NAME`; `None` for an ordinary file path.
-pub fn stored_name(file: &str) -> Option<&str> {
+pub fn stored_secret_name(file: &str) -> Option<&str> {
     file.strip_prefix(STORED_PREFIX)
 }
 
@@ -68,7 +68,7 @@ impl SecretReader {
     /// # Errors
     /// The secret cannot be read or decrypted.
     pub fn read(&self, env: &str, file: &str) -> Result<Option<String>, String> {
-        match stored_name(file) {
+        match stored_secret_name(file) {
             Some(name) if env.is_empty() => self.decrypt(name).map(Some),
             _ => read_local(env, file),
         }

@@ -2,7 +2,7 @@
 
 use super::events::JsonValueReader;
 use super::mapping::Mapping;
-use super::names::{self, FileTypeNames};
+use super::names::{self, ActivityNameConverter};
 use super::notes::Notes;
 use super::{ReadSettings, Row, RowError, json, numbers};
 use base64::Engine as _;
@@ -20,7 +20,7 @@ pub(super) struct EventRows {
     mapping: Mapping,
     number: u64,
     notes: Notes,
-    pub(super) types: FileTypeNames,
+    pub(super) types: ActivityNameConverter,
     /// The first `source` in the file. Tracked only if the mapping overrides the events' sources.
     first: Option<String>,
 }
@@ -36,7 +36,7 @@ impl EventRows {
             events: JsonValueReader::new(reader),
             mapping: mapping.mapping.clone(),
             number: 0,
-            types: FileTypeNames::new(notes.clone(), mapping),
+            types: ActivityNameConverter::new(notes.clone(), mapping),
             notes,
             first: None,
         })

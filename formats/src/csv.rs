@@ -8,7 +8,7 @@ use super::header::{
     CellType, Field, Header, ResolvedColumns, strip_id_type_suffixes, unreadable_error,
 };
 use super::ids::RowIdGenerator;
-use super::names::{self, FileTypeNames};
+use super::names::{self, ActivityNameConverter};
 use super::notes::Notes;
 use super::open::OpenedFile;
 use super::order_items::RepeatedOrderDetector;
@@ -33,7 +33,7 @@ pub(super) struct CsvRows {
     rows: Rows,
     mapping: ReadSettings,
     columns: ResolvedColumns,
-    pub(super) types: FileTypeNames,
+    pub(super) types: ActivityNameConverter,
     /// Generates row IDs if the mapping has no ID column.
     ids: Option<RowIdGenerator>,
     /// The generated ID of the current row.
@@ -109,7 +109,7 @@ impl CsvRows {
         rows.advance().map_err(unreadable_error)?;
         Ok(CsvRows {
             rows,
-            types: FileTypeNames::new(notes.clone(), &mapping),
+            types: ActivityNameConverter::new(notes.clone(), &mapping),
             consent: FileConsent::for_file(&mapping, name),
             mapping,
             is_workbook: contents.is_workbook,

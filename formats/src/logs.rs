@@ -5,7 +5,7 @@ mod fields;
 mod objects;
 
 use super::ids::RowIdGenerator;
-use super::names::{self, FileTypeNames};
+use super::names::{self, ActivityNameConverter};
 use super::notes::Notes;
 use super::open::OpenedFile;
 use super::values::to_nfc;
@@ -29,7 +29,7 @@ pub(super) struct LogRows {
     mapping: ReadSettings,
     data: FieldSelection,
     attributes: FieldSelection,
-    pub(super) types: FileTypeNames,
+    pub(super) types: ActivityNameConverter,
     /// Generates event IDs if the mapping has no ID attribute.
     ids: Option<RowIdGenerator>,
     number: u64,
@@ -124,7 +124,7 @@ impl LogRows {
             events,
             data: FieldSelection::data(&mapping),
             attributes: FieldSelection::attributes(&mapping),
-            types: FileTypeNames::new(notes.clone(), &mapping),
+            types: ActivityNameConverter::new(notes.clone(), &mapping),
             ids: ids.then(|| RowIdGenerator::new(&[])),
             mapping,
             number: 0,

@@ -102,7 +102,7 @@ impl TypeAssignments {
 }
 
 /// Converts one file's activity names to signal types, and notes each name that had to change.
-pub(super) struct FileTypeNames {
+pub(super) struct ActivityNameConverter {
     notes: Notes,
     names: TypeNames,
     /// Whether activities stay as they are.
@@ -113,9 +113,9 @@ pub(super) struct FileTypeNames {
     titles: Vec<(String, String)>,
 }
 
-impl FileTypeNames {
-    pub fn new(notes: Notes, settings: &ReadSettings) -> FileTypeNames {
-        FileTypeNames {
+impl ActivityNameConverter {
+    pub fn new(notes: Notes, settings: &ReadSettings) -> ActivityNameConverter {
+        ActivityNameConverter {
             notes,
             names: settings.type_names.clone(),
             verbatim: settings.keep_types || settings.activities_only,

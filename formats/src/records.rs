@@ -9,7 +9,7 @@ use super::consent::{FileConsent, OptOutMark};
 use super::events::JsonValueReader;
 use super::header::{CellType, TYPE_SUFFIXES};
 use super::ids::RowIdGenerator;
-use super::names::{self, FileTypeNames};
+use super::names::{self, ActivityNameConverter};
 use super::notes::Notes;
 use super::order_items::{RepeatedOrderDetector, order_column};
 use super::unpack::{Stream, format_names};
@@ -109,7 +109,7 @@ pub(super) struct RecordRows {
     /// Read in advance, to check that the file does not hold CloudEvents.
     first: Option<Record>,
     settings: ReadSettings,
-    pub(super) types: FileTypeNames,
+    pub(super) types: ActivityNameConverter,
     /// Used if no field has the ID.
     ids: Option<RowIdGenerator>,
     number: u64,
@@ -163,7 +163,7 @@ impl RecordRows {
             orders: order_column(&fields, is_free).map(|n| RepeatedOrderDetector::new(&fields[n])),
             records,
             first,
-            types: FileTypeNames::new(notes, settings),
+            types: ActivityNameConverter::new(notes, settings),
             ids: (settings.id.is_none() && !settings.without_ids).then(|| RowIdGenerator::new(&[])),
             settings: settings.clone(),
             number: 0,

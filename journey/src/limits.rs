@@ -119,7 +119,7 @@ pub const MAX_SPLIT_ASSIGNMENTS_PER_CUSTOMER: usize = 200;
 
 /// The highest `at_most` or `per_day` of an entry rule. The catalog stores eight bytes for each
 /// admitted entry.
-pub const ENTRY_CAP: u32 = 100_000;
+pub const MAX_ENTRY_CAP: u32 = 100_000;
 
 /// How long the catalog keeps a day's `per_day` reservations, counted from that day's first entry.
 pub const DAILY_RESERVATION_RETENTION: Span = Span::from_seconds(2 * 86_400);

@@ -1,7 +1,7 @@
 //! Converts the stored form of a shard's hourly counts.
 
 use sojourn_journey::data::time::Time;
-use sojourn_journey::reports::tally::hourly::{HourCounts, HourlyTally, JourneyHours};
+use sojourn_journey::reports::tally::hourly::{HourCounts, HourlyTally, JourneyHourlyCounts};
 use sojourn_proto::stored;
 
 /// Returns `None` until counting starts.
@@ -19,12 +19,14 @@ pub fn hourly_from_proto(stored: Option<stored::HourlyCounters>) -> HourlyTally 
     })
 }
 
-fn journey_to_proto((key, counts): (&(String, String), &JourneyHours)) -> stored::JourneyHours {
+fn journey_to_proto(
+    (key, counts): (&(String, String), &JourneyHourlyCounts),
+) -> stored::JourneyHourlyCounts {
     let column = |field: fn(&HourCounts) -> u32| counts.hours.values().map(field).collect();
     let mut previous = 0;
     let hours = counts.hours.keys();
     let steps = hours.map(|hour| hour - std::mem::replace(&mut previous, *hour));
-    stored::JourneyHours {
+    stored::JourneyHourlyCounts {
         workspace: key.0.clone(),
         journey: key.1.clone(),
         hours: steps.collect(),
@@ -39,7 +41,9 @@ fn journey_to_proto((key, counts): (&(String, String), &JourneyHours)) -> stored
     }
 }
 
-fn journey_from_proto(stored: stored::JourneyHours) -> ((String, String), JourneyHours) {
+fn journey_from_proto(
+    stored: stored::JourneyHourlyCounts,
+) -> ((String, String), JourneyHourlyCounts) {
     let mut hour: i64 = 0;
     let hours = stored.hours.iter().enumerate().map(|(index, step)| {
         hour = hour.saturating_add(*step);
@@ -54,7 +58,7 @@ fn journey_from_proto(stored: stored::JourneyHours) -> ((String, String), Journe
         };
         (hour, counts)
     });
-    let counts = JourneyHours {
+    let counts = JourneyHourlyCounts {
         hours: hours.collect(),
         imported: stored.imported,
         first_message_at: stored.first_message_at.map(Time),

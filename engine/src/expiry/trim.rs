@@ -53,8 +53,9 @@ impl HistoryTrim {
             return Ok(Some(bytes));
         }
 
-        let is_lasting =
-            |event: &Event| !matches!(decision.cause, Cause::Signal(_)) || !is_incidental(event);
+        let is_lasting = |event: &Event| {
+            !matches!(decision.cause, Cause::Signal(_)) || !is_routine_bookkeeping(event)
+        };
         let mut keeps = decision.parts.iter().map(|part| {
             part.events.iter().any(is_lasting) && self.kept.contains(&decision.execution_id(part))
         });
@@ -85,7 +86,7 @@ impl HistoryTrim {
 
 /// Whether an event is routine bookkeeping for a signal. Such events don't save a decision from
 /// expiring: every signal causes one in each active execution, so nothing would ever expire.
-fn is_incidental(event: &Event) -> bool {
+fn is_routine_bookkeeping(event: &Event) -> bool {
     matches!(
         event.what,
         EventKind::Unmatched { .. }

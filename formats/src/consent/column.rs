@@ -215,8 +215,10 @@ impl Column {
             || (self.has_any_of(&[Meaning::Manual]) && self.file == FileKind::Suppressions);
         // Only a mailing list has these combinations.
         let is_mailing_list = is_status
-            && ((self.has_text("bounce") && self.has_text("complain"))
-                || (is_list && self.has_text("active") && self.has_text("unconfirmed")));
+            && ((self.has_sample_containing("bounce") && self.has_sample_containing("complain"))
+                || (is_list
+                    && self.has_sample_containing("active")
+                    && self.has_sample_containing("unconfirmed")));
         let is_suggestive = (has_subscriptions
             && (self.kind == ColumnKind::Status || !has_other_values))
             || (has_failures
@@ -248,14 +250,14 @@ impl Column {
         Some(if is_labels { ColumnKind::Labels } else { ColumnKind::Status })
     }
 
-    fn has_text(&self, stem: &str) -> bool {
+    fn has_sample_containing(&self, stem: &str) -> bool {
         self.samples.iter().any(|sample| fold(&sample.text).contains(stem))
     }
 
     /// Whether the values are subscriber statuses, such as "active" and "bounced", rather than a
     /// voucher's "valid" and "invalid" or a comment's "ok" and "spam".
     fn has_subscriber_states(&self) -> bool {
-        let has = |stem| self.has_text(stem);
+        let has = |stem| self.has_sample_containing(stem);
         match self.channel {
             Channel::Email => self.has_any_of(&[Meaning::Active]),
             _ => has("active") && ["bounce", "cleaned", "complain"].into_iter().any(has),

@@ -26,7 +26,7 @@ use crate::language::definition::{self, Location, Problems, Read};
 use crate::language::document;
 use crate::language::expr::allowance;
 use crate::language::lint;
-use crate::language::outline::Outline;
+use crate::language::outline::JourneyMetadata;
 use crate::language::place::Part;
 use crate::language::template::Syntax;
 use crate::problem::{Code, Problem, Severity};
@@ -331,7 +331,7 @@ impl<'k> JourneyCompiler<'k> {
             base,
         };
 
-        let outline = Outline::new(&compiled.stages, owner, &compiled.workspace);
+        let outline = JourneyMetadata::new(&compiled.stages, owner, &compiled.workspace);
         compiled.base.journey = Some(outline.into());
         compiled.wakes_on_customer = self.texts.tests_owner || compiled.depends_on_customer();
         idle::track_idle_signal_types(&mut compiled);

@@ -74,7 +74,7 @@ pub const MAX_SOURCE_BYTES: usize = 4 * 1024;
 #[derive(Clone, Debug)]
 pub struct EvalSettings {
     /// The journey's stages and owner; `None` outside a journey.
-    pub journey: Option<std::sync::Arc<crate::language::outline::Outline>>,
+    pub journey: Option<std::sync::Arc<crate::language::outline::JourneyMetadata>>,
     /// The budget of one evaluation: one unit per step, and one per 64 bytes produced.
     pub cost: u64,
     /// The default time zone.

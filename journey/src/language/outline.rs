@@ -10,7 +10,7 @@ use crate::language::template::Template;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The fields that an [`Outline`] provides.
+/// The fields that an [`JourneyMetadata`] provides.
 pub const FIELDS: [&str; 6] =
     ["stage_title", "previous_stage", "previous_stage_title", "application", "owner", "url"];
 
@@ -25,7 +25,7 @@ const MAX_OWNER_COST: u64 = 10_000;
 
 /// The details of a journey version that its expressions can read through `execution`.
 #[derive(Clone, Debug)]
-pub struct Outline {
+pub struct JourneyMetadata {
     /// The title and application of each stage, by name.
     stages: BTreeMap<String, (String, String)>,
     owner: Option<Arc<Template>>,
@@ -33,10 +33,14 @@ pub struct Outline {
     console_url: String,
 }
 
-impl Outline {
-    pub(crate) fn new(stages: &[Stage], owner: Option<Template>, workspace: &str) -> Outline {
+impl JourneyMetadata {
+    pub(crate) fn new(
+        stages: &[Stage],
+        owner: Option<Template>,
+        workspace: &str,
+    ) -> JourneyMetadata {
         let describe = |s: &Stage| (s.name.clone(), (s.title.clone(), s.application.clone()));
-        Outline {
+        JourneyMetadata {
             stages: stages.iter().map(describe).collect(),
             owner: owner.map(Arc::new),
             workspace: workspace.to_owned(),

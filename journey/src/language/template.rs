@@ -1,8 +1,9 @@
 //! Templates: strings with placeholders (`{{ … }}`) and Liquid tags. This module knows nothing
 //! about actions.
 //!
-//! A stored template keeps the `Syntax` that it was saved with. `MarkedText` keeps inserted values
-//! apart from markup so that they can be escaped, and a `Budget` limits the cost of rendering.
+//! A stored template keeps the `Syntax` that it was saved with. `TextWithValueMarkers` keeps
+//! inserted values apart from markup so that they can be escaped, and a `Budget` limits the cost of
+//! rendering.
 
 use crate::data::value::Value;
 use crate::language::expr::{EvalFailure, EvalSettings, Expression, ExpressionError, Scope};
@@ -23,12 +24,12 @@ pub mod url;
 
 pub use budget::{Budget, OverBudget};
 pub use liquid::amount;
-pub use marked::{FilledHtml, MARKER_CLOSE, MARKER_OPEN, MarkedText};
+pub use marked::{FilledHtml, MARKER_CLOSE, MARKER_OPEN, TextWithValueMarkers};
 pub use syntax::{Syntax, has_tags};
 
 /// The maximum size of a rendered text in bytes. An action's body has its own limit.
 pub const MAX_RENDERED_BYTES: usize = 64 * 1024;
-/// The maximum total size of the values in a [`MarkedText`] text, in bytes.
+/// The maximum total size of the values in a [`TextWithValueMarkers`] text, in bytes.
 const MAX_VALUE_BYTES: usize = 1024 * 1024;
 /// The maximum size of a rendered Liquid template in bytes, excluding its inserted values.
 const MAX_MARKUP_BYTES: usize = 512 * 1024;
@@ -160,7 +161,7 @@ impl Template {
 
     /// Evaluates the expressions but keeps their values apart from the text, so that each can be
     /// escaped for the place where it appears. A missing value is shown as it is written, and
-    /// listed in [`MarkedText::missing`].
+    /// listed in [`TextWithValueMarkers::missing`].
     ///
     /// # Errors
     /// An expression cannot be computed, or the result is too large.
@@ -168,7 +169,7 @@ impl Template {
         &self,
         base: &EvalSettings,
         scope: &Scope<'_>,
-    ) -> Result<MarkedText, String> {
+    ) -> Result<TextWithValueMarkers, String> {
         self.render_marked_with(base, scope, &[], &Budget::default())
     }
 
@@ -183,7 +184,7 @@ impl Template {
         scope: &Scope<'_>,
         slots: &[(&str, &str)],
         budget: &Budget,
-    ) -> Result<MarkedText, String> {
+    ) -> Result<TextWithValueMarkers, String> {
         let pieces = match &self.content {
             Content::Pieces(pieces) => pieces,
             Content::Liquid(program) => {
@@ -196,7 +197,7 @@ impl Template {
                     ));
                 }
 
-                let mut marked = MarkedText::from_fragments(rendered.fragments);
+                let mut marked = TextWithValueMarkers::from_fragments(rendered.fragments);
                 marked.budget = budget.clone();
                 marked.missing = rendered.missing;
                 marked.date_warning = rendered.date_warning;
@@ -209,7 +210,7 @@ impl Template {
             Syntax::Placeholders => MAX_RENDERED_BYTES,
             Syntax::Liquid => MAX_MARKUP_BYTES,
         };
-        let mut marked = MarkedText::default();
+        let mut marked = TextWithValueMarkers::default();
         marked.budget = budget.clone();
         let mut bytes = 0;
         for piece in pieces {
@@ -251,11 +252,13 @@ impl Template {
 
     /// The template without evaluating it: each expression and tag becomes a marker whose value is
     /// its own source. The result has a fresh budget.
-    pub fn marked_source(&self) -> MarkedText {
+    pub fn marked_source(&self) -> TextWithValueMarkers {
         match &self.content {
-            Content::Liquid(program) => MarkedText::from_fragments(program.written.iter().cloned()),
+            Content::Liquid(program) => {
+                TextWithValueMarkers::from_fragments(program.written.iter().cloned())
+            }
             Content::Pieces(pieces) => {
-                MarkedText::from_fragments(pieces.iter().map(|piece| match piece {
+                TextWithValueMarkers::from_fragments(pieces.iter().map(|piece| match piece {
                     Piece::Text(text) => Fragment::Text(text.clone()),
                     Piece::Value(placeholder) => Fragment::Value(placeholder.source_text().into()),
                 }))

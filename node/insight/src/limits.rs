@@ -7,7 +7,7 @@ pub const MAX_REPORT_BYTES: usize = 15 << 20;
 /// Path reports in one request.
 pub const MAX_REPORTS_PER_REQUEST: usize = 50;
 /// Path reports that a node computes at once. Each may copy the paths that it selects.
-pub const CONCURRENT_REPORTS: usize = 2;
+pub const MAX_CONCURRENT_REPORTS: usize = 2;
 /// Cached event tables per node.
 pub const MAX_CACHED_TABLES: usize = 64;
 /// A table takes properties that no report needs yet until it has this many columns.
@@ -48,7 +48,7 @@ pub const MAX_DASHBOARD_FILTERS: usize = 8;
 /// Values that can be selected in one of a dashboard's filters.
 pub const MAX_FILTER_VALUES: usize = 100;
 /// Bytes of those values together.
-pub const FILTER_BYTES: usize = 4 << 10;
+pub const MAX_FILTER_VALUE_BYTES: usize = 4 << 10;
 /// Data sources whose values a filter's menu lists.
 pub const MAX_FILTER_SOURCES: usize = 4;
 /// Terms of a card's formula.
@@ -85,7 +85,7 @@ pub const MAX_EVENT_LOG_ROWS: u64 = 500_000;
 /// Saved views in a workspace.
 pub const MAX_VIEWS: usize = 1_000;
 /// Bytes of the name of a view, and of its address.
-pub const VIEW_BYTES: [usize; 2] = [200, 8 << 10];
+pub const MAX_VIEW_FIELD_BYTES: [usize; 2] = [200, 8 << 10];
 /// Path definitions in a workspace.
 pub const MAX_PATH_DEFINITIONS: usize = 100;
 /// Audiences whose members a node keeps for path reports.

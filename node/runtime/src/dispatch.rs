@@ -12,7 +12,7 @@ mod rehearsal;
 mod table;
 
 pub use admit::end_when_access_lapses;
-pub use rehearsal::Rehearser;
+pub use rehearsal::DryRunDispatcher;
 pub use table::{Handler, Reply, Respond, Row, RpcFuture};
 
 use crate::context::ApiContext;

@@ -92,9 +92,9 @@ impl<'a> Registry<'a> {
     }
 
     /// Returns what rehearses the RPCs with these paths, which must have been added already.
-    pub fn rehearser(&self, paths: &[&str]) -> dispatch::Rehearser {
+    pub fn rehearser(&self, paths: &[&str]) -> dispatch::DryRunDispatcher {
         let rows = self.rows.iter();
-        dispatch::Rehearser::new(rows.filter(|row| paths.contains(&row.spec.path)))
+        dispatch::DryRunDispatcher::new(rows.filter(|row| paths.contains(&row.spec.path)))
     }
 
     /// Adds HTTP routes and their access rule. The rule names a path as it is given to axum, or a

@@ -8,7 +8,7 @@ use crate::context::ApiContext;
 use crate::errors::{self, with_reason};
 use crate::forward::context::CallContext;
 use sojourn_engine::access::{ALL_WORKSPACES, Permission};
-use sojourn_engine::secrets::{stored_name, validate_name};
+use sojourn_engine::secrets::{stored_secret_name, validate_name};
 use sojourn_journey::feature::Feature;
 use std::path::{Component, Path};
 use tonic::{Code, Status};
@@ -48,7 +48,7 @@ pub fn authorize(
         return Err(errors::invalid_field(field, why));
     }
 
-    if let Some(name) = stored_name(file) {
+    if let Some(name) = stored_secret_name(file) {
         validate_name(name).map_err(|why| errors::invalid_field(field, why))?;
         if !env.is_empty() {
             let why = "expected either a stored secret or an environment variable, not both";

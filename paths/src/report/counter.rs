@@ -85,7 +85,7 @@ impl EventCounter {
     }
 
     /// Whether some events may not count.
-    pub fn is_selective(&self) -> bool {
+    pub fn filters_events(&self) -> bool {
         self.activities.contains(&false) || !self.tests.is_empty() || self.after.is_some()
     }
 

@@ -138,7 +138,7 @@ impl Grid {
             audit: AmountAudit::default(),
         };
 
-        let per_event = varies || timings || counter.is_selective();
+        let per_event = varies || timings || counter.filters_events();
         let mut number = 0;
         let mut customers = CustomerNumbering::default();
         scope.for_each_case(|case| {

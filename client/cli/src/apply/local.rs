@@ -26,7 +26,7 @@ pub(super) fn parse(
             problems.push(Problem::error(&test.path, message));
             continue;
         };
-        let test = inline_versions(test, &others, &mut versions);
+        let test = inline_version_files(test, &others, &mut versions);
         by_journey.entry(&journey.path).or_default().push(test);
     }
 
@@ -183,7 +183,7 @@ fn resolve_relative_path(from: &str, relative: &str) -> String {
 
 /// Replaces each path under a test file's `versions` with that file's text, because the server
 /// cannot read files. Line numbers stay the same. The paths are added to `used`.
-fn inline_versions(
+fn inline_version_files(
     test: &DefinitionFile,
     files: &[&DefinitionFile],
     used: &mut BTreeSet<String>,

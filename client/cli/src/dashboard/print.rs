@@ -239,7 +239,7 @@ fn cell_json(cell: &CardCell) -> Value {
     })
 }
 
-fn format_json(format: &CardFormat) -> Value {
+fn card_format_to_json(format: &CardFormat) -> Value {
     json!({
         "decimals": format.decimals,
         "currency": non_empty(&format.currency),
@@ -253,7 +253,7 @@ fn card_json(card: &CardResult) -> Value {
             "label": heading.label,
             "kind": enum_suffix(heading.kind().as_str_name()),
             "incomplete": heading.incomplete,
-            "format": heading.format.as_ref().map(format_json),
+            "format": heading.format.as_ref().map(card_format_to_json),
             "previous_label": non_empty(&heading.previous_label),
         })
     };
@@ -270,7 +270,7 @@ fn card_json(card: &CardResult) -> Value {
             "metric": term.metric,
             "config": parse_embedded_json(&term.config),
             "previous_config": parse_embedded_json(&term.previous_config),
-            "format": term.format.as_ref().map(format_json),
+            "format": term.format.as_ref().map(card_format_to_json),
         })
     };
     let rows = card.rows.iter().map(|row| {

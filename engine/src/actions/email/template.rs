@@ -42,7 +42,9 @@ use markdown::Format;
 use sender::Addresses;
 use sojourn_journey::customers::contact::broken_links;
 use sojourn_journey::language::expr::{EvalSettings, Scope};
-use sojourn_journey::language::template::{self, Budget, MARKER_CLOSE, MARKER_OPEN, MarkedText};
+use sojourn_journey::language::template::{
+    self, Budget, MARKER_CLOSE, MARKER_OPEN, TextWithValueMarkers,
+};
 
 /// A parsed template.
 #[derive(Debug)]
@@ -236,7 +238,7 @@ struct PartEvaluator<'a> {
 }
 
 impl PartEvaluator<'_> {
-    fn render_marked(&mut self, part: &template::Template) -> Result<MarkedText, String> {
+    fn render_marked(&mut self, part: &template::Template) -> Result<TextWithValueMarkers, String> {
         self.render_marked_with(part, &[])
     }
 
@@ -244,7 +246,7 @@ impl PartEvaluator<'_> {
         &mut self,
         part: &template::Template,
         names: &[(&str, &str)],
-    ) -> Result<MarkedText, String> {
+    ) -> Result<TextWithValueMarkers, String> {
         let marked = part.render_marked_with(&self.base, &self.scope, names, self.budget)?;
         self.missing.extend_from_slice(&marked.missing);
         self.empty.extend_from_slice(&marked.empty);
@@ -260,7 +262,7 @@ impl PartEvaluator<'_> {
 
 /// Pairs each marker (the placeholder for a template value) in `marked` with the text that it
 /// stands for.
-fn marker_texts(marked: &MarkedText) -> impl Iterator<Item = (&str, String)> {
+fn marker_texts(marked: &TextWithValueMarkers) -> impl Iterator<Item = (&str, String)> {
     marked.text.split_inclusive(MARKER_CLOSE).filter_map(|piece| {
         let marker = &piece[piece.rfind(MARKER_OPEN)?..];
         Some((marker, marked.fill_verbatim(marker).ok()?))

@@ -9,7 +9,7 @@ use crate::catalog::retention::LATEST_RUN_SETTING;
 use crate::catalog::secrets::StoredSecrets;
 use crate::catalog::undecided::{ENDPOINT_KIND, HOOK_KIND};
 use crate::catalog::{CatalogState, TextKind};
-use crate::secrets::stored_name;
+use crate::secrets::stored_secret_name;
 use prost::Message;
 use sojourn_proto::stored::{self, CatalogDraft, Fingerprint, Fingerprints};
 use sojourn_proto::v1::{self, ChangeSinceBackup, ChangedDefinition};
@@ -194,7 +194,7 @@ fn secret_times<'a>(
 ) -> Vec<u8> {
     files
         .into_iter()
-        .filter_map(|file| stored_name(file))
+        .filter_map(|file| stored_secret_name(file))
         .map(|name| secrets.get(workspace, name).map_or(0, |secret| secret.at))
         .flat_map(i64::to_le_bytes)
         .collect()

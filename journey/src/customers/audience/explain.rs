@@ -73,7 +73,7 @@ impl Audience {
                 .numeric_literals()
                 .into_iter()
                 .filter(|_| has_failed)
-                .flat_map(GapAssumption::around)
+                .flat_map(GapAssumption::at_and_just_above)
                 .chain([GapAssumption::Highest])
                 .all(|reading| holds(reading) == Ok(is_member))
         };

@@ -75,7 +75,7 @@ pub enum GapAssumption {
 impl GapAssumption {
     /// Two readings, at `number` and just above it, which is where a comparison with `number` can
     /// change its result.
-    pub(super) fn around(number: f64) -> [GapAssumption; 2] {
+    pub(super) fn at_and_just_above(number: f64) -> [GapAssumption; 2] {
         let bound = (number * SUM_SCALE).round() as i64;
         [bound, bound.saturating_add(1)].map(GapAssumption::AtLeast)
     }

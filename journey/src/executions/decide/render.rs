@@ -15,7 +15,7 @@ use crate::language::action_kind::Destination;
 use crate::language::compiled::{Action, Body, FactPath};
 use crate::language::expr::{EvalFailure, EvalSettings, Scope};
 use crate::language::outline::MOVE_KEY;
-use crate::language::template::{Budget, MarkedText, Template};
+use crate::language::template::{Budget, Template, TextWithValueMarkers};
 use crate::language::wait;
 use crate::limits;
 use std::borrow::Cow;
@@ -268,7 +268,7 @@ fn render_marked(
     base: &EvalSettings,
     scope: &Scope<'_>,
     budget: &Budget,
-) -> Result<MarkedText, EvalFailure> {
+) -> Result<TextWithValueMarkers, EvalFailure> {
     let marked =
         template.render_marked_with(base, scope, &[], budget).map_err(EvalFailure::Error)?;
     if marked.missing.is_empty() { Ok(marked) } else { Err(EvalFailure::Unknown(marked.missing)) }

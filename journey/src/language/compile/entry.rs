@@ -124,11 +124,11 @@ impl JourneyCompiler<'_> {
     }
 
     fn cap_size(&mut self, key: &str, count: &Count, rule: &definition::Entry) -> u32 {
-        if count.number > limits::ENTRY_CAP {
+        if count.number > limits::MAX_ENTRY_CAP {
             let message = format!(
                 "`{key}` is {}, but an entry rule can have a cap of at most {}",
                 count.number,
-                limits::ENTRY_CAP
+                limits::MAX_ENTRY_CAP
             );
             self.problems.error(&rule.place, message);
         }

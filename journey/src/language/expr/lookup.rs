@@ -5,7 +5,7 @@ use super::{EvalSettings, Scope};
 use crate::data::reading::{self, ParsingRules, ZONE_ATTRIBUTES};
 use crate::data::signal::Signal;
 use crate::data::value::Value;
-use crate::language::outline::{MOVE_KEY, Outline};
+use crate::language::outline::{JourneyMetadata, MOVE_KEY};
 use std::borrow::Cow;
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 /// Supplies the `execution` fields that come from the journey's definition, during one evaluation.
 pub(super) struct JourneyFields {
-    outline: Option<Arc<Outline>>,
+    outline: Option<Arc<JourneyMetadata>>,
     /// Caches `execution.owner`. Computing it is not charged to the evaluation's budget, so it must
     /// happen at most once.
     owner: OnceCell<Option<String>>,

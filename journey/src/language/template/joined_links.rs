@@ -2,7 +2,7 @@
 //! cannot be encoded.
 
 use super::html::{self, Token};
-use super::{MARKER_CLOSE, MARKER_OPEN, MarkedText, Template, url};
+use super::{MARKER_CLOSE, MARKER_OPEN, Template, TextWithValueMarkers, url};
 use crate::customers::contact::broken_links::{BrokenLink, MAX_REPORTED_LINKS};
 use crate::problem::shorten;
 use std::collections::BTreeSet;
@@ -10,7 +10,11 @@ use std::collections::BTreeSet;
 impl Template {
     /// Warns about each expression that appends a value to a URL with `+`. `written` is the result
     /// of [`Template::marked_source`], and `html` is its text, or HTML generated from that text.
-    pub fn concatenated_link_warnings(&self, written: &MarkedText, html: &str) -> Vec<BrokenLink> {
+    pub fn concatenated_link_warnings(
+        &self,
+        written: &TextWithValueMarkers,
+        html: &str,
+    ) -> Vec<BrokenLink> {
         let starts = html::tokens(html).filter_map(|token| {
             let Token::Tag(tag) = token else { return None };
             let url = tag.attribute("href").or(tag.attribute("src"))?;

@@ -24,7 +24,7 @@ const URL_SCANS_PER_VALUE: usize = 4;
 
 /// A rendered template with a numbered marker in place of each inserted value.
 #[derive(Clone, Debug, Default)]
-pub struct MarkedText {
+pub struct TextWithValueMarkers {
     pub text: String,
     /// The paths that are not set and have no fallback.
     pub missing: Vec<String>,
@@ -48,9 +48,11 @@ pub struct FilledHtml {
 /// A value with the author's text that follows it, up to the next value.
 type ValueWithFollowingText<'a> = (&'a PrintedValue, &'a str);
 
-impl MarkedText {
-    pub(super) fn from_fragments(fragments: impl IntoIterator<Item = Fragment>) -> MarkedText {
-        let mut marked = MarkedText::default();
+impl TextWithValueMarkers {
+    pub(super) fn from_fragments(
+        fragments: impl IntoIterator<Item = Fragment>,
+    ) -> TextWithValueMarkers {
+        let mut marked = TextWithValueMarkers::default();
         for fragment in fragments {
             match fragment {
                 Fragment::Text(text) => marked.push_text(&text),

@@ -39,7 +39,7 @@ pub struct HourCounts {
 
 /// The counts of one journey.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct JourneyHours {
+pub struct JourneyHourlyCounts {
     /// The counts, keyed by hours since 1970. Hours without activity are omitted.
     pub hours: BTreeMap<i64, HourCounts>,
     /// Messages of any kind that imported history skipped.
@@ -54,7 +54,7 @@ pub struct HourlyTally {
     /// Activity up to this time was not counted. `None` until counting starts.
     pub since: Option<Time>,
     /// The counts by workspace and journey.
-    pub journeys: BTreeMap<(String, String), JourneyHours>,
+    pub journeys: BTreeMap<(String, String), JourneyHourlyCounts>,
 }
 
 /// An entry, exit or message event to add to the hourly counts.
@@ -149,7 +149,7 @@ impl HourlyTally {
     }
 }
 
-impl JourneyHours {
+impl JourneyHourlyCounts {
     fn add(&mut self, at: Time, kind: HourlyEventKind) {
         let bump = |count: &mut u32, yes: bool| *count = count.saturating_add(yes.into());
         match kind {

@@ -2,7 +2,7 @@
 
 use super::{parse, render, rows, with_scope};
 use sojourn_journey::language::expr::EvalSettings;
-use sojourn_journey::language::template::MarkedText;
+use sojourn_journey::language::template::TextWithValueMarkers;
 
 const FIELDS: &str = r#"{"q":"É &b=1","sku":"a/b?c","host":" .b.org","url":"https://a.org/?q=NAME&x=1",
     "start":"https://a.org/?q=","to":"a@b.org?bcc=c@d.org"}"#;
@@ -13,7 +13,7 @@ const LINKS: [&str; 3] = [
     r#"{% assign v = "P?q=" | append: customer.q %}{% capture u %}https://a.org{{ v | prepend: "/" }}{% endcapture %}"#,
 ];
 
-fn mark(text: &str) -> Result<MarkedText, String> {
+fn mark(text: &str) -> Result<TextWithValueMarkers, String> {
     with_scope(FIELDS, |scope| parse(text).render_marked(&EvalSettings::default(), scope))
 }
 

@@ -307,7 +307,7 @@ pub(super) async fn accept(
         record.person.login_code = None;
         let proof =
             SecondFactor { code: &request.one_time_code, new_key: &request.authenticator_key };
-        login::start_with_password(api, call, state, change, record, (proof, device))
+        login::start_password_session(api, call, state, change, record, (proof, device))
     });
 
     let response = started.await?.result;

@@ -163,14 +163,14 @@ async fn log_in_with_password(
         let record = PersonRecord::by_id(state, id).filter(|r| r.person.password_hash == hash);
         let proof =
             SecondFactor { code: &request.one_time_code, new_key: &request.authenticator_key };
-        start_with_password(api, call, state, change, record.ok_or_else(wrong)?, (proof, device))
+        start_password_session(api, call, state, change, record.ok_or_else(wrong)?, (proof, device))
     });
     Ok(started.await?.result)
 }
 
 /// Starts the session of someone who has proved or chosen their password, once their second factor
 /// is checked.
-pub(super) fn start_with_password(
+pub(super) fn start_password_session(
     api: &PeopleService,
     call: &CallContext,
     state: &AccessState,

@@ -220,7 +220,7 @@ pub(super) async fn scan_on_owner(
                 Instant::now() + SCAN_TIME_SLICE,
             )
         } else {
-            examine_records(&shard, &workspace, &wanted, &request.records)
+            search_records_for_identifiers(&shard, &workspace, &wanted, &request.records)
         };
         found.map_err(|error| read_error_status(&error))
     })
@@ -255,7 +255,7 @@ pub(super) fn scan_replica(
     Ok(CarriersFound { carriers, next, signals: Vec::new() })
 }
 
-fn examine_records(
+fn search_records_for_identifiers(
     shard: &Shard,
     workspace: &str,
     wanted: &IdentifierSearch<'_>,

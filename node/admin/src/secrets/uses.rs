@@ -4,7 +4,7 @@ use prost::Message as _;
 use sojourn_engine::access::ALL_WORKSPACES;
 use sojourn_engine::actions::email::PASSWORD_SECRET;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::secrets::stored_name;
+use sojourn_engine::secrets::stored_secret_name;
 use sojourn_proto::v1::{self, SecretUse};
 use std::collections::BTreeMap;
 
@@ -18,7 +18,8 @@ fn endpoints(state: &CatalogState, scope: &str) -> impl Iterator<Item = v1::Endp
 
 /// The name of an endpoint that signs its requests with a secret, if there is one.
 pub(super) fn signed_endpoint(state: &CatalogState, scope: &str, secret: &str) -> Option<String> {
-    let found = endpoints(state, scope).find(|e| stored_name(&e.secret_file) == Some(secret));
+    let found =
+        endpoints(state, scope).find(|e| stored_secret_name(&e.secret_file) == Some(secret));
     found.map(|endpoint| endpoint.name)
 }
 
@@ -27,7 +28,7 @@ pub(super) fn signed_endpoint(state: &CatalogState, scope: &str, secret: &str) -
 pub(super) fn by_secret(state: &CatalogState, scope: &str) -> BTreeMap<String, Vec<SecretUse>> {
     let mut found: BTreeMap<String, Vec<SecretUse>> = BTreeMap::new();
     let mut note = |kind: &str, name: &str, file: &str| {
-        let Some(secret) = stored_name(file) else {
+        let Some(secret) = stored_secret_name(file) else {
             return;
         };
         let user = SecretUse { kind: kind.to_owned(), name: name.to_owned() };

@@ -1,6 +1,6 @@
 //! `Workspaces.Rehearse`, with which `sojourn apply` checks a directory before it changes anything.
 
-use sojourn_node_runtime::dispatch::Rehearser;
+use sojourn_node_runtime::dispatch::DryRunDispatcher;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
@@ -53,7 +53,7 @@ pub(super) const REHEARSABLE_METHODS: &[&str] = &[
 
 service!(RehearsalService {
     /// Runs the handlers of [`REHEARSABLE_METHODS`].
-    rehearser: Rehearser,
+    rehearser: DryRunDispatcher,
     /// Limits the rehearsals that run at once.
     turns: Arc<Semaphore>,
 });

@@ -18,7 +18,7 @@ use tonic::Status;
 
 const INTERVAL: Duration = Duration::from_secs(5);
 /// The actor of these changes.
-const ACTOR: &str = "sojourn";
+const SYSTEM_ACTOR_NAME: &str = "sojourn";
 
 /// Runs until the node stops.
 pub(crate) async fn run(api: PrivacyService) {
@@ -69,7 +69,7 @@ async fn erase(api: &PrivacyService, name: &str) -> Result<(), Status> {
     if !due {
         return Ok(());
     }
-    crate::privacy::erase_workspace(api, &CallContext::internal(), name, ACTOR).await?;
+    crate::privacy::erase_workspace(api, &CallContext::internal(), name, SYSTEM_ACTOR_NAME).await?;
     let keep_only_name = |state: &CatalogState| {
         state.workspaces.get(name).map(|record| Workspace {
             state: WorkspaceState::Erased.into(),
@@ -87,10 +87,11 @@ async fn put(
     kind: Kind,
     prepare: impl FnOnce(&CatalogState) -> Option<Workspace>,
 ) -> Result<(), Status> {
-    let changed = api.catalog.change(ACTOR, limits::DEFAULT_REQUEST_DEADLINE, |state| {
-        Ok(prepare(state).map(|workspace| {
-            Change::Workspace(WorkspaceChange { kind: kind.into(), workspace: Some(workspace) })
-        }))
-    });
+    let changed =
+        api.catalog.change(SYSTEM_ACTOR_NAME, limits::DEFAULT_REQUEST_DEADLINE, |state| {
+            Ok(prepare(state).map(|workspace| {
+                Change::Workspace(WorkspaceChange { kind: kind.into(), workspace: Some(workspace) })
+            }))
+        });
     changed.await.map(drop).map_err(errors::change_failed)
 }

@@ -81,7 +81,7 @@ pub(super) fn apply_chosen_values(
         let values = &mut filters[at].values;
         values.extend(one.values.iter().cloned());
         let count = limits::MAX_FILTER_VALUES;
-        let bytes = limits::FILTER_BYTES;
+        let bytes = limits::MAX_FILTER_VALUE_BYTES;
         if values.len() > count || values.iter().map(String::len).sum::<usize>() > bytes {
             return Err(format!(
                 "too many values are selected in {}; the limit is {count}, with {bytes} bytes in all",

@@ -54,7 +54,7 @@ impl PathCache {
             tables: Arc::default(),
             refusals: Mutex::default(),
             without_extras: Mutex::default(),
-            permits: Arc::new(Semaphore::new(limits::CONCURRENT_REPORTS)),
+            permits: Arc::new(Semaphore::new(limits::MAX_CONCURRENT_REPORTS)),
             memory_bytes: usize::try_from(memory_bytes).unwrap_or(usize::MAX),
             no_rows_at: Mutex::default(),
         }

@@ -18,7 +18,7 @@ service!(ViewsService);
 
 /// Validates a view's name and address.
 fn validate(request: &v1::PutViewRequest) -> Result<(), Status> {
-    let [name, address] = limits::VIEW_BYTES;
+    let [name, address] = limits::MAX_VIEW_FIELD_BYTES;
     let given = request.name.trim();
     if given.is_empty() || given != request.name || given.len() > name {
         let text = format!("expected 1 to {name} bytes without leading or trailing spaces");

@@ -367,7 +367,7 @@ impl IntegrationsService {
         let unset = integration
             .credentials
             .iter()
-            .filter_map(|c| sojourn_engine::secrets::stored_name(&c.file))
+            .filter_map(|c| sojourn_engine::secrets::stored_secret_name(&c.file))
             .filter(|name| state.secrets.get(space, name).is_none());
         for why in unset.filter_map(|name| secrets.decrypt(name).err()) {
             let quoting = response.warnings.iter().filter(|text| text.contains(&why));

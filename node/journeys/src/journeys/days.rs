@@ -6,7 +6,7 @@ use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan};
 use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
-use sojourn_journey::reports::tally::hourly::{HOUR, JourneyHours, KEPT_HOURS};
+use sojourn_journey::reports::tally::hourly::{HOUR, JourneyHourlyCounts, KEPT_HOURS};
 use sojourn_node_runtime::every_shard::every_shard;
 use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -74,7 +74,7 @@ fn count_in_shard(
     all
 }
 
-fn sum_of(counts: &JourneyHours, period: &DailyPeriod) -> DailyCounts {
+fn sum_of(counts: &JourneyHourlyCounts, period: &DailyPeriod) -> DailyCounts {
     let mut sum = DailyCounts::default();
     let hours = period.from.div_euclid(HOUR)..period.to.div_euclid(HOUR);
     for (_, hour) in counts.hours.range(hours) {

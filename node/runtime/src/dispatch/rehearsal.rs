@@ -21,13 +21,13 @@ const MAX_TOTAL_RESPONSE_BYTES: usize = 48 << 20;
 
 /// Rehearses a fixed set of RPCs.
 #[derive(Clone)]
-pub struct Rehearser {
+pub struct DryRunDispatcher {
     rows: Arc<[Row]>,
 }
 
-impl Rehearser {
-    pub(crate) fn new<'a>(rows: impl Iterator<Item = &'a Row>) -> Rehearser {
-        Rehearser { rows: rows.cloned().collect() }
+impl DryRunDispatcher {
+    pub(crate) fn new<'a>(rows: impl Iterator<Item = &'a Row>) -> DryRunDispatcher {
+        DryRunDispatcher { rows: rows.cloned().collect() }
     }
 
     /// Runs the steps in order. This must be called on the catalog's owner.

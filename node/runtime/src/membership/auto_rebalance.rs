@@ -30,7 +30,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(5);
 /// The retry delay for a failed change when nothing else has changed.
 const RETRY_DELAY: Duration = Duration::from_secs(30);
 /// The actor of automatic changes.
-const ACTOR: &str = "sojourn";
+const SYSTEM_ACTOR_NAME: &str = "sojourn";
 
 /// An automatic change.
 #[derive(Clone, Debug, PartialEq)]
@@ -261,8 +261,9 @@ async fn start_change(
     }
 
     let moves = planned.plan.moves.len();
-    let change = planned.into_request(id.clone(), wishes, ACTOR.to_owned(), reason.clone());
-    let begun = membership.catalog.change_cluster(ACTOR, START_TIMEOUT, |cluster| {
+    let change =
+        planned.into_request(id.clone(), wishes, SYSTEM_ACTOR_NAME.to_owned(), reason.clone());
+    let begun = membership.catalog.change_cluster(SYSTEM_ACTOR_NAME, START_TIMEOUT, |cluster| {
         if cluster.position != position {
             return Err("the cluster changed during planning; planning again".into());
         }

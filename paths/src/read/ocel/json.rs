@@ -62,7 +62,7 @@ struct Relationship<'a> {
 }
 
 #[derive(Deserialize)]
-struct TypeValue {
+struct OcelTypeDeclaration {
     name: String,
     #[serde(default)]
     attributes: Option<Vec<TypeAttribute>>,
@@ -139,7 +139,7 @@ impl<R: BufRead> JsonItemReader<R> {
                 }
                 (Section::EventTypes, ReadPass::Objects) => {
                     let (line, text) = self.values.next_value()?;
-                    let event: TypeValue = parse_value(line, text, "event type")?;
+                    let event: OcelTypeDeclaration = parse_value(line, text, "event type")?;
                     let attributes = event.attributes.into_iter().flatten();
                     self.declared.extend(attributes.map(|one| OcelItem::Declared {
                         event: event.name.clone(),

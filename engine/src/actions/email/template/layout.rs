@@ -7,7 +7,9 @@ use super::header::{HeaderName, Sections};
 use super::markdown::Format;
 use super::sender::Addresses;
 use sojourn_journey::language::template::html::{self, Token};
-use sojourn_journey::language::template::{MarkedText, Syntax, Template, escape_html, has_tags};
+use sojourn_journey::language::template::{
+    Syntax, Template, TextWithValueMarkers, escape_html, has_tags,
+};
 
 /// The placeholder that authors write for the message.
 const CONTENT_PLACEHOLDER: &str = "{{ content }}";
@@ -96,7 +98,7 @@ impl Layout {
     /// The HTML of the header and the footer, with expressions left unevaluated.
     pub(super) fn unfilled_halves(&self) -> [String; 2] {
         let colour = self.colour.unwrap_or_default();
-        let render = |marked: &MarkedText, text: &str| {
+        let render = |marked: &TextWithValueMarkers, text: &str| {
             self.format.render(marked, text, colour).unwrap_or_default().html
         };
         match &self.body {
@@ -129,8 +131,9 @@ impl Layout {
         style: Style,
         values: &mut PartEvaluator<'_>,
     ) -> Result<String, String> {
-        let render =
-            |marked: &MarkedText, text: &str| self.format.render(marked, text, style.colour);
+        let render = |marked: &TextWithValueMarkers, text: &str| {
+            self.format.render(marked, text, style.colour)
+        };
         let [before, after] = match &self.body {
             LayoutBody::Halves([before, after]) => {
                 [values.render_marked(before)?, values.render_marked(after)?]

@@ -8,8 +8,8 @@ use crate::actions::email::compose::parse_bare_address;
 use pulldown_cmark::{CodeBlockKind, Event, Tag, TagEnd, html};
 use sojourn_journey::language::template::html::{Token, tokens};
 use sojourn_journey::language::template::{
-    Budget, FilledHtml, MARKER_CLOSE, MARKER_OPEN, MarkedText, OverBudget, Syntax, Template,
-    escape_html, has_tags, url,
+    Budget, FilledHtml, MARKER_CLOSE, MARKER_OPEN, OverBudget, Syntax, Template,
+    TextWithValueMarkers, escape_html, has_tags, url,
 };
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -45,7 +45,7 @@ impl Format {
     /// The HTML of `text`, which is all or part of `marked`, with buttons in `colour`.
     pub fn render(
         self,
-        marked: &MarkedText,
+        marked: &TextWithValueMarkers,
         text: &str,
         colour: Colour,
     ) -> Result<FilledHtml, OverBudget> {
@@ -55,7 +55,7 @@ impl Format {
     /// Like [`Self::render`], but leaves markers in place of the values.
     pub fn render_with_markers<'a>(
         self,
-        marked: &MarkedText,
+        marked: &TextWithValueMarkers,
         text: &'a str,
         colour: Colour,
     ) -> Result<Cow<'a, str>, OverBudget> {
@@ -154,7 +154,7 @@ fn containers_opened(event: &Event<'_>) -> isize {
 /// Renders Markdown events as HTML, with buttons and autolinks. Unlike CommonMark, this keeps every
 /// line break, as people expect in an email.
 fn to_html(
-    marked: &MarkedText,
+    marked: &TextWithValueMarkers,
     parsed: Vec<Event<'_>>,
     colour: Colour,
 ) -> Result<String, OverBudget> {
@@ -210,7 +210,7 @@ fn autolink_candidates(text: &str) -> impl Iterator<Item = (usize, &str)> {
 /// this itself: it recognises an autolink by its scheme, and sees only a marker in place of the
 /// URL.
 fn push_autolinks(
-    marked: &MarkedText,
+    marked: &TextWithValueMarkers,
     autolinks: &BTreeSet<&str>,
     text: &str,
     events: &mut Vec<Event<'_>>,

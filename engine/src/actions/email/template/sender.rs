@@ -7,7 +7,7 @@ use super::header::{HeaderName, Sections};
 use crate::actions::email::compose::{Sender, collapse_to_one_line, parse_mailbox, unquote};
 use lettre::Address;
 use lettre::message::Mailbox;
-use sojourn_journey::language::template::{MarkedText, Template, has_tags};
+use sojourn_journey::language::template::{Template, TextWithValueMarkers, has_tags};
 
 #[derive(Debug)]
 pub(super) struct Addresses {
@@ -102,7 +102,10 @@ fn render_address_line(
     Ok(Some(Sender::Mailbox(named)))
 }
 
-fn name_and_address(key: HeaderName, marked: &MarkedText) -> Result<(String, String), String> {
+fn name_and_address(
+    key: HeaderName,
+    marked: &TextWithValueMarkers,
+) -> Result<(String, String), String> {
     let text = marked.text.trim();
     let (name, address) = match text.strip_suffix('>').and_then(|t| t.rsplit_once('<')) {
         Some((name, address)) => (name.trim(), address),

@@ -43,7 +43,7 @@ impl Entry {
 }
 
 #[derive(Default)]
-struct Generations {
+struct SearchCacheGenerations {
     /// The current one, and the one before it.
     both: [BTreeMap<SearchKey, Entry>; 2],
     started: Option<Instant>,
@@ -53,7 +53,7 @@ struct Generations {
     erasures: BTreeMap<String, u64>,
 }
 
-impl Generations {
+impl SearchCacheGenerations {
     fn get(&self, key: &SearchKey) -> Option<&Entry> {
         self.both.iter().find_map(|one| one.get(key))
     }
@@ -85,7 +85,7 @@ impl Generations {
 /// The opt-outs of the requests that this node has not acknowledged, with the results of their
 /// searches.
 #[derive(Default)]
-pub struct SearchCache(Mutex<Generations>);
+pub struct SearchCache(Mutex<SearchCacheGenerations>);
 
 impl SearchCache {
     /// Remembers an opt-out, unless an earlier attempt has done so.

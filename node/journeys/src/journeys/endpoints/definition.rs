@@ -2,7 +2,7 @@
 
 use super::{validate, validate_url};
 use sojourn_engine::catalog::WorkspaceView;
-use sojourn_engine::secrets::stored_name;
+use sojourn_engine::secrets::stored_secret_name;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::endpoint::{Auth, Definition, Operation, credential};
 use sojourn_node_runtime::context::ApiContext;
@@ -108,7 +108,7 @@ pub async fn prepare(
     }
 
     let endpoint = validate(&reader, endpoint)?;
-    if let Some(name) = stored_name(&endpoint.secret_file) {
+    if let Some(name) = stored_secret_name(&endpoint.secret_file) {
         let problem = reader.decrypt(name).err();
         warnings.extend(problem.map(|why| format!("{why}; requests will fail until then")));
     }
