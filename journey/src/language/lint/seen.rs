@@ -191,14 +191,12 @@ impl<'a> UnseenNameLinter<'a> {
     }
 
     fn is_text(&self, path: &FactPath, place: &Location) -> bool {
-        let has_sample_containing = |fields: &Fields, field: &[String]| {
+        let has_text = |fields: &Fields, field: &[String]| {
             fields.texts.contains(&FactPath(field.to_vec()).to_string())
         };
         let mut types = self.seen.types.iter();
         match &path.0[..] {
-            [root, field @ ..] if root == "customer" => {
-                has_sample_containing(&self.seen.customer, field)
-            }
+            [root, field @ ..] if root == "customer" => has_text(&self.seen.customer, field),
             [root, data, field @ ..] if root == "signal" && data == "data" => {
                 let own = self.types_of_rule(place);
                 let is_used = |kind: &String| {
@@ -208,11 +206,10 @@ impl<'a> UnseenNameLinter<'a> {
                         own.contains(kind.as_str())
                     }
                 };
-                types.any(|(kind, fields)| is_used(kind) && has_sample_containing(fields, field))
+                types.any(|(kind, fields)| is_used(kind) && has_text(fields, field))
             }
             _ => types.any(|(kind, fields)| {
-                split_fact_path(path, kind)
-                    .is_some_and(|(_, field)| has_sample_containing(fields, field))
+                split_fact_path(path, kind).is_some_and(|(_, field)| has_text(fields, field))
             }),
         }
     }
