@@ -14,7 +14,9 @@ const order = `journey: order
 entry: [{ on: order.placed }]
 stages:
   - { stage: placed, transitions: [{ to: paid, on: order.paid }] }
-  - { stage: paid, transitions: [{ to: shipped, on: order.shipped }] }
+  - stage: paid
+    enter: [{ email: { to: "{{ customer.email }}", subject: Packing, text: "Unsubscribe (unsubscribe:)" } }]
+    transitions: [{ to: shipped, on: order.shipped }]
   - { stage: shipped, end: converted }
 `;
 
@@ -48,6 +50,7 @@ test("a customer whose parcel overtook their payment is counted, and catches up 
   await button(page, "Edit data").nth(2).click();
   await enter(page, "Happened earlier by", "10");
   await user.sees("Caught up on “order.shipped”, which arrived early: Paid → Shipped");
+  await user.sees(/“Packing” .* is skipped \(withdrawn: overtaken/);
 
   await button(page, "Publish…").click();
   await user.sees("If signals arrive out of order: catch up within 3 days");

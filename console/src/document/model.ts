@@ -99,6 +99,12 @@ export interface EntryRule extends JourneyRule {
   perDay?: number;
 }
 
+/** The signal types that a journey's entry triggers, transitions and exit rules name. */
+export function listTriggerSignals({ entry, stages, exit }: Journey): string[] {
+  const rules = [...entry, ...stages.flatMap(({ ways }) => ways), ...exit];
+  return [...new Set(rules.flatMap(({ signals }) => signals))].filter((type) => type !== "");
+}
+
 export interface Journey {
   name: string;
   title: string;

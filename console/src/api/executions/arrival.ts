@@ -1,4 +1,7 @@
-// Finds the signals of a timeline that arrived out of order.
+// Finds and describes the signals that arrived out of order.
+import { spellOutDuration } from "../../document/duration";
+import { toSentence } from "../../format/states";
+import { formatTimePhrase, toMicros } from "../../format/times";
 import { decodeStaleReason } from "../core/legacy";
 import type { TimelineEntry } from "../generated/sojourn/v1/executions_pb";
 import type { Event, Signal } from "../generated/sojourn/v1/types_pb";
@@ -28,7 +31,10 @@ const isStaleRefusal = ({ what }: Event) =>
   what.case === "refused" && decodeStaleReason(what.value.reason) !== undefined;
 
 /** `entries` are in order of arrival. Those that arrived in order are not in the result. */
-export function classifyArrivals(entries: readonly TimelineEntry[]): Map<TimelineEntry, Arrival> {
+export function classifyArrivals(
+  entries: readonly TimelineEntry[],
+  isTrigger: (journey: string, type: string) => boolean,
+): Map<TimelineEntry, Arrival> {
   const stepsOf = ({ parts }: TimelineEntry) => parts.flatMap(({ events }) => splitAtCatchUps(events));
   const caughtUp = new Set(entries.flatMap(stepsOf).flatMap(({ signal }) => (signal ? signalKey(signal) : [])));
 
@@ -39,9 +45,9 @@ export function classifyArrivals(entries: readonly TimelineEntry[]): Map<Timelin
     if (cause?.case !== "signal") continue;
 
     let isOvertaken = false;
-    for (const { execution, events } of entry.parts) {
+    for (const { execution, journey, events } of entry.parts) {
       // A signal that means nothing to a journey has no place in its order.
-      if (events.every(({ what }) => what.case === "unmatched")) continue;
+      if (events.every(({ what }) => what.case === "unmatched") && !isTrigger(journey, cause.value.type)) continue;
       const newest = newestByExecution.get(execution) ?? entry.occurred;
       isOvertaken ||= newest - entry.occurred >= MIN_ORDER_GAP_MICROS;
       newestByExecution.set(execution, newest > entry.occurred ? newest : entry.occurred);
@@ -54,3 +60,13 @@ export function classifyArrivals(entries: readonly TimelineEntry[]): Map<Timelin
   }
   return arrivals;
 }
+
+/** Rewrites the server's advice about such a signal, which is meant for a terminal, in the console's words and time zone. */
+export const rewordOrderAdvice = (advice: string, now?: bigint) =>
+  toSentence(
+    advice
+      .replace(/\bat (\d{4}-[\d-]+T[\d:.]+Z)/g, (_, time: string) => formatTimePhrase(toMicros(new Date(time)), now))
+      .replace("add `reorder_within` to the journey", "turn on catching up in the journey’s settings")
+      .replace(/`reorder_within: (\w+)`/, (_, period: string) => `the journey’s limit of ${spellOutDuration(period)}`)
+      .replace(/\b(this|the) execution\b/g, "$1 record"),
+  );

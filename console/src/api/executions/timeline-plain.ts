@@ -101,7 +101,8 @@ export function plainTimelineItems(
       }
       if (item.sourceKind === "server" && item.source === "identity")
         return isSilent ? [] : { ...item, title: "Identifiers changed", note: item.title };
-      if (isSilent && (cause?.case === "timer" || cause?.value === "audiences")) return [];
+      const isRoutineCheck = cause?.value === "audiences" || cause?.value === "check for missed signals";
+      if (isSilent && (cause?.case === "timer" || isRoutineCheck)) return [];
       if (cause?.case !== "signal") return item;
       const { type, source, data } = cause.value;
       if (type === ENROLLED_SIGNAL && part && broadcastOfJourney(part.journey) !== undefined) {

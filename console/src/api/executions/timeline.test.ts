@@ -1,5 +1,6 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { beforeAll, expect, test } from "vitest";
+import { journeyFromJson } from "../../document/model";
 import { toMicros, setClockSettings } from "../../format/times";
 import { type TimelineEntry, TimelineEntrySchema } from "../generated/sojourn/v1/executions_pb";
 import { MessageRecordSchema } from "../generated/sojourn/v1/message_events_pb";
@@ -80,11 +81,15 @@ test("swapped signals are marked as early and late, and each move is credited to
   ]);
 });
 
-test("without catching up, a signal is late only if a newer one has affected the execution", () => {
-  const arrivalAfter = (events: Events) =>
-    timelineItems([entry(3, signal("b"), events), entry(2, signal("a"), [move("x", "y")])], noJourney)[1]?.arrival;
-  expect(arrivalAfter([move("w", "x")])).toBe("late");
-  expect(arrivalAfter([unmatched])).toBeUndefined();
+test("without catching up, a signal is late only if the newer one matters to the journey", () => {
+  const journey = journeyFromJson(
+    '{ "journey": "loan", "stages": [{ "stage": "y", "transitions": [{ "on": "signed" }] }] }',
+  );
+  const arrivalAfter = (type: string, events: Events) =>
+    timelineItems([entry(3, signal(type), events), entry(2, signal("a"), [move("x", "y")])], () => journey)[1]?.arrival;
+  expect(arrivalAfter("scored", [move("w", "x")])).toBe("late");
+  expect(arrivalAfter("signed", [unmatched])).toBe("late");
+  expect(arrivalAfter("viewed", [unmatched])).toBeUndefined();
 });
 
 test.each([

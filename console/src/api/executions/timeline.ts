@@ -1,6 +1,6 @@
 // Builds the timeline for display: newest first, grouped by day. A cause and its effects form one item, as do all
 // attempts of an action.
-import type { Journey } from "../../document";
+import { type Journey, listTriggerSignals } from "../../document/model";
 import { formatList, pluralise } from "../../format/numbers";
 import { isProgressNote, parsePlace } from "../../document/place";
 import { describePlace } from "../../document/place-words";
@@ -364,7 +364,10 @@ export function timelineItems(
       if (action) actions.set(`${part.execution} ${number}`, describeAction(action));
     }
   }
-  const arrivals = classifyArrivals(entries);
+  const arrivals = classifyArrivals(entries, (name, type) => {
+    const journey = find(name);
+    return journey !== undefined && listTriggerSignals(journey).includes(type);
+  });
   const items: TimelineItem[] = [];
   const attempts = new Map<string, TimelineItem>();
   for (const entry of entries) {

@@ -4,6 +4,7 @@ import { beforeAll, expect, test } from "vitest";
 import { type Journey, parseJourney } from "../../document";
 import { Condition_State, ExecutionSchema, Status, Way_State, type WhyResponse, WhyResponseSchema } from "..";
 import { toMicros, setClockSettings } from "../../format/times";
+import { rewordOrderAdvice } from "./arrival";
 import { deadlineRow, summariseExecution, transitionRow } from "./why";
 
 beforeAll(() => setClockSettings({ locale: "en-GB", zone: "Europe/Amsterdam" }));
@@ -11,6 +12,14 @@ beforeAll(() => setClockSettings({ locale: "en-GB", zone: "Europe/Amsterdam" }))
 const today = toMicros(Date.UTC(2026, 11, 18, 9));
 const day = 86_400_000_000n;
 const State = Condition_State;
+
+test("advice about an early signal uses the console's words and the user's time zone", () => {
+  const advice =
+    "`a.b` arrived early, at 2026-12-18T08:39:48.162211Z; add `reorder_within` to the journey and migrate this execution";
+  expect(rewordOrderAdvice(advice, today)).toBe(
+    "“a.b” arrived early, today at 09:39; turn on catching up in the journey’s settings and migrate this record.",
+  );
+});
 
 function journeyOf(name: string): Journey {
   const reading = parseJourney(

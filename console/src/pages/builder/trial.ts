@@ -92,7 +92,13 @@ export function withStep(text: string, trial: number, step: TrialStep): string {
 /** Sets a key of a step, or removes it if the value is undefined. */
 export function withStepValue(text: string, trial: number, step: number, key: Path, value: Value | undefined): string {
   const path = ["tests", trial, "steps", step, ...key];
-  return applyChanges(text, value === undefined ? removeKey(text, path) : setAtPath(text, path, value));
+  if (value === undefined) return applyChanges(text, removeKey(text, path));
+
+  const edits = new ChangeComposer(text).do((now) => setAtPath(now, path, value));
+  // A late signal can withdraw messages, which a test shows only if its file has a contact policy.
+  if (key[0] === "time" && valueAt(parsePlainValue(text), ["contact"]) === undefined)
+    edits.do((now) => setAtPath(now, ["contact"], {}));
+  return edits.text;
 }
 
 /** Updates the steps that name a stage whose ID has changed. */

@@ -49,7 +49,20 @@ interface ResultLine {
   tone?: string;
 }
 
-function actionResults({ at, action, subject, error, warnings }: TriedAction): ResultLine[] {
+/** Why an action was skipped in the step that created it, if it was. */
+function findSkipReason({ entries }: TriedStep, { execution, number }: TriedAction): string | undefined {
+  const parts = entries.flatMap((entry) => entry.parts).filter((part) => part.execution === execution);
+  for (const { what } of parts.flatMap(({ events }) => events)) {
+    const outcome = what.case === "settled" && what.value.action === number ? what.value.outcome?.outcome : undefined;
+    if (outcome?.case === "skipped") return outcome.value;
+  }
+  return undefined;
+}
+
+function actionResults(
+  { at, action, subject, error, warnings }: TriedAction,
+  skipReason: string | undefined,
+): ResultLine[] {
   if (!action || !isActionKind(action.kind)) return [];
   const { kind, to } = action;
   const body = readJson(action.body) as Value | undefined;
@@ -61,6 +74,8 @@ function actionResults({ at, action, subject, error, warnings }: TriedAction): R
     log: field("text"),
   }[kind as string];
   const text = `${actionKinds[kind].verb}${about ? ` “${about}”` : ""}${to === "" ? "" : ` (${to})`}`;
+  if (skipReason !== undefined)
+    return [{ at, icon: "blocked", text: `${text} is skipped (${skipReason})`, tone: "warn" }];
   return [
     {
       at,
@@ -97,6 +112,11 @@ function stepResultLines(tried: TriedStep, journey: Journey, signalTitle: (type:
     const parts = entry.parts.map((part) => ({
       ...part,
       events: part.events.filter(({ what }) => {
+        // An action of this step says on its own line that it was skipped.
+        if (what.case === "settled" && what.value.outcome?.outcome.case === "skipped")
+          return !tried.actions.some(
+            ({ execution, number }) => execution === part.execution && number === what.value.action,
+          );
         if (what.case === "settled")
           return what.value.outcome?.outcome.case !== "failed" || !isShown(what.value.outcome.outcome.value);
         if (what.case === "seen") return parsePlace(what.value.place).part !== "deadline";
@@ -112,7 +132,7 @@ function stepResultLines(tried: TriedStep, journey: Journey, signalTitle: (type:
     );
     return [
       ...effects.map(({ text, tone }) => ({ at: entry.at, text: text.charAt(0).toUpperCase() + text.slice(1), tone })),
-      ...actions.flatMap(actionResults),
+      ...actions.flatMap((action) => actionResults(action, findSkipReason(tried, action))),
       ...incidents.map(({ place, message }): ResultLine => {
         const action = actionAt(journey, place);
         const text = `${action ? `“${action.label}” fails` : "Incident"}: ${explainFailure(message)}`;

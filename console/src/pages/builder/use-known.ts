@@ -3,6 +3,7 @@ import { useMemo } from "react";
 import { type Journey, type Value, isMap, textOf, toStringList, valueAt } from "../../document";
 import { allActionPaths, actionKindOf } from "../../document/actions";
 import type { KnownNames } from "../../document/complete";
+import { listTriggerSignals } from "../../document/model";
 import { type EndpointOperation, Journeys, useRead } from "../../api";
 import { clusterFeatureLevel } from "../../api/access/session";
 import { fieldExpression, useCatalogue } from "../../api/signals/catalogue";
@@ -10,7 +11,6 @@ import { customerFields } from "../../api/customers/customer-fields";
 import { Integrations } from "../../api/integrations/integrations";
 import { Templates } from "../../api/messaging/templates";
 import { useTopics } from "../../api/messaging/topics";
-import { listTriggerSignals } from "./variable-signals";
 
 export interface WorkspaceVocabulary extends KnownNames {
   /** The cluster's feature level, which decides the keys that the forms offer. */

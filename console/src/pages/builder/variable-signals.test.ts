@@ -14,6 +14,7 @@ const properties = new Map([
   ["order.placed", ["signal.data.total.amount"]],
   ["page.viewed", ["signal.data.url", "signal.data.title"]],
   ["email.clicked", ["signal.data.url"]],
+  ["not.received", []],
 ]);
 
 function parse(text: string) {
@@ -33,7 +34,7 @@ test.each([
 );
 
 test("before any signal has arrived, a variable is updated by the journey's signals, except those about emails", () =>
-  expect(suggestSignals("signal.data.url", parse(cart("{}")).journey, new Map())).toEqual([
+  expect(suggestSignals("signal.data.url", parse(cart("{}")).journey, new Map([["order.placed", []]]))).toEqual([
     "cart.updated",
     "order.placed",
   ]));

@@ -1,5 +1,6 @@
 // Works out which signals should update a variable, which its `on` names.
 import { type Journey, type Value, isMap, textOf, toStringList, valueAt } from "../../document";
+import { listTriggerSignals } from "../../document/model";
 import type { ValidationFinding } from "./checks";
 import { type Edit, combineEdits, setOrRemove } from "./edits";
 
@@ -21,30 +22,30 @@ export function readVariables(root: Value): Variable[] {
   }));
 }
 
-/** The signal types that the journey's entry triggers, transitions and exit rules name. */
-export function listTriggerSignals({ entry, stages, exit }: Journey): string[] {
-  const rules = [...entry, ...stages.flatMap(({ ways }) => ways), ...exit];
-  return [...new Set(rules.flatMap(({ signals }) => signals))].filter((type) => type !== "");
-}
-
 /** The top-level properties of a signal's data that an expression reads. */
 const findPropertyNames = (expression: string) =>
   [...expression.matchAll(/\bsignal\.data(?:\.(\w+)|\[["'](.+?)["']\])/g)].map(([, bare, quoted]) => bare ?? quoted);
 
-/** Whether a signal can have a property that `from` reads. A type that has never arrived may have any. */
+function isKnownToSupplyValue(type: string, from: string, properties: PropertiesBySignal): boolean {
+  const known = properties.get(type)?.flatMap(findPropertyNames) ?? [];
+  return findPropertyNames(from).some((name) => known.includes(name));
+}
+
+/** Whether a signal can have a property that `from` reads. Until it has arrived with properties, it may have any. */
 export function maySupplyValue(type: string, from: string, properties: PropertiesBySignal): boolean {
-  const known = properties.get(type)?.flatMap(findPropertyNames);
-  return findPropertyNames(from).some((name) => known?.includes(name) ?? true);
+  return properties.get(type)?.length
+    ? isKnownToSupplyValue(type, from, properties)
+    : findPropertyNames(from).length > 0;
 }
 
 /** The journey's own signals that may have the value or, if there are none, the workspace's. */
 export function suggestSignals(from: string, journey: Journey, properties: PropertiesBySignal): string[] {
   // A click has a `url` and a `subject` too, but they are rarely the ones that are meant.
   const isCandidate = (type: string) =>
-    maySupplyValue(type, from, properties) &&
-    (!type.startsWith("email.") || journey.entry.some(({ signals }) => signals.includes(type)));
-  const own = listTriggerSignals(journey).filter(isCandidate);
-  return own.length > 0 ? own : [...properties.keys()].filter(isCandidate);
+    !type.startsWith("email.") || journey.entry.some(({ signals }) => signals.includes(type));
+  const own = listTriggerSignals(journey).filter((type) => isCandidate(type) && maySupplyValue(type, from, properties));
+  if (own.length > 0) return own;
+  return [...properties.keys()].filter((type) => isCandidate(type) && isKnownToSupplyValue(type, from, properties));
 }
 
 export const setVariableSignals = (name: string, types: string[]): Edit =>

@@ -19,7 +19,7 @@ import {
 import { InlineCode } from "../../components/inline-code";
 import { pluralise } from "../../format/numbers";
 import { describePlace } from "../../document/place-words";
-import { journeyTitle, humaniseId, toSentence } from "../../format/states";
+import { journeyTitle, humaniseId } from "../../format/states";
 import { formatTimePhrase, formatExactTime, formatElapsed } from "../../format/times";
 import {
   type Execution,
@@ -31,6 +31,7 @@ import {
   type WhyResponse,
 } from "../../api";
 import { actionName } from "../../api/executions/actions";
+import { rewordOrderAdvice } from "../../api/executions/arrival";
 import { useJourneys } from "../../api/journeys/journey";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import {
@@ -422,7 +423,9 @@ export function ExecutionCard({ workspace, id, brief }: { workspace: string; id:
                 <WhySummary workspace={workspace} why={why} journey={journey} />
                 {why.refusedEntry !== "" && <InlineCode>{` Since then, ${why.refusedEntry}.`}</InlineCode>}
               </p>
-              {why.outOfOrder.length > 0 && <Notice tone="warn">{why.outOfOrder.map(toSentence).join(" ")}</Notice>}
+              {why.outOfOrder.length > 0 && (
+                <Notice tone="warn">{why.outOfOrder.map((advice) => rewordOrderAdvice(advice)).join(" ")}</Notice>
+              )}
               <PendingActions execution={execution} />
               <TransitionList folded={brief} workspace={workspace} why={why} journey={journey} />
               {deed && (

@@ -36,7 +36,8 @@ export default function StrandedNotice({ workspace, journey, version }: Props) {
           up under “If signals arrive out of order”.
         </>
       )}{" "}
-      {recoverable > 0n && "Migrating customers to that version moves those whose signals arrived within its period. "}
+      {recoverable > 0n &&
+        "Customers who are already stuck catch up when you migrate them, if their signals are recent enough. "}
       {recoverable < executions &&
         `Move ${pluralise(executions - recoverable, "record")} manually, because the signals are over 7 days old. `}
       {examples[0] !== undefined && <Link to={{ page: "execution", id: examples[0] }}>See an example</Link>}

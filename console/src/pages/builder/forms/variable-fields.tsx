@@ -58,14 +58,18 @@ export function VariableUpdateOffer({ path }: { path: Path }) {
   if (offers.length === 0) return null;
 
   return (
-    <p className={style.hint}>
-      {types.length > 1 ? "Not all of these signals update" : "This signal doesn’t update"} the{" "}
-      {offers.length > 1 ? "variables" : "variable"} {formatList(offers.map(({ name }) => `“${name}”`))}.{" "}
-      {offers.map(({ name, on }) => (
-        <Button key={name} small look="quiet" onClick={() => act(setVariableSignals(name, on))}>
-          Update {name} too
-        </Button>
-      ))}
-    </p>
+    <div className={style.field}>
+      <p className={style.hint}>
+        {types.length > 1 ? "Not all of these signals update" : "This signal doesn’t update"} the{" "}
+        {offers.length > 1 ? "variables" : "variable"} {formatList(offers.map(({ name }) => `“${name}”`))}.
+      </p>
+      <div className={style.buttons}>
+        {offers.map(({ name, on }) => (
+          <Button key={name} small look="quiet" onClick={() => act(setVariableSignals(name, on))}>
+            Update {name} too
+          </Button>
+        ))}{" "}
+      </div>
+    </div>
   );
 }
