@@ -21,12 +21,12 @@ pub fn hourly_from_proto(stored: Option<stored::HourlyCounters>) -> HourlyTally 
 
 fn journey_to_proto(
     (key, counts): (&(String, String), &JourneyHourlyCounts),
-) -> stored::JourneyHourlyCounts {
+) -> stored::JourneyHours {
     let column = |field: fn(&HourCounts) -> u32| counts.hours.values().map(field).collect();
     let mut previous = 0;
     let hours = counts.hours.keys();
     let steps = hours.map(|hour| hour - std::mem::replace(&mut previous, *hour));
-    stored::JourneyHourlyCounts {
+    stored::JourneyHours {
         workspace: key.0.clone(),
         journey: key.1.clone(),
         hours: steps.collect(),
@@ -42,7 +42,7 @@ fn journey_to_proto(
 }
 
 fn journey_from_proto(
-    stored: stored::JourneyHourlyCounts,
+    stored: stored::JourneyHours,
 ) -> ((String, String), JourneyHourlyCounts) {
     let mut hour: i64 = 0;
     let hours = stored.hours.iter().enumerate().map(|(index, step)| {
