@@ -132,6 +132,9 @@ impl Engine {
             runtime,
         };
         engine.change_catalog(|catalog| {
+            // Use the current rules, as a new cluster does.
+            catalog.cluster.level = NEWEST_LEVEL;
+            catalog.corrected = Some(stored::Resumed::default());
             let identity = catalog.identities.entry(WORKSPACE.to_owned()).or_default();
             identity.settings.get_or_insert_default().names = script::identity().names;
         });

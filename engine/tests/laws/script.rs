@@ -251,6 +251,12 @@ pub fn audiences(random: &mut Random) -> Vec<Step> {
 
     let mut script = Vec::from(NAMES.map(|name| journey(name, &rules(name), "")));
 
+    script.push(journey(
+        "following",
+        "entry: [{ on: app.view }]\nexit: [{ joins: third }]",
+        "{ to: done, joins: first }, { to: inside, leaves: second }, ",
+    ));
+
     // Only signals change this audience, so no two customers compete for a place under the entry
     // cap at the same instant.
     let paying = "audience: paying\nwhen: customer.plan == 'pro'\nsettle: 0s";
