@@ -84,6 +84,8 @@ const REQUIRED_FIELDS: &[(&str, &[&str])] = &[
     ("GetPictureRequest", &["name"]),
     ("GetReceiptRequest", &["customer", "source", "signal_id"]),
     ("GetReceiptResponse", &["receipt"]),
+    ("GetStaleEntriesRequest", &["journey"]),
+    ("GetStrandedRequest", &["journey"]),
     ("GrantPersonRequest", &["person", "profile"]),
     ("Identifier", &["name", "value"]),
     ("ImportCustomersRequest", &["customers"]),
