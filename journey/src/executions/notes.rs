@@ -254,11 +254,11 @@ pub(crate) fn catch_up_event(awaits: bool) -> EventKind {
 
 /// The event that marks the pending actions with these event numbers as overtaken; `None` if there
 /// are none.
-pub(crate) fn overtaken_actions_event(state: &Execution, new: &Range<u64>) -> Option<EventKind> {
+pub(crate) fn overtaken_actions_event(state: &Execution, new: &[Range<u64>]) -> Option<EventKind> {
+    let is_new = |number: &u64| new.iter().any(|range| range.contains(number));
     let pending = || state.owed.iter().map(|owed| &owed.number);
-    pending().find(|number| new.contains(*number))?;
-    let all =
-        pending().filter(|number| new.contains(*number) || state.is_action_overtaken(**number));
+    pending().find(|number| is_new(number))?;
+    let all = pending().filter(|number| is_new(number) || state.is_action_overtaken(**number));
     Some(NoteKey::Overtaken.to_event(Value::List(all.map(encode_number).collect()), false, None))
 }
 

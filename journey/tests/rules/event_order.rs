@@ -207,6 +207,45 @@ stages:
 }
 
 #[test]
+fn a_replaced_value_sends_no_message_and_is_never_mixed_with_newer_ones() {
+    let demand = "do: [{ email: { MAIL demand } }]";
+    for (rule, path) in [
+        (format!("on: $failed, when: $status == 'failed', {demand}"), "open"),
+        (format!("to: lost, when: $status == 'failed', {demand}"), "open lost"),
+        ("to: lost, when: $status == 'failed' && vars.amount > 0".to_owned(), "open"),
+        ("to: checked, all: [$failed, $paid]".to_owned(), "open checked settled"),
+    ] {
+        let invoice = journey(&format!(
+            "entry: [{{ on: $go }}]
+variables: {{ amount: {{ on: $paid, from: signal.data.n }} }}
+stages:
+  - stage: open
+    transitions: [{{ {rule} }}, {{ to: checked, on: $a }}, {{ to: lost, on: $b }}]
+  - {{ stage: checked, transitions: [{{ to: settled, when: $status == 'paid' }}] }}
+  - {{ stage: settled }}
+  - {{ stage: lost, end: lost }}"
+        ));
+        let paid = run(&invoice, "go0 paid3 failed2");
+        assert_eq!(paid.path(), path, "{rule}");
+        assert_eq!(paid.sent_subjects(), "", "{rule}");
+    }
+}
+
+#[test]
+fn a_repeated_offer_keeps_a_variable_that_was_copied_from_the_customer() {
+    let by_plan = with_trigger("on: $a")
+        .replace("signal.data.n > 0", "customer.plan == 'pro'")
+        .replace("on: shop.order.next", "when: vars.approved");
+    check_paths(
+        &by_plan,
+        &[
+            ("go0 approved3,plan=free b4,plan=pro a2", "one two"),
+            ("go0 approved3,plan=pro b4,plan=free a2", "one two three"),
+        ],
+    );
+}
+
+#[test]
 fn a_timer_counts_from_arrival_but_its_visit_starts_by_event_time() {
     check_paths(
         &with_trigger("after: 1h"),

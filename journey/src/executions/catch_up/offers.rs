@@ -21,6 +21,7 @@ use crate::language::place::Part;
 use crate::limits;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
+use std::convert::Infallible;
 use std::ops::Range;
 
 /// A decision's events, and the state that they lead to.
@@ -58,16 +59,9 @@ pub(crate) fn decide_and_catch_up(
     let cause = signal.map(|signal| SignalRef::new(compiled, signal, moment.at));
 
     let mut catch_up = CatchUp::new(compiled, state, customer, history, moment);
-    let mut standing = SignalStanding::default();
-    if let Some(cause) = &cause {
-        catch_up.add_later_members(&mut standing, cause);
-        standing.offered_times = catch_up.offered_times_from(cause);
-    }
-    let mut decided = catch_up.builder(&standing).decide(input.clone())?;
-    standing.stale_reason = cause.and_then(|cause| catch_up.stale_return_reason(&cause, &decided));
-    if standing.stale_reason.is_some() {
-        decided = catch_up.builder(&standing).decide(input.clone())?;
-    }
+    let decided = catch_up.decide_input(cause.as_ref(), SignalStanding::default(), |builder| {
+        builder.decide(input.clone())
+    })?;
 
     // Imported history never catches up, even if it was queued during a hold.
     let is_imported = signal.is_some_and(|signal| signal.history)
@@ -120,6 +114,8 @@ struct CatchUp<'a> {
     /// The event numbers from the decision's first move to the start of its last one. Their actions
     /// belong to stages that were only passed.
     passed: Option<Range<u64>>,
+    /// The event numbers of the steps that followed a value which has already been replaced.
+    outdated: Vec<Range<u64>>,
 }
 
 impl<'a> CatchUp<'a> {
@@ -139,6 +135,7 @@ impl<'a> CatchUp<'a> {
             state: state.clone(),
             events: Vec::new(),
             passed: None,
+            outdated: Vec::new(),
         }
     }
 
@@ -146,6 +143,38 @@ impl<'a> CatchUp<'a> {
     fn builder<'b>(&'b self, standing: &'b SignalStanding) -> DecisionBuilder<'b> {
         DecisionBuilder::new(self.compiled, &self.customer, self.state.clone(), self.moment)
             .with_standing(standing)
+    }
+
+    /// Decides an input, given what history says about its signal, `cause`.
+    fn decide_input<E>(
+        &mut self,
+        cause: Option<&SignalRef>,
+        mut standing: SignalStanding,
+        decide: impl Fn(DecisionBuilder<'_>) -> Result<Decided, E>,
+    ) -> Result<Decided, E> {
+        let Some(cause) = cause else {
+            return decide(self.builder(&standing));
+        };
+
+        self.add_later_members(&mut standing, cause);
+        let decided = decide(self.builder(&standing))?;
+        standing.stale_reason = self.stale_return_reason(cause, &decided);
+        if standing.stale_reason.is_some() {
+            return decide(self.builder(&standing));
+        }
+
+        // Use the signal's own values only if the newest ones would take another route. A trigger
+        // that a later signal completes has that signal's values.
+        standing.offered_times = self.offered_times_from(cause);
+        if standing.offered_times.is_empty() || !standing.later_members.is_empty() {
+            return Ok(decided);
+        }
+        let in_order = decide(self.builder(&standing))?;
+        if route_of(&in_order.0).eq(route_of(&decided.0)) {
+            return Ok(decided);
+        }
+        self.outdated.push(self.state.next..in_order.1.next);
+        Ok(in_order)
     }
 
     fn accept(&mut self, signal: Option<&Signal>, (events, state): Decided) {
@@ -256,20 +285,16 @@ impl<'a> CatchUp<'a> {
         let cause = SignalRef::new(self.compiled, &early.signal, early.arrived);
 
         let closed = self.transitions().filter(|way| self.is_closed_to(way, &cause));
-        let mut standing = SignalStanding {
+        let standing = SignalStanding {
             is_repeat: usage.is_received,
             has_acted: usage.has_acted,
             closed_places: closed.map(|way| way.place.clone()).collect(),
-            offered_times: self.offered_times_from(&cause),
+
             ..SignalStanding::default()
         };
-        self.add_later_members(&mut standing, &cause);
-
-        let mut decided = self.builder(&standing).decide_early_signal(&early);
-        standing.stale_reason = self.stale_return_reason(&cause, &decided);
-        if standing.stale_reason.is_some() {
-            decided = self.builder(&standing).decide_early_signal(&early);
-        }
+        let Ok(decided) = self.decide_input(Some(&cause), standing, |builder| {
+            Ok::<_, Infallible>(builder.decide_early_signal(&early))
+        });
 
         // Leave no trace of a repeated offer that does nothing.
         if decided.0.len() == 1 && usage.last_event.is_some() {
@@ -306,7 +331,9 @@ impl<'a> CatchUp<'a> {
             .filter(|early| {
                 early.occurred() >= signal.occurred && value_times.contains(&early.occurred())
             })
-            .filter(|early| self.is_available(&early.signal))
+            .filter(|early| {
+                signal_hash(&early.signal) != signal.hash && self.is_available(&early.signal)
+            })
             .map(EarlySignal::occurred)
             .collect()
     }
@@ -384,14 +411,22 @@ impl<'a> CatchUp<'a> {
         self.state = builder.state;
     }
 
-    /// Marks the actions of the passed stages as overtaken, and returns the decision.
+    /// Marks the actions of passed stages and outdated steps as overtaken, and returns the
+    /// decision.
     fn finish(mut self) -> Decided {
-        let passed = self.passed.take().unwrap_or_default();
-        if let Some(note) = notes::overtaken_actions_event(&self.state, &passed) {
+        self.outdated.extend(self.passed.take());
+        if let Some(note) = notes::overtaken_actions_event(&self.state, &self.outdated) {
             self.append(|builder| builder.emit(note));
         }
         (self.events, self.state)
     }
+}
+
+/// The transitions and exits that events take.
+fn route_of(events: &[Event]) -> impl Iterator<Item = &EventKind> {
+    events.iter().map(|event| &event.what).filter(|what| {
+        matches!(what, EventKind::Moved { .. } | EventKind::Acted { .. } | EventKind::Ended { .. })
+    })
 }
 
 fn is_move_by_signal(event: &Event) -> bool {

@@ -42,7 +42,7 @@ pub fn migrate(
     let by = deciding.validate_command(command)?;
     deciding.change_version(versions, state, filled, by)?;
     deciding.reevaluate();
-    if versions.adds_reordering() {
+    if versions.extends_reordering() {
         deciding.request_catch_up();
     }
     Ok(deciding.finish())
@@ -51,7 +51,7 @@ pub fn migrate(
 impl MigrationVersions<'_> {
     /// Whether the new version adds or lengthens `reorder_within`, so that a migrated execution
     /// catches up.
-    pub fn adds_reordering(&self) -> bool {
+    pub fn extends_reordering(&self) -> bool {
         self.new.reorder_within > self.old.reorder_within
     }
 }

@@ -8,6 +8,7 @@ use super::DecisionBuilder;
 use super::facts::convert_to_kind;
 use crate::customers::early::facts_of;
 use crate::data::signal::Signal;
+use crate::data::time::Time;
 use crate::data::value::Value;
 use crate::executions::execution::Execution;
 
@@ -41,6 +42,9 @@ impl DecisionBuilder<'_> {
         signal: &Signal,
         rules: impl FnOnce(&mut Self) -> T,
     ) -> T {
+        // A repeated signal changes no value, but the conditions may not have seen its values yet.
+        self.customer_updated |= self.standing.is_repeat
+            && self.state.facts.values().any(|fact| fact.occurred == self.occurred);
         if self.standing.offered_times.is_empty()
             || self.replay.is_some()
             || self.quiet_end.is_some()
@@ -51,8 +55,14 @@ impl DecisionBuilder<'_> {
         let mut overlay = ValueOverlay::default();
         self.overlay_facts(signal, &mut overlay);
         self.overlay_variables(signal, &mut overlay);
+        if (overlay.facts.is_empty() && overlay.variables.is_empty())
+            || self.would_mix_times(&overlay)
+        {
+            return rules(self);
+        }
+
         // Have the conditions evaluated, although no stored value has changed.
-        self.customer_updated |= !overlay.facts.is_empty() || !overlay.variables.is_empty();
+        self.customer_updated = true;
 
         overlay.swap_with(&mut self.state);
         let result = rules(self);
@@ -61,6 +71,35 @@ impl DecisionBuilder<'_> {
         }
         overlay.swap_with(&mut self.state);
         result
+    }
+
+    /// Whether a condition would see an overlaid value together with a newer one, a combination
+    /// that may never have existed.
+    fn would_mix_times(&self, overlay: &ValueOverlay) -> bool {
+        let transitions = self.compiled.stages.iter().flat_map(|stage| &stage.transitions);
+        let exits = self.compiled.exit.iter().flat_map(|exit| &exit.when);
+
+        transitions.flat_map(|way| &way.when).chain(exits).any(|condition| {
+            let mut reads_overlaid = false;
+            let mut reads_newer = false;
+            let mut read = |name: &str, overlaid: &[(String, Value)], since: Option<Time>| {
+                let is_overlaid = overlaid.iter().any(|(other, _)| other == name);
+                reads_overlaid |= is_overlaid;
+                reads_newer |= !is_overlaid && since > Some(self.occurred);
+            };
+
+            for path in condition.mentioned_facts().iter().map(ToString::to_string) {
+                read(&path, &overlay.facts, self.state.facts.get(&path).map(|fact| fact.occurred));
+            }
+            for path in condition.builtins() {
+                if let [root, name, ..] = path.0.as_slice()
+                    && root == "vars"
+                {
+                    read(name, &overlay.variables, self.state.value_since(name));
+                }
+            }
+            reads_overlaid && reads_newer
+        })
     }
 
     fn overlay_facts(&self, signal: &Signal, overlay: &mut ValueOverlay) {
@@ -79,8 +118,9 @@ impl DecisionBuilder<'_> {
             if since.is_some_and(|since| self.standing.offered_times.contains(&since))
                 && variable.is_set_by_signal()
                 && variable.accepts(Some(signal))
-                && let Some(from) =
-                    variable.from.as_ref().filter(|from| !from.reads_builtin("vars"))
+                && let Some(from) = &variable.from
+                && !from.reads_builtin("vars")
+                && !from.reads_builtin("customer")
                 && let Ok(value) = from.eval(base, &self.scope(Some(signal)))
                 && let Ok(value) = convert_to_kind(variable.kind, value, base, &self.state)
             {

@@ -83,7 +83,7 @@ fn is_withdrawn_if_overtaken(compiled: &CompiledJourney, action: &Action) -> boo
 }
 
 /// Predicts a migration without changing anything. `history` is needed only if the migration
-/// [adds reordering](MigrationVersions::adds_reordering).
+/// [extends reordering](MigrationVersions::extends_reordering).
 ///
 /// # Errors
 /// The execution cannot be migrated.

@@ -118,6 +118,14 @@ fn a_migration_that_adds_the_key_catches_up_but_publishing_does_not() {
 }
 
 #[test]
+fn a_migration_that_lengthens_the_period_catches_up() {
+    let stuck = run(&journey(ORDER), "placed1 shipped3 +4d paid2");
+    assert_eq!(stuck.path(), "placed paid");
+    let longer = journey(ORDER).replace("3d", "7d");
+    assert_eq!(stuck.migrate_to(&longer).path(), "placed paid shipped");
+}
+
+#[test]
 fn a_migration_computes_new_values_from_early_signals_once_and_skips_stale_ones() {
     let old = journey(&format!("{TOTAL}{ORDER}"));
     let new = old.replace("total", "sum");

@@ -170,7 +170,7 @@ impl Trial<'_> {
             compiled: new,
             now: self.moment.at,
         };
-        let period = new.reorder_within.filter(|_| versions.adds_reordering());
+        let period = new.reorder_within.filter(|_| versions.extends_reordering());
         let history = match period.map_or(Ok(None), |period| reader.read_within(period)) {
             // A merged record is unavailable, so the execution counts as not examined.
             Err(ReadError::Elsewhere) => return Ok(()),
