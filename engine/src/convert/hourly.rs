@@ -41,9 +41,7 @@ fn journey_to_proto(
     }
 }
 
-fn journey_from_proto(
-    stored: stored::JourneyHours,
-) -> ((String, String), JourneyHourlyCounts) {
+fn journey_from_proto(stored: stored::JourneyHours) -> ((String, String), JourneyHourlyCounts) {
     let mut hour: i64 = 0;
     let hours = stored.hours.iter().enumerate().map(|(index, step)| {
         hour = hour.saturating_add(*step);
