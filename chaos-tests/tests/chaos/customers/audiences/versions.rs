@@ -63,7 +63,7 @@ async fn migrated_executions_receive_audience_changes_and_versions_require_their
     save_audience(&server, "pro", PRO_CONDITION).await?;
     save_audience(&server, "teams", TEAMS_CONDITION).await?;
     publish(&client, JOURNEY_V1).await?;
-    for who in ["ann", "bob", "cem", "dee"] {
+    for who in ["ann", "bob", "dee"] {
         send(&client, event("app.started", who)).await?;
     }
     set_plan(&client, "ann", "pro").await?;
@@ -81,6 +81,8 @@ async fn migrated_executions_receive_audience_changes_and_versions_require_their
     }
     save_audience(&server, "teams", TEAMS_CONDITION).await?;
 
+    // Cem starts as a member. Had the edit made him one during his run, he would follow it.
+    send(&client, event("app.started", "cem")).await?;
     let plan = cli.json(&words(migrate)).await?;
     ensure!(plan["executions"] == 4 && plan["move_at_once"] == 1, "{plan}");
     ensure_contains(&plan["losses"].to_string(), "`joins: teams` is new")?;
