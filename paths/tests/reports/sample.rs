@@ -92,7 +92,9 @@ impl Sample {
         config["time_zone"] = zone.into();
         config["goals"] = NAMES[GOAL].into();
         config["measure"] = "amount".into();
-        Sample { paths, log: log.build(), zone: TimeZone::get(zone).expect("a zone"), config }
+        // Use the built-in zones, as reports do. The system's may differ before 1970.
+        let zone = jiff::tz::TimeZoneDatabase::bundled().get(zone).expect("a zone");
+        Sample { paths, log: log.build(), zone, config }
     }
 
     pub fn report(&self, name: &str, filter: Value) -> Value {
