@@ -122,6 +122,7 @@ pub fn is_ignored_address(reason: &str, id_name: &str) -> bool {
 
 /// Whether opt-outs or bounces that would not follow a conflict with the `known` reason would
 /// follow it with the `new` one.
+#[cfg(feature = "rules")]
 pub(crate) fn extends_opt_outs(new: &str, known: &str) -> bool {
     (is_refused_merge(new) && !is_refused_merge(known))
         || parse_id_names(new).into_iter().any(|name| !is_ignored_address(known, name))
