@@ -282,6 +282,9 @@ pub enum Feature {
     StaleEntries,
     /// `rank` in hook documents.
     HookRanks,
+    /// A form's hosted page, confirmation email, trap and daily limit, its alerts, and the removal
+    /// of unconfirmed sign-ups.
+    CompleteForms,
 }
 
 impl Feature {
@@ -444,6 +447,7 @@ impl Feature {
             Feature::QuietChanges => (11, "following quiet changes of membership"),
             Feature::StaleEntries => (11, "counting and admitting stale entries"),
             Feature::HookRanks => (11, "`rank` in a hook document"),
+            Feature::CompleteForms => (11, "this form setting"),
         }
     }
 }
