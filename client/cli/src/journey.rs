@@ -139,6 +139,9 @@ pub struct ActivateArgs {
     /// still holds
     #[arg(long, conflicts_with = "discard_entries")]
     admit_stale: bool,
+    /// Ask whether to admit the customers whom --admit-stale would admit, if there are any
+    #[arg(long, conflicts_with_all = ["discard_entries", "admit_stale"])]
+    ask: bool,
     /// Count the entries that are over 24 hours old, without activating the journey
     #[arg(long)]
     dry_run: bool,

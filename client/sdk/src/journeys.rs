@@ -8,6 +8,7 @@ mod migrations;
 pub(crate) mod secrets;
 
 use crate::client::Client;
+use sojourn_journey::feature::Feature;
 use sojourn_proto::{rpc, v1};
 use sojourn_types::{Code, Error};
 
@@ -114,6 +115,8 @@ impl Client {
     /// # Errors
     /// The journey does not exist, or the cluster is below feature level 11.
     pub async fn stale_entries(&self, name: &str) -> Result<v1::GetStaleEntriesResponse, Error> {
+        self.require_feature(Feature::StaleEntries, "count stale entries").await?;
+
         let mut total = v1::GetStaleEntriesResponse::default();
         let mut page_token = String::new();
         loop {
@@ -133,8 +136,7 @@ impl Client {
     }
 
     /// Like [`Client::resume_journey`], but also admits the `joins` and `leaves` entries that are
-    /// over 24 hours old, if the change of membership still holds. Servers before 0.5.0 refuse
-    /// those entries anyway, so call [`Client::stale_entries`] first, which fails on them.
+    /// over 24 hours old, if the change of membership still holds.
     ///
     /// # Errors
     /// The journey does not exist, or the cluster is below feature level 11.
@@ -143,6 +145,8 @@ impl Client {
         name: &str,
         actor: &str,
     ) -> Result<v1::ActivateResponse, Error> {
+        self.require_feature(Feature::StaleEntries, "admit stale entries").await?;
+
         let request = v1::ActivateRequest {
             workspace: self.workspace.to_string(),
             journey: name.to_owned(),

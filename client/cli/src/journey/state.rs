@@ -21,11 +21,7 @@ pub(super) async fn activate(
     let counted = count_stale_entries(args, &client, output).await?;
     let stale = counted.as_ref().map(|counted| counted.stale);
     let admissible = counted.map_or(0, |counted| counted.admissible);
-    let question = format!(
-        "{} waited over 24 hours to enter, but their membership is unchanged. Admit them too?",
-        customer_count_text(admissible)
-    );
-    let admits = args.admit_stale || (admissible > 0 && output.confirm(&question) == Some(true));
+    let admits = args.admit_stale || (args.ask && confirm_admission(admissible, output)?);
     let admitted = if admits { admissible } else { 0 };
 
     let response = if admits {
@@ -84,8 +80,22 @@ pub(super) async fn activate(
     Ok(Exit::Done)
 }
 
-/// Counts the stale entries before an activation, unless they are to be discarded. Without
-/// `--admit-stale`, a failure to count them does not prevent the activation.
+/// Asks the user whether to admit the stale entries, if there are any that can be admitted.
+fn confirm_admission(admissible: u64, output: &mut Output) -> Result<bool, CliError> {
+    if admissible == 0 {
+        return Ok(false);
+    }
+    let question = format!(
+        "{} waited over 24 hours to enter, but their membership is unchanged. Admit them too?",
+        customer_count_text(admissible)
+    );
+    output.confirm(&question).ok_or_else(|| {
+        CliError::failure("--ask needs a terminal; use --dry-run to count the stale entries")
+    })
+}
+
+/// Counts the stale entries before an activation, unless they are to be discarded. Without `--ask`
+/// or `--admit-stale`, a failure to count them does not prevent the activation.
 async fn count_stale_entries(
     args: &ActivateArgs,
     client: &Client,
@@ -96,9 +106,9 @@ async fn count_stale_entries(
     }
     match client.stale_entries(&args.name).await {
         Ok(counted) => Ok(Some(counted)),
-        Err(error) if args.admit_stale => Err(error.into()),
+        Err(error) if args.admit_stale || args.ask => Err(error.into()),
         Err(error) => {
-            if error.code() != Code::NotFound {
+            if !matches!(error.code(), Code::NotFound | Code::Unsupported) {
                 output.talk(format_args!("warning: stale entries were not counted: {error}"));
             }
             Ok(None)

@@ -1,6 +1,7 @@
 //! Pausing, resuming and discarding outgoing messages.
 
 use crate::client::Client;
+use sojourn_journey::feature::Feature;
 use sojourn_proto::{rpc, v1};
 use sojourn_types::{Code, Error};
 
@@ -129,6 +130,7 @@ impl Client {
     /// # Errors
     /// The waiting messages are being discarded, or the cluster is below feature level 11.
     pub async fn cluster_release_with_stale_entries(&self, actor: &str) -> Result<bool, Error> {
+        self.require_feature(Feature::StaleEntries, "admit stale entries").await?;
         self.release_hold(actor, true).await
     }
 
