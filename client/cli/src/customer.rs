@@ -202,6 +202,11 @@ async fn set_consent(
     for entry in &entries {
         output.talk(suppression_text(entry));
     }
+    if !subscribed && !entries.is_empty() {
+        output.talk(
+            "note: this also opts out anyone who shares their email address, such as a relative",
+        );
+    }
     Ok(())
 }
 
