@@ -5,13 +5,15 @@
 use super::template::Library;
 use sha2::{Digest as _, Sha256};
 use sojourn_journey::language::template::escape_html;
-use sojourn_journey::language::template::html::{self, Token};
+use sojourn_journey::language::template::html::{self, Tag, Token};
 use sojourn_journey::problem::shorten;
 use sojourn_proto::stored::CatalogDraft;
 
 /// Precedes a picture's name where a URL is expected.
 pub const SCHEME: &str = "picture:";
 const NO_PUBLIC_URL_ERROR: &str = "readers cannot load uploaded pictures without a public URL: add one to the sending settings, or set `listen.public_url`";
+/// The width of the text in a layout.
+const COLUMN_WIDTH_PIXELS: usize = 536;
 
 /// The unguessable segment of a new picture's URL: a hash of its content.
 pub fn content_token(data: &[u8]) -> String {
@@ -65,14 +67,49 @@ pub(super) fn resolve_urls(
             }
 
             let url = escape_html(&format!("{}{}", base.unwrap_or_default(), path(picture)));
-            let style = match (tag.name.as_str(), tag.attribute("style")) {
-                ("img", None) => " style=\"max-width:100%\"",
-                _ => "",
-            };
-            Some(format!("{key}=\"{url}\"{style}"))
+            Some(format!("{key}=\"{url}\"{}", size_attributes(tag, &picture.data)))
         }));
     }
 
     *html = linked;
     problem.map_or(Ok(()), Err)
+}
+
+/// The attributes that keep a picture within the email, unless its author has styled it.
+fn size_attributes(tag: &Tag, picture: &[u8]) -> String {
+    if tag.name != "img" || tag.attribute("style").is_some() {
+        return String::new();
+    }
+
+    let is_sized = ["width", "height", "class"].iter().any(|name| tag.attribute(name).is_some());
+    let is_wide = imagesize::blob_size(picture).is_ok_and(|size| size.width > COLUMN_WIDTH_PIXELS);
+    if is_wide && !is_sized {
+        // Outlook for Windows reads only the attribute. Elsewhere, the style overrides it.
+        format!(" width=\"{COLUMN_WIDTH_PIXELS}\" style=\"width:auto;max-width:100%\"")
+    } else {
+        " style=\"max-width:100%\"".to_owned()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn attributes_for(source: &str, width: u16) -> String {
+        let gif = [&b"GIF89a"[..], &width.to_le_bytes(), &[1, 0, 0, 0, 0, b';']].concat();
+        let Some(Token::Tag(tag)) = html::tokens(source).next() else {
+            panic!("{source} is not a tag");
+        };
+        size_attributes(&tag, &gif)
+    }
+
+    #[test]
+    fn a_wide_picture_gets_the_columns_width_unless_its_author_sized_it() {
+        assert!(attributes_for("<img src=a>", 2_400).starts_with(" width=\"536\""));
+
+        assert_eq!(attributes_for("<img src=a>", 200), " style=\"max-width:100%\"");
+        assert_eq!(attributes_for("<img src=a height=40>", 2_400), " style=\"max-width:100%\"");
+        assert_eq!(attributes_for("<img src=a style='width:50%'>", 2_400), "");
+        assert_eq!(attributes_for("<td background=a>", 2_400), "");
+    }
 }
