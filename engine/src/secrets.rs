@@ -8,6 +8,7 @@
 //! `node/admin/src/secrets` encrypts stored secrets, and `node/runtime/src/secrets.rs` decides who
 //! may name one.
 
+mod file;
 mod keys;
 
 pub use keys::{KeySource, Keyring, generate_key, key_id_of};
@@ -15,9 +16,9 @@ pub use keys::{KeySource, Keyring, generate_key, key_id_of};
 use crate::access::ALL_WORKSPACES;
 use crate::catalog::CatalogState;
 use crate::catalog::secrets::StoredSecrets;
+use file::read_file;
 use sojourn_proto::v1;
 use std::collections::BTreeSet;
-use std::io::Read;
 use std::path::Path;
 
 /// A file setting that starts with this prefix names a stored secret instead of a path.
@@ -119,7 +120,7 @@ impl SecretReader {
 /// Reads a secret from this node's environment or files. Returns `None` if neither is named.
 ///
 /// Special files are accepted, because existing configurations may name a pipe that a secret
-/// manager writes to. A pipe without a writer blocks the caller.
+/// manager writes to.
 pub(crate) fn read_local(env: &str, file: &str) -> Result<Option<String>, String> {
     if !env.is_empty() {
         return std::env::var(env)
@@ -136,13 +137,6 @@ pub(crate) fn read_local(env: &str, file: &str) -> Result<Option<String>, String
 /// named pipe can block indefinitely.
 pub(crate) fn is_special_file(path: impl AsRef<Path>) -> bool {
     std::fs::metadata(path).is_ok_and(|found| !found.is_file())
-}
-
-fn read_file(path: &Path) -> std::io::Result<String> {
-    let mut text = String::new();
-    let file = std::fs::File::open(path)?;
-    file.take(MAX_FILE_BYTES).read_to_string(&mut text)?;
-    Ok(text)
 }
 
 /// Explains why this node cannot decrypt everything that the catalog holds, if that is so.

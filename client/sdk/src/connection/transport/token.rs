@@ -4,14 +4,17 @@ use super::env_var;
 use crate::connection::credentials;
 use sojourn_types::{Code, Error};
 use std::fmt;
-use std::io::Read as _;
+use std::fs::File;
+use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError, mpsc};
 use std::time::{Duration, Instant};
 use tonic::metadata::AsciiMetadataValue;
 
 /// The maximum size of a token.
 const MAX_TOKEN_BYTES: usize = 4_096;
+/// How long to wait for a program to open a named pipe for writing.
+const PIPE_WRITER_TIMEOUT: Duration = Duration::from_secs(30);
 /// How often a token file is read while the client is in use.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 /// How long calls are retried after a file's token is first rejected. The old token may be revoked
@@ -151,10 +154,24 @@ impl TokenState {
 
 fn read(path: &Path) -> Result<AsciiMetadataValue, String> {
     let mut text = String::new();
-    std::fs::File::open(path)
+    open(path, PIPE_WRITER_TIMEOUT)
         .and_then(|file| file.take(MAX_TOKEN_BYTES as u64 + 1).read_to_string(&mut text))
         .map_err(|error| error.to_string())?;
     header(&text)
+}
+
+/// Opening a named pipe blocks until it has a writer, so that is done on another thread.
+fn open(path: &Path, writer_timeout: Duration) -> io::Result<File> {
+    if std::fs::metadata(path)?.is_file() {
+        return File::open(path);
+    }
+
+    let (sender, opened) = mpsc::channel();
+    let path = path.to_owned();
+    std::thread::spawn(move || sender.send(File::open(path)));
+    opened.recv_timeout(writer_timeout).map_err(|_| {
+        io::Error::new(io::ErrorKind::TimedOut, "it is a pipe, and nothing writes to it")
+    })?
 }
 
 fn header(token: &str) -> Result<AsciiMetadataValue, String> {
@@ -172,4 +189,26 @@ fn header(token: &str) -> Result<AsciiMetadataValue, String> {
         .ok_or("expected only the token, on one line and without spaces")?;
     value.set_sensitive(true);
     Ok(value)
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pipe_gives_its_writers_token_and_times_out_without_a_writer() -> io::Result<()> {
+        let directory = tempfile::tempdir()?;
+        let path = directory.path().join("token");
+        assert!(std::process::Command::new("mkfifo").arg(&path).status()?.success());
+
+        let written = std::thread::scope(|scope| {
+            scope.spawn(|| std::fs::write(&path, "abc\n"));
+            read(&path)
+        });
+        assert_eq!(written.expect("a token"), "Bearer abc");
+
+        let error = open(&path, Duration::from_millis(50)).expect_err("there is no writer");
+        assert_eq!(error.kind(), io::ErrorKind::TimedOut);
+        Ok(())
+    }
 }
