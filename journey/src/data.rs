@@ -4,6 +4,7 @@
 pub mod draw;
 pub mod id_text;
 pub mod identifier;
+pub mod list;
 pub mod phone;
 pub mod placeholder;
 #[cfg(feature = "rules")]

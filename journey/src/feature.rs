@@ -282,6 +282,10 @@ pub enum Feature {
     StaleEntries,
     /// `rank` in hook documents.
     HookRanks,
+    /// Adding and removing list items, `has_tag`, broadcasts to a tag, and exports of customers.
+    Tags,
+    /// `subscribed` in an audience, and the subscriptions that records store for it.
+    TopicAudiences,
     /// A form's hosted page, confirmation email, trap and daily limit, its alerts, and the removal
     /// of unconfirmed sign-ups.
     CompleteForms,
@@ -446,6 +450,8 @@ impl Feature {
             Feature::ChangedDefinitions => (11, "decisions about restored definitions"),
             Feature::QuietChanges => (11, "following quiet changes of membership"),
             Feature::StaleEntries => (11, "counting and admitting stale entries"),
+            Feature::Tags => (11, "tags"),
+            Feature::TopicAudiences => (11, "`subscribed` in an audience"),
             Feature::HookRanks => (11, "`rank` in a hook document"),
             Feature::CompleteForms => (11, "this form setting"),
         }

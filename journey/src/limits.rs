@@ -82,6 +82,13 @@ pub const MAX_ATTRIBUTES_PER_CUSTOMER: usize = 64;
 /// The most bytes in all attributes of one customer, names included.
 pub const MAX_ATTRIBUTE_BYTES: usize = 8 * 1024;
 
+/// The maximum length of a tag, or of another list item that a user enters.
+pub const MAX_LIST_ITEM_CHARS: usize = 255;
+
+/// The most list items for which a customer's record remembers when they were added or removed.
+/// Beyond this, the oldest times are forgotten.
+pub const MAX_LIST_ITEM_TIMES_PER_CUSTOMER: usize = 512;
+
 /// How far back a journey may count facts that came before its entry.
 pub const MAX_LOOKBACK: Span = Span::from_seconds(86_400);
 

@@ -1,7 +1,9 @@
 //! Normalised identifiers, the customer hash from which a shard is chosen, and execution IDs.
 
 use crate::data::id_text::IdText;
-use crate::data::signal::{FEEDBACK, FEEDBACK_SOURCE, IMPORT_SOURCE, IMPORTED, Identifier, Signal};
+use crate::data::signal::{
+    FEEDBACK, FEEDBACK_SOURCE, IMPORT_SOURCE, IMPORTED, Identifier, Signal, TAGGED, TAGGED_SOURCE,
+};
 use crate::limits;
 use crate::problem::shorten;
 use std::fmt;
@@ -254,7 +256,7 @@ impl Signal {
         let application = self.kind.split('.').next().unwrap_or_default();
         let is_own = matches!(
             (self.kind.as_str(), self.source.as_str()),
-            (IMPORTED, IMPORT_SOURCE) | (FEEDBACK, FEEDBACK_SOURCE)
+            (IMPORTED, IMPORT_SOURCE) | (FEEDBACK, FEEDBACK_SOURCE) | (TAGGED, TAGGED_SOURCE)
         );
         if limits::RESERVED_APPLICATIONS.contains(&application) && !is_own {
             wrong.push((

@@ -48,6 +48,11 @@ pub use crate::data::reason::AWAITS_WAKE;
 pub const IMPORTED: &str = "customer.imported";
 /// The only source that may use [`IMPORTED`].
 pub const IMPORT_SOURCE: &str = "customer-import";
+/// The type of the signal with which a person or a journey changes a customer's tags. It creates no
+/// customer, and journeys see only its effect on conditions and audiences.
+pub const TAGGED: &str = "customer.tagged";
+/// The only source that may use [`TAGGED`].
+pub const TAGGED_SOURCE: &str = "sojourn";
 /// The type of the signal that adds a provider's bounce or complaint to a message's record. No
 /// journey receives it.
 pub const FEEDBACK: &str = "customer.email_feedback";
