@@ -15,6 +15,7 @@ pub mod late;
 pub mod matcher;
 pub mod mentions;
 pub mod offline;
+pub mod old_rows;
 pub mod quotes;
 pub mod tombstone;
 

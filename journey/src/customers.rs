@@ -11,6 +11,7 @@ pub mod customer;
 pub mod date_rule;
 pub mod early;
 pub mod import;
+pub mod list_signal;
 pub mod notice;
 pub mod plan;
 pub mod turn;

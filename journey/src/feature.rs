@@ -280,6 +280,9 @@ pub enum Feature {
     QuietChanges,
     /// Counting and admitting the audience entries that waited over 24 hours.
     StaleEntries,
+    /// List items and topics in imported rows, signal data for an audience's enrolment, and a
+    /// list's signal to the people in a journey.
+    ListOptions,
     /// `rank` in hook documents.
     HookRanks,
     /// Adding and removing list items, `has_tag`, broadcasts to a tag, and exports of customers.
@@ -452,6 +455,7 @@ impl Feature {
             Feature::StaleEntries => (11, "counting and admitting stale entries"),
             Feature::Tags => (11, "tags"),
             Feature::TopicAudiences => (11, "`subscribed` in an audience"),
+            Feature::ListOptions => (11, "this option of an import or enrolment"),
             Feature::HookRanks => (11, "`rank` in a hook document"),
             Feature::CompleteForms => (11, "this form setting"),
         }

@@ -11,6 +11,7 @@ use super::signal::SignalSender;
 use super::{email, erased, log, record, sandbox, signal, webhook};
 use crate::catalog::View;
 use crate::clock;
+use crate::erasure::old_rows;
 use crate::linking::Records;
 use crate::request::{CustomerKey, ExecutionKey};
 use crate::shard::leader::context::{Remote, ShardContext};
@@ -248,6 +249,16 @@ impl Remote for ActionContext {
 
     fn is_erased_address(&self, workspace: &str, address: &str) -> bool {
         erased::has_address(self, workspace, address)
+    }
+
+    fn restores_erased_person(
+        &self,
+        workspace: &str,
+        row: &Signal,
+        record: Option<&Customer>,
+    ) -> bool {
+        let catalog = self.endpoints.catalog_state();
+        old_rows::restores_erased_person(&catalog.erasures, workspace, row, record)
     }
 
     fn opt_out_erased<'a>(

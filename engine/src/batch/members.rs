@@ -14,9 +14,13 @@ use crate::shard::queries::read::ReadError;
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::audience::AudienceKey;
 use sojourn_journey::customers::broadcast::ENROLLED_SIGNAL_TYPE;
+use sojourn_journey::customers::list_signal::AUDIENCE_FIELD;
+use sojourn_journey::customers::plan::Enrolment;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
+use sojourn_journey::data::value::Value;
 use sojourn_proto::v1;
+use std::collections::BTreeMap;
 use tokio::time::Instant;
 
 /// How many customer hashes are scanned between deadline checks.
@@ -114,19 +118,35 @@ pub(super) fn list(
     Ok(records.into_iter().map(Entry::member).collect())
 }
 
+/// The fields that an enrolment gives every member's entry signal.
+pub fn shared_data(enrol: &v1::batch_operation::Enrol) -> BTreeMap<String, Value> {
+    let json = Some(enrol.data.as_bytes()).filter(|json| !json.is_empty());
+    match json.map(Value::from_json) {
+        Some(Ok(Value::Map(fields))) => fields,
+        _ => BTreeMap::new(),
+    }
+}
+
 /// The signal that starts a member's execution. Their other executions don't receive it. `due` is
 /// the time of a broadcast's email.
-pub fn entry_signal(batch: u64, audience: &str, key: &Identifier, due: Option<Time>) -> v1::Signal {
-    let mut data = serde_json::json!({ "audience": audience });
+pub fn entry_signal(
+    batch: u64,
+    enrolment: Enrolment<'_>,
+    key: &Identifier,
+    due: Option<Time>,
+) -> v1::Signal {
+    let mut data = enrolment.data.clone();
+    data.entry(AUDIENCE_FIELD.to_owned())
+        .or_insert_with(|| Value::String(enrolment.audience.to_owned()));
     if let Some(due) = due {
-        data["send_at"] = due.to_string().into();
+        data.insert("send_at".to_owned(), Value::String(due.to_string()));
     }
     v1::Signal {
         id: format!("batch/{batch}"),
         source: BATCH_SIGNAL_SOURCE.to_owned(),
         r#type: ENROLLED_SIGNAL_TYPE.to_owned(),
         identifiers: vec![identifier_to_proto(key)],
-        data: data.to_string().into(),
+        data: Value::Map(data).to_json().into(),
         ..v1::Signal::default()
     }
 }

@@ -9,10 +9,11 @@ use crate::backup::export::pause_merges;
 use crate::catalog::View;
 use crate::catalog::batches::enrolment;
 use crate::convert::value::identifier_to_proto;
-use crate::limits;
 use crate::owner::Shard;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::{self, ReadError};
+use crate::shard::replica::customer::CustomerState;
+use crate::{expiry, limits};
 use sojourn_cluster::runtime::Rng;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::data::time::Time;
@@ -248,6 +249,15 @@ fn read_results_page(
         return Err("it no longer has the batch's results".to_owned());
     };
 
+    // Having been in a batch is part of a customer's history, and expires with it.
+    let ended_before = |cutoff: i64| batch.ended_at.is_some_and(|ended| ended < cutoff);
+    let is_past_retention =
+        expiry::cutoff(context, &batch.workspace).is_some_and(|(_, cutoff)| ended_before(cutoff.0));
+    let has_expired = |record: &CustomerState| {
+        is_past_retention
+            || record.expired.as_ref().is_some_and(|expired| ended_before(expired.cutoff))
+    };
+
     let mut answer = BatchAnswer::default();
     let from = wanted.from.min(list.head.total) as usize;
     for (index, entry) in (from..).zip(list.entries(from)) {
@@ -261,7 +271,7 @@ fn read_results_page(
         }
 
         let (bucket, _) = read::bucket(context, entry.record).map_err(|e| e.to_string())?;
-        let record = bucket.iter().find(|c| c.workspace == batch.workspace);
+        let record = bucket.iter().find(|c| c.workspace == batch.workspace && !has_expired(c));
         // If the customer was erased after the batch was created and has since returned, don't
         // reveal that this result was theirs.
         let record = record.filter(|c| c.erased_at.is_none_or(|at| at.0 < batch.created_at));

@@ -306,6 +306,7 @@ fn new_broadcast_batch(broadcast: &CatalogBroadcast, now: Time) -> CatalogBatch 
         again: false,
         at_most: broadcast.at_most,
         broadcast: broadcast.name.clone(),
+        data: String::new(),
     };
     CatalogBatch {
         number: broadcast.batch,

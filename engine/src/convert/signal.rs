@@ -227,6 +227,7 @@ pub fn signal_to_proto(signal: &Signal) -> v1::Signal {
         schema_version: String::new(),
         exact_time: false,
         unless_erased_since: None,
+        unless_erased: false,
         json: None,
         history: if signal.history {
             v1::History::More.into()

@@ -79,13 +79,14 @@ pub fn decode_signal_and_receipt(
     }
 }
 
-/// Whether a decision records an input's signal as it was sent, apart from `exact_time`, which is
+/// Whether a decision records an input's signal as it was sent, apart from the flags that are
 /// never stored.
 pub(super) fn stores_signal_unchanged(decision: &Decision, input: &CustomerInput) -> bool {
     let stored::cause::Cause::Signal(recorded) = &decision.cause else { return false };
     let CustomerInput::Signal { sent, .. } = input else { return false };
-    let exact = || v1::Signal { exact_time: true, ..recorded.clone() };
-    *recorded == **sent || (sent.exact_time && exact() == **sent)
+    let v1::Signal { exact_time, unless_erased, .. } = **sent;
+    let with_flags = || v1::Signal { exact_time, unless_erased, ..recorded.clone() };
+    *recorded == **sent || ((exact_time || unless_erased) && with_flags() == **sent)
 }
 
 fn is_signal(decision: &Decision) -> bool {

@@ -52,6 +52,7 @@ pub(crate) use migrate::{ReplayKind, replay_signal, simulate_migration};
 pub(crate) use moves::stalled_place;
 pub(crate) use out_of_order::SignalStanding;
 pub use release::state_after_backlog;
+pub use render::render_ahead;
 pub use repair_time::repair_time;
 pub use set_aside::{PANIC_MESSAGE, hold_after_panic};
 pub(crate) use signal::may_change_customer;

@@ -171,9 +171,11 @@ impl RowSender<'_> {
     /// their history.
     async fn enqueue(
         &mut self,
-        signal: Signal,
+        mut signal: Signal,
         also_ends: BTreeSet<Identifier>,
     ) -> Result<(Pending, Vec<Pending>), CliError> {
+        signal.wire.unless_erased = true;
+
         let lanes = match &mut self.seen.linked {
             Some(linked) => linked.ordering_keys(&signal).await?,
             None => Vec::new(),

@@ -106,7 +106,7 @@ const resultColumns: Column<BatchResult>[] = [
           {customer.value}
         </Link>
       ) : (
-        <MutedText>Erased</MutedText>
+        <MutedText>Erased or expired</MutedText>
       ),
     saved: [
       ["Customer", (row) => row.customer?.value],

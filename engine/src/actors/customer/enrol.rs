@@ -130,8 +130,15 @@ impl AwakeCustomer {
         let space = view.workspace_or_empty(&self.state.customer_key.workspace);
         let broadcast = space.broadcasts.get(&enrol.broadcast);
         let due = broadcast.map(|broadcast| schedule(broadcast).due(&record.customer));
+        let data = members::shared_data(enrol);
+        let enrolment = Enrolment {
+            audience: &enrol.audience,
+            journey: &enrol.journey,
+            again: enrol.again,
+            data: &data,
+        };
         let signal =
-            members::entry_signal(batch.number, &enrol.audience, &self.state.customer_key.key, due);
+            members::entry_signal(batch.number, enrolment, &self.state.customer_key.key, due);
         let sent = CustomerInput::signal(&self.state.customer_key.workspace, signal)
             .ok()
             .map(|(_, input)| Arc::new(input));
@@ -164,8 +171,6 @@ impl AwakeCustomer {
                         .map(|_| "left out in an earlier attempt")
                 });
 
-        let enrolment =
-            Enrolment { audience: &enrol.audience, journey: &enrol.journey, again: enrol.again };
         let input = turn::TurnInput::Enrol(enrolment, signal);
         let response = match excluded {
             Some(why) => Answer::Skipped(why.to_owned()).into(),

@@ -4,6 +4,7 @@ use super::corrected_time::CorrectedTime;
 use super::draft::DecisionDraft;
 use super::state::PendingState;
 use crate::convert::signal::signal_to_proto;
+use crate::erasure::old_rows::ERASED_ROW_REASON;
 use crate::erasure::{RecordId, inactivity, late, tombstone};
 use crate::history::id_hash;
 use crate::linking::Answer;
@@ -19,11 +20,14 @@ use sojourn_proto::stored::{self, link_step};
 use sojourn_proto::v1;
 use std::sync::Arc;
 
-fn erased_customer_error() -> Reply {
+const LATE_SIGNAL_REASON: &str =
+    "its customer has been erased since it occurred, so do not send it again";
+
+fn erased_customer_error(reason: &str) -> Reply {
     const GRPC_FAILED_PRECONDITION: i32 = 9;
     Reply::Error(v1::ItemError {
         code: GRPC_FAILED_PRECONDITION,
-        message: "its customer has been erased since it occurred, so do not send it again".into(),
+        message: reason.into(),
         cause: late::ERASED_REFUSAL_CAUSE.into(),
         retry_after_ms: 0,
         violations: Vec::new(),
@@ -106,6 +110,7 @@ impl<'a> ErasureGuard<'a> {
         let workspace = &self.state.customer_key.workspace;
         let key = &self.state.customer_key.key;
         match (&self.state.record, input) {
+            _ if self.is_row_of_erased_person(input) => true,
             (Some(known), _) => known.erased_at.is_some(),
             // Email and SMS providers identify a customer by address. The erased customer may have
             // had another key, so the absence of a tombstone here proves nothing.
@@ -140,9 +145,11 @@ impl<'a> ErasureGuard<'a> {
         let now = self.state.next_decision_time();
         let opts_out = consent::opts_out(signal);
         let time = CorrectedTime::for_wrong_unit(sent, now).map(|c| c.time).or(signal.time);
-        let is_late = self.was_erased_since(signal, sent) || self.predates_erasure(sent, time)?;
+        let is_older = self.was_erased_since(signal, sent) || self.predates_erasure(sent, time)?;
+        let is_late = is_older || self.is_row_of_erased_person(input);
         if is_late && !opts_out {
-            return Ok(Some(erased_customer_error()));
+            let reason = if is_older { LATE_SIGNAL_REASON } else { ERASED_ROW_REASON };
+            return Ok(Some(erased_customer_error(reason)));
         }
 
         // Let a lookup for a duplicate's receipt through. The signal itself goes on to a
@@ -183,6 +190,22 @@ impl<'a> ErasureGuard<'a> {
             vec![late::NOT_RECORDED.to_owned()],
         );
         Ok(Some(Reply::Receipt(receipt)))
+    }
+
+    /// Whether an input is a file's row that names an erased person. A record that only passes the
+    /// row on leaves this question to the one that decides it.
+    fn is_row_of_erased_person(&self, input: &CustomerInput) -> bool {
+        let CustomerInput::Signal { signal, sent, routing, .. } = input else { return false };
+        if !sent.unless_erased
+            || routing.as_ref().is_some_and(|routing| routing.receipt_only)
+            || self.state.answer_if_frozen_or_merged().is_some()
+        {
+            return false;
+        }
+
+        let workspace = &self.state.customer_key.workspace;
+        let record = self.state.unerased_record().map(|known| &*known.customer);
+        self.state.context.remote.restores_erased_person(workspace, signal, record)
     }
 
     /// Whether a signal is only a reaction to earlier messages, such as a delivery report or an

@@ -252,6 +252,7 @@ impl AwakeCustomer {
             return Cause::Signal(v1::Signal {
                 exact_time: false,
                 unless_erased_since: None,
+                unless_erased: false,
                 ..v1::Signal::clone(sent)
             });
         }

@@ -21,6 +21,7 @@ use crate::shard::replica::machine::ShardMachine;
 use crate::shard::replica::state::SharedState;
 use futures::future::BoxFuture;
 use parking_lot::{Mutex, RwLock};
+use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::feature::Feature;
@@ -55,6 +56,16 @@ pub trait Remote: Send + Sync {
 
     /// Whether an erased customer had this email address or phone number.
     fn is_erased_address(&self, _workspace: &str, _address: &str) -> bool {
+        false
+    }
+
+    /// See [`crate::erasure::old_rows::restores_erased_person`].
+    fn restores_erased_person(
+        &self,
+        _workspace: &str,
+        _row: &Signal,
+        _record: Option<&Customer>,
+    ) -> bool {
         false
     }
 

@@ -266,7 +266,8 @@ impl SendScreen<'_> {
     }
 }
 
-fn reads_only_customer(expression: &Expression) -> bool {
+/// Whether an expression depends on nothing but the customer's record.
+pub fn reads_only_customer(expression: &Expression) -> bool {
     let mut roots = expression.builtins().iter().map(|path| path.0.first());
     expression.mentioned_facts().is_empty()
         && expression.bare_names().is_empty()

@@ -1,11 +1,12 @@
 //! Decides whether a member of an audience can be enrolled in a journey.
 
 use super::entry::{Admission, reentry_refusal, try_entry_rules};
-use super::{Catalog, IsCapFull, JourneyState, PlanPart};
+use super::{Catalog, Instance, IsCapFull, JourneyState, PlanPart, instance_of};
 use crate::customers::audience::joined_signal_type;
 use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
+use crate::data::value::Value;
 use crate::limits;
 use std::collections::BTreeMap;
 
@@ -17,6 +18,8 @@ pub struct Enrolment<'a> {
     /// Whether members who have left the journey may enter again, as far as its re-entry rule
     /// allows.
     pub again: bool,
+    /// The fields of every member's entry signal.
+    pub data: &'a BTreeMap<String, Value>,
 }
 
 /// Why a member is not enrolled.
@@ -75,31 +78,41 @@ impl Enrolment<'_> {
         at: Time,
         is_full: IsCapFull<'_>,
     ) -> Result<PlanPart, EnrolmentObstacle> {
-        let runs = || customer.runs.iter().filter(|run| run.journey == self.journey);
-        if runs().any(|run| run.is_active()) {
-            return Err(EnrolmentObstacle::InJourney);
-        }
-        if !self.again && runs().next().is_some() {
-            return Err(EnrolmentObstacle::WasInJourney);
-        }
-
-        let live = catalog.entering(self.journey, &customer.key);
-        let (version, compiled) = live
-            .filter(|_| catalog.state(self.journey) == JourneyState::Active)
-            .ok_or(EnrolmentObstacle::Closed)?;
-
         let notice = Signal {
             id: String::new(),
             source: String::new(),
             kind: joined_signal_type(self.audience),
             time: None,
             identifiers: vec![customer.key.clone()],
-            data: BTreeMap::new(),
+            data: self.data.clone(),
             attributes: BTreeMap::new(),
             history: false,
             trace: None,
             address_time: None,
         };
+        let live = catalog.entering(self.journey, &customer.key);
+        let instance = live.as_ref().map_or(Instance::Unknown, |(_, compiled)| {
+            instance_of(compiled, customer, &notice, at)
+        });
+
+        // If the data names an instance, such as one webinar, runs for the others are no obstacle.
+        let runs = || customer.runs.iter().filter(|run| run.journey == self.journey);
+        let competing_runs = || {
+            runs().filter(|run| match &instance {
+                Instance::Known(named) if !self.data.is_empty() => run.instance == *named,
+                _ => true,
+            })
+        };
+        if competing_runs().any(|run| run.is_active()) {
+            return Err(EnrolmentObstacle::InJourney);
+        }
+        if !self.again && competing_runs().next().is_some() {
+            return Err(EnrolmentObstacle::WasInJourney);
+        }
+
+        let (version, compiled) = live
+            .filter(|_| catalog.state(self.journey) == JourneyState::Active)
+            .ok_or(EnrolmentObstacle::Closed)?;
         let has_rule = compiled.entry.iter().any(|rule| rule.on.contains(&notice.kind));
         let (stage, cap) = match try_entry_rules(&compiled, customer, &notice, at, is_full) {
             Ok(Admission::By(rule)) => (rule.stage, rule.cap.clone()),
@@ -108,10 +121,10 @@ impl Enrolment<'_> {
             Ok(Admission::NoMatch) | Err(_) => return Err(EnrolmentObstacle::Conditions),
         };
 
-        let instance = match super::instance_of(&compiled, customer, &notice, at) {
-            super::Instance::Known(instance) => instance,
-            super::Instance::Unknown => None,
-            super::Instance::Invalid(_) => return Err(EnrolmentObstacle::Conditions),
+        let instance = match instance {
+            Instance::Known(instance) => instance,
+            Instance::Unknown => None,
+            Instance::Invalid(_) => return Err(EnrolmentObstacle::Conditions),
         };
 
         let last = runs().filter(|run| run.instance == instance).max_by_key(|run| run.run);

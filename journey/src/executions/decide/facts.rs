@@ -2,6 +2,7 @@
 
 use super::DecisionBuilder;
 use crate::customers::early::{facts_of, facts_within_lookback};
+use crate::customers::list_signal::enrolment_sets_variable;
 use crate::data::reason::format_uncomputable;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
@@ -89,7 +90,10 @@ impl DecisionBuilder<'_> {
 
     pub(super) fn update_variable(&mut self, variable: &Variable, signal: Option<&Signal>) {
         let Some(from) = &variable.from else { return };
-        if !variable.accepts(signal) {
+        if !variable.accepts(signal)
+            && !signal
+                .is_some_and(|signal| enrolment_sets_variable(self.compiled, variable, signal))
+        {
             return;
         }
 

@@ -178,6 +178,34 @@ impl DecisionBuilder<'_> {
     }
 }
 
+/// Renders an action that is not due yet with today's values, to find out whom it would reach. The
+/// body stays empty if it cannot be rendered yet, and for an email, whose recipient is in `to`.
+///
+/// # Errors
+/// The action's `to` has no value.
+pub fn render_ahead(
+    action: &Action,
+    base: &EvalSettings,
+    scope: &Scope<'_>,
+) -> Result<event::Action, EvalFailure> {
+    let to = action.to.as_ref().map_or(Ok(String::new()), |to| to.render(base, scope))?;
+    let body = if action.kind.goes_to(Destination::Relay) {
+        Vec::new()
+    } else {
+        render(action, None, base, scope).map(|(_, body)| body).unwrap_or_default()
+    };
+
+    Ok(event::Action {
+        place: action.place.clone(),
+        kind: action.kind,
+        to,
+        body,
+        awaited: None,
+        fingerprint: None,
+        trace: None,
+    })
+}
+
 fn render(
     action: &Action,
     round: Option<&Value>,

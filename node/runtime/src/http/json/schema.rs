@@ -16,6 +16,7 @@ const JSON_FIELDS: &[&str] = &[
     "Call.data",
     "CallResult.done",
     "CompleteTaskRequest.result",
+    "EnrolAudienceRequest.data",
     "EnrolRequest.data",
     "ImportedCustomer.attributes",
     "PreviewTaskRequest.result",
