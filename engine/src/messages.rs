@@ -261,7 +261,10 @@ fn apply(record: &mut MessageRecord, event: MessageEvent) {
             record.failed_at = Some(event.time);
             record.bounced_at = Some(event.time);
         }
-        Kind::BouncedLater => first(&mut record.bounced_at),
+        Kind::BouncedLater => {
+            first(&mut record.bounced_at);
+            record.bounce_kind.clone_from(&event.bounce_kind);
+        }
         Kind::Opened => first(&mut record.opened_at),
         Kind::Clicked => first(&mut record.clicked_at),
         Kind::Complained => first(&mut record.complained_at),

@@ -6,6 +6,7 @@
 
 mod decode;
 mod definition;
+mod delivery;
 mod each;
 mod evaluate;
 mod form;

@@ -36,6 +36,8 @@ const PREFIXED_PHONE_RULE: &str =
 /// The rule that replaces [`PREFIXED_PHONE_RULE`] in new integrations.
 const BARE_PHONE_RULE: &str = r#"phone: >-
     (has(body.SmsStatus) && body.SmsStatus == "received" ? body.From : body.To).replace("whatsapp:", "").replace("rcs:", "")"#;
+/// The last alternative of `person.protect_addresses`, which integrations up to 0.4.0 lack.
+const PROTECTION_BY_DEFAULT: &str = "- true # The default for new integrations.";
 const FILE_NAMES: [&str; 4] = ["preset.yaml", "endpoint.yaml", "hook.yaml", "signals.yaml"];
 
 /// Each preset's name and files, in the order of [`FILE_NAMES`].
@@ -142,10 +144,14 @@ impl Files {
     }
 
     /// Keeps the installed version's rule for identifying customers when a built-in preset is
-    /// updated, because existing executions are keyed by those identifiers.
+    /// updated, because existing executions are keyed by those identifiers. An integration that
+    /// can replace an account's address also keeps doing so, unless its settings say otherwise.
     pub fn keep_identifiers(&mut self, installed: &Files) {
         if installed.hook.contains(PREFIXED_PHONE_RULE) {
             self.hook = self.hook.replace(BARE_PHONE_RULE, PREFIXED_PHONE_RULE);
+        }
+        if !installed.hook.contains(PROTECTION_BY_DEFAULT) {
+            self.hook = self.hook.replace(PROTECTION_BY_DEFAULT, "- false");
         }
     }
 
@@ -399,6 +405,29 @@ mod tests {
                 let hook = crate::hook::Definition::parse(&fill(&preset.files.hook));
                 assert_eq!(hook.unwrap().features, [], "{name}");
             }
+        }
+    }
+
+    #[test]
+    fn an_updated_integration_protects_addresses_only_if_it_did_or_is_told_to() {
+        use crate::hook::{Definition, Request, preview};
+
+        let new = built_in("hubspot").files;
+        let mut old = new.clone();
+        old.restrict_to_level_10();
+        let request = Request { body: br#"[{"vid": 1}]"#.to_vec(), ..Request::default() };
+
+        for (installed, setting, expected) in
+            [(&new, "", true), (&new, "false", false), (&old, "", false), (&old, "true", true)]
+        {
+            let mut preset = built_in("hubspot");
+            preset.files.keep_identifiers(installed);
+            let given = BTreeMap::from([("protect_addresses".to_owned(), setting.to_owned())]);
+            let text = preset.values(&given, "").unwrap().fill(&preset.files.hook).unwrap();
+
+            let hook = Definition::parse(&text).unwrap();
+            let item = preview::document_items("crm", &hook, &request).unwrap().items.remove(0);
+            assert_eq!(item.event.unwrap().person.unwrap().protects_addresses, expected);
         }
     }
 

@@ -1,6 +1,7 @@
 //! Tests which signals and errors result from realistic files and mappings.
 
 mod columnar;
+mod delivery_failures;
 mod exports;
 mod hook_documents;
 mod hook_limits;

@@ -285,6 +285,10 @@ pub enum Feature {
     ListOptions,
     /// `rank` in hook documents.
     HookRanks,
+    /// `person.protect_addresses` in hook documents.
+    ProtectedAddresses,
+    /// Soft bounces, blocks and drops in message records.
+    DeliveryFailures,
     /// Adding and removing list items, `has_tag`, broadcasts to a tag, and exports of customers.
     Tags,
     /// `subscribed` in an audience, and the subscriptions that records store for it.
@@ -456,6 +460,8 @@ impl Feature {
             Feature::Tags => (11, "tags"),
             Feature::TopicAudiences => (11, "`subscribed` in an audience"),
             Feature::ListOptions => (11, "this option of an import or enrolment"),
+            Feature::ProtectedAddresses => (11, "`protect_addresses` in a hook document"),
+            Feature::DeliveryFailures => (11, "`delivery` or `suppress_after` in a hook document"),
             Feature::HookRanks => (11, "`rank` in a hook document"),
             Feature::CompleteForms => (11, "this form setting"),
         }

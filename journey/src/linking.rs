@@ -15,7 +15,7 @@ pub use conflict::{exceeds_limits, unlink_conflict};
 pub use settings::{Route, Settings};
 
 use crate::customers::customer::{Customer, CustomerChange};
-use crate::data::reason::{NOT_LINKED, extends_opt_outs};
+use crate::data::reason::{NOT_LINKED, redirects_opt_outs};
 use crate::data::signal::Identifier;
 use crate::data::time::Time;
 use crate::executions::event::Attribution;
@@ -111,13 +111,13 @@ impl Links {
         *self == Links::default()
     }
 
-    /// The conflicts among `found` that are not recorded yet, or that more opt-outs must follow.
+    /// The conflicts among `found` that are not recorded yet, or that other opt-outs must follow.
     pub fn new_conflicts(&self, found: &[Conflict]) -> Vec<Conflict> {
         let is_known = |new: &Conflict| {
             self.conflicts.iter().any(|known| {
                 known.identifier == new.identifier
                     && known.owner == new.owner
-                    && !extends_opt_outs(&new.reason, &known.reason)
+                    && !redirects_opt_outs(&new.reason, &known.reason)
             })
         };
         found.iter().filter(|c| !is_known(c)).cloned().collect()

@@ -157,6 +157,7 @@ fn to_json(message: &MessageRecord) -> serde_json::Value {
         "sent_at": json::time_to_json(message.sent_at),
         "failed_at": json::time_to_json(message.failed_at),
         "bounced_at": json::time_to_json(message.bounced_at),
+        "bounce_kind": message.bounce_kind,
         "opened_at": json::time_to_json(message.opened_at),
         "clicked_at": json::time_to_json(message.clicked_at),
         "complained_at": json::time_to_json(message.complained_at),

@@ -325,12 +325,17 @@ impl<'a> MessageTracker<'a> {
                 instance: data["instance"].as_str().map(str::to_owned),
                 version: data["version"].as_u64().unwrap_or_default() as u32,
                 place: text("place"),
-                channel: EMAIL_CHANNEL.to_owned(),
+                channel: data["channel"].as_str().unwrap_or(EMAIL_CHANNEL).to_owned(),
                 to: text("to"),
                 template: text("template"),
                 ..MessageEvent::default()
             });
+            let bounce_kind = match kind {
+                Kind::BouncedLater => data["bounce_kind"].as_str().unwrap_or("hard_bounce"),
+                _ => "",
+            };
             self.events.push(MessageEvent {
+                bounce_kind: bounce_kind.to_owned(),
                 kind: kind.into(),
                 time: decision.occurred.0,
                 reason: text("error"),

@@ -65,4 +65,19 @@ suppress:
             || !(topic in message.subscription.oldTopicPreferences.topicSubscriptionStatus))
           ? "unsubscribed" : null
     note: [recipient.diagnosticCode, message.bounce.bounceSubType]
+# This block needs feature level 11.
+delivery:
+  failure:
+    - 'kind in ["Reject", "Rendering Failure"] || message.bounce.bounceSubType == "UnsubscribedRecipient" ? "dropped" : null'
+    - 'message.bounce.bounceSubType in ["MessageTooLarge", "ContentRejected", "AttachmentRejected"] ? "blocked" : null'
+    - 'kind == "Bounce" && recipient.status != null && recipient.status.matches("^[45][.][67][.]") ? "blocked" : null'
+    # An out-of-office reply is a `General` bounce without a delivery status.
+    - >-
+      kind == "Bounce"
+        && (has(recipient.status) || has(recipient.diagnosticCode) || has(recipient.action) || message.bounce.bounceSubType != "General")
+        ? "soft_bounce" : null
+  note: [recipient.diagnosticCode, message.bounce.bounceSubType, message.reject.reason, message.failure.errorMessage]
+  sent_at: message.mail.timestamp
+
 # If common_signals is set: common_signals: ${common_signals}
+# If suppress_after is set: suppress_after: ${suppress_after}

@@ -114,5 +114,10 @@ about:
 # A merge gives the primary contact a new ID.
 person:
   identifier: hubspot_id
+# This block needs feature level 11.
+  protect_addresses:
+    # If protect_addresses is set: - ${protect_addresses}
+    - true # The default for new integrations.
+
   same: [item.primaryObjectId, item.newObjectId]
   duplicates: item.mergedObjectIds

@@ -2,6 +2,8 @@ title: HubSpot
 description: React to changes in contacts, companies, deals and tickets, and create and update them.
 url: https://api.hubapi.com
 rate: 10
+settings:
+  - { name: protect_addresses, default: "", description: "With true, your own users keep their addresses when this application has others. With false, it can replace them" }
 credentials:
   token: The app's access token, with read and write scopes for the objects that you use
   webhook_secret: The app's client secret

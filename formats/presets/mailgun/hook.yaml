@@ -35,4 +35,19 @@ suppress:
               && string(item["delivery-status"]["enhanced-code"]).matches("^(4[.]|5[.]2[.][23]$|5[.][367][.])"))))
         ? "hard_bounce" : null
   note: ['item["delivery-status"].message', 'item["delivery-status"].description']
+# This block needs feature level 11.
+delivery:
+  # Mailgun retries after a temporary failure.
+  failure:
+    - 'item.event == "rejected" || item.reason in ["suppress-complaint", "suppress-unsubscribe"] ? "dropped" : null'
+    - >-
+      item.event == "failed" && item.severity == "permanent"
+        && (item.reason in ["espblock", "blacklisted"]
+          || (item["delivery-status"]["enhanced-code"] != null
+            && string(item["delivery-status"]["enhanced-code"]).matches("^[45][.](2[.]3$|[367][.])")))
+        ? "blocked" : null
+    - 'item.event == "failed" && item.severity == "permanent" ? "soft_bounce" : null'
+  note: ['item["delivery-status"].message', 'item["delivery-status"].description', item.reject.reason, item.reason]
+
 # If common_signals is set: common_signals: ${common_signals}
+# If suppress_after is set: suppress_after: ${suppress_after}

@@ -36,4 +36,21 @@ suppress:
           : body.SuppressionReason == "SpamComplaint" ? "complaint"
           : "unsubscribed"
     note: [body.Details, body.SuppressionReason]
+# This block needs feature level 11.
+delivery:
+  failure:
+    - >-
+      body.RecordType != "Bounce" ? null
+        : body.Type in ["SoftBounce", "DnsError"] ? "soft_bounce"
+        : body.Type in ["Blocked", "DMARCPolicy", "SpamNotification", "VirusNotification"] ? "blocked"
+        : body.Type in ["SMTPApiError", "TemplateRenderingFailed"] ? "dropped"
+        : null
+    # This type covers both an undeliverable message and a notice of delay.
+    - >-
+      body.Type == "Transient" && !(has(body.Details) && body.Details != null && body.Details.lowerAscii().contains("delay"))
+        ? "soft_bounce" : null
+  note: [body.Details, body.Description]
+  subject: body.Subject
+
 # If common_signals is set: common_signals: ${common_signals}
+# If suppress_after is set: suppress_after: ${suppress_after}

@@ -2,6 +2,7 @@ title: Postmark
 description: Suppress addresses that bounce, complain or unsubscribe, and react to deliveries.
 settings:
   - { name: common_signals, default: "", description: Set it to true to also raise email.bounced and email.complained }
+  - { name: suppress_after, default: "", description: "Suppress an address after this many soft bounces in a row, such as 3" }
 credentials:
   webhook_secret: A user name and password of your choice, written as USER:PASSWORD
 setup: >-

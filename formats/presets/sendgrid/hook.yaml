@@ -26,4 +26,18 @@ suppress:
            "bounced address": "hard_bounce", "invalid": "hard_bounce"}[item.reason.lowerAscii()]
         : null
   note: item.reason
+# This block needs feature level 11.
+delivery:
+  failure:
+    - 'item.event == "dropped" ? "dropped" : null'
+    # SendGrid also calls it a block if the mailbox is full or its server cannot be reached.
+    - >-
+      item.event == "bounce"
+        && (item.bounce_classification in ["Invalid Address", "Mailbox Unavailable"]
+          || (item.status != null && string(item.status).matches("^[45][.](1[.][0-3]|2[.][0-2]|4[.][0-9]+)$")))
+        ? "soft_bounce" : null
+    - 'item.event == "bounce" ? "blocked" : null'
+  note: item.reason
+
 # If common_signals is set: common_signals: ${common_signals}
+# If suppress_after is set: suppress_after: ${suppress_after}

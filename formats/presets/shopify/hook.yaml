@@ -75,6 +75,11 @@ about:
 # The rest needs feature level 10.
 person:
   identifier: shopify_id
+# This block needs feature level 11.
+  protect_addresses:
+    # If protect_addresses is set: - ${protect_addresses}
+    - true # The default for new integrations.
+
   duplicates: >-
     body.status in ["completed", "COMPLETED"]
       ? body.admin_graphql_api_customer_deleted_id.replace("gid://shopify/Customer/", "") : null

@@ -67,6 +67,11 @@ about:
 # An invoice keeps the address that it had when it was finalised.
 person:
   identifier: stripe_id
+# This block needs feature level 11.
+  protect_addresses:
+    # If protect_addresses is set: - ${protect_addresses}
+    - true # The default for new integrations.
+
   copied: >-
     body.data.object.object != "customer" || (has(body.data.previous_attributes) && !has(body.data.previous_attributes.email))
   as_of:

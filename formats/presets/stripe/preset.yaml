@@ -2,6 +2,8 @@ title: Stripe
 description: React to payments, invoices and subscriptions, and update customers and subscriptions.
 url: https://api.stripe.com
 rate: 25
+settings:
+  - { name: protect_addresses, default: "", description: "With true, your own users keep their addresses when this application has others. With false, it can replace them" }
 credentials:
   token: A secret or restricted API key
   webhook_secret: The webhook endpoint's signing secret, which starts with whsec_

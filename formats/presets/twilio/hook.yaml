@@ -24,3 +24,10 @@ suppress:
         ? "unsubscribed" : null
 # Twilio reports an error if the response is not TwiML.
 answer: { type: text/xml, body: "<Response/>" }
+# This block needs feature level 11.
+delivery:
+  failure:
+    # The recipient (30004) or their carrier (30007) refused the message.
+    - 'body.MessageStatus == "undelivered" && body.ErrorCode in ["30004", "30007"] ? "blocked" : null'
+    - '{"undelivered": "soft_bounce", "failed": "dropped"}[body.MessageStatus]'
+  note: '"Twilio error " + body.ErrorCode'

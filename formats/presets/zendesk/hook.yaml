@@ -17,5 +17,10 @@ rank: 'body.type.endsWith(".created") ? 0 : body.type.matches("[.](soft_|permane
 # The rest needs feature level 10.
 person:
   identifier: zendesk_id
+# This block needs feature level 11.
+  protect_addresses:
+    # If protect_addresses is set: - ${protect_addresses}
+    - true # The default for new integrations.
+
   same: 'body.type.endsWith("user.merged") ? [body.detail.id, body.event.user.id] : null'
   copied: '!body.type.matches("user[.](created|identity_)")'

@@ -36,5 +36,10 @@ rank:
 # The rest needs feature level 10.
 person:
   identifier: zoho_books_id
+# This block needs feature level 11.
+  protect_addresses:
+    # If protect_addresses is set: - ${protect_addresses}
+    - true # The default for new integrations.
+
   copied: '!has(body.contact)'
   as_of: [body.contact.last_modified_time, 'has(body.contact) ? null : has(item.created_time) ? item.created_time : 0']

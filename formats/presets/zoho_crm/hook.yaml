@@ -61,6 +61,11 @@ about:
 # A converted lead gets a new ID. Only an event with both IDs connects them, because colleagues can share an address.
 person:
   identifier: zoho_crm_id
+# This block needs feature level 11.
+  protect_addresses:
+    # If protect_addresses is set: - ${protect_addresses}
+    - true # The default for new integrations.
+
   lead: >-
     (item.module == "Leads" || item.event.startsWith("lead."))
       && (!has(item.contact_id) || item.contact_id in [null, ""] || item.contact_id == item.id)

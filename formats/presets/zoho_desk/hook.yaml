@@ -32,4 +32,9 @@ about:
 # The rest needs feature level 10.
 person:
   identifier: zoho_desk_id
+# This block needs feature level 11.
+  protect_addresses:
+    # If protect_addresses is set: - ${protect_addresses}
+    - true # The default for new integrations.
+
   copied: item.eventType.startsWith("Ticket_")

@@ -1,6 +1,7 @@
 //! Parses a hook document: YAML whose values are expressions of the journey language.
 
 use super::decode::DECODERS;
+use super::delivery::{DeliveryRule, parse_suppress_after};
 use super::each::{self, NestingLevel};
 use super::person;
 use super::records::RecordRules;
@@ -24,7 +25,7 @@ pub(super) const ITEM_VARIABLE: &str = "item";
 /// The names that every expression can read.
 pub(super) const REQUEST_VARIABLE_NAMES: [&str; 10] =
     ["body", "raw", "headers", "pairs", "query", "url", "path", "method", "params", "query_params"];
-const DOCUMENT_KEYS: [&str; 22] = [
+const DOCUMENT_KEYS: [&str; 24] = [
     "verify",
     "methods",
     "handshake",
@@ -45,6 +46,8 @@ const DOCUMENT_KEYS: [&str; 22] = [
     "trim_to",
     "attributes",
     "suppress",
+    "delivery",
+    "suppress_after",
     "common_signals",
     "answer",
 ];
@@ -115,6 +118,8 @@ pub struct Definition {
     pub(super) add: Vec<(String, Alternatives)>,
     pub(super) attributes: Vec<(String, Alternatives)>,
     pub(super) suppress: Vec<SuppressRule>,
+    pub(super) delivery: Option<DeliveryRule>,
+    pub(super) suppress_after: Option<usize>,
     pub(super) common_signals: bool,
     pub(super) records: RecordRules,
     pub(super) person: Option<person::PersonRule>,
@@ -177,6 +182,9 @@ impl Definition {
         let rules = root.optional("suppress", |rules| {
             rules.list().into_iter().map(|rule| parse_suppress_rule(&rule, has_rule_list)).collect()
         })?;
+        let delivery = root.optional("delivery", DeliveryRule::parse)?;
+        let suppress_after = root
+            .optional("suppress_after", |entry| parse_suppress_after(entry, delivery.as_ref()))?;
         let common_signals =
             root.optional("common_signals", |entry| entry.one_of(&["true", "false"]))?;
 
@@ -210,6 +218,8 @@ impl Definition {
             add: add.unwrap_or_default(),
             attributes: attributes.unwrap_or_default(),
             suppress: rules.unwrap_or_default(),
+            delivery,
+            suppress_after,
             records: RecordRules::parse(&root)?,
         };
 
@@ -227,6 +237,7 @@ impl Definition {
         let reshapes = has_levels || root.get("add").is_some() || root.parsed.decodes.get();
         let tracks_people =
             self.person.is_some() || self.records.has_routed_links() || !self.trim_to.is_empty();
+        let protection = root.get("person").and_then(|person| person.get("protect_addresses"));
 
         let features = [
             self.has_rule_list.then_some(Feature::OptOutRules),
@@ -235,6 +246,8 @@ impl Definition {
             tracks_people.then_some(Feature::HookPeople),
             reshapes.then_some(Feature::HookDecoding),
             (!self.rank.is_empty()).then_some(Feature::HookRanks),
+            protection.map(|_| Feature::ProtectedAddresses),
+            self.delivery.is_some().then_some(Feature::DeliveryFailures),
             self.verify.as_ref().and_then(Verify::feature),
         ];
         features.into_iter().flatten().collect()

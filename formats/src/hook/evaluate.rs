@@ -225,6 +225,13 @@ impl Definition {
                 }
             }
 
+            if !is_ignored
+                && let Err(why) = self.apply_delivery_rule(&signal, &mut opt_outs)
+                && let Ok(event) = &mut event
+            {
+                event.notes.push(why);
+            }
+
             // If `where` exceeded a limit, the opt-outs that depend on it can be neither recorded
             // nor ruled out.
             let count = opt_outs.len();
@@ -373,7 +380,7 @@ impl Definition {
     }
 
     /// The identifiers that can be read, even if others cannot.
-    fn readable_identifiers(&self, reader: &Evaluator<'_>) -> Vec<v1::Identifier> {
+    pub(super) fn readable_identifiers(&self, reader: &Evaluator<'_>) -> Vec<v1::Identifier> {
         let each = self.customer.iter().filter_map(|(name, choice)| {
             let name = name.clone();
             let value = reader.text("customer", choice).ok()??;
@@ -435,8 +442,8 @@ impl Definition {
             return Ok(None);
         }
 
-        let reason = Reason::ALL.into_iter().find(|known| known.name() == word).ok_or_else(|| {
-            let known = Reason::ALL.map(Reason::name).join(", ");
+        let reason = Reason::SUPPRESSING.into_iter().find(|known| known.name() == word).ok_or_else(|| {
+            let known = Reason::SUPPRESSING.map(Reason::name).join(", ");
             format!("suppress.reason: expected {known}, {SUBSCRIBED_REASON} (in a list of rules) or null, found {word:?}")
         })?;
 

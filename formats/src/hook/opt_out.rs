@@ -13,7 +13,7 @@ const MESSAGE_ID_DIGITS: usize = 32;
 /// The maximum number of `Message-ID`s kept for one opt-out.
 const MAX_MESSAGE_IDS: usize = 4;
 
-/// Why someone must not be contacted.
+/// Why someone must not be contacted, or why one message did not reach them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Reason {
     /// They opted out.
@@ -26,11 +26,25 @@ pub enum Reason {
     /// They had their data deleted in the other application. This is an opt-out that must store no
     /// personal data.
     Deleted,
+    /// Their mailbox or its server could not take a message, and the provider has given up.
+    SoftBounce,
+    /// Their server refused a message because of its sender or content.
+    Blocked,
+    /// The provider did not try to deliver a message.
+    Dropped,
 }
 
 impl Reason {
-    pub(super) const ALL: [Reason; 4] =
+    /// The values of `suppress.reason`.
+    pub(super) const SUPPRESSING: [Reason; 4] =
         [Reason::Unsubscribed, Reason::HardBounce, Reason::Complaint, Reason::Deleted];
+    /// The values of `delivery.failure`.
+    pub(super) const FAILURES: [Reason; 3] = [Reason::SoftBounce, Reason::Blocked, Reason::Dropped];
+
+    /// Whether one report with this reason puts its address on the suppression list.
+    pub fn suppresses(self) -> bool {
+        Reason::SUPPRESSING.contains(&self)
+    }
 
     /// Its name in a hook document.
     pub fn name(self) -> &'static str {
@@ -39,6 +53,9 @@ impl Reason {
             Reason::HardBounce => "hard_bounce",
             Reason::Complaint => "complaint",
             Reason::Deleted => "deleted",
+            Reason::SoftBounce => "soft_bounce",
+            Reason::Blocked => "blocked",
+            Reason::Dropped => "dropped",
         }
     }
 }
@@ -63,6 +80,12 @@ pub struct OptOut {
     pub message_ids: Vec<String>,
     /// Whether its event has a field for the `Message-ID`, which may be another sender's.
     pub has_message_id: bool,
+    /// When the provider accepted the message that it is about, in microseconds.
+    pub sent_at: Option<i64>,
+    /// The subject of that message.
+    pub subject: Option<String>,
+    /// The number of soft bounces in a row after which the address is suppressed.
+    pub suppress_after: Option<usize>,
     /// Whether the event's own signal records it, provided that the signal is accepted.
     pub is_in_signal: bool,
     /// A value that stays the same when the event is redelivered. The server sets it.
@@ -102,11 +125,12 @@ impl OptOut {
         }
     }
 
-    /// The total length of the identifier values, address and note, which counts towards the
+    /// The total length of the identifier values and other texts, which counts towards the
     /// request's size limit.
     pub fn bytes(&self) -> usize {
         let identifiers: usize = self.identifiers.iter().map(|i| i.value.len()).sum();
-        identifiers + self.address.as_ref().map_or(0, String::len) + self.note.len()
+        let texts: usize = self.address.iter().chain(&self.subject).map(String::len).sum();
+        identifiers + texts + self.note.len()
     }
 }
 

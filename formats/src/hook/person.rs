@@ -7,6 +7,7 @@ use super::reader::Evaluator;
 use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::data::placeholder::is_placeholder;
 use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::value::Value;
 use sojourn_journey::language::expr::Expression;
 use sojourn_journey::limits::MAX_CUSTOMER_IDENTIFIERS;
 use sojourn_proto::v1;
@@ -28,6 +29,8 @@ pub struct Person {
     pub as_of: Option<i64>,
     /// Whether `id` is a lead's, which a contact's ID will replace.
     pub is_lead: bool,
+    /// Whether an account keeps an address that it has from another source.
+    pub protects_addresses: bool,
 }
 
 impl Person {
@@ -46,6 +49,7 @@ pub(super) struct PersonRule {
     copied: Option<Expression>,
     as_of: Alternatives,
     lead: Option<Expression>,
+    protect_addresses: Alternatives,
 }
 
 impl PersonRule {
@@ -61,6 +65,7 @@ impl PersonRule {
             "copied",
             "as_of",
             "lead",
+            "protect_addresses",
         ])?;
         let named = entry.required("identifier")?;
         let item = Some(ITEM_VARIABLE);
@@ -80,6 +85,7 @@ impl PersonRule {
             copied: entry.optional("copied", |entry| entry.parse_expression(item))?,
             as_of: entry.parse_alternatives("as_of", item)?,
             lead: entry.optional("lead", |entry| entry.parse_expression(item))?,
+            protect_addresses: entry.parse_alternatives("protect_addresses", item)?,
         })
     }
 
@@ -153,6 +159,7 @@ impl Definition {
         };
         let email = reader.text("person.email", &rule.email)?;
         let is_copy = holds("person.copied", rule.copied.as_ref())?;
+        let protection = reader.first_value("person.protect_addresses", &rule.protect_addresses)?;
         Ok(Some(Person {
             id,
             same,
@@ -161,6 +168,7 @@ impl Definition {
             is_copy,
             as_of: self.evaluate_address_time(reader, &rule.as_of, is_copy),
             is_lead: holds("person.lead", rule.lead.as_ref())?,
+            protects_addresses: protection.is_some_and(|value| value != Value::Bool(false)),
         }))
     }
 }

@@ -101,12 +101,15 @@ pub fn event(
         Err(Skip::NoCustomer(why)) => (None, "no_customer", why),
         Err(Skip::Invalid(why)) => (None, "invalid", why),
     };
-    let address = item.opt_outs.iter().find_map(|one| one.address.clone());
+    let (opt_outs, failures): (Vec<_>, Vec<_>) =
+        item.opt_outs.into_iter().partition(|one| one.reason.suppresses());
+    let address = opt_outs.iter().find_map(|one| one.address.clone());
     v1::PreviewedEvent {
         signal,
         outcome: outcome.to_owned(),
         message,
         suppresses: address.unwrap_or_default(),
-        opt_outs: item.opt_outs.iter().map(ToString::to_string).collect(),
+        opt_outs: opt_outs.iter().map(ToString::to_string).collect(),
+        delivery_failure: failures.first().map(ToString::to_string).unwrap_or_default(),
     }
 }

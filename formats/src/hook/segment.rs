@@ -141,7 +141,10 @@ impl<'a> Envelope<'a> {
             source,
             key: &key,
             context,
-            sent_at: sent_at.and_then(|time| read_time("sentAt", time, None).ok()).map(Time),
+            sent_at: sent_at
+                .and_then(|time| read_time("sentAt", time, None).ok())
+                .filter(|time| *time > 0)
+                .map(Time),
         };
 
         for text in calls {
@@ -429,7 +432,7 @@ impl CallMapper<'_> {
         let original = || read(&optional_text(fields, "originalTimestamp").ok()??).ok();
         let time = match optional_text(fields, "timestamp")? {
             Some(written) => Some(read(&written).map_err(|e| Skip::Invalid(e.in_body()))?),
-            None => original(),
+            None => original().filter(|time| *time > 0),
         };
         let Some(time) = time else {
             return Ok(None);

@@ -6,15 +6,20 @@ use super::reader::Evaluator;
 use crate::RowError;
 use crate::mapping::Mapping;
 use jiff::tz::TimeZone;
-use sojourn_journey::data::reading::{coerce_to_number, parse_zone_or_offset};
+use sojourn_journey::data::reading::{
+    coerce_to_number, parse_early_unix_time, parse_zone_or_offset,
+};
 use sojourn_journey::data::value::Value;
 use sojourn_journey::language::expr::Expression;
 use sojourn_journey::limits::MAX_RANK_MICROS;
 
 const MICROS_PER_SECOND: i64 = 1_000_000;
 
-/// Reads a time exactly as in a file. Returns microseconds.
+/// Reads a time as in a file, or as an early Unix time. Returns microseconds.
 pub(super) fn read_time(place: &str, text: &str, zone: Option<TimeZone>) -> Result<i64, RowError> {
+    if let Some(time) = parse_early_unix_time(text) {
+        return Ok(time.0);
+    }
     let mapping = Mapping { zone, ..Mapping::default() };
     Ok(mapping.parse_time(place, text)?.as_microsecond())
 }
@@ -72,9 +77,6 @@ impl Definition {
         as_of: &[Expression],
         is_copy: bool,
     ) -> Option<i64> {
-        if reader.text("person.as_of", as_of).ok()?? == "0" {
-            return Some(0);
-        }
         let time = self.evaluate_time(reader, as_of).ok()?;
         if !is_copy && self.evaluate_time(reader, &self.time) == Ok(time) {
             return self.readable_event_time(reader);

@@ -34,9 +34,7 @@ const SPELLINGS: [(&str, &str); 22] = [
     // These digits also spell an hour in 1901.
     ("1901010100", "2030-03-29T10:21:40Z"),
 ];
-const REFUSED: [&str; 14] = [
-    "0",
-    "-1",
+const REFUSED: [&str; 12] = [
     "2026",
     "46086.5",
     "260305",
@@ -150,6 +148,24 @@ fn an_implausible_or_ambiguous_time_is_refused_and_quoted_on_every_route() {
         for (route, reading) in read_on_every_route(text) {
             let is_quoted = reading.as_ref().is_err_and(|why| why.contains(text));
             assert!(is_quoted, "{text} by {route}: {reading:?}");
+        }
+    }
+}
+
+#[test]
+fn an_early_unix_time_is_read_by_hooks_and_segment_but_refused_in_files() {
+    for (text, meaning) in [
+        ("0", "1970-01-01T00:00:00Z"),
+        ("-1", "1969-12-31T23:59:59Z"),
+        ("946684801", "2000-01-01T00:00:01Z"),
+        ("946684801250", "2000-01-01T00:00:01.25Z"),
+    ] {
+        for (route, reading) in read_on_every_route(text) {
+            if route.starts_with("hook") || route == "Segment" {
+                assert_eq!(reading, Ok(Some(Time::parse(meaning).unwrap().0)), "{text} by {route}");
+            } else {
+                assert!(reading.is_err_and(|why| why.contains(text)), "{text} by {route}");
+            }
         }
     }
 }

@@ -13,7 +13,10 @@ use crate::data::value::Value;
 use jiff::tz::TimeZone;
 
 pub use date::{DATE_FORMATS_ADVICE, DateError, StoredDate, parse_iso_time, parse_stored_date};
-pub use digits::{NumericTime, is_compact_local_time, parse_numeric_time};
+pub use digits::{
+    NumericTime, is_compact_local_time, parse_compact_local_time, parse_early_unix_time,
+    parse_numeric_time,
+};
 pub use zone::{
     ZONE_ATTRIBUTES, customer_zone, local_to_instant, parse_zone_name, parse_zone_or_offset,
     parse_zoned_time, precise_instant, zone_attribute,
@@ -94,6 +97,11 @@ impl ParsingRules {
     /// As [`ParsingRules::parse_time`].
     pub fn parse_timestamp(self, value: &Value, zone: &TimeZone) -> Result<Time, DateError> {
         match value {
+            Value::Int(_)
+                if self == ParsingRules::Current && parse_compact_local_time(value).is_some() =>
+            {
+                Err(DateError::NotADate)
+            }
             Value::Int(seconds)
                 if self == ParsingRules::Earlier || digits::is_implausible_unix_time(*seconds) =>
             {
@@ -112,6 +120,10 @@ impl ParsingRules {
         let read = match self {
             ParsingRules::Earlier => {
                 date::parse_numeric_date(value, zone).ok_or(DateError::NotADate)?
+            }
+            // This is no Unix time, and reading it correctly would start journeys on existing data.
+            ParsingRules::Current if parse_compact_local_time(value).is_some() => {
+                return Err(DateError::NotADate);
             }
             ParsingRules::Current => parse_stored_date(value, zone)?,
         };

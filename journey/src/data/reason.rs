@@ -109,6 +109,22 @@ pub fn format_ignored_address(id_name: &str, why: &str, earlier: Option<&str>) -
     format!("{IGNORED_ADDRESS}{}{ID_NAMES_END}{why}", names.join(ID_NAME_SEPARATOR))
 }
 
+/// The reason for a conflict over an address that no application has for the customer any more.
+const ABANDONED_ADDRESS: &str = "a hook sent this address, which was ignored, and later another";
+
+/// Removes `id_name` from a reason from [`format_ignored_address`], because its application has
+/// another address by now.
+pub fn format_abandoned_address(id_name: &str, earlier: &str) -> String {
+    let mut names = parse_id_names(earlier);
+    names.retain(|name| *name != id_name);
+    match earlier.split_once(ID_NAMES_END) {
+        Some((_, why)) if !names.is_empty() => {
+            format!("{IGNORED_ADDRESS}{}{ID_NAMES_END}{why}", names.join(ID_NAME_SEPARATOR))
+        }
+        _ => ABANDONED_ADDRESS.to_owned(),
+    }
+}
+
 /// The names in a reason from [`format_ignored_address`]. Other reasons have none.
 fn parse_id_names(reason: &str) -> Vec<&str> {
     let parts = reason.strip_prefix(IGNORED_ADDRESS).and_then(|rest| rest.split_once(ID_NAMES_END));
@@ -120,12 +136,12 @@ pub fn is_ignored_address(reason: &str, id_name: &str) -> bool {
     parse_id_names(reason).contains(&id_name)
 }
 
-/// Whether opt-outs or bounces that would not follow a conflict with the `known` reason would
-/// follow it with the `new` one.
+/// Whether a hook's `new` reason for a conflict changes which opt-outs and bounces follow it.
 #[cfg(feature = "rules")]
-pub(crate) fn extends_opt_outs(new: &str, known: &str) -> bool {
+pub(crate) fn redirects_opt_outs(new: &str, known: &str) -> bool {
+    let is_about_address = new.starts_with(IGNORED_ADDRESS) || new == ABANDONED_ADDRESS;
     (is_refused_merge(new) && !is_refused_merge(known))
-        || parse_id_names(new).into_iter().any(|name| !is_ignored_address(known, name))
+        || (is_about_address && parse_id_names(new) != parse_id_names(known))
 }
 
 /// The text of [`Reason::Uncomputable`].

@@ -17,7 +17,8 @@ impl Settings {
             .filter(|name| !ADDRESS_NAMES.contains(&name.as_str()) && !self.shared.contains(*name))
     }
 
-    fn account_names(&self, id_name: &str) -> impl Iterator<Item = &String> {
+    /// The names of accounts to the application whose ID is called `id_name`, strongest first.
+    pub fn account_names(&self, id_name: &str) -> impl Iterator<Item = &String> {
         let id_rank = self.rank(id_name);
         self.personal_names().filter(move |name| self.rank(name) < id_rank)
     }

@@ -110,6 +110,10 @@ pub(super) async fn run(
         for opt_out in event.opt_outs.iter().chain(address) {
             output.talk(format_args!("event {index}: suppresses {opt_out}"));
         }
+        if !event.delivery_failure.is_empty() {
+            let failure = &event.delivery_failure;
+            output.talk(format_args!("event {index}: records a failed delivery to {failure}"));
+        }
     }
 
     match failed {

@@ -30,14 +30,19 @@ const parseHeaders = (text: string) =>
     }),
   );
 
-function EventPreview({ event: { signal, outcome, message, optOuts } }: { event: PreviewedEvent }) {
+function EventPreview({ event: { signal, outcome, message, optOuts, deliveryFailure } }: { event: PreviewedEvent }) {
   const { words, tone } = describeOutcome(outcome);
-  const suppresses = optOuts.length > 0 && <MutedText>; suppresses {optOuts.join(", ")}</MutedText>;
+  const effects = (
+    <>
+      {optOuts.length > 0 && <MutedText>; suppresses {optOuts.join(", ")}</MutedText>}
+      {deliveryFailure && <MutedText>; records a failed delivery to {deliveryFailure}</MutedText>}
+    </>
+  );
   if (!signal)
     return (
       <li>
         <Tag tone={tone}>{words}:</Tag> {message}
-        {suppresses}
+        {effects}
       </li>
     );
   return (
@@ -47,7 +52,7 @@ function EventPreview({ event: { signal, outcome, message, optOuts } }: { event:
           {signal.type}
           {signal.identifiers.length > 0 && " for "}
           {signal.identifiers.map(({ name, value }) => `${name} ${value}`).join(", ")}
-          {suppresses}
+          {effects}
           {message !== "" && <MutedText>; {message}</MutedText>}
         </summary>
         <pre>{`ID: ${signal.id}\n${formatJsonBytes(signal.data)}`}</pre>

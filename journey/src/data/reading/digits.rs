@@ -6,7 +6,9 @@
 //! stored forms would start journeys on existing data, and therefore needs new
 //! [`ParsingRules`](super::ParsingRules).
 
+use super::{coerce_to_number, parse_finite_number};
 use crate::data::time::Time;
+use crate::data::value::Value;
 use jiff::Timestamp;
 use jiff::civil::{Date, DateTime};
 use std::ops::Range;
@@ -21,6 +23,11 @@ const UNIX_UNITS: [(usize, &str); 4] =
     [(10, "seconds"), (13, "milliseconds"), (16, "microseconds"), (19, "nanoseconds")];
 /// Spreadsheets round a large number to at most this many digits, as in `1.77271E+12`.
 const MAX_ROUNDED_DIGITS: usize = 6;
+
+/// Senders write numbers up to this size, such as `0` and `-1`, for an unknown time.
+const MAX_PLACEHOLDER_SECONDS: f64 = 1_000.0;
+/// Early Unix times from this size are in milliseconds.
+const MIN_EARLY_MILLISECONDS: f64 = 1e11;
 
 /// Smaller stored numbers are more likely days, years or spreadsheet dates than Unix times.
 const MIN_STORED_SECONDS: u64 = 100_000;
@@ -58,14 +65,50 @@ pub fn parse_numeric_time(text: &str, now: Time) -> Option<NumericTime> {
     parse_recent_unix_time(whole, fraction, now).or_else(|| parse_calendar_digits(whole, fraction))
 }
 
+/// Reads a Unix time before September 2001, or a placeholder such as `0`, unless the number looks
+/// like a calendar time. Programs send these, whereas in a file they suggest the wrong column.
+pub fn parse_early_unix_time(text: &str) -> Option<Time> {
+    let number = parse_finite_number(text)?;
+    let micros_per_unit = if number.abs() < MIN_EARLY_MILLISECONDS { 1e6 } else { 1e3 };
+    let instant = Timestamp::from_microsecond((number * micros_per_unit).round() as i64).ok()?;
+    if instant.as_second() >= RECENT_UNIX_SECONDS.start {
+        return None;
+    }
+
+    let whole = number as i64;
+    let is_plausible = !is_implausible_unix_time(whole) && !resembles_calendar_time(whole);
+    (is_plausible || number.abs() <= MAX_PLACEHOLDER_SECONDS)
+        .then(|| Time(instant.as_microsecond()))
+}
+
+/// Whether a number spells a day or a time, possibly with a short year as in `260305093015`.
+fn resembles_calendar_time(number: i64) -> bool {
+    let digits = number.to_string();
+    let has_short_year =
+        digits.starts_with('2') && parse_calendar_digits(&format!("20{digits}"), "").is_some();
+    is_compact_day(number) || has_short_year || parse_calendar_digits(&digits, "").is_some()
+}
+
 /// Whether a number in a column of dates is a local time, such as `202603050930`, that could not
 /// also be a stored Unix time.
 pub fn is_compact_local_time(text: &str) -> bool {
-    let Ok(number) = text.parse::<i64>() else {
-        return false;
+    text.parse().is_ok_and(|number| parse_compact_local_time(&Value::Int(number)).is_some())
+}
+
+/// Reads a local time such as `202603050930`, unless it could also be a stored Unix time.
+pub fn parse_compact_local_time(value: &Value) -> Option<DateTime> {
+    let number = match coerce_to_number(value)? {
+        Value::Int(number) => number,
+        Value::Double(number) => number as i64,
+        _ => return None,
     };
-    let may_be_unix = parse_stored_number(number).is_some() && !is_implausible_unix_time(number);
-    !may_be_unix && matches!(parse_calendar_digits(text, ""), Some(NumericTime::Local(_)))
+    if parse_stored_number(number).is_some() && !is_implausible_unix_time(number) {
+        return None;
+    }
+    match parse_calendar_digits(&number.to_string(), "")? {
+        NumericTime::Local(local) => Some(local),
+        NumericTime::Day(_) | NumericTime::Unix { .. } => None,
+    }
 }
 
 /// Reads a stored date: `19900517`, or Unix time in seconds or milliseconds.

@@ -61,6 +61,15 @@ fn ambiguous_incomplete_and_implausible_dates_are_rejected() {
 }
 
 #[test]
+fn a_stored_local_time_in_digits_is_never_taken_for_unix_time() {
+    for value in [Value::Int(202_703_050_930), Value::String("202703050930".to_owned())] {
+        let rules = ParsingRules::Current;
+        assert_eq!(rules.parse_entry_date(&value, &TimeZone::UTC), Err(DateError::NotADate));
+        assert_eq!(rules.parse_timestamp(&value, &TimeZone::UTC), Err(DateError::NotADate));
+    }
+}
+
+#[test]
 fn ten_digits_are_a_calendar_hour_until_unix_time_reaches_them() {
     let read = |now| parse_numeric_time("2026030509", Time::parse(now).expect(now));
 

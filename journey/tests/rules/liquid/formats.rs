@@ -74,6 +74,7 @@ fn dates_and_amounts_are_read_in_their_usual_spellings() {
         {{ timestamp("1993-01-12T00:00:00Z") | date: "%F", "America/New_York" }} => 1993-01-11
         {{ "--02-29" | date: "%-d %B" }} {{ "--05-17" | date: "long" }} => 29 February --05-17
         {{ "soon" | date: "%F" }} {{ "01/02/03" | date: "%F" }} => soon 01/02/03
+        {{ 202703050930 | date: "%F %H:%M" }} {{ "20270305093015" | date: "%F" }} => 2027-03-05 09:30 2027-03-05
         {{ 59.699999999999996 | money }} {{ "-999.995" | money: "eur" }} {{ 1234.5 | money: "JPY" }} => 59.70 -€1,000.00 ¥1,235
         {{ 59.699999999999996 | number }} {{ -0.001 | number: 2 }} {{ 1000 | number: 1 }} => 59.7 0.00 1,000.0
         {{ customer.none | money | default: "free" }} => free

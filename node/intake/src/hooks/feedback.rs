@@ -1,8 +1,10 @@
-//! Adds the bounces and complaints that a provider reports to the message records. The address is
-//! already suppressed by then.
+//! Adds the delivery failures and complaints that a provider reports to the message records. After
+//! a hard bounce or a complaint, the address is already suppressed by then.
 //!
 //! As with opt-outs, a request is acknowledged only once its reports are stored, and the node keeps
 //! trying by itself.
+
+mod repeated_bounces;
 
 use super::HooksService;
 use super::opt_outs::IndexedOptOut;
@@ -30,6 +32,7 @@ use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::{CatalogHook, PastRequest};
 use sojourn_proto::v1::{self, MessageEvent, MessageRecord, MessageStatus, message_event::Kind};
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -56,6 +59,8 @@ const COMPLAINT_WINDOW: Span = Span::from_seconds(90 * 86_400);
 const CLOCK_MARGIN: Span = Span::from_seconds(2);
 /// How long after the relay accepted an email that may be recorded.
 const RECORDING_MARGIN: Span = Span::from_seconds(60);
+/// How long a relay may hold an email before the provider accepts it.
+const FORWARDING_MARGIN: Span = Span::from_seconds(600);
 
 /// Emails that are this close together belong to one mailing.
 const SAME_MAILING_WINDOW: Span = Span::from_seconds(3_600);
@@ -99,7 +104,7 @@ pub(super) fn start_recording(
     let mut reports = Vec::new();
     for (position, opt_out) in opt_outs {
         if let Some(report) = FeedbackReport::from_opt_out(opt_out)
-            && service.api.require_feature(Feature::MessageRecords).is_ok()
+            && service.api.require_feature(report.required_feature()).is_ok()
             && !service.searched.is_reported(hook, opt_out)
         {
             service.searched.insert(hook, opt_out);
@@ -177,7 +182,7 @@ async fn try_record_report(
     if service.searched.is_reported(hook, &report.opt_out) {
         return None;
     }
-    let recorded = Box::pin(report.record(&service.api, &hook.workspace, is_patient)).await;
+    let recorded = Box::pin(report.record(&service.api, hook, is_patient)).await;
     // No retry can repair an invalid identifier or address.
     if recorded.is_err_and(|status| status.code() != Code::InvalidArgument) {
         return Some(report);
@@ -189,14 +194,43 @@ async fn try_record_report(
 impl FeedbackReport {
     fn from_opt_out(opt_out: &OptOut) -> Option<FeedbackReport> {
         let address = normalize(opt_out.address.as_deref()?).ok()?;
-        let is_report = address.contains('@')
-            && matches!(opt_out.reason, Reason::HardBounce | Reason::Complaint);
+        let is_report = match opt_out.reason {
+            Reason::HardBounce | Reason::Complaint => address.contains('@'),
+            Reason::SoftBounce | Reason::Blocked | Reason::Dropped => true,
+            Reason::Unsubscribed | Reason::Deleted => false,
+        };
         is_report.then(|| FeedbackReport {
             address,
             time: opt_out.time.unwrap_or_default(),
             is_complaint: opt_out.reason == Reason::Complaint,
             opt_out: opt_out.clone(),
         })
+    }
+
+    fn required_feature(&self) -> Feature {
+        if self.opt_out.reason.suppresses() {
+            Feature::MessageRecords
+        } else {
+            Feature::DeliveryFailures
+        }
+    }
+
+    /// The reason that the message's record shows.
+    fn describe_failure(&self) -> String {
+        let note = String::from_iter(self.opt_out.note.chars().take(MAX_NOTE_CHARS));
+        let kind = self.opt_out.reason.name().replace('_', " ");
+        match self.opt_out.reason {
+            Reason::HardBounce => note,
+            _ if note.is_empty() => kind,
+            _ => format!("{kind}: {note}"),
+        }
+    }
+
+    /// Ranks a message by how well it fits the provider's subject and time of sending. All
+    /// messages rank alike if the report has neither.
+    fn likeness(&self, subject: &str, sent_at: i64) -> (bool, Option<Reverse<u64>>) {
+        let has_subject = self.opt_out.subject.as_deref() == Some(subject);
+        (has_subject, self.opt_out.sent_at.map(|stated| Reverse(stated.abs_diff(sent_at))))
     }
 
     /// The type of its common signal.
@@ -222,7 +256,10 @@ impl FeedbackReport {
     /// `Message-ID` fits no other email.
     fn may_concern(&self, message: &MessageRecord) -> bool {
         let within = if self.is_complaint { COMPLAINT_WINDOW } else { BOUNCE_WINDOW };
-        let period = self.time.saturating_sub(within.0)..=self.time + RECORDING_MARGIN.0;
+        let period = match self.opt_out.sent_at {
+            Some(stated) => stated - FORWARDING_MARGIN.0..=stated + RECORDING_MARGIN.0,
+            None => self.time.saturating_sub(within.0)..=self.time + RECORDING_MARGIN.0,
+        };
         let is_timely = message.created_at <= self.time + CLOCK_MARGIN.0
             && message.sent_at.is_none_or(|at| period.contains(&at));
         (self.quotes_message_id(&message.id) || (is_timely && !self.opt_out.has_message_id))
@@ -261,7 +298,7 @@ impl FeedbackReport {
         }
     }
 
-    /// Finds the email that the report names, or else the latest that fits. In that case, a bounce
+    /// Finds the email that the report names, or else the likeliest one. In that case, a bounce
     /// also covers its copies for other customers who share the address, unless one of them was
     /// opened: then it is about mail that another system sent.
     async fn find_emails(
@@ -270,7 +307,13 @@ impl FeedbackReport {
         workspace: &str,
         is_patient: bool,
     ) -> Result<Vec<SentEmail>, Status> {
-        let mut keys = BTreeSet::from_iter(Identifier::new(EMAIL_CHANNEL, &self.address));
+        let is_other_senders = self.opt_out.has_message_id && self.opt_out.message_ids.is_empty();
+        if is_other_senders {
+            return Ok(Vec::new());
+        }
+
+        let name = if self.address.contains('@') { EMAIL_CHANNEL } else { "phone" };
+        let mut keys = BTreeSet::from_iter(Identifier::new(name, &self.address));
         keys.extend(self.keys());
         let mut found = self.latest_emails_of(api, workspace, keys.clone(), is_patient).await?;
         if !found.iter().any(|((sent, _), _)| self.quotes_message_id(&sent.id)) {
@@ -285,10 +328,12 @@ impl FeedbackReport {
         }
 
         let all = found.iter().map(|((sent, _), _)| sent);
-        if let Some(latest) = all.max_by_key(|sent| sent.time).cloned() {
+        if let Some(latest) =
+            all.max_by_key(|sent| (self.likeness(&sent.subject, sent.time), sent.time)).cloned()
+        {
             let is_copy = |sent: &MessageEvent| {
                 (&sent.journey, &sent.place) == (&latest.journey, &latest.place)
-                    && latest.time - sent.time <= SAME_MAILING_WINDOW.0
+                    && (latest.time - sent.time).abs() <= SAME_MAILING_WINDOW.0
             };
             found.retain(|((sent, _), _)| {
                 sent.id == latest.id || (!self.is_complaint && is_copy(sent))
@@ -323,7 +368,7 @@ impl FeedbackReport {
             })
     }
 
-    /// Each of these customers' named or latest email that fits, and whether it was opened.
+    /// Each of these customers' named or likeliest email, and whether it was opened.
     async fn latest_emails_of(
         &self,
         api: &Arc<ApiContext>,
@@ -354,7 +399,9 @@ impl FeedbackReport {
             let latest = fitting.iter().max_by_key(|message| {
                 let reported =
                     if self.is_complaint { message.complained_at } else { message.bounced_at };
-                message.sent_at.and(reported).or(message.sent_at)
+                message
+                    .sent_at
+                    .map(|at| (self.likeness(&message.subject, at), reported.unwrap_or(at)))
             });
             if let Some(latest) = latest {
                 let sent = events
@@ -397,8 +444,7 @@ impl FeedbackReport {
         let mut data = json!({ "to": self.address });
         if !self.is_complaint {
             data["hard"] = json!(true);
-            data["error"] =
-                String::from_iter(self.opt_out.note.chars().take(MAX_NOTE_CHARS)).into();
+            data["error"] = self.describe_failure().into();
         }
 
         let Some((email, key)) = email else {
@@ -412,7 +458,12 @@ impl FeedbackReport {
             }];
         };
 
-        let details = json!({ "complaint": self.is_complaint, "error": data["error"], "version": email.version });
+        let mut details = json!({ "complaint": self.is_complaint, "error": data["error"], "version": email.version });
+        if !self.opt_out.reason.suppresses() {
+            details["bounce_kind"] = json!(self.opt_out.reason.name());
+            details["channel"] = json!(email.channel);
+        }
+
         let mut signals = vec![v1::Signal {
             id: format!("{}.feedback.{kind}", email.id),
             source: FEEDBACK_SOURCE.to_owned(),
@@ -429,15 +480,17 @@ impl FeedbackReport {
     async fn record(
         &self,
         api: &Arc<ApiContext>,
-        workspace: &str,
+        hook: &CatalogHook,
         is_patient: bool,
     ) -> Result<(), Status> {
+        let workspace = hook.workspace.as_str();
         let emails = self.find_emails(api, workspace, is_patient).await?;
         if emails.is_empty() && self.should_raise_signal(api, workspace).await? {
             return self.send(api, workspace, None).await;
         }
         for email in emails {
-            self.send(api, workspace, Some(email)).await?;
+            self.send(api, workspace, Some(email.clone())).await?;
+            self.suppress_if_bounces_repeat(api, hook, &email).await?;
         }
         Ok(())
     }

@@ -322,6 +322,7 @@ impl<'a> OptOutRecorder<'a> {
             Reason::Unsubscribed | Reason::Deleted => SuppressionReason::Unsubscribed,
             Reason::HardBounce => SuppressionReason::HardBounce,
             Reason::Complaint => SuppressionReason::Complaint,
+            Reason::SoftBounce | Reason::Blocked | Reason::Dropped => return None,
         });
         let space = &self.hook.workspace;
         if opt_out.reason == Reason::Deleted

@@ -1,8 +1,8 @@
 //! Keeps a person one customer, with the right address, when their ID or address changes in the
 //! sending application.
 //!
-//! The application never joins two accounts of a stronger one, or replaces their addresses. Every
-//! step is safe to repeat.
+//! The application never joins two accounts of a stronger one, and with `protect_addresses` does
+//! not replace their addresses. Every step is safe to repeat.
 
 mod address;
 
@@ -82,10 +82,13 @@ impl HookIntake {
                 followers.push(follower);
             }
         }
-        for chunk in followers.chunks_mut(MAX_CONCURRENT_LOOKUPS) {
+
+        followers.sort_by_cached_key(|follower| (follower.person.id.clone(), follower.time()));
+        let mut people = Vec::from_iter(followers.chunk_by_mut(|a, b| a.person.id == b.person.id));
+        for chunk in people.chunks_mut(MAX_CONCURRENT_LOOKUPS) {
             let mut each = Vec::new();
-            for follower in chunk {
-                each.push(follower.link_address());
+            for events in chunk {
+                each.push(link_addresses_in_order(events));
             }
             try_join_all(each).await?;
         }
@@ -102,6 +105,14 @@ impl HookIntake {
             None => Ok(()),
         }
     }
+}
+
+/// Handles one person's events one at a time, because each may undo the previous one's change.
+async fn link_addresses_in_order(events: &mut [PersonLinker<'_>]) -> Result<(), Status> {
+    for event in events {
+        event.link_address().await?;
+    }
+    Ok(())
 }
 
 /// The events that have a `person`, with their positions.
@@ -146,8 +157,13 @@ impl<'a> PersonLinker<'a> {
         Router::new(&*intake.api.router, &intake.hook.workspace, CallContext::internal().until)
     }
 
-    /// Whether the customer's address called `name` comes from a stronger source than this hook.
+    /// Whether this hook must leave the customer's address called `name` as it is.
     fn is_address_protected(&self, customer: &Customer, name: &str) -> bool {
+        self.person.protects_addresses && self.has_stronger_address(customer, name)
+    }
+
+    /// Whether the customer's address called `name` comes from a stronger source than this hook.
+    fn has_stronger_address(&self, customer: &Customer, name: &str) -> bool {
         let source = &self.event.signal.source;
         self.settings.protects_address(customer, name, &self.person.id.name, source)
     }
@@ -156,12 +172,12 @@ impl<'a> PersonLinker<'a> {
     async fn record_conflict(
         &self,
         customer: &Customer,
-        (identifier, owner): (&Identifier, &Customer),
+        (identifier, owner): (&Identifier, &Identifier),
         reason: &str,
     ) -> Result<(), Status> {
         let conflicts = customer.links.new_conflicts(&[Conflict {
             identifier: identifier.clone(),
-            owner: owner.key.clone(),
+            owner: owner.clone(),
             reason: reason.to_owned(),
             // The customer sets the time when it records the conflict.
             at: Time(0),
@@ -255,8 +271,8 @@ impl<'a> PersonLinker<'a> {
                 self.event.notes.push(format!("{from} was not merged: {why}"));
                 if is_refused_merge(&why) {
                     // Later opt-outs follow these conflicts from either account to the other.
-                    self.record_conflict(&ours, (from, &theirs), &why).await?;
-                    self.record_conflict(&theirs, (into, &ours), &why).await?;
+                    self.record_conflict(&ours, (from, &theirs.key), &why).await?;
+                    self.record_conflict(&theirs, (into, &ours.key), &why).await?;
                     owners.extend([from, into]);
                 }
             }

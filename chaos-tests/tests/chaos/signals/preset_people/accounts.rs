@@ -1,11 +1,14 @@
 //! A hook neither joins nor confuses the accounts of a stronger application.
 
 use super::{deliver, install, key_of_recipient, run};
+use crate::consent::restores::{backup, restore};
 use crate::support::mailing::{OFFER_JOURNEY, Shop, eventually};
 use crate::support::{ensure_contains, publish};
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::process::Setup;
+use sojourn_chaos_tests::wait::until;
+use std::time::Duration;
 
 /// Emails the payer at their current address, and names their account in the subject.
 const RECEIPT_JOURNEY: &str = r#"
@@ -134,6 +137,85 @@ async fn a_bounce_of_an_address_that_two_applications_sent_spares_the_users_own(
     let suppressed = run(shop, "suppression list").await?;
     ensure!(suppressed.contains(billing) && !suppressed.contains(&address_of(1)), "{suppressed}");
     ensure_contains(&run(shop, "identity conflicts").await?, "`stripe_id` and `hubspot_id`")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_bounce_after_an_address_is_changed_back_spares_the_abandoned_one() -> Result<()> {
+    let shop = &open_with_users("user_id email hubspot_id", "hubspot_id", 1).await?;
+    let url = &install(shop, "hubspot").await?;
+
+    let changes = ["typo@example.org", &address_of(1)].map(|to| contact_change(1, "email", to));
+    deliver(url, &json!(changes)).await?;
+    deliver(url, &contact_change(1, "hs_email_bad_address", "true")).await?;
+
+    let suppressed = run(shop, "suppression list").await?;
+    ensure!(suppressed.contains(&address_of(1)) && !suppressed.contains("typo"), "{suppressed}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_hook_without_protection_changes_an_accounts_address_with_a_warning() -> Result<()> {
+    let shop = &open_with_users("user_id email crm_id", "crm_id", 1).await?;
+    publish(&shop.client, OFFER_JOURNEY).await?;
+    let document = json!({
+        "type": "'shop.offer'",
+        "customer": { "crm_id": "item.id", "email": "item.email" },
+        "person": { "identifier": "crm_id" },
+    });
+    let hook = sojourn_client::wire::Hook {
+        name: "crm".to_owned(),
+        document: document.to_string(),
+        ..Default::default()
+    };
+    let url = &shop.client.put_hook(hook, "test").await?.address;
+
+    deliver(url, &json!({ "id": 1, "email": "new@example.org" })).await?;
+    deliver(url, &json!({ "id": 2, "email": "lead@example.org" })).await?;
+    eventually("the offer", || !shop.subjects("new@example.org").is_empty()).await?;
+
+    let deliveries = run(shop, "hook show crm").await?;
+    ensure_contains(&deliveries, "set `protect_addresses`")?;
+    ensure_contains(&deliveries, "crm_id:2 has no `user_id` yet")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_hooks_conflicts_survive_a_restore_unless_their_account_is_erased() -> Result<()> {
+    let shop = &open_with_users("user_id email hubspot_id", "hubspot_id", 4).await?;
+    let url = &install(shop, "hubspot").await?;
+    for event in [
+        contact_merge(1, 2),
+        contact_merge(3, 4),
+        contact_change(2, "email", "sales@example.org"),
+        contact_change(3, "email", &address_of(4)),
+        contact_change(4, "email", "private@example.org"),
+    ] {
+        deliver(url, &event).await?;
+    }
+    let mentions_user_4 = async |shop: &Shop| -> Result<bool> {
+        let conflicts = run(shop, "identity conflicts").await?;
+        Ok(["_id:4", "_id=4", "user4@", "private@"].iter().any(|text| conflicts.contains(text)))
+    };
+    ensure!(mentions_user_4(shop).await?);
+
+    run(shop, "customer erase user_id=4 --reason asked --yes").await?;
+    until("the conflicts are erased", Duration::from_secs(30), async || {
+        Ok((!mentions_user_4(shop).await?).then_some(()))
+    })
+    .await?;
+
+    let place = shop.server.scratch().join("backups").display().to_string();
+    let id = backup(&shop.server, &place).await?;
+    let (shop, _) = &restore(&place, &id, Setup::default()).await?;
+    ensure!(!mentions_user_4(shop).await?);
+    ensure!(are_one_customer(shop, "user_id=3", "hubspot_id=3").await?);
+
+    let url = &shop.client.hook("hubspot").await?.address;
+    deliver(url, &contact_change(101, "hs_email_optout", "true")).await?;
+    let suppressed = run(shop, "suppression list").await?;
+    for address in ["user1@", "user2@", "sales@"] {
+        ensure_contains(&suppressed, address)?;
+    }
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -5,7 +5,9 @@ use serde_json::value::RawValue;
 use sojourn_journey::customers::address::{ADDRESS_NAMES, UNDATED};
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::customer::Customer;
-use sojourn_journey::data::reason::format_ignored_address;
+use sojourn_journey::data::reason::{
+    format_abandoned_address, format_ignored_address, is_ignored_address,
+};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::linking::LinkCause;
 use sojourn_proto::v1;
@@ -63,8 +65,11 @@ impl PersonLinker<'_> {
         }
 
         let ours = self.customer(&self.strongest_id()).await?;
+        self.warn_if_id_is_unlinked(&ours);
+
         let mut email_owner = None;
         for address in &addresses {
+            self.abandon_earlier_addresses(&ours, address).await?;
             if ours.owns(address) {
                 continue;
             }
@@ -79,6 +84,42 @@ impl PersonLinker<'_> {
             Some(email) => Box::pin(self.follow_email(&email, ours, email_owner)).await,
             None => Ok(()),
         }
+    }
+
+    /// Warns if only an address, which may be a colleague's, says whose account the event is about.
+    fn warn_if_id_is_unlinked(&mut self, ours: &Customer) {
+        let id = &self.person.id;
+        if ours.owned_identifiers().all(|one| one == id)
+            && let Some(account) = self.settings.account_names(&id.name).next()
+        {
+            self.event.notes.push(format!(
+                "{id} has no `{account}` yet, so its address decides whose it is; if that can be \
+                 someone else's, send it with the customer's own `{account}` and address"
+            ));
+        }
+    }
+
+    /// Stops the application's opt-outs and bounces from reaching the ignored addresses that it has
+    /// replaced with `current`.
+    async fn abandon_earlier_addresses(
+        &self,
+        ours: &Customer,
+        current: &Identifier,
+    ) -> Result<(), Status> {
+        if self.person.is_copy {
+            return Ok(());
+        }
+
+        let id_name = &self.person.id.name;
+        for conflict in &ours.links.conflicts {
+            let earlier = &conflict.identifier;
+            let is_replaced = earlier.name == current.name && earlier != current;
+            if is_replaced && is_ignored_address(&conflict.reason, id_name) {
+                let reason = format_abandoned_address(id_name, &conflict.reason);
+                self.record_conflict(ours, (earlier, &conflict.owner), &reason).await?;
+            }
+        }
+        Ok(())
     }
 
     /// The account that the event names, if any, or else its application's ID.
@@ -133,8 +174,16 @@ impl PersonLinker<'_> {
             && conflict.is_some()
             && !settings.keeps_key(&self.strongest_id(), address);
         let would_replace =
-            self.is_address_protected(ours, &address.name) && has_other_address(ours, address);
+            self.has_stronger_address(ours, &address.name) && has_other_address(ours, address);
         if !would_divert && !would_replace {
+            return Ok(());
+        }
+        if conflict.is_none() && !self.person.protects_addresses {
+            self.event.notes.push(format!(
+                "{address} can replace the address that {} has from a stronger source; to prevent \
+                 this, set `protect_addresses` to true",
+                ours.key
+            ));
             return Ok(());
         }
 
@@ -143,7 +192,7 @@ impl PersonLinker<'_> {
         let earlier = ours.links.conflicts.iter().find(|known| known.identifier == *address);
         let earlier_reason = earlier.map(|known| known.reason.as_str());
         let reason = format_ignored_address(&self.person.id.name, &why, earlier_reason);
-        self.record_conflict(ours, (address, theirs), &reason).await?;
+        self.record_conflict(ours, (address, &theirs.key), &reason).await?;
         self.event.notes.push(format!("{address} was ignored: {why}"));
 
         let signal = &mut self.event.signal;

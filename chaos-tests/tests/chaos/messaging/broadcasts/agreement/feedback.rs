@@ -3,8 +3,9 @@
 
 use super::world::{MessagingFixture, column, wait_until_equal};
 use super::{SEND_COMMAND, address, run, set_attributes};
+use crate::messaging::broadcasts::until_broadcast;
 use anyhow::{Result, ensure};
-use serde_json::json;
+use serde_json::{Value, json};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_bounce_goes_to_the_email_that_it_names_and_survives_a_crash() -> Result<()> {
@@ -25,6 +26,37 @@ async fn a_bounce_goes_to_the_email_that_it_names_and_survives_a_crash() -> Resu
         Ok(column(&rows.unwrap_or_default(), "/subject"))
     })
     .await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn soft_bounces_find_their_emails_by_time_of_sending_and_suppress_in_a_row() -> Result<()> {
+    const KEYS: &str = "delivery: { failure: body.failure, sent_at: body.sent }\nsuppress_after: 2";
+    let world = MessagingFixture::start().await?;
+    world.add_member(0).await?;
+    world.send_welcome(0).await?;
+    run(&world.cli, 0, &format!("{SEND_COMMAND} --at-most 1 --wait")).await?;
+
+    let mut sent = world.rows("customer messages visitor=m0 --only sent").await?;
+    sent.retain(|message| message["class"] != "staff");
+    let report = |time: &Value| json!({ "to": address(0), "failure": "soft_bounce", "sent": time });
+    let is_suppressed = async || -> Result<bool> {
+        Ok(run(&world.cli, 0, "suppression list").await?.contains(&address(0)))
+    };
+
+    // The first report is about another system's email.
+    world.post(KEYS, report(&json!("2025-03-01T10:00:00Z"))).await?;
+    world.post(KEYS, report(&sent[1]["sent_at"])).await?;
+    let bounced = world.rows("customer messages visitor=m0 --only bounced").await?;
+    ensure!(column(&bounced, "/subject") == ["Welcome"], "{bounced:?}");
+    ensure!(bounced[0]["bounce_kind"] == "soft_bounce" && !is_suppressed().await?);
+
+    // The series continues across a merge.
+    world.merge(0).await?;
+    world.post(KEYS, report(&sent[0]["sent_at"])).await?;
+    ensure!(is_suppressed().await?);
+    until_broadcast(&world.shop.client, "the bounce", |_, counts| counts.bounced_later == 1)
+        .await?;
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -105,6 +105,9 @@ fn expand_named_format(format: &str, locale: Locale) -> Result<&str, String> {
 
 fn parse_input_time(a: &Arguments<'_>, shown_in: &TimeZone) -> Option<Time> {
     let value = &a.input.value;
+    if let Some(local) = reading::parse_compact_local_time(value) {
+        return reading::local_to_instant(local, a.base.formats.zone.as_ref().unwrap_or(shown_in));
+    }
     let Value::String(text) = value else {
         return ParsingRules::Current.parse_timestamp(value, shown_in).ok();
     };
