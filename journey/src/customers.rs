@@ -12,6 +12,7 @@ pub mod date_rule;
 pub mod early;
 pub mod import;
 pub mod list_signal;
+pub mod lists;
 pub mod notice;
 pub mod plan;
 pub mod turn;

@@ -73,6 +73,7 @@ fn customer() -> Customer {
         assignments: Default::default(),
         audiences: Default::default(),
         early: vec![],
+        list_times: Default::default(),
         waiting: vec![],
         activity: Default::default(),
     }

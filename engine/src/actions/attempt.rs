@@ -367,7 +367,9 @@ async fn run_action(
         }
         ActionKind::Log => log::run(attempt),
         ActionKind::Email => email::run(context, attempt, || context.relays.real()).await,
-        ActionKind::Signal => signal::run(context, attempt).await,
+        ActionKind::Signal | ActionKind::AddTags | ActionKind::RemoveTags => {
+            signal::run(context, attempt).await
+        }
         // Workers and people carry these out; see `ActionKind::is_done_externally`.
         ActionKind::Task | ActionKind::Call => {
             AttemptResult::Skipped { reason: "not connected".into() }

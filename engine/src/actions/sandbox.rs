@@ -49,7 +49,11 @@ impl ActionContext {
 pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> Option<AttemptResult> {
     let action = &attempt.action;
     let request = match action.kind {
-        ActionKind::Log | ActionKind::Signal | ActionKind::Task => return None,
+        ActionKind::Log
+        | ActionKind::Signal
+        | ActionKind::Task
+        | ActionKind::AddTags
+        | ActionKind::RemoveTags => return None,
         ActionKind::Email => {
             return Some(email::run(context, attempt, || Some(context.relays.sandbox())).await);
         }

@@ -1,5 +1,5 @@
-//! Sends the signals of `signal` actions, and Sojourn's own notifications. Their IDs derive from
-//! the action, so repeats are deduplicated.
+//! Sends the signals of `signal`, `add_tags` and `remove_tags` actions, and Sojourn's own
+//! notifications. Their IDs derive from the action, so repeats are deduplicated.
 
 use super::attempt::{ActionContext, Attempt, defer_during_outage};
 use super::backoff::Backoff;
@@ -10,10 +10,12 @@ use crate::request::{CustomerInput, CustomerKey, Reply};
 use crate::shard::decision::Decision;
 use crate::shard::queries::read;
 use futures::future::BoxFuture;
-use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::list::items_of;
+use sojourn_journey::data::signal::{Identifier, TAGGED};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::decide::AttemptResult;
+use sojourn_journey::problem::shorten;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -38,11 +40,15 @@ pub trait SignalSender: Send + Sync {
     fn is_wanted(&self, workspace: &str, kind: &str) -> bool;
 }
 
-/// The signal of a `signal` action. It is refused if its recipient was erased at or after
-/// `known_since`.
+/// An action's signal. It is refused if its recipient was erased at or after `known_since`.
 pub(crate) fn from_attempt(attempt: &Attempt, known_since: Time) -> Result<v1::Signal, String> {
     let to = recipient(attempt)?;
     let mut body = attempt.action.fields();
+    if let Some(attributes) = attempt.action.tag_attributes() {
+        body.insert("type".to_owned(), Value::String(TAGGED.to_owned()));
+        body.insert("attributes".to_owned(), Value::Map(attributes));
+    }
+
     let json = |value: Option<Value>| value.map_or_else(Vec::new, |v| v.to_json().into_bytes());
     Ok(v1::Signal {
         id: attempt.idempotency_key(),
@@ -81,6 +87,10 @@ pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> AttemptRe
     match reply {
         _ if is_customer_erased(&reply) => {
             AttemptResult::Skipped { reason: "the recipient has been erased".to_owned() }
+        }
+        Reply::Receipt(_) if attempt.action.kind.changes_tags() => {
+            let tags = attempt.action.fields().get("tags").map(items_of).unwrap_or_default();
+            AttemptResult::Done { detail: shorten(&tags.join(", ")) }
         }
         Reply::Receipt(receipt) => {
             AttemptResult::Done { detail: receipt_summary(&receipt).to_owned() }

@@ -84,6 +84,7 @@ pub fn memberships_to_proto(memberships: &Memberships) -> stored::Memberships {
         dropped: record.dropped,
         quiet_changes: record.quiet_changes.iter().map(quiet_change_to_proto).collect(),
         tracks_joins: record.tracks_joins,
+        subscriptions: record.subscriptions.clone(),
     }
 }
 
@@ -125,6 +126,7 @@ pub fn memberships_from_proto(from: stored::Memberships) -> Result<Memberships, 
         due: from.due.map(Time),
         dropped: from.dropped,
         tracks_joins: from.tracks_joins,
+        subscriptions: from.subscriptions.clone(),
         quiet_changes: require_field(
             from.quiet_changes.iter().map(quiet_change_from_proto).collect(),
             "a quiet change of membership",
@@ -206,6 +208,7 @@ mod tests {
             }],
             dropped: 2,
             tracks_joins: true,
+            subscriptions: [("news".to_owned(), true), ("offers".to_owned(), false)].into(),
             quiet_changes: STORED_QUIET_TIMINGS
                 .map(|timing| QuietChange {
                     key: AudienceKey(4),

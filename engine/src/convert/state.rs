@@ -29,6 +29,7 @@ use super::{Unreadable, require_field};
 use sojourn_journey::customers::adoption::RunHistory;
 use sojourn_journey::customers::customer::{Attribute, Customer, CustomerChange, Run};
 use sojourn_journey::customers::early::EarlyFact;
+use sojourn_journey::customers::lists::ListTimes;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
@@ -294,6 +295,7 @@ pub fn customer_to_proto(customer: &Customer, into: &mut stored::CustomerState) 
         .map(identifier_to_proto)
         .collect();
     into.attributes = attributes_to_proto(&customer.attributes);
+    into.list_times = list_times_to_proto(&customer.list_times);
     into.runs = customer.runs.iter().map(run_to_proto).collect();
     into.links = links_to_proto(&customer.links);
     into.assignments = assignments_to_proto(&customer.assignments);
@@ -320,6 +322,7 @@ pub fn customer_from_proto(from: &mut stored::CustomerState) -> Result<Customer,
             .into_iter()
             .map(run_from_proto)
             .collect::<Result<_, _>>()?,
+        list_times: list_times_from_proto(&from.list_times),
         forgotten: from.forgotten,
         broadcasts: from.broadcasts.take().map(|stored| archive_from_proto(stored).into()),
         waiting: queued_signals_from_proto(std::mem::take(&mut from.waiting))?,
@@ -371,6 +374,14 @@ fn attributes_to_proto(map: &BTreeMap<String, Attribute>) -> Vec<stored::Attribu
         .collect()
 }
 
+fn list_times_to_proto(times: &ListTimes) -> BTreeMap<u64, i64> {
+    times.0.iter().map(|(key, time)| (*key, time.0)).collect()
+}
+
+fn list_times_from_proto(times: &BTreeMap<u64, i64>) -> ListTimes {
+    ListTimes(times.iter().map(|(key, time)| (*key, Time(*time))).collect())
+}
+
 fn attributes_from_proto(
     list: Vec<stored::Attribute>,
 ) -> Result<BTreeMap<String, Attribute>, Unreadable> {
@@ -393,6 +404,7 @@ pub fn change_to_proto(change: &CustomerChange) -> Option<stored::CustomerChange
     Some(stored::CustomerChange {
         identifiers: change.identifiers.iter().map(identifier_to_proto).collect(),
         attributes: attributes_to_proto(&change.attributes),
+        list_times: list_times_to_proto(&change.list_times),
         latest: latest_identifiers_to_proto(&change.latest),
         conflicts: change.conflicts.iter().map(conflict_to_proto).collect(),
         early: change.early.as_ref().map(|early| stored::EarlyFacts {
@@ -412,6 +424,7 @@ pub fn change_from_proto(change: stored::CustomerChange) -> Result<CustomerChang
         left_out: Vec::new(),
         identifiers: change.identifiers.into_iter().map(identifier_from_proto).collect(),
         attributes: attributes_from_proto(change.attributes)?,
+        list_times: list_times_from_proto(&change.list_times),
         activity: activity_from_proto(change.activity),
         rewind_to: change.rewind_to.map(Time),
         archived: (!change.archived.is_empty())

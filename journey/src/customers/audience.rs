@@ -20,6 +20,7 @@ mod merge;
 mod notice;
 mod quiet;
 mod record;
+mod subscriptions;
 mod update;
 
 pub use dates::*;
@@ -35,4 +36,5 @@ pub use notice::{
 };
 pub use quiet::{QuietChange, QuietTiming};
 pub use record::{ArmedDate, AudienceKey, ChangeCause, Membership, MembershipRecord, Memberships};
+pub use subscriptions::{Subscription, SubscriptionSource, Subscriptions};
 pub use update::is_recent;

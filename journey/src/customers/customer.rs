@@ -7,6 +7,7 @@ use crate::customers::audience::Memberships;
 use crate::customers::broadcast::{Archive, ArchivedRun};
 use crate::customers::contact::consent;
 use crate::customers::early::EarlyFact;
+use crate::customers::lists::{ListTimes, ListUpdate};
 use crate::customers::waiting::{EntryChange, QueuedSignal};
 use crate::data::identifier::Origin;
 use crate::data::signal::{Identifier, Signal};
@@ -29,6 +30,8 @@ pub struct Customer {
     pub identifiers: Vec<Identifier>,
     /// The latest value of each attribute, by event time.
     pub attributes: BTreeMap<String, Attribute>,
+    /// When the items of list attributes were added or removed.
+    pub list_times: ListTimes,
     /// One entry per (journey, instance): its latest run, active or ended; at most
     /// [`limits::MAX_RUNS_PER_CUSTOMER`].
     pub runs: Vec<Run>,
@@ -91,6 +94,8 @@ pub struct CustomerChange {
     pub identifiers: Vec<Identifier>,
     /// Attributes to add, or to overwrite with a more recent value.
     pub attributes: BTreeMap<String, Attribute>,
+    /// Additions to [`Customer::list_times`].
+    pub list_times: ListTimes,
     /// The names of identifiers and attributes that were dropped because the record is full or they
     /// nest too deeply.
     pub left_out: Vec<String>,
@@ -123,6 +128,7 @@ impl CustomerChange {
     /// not.
     pub fn justifies_record(&self) -> bool {
         !self.attributes.is_empty()
+            || !self.list_times.is_empty()
             || self.early.is_some()
             || self.rewind_to.is_some()
             || self.archived.is_some()
@@ -164,6 +170,7 @@ impl Customer {
             identifiers: vec![key.clone()],
             key,
             attributes: BTreeMap::new(),
+            list_times: ListTimes::default(),
             runs: Vec::new(),
             forgotten: 0,
             broadcasts: None,
@@ -205,13 +212,18 @@ impl Customer {
             }
 
             let occurred = signal.address_time_of(name, occurred).unwrap_or(occurred);
-            let known = self.attributes.get(name);
-            let older = known.is_some_and(|k| k.occurred > occurred);
-            let same = known.is_some_and(|k| k.occurred == occurred && k.value == *value);
-            if older || same || self.ignores_address_update(name, value) {
+            let ListUpdate { attribute, times } =
+                self.list_update(name, value, occurred).unwrap_or_else(|| ListUpdate {
+                    attribute: self.newer_attribute(name, value, occurred),
+                    times: ListTimes::default(),
+                });
+            let Some(attribute) = attribute else {
+                change.list_times.merge(&times);
                 continue;
-            }
+            };
 
+            let value = &attribute.value;
+            let known = self.attributes.get(name);
             let room = known.map_or(0, |k| name.len() + k.value.size());
             let after = bytes - room + name.len() + value.size();
             let full = known.is_none() && count >= limits::MAX_ATTRIBUTES_PER_CUSTOMER;
@@ -223,10 +235,20 @@ impl Customer {
 
             bytes = after;
             count += usize::from(known.is_none());
-            change.attributes.insert(name.clone(), Attribute { value: value.clone(), occurred });
+            change.attributes.insert(name.clone(), attribute);
+            change.list_times.merge(&times);
         }
 
         change
+    }
+
+    /// The attribute to store for a signal's value, unless the value is old, known or unusable.
+    fn newer_attribute(&self, name: &str, value: &Value, occurred: Time) -> Option<Attribute> {
+        let known = self.attributes.get(name);
+        let older = known.is_some_and(|k| k.occurred > occurred);
+        let same = known.is_some_and(|k| k.occurred == occurred && k.value == *value);
+        let is_ignored = older || same || self.ignores_address_update(name, value);
+        (!is_ignored).then(|| Attribute { value: value.clone(), occurred })
     }
 
     /// Applies the result of [`Customer::compute_change`].
@@ -239,6 +261,7 @@ impl Customer {
         for (name, attribute) in &change.attributes {
             self.attributes.insert(name.clone(), attribute.clone());
         }
+        self.list_times.merge(&change.list_times);
         if let Some(early) = &change.early {
             self.early.clone_from(early);
         }

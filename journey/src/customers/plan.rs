@@ -6,7 +6,7 @@ use crate::customers::activity::OccurrenceRange;
 use crate::customers::contact::unconfirmed;
 use crate::customers::customer::{Customer, CustomerChange, Run};
 use crate::customers::notice;
-use crate::data::signal::{IMPORTED, Identifier, Signal};
+use crate::data::signal::{IMPORTED, Identifier, Signal, TAGGED};
 use crate::data::time::Time;
 use crate::executions::decide::Moment;
 use crate::executions::execution::Status;
@@ -147,6 +147,9 @@ pub fn plan_capped(
     if Feature::SignUps.is_available_at(level) {
         let mark = unconfirmed::form_only_change(&customer, exists, signal, time);
         change.attributes.extend(mark);
+    }
+    if !change.list_times.is_empty() && !Feature::Tags.is_available_at(level) {
+        change.list_times.0.clear();
     }
     change.latest = customer.newest_identifiers(catalog.identity(), signal, time, level);
 
@@ -382,7 +385,7 @@ impl Planner<'_> {
 
         let kind = &self.signal.kind;
         if notice::is_internal(kind) && !compiled.as_ref().is_some_and(|c| c.awaits_notice(kind)) {
-            if kind == IMPORTED {
+            if kind == IMPORTED || kind == TAGGED {
                 self.mark_run_touched(run, compiled.as_deref(), state);
             }
             return false;

@@ -31,7 +31,7 @@ use crate::customers::audience::{Audiences, Memberships};
 use crate::customers::customer::Customer;
 use crate::customers::plan::{Catalog, Enrolment, EnrolmentObstacle, PlanPart, late, plan_capped};
 use crate::customers::waiting::EntryChange;
-use crate::data::signal::{AWAITS_WAKE, FEEDBACK, IMPORTED, Signal};
+use crate::data::signal::{AWAITS_WAKE, FEEDBACK, IMPORTED, Signal, TAGGED};
 use crate::executions::decide::Moment;
 use crate::executions::event::EventKind;
 use crate::executions::execution::Execution;
@@ -120,11 +120,24 @@ pub fn prepare(
             | TurnInput::CatchUp { .. },
             _,
         ) => Ok(PreparedTurn::Done(TurnOutcome::Unchanged)),
-        (_, None) => Ok(PreparedTurn::Done(TurnOutcome::NotFound(format!(
-            "no customer {} exists in workspace {}",
-            context.key, context.workspace
-        )))),
+        (_, None) => Ok(PreparedTurn::Done(customer_not_found(context))),
     }
+}
+
+fn customer_not_found(context: &TurnContext<'_>) -> TurnOutcome {
+    let TurnContext { key, workspace, .. } = *context;
+    TurnOutcome::NotFound(format!("no customer {key} exists in workspace {workspace}"))
+}
+
+/// Why a [`TAGGED`] signal fails. Unlike other signals, it has no use if its change is left out.
+fn tagging_failure(context: &TurnContext<'_>, left_out: &[String]) -> Option<TurnOutcome> {
+    if context.unerased_record().is_none() {
+        return Some(customer_not_found(context));
+    }
+    let name = left_out.first()?;
+    Some(TurnOutcome::Refused(format!(
+        "the customer's record has no room for more in `{name}`; remove some tags or attributes"
+    )))
 }
 
 fn prepare_signal(
@@ -145,6 +158,11 @@ fn prepare_signal(
     let is_full = |journey: &str, cap: &_| context.fetched.is_full(journey, cap);
     let exists = context.unerased_record().is_some();
     let mut plan = plan_capped(catalog, record.as_ref(), exists, key, signal, moment, &is_full);
+    if signal.kind == TAGGED
+        && let Some(failure) = tagging_failure(context, &plan.change.left_out)
+    {
+        return Ok(PreparedTurn::Done(failure));
+    }
     if delivery.only.is_some() {
         plan.parts.retain(|part| delivery.reaches(part));
     }

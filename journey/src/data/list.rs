@@ -59,6 +59,12 @@ impl ListEdit {
     }
 }
 
+/// Whether an attribute's name, such as `tags` or `crm_labels`, says that it holds tags.
+pub fn is_named_like_tags(attribute: &str) -> bool {
+    let name = attribute.to_ascii_lowercase();
+    name.ends_with(TAGS_ATTRIBUTE) || name.ends_with("labels")
+}
+
 /// The form in which items are compared, which ignores letter case and surrounding spaces.
 pub fn item_key(item: &str) -> String {
     item.trim().to_uppercase().to_lowercase().nfc().collect()

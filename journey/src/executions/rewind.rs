@@ -59,6 +59,7 @@ pub(crate) fn rewind_customer(record: &mut Customer, now: Time) {
     for attribute in record.attributes.values_mut() {
         cap(&mut attribute.occurred);
     }
+    record.list_times.0.values_mut().for_each(cap);
 
     for run in &mut record.runs {
         cap(&mut run.started);

@@ -2,9 +2,10 @@
 //! property, or matches exhaustively, so that the compiler finds every place that a new kind must
 //! handle.
 
+use crate::data::list::ListEdit;
 use crate::feature::Feature;
 
-/// The kind of an action. Its lowercase name is both its key in a journey and its stored form.
+/// The kind of an action. Its name in snake case is both its key in a journey and its stored form.
 #[derive(
     Clone,
     Copy,
@@ -19,7 +20,7 @@ use crate::feature::Feature;
     strum::IntoStaticStr,
     strum::VariantArray,
 )]
-#[strum(serialize_all = "lowercase")]
+#[strum(serialize_all = "snake_case")]
 pub enum ActionKind {
     /// Sends a body to an endpoint.
     Webhook,
@@ -41,6 +42,10 @@ pub enum ActionKind {
     Signal,
     /// Asks a worker to do something.
     Call,
+    /// Adds tags to the customer.
+    AddTags,
+    /// Removes tags from the customer.
+    RemoveTags,
 }
 
 /// Where an action is delivered. Kinds with the same destination share its queues, limits and
@@ -84,7 +89,7 @@ impl ActionKind {
             Self::Email => Destination::Relay,
             Self::Task => Destination::Person,
             Self::Call => Destination::Worker,
-            Self::Signal => Destination::Journeys,
+            Self::Signal | Self::AddTags | Self::RemoveTags => Destination::Journeys,
             Self::Log => Destination::Log,
         }
     }
@@ -123,6 +128,7 @@ impl ActionKind {
     pub fn feature(self) -> Option<Feature> {
         match self {
             Self::Webhook | Self::Log => None,
+            Self::AddTags | Self::RemoveTags => Some(Feature::Tags),
             Self::Email
             | Self::Task
             | Self::Update
@@ -147,8 +153,32 @@ impl ActionKind {
             | Self::Convert
             | Self::Tag
             | Self::Signal
+            | Self::AddTags
+            | Self::RemoveTags
             | Self::Call => false,
         }
+    }
+
+    /// Makes the edit for the action's tags, if it changes the customer's own.
+    pub fn list_edit(self) -> Option<fn(Vec<String>) -> ListEdit> {
+        match self {
+            Self::AddTags => Some(ListEdit::adding),
+            Self::RemoveTags => Some(ListEdit::removing),
+            Self::Webhook
+            | Self::Log
+            | Self::Email
+            | Self::Task
+            | Self::Update
+            | Self::Create
+            | Self::Convert
+            | Self::Tag
+            | Self::Signal
+            | Self::Call => None,
+        }
+    }
+
+    pub fn changes_tags(self) -> bool {
+        self.list_edit().is_some()
     }
 
     /// The keys that the action accepts, or `None` if it accepts any.
@@ -169,6 +199,7 @@ impl ActionKind {
                 "await",
             ]),
             ActionKind::Signal => Some(&["to", "type", "data", "attributes", "await"]),
+            ActionKind::AddTags | ActionKind::RemoveTags => Some(&["tags", "attribute", "await"]),
             ActionKind::Webhook => {
                 Some(&["to", "body", "operation", "required", "topic", "only_in_stage", "await"])
             }
@@ -193,6 +224,8 @@ impl ActionKind {
             | ActionKind::Create
             | ActionKind::Convert
             | ActionKind::Tag
+            | ActionKind::AddTags
+            | ActionKind::RemoveTags
             | ActionKind::Signal => false,
         }
     }

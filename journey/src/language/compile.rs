@@ -14,6 +14,7 @@ mod split;
 mod split_metrics;
 mod stage;
 mod steps;
+mod tags;
 mod task;
 mod texts;
 mod topic;

@@ -23,7 +23,8 @@
 //! dyn`, the parts of times (`getFullYear` … `getMilliseconds`, in the time zone given, else in
 //! that of the journey), and `lowerAscii upperAscii trim replace split join substring indexOf`.
 //! `happened` asks about the customer's earlier signals, and `in_audience` about their memberships.
-//! Only an audience's own condition can use `count` and `sum`.
+//! `has_tag` tests their tags. Only an audience's own condition can use `count`, `sum` and
+//! `subscribed`.
 
 use crate::customers::customer::Customer;
 use crate::data::reading::{self, ParsingRules};
@@ -56,6 +57,7 @@ mod observed;
 mod operators;
 mod pattern;
 mod split;
+mod tags;
 mod tree;
 mod walk;
 mod wanted;
@@ -65,6 +67,7 @@ pub use bindings::{Bindings, DecodeError, Decoder};
 pub use formula::Formula;
 pub use lower::{MAX_DEPTH, MAX_NODES};
 pub use observed::ObservedValues;
+pub use tags::tags_as_text_warning;
 pub use walk::MAX_LIST_LENGTH;
 
 /// The most bytes that the text of an expression may have.

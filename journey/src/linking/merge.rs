@@ -117,9 +117,13 @@ impl Customer {
         let opt_out = consent::unsubscribed_at(self).max(consent::unsubscribed_at(other));
         let mut left_out = Vec::new();
         for (name, theirs) in &other.attributes {
+            let united = self.united_list(other, name).unwrap_or_default();
+            self.list_times.merge(&united.times);
+            let theirs = united.attribute.as_ref().unwrap_or(theirs);
+
             let ours = self.attributes.get(name);
             let rank = |a: &Attribute| (has_value(name, &a.value), a.occurred);
-            if ours.is_some_and(|ours| rank(ours) >= rank(theirs)) {
+            if united.attribute.is_none() && ours.is_some_and(|ours| rank(ours) >= rank(theirs)) {
                 continue;
             }
             if consent::is_consent_attribute(name) || self.has_room(name, &theirs.value) {
@@ -128,6 +132,8 @@ impl Customer {
                 left_out.push(name.clone());
             }
         }
+        self.list_times.merge(&other.list_times);
+
         if let Some(opt_out) = opt_out {
             let newest = self.attributes.get(UNSUBSCRIBED);
             let occurred = newest.map_or(opt_out, |newest| newest.occurred.max(opt_out));

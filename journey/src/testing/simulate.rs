@@ -2,7 +2,7 @@
 //! sandbox are built on it, and it runs the same [turn](crate::customers::turn) as a server.
 //! Actions are recorded and settled as skipped instead of being run, except for awaited actions,
 //! which wait for [`Simulation::supply_result`], and for messages if there is an
-//! [outbox](Simulation::use_outbox).
+//! [outbox](Simulation::use_outbox). Changes of tags are carried out.
 
 use crate::customers::customer::Customer;
 use crate::customers::plan::Catalog;
@@ -28,6 +28,7 @@ mod outcome;
 mod pause;
 mod record;
 mod settle;
+mod tags;
 mod turns;
 mod versions;
 mod watch;

@@ -37,6 +37,8 @@ stages:
       - convert: { to: crm, record: leads, id: "1" }
       - tag: { to: crm, record: leads, id: "1", tags: [new] }
       - log: ordered
+      - add_tags: [buyer]
+      - remove_tags: [lead]
       - call: { to: score, who: "{{ customer.id }}", await: score }
       - signal: { type: shop.echoed }
       - task: { to: sales, title: Call }

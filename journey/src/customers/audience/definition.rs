@@ -226,7 +226,13 @@ fn parse_audience(text: &str, rules: ParsingRules) -> Result<Audience, Vec<Probl
         .map(str::to_owned)
         .collect();
 
-    let feature = if fields.values.contains_key("new_customers") {
+    let tests_tags =
+        |measure: &Arc<Measure>| measure.condition.as_ref().is_some_and(Expression::calls_has_tag);
+    let feature = if !when.topics().is_empty() {
+        Feature::TopicAudiences
+    } else if when.calls_has_tag() || when.measures().iter().any(tests_tags) {
+        Feature::Tags
+    } else if fields.values.contains_key("new_customers") {
         Feature::NewCustomers
     } else if when.measures().iter().any(|m| m.reads_data() && !m.is_count_or_sum()) {
         Feature::HappenedConditions

@@ -1,7 +1,7 @@
 //! A workspace's audiences and date entries, indexed by the attributes and signal types that they
 //! depend on.
 
-use super::{Audience, AudienceKey, DateEntries, Measure};
+use super::{Audience, AudienceKey, DateEntries, Measure, SubscriptionSource};
 use crate::customers::contact::consent;
 use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
@@ -61,6 +61,9 @@ pub struct Audiences {
     /// The audiences that depend on every attribute.
     pub(super) by_any_attribute: Vec<usize>,
     pub(super) tracked: BTreeMap<u64, TrackedMeasure>,
+    /// The topics that audiences name in `subscribed`.
+    pub(super) topics: BTreeSet<String>,
+    pub(super) subscription_source: Option<Arc<dyn SubscriptionSource>>,
     /// Whether an audience reads an attribute that a signal can set by its type alone, such as
     /// `unsubscribed`.
     reads_consent: bool,
@@ -162,6 +165,7 @@ impl Audiences {
             let readers = self.by_attribute.entry(name.clone()).or_default();
             readers.push(place);
         }
+        self.topics.extend(audience.when.topics().iter().cloned());
         if audience.reads_everything {
             self.by_any_attribute.push(place);
         }
@@ -182,7 +186,10 @@ impl Audiences {
         let mut saved = self.saved.clone();
         saved.retain(|other| other.audience.name != audience.name);
         saved.push(SavedAudience { audience, revision: u64::MAX, at: now, has_listeners: false });
-        Audiences::build(saved, self.dates.clone(), self.resumed)
+        Audiences {
+            subscription_source: self.subscription_source.clone(),
+            ..Audiences::build(saved, self.dates.clone(), self.resumed)
+        }
     }
 
     pub fn get(&self, name: &str) -> Option<&SavedAudience> {
@@ -241,6 +248,7 @@ impl Audiences {
         let identifiers = signal.identifiers.iter().map(|i| &i.name);
         let mut names = signal.attributes.keys().chain(identifiers);
         self.reads_consent
+            || self.reads_topics()
             || !self.by_any_attribute.is_empty()
             || self.uses_signal_type(&signal.kind)
             || names.any(|name| {

@@ -18,6 +18,7 @@ impl Audiences {
         let before = merged.audiences.clone();
         let theirs = other.audiences.record();
         self.mark_current(merged);
+        self.refresh_subscriptions(merged);
 
         let record = merged.audiences.edit();
         let known = record.known_since.into_iter().chain(theirs.known_since);

@@ -2,6 +2,7 @@
 
 use super::{QuietChange, Tally};
 use crate::data::time::Time;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The hash of an audience's name, which records store in its place. A workspace's audiences have
@@ -112,6 +113,8 @@ pub struct MembershipRecord {
     pub entries: Vec<Membership>,
     /// The tallies for `happened`, `count` and `sum`, in key order. Empty tallies are omitted.
     pub tallies: Vec<Tally>,
+    /// The result of `subscribed` for each topic that an audience names.
+    pub subscriptions: BTreeMap<String, bool>,
     /// When each date entry rule last fired for this customer, and when it fires next.
     pub dates: Vec<ArmedDate>,
     /// The joins and leaves during a run of which journeys got no notice. Stored from feature level
@@ -138,6 +141,7 @@ static EMPTY: MembershipRecord = MembershipRecord {
     known_since: None,
     entries: Vec::new(),
     tallies: Vec::new(),
+    subscriptions: BTreeMap::new(),
     dates: Vec::new(),
     quiet_changes: Vec::new(),
     tracks_joins: false,
@@ -234,6 +238,7 @@ impl MembershipRecord {
     pub(super) fn has_same_contents(&self, other: &MembershipRecord) -> bool {
         self.entries == other.entries
             && self.tallies == other.tallies
+            && self.subscriptions == other.subscriptions
             && self.dates == other.dates
             && self.quiet_changes == other.quiet_changes
             && self.due == other.due

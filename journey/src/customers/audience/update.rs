@@ -1,6 +1,8 @@
 //! Updates a record's memberships for new definitions, the passing of time and signals.
 
-use super::{Audiences, ChangeCause, Membership, Memberships, SavedAudience, TallyBackfill};
+use super::{
+    Audiences, ChangeCause, Membership, Memberships, SavedAudience, TallyBackfill, subscriptions,
+};
 use crate::customers::customer::{Customer, CustomerChange};
 use crate::data::reading::ParsingRules;
 use crate::data::signal::{IMPORTED, Signal};
@@ -28,18 +30,27 @@ impl Audiences {
     pub fn catch_up(&self, customer: &mut Customer, fill: TallyBackfill, now: Time) -> bool {
         let before = customer.audiences.clone();
         let is_current = self.is_current(customer);
-        if is_current && before.due().is_none_or(|due| due > now) {
+        let new_subscriptions = self.changed_subscriptions(customer);
+        if is_current && new_subscriptions.is_none() && before.due().is_none_or(|due| due > now) {
             return false;
         }
         if self.is_empty() {
             customer.audiences = Memberships::default();
             return !before.record().has_same_contents(customer.audiences.record());
         }
+
+        if let Some(current) = &new_subscriptions {
+            subscriptions::store_missing(customer, current);
+        }
         if !is_current {
             self.apply_definitions(customer, fill, now);
         }
         let had_entries = customer.audiences.entries() != before.entries();
         self.apply_due_changes(customer, now);
+        if let Some(current) = &new_subscriptions {
+            self.follow_subscriptions(customer, &before, current, now);
+        }
+
         self.finish_update(customer, &before, now);
         had_entries || !before.record().has_same_contents(customer.audiences.record())
     }
@@ -61,6 +72,7 @@ impl Audiences {
         }
         let before = customer.audiences.clone();
         customer.audiences.edit().known_since.get_or_insert(now);
+        self.refresh_subscriptions(customer);
         for saved in self.all() {
             self.evaluate_membership(saved, customer, cause, now);
         }
@@ -144,6 +156,14 @@ impl Audiences {
         let readers = self.by_type.get(&signal.kind);
         affected.extend(readers.iter().flat_map(|r| &r.audiences).copied());
 
+        let may_resubscribe = self.reads_topics() && (is_earliest || !change.is_empty());
+        let new_subscriptions =
+            may_resubscribe.then(|| self.changed_subscriptions(customer)).flatten();
+        if new_subscriptions.is_some() {
+            let places = 0..self.all().len();
+            affected.extend(places.filter(|p| !self.all()[*p].audience.when.topics().is_empty()));
+        }
+
         if is_earliest {
             let has_period =
                 |saved: &SavedAudience| saved.audience.measures().iter().any(|m| m.has_period());
@@ -156,6 +176,9 @@ impl Audiences {
 
         let customer = Arc::make_mut(customer);
         let before = customer.audiences.clone();
+        if let Some(current) = &new_subscriptions {
+            subscriptions::store(customer, current);
+        }
         let record = customer.audiences.edit();
         if is_earliest {
             record.known_since = Some(occurred);
@@ -197,6 +220,7 @@ impl Audiences {
         let changed_at = record.at;
 
         record.entries.retain(|e| self.by_key(e.key).is_some());
+        record.subscriptions.retain(|topic, _| self.topics.contains(topic));
         // A gap is a stretch of missing history. A join that happens only because a gap has aged
         // out must not start a journey (see `cause_of_timed_change`). For a tally that no audience
         // uses any more, the time at which that happens is unknown, so remember that it had a gap
@@ -274,7 +298,7 @@ impl Audiences {
     }
 
     /// Evaluates one audience as of `at`, and records the result.
-    fn evaluate_membership(
+    pub(super) fn evaluate_membership(
         &self,
         saved: &SavedAudience,
         customer: &mut Customer,

@@ -172,6 +172,7 @@ impl TurnContext<'_> {
         };
         memberships.due().is_some_and(|due| due <= self.moment.at)
             || (!audiences.is_current(record.customer) && needs_stamp())
+            || audiences.has_stale_subscriptions(record.customer)
     }
 
     /// The stored memberships, if the turn's own come from partial history and must not replace

@@ -42,6 +42,9 @@ impl JourneyCompiler<'_> {
                     self.compile_action(place.with_item(Item::Action(i)).to_string(), action);
                 self.texts.has_receiver = false;
                 let mut compiled = compiled?;
+                if action.kind.changes_tags() {
+                    self.complete_tag_action(&mut compiled, &action.place);
+                }
                 self.address_to_owner(&mut compiled, &action.place);
                 self.check_operation(&compiled, &action.place);
                 Some(compiled)

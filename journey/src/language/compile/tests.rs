@@ -168,6 +168,7 @@ fn due(wait: &str) -> String {
         assignments: Default::default(),
         audiences: Default::default(),
         early: vec![],
+        list_times: Default::default(),
         waiting: vec![],
         activity: Default::default(),
     };

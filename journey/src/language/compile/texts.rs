@@ -229,6 +229,11 @@ impl JourneyCompiler<'_> {
                 .into_iter()
                 .map(|path| (path, place.clone()));
             self.texts.uses.numbers.extend(numbers);
+            let searched = expression.searched_tag_attributes().into_iter();
+            self.texts
+                .uses
+                .searched_tags
+                .extend(searched.map(|name| (name.to_owned(), place.clone())));
         }
 
         self.texts.facts.extend(expression.mentioned_facts().iter().cloned());
@@ -255,6 +260,9 @@ impl JourneyCompiler<'_> {
         }
         if expression.builtins().iter().any(is_outline_field) {
             self.features.insert(Feature::Owners);
+        }
+        if expression.calls_has_tag() {
+            self.features.insert(Feature::Tags);
         }
         if expression.needs_re2() {
             self.features.insert(Feature::Re2Patterns);

@@ -447,6 +447,13 @@ impl JsonSchema for Action {
                         "items": { "type": ["string", "number", "boolean"] }
                     });
                 }
+                if kind.changes_tags() {
+                    schema["properties"] = serde_json::json!({
+                        "tags": { "description": "The tags, in any letter case.", "type": ["array", "string"], "items": { "type": "string" } },
+                        "attribute": { "description": "The list attribute to change. Default: `tags`.", "type": "string" },
+                        "await": schema["properties"]["await"]
+                    });
+                }
                 (kind.word().to_owned(), schema)
             })
             .collect();

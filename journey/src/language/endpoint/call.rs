@@ -177,6 +177,8 @@ pub fn record_key(definition: Option<&Definition>, action: &Action) -> Option<Ve
         | ActionKind::Email
         | ActionKind::Task
         | ActionKind::Signal
+        | ActionKind::AddTags
+        | ActionKind::RemoveTags
         | ActionKind::Call => return None,
     };
     let Ok(Value::Map(body)) = Value::from_json(&action.body) else {

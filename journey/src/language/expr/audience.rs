@@ -20,14 +20,15 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub(super) const IN_AUDIENCE: &str = "in_audience";
+pub(super) const SUBSCRIBED: &str = "subscribed";
 pub(super) const TOTAL_FUNCTIONS: [&str; 2] = ["count", "sum"];
 const EMAIL_SIGNALS: [&str; 3] = ["email.sent", "email.opened", "email.clicked"];
 
-/// Quotes every argument of `in_audience`, `count` and `sum` before the source is parsed. Signal
-/// types and periods such as `90d` may not be valid CEL. The other arguments are parsed separately,
-/// and their source text is needed to identify the [`Measure`].
+/// Quotes every argument of `in_audience`, `subscribed`, `count` and `sum` before the source is
+/// parsed. Signal types and periods such as `90d` may not be valid CEL. The other arguments are
+/// parsed separately, and their source text is needed to identify the [`Measure`].
 pub(super) fn quote_arguments(source: &str) -> Cow<'_, str> {
-    let names = [IN_AUDIENCE, TOTAL_FUNCTIONS[0], TOTAL_FUNCTIONS[1]];
+    let names = [IN_AUDIENCE, SUBSCRIBED, TOTAL_FUNCTIONS[0], TOTAL_FUNCTIONS[1]];
     rewrite_arguments(source, &names, |_, argument| {
         serde_json::Value::from(argument.trim()).to_string()
     })
@@ -127,6 +128,14 @@ pub(super) fn audience_name(call: &CallExpr) -> Result<String, String> {
     match string_arguments(call).as_slice() {
         [name] if is_valid_name(unquoted(name)) => Ok(unquoted(name).to_owned()),
         _ => Err("calls `in_audience` incorrectly: it takes an audience's name, as in `in_audience(dormant)`".to_owned()),
+    }
+}
+
+/// The name in a call of `subscribed`.
+pub(super) fn topic_name(call: &CallExpr) -> Result<String, String> {
+    match string_arguments(call).as_slice() {
+        [name] if is_valid_name(unquoted(name)) => Ok(unquoted(name).to_owned()),
+        _ => Err("calls `subscribed` incorrectly: it takes a topic's name, as in `subscribed(\"newsletter\")`".to_owned()),
     }
 }
 
@@ -403,6 +412,11 @@ impl Expression {
     /// The audiences that the expression asks about with `in_audience`.
     pub fn audiences(&self) -> &BTreeSet<String> {
         &self.mentions.audiences
+    }
+
+    /// The topics that an audience's condition asks about with `subscribed`.
+    pub fn topics(&self) -> &BTreeSet<String> {
+        &self.mentions.topics
     }
 
     /// The calls of `happened`, `count` and `sum` in an audience's condition.

@@ -63,6 +63,7 @@ pub(super) fn may_be_whole(node: &Node, fractional: &FractionalVariables<'_>) ->
         | Node::Matches(..)
         | Node::Happened(_)
         | Node::InAudience(_)
+        | Node::Subscribed(_)
         | Node::Macro(_) => false,
     }
 }
@@ -74,7 +75,7 @@ fn reads_data(node: &Node) -> bool {
 pub(super) fn operands(node: &Node) -> Vec<&Node> {
     match node {
         Node::Literal(_) | Node::Path(_) | Node::Local | Node::Happened(_) => Vec::new(),
-        Node::Measure(_) | Node::InAudience(_) => Vec::new(),
+        Node::Measure(_) | Node::InAudience(_) | Node::Subscribed(_) => Vec::new(),
         Node::Select(operand, _)
         | Node::Has(operand)
         | Node::Not(operand)

@@ -199,6 +199,7 @@ impl<'a> Evaluator<'a> {
 
     fn eval_call(&mut self, function: Function, nodes: &'a [Node]) -> EvalResult<'a> {
         let args = match (function, nodes) {
+            (Function::HasTag, [tag, list]) => return self.eval_has_tag(tag, list),
             (Function::ToInt | Function::ToDouble, [node]) if self.is_lenient => {
                 vec![lenient::coerce_numeric_text(node, self.eval(node)?)?]
             }
@@ -294,6 +295,11 @@ impl<'a> Evaluator<'a> {
             Node::InAudience(key) => {
                 let Scope { customer, now, .. } = self.scope;
                 Ok(bool_value(customer.audiences.is_member(*key, now)))
+            }
+            Node::Subscribed(topic) => {
+                let known = self.scope.customer.audiences.record().subscriptions.get(topic);
+                let unknown = || EvalFailure::Unknown(vec![format!("subscribed({topic:?})")]);
+                known.copied().map(bool_value).ok_or_else(unknown)
             }
             Node::Happened(call) => {
                 let Scope { customer, now, .. } = self.scope;

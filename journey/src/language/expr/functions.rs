@@ -29,6 +29,8 @@ pub(super) enum Function {
     Join,
     Substring,
     IndexOf,
+    /// Takes a tag and a list. Lowering supplies `customer.tags` if the list is omitted.
+    HasTag,
     /// A part of a time (in a time zone) or of a duration.
     Part(TimePart),
     Decode(&'static Decoder),
@@ -71,6 +73,7 @@ const FUNCTIONS: &[(&str, Function, usize, usize)] = &[
     ("join", Function::Join, 1, 2),
     ("substring", Function::Substring, 2, 3),
     ("indexOf", Function::IndexOf, 2, 2),
+    ("has_tag", Function::HasTag, 1, 2),
     ("getFullYear", Function::Part(TimePart::Year), 1, 2),
     ("getMonth", Function::Part(TimePart::Month), 1, 2),
     ("getDate", Function::Part(TimePart::Date), 1, 2),

@@ -7,6 +7,7 @@ use super::functions::{self, Function};
 use super::happened;
 use super::tree::{Macro, MacroKind, Node, Op, Path, Root};
 use crate::customers::audience::{AudienceKey, AudienceOptions, Measure};
+use crate::data::list::TAGS_ATTRIBUTE;
 use crate::data::value::Value;
 use crate::language::compiled::FactPath;
 use cel::IdedExpr;
@@ -27,6 +28,8 @@ pub(super) struct Mentions {
     pub(super) roots_alone: BTreeSet<String>,
     pub(super) needs_re2: bool,
     pub(super) decodes: bool,
+    pub(super) has_tag: bool,
+    pub(super) topics: BTreeSet<String>,
     pub(super) happened: BTreeSet<String>,
     pub(super) audiences: BTreeSet<String>,
     pub(super) measures: Vec<Arc<Measure>>,
@@ -286,6 +289,16 @@ impl Lowering {
             return Ok(Node::InAudience(key));
         }
 
+        if name == audience::SUBSCRIBED {
+            if self.audience.is_none() {
+                return Err("calls `subscribed`, which only an audience can use; save the condition as an audience, and test it \
+                            with `in_audience(NAME)`".to_owned());
+            }
+            let topic = audience::topic_name(call)?;
+            self.found.topics.insert(topic.clone());
+            return Ok(Node::Subscribed(topic));
+        }
+
         let mut args: Vec<&IdedExpr> = call.target.as_deref().into_iter().collect();
         args.extend(&call.args);
         if name == "matches" {
@@ -326,8 +339,21 @@ impl Lowering {
         }
         Ok(match (function, nodes.len()) {
             (Function::Dyn, 1) => nodes.remove(0),
+            (Function::HasTag, _) => self.lower_has_tag(call, nodes)?,
             _ => Node::Call(function, nodes),
         })
+    }
+
+    fn lower_has_tag(&mut self, call: &CallExpr, mut arguments: Vec<Node>) -> LowerResult {
+        if call.target.is_some() || matches!(arguments.get(1), Some(Node::Literal(_))) {
+            return Err("calls `has_tag` incorrectly: it takes one tag and an optional list, as in `has_tag(\"vip\")` or \
+                        `has_tag(\"golf\", customer.interests)`".to_owned());
+        }
+        if arguments.len() == 1 {
+            arguments.push(self.path_node(vec!["customer".to_owned(), TAGS_ATTRIBUTE.to_owned()]));
+        }
+        self.found.has_tag = true;
+        Ok(Node::Call(Function::HasTag, arguments))
     }
 }
 

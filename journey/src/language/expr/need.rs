@@ -1,5 +1,6 @@
 //! Statically determines what an expression can evaluate to when a value is always missing.
 
+use super::functions::Function;
 use super::tree::{Node, Path, Root};
 
 /// Whether the result is always unknown if `root` is unavailable.
@@ -12,7 +13,8 @@ pub(super) fn needs_missing_path(node: &Node, is_missing: &dyn Fn(&Path) -> bool
     let unknown = |node: &Node| needs_missing_path(node, is_missing);
     match node {
         Node::Literal(_) | Node::Local | Node::Has(_) | Node::Happened(_) => false,
-        Node::Measure(_) | Node::InAudience(_) => false,
+        Node::Measure(_) | Node::InAudience(_) | Node::Subscribed(_) => false,
+        Node::Call(Function::HasTag, arguments) => arguments.first().is_some_and(unknown),
         Node::Path(path) => is_missing(path),
         Node::Select(operand, _)
         | Node::Not(operand)

@@ -80,8 +80,14 @@ fn split_comparison(node: &Node) -> Option<(&Node, &'static str, &Node)> {
 }
 
 fn is_constant(node: &Node) -> bool {
-    !matches!(node, Node::Path(_) | Node::Happened(_) | Node::Measure(_) | Node::InAudience(_))
-        && operands(node).into_iter().all(is_constant)
+    !matches!(
+        node,
+        Node::Path(_)
+            | Node::Happened(_)
+            | Node::Measure(_)
+            | Node::InAudience(_)
+            | Node::Subscribed(_)
+    ) && operands(node).into_iter().all(is_constant)
 }
 
 struct Observer<'a> {

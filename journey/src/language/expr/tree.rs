@@ -32,6 +32,8 @@ pub(super) enum Node {
     /// `happened`, `count` or `sum` in an audience's condition.
     Measure(Arc<Measure>),
     InAudience(AudienceKey),
+    /// `subscribed` in an audience's condition, with its topic.
+    Subscribed(String),
 }
 
 impl Node {
@@ -41,7 +43,9 @@ impl Node {
         let reads = |node: &Node| node.reads(root);
         match self {
             Node::Literal(_) | Node::Local => false,
-            Node::Happened(_) | Node::Measure(_) | Node::InAudience(_) => false,
+            Node::Happened(_) | Node::Measure(_) | Node::InAudience(_) | Node::Subscribed(_) => {
+                false
+            }
             Node::Path(path) => path.root == root,
             Node::Select(node, _) | Node::Matches(node, _) => reads(node),
             Node::Has(node) | Node::Not(node) | Node::Negate(node) => reads(node),

@@ -2,6 +2,7 @@
 //! guaranteed to match.
 
 use super::Expression;
+use super::functions::Function;
 use super::tree::{Node, Op, Path};
 use crate::data::value::Value;
 use crate::language::compiled::FactPath;
@@ -23,6 +24,11 @@ fn collect_satisfying(node: &Node, into: &mut SatisfyingValues) {
         Node::And(operands) => operands.iter().for_each(|o| collect_satisfying(o, into)),
         Node::Or(operands) => operands.iter().take(1).for_each(|o| collect_satisfying(o, into)),
         Node::Path(path) => add_value(path, Value::Bool(true), into),
+        Node::Call(Function::HasTag, arguments) => {
+            if let [Node::Literal(tag), Node::Path(list)] = arguments.as_slice() {
+                add_value(list, Value::List(vec![tag.clone()]), into);
+            }
+        }
         Node::Has(operand) => collect_satisfying(operand, into),
         Node::Binary(op, operands) => match operands.as_ref() {
             [Node::Path(path), other] => {

@@ -53,11 +53,10 @@ fn missing_key(action: &Action) -> Option<(&'static str, &'static str)> {
         ActionKind::Task => needs_to("the person or team that should do it"),
         ActionKind::Call => needs_to("the name that a worker listens for"),
         ActionKind::Signal => (!has("type")).then_some(("type", "as in `type: shop.order.ready`")),
-        ActionKind::Webhook
-        | ActionKind::Update
-        | ActionKind::Create
-        | ActionKind::Convert
-        | ActionKind::Tag => needs_to("the name of an endpoint"),
-        ActionKind::Log => None,
+        ActionKind::Webhook | ActionKind::Update | ActionKind::Create | ActionKind::Convert => {
+            needs_to("the name of an endpoint")
+        }
+        ActionKind::Tag => needs_to("the name of an endpoint; to tag the customer, use `add_tags`"),
+        ActionKind::Log | ActionKind::AddTags | ActionKind::RemoveTags => None,
     }
 }

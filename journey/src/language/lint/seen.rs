@@ -2,12 +2,13 @@
 //! of text that is compared with a number.
 
 use crate::customers::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED};
+use crate::data::list::TAGS_ATTRIBUTE;
 use crate::data::reading::source_attributes_of;
 use crate::data::value::Value;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::{Body, CompiledJourney, FactPath};
 use crate::language::definition::{Location, Problems};
-use crate::language::expr::Expression;
+use crate::language::expr::{Expression, tags_as_text_warning};
 use crate::language::seen::{Fields, MAX_FIELD_DEPTH, SeenNames, is_built_in};
 use std::collections::BTreeSet;
 
@@ -24,6 +25,8 @@ pub(crate) struct NameUses {
     pub(crate) paths: Vec<(FactPath, Location)>,
     /// The paths that are compared with a number.
     pub(crate) numbers: Vec<(FactPath, Location)>,
+    /// The attributes with tags that are searched with `contains` or `in`.
+    pub(crate) searched_tags: Vec<(String, Location)>,
 }
 
 /// Reports each name once, where it is first used.
@@ -60,6 +63,13 @@ pub(crate) fn lint(
         };
         if reported.insert(message.clone()) {
             problems.warning(place, message, unseen_name_help(similar));
+        }
+    }
+
+    for (name, place) in &uses.searched_tags {
+        if seen.customer.texts.contains(name) {
+            let (message, help) = tags_as_text_warning(name);
+            problems.warning(place, message, help);
         }
     }
 
@@ -147,6 +157,12 @@ impl<'a> UnseenNameLinter<'a> {
                 Some(Body::Plain(Value::String(kind))) => Some(kind.as_str()),
                 _ => None,
             });
+            if action.kind.changes_tags() {
+                own_attributes.insert(match body.get("attribute") {
+                    Some(Body::Plain(Value::String(name))) => name.as_str(),
+                    _ => TAGS_ATTRIBUTE,
+                });
+            }
             if let Some(Body::Map(attributes)) = body.get("attributes") {
                 own_attributes.extend(attributes.keys().map(String::as_str));
             }

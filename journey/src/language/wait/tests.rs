@@ -24,6 +24,7 @@ fn due(kind: WaitKind, from: &str) -> String {
         assignments: Default::default(),
         audiences: Default::default(),
         early: vec![],
+        list_times: Default::default(),
         waiting: vec![],
         activity: Default::default(),
     };

@@ -104,10 +104,11 @@ impl Simulation<'_> {
                 self.settle_actions();
             }
         }
+        self.change_tags(customer);
     }
 
     /// Applies the immediate result of each new action, including actions created by those results.
-    fn settle_actions(&mut self) {
+    pub(super) fn settle_actions(&mut self) {
         let mut failures: BTreeMap<Key, usize> = BTreeMap::new();
         while let Some(recorded) = self.actions.get(self.examined) {
             self.examined += 1;
@@ -153,7 +154,9 @@ impl Simulation<'_> {
             return Some(AttemptResult::Failed { error });
         }
         let skipped = || AttemptResult::Skipped { reason: SIMULATED_SKIP_REASON.to_owned() };
-        let waits = recorded.action.awaited.is_some() || self.is_for_outbox(&recorded.action);
+        let waits = recorded.action.awaited.is_some()
+            || recorded.action.kind.changes_tags()
+            || self.is_for_outbox(&recorded.action);
         (!waits).then(skipped)
     }
 }

@@ -2,6 +2,8 @@
 
 use super::form::{Expect, Step};
 use super::{StepEffects, TestRun, parse_span, parse_time};
+use crate::customers::customer::Customer;
+use crate::data::list::item_key;
 use crate::data::value::Value;
 use crate::executions::execution::Execution;
 use crate::executions::owed::next_due;
@@ -62,6 +64,17 @@ impl TestRun<'_> {
             expected.sort();
             let found = self.credited_groups(did);
             differs("credited", &expected.join(", "), &found.join(", "));
+        }
+        if let Some(expected) = &expect.tags {
+            let key = self.customer(step)?;
+            let customer = self.simulation.customer(self.simulation.key_of(&key));
+            let found = customer.map(Customer::tags).unwrap_or_default();
+            let sorted = |tags: &[String]| {
+                let mut keys = Vec::from_iter(tags.iter().map(|tag| item_key(tag)));
+                keys.sort_unstable();
+                format!("[{}]", keys.join(", "))
+            };
+            differs("tags", &sorted(expected), &sorted(&found));
         }
         if let Some(audiences) = &expect.audiences {
             wrong.extend(self.compare_audiences(step, audiences)?);

@@ -284,6 +284,8 @@ pub(super) struct Expect {
     pub(super) credited: Option<Vec<String>>,
     /// All audiences that the customer is in.
     pub(super) audiences: Option<Vec<String>>,
+    /// All of the customer's tags, in any order and letter case.
+    pub(super) tags: Option<Vec<String>>,
     /// Part of an incident's place or message.
     pub(super) incident: Option<String>,
     /// Part of the reason why the operation was refused.

@@ -1,0 +1,115 @@
+//! Keeps the answers to `subscribed(TOPIC)` in a customer's record.
+//!
+//! A subscription also depends on the suppression list and the contact policy, which change without
+//! any signal. A record therefore stores the answers that its memberships were computed with, and is
+//! out of date when the [`SubscriptionSource`] gives others.
+
+use super::{Audiences, ChangeCause, Memberships, SavedAudience, is_recent};
+use crate::customers::customer::Customer;
+use crate::data::time::Time;
+use std::collections::BTreeMap;
+use std::fmt::Debug;
+use std::sync::Arc;
+
+/// Whether a customer is subscribed to one topic.
+#[derive(Clone, Copy, Debug)]
+pub struct Subscription {
+    pub is_subscribed: bool,
+    /// When someone chose this; `None` if it comes from an import or the topic's default.
+    pub chosen_at: Option<Time>,
+}
+
+/// Subscriptions by topic.
+pub type Subscriptions = BTreeMap<String, Subscription>;
+
+/// Looks up the subscriptions of one workspace's customers.
+pub trait SubscriptionSource: Debug + Send + Sync {
+    /// The subscription to each of the policy's topics; `None` if that cannot be known right now.
+    fn subscriptions(&self, customer: &Customer) -> Option<Subscriptions>;
+}
+
+impl Audiences {
+    /// Sets what `subscribed` reads. Call it after [`Audiences::with_parsing_upgrade`].
+    pub fn with_subscriptions(mut self, source: Arc<dyn SubscriptionSource>) -> Audiences {
+        self.subscription_source = Some(source);
+        self
+    }
+
+    /// Whether any audience calls `subscribed`.
+    pub fn reads_topics(&self) -> bool {
+        !self.topics.is_empty()
+    }
+
+    /// Whether the record needs [`Audiences::catch_up`] because a subscription has changed.
+    pub fn has_stale_subscriptions(&self, customer: &Customer) -> bool {
+        self.changed_subscriptions(customer).is_some()
+    }
+
+    /// Stores the current subscriptions without evaluating any audience.
+    pub fn refresh_subscriptions(&self, customer: &mut Customer) {
+        if let Some(current) = self.changed_subscriptions(customer) {
+            store(customer, &current);
+        }
+    }
+
+    /// The subscriptions that audiences read, if they differ from the stored ones.
+    pub(super) fn changed_subscriptions(&self, customer: &Customer) -> Option<Subscriptions> {
+        if !self.reads_topics() {
+            return None;
+        }
+        let mut current = self.subscription_source.as_ref()?.subscriptions(customer)?;
+        current.retain(|topic, _| self.topics.contains(topic));
+
+        let stored = &customer.audiences.record().subscriptions;
+        let is_same = current.iter().map(|(topic, one)| (topic, &one.is_subscribed)).eq(stored);
+        (!is_same).then_some(current)
+    }
+
+    /// Stores subscriptions that changed outside the record, and evaluates the audiences that read
+    /// them. Journeys hear only of a choice that someone has just made.
+    pub(super) fn follow_subscriptions(
+        &self,
+        customer: &mut Customer,
+        before: &Memberships,
+        current: &Subscriptions,
+        now: Time,
+    ) {
+        store(customer, current);
+        let previous = &before.record().subscriptions;
+        let has_changed = |topic: &&String| {
+            previous.get(*topic) != current.get(*topic).map(|one| &one.is_subscribed)
+        };
+
+        for saved in self.all() {
+            let changed = Vec::from_iter(saved.audience.when.topics().iter().filter(has_changed));
+            if changed.is_empty() {
+                continue;
+            }
+            let is_live = changed.into_iter().all(|topic| {
+                let chosen_at = current.get(topic).and_then(|one| one.chosen_at);
+                chosen_at.is_some_and(|at| self.is_live_choice(saved, at, now))
+            });
+            let cause = if is_live { ChangeCause::Live } else { ChangeCause::Past };
+            self.evaluate_membership(saved, customer, cause, now);
+        }
+    }
+
+    fn is_live_choice(&self, saved: &SavedAudience, chosen_at: Time, now: Time) -> bool {
+        chosen_at >= saved.at
+            && self.resumed.is_none_or(|(_, resumed_at)| chosen_at > resumed_at)
+            && is_recent(chosen_at, now)
+    }
+}
+
+pub(super) fn store(customer: &mut Customer, current: &Subscriptions) {
+    customer.audiences.edit().subscriptions.clear();
+    store_missing(customer, current);
+}
+
+/// Adds the topics that no audience has read before.
+pub(super) fn store_missing(customer: &mut Customer, current: &Subscriptions) {
+    let stored = &mut customer.audiences.edit().subscriptions;
+    for (topic, subscription) in current {
+        stored.entry(topic.clone()).or_insert(subscription.is_subscribed);
+    }
+}

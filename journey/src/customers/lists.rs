@@ -1,0 +1,214 @@
+//! Applies [list edits](ListEdit) to a customer's attributes.
+//!
+//! Each item follows the newest signal that names it or replaces the whole list, so the order in
+//! which signals arrive does not matter. A list that has never been edited is an ordinary attribute.
+
+use crate::customers::address::ADDRESS_NAMES;
+use crate::customers::contact::consent::is_consent_attribute;
+use crate::customers::customer::{Attribute, Customer};
+use crate::data::list::{ListEdit, TAGS_ATTRIBUTE, item_key, items_of, split_items};
+use crate::data::time::Time;
+use crate::data::value::Value;
+use crate::executions::event::Action;
+use crate::limits::MAX_LIST_ITEM_TIMES_PER_CUSTOMER;
+use crate::problem::shorten;
+use std::collections::{BTreeMap, BTreeSet};
+use xxhash_rust::xxh3::xxh3_64;
+
+const ITEM_HASH_MASK: u64 = 0xffff_ffff;
+const NEVER: Time = Time(i64::MIN);
+
+/// When the items of a customer's edited lists were last added or removed. A key's high half is a
+/// hash of the attribute's name. Its low half is a hash of the item, or 0 for the time at which the
+/// whole list was last replaced.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ListTimes(pub BTreeMap<u64, Time>);
+
+fn list_hash(name: &str) -> u64 {
+    xxh3_64(name.as_bytes()) & !ITEM_HASH_MASK
+}
+
+fn item_hash(name: &str, item: &str) -> u64 {
+    list_hash(name) | (xxh3_64(item_key(item).as_bytes()) & ITEM_HASH_MASK).max(1)
+}
+
+impl ListTimes {
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Keeps the later of each pair of times, and forgets the oldest beyond the limit.
+    pub(crate) fn merge(&mut self, other: &ListTimes) {
+        for (key, time) in &other.0 {
+            self.record(*key, *time);
+        }
+        if self.0.len() > MAX_LIST_ITEM_TIMES_PER_CUSTOMER {
+            let mut all = Vec::from_iter(std::mem::take(&mut self.0));
+            all.sort_by_key(|(_, time)| *time);
+            self.0.extend(all.into_iter().rev().take(MAX_LIST_ITEM_TIMES_PER_CUSTOMER));
+        }
+    }
+
+    fn record(&mut self, key: u64, time: Time) {
+        let known = self.0.entry(key).or_insert(time);
+        *known = time.max(*known);
+    }
+
+    fn of_list(&self, name: &str) -> impl Iterator<Item = Time> {
+        let first = list_hash(name);
+        self.0.range(first..=(first | ITEM_HASH_MASK)).map(|(_, time)| *time)
+    }
+
+    fn has_list(&self, name: &str) -> bool {
+        !self.is_empty() && self.of_list(name).next().is_some()
+    }
+
+    fn is_edited_after(&self, name: &str, item: &str, time: Time) -> bool {
+        self.0.get(&item_hash(name, item)).is_some_and(|edited| *edited > time)
+    }
+}
+
+/// What a signal or a merge does to an edited list.
+#[derive(Default)]
+pub(crate) struct ListUpdate {
+    /// `None` if the attribute stays as it is.
+    pub attribute: Option<Attribute>,
+    pub times: ListTimes,
+}
+
+impl Customer {
+    /// The customer's tags, even if they are stored as text.
+    pub fn tags(&self) -> Vec<String> {
+        self.attributes.get(TAGS_ATTRIBUTE).map(|tags| items_of(&tags.value)).unwrap_or_default()
+    }
+
+    /// The effect of a signal's `value` for an attribute; `None` if no list edit is involved.
+    pub(crate) fn list_update(
+        &self,
+        name: &str,
+        value: &Value,
+        occurred: Time,
+    ) -> Option<ListUpdate> {
+        let edit = ListEdit::from_value(value);
+        if edit.is_none() && !self.list_times.has_list(name) {
+            return None;
+        }
+        if occurred < self.list_replaced_at(name) {
+            return Some(ListUpdate::default());
+        }
+
+        let mut times = ListTimes::default();
+        let value = if let Some(edit) = edit {
+            times.record(list_hash(name), self.list_replaced_at(name));
+            for item in edit.add.iter().chain(&edit.remove) {
+                times.record(item_hash(name, item), occurred);
+            }
+            self.edited_list(name, edit, occurred)
+        } else {
+            times.record(list_hash(name), occurred);
+            Some(self.replaced_list(name, value, occurred))
+        };
+
+        let occurred = occurred.max(self.attribute_time(name));
+        Some(ListUpdate { attribute: value.map(|value| Attribute { value, occurred }), times })
+    }
+
+    /// The items of both customers in a merge; `None` if neither has edited this attribute.
+    pub(crate) fn united_list(&self, other: &Customer, name: &str) -> Option<ListUpdate> {
+        if !self.list_times.has_list(name) && !other.list_times.has_list(name) {
+            return None;
+        }
+        let mut times = ListTimes::default();
+        times
+            .record(list_hash(name), self.list_replaced_at(name).max(other.list_replaced_at(name)));
+
+        let value = distinct_list(self.list_elements(name), other.list_elements(name));
+        let occurred = self.attribute_time(name).max(other.attribute_time(name));
+        Some(ListUpdate { attribute: Some(Attribute { value, occurred }), times })
+    }
+
+    /// The list after an edit; `None` if there is no list and nothing to add.
+    fn edited_list(&self, name: &str, mut edit: ListEdit, occurred: Time) -> Option<Value> {
+        let is_current = |item: &String| !self.list_times.is_edited_after(name, item, occurred);
+        edit.remove.retain(is_current);
+        let removed = BTreeSet::from_iter(edit.remove.iter().map(|item| item_key(item)));
+        edit.add.retain(|item| is_current(item) && !removed.contains(&item_key(item)));
+        if edit.add.is_empty() && !self.attributes.contains_key(name) {
+            return None;
+        }
+
+        let mut kept = self.list_elements(name);
+        kept.retain(|element| !removed.contains(&item_key(&element.to_text())));
+        Some(distinct_list(kept, edit.add.into_iter().map(Value::String)))
+    }
+
+    /// A whole new value, with the edits that occurred after it but arrived before it.
+    fn replaced_list(&self, name: &str, value: &Value, occurred: Time) -> Value {
+        if self.list_times.of_list(name).all(|edited| edited <= occurred) {
+            return value.clone();
+        }
+        let is_edited_later =
+            |element: &Value| self.list_times.is_edited_after(name, &element.to_text(), occurred);
+
+        let mut given = elements_of(value);
+        given.retain(|element| !is_edited_later(element));
+        distinct_list(given, self.list_elements(name).into_iter().filter(is_edited_later))
+    }
+
+    /// When the whole list was last set. If that is forgotten, the oldest known edit stands in.
+    fn list_replaced_at(&self, name: &str) -> Time {
+        let recorded = self.list_times.0.get(&list_hash(name)).copied();
+        recorded
+            .or_else(|| self.list_times.of_list(name).min())
+            .unwrap_or_else(|| self.attribute_time(name))
+    }
+
+    fn attribute_time(&self, name: &str) -> Time {
+        self.attributes.get(name).map_or(NEVER, |known| known.occurred)
+    }
+
+    fn list_elements(&self, name: &str) -> Vec<Value> {
+        self.attributes.get(name).map(|known| elements_of(&known.value)).unwrap_or_default()
+    }
+}
+
+/// Like [`items_of`], but elements that are not text keep their types.
+fn elements_of(value: &Value) -> Vec<Value> {
+    match value {
+        Value::Null => Vec::new(),
+        Value::List(elements) => elements.clone(),
+        Value::String(text) => split_items(text).into_iter().map(Value::String).collect(),
+        other => vec![other.clone()],
+    }
+}
+
+/// Joins two lists, keeping the first spelling of each item.
+fn distinct_list(mut elements: Vec<Value>, more: impl IntoIterator<Item = Value>) -> Value {
+    let mut seen = BTreeSet::new();
+    elements.extend(more);
+    elements.retain(|element| seen.insert(item_key(&element.to_text())));
+    Value::List(elements)
+}
+
+/// Checks the name of an attribute in which a user wants to keep tags.
+///
+/// # Errors
+/// The name is blank, or the attribute holds an address or consent.
+pub fn check_list_attribute(name: &str) -> Result<(), String> {
+    if name.trim().is_empty() || ADDRESS_NAMES.contains(&name) || is_consent_attribute(name) {
+        return Err(format!("the attribute {:?} cannot hold tags; choose another", shorten(name)));
+    }
+    Ok(())
+}
+
+impl Action {
+    /// The signal attributes that carry out `add_tags` or `remove_tags`; `None` for other kinds.
+    pub fn tag_attributes(&self) -> Option<BTreeMap<String, Value>> {
+        let to_edit = self.kind.list_edit()?;
+        let fields = self.fields();
+        let name =
+            fields.get("attribute").map_or_else(|| TAGS_ATTRIBUTE.to_owned(), Value::to_text);
+        let tags = fields.get("tags").map(items_of).unwrap_or_default();
+        Some(BTreeMap::from([(name, to_edit(tags).to_value())]))
+    }
+}

@@ -1,0 +1,78 @@
+//! `has_tag`, and the conditions that should use it.
+
+use super::division::operands;
+use super::eval::{EvalResult, Evaluator, bool_value, budgeted_size};
+use super::functions::Function;
+use super::tree::{Node, Op, Root};
+use super::{EvalFailure, Expression};
+use crate::data::list::{TAGS_ATTRIBUTE, has_item, is_named_like_tags};
+use crate::data::value::Value;
+use std::collections::BTreeSet;
+
+impl<'a> Evaluator<'a> {
+    /// A missing list has no tags, so that `!has_tag("vip")` includes the untagged.
+    pub(super) fn eval_has_tag(&mut self, tag: &'a Node, list: &'a Node) -> EvalResult<'a> {
+        let tag = self.eval(tag)?;
+        if matches!(*tag, Value::List(_) | Value::Map(_)) {
+            return Err(EvalFailure::Error(format!(
+                "`has_tag` needs one tag, found {}",
+                tag.kind()
+            )));
+        }
+        let list = match self.eval(list) {
+            Err(EvalFailure::Unknown(_)) => return Ok(bool_value(false)),
+            list => list?,
+        };
+
+        self.charge(budgeted_size(&tag) + list.size() / 8)?;
+        Ok(bool_value(has_item(&list, &tag.to_text())))
+    }
+}
+
+impl Expression {
+    pub fn calls_has_tag(&self) -> bool {
+        self.mentions.has_tag
+    }
+
+    /// The customer attributes with tags that the expression searches with `contains` or `in`, which
+    /// go wrong if the tags are stored as text.
+    pub fn searched_tag_attributes(&self) -> BTreeSet<&str> {
+        let mut names = BTreeSet::new();
+        let mut pending = vec![&self.node];
+        while let Some(node) = pending.pop() {
+            names.extend(match node {
+                Node::Call(Function::Contains, arguments) => {
+                    arguments.first().and_then(tag_attribute)
+                }
+                Node::Binary(Op::In, sides) => tag_attribute(&sides[1]),
+                _ => None,
+            });
+            pending.extend(operands(node));
+        }
+        names
+    }
+}
+
+fn tag_attribute(node: &Node) -> Option<&str> {
+    match node {
+        Node::Call(Function::Lower | Function::Upper, arguments) => {
+            tag_attribute(arguments.first()?)
+        }
+        Node::Path(path) => match (path.root, path.fields.as_slice()) {
+            (Root::Customer, [name]) if is_named_like_tags(name) => Some(name),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+/// The message and advice for a [searched attribute](Expression::searched_tag_attributes) that holds
+/// text.
+pub fn tags_as_text_warning(attribute: &str) -> (String, String) {
+    let message = format!(
+        "`customer.{attribute}` is stored as text, in which `contains(\"vip\")` also finds non-vip, and `in` finds nothing"
+    );
+    let list =
+        if attribute == TAGS_ATTRIBUTE { String::new() } else { format!(", customer.{attribute}") };
+    (message, format!("use `has_tag(\"vip\"{list})`, which compares whole tags in any letter case"))
+}
