@@ -44,7 +44,7 @@ pub(super) struct Evaluator<'a> {
     pub(super) reading: GapAssumption,
     pub(super) rules: ParsingRules,
     /// Whether to coerce loosely typed data, as [`lenient`] describes.
-    is_lenient: bool,
+    pub(super) is_lenient: bool,
     reads_attributes: bool,
 }
 

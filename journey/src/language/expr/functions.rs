@@ -158,6 +158,12 @@ pub(super) fn call(
             }
         },
         (Function::ToText, [value]) => Value::String(value.to_text()),
+        // An error would make members leave their audience, and an upgrade must start no journey.
+        (Function::ToTime, [value @ Value::Int(_), ..])
+            if eval.is_lenient && reading::parse_compact_local_time(value).is_some() =>
+        {
+            to_timestamp(ParsingRules::Earlier, value, &eval.zone)?
+        }
         (Function::ToTime, [value]) => to_timestamp(eval.rules, value, &eval.zone)?,
         (Function::ToTime, [value, Value::String(zone)])
             if eval.rules == ParsingRules::Current || matches!(value, Value::String(_)) =>

@@ -46,14 +46,16 @@ pub(super) fn add(api: &ApiContext, space: &str, text: &str, checked: &mut Check
     }
 }
 
-/// A customer with the recent text attributes of a signal type.
+/// A customer with the recent text and number attributes of a signal type.
 fn example_customer(seen: &v1::SignalType) -> Customer {
     let mut customer = Customer::new(Identifier { name: "id".to_owned(), value: String::new() });
-    for field in seen.attributes.iter().filter(|field| field.kind == "text") {
-        let attribute = Attribute {
-            value: Value::String(field.example.clone()),
-            occurred: Time(field.last_seen),
+    for field in &seen.attributes {
+        let value = match (field.kind.as_str(), field.example.parse()) {
+            ("text", _) => Value::String(field.example.clone()),
+            ("number", Ok(number)) => Value::Int(number),
+            _ => continue,
         };
+        let attribute = Attribute { value, occurred: Time(field.last_seen) };
         customer.attributes.insert(field.path.clone(), attribute);
     }
     customer
