@@ -34,6 +34,12 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .boxed(".sojourn.stored.v1.CommandCause.left")
         .boxed(".sojourn.stored.v1.CustomerState.expired")
         .boxed(".sojourn.v1.Signal.json")
+        .boxed(".sojourn.v1.Signal.consent")
+        .boxed(".sojourn.stored.v1.CustomerChange.consent")
+        .boxed(".sojourn.stored.v1.CustomerState.consent")
+        .boxed(".sojourn.v1.CustomerConsent.evidence")
+        .boxed(".sojourn.v1.CustomerConsent.earlier_consent")
+        .boxed(".sojourn.v1.TopicChoice.evidence")
         .codec_path("crate::codec::NamingCodec")
         .compile_fds_with_config(set, config)?;
     Ok(())

@@ -285,6 +285,9 @@ pub enum Feature {
     ListOptions,
     /// `rank` in hook documents.
     HookRanks,
+    /// The evidence of consent and the sign-ups in customer records, and `subscribe:` without a
+    /// topic.
+    ConsentEvidence,
     /// `person.protect_addresses` in hook documents.
     ProtectedAddresses,
     /// Soft bounces, blocks and drops in message records.
@@ -463,6 +466,7 @@ impl Feature {
             Feature::ProtectedAddresses => (11, "`protect_addresses` in a hook document"),
             Feature::DeliveryFailures => (11, "`delivery` or `suppress_after` in a hook document"),
             Feature::HookRanks => (11, "`rank` in a hook document"),
+            Feature::ConsentEvidence => (11, "a `subscribe:` link without a topic"),
             Feature::CompleteForms => (11, "this form setting"),
         }
     }

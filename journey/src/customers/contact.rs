@@ -7,7 +7,11 @@ mod membership;
 pub mod message;
 pub mod queue;
 pub mod reader;
+pub mod request;
 pub mod screen;
+pub mod sign_up;
+pub mod state;
+pub mod statement;
 pub mod topic;
 pub mod unconfirmed;
 

@@ -2,7 +2,8 @@
 
 use crate::data::id_text::IdText;
 use crate::data::signal::{
-    FEEDBACK, FEEDBACK_SOURCE, IMPORT_SOURCE, IMPORTED, Identifier, Signal, TAGGED, TAGGED_SOURCE,
+    CONFIRMATION_REQUESTED, FEEDBACK, FEEDBACK_SOURCE, IMPORT_SOURCE, IMPORTED, Identifier, Signal,
+    TAGGED, TAGGED_SOURCE,
 };
 use crate::limits;
 use crate::problem::shorten;
@@ -256,7 +257,10 @@ impl Signal {
         let application = self.kind.split('.').next().unwrap_or_default();
         let is_own = matches!(
             (self.kind.as_str(), self.source.as_str()),
-            (IMPORTED, IMPORT_SOURCE) | (FEEDBACK, FEEDBACK_SOURCE) | (TAGGED, TAGGED_SOURCE)
+            (IMPORTED, IMPORT_SOURCE)
+                | (CONFIRMATION_REQUESTED, "sojourn")
+                | (FEEDBACK, FEEDBACK_SOURCE)
+                | (TAGGED, TAGGED_SOURCE)
         );
         if limits::RESERVED_APPLICATIONS.contains(&application) && !is_own {
             wrong.push((

@@ -58,3 +58,6 @@ pub const TAGGED_SOURCE: &str = "sojourn";
 pub const FEEDBACK: &str = "customer.email_feedback";
 /// The only source that may use [`FEEDBACK`].
 pub const FEEDBACK_SOURCE: &str = "email-provider";
+/// The type of the signal that records a request to confirm a sign-up, just before it is emailed.
+/// No journey receives it.
+pub const CONFIRMATION_REQUESTED: &str = "customer.confirmation_requested";

@@ -2,7 +2,7 @@
 //!
 //! An opt-out is sticky. Applications copy `unsubscribed: false` from records that never heard of
 //! the opt-out, so only a signal of type [`SUBSCRIBED_SIGNAL`], which states the customer's
-//! explicit consent, lifts it.
+//! explicit consent, or a confirmed [sign-up](super::sign_up) lifts it.
 
 use crate::customers::customer::{Attribute, Customer, CustomerChange};
 use crate::data::signal::Signal;
@@ -18,6 +18,9 @@ pub const RESUBSCRIBED_AT: &str = "resubscribed_at";
 pub const UNSUBSCRIBED_SIGNAL: &str = "email.unsubscribed";
 /// The signal type that records explicit consent.
 pub const SUBSCRIBED_SIGNAL: &str = "email.subscribed";
+/// The signal type that reports the press of the button behind a `subscribe:` link. The type alone
+/// gives no consent; its [statement](super::statement) does.
+pub const CONFIRMED_SIGNAL: &str = "email.subscription.confirmed";
 /// The signal type that reports a change of topics.
 pub const PREFERENCES_CHANGED_SIGNAL: &str = "email.preferences.changed";
 /// The time assumed for consent that was recorded while the clock was wrong, if no better lower
@@ -56,7 +59,7 @@ fn parse_flag(value: &Value) -> OptOutFlag {
 }
 
 /// Whether `name` is `unsubscribed`. Ignores case, because column headings and CRM fields vary.
-fn is_opt_out_attribute(name: &str) -> bool {
+pub(super) fn is_opt_out_attribute(name: &str) -> bool {
     name.eq_ignore_ascii_case(UNSUBSCRIBED)
 }
 

@@ -25,18 +25,34 @@ pub const PREFERENCES_URL: &str = "preferences:";
 /// follows it.
 const SUBSCRIBE_URL_PREFIX: &str = "subscribe:";
 
-/// The topic of a `subscribe:TOPIC` URL.
+/// The topic of a `subscribe:TOPIC` URL. It is empty for `subscribe:`, which stands for the topics
+/// of the reader's sign-up.
 pub fn subscribe_topic(url: &str) -> Option<&str> {
     url.strip_prefix(SUBSCRIBE_URL_PREFIX)
-        .filter(|topic| crate::language::definition::is_slug(topic))
+        .filter(|topic| topic.is_empty() || crate::language::definition::is_slug(topic))
 }
 
-/// The topics of the `subscribe:` links in plain text, Markdown or HTML.
+/// Whether plain text, Markdown or HTML has a `subscribe:` link, with or without a topic.
+pub fn has_subscribe_link(source: &str) -> bool {
+    !subscribe_links(source).is_empty()
+}
+
+/// The [topic](subscribe_topic) of each `subscribe:` link in plain text, Markdown or HTML.
+pub fn subscribe_links(source: &str) -> std::collections::BTreeSet<&str> {
+    let mut topics = subscribe_topics(source);
+    if has_link_to(source, SUBSCRIBE_URL_PREFIX) {
+        topics.insert("");
+    }
+    topics
+}
+
+/// The topics that the `subscribe:` links in plain text, Markdown or HTML name.
 pub fn subscribe_topics(source: &str) -> std::collections::BTreeSet<&str> {
     source
         .split(['(', ')', '<', '>', '"', '\'', '=', '\r', '\n'])
         .skip(1)
         .filter_map(|url| subscribe_topic(url.rsplit("]: ").next()?))
+        .filter(|topic| !topic.is_empty())
         .collect()
 }
 
@@ -49,10 +65,14 @@ pub fn has_unsubscribe_link(html: &str) -> bool {
 
 /// Whether plain text, Markdown or HTML has a link to [`PREFERENCES_URL`].
 pub fn has_preferences_link(source: &str) -> bool {
+    has_link_to(source, PREFERENCES_URL)
+}
+
+fn has_link_to(source: &str, url: &str) -> bool {
     let mut found = source
-        .match_indices(PREFERENCES_URL)
+        .match_indices(url)
         .filter(|(at, _)| {
-            let after = source[at + PREFERENCES_URL.len()..].trim_start_matches(' ');
+            let after = source[at + url.len()..].trim_start_matches(' ');
             after.is_empty() || after.starts_with([')', '>', '"', '\'', '\r', '\n'])
         })
         .map(|(at, _)| &source[..at]);

@@ -2,29 +2,49 @@
 //! messages that they may get.
 
 use super::consent::{PREFERENCES_CHANGED_SIGNAL, SUBSCRIBED_SIGNAL};
+use super::statement::{ConsentStatement, StatedSignal};
 use crate::customers::customer::{Attribute, Customer};
+use crate::customers::notice;
+use crate::customers::plan::Catalog;
 use crate::data::signal::{IMPORTED, Signal};
 use crate::data::time::Time;
 use crate::data::value::Value;
 use crate::executions::execution::Execution;
+use crate::feature::Feature;
 
 /// The attribute that is true from when a form creates a customer until a signal
 /// [confirms](confirms_sign_up) them.
-const FORM_ONLY_ATTRIBUTE: &str = "only_from_form";
+pub(super) const FORM_ONLY_ATTRIBUTE: &str = "only_from_form";
+/// The sources of the signals that Sojourn sends, on its own or for an operator.
+const OWN_SIGNAL_SOURCES: [&str; 3] = ["sojourn", "batch", "audience"];
+/// Parts of the signal types with which providers report what became of a message.
+const MESSAGE_EVENT_STEMS: &str = "mail message sendgrid postmark sparkpost mandrill brevo send \
+    deliver defer bounce drop reject open click spam complain unsub suppress";
 
 /// The `address_time` that marks a signal from a public form, where anyone can enter someone else's
 /// address.
 pub const UNVERIFIED_ADDRESS_TIME: Time = Time(-1);
 
-fn is_marked_form_only(customer: &Customer) -> bool {
-    let mark = customer.attributes.get(FORM_ONLY_ATTRIBUTE);
-    mark.is_some_and(|mark| mark.value == Value::Bool(true))
+/// When a form created the customer, unless a signal has confirmed them since.
+pub(crate) fn marked_at(customer: &Customer) -> Option<Time> {
+    let mark = customer.attributes.get(FORM_ONLY_ATTRIBUTE)?;
+    (mark.value == Value::Bool(true)).then_some(mark.occurred)
+}
+
+/// The attribute that confirms a customer whom a form created.
+pub(super) fn cleared_mark(occurred: Time) -> (String, Attribute) {
+    (FORM_ONLY_ATTRIBUTE.to_owned(), Attribute { value: Value::Bool(false), occurred })
+}
+
+/// Whether the attributes of a record or of a change confirm a customer whom a form created.
+pub fn has_cleared_mark(attributes: &std::collections::BTreeMap<String, Attribute>) -> bool {
+    attributes.get(FORM_ONLY_ATTRIBUTE).is_some_and(|mark| mark.value != Value::Bool(true))
 }
 
 /// Whether the customer is known only from a public form. A second identifier, as after a merge,
 /// shows that an application knows them too.
-fn is_unconfirmed(customer: &Customer) -> bool {
-    is_marked_form_only(customer) && customer.identifiers.len() == 1
+pub fn is_unconfirmed(customer: &Customer) -> bool {
+    marked_at(customer).is_some() && customer.identifiers.len() == 1
 }
 
 /// Whether to skip a message that is neither required nor internal. A customer who has not
@@ -53,20 +73,39 @@ fn confirms_sign_up(signal: &Signal) -> bool {
     }
 }
 
+/// Whether a signal, such as an order, would have made a stranger a customer. Having filled in a
+/// form must not leave someone with fewer messages than that stranger.
+fn is_customer_activity(catalog: &dyn Catalog, signal: &Signal) -> bool {
+    let kind = signal.kind.to_ascii_lowercase();
+    let is_message_event = MESSAGE_EVENT_STEMS.split(' ').any(|stem| kind.contains(stem));
+    let is_used = !catalog.listening(&signal.kind).is_empty()
+        || catalog.audiences().uses_signal_type(&signal.kind);
+    is_used
+        && !is_message_event
+        && !notice::is_internal(&signal.kind)
+        && !OWN_SIGNAL_SOURCES.contains(&signal.source.as_str())
+}
+
 /// The new value of the `only_from_form` attribute, if a signal changes it. Only the submission
 /// that creates a customer sets it.
 pub(crate) fn form_only_change(
+    catalog: &dyn Catalog,
     customer: &Customer,
     exists: bool,
-    signal: &Signal,
+    (signal, statement): StatedSignal<'_>,
     occurred: Time,
+    level: u32,
 ) -> Option<(String, Attribute)> {
-    let is_form = is_submission(signal);
-    let changes = if is_form {
-        !exists && !confirms_sign_up(signal)
-    } else {
-        is_marked_form_only(customer) && confirms_sign_up(signal)
-    };
-    let value = Value::Bool(is_form);
-    changes.then(|| (FORM_ONLY_ATTRIBUTE.to_owned(), Attribute { value, occurred }))
+    if is_submission(signal) {
+        let mark = Attribute { value: Value::Bool(true), occurred };
+        let creates = !exists && !confirms_sign_up(signal);
+        return creates.then(|| (FORM_ONLY_ATTRIBUTE.to_owned(), mark));
+    }
+    if marked_at(customer).is_none() || statement.is_some_and(ConsentStatement::is_undecided) {
+        return None;
+    }
+
+    let is_active =
+        Feature::ConsentEvidence.is_available_at(level) && is_customer_activity(catalog, signal);
+    (is_active || confirms_sign_up(signal)).then(|| cleared_mark(occurred))
 }

@@ -1,0 +1,170 @@
+//! Requests to confirm: the emails with a `subscribe:` link that a form's submission causes.
+//!
+//! The first request for a sign-up reaches even someone who has opted out. Each request is recorded
+//! in the customer's turn before it is sent, which keeps them a day apart on any node.
+
+use super::EMAIL_CHANNEL;
+use super::message::subscribe_links;
+use super::reader::strip_display_name;
+use super::sign_up::SignUp;
+use super::state::ConsentRecord;
+use crate::customers::customer::Customer;
+use crate::data::time::{Span, Time};
+use crate::executions::decide::AttemptResult;
+use crate::executions::event;
+use crate::executions::execution::{Execution, PendingAction};
+use crate::language::action_kind::Destination;
+use crate::language::compiled::{Action, CompiledJourney};
+
+const MIN_REQUEST_INTERVAL: Span = Span::from_seconds(86_400);
+/// How long after a submission its first request can pass an opt-out.
+const MAX_FIRST_REQUEST_DELAY: Span = Span::from_seconds(7 * 86_400);
+
+/// Gives the text of the template with a name, in all of its languages.
+pub type TemplateText<'a> = &'a dyn Fn(&str) -> String;
+
+/// An email that asks the customer to confirm a sign-up.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ConfirmationRequest {
+    /// Identifies the sign-up.
+    pub submitted_at: Time,
+    /// Identifies the email among the customer's messages, also after a merge.
+    pub message: String,
+    /// The topics that the email's links name.
+    pub topics: Vec<String>,
+}
+
+/// A request that was cleared for sending.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SentRequest {
+    pub message: String,
+    pub form: String,
+    pub at: Time,
+}
+
+/// A pending message, which may be a request.
+pub struct RequestCandidate<'a> {
+    pub customer: &'a Customer,
+    pub execution: &'a Execution,
+    pub version: &'a CompiledJourney,
+    pub defined: &'a Action,
+    pub owed: &'a PendingAction,
+    /// The message's current recipient.
+    pub to: &'a str,
+}
+
+/// Whether `to` is the address at which the customer gets email today.
+pub fn is_current_address(to: &str, customer: &Customer) -> bool {
+    let bare = |address: &str| strip_display_name(address).to_lowercase();
+    customer.address(EMAIL_CHANNEL).is_some_and(|own| bare(&own) == bare(to))
+}
+
+impl RequestCandidate<'_> {
+    /// The request that the message makes; `None` for any other message.
+    ///
+    /// # Errors
+    /// The message has a link to confirm a sign-up, but none is open.
+    pub fn request(
+        &self,
+        template_text: TemplateText<'_>,
+    ) -> Result<Option<ConfirmationRequest>, &'static str> {
+        let RequestCandidate { customer, execution, version, defined, owed, to } = *self;
+        let may_ask = customer.consent.is_some()
+            && execution.is_from_form()
+            && defined.kind.goes_to(Destination::Relay)
+            && defined.options.topic.is_none()
+            && is_current_address(to, customer);
+        if !may_ask {
+            return Ok(None);
+        }
+
+        let text = email_text(&owed.action, template_text);
+        let mut topics = subscribe_links(&text);
+        if topics.is_empty() {
+            return Ok(None);
+        }
+        let needs_sign_up = topics.remove("");
+
+        // A submission that arrived while the email waited may be someone else's.
+        let own = || customer.open_sign_ups().filter(|s| version.starts_on(&s.signal_type));
+        let cause = own().rfind(|s| owed.decided.is_none_or(|decided| s.submitted_at <= decided));
+        match cause.or_else(|| own().next()) {
+            Some(sign_up) => Ok(Some(ConfirmationRequest {
+                submitted_at: sign_up.submitted_at,
+                message: format!(
+                    "{}/{}/{}/{}",
+                    execution.journey,
+                    execution.public_run(),
+                    execution.started.at.0,
+                    owed.number
+                ),
+                topics: topics.into_iter().map(str::to_owned).collect(),
+            })),
+            None if needs_sign_up => Err("no sign-up is waiting for confirmation"),
+            None => Ok(None),
+        }
+    }
+}
+
+/// An email's own text, without its layout.
+fn email_text(action: &event::Action, template_text: TemplateText<'_>) -> String {
+    let fields = action.fields();
+    let text_of = |key: &str| fields.get(key).map(crate::data::value::Value::to_text);
+    match text_of("template") {
+        Some(name) => template_text(&name),
+        None => ["text", "html"].map(|key| text_of(key).unwrap_or_default()).join("\n"),
+    }
+}
+
+impl ConfirmationRequest {
+    /// The sign-up for which this request passes an earlier opt-out. A reminder passes none.
+    pub(super) fn as_first_for<'a>(&self, customer: &'a Customer, now: Time) -> Option<&'a SignUp> {
+        customer.open_sign_up(self.submitted_at).filter(|sign_up| {
+            sign_up.first_request.as_ref().is_none_or(|first| *first == self.message)
+                && now.since(sign_up.submitted_at) <= MAX_FIRST_REQUEST_DELAY
+        })
+    }
+}
+
+impl ConsentRecord {
+    /// Checks that no other request was sent in the last 24 hours.
+    ///
+    /// # Errors
+    /// The result to record instead of sending. Another form's request waits, because the link that
+    /// the customer already has does not confirm it.
+    pub fn check_request_interval(
+        &self,
+        request: &ConfirmationRequest,
+        now: Time,
+    ) -> Result<(), AttemptResult> {
+        let Some(last) = &self.last_request else { return Ok(()) };
+        let next = last.at.plus(MIN_REQUEST_INTERVAL);
+        if last.message == request.message || next <= now {
+            return Ok(());
+        }
+
+        let reason = "the address has had a request to confirm in the last 24 hours".to_owned();
+        let is_for_other_form = |sign_up: &SignUp| {
+            sign_up.submitted_at == request.submitted_at && sign_up.form != last.form
+        };
+        if self.sign_ups.iter().any(is_for_other_form) {
+            Err(AttemptResult::Deferred { error: reason, next })
+        } else {
+            Err(AttemptResult::Skipped { reason })
+        }
+    }
+
+    /// Records a request, unless another has taken the day's place.
+    pub(crate) fn add_request(&mut self, request: &ConfirmationRequest, at: Time) {
+        let is_allowed = self.check_request_interval(request, at).is_ok();
+        let found = self.sign_ups.iter_mut().find(|s| s.submitted_at == request.submitted_at);
+        let Some(sign_up) = found.filter(|_| is_allowed) else { return };
+
+        let message = request.message.clone();
+        sign_up.first_request.get_or_insert_with(|| message.clone());
+        if !sign_up.double_opt_in {
+            sign_up.topics.clone_from(&request.topics);
+        }
+        self.last_request = Some(SentRequest { message, form: sign_up.form.clone(), at });
+    }
+}

@@ -1,0 +1,122 @@
+//! Combines two accounts of a customer's consent, in a merge or a restore.
+
+use super::{ConsentEvidence, ConsentRecord, ConsentState};
+use crate::customers::contact::consent::{
+    UNSUBSCRIBED, is_consent_attribute, resubscribed_at, unsubscribed_at,
+};
+use crate::customers::contact::sign_up::subscription_change;
+use crate::customers::contact::{EMAIL_CHANNEL, unconfirmed};
+use crate::customers::customer::{Attribute, Customer, CustomerChange};
+use crate::data::value::Value;
+use std::sync::Arc;
+
+/// Whether `theirs` replaces `ours`. An opt-out wins a tie.
+fn is_newer(theirs: &ConsentEvidence, ours: Option<&ConsentEvidence>) -> bool {
+    ours.is_none_or(|ours| (theirs.at, theirs.state) > (ours.at, ours.state))
+}
+
+/// Whether `subscriber` has explicitly consented at the address for which `undecided` only lacks an
+/// answer.
+fn answers_for(subscriber: &Customer, undecided: &Customer) -> bool {
+    let address = |customer: &Customer| Some(customer.address(EMAIL_CHANNEL)?.to_lowercase());
+    undecided.opted_out_at().is_none()
+        && unsubscribed_at(subscriber).is_none()
+        && resubscribed_at(subscriber).is_some()
+        && address(subscriber).is_some_and(|own| Some(own) == address(undecided))
+}
+
+impl ConsentRecord {
+    fn add_newer_evidence(&mut self, other: &ConsentRecord) {
+        if let Some(theirs) = other.overall.clone().filter(|e| is_newer(e, self.overall.as_ref())) {
+            self.set_overall(theirs);
+        }
+        if let Some(theirs) = &other.earlier_consent
+            && is_newer(theirs, self.earlier_consent.as_ref())
+        {
+            self.earlier_consent = Some(theirs.clone());
+        }
+        for (topic, theirs) in &other.topics {
+            if is_newer(theirs, self.topics.get(topic)) {
+                self.topics.insert(topic.clone(), theirs.clone());
+            }
+        }
+    }
+}
+
+impl Customer {
+    /// Settles the consent of a customer whose attributes have been merged from two `sides`. A side
+    /// that may not be contacted wins, and a refusal wins over a missing answer.
+    pub(crate) fn merge_consent(&mut self, sides: [&Customer; 2]) {
+        let [ours, theirs] = sides;
+        let strictest = [(ours, theirs), (theirs, ours)]
+            .into_iter()
+            .filter(|(side, other)| unsubscribed_at(side).is_some() && !answers_for(other, side))
+            .map(|(side, _)| side)
+            .max_by_key(|side| (side.opted_out_at(), unsubscribed_at(side)));
+
+        if let Some(since) = unsubscribed_at(ours).max(unsubscribed_at(theirs)) {
+            let newest = self.attributes.get(UNSUBSCRIBED);
+            let occurred = newest.map_or(since, |newest| newest.occurred.max(since));
+            let value = Value::Bool(strictest.is_some());
+            self.attributes.insert(UNSUBSCRIBED.to_owned(), Attribute { value, occurred });
+        }
+        if sides.iter().all(|side| side.consent.is_none()) {
+            return;
+        }
+
+        let records = sides.map(Customer::consent_record);
+        let mut record = ours.consent_record().clone();
+        record.add_newer_evidence(theirs.consent_record());
+        record.overall = records
+            .iter()
+            .filter_map(|side| side.overall.clone())
+            .filter(|evidence| evidence.state == ConsentState::Subscribed)
+            .max_by_key(|evidence| (evidence.submitted_at, evidence.at));
+        if let Some(side) = strictest {
+            let evidence = match side.opted_out_at() {
+                Some(_) => side.consent_evidence(),
+                // A missing answer must stay as recent as the attribute that it explains.
+                None => (side.consent_record().overall.clone().zip(unsubscribed_at(self)))
+                    .map(|(evidence, at)| ConsentEvidence { at, ..evidence }),
+            };
+            record.set_overall(evidence.unwrap_or_default());
+        }
+
+        for sign_up in theirs.open_sign_ups() {
+            record.add_sign_up(sign_up.clone());
+        }
+        let requests = records.iter().filter_map(|side| side.last_request.clone());
+        record.last_request = requests.max_by_key(|request| request.at);
+        self.consent = Some(Arc::new(record));
+    }
+
+    /// The change that adds the consent log's evidence to a restored record, and completes the
+    /// sign-ups that were confirmed after the backup. Opt-outs and consent are restored separately.
+    pub fn change_from_logged_evidence(
+        &self,
+        logged: &ConsentRecord,
+        is_confirmed: bool,
+    ) -> CustomerChange {
+        let mut change = CustomerChange::default();
+        let mut record = self.consent_record().clone();
+        let mut logged = logged.clone();
+        for evidence in logged.all_evidence_mut() {
+            let mut sign_ups = self.consent_record().sign_ups.iter();
+            let Some(sign_up) = sign_ups.find(|s| Some(s.submitted_at) == evidence.submitted_at)
+            else {
+                continue;
+            };
+            evidence.submitted_ip.clone_from(&sign_up.ip);
+            let stored = subscription_change(self, Some(sign_up), evidence.at).attributes;
+            change.attributes.extend(stored.into_iter().filter(|(n, _)| !is_consent_attribute(n)));
+            record.close_sign_ups(&sign_up.form);
+        }
+
+        record.add_newer_evidence(&logged);
+        if is_confirmed {
+            change.attributes.extend(unconfirmed::marked_at(self).map(unconfirmed::cleared_mark));
+        }
+        change.consent = (record != *self.consent_record()).then(|| Arc::new(record));
+        change
+    }
+}

@@ -1,0 +1,189 @@
+//! What the server's own routes state about the consent behind a signal, and how a turn records it.
+//!
+//! A statement travels beside its signal, so journeys cannot read one and applications cannot make
+//! one.
+
+use super::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED, opts_out, resubscribed_at, unsubscribed_at};
+use super::request::ConfirmationRequest;
+use super::sign_up::{SignUp, subscription_change};
+use super::state::{ConsentEvidence, ConsentRecord, ConsentSource, ConsentState};
+use super::unconfirmed;
+use crate::customers::customer::{Customer, CustomerChange};
+use crate::data::signal::Signal;
+use crate::data::time::Time;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// A signal, with the statement that accompanies it.
+pub type StatedSignal<'a> = (&'a Signal, Option<&'a ConsentStatement>);
+
+#[derive(Clone, Debug, PartialEq)]
+pub enum ConsentStatement {
+    Submission(Submission),
+    Request(ConfirmationRequest),
+    Confirmation(Confirmation),
+    Answers(ConsentAnswers),
+}
+
+/// The signal is a submission of a public form. [`SignUp`] describes the fields.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Submission {
+    pub form: String,
+    pub wording: String,
+    pub ip: String,
+    pub topics: Vec<String>,
+    pub double_opt_in: bool,
+}
+
+/// The customer has pressed the button behind a `subscribe:` link.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Confirmation {
+    /// The sign-up that the link was sent for, if any.
+    pub submitted_at: Option<Time>,
+    pub form: String,
+    pub ip: String,
+    pub topics: BTreeMap<String, ConsentState>,
+}
+
+/// A list, an operator or a reader has stated choices. The signal's type or attributes carry out an
+/// overall choice, and the suppression list those of topics.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct ConsentAnswers {
+    pub source: ConsentSource,
+    pub actor: String,
+    /// A list's answer, if it has one.
+    pub overall: ConsentState,
+    pub topics: BTreeMap<String, ConsentState>,
+}
+
+impl ConsentStatement {
+    /// Whether a list says that the person's consent is blank or pending.
+    pub(super) fn is_undecided(&self) -> bool {
+        matches!(self, ConsentStatement::Answers(answers) if answers.overall.is_undecided())
+    }
+}
+
+/// Adds the effect of a statement, and the evidence of any choice, to the signal's own `change`.
+pub(crate) fn record_consent(
+    customer: &Customer,
+    (signal, statement): StatedSignal<'_>,
+    occurred: Time,
+    change: &mut CustomerChange,
+) {
+    if statement.is_none() && !change.attributes.contains_key(RESUBSCRIBED_AT) && !opts_out(signal)
+    {
+        return;
+    }
+
+    let record = customer.consent_record().clone();
+    let mut update = ConsentUpdate { customer, signal, occurred, change, record };
+    update.record.sign_ups.retain(|sign_up| customer.open_sign_up(sign_up.submitted_at).is_some());
+    match statement {
+        Some(ConsentStatement::Submission(submission)) => {
+            update.record.add_sign_up(SignUp::new(submission, signal, occurred));
+        }
+        Some(ConsentStatement::Request(request)) => update.record.add_request(request, occurred),
+        Some(ConsentStatement::Confirmation(confirmation)) => update.confirm(confirmation),
+        Some(ConsentStatement::Answers(answers)) => update.add_answers(answers),
+        None => update.add_answers(&ConsentAnswers {
+            source: ConsentSource::Signal,
+            actor: signal.source.clone(),
+            ..ConsentAnswers::default()
+        }),
+    }
+
+    if update.record != *customer.consent_record() {
+        update.change.consent = Some(Arc::new(update.record));
+    }
+}
+
+struct ConsentUpdate<'a> {
+    /// The customer before the signal.
+    customer: &'a Customer,
+    signal: &'a Signal,
+    occurred: Time,
+    change: &'a mut CustomerChange,
+    record: ConsentRecord,
+}
+
+impl ConsentUpdate<'_> {
+    fn confirm(&mut self, confirmation: &Confirmation) {
+        let customer = self.customer;
+        let sign_up = confirmation.submitted_at.and_then(|at| customer.open_sign_up(at));
+        if sign_up.is_none() && customer.opted_out_at().is_some() {
+            return;
+        }
+
+        // A blank answer may have been imported while the button's request was on its way.
+        let at = unsubscribed_at(customer).map_or(self.occurred, |since| since.max(self.occurred));
+        *self.change = subscription_change(customer, sign_up, at);
+        if unconfirmed::marked_at(customer).is_some() {
+            self.change.attributes.extend([unconfirmed::cleared_mark(at)]);
+        }
+
+        let is_from_form = confirmation.submitted_at.is_some();
+        let evidence = ConsentEvidence {
+            state: ConsentState::Subscribed,
+            source: if is_from_form { ConsentSource::Form } else { ConsentSource::Link },
+            at,
+            form: confirmation.form.clone(),
+            submitted_at: confirmation.submitted_at,
+            confirmed_ip: confirmation.ip.clone(),
+            ..sign_up.map(SignUp::evidence).unwrap_or_default()
+        };
+        for (topic, state) in &confirmation.topics {
+            // The topics that stay off rest on the opt-out that is being lifted.
+            let reason = match state {
+                ConsentState::Subscribed => Some(evidence.clone()),
+                _ => customer.consent_evidence().filter(|earlier| earlier.state == *state),
+            };
+            self.record.topics.extend(reason.map(|reason| (topic.clone(), reason)));
+        }
+        self.record.set_overall(evidence);
+        self.record.close_sign_ups(&confirmation.form);
+    }
+
+    fn add_answers(&mut self, answers: &ConsentAnswers) {
+        let evidence = |state, at| ConsentEvidence {
+            state,
+            source: answers.source,
+            at,
+            actor: answers.actor.clone(),
+            ..ConsentEvidence::default()
+        };
+
+        if let Some(state) = self.new_overall_state(answers.overall) {
+            let flag = self.change.attributes.get(UNSUBSCRIBED);
+            let at = flag.map_or(self.occurred, |flag| flag.occurred);
+            self.record.set_overall(evidence(state, at));
+            if state == ConsentState::OptedOut {
+                self.record.sign_ups.retain(|sign_up| sign_up.submitted_at > at);
+            }
+        }
+
+        for (topic, &state) in &answers.topics {
+            let known = self.record.topics.get(topic);
+            if known.is_none_or(|known| known.state != state && !state.is_undecided()) {
+                self.record.topics.insert(topic.clone(), evidence(state, self.occurred));
+            }
+        }
+    }
+
+    /// The state that the signal and a list's `answer` lead to. Repeating a choice keeps its first
+    /// evidence, so an application that echoes a subscription does not replace the form's.
+    fn new_overall_state(&self, answer: ConsentState) -> Option<ConsentState> {
+        let before = self.customer.consent_state();
+        let was_stopped = unsubscribed_at(self.customer).is_some();
+        let stops = opts_out(self.signal) && resubscribed_at(self.customer) <= Some(self.occurred);
+
+        if answer.is_undecided() {
+            (stops && before != ConsentState::OptedOut).then_some(answer)
+        } else if stops || (was_stopped && answer == ConsentState::OptedOut) {
+            (before != ConsentState::OptedOut).then_some(ConsentState::OptedOut)
+        } else {
+            let consents = self.change.attributes.contains_key(RESUBSCRIBED_AT)
+                || (!was_stopped && answer == ConsentState::Subscribed);
+            (consents && before != ConsentState::Subscribed).then_some(ConsentState::Subscribed)
+        }
+    }
+}
