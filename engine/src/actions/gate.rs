@@ -34,7 +34,7 @@ use sojourn_journey::executions::event::Action;
 use sojourn_journey::executions::execution::{Execution, PendingAction};
 use sojourn_journey::language::action_kind::Destination;
 use sojourn_journey::language::compiled;
-use sojourn_proto::v1::{ConsentListing, Suppression, SuppressionReason};
+use sojourn_proto::v1::{AddSuppressionsRequest, ConsentListing, Suppression, SuppressionReason};
 
 /// How long a message waits when the check cannot be completed.
 const RECHECK_DELAY: Span = Span::from_seconds(1);
@@ -64,6 +64,14 @@ pub trait Authority: Send + Sync {
         workspace: &'a str,
         entry: Suppression,
     ) -> BoxFuture<'a, Result<(), String>>;
+
+    /// Adds the choices of topics in an imported list, as entries of the suppression list.
+    fn add_topic_choices(
+        &self,
+        _request: AddSuppressionsRequest,
+    ) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(async { Err("this node cannot import topics".to_owned()) })
+    }
 
     /// Removes an entry, unless it has been renewed since it was read.
     fn lift<'a>(

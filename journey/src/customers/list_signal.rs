@@ -3,14 +3,21 @@
 
 use crate::customers::audience::joined_signal_type;
 use crate::customers::broadcast::ENROLLED_SIGNAL_TYPE;
-use crate::data::signal::Signal;
+use crate::customers::customer::Customer;
+use crate::data::signal::{Identifier, Signal};
+use crate::data::time::Time;
+use crate::data::value::Value;
+use crate::executions::decide::Moment;
+use crate::executions::enter::{self, ExecutionStart};
+use crate::executions::event::EventKind;
 use crate::language::compiled::{
     Action, CompiledEntry, CompiledJourney, Trigger, Variable, VariableKind,
 };
 use crate::language::expr::Expression;
 use crate::language::lint::templates;
+use crate::language::place::Part;
 use crate::language::template::Template;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The data field in which an audience's enrolment gives the audience's name.
 pub const AUDIENCE_FIELD: &str = "audience";
@@ -77,6 +84,56 @@ impl ListSignal<'_> {
             ListSignal::ToEnrolled(own) => kind == own,
         };
         variable.on.is_empty() || variable.on.iter().any(stands_for)
+    }
+}
+
+/// Checks the data of an audience's enrolment against the journey's variables, by starting an
+/// execution for a blank customer.
+///
+/// # Errors
+/// A variable cannot take its value, so that every member would get an incident.
+pub fn check_shared_data(
+    journey: &CompiledJourney,
+    data: &BTreeMap<String, Value>,
+    now: Time,
+) -> Result<(), String> {
+    let customer = Customer::new(Identifier::new("id", "example")?);
+    let signal = stand_in_signal(ENROLLED_SIGNAL_TYPE.to_owned(), &customer, data);
+    let start = ExecutionStart { version: 1, instance: None, run: 1, stage: 0 };
+    let depends_only_on_data = |variable: &&Variable| {
+        enrolment_sets_variable(journey, variable, &signal)
+            && !variable.from.iter().any(|from| from.reads_builtin("customer"))
+    };
+    let variables = journey.variables.iter().filter(depends_only_on_data);
+    let places = Vec::from_iter(variables.map(|one| Part::Variable(&one.name).place_in(None)));
+
+    for event in enter::start(journey, start, &customer, &signal, Moment::now(now)) {
+        if let EventKind::Incident { place, message, .. } = event.what
+            && places.contains(&place)
+        {
+            return Err(message);
+        }
+    }
+    Ok(())
+}
+
+/// A signal with an enrolment's data, which is only evaluated and never recorded.
+pub(crate) fn stand_in_signal(
+    kind: String,
+    customer: &Customer,
+    data: &BTreeMap<String, Value>,
+) -> Signal {
+    Signal {
+        id: String::new(),
+        source: String::new(),
+        kind,
+        time: None,
+        identifiers: vec![customer.key.clone()],
+        data: data.clone(),
+        attributes: BTreeMap::new(),
+        history: false,
+        trace: None,
+        address_time: None,
     }
 }
 

@@ -12,6 +12,7 @@ mod index;
 pub mod journeys;
 pub mod limits;
 pub mod linking;
+pub mod lists;
 mod migrations;
 mod position;
 pub mod tasks;

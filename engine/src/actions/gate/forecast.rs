@@ -13,16 +13,19 @@ use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::broadcast::Exclusion;
-use sojourn_journey::customers::contact::screen::channel;
+use sojourn_journey::customers::contact::screen::{channel, reads_only_customer};
 use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL, message, unconfirmed};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::reading;
 use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::decide::render_ahead;
 use sojourn_journey::executions::event::Action;
 use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::language::action_kind::Destination;
 use sojourn_journey::language::compiled::{self, CompiledJourney};
-use sojourn_proto::v1::SuppressionReason;
+use sojourn_journey::language::expr::Scope;
+use sojourn_journey::language::template::Template;
+use sojourn_proto::v1::{ImportedTopicChanges, SuppressionReason};
 use std::sync::Arc;
 
 /// When a message would be sent, or why it would not be.
@@ -40,6 +43,8 @@ impl Refusal {
     /// The code for a message that would fail to render. Its reason is an error message, which may
     /// differ for each customer.
     pub const UNRENDERABLE: &'static str = "unrenderable";
+    /// The code for a later email whose address is not known yet. It may still be sent.
+    pub const RECIPIENT_UNKNOWN: &'static str = "recipient_unknown";
 
     pub fn new(code: &'static str, reason: impl Into<String>) -> Refusal {
         let reason = reason.into();
@@ -88,6 +93,8 @@ pub struct Forecast<'a> {
     pub at: Time,
     /// The time after which the messages would be too late to send.
     pub deadline: Option<Time>,
+    /// The changes that a list's row makes to the customer's topics first.
+    pub topic_changes: Option<&'a ImportedTopicChanges>,
 }
 
 /// The normalised address to which a customer's email goes, if it is valid.
@@ -133,7 +140,12 @@ impl Forecast<'_> {
             let action =
                 owed.find(|owed| owed.action.place == defined.place).map(|owed| &owed.action);
             let mut failed = started.iter().flat_map(|execution| &execution.failed);
-            if self.is_message(defined, action) {
+            let ahead = if action.is_none() {
+                self.render_later_message(journey, defined, started)
+            } else {
+                None
+            };
+            if self.is_message(defined, action.or(ahead.as_ref())) {
                 all.push(match started.zip(action) {
                     Some((execution, action)) => {
                         self.predict_pending(journey, execution, defined, action)?
@@ -150,7 +162,7 @@ impl Forecast<'_> {
                         has_bypassed = true;
                         continue;
                     }
-                    None => self.check_future_message(defined).map(|()| self.at),
+                    None => self.check_future_message(defined, ahead.as_ref()).map(|()| self.at),
                 });
             }
         }
@@ -205,18 +217,75 @@ impl Forecast<'_> {
         Ok(email::dry_run(self.context, self.workspace, &relay, action, to).map(|()| *at))
     }
 
-    fn check_future_message(&self, defined: &compiled::Action) -> Result<(), Refusal> {
+    /// Renders a later message as if it were due now; `None` if that does not reveal its recipient.
+    fn render_later_message(
+        &self,
+        journey: &CompiledJourney,
+        defined: &compiled::Action,
+        execution: Option<&Execution>,
+    ) -> Option<Action> {
+        let mut expressions = defined.to.iter().flat_map(Template::expressions);
+        if !defined.kind.can_be_message() || expressions.any(|one| one.reads_builtin("signal")) {
+            return None;
+        }
+        let scope = Scope { execution, ..Scope::of_customer(self.customer, self.at) };
+        let action = render_ahead(defined, &journey.base, &scope).ok()?;
+        (!action.to.trim().is_empty()).then_some(action)
+    }
+
+    fn check_future_message(
+        &self,
+        defined: &compiled::Action,
+        rendered: Option<&Action>,
+    ) -> Result<(), Refusal> {
         let is_email = defined.kind.goes_to(Destination::Relay);
-        let to = defined.to.as_ref().map(|to| to.source.replace(' ', ""));
-        let needs_address = is_email && to.is_none_or(|to| to.contains("{{customer.email}}"));
-        let address = self.address().filter(|_| needs_address);
+        let audience = recipient_kind_of(defined);
+        if let Some(action) = rendered {
+            let view = self.shard.view();
+            let place = (&*view, self.workspace);
+            let inquiry = consent_inquiry_for_action(
+                self.context,
+                place,
+                self.customer,
+                (defined, action),
+                audience,
+            )
+            .map_err(|error| Refusal::unrenderable(&error))?;
+            return self.check_deliverability(&inquiry, is_email, is_email);
+        }
+
         let mut inquiry =
-            ConsentQuery::new(self.customer, address, self.policy().topic_of(&defined.options));
-        inquiry.audience = recipient_kind_of(defined);
+            ConsentQuery::new(self.customer, None, self.policy().topic_of(&defined.options));
+        inquiry.audience = audience;
         if !is_email {
             inquiry.recipients = addresses_of(self.customer, "phone");
+            return self.check_deliverability(&inquiry, false, false);
         }
-        self.check_deliverability(&inquiry, is_email, needs_address)
+
+        let lacks_own_address =
+            defined.to.iter().flat_map(Template::expressions).all(reads_only_customer);
+        self.check_deliverability(&inquiry, true, lacks_own_address)?;
+        Err(Refusal::new(
+            Refusal::RECIPIENT_UNKNOWN,
+            "may be contacted, at an address that is not known yet",
+        ))
+    }
+
+    /// The consent check before sending, as it will be once `topic_changes` are stored.
+    fn consent_objection(&self, inquiry: &ConsentQuery<'_>) -> Option<ConsentObjection> {
+        let catalog = self.context.endpoints.catalog_state();
+        let policy = self.policy();
+        let Some(changes) = self.topic_changes else {
+            return catalog.objection(self.workspace, &policy, inquiry);
+        };
+
+        let mut listing =
+            catalog.consent_listing(self.workspace, &inquiry.subscriber(), Some(&*policy));
+        for choice in &mut listing.topics {
+            choice.subscribed |= changes.subscribed.contains(&choice.topic);
+            choice.subscribed &= !changes.unsubscribed.contains(&choice.topic);
+        }
+        inquiry.objection(&listing)
     }
 
     /// Checks consent, the address and the relay, none of which depend on the message's time or
@@ -227,8 +296,7 @@ impl Forecast<'_> {
         is_email: bool,
         needs_address: bool,
     ) -> Result<(), Refusal> {
-        let catalog = self.context.endpoints.catalog_state();
-        if let Some(objection) = catalog.objection(self.workspace, &self.policy(), inquiry) {
+        if let Some(objection) = self.consent_objection(inquiry) {
             Err(objection.into())
         } else if inquiry.audience == RecipientKind::Customer
             && unconfirmed::blocks_messages(self.customer, None)

@@ -2,6 +2,7 @@
 //! take longer than a request.
 
 use crate::limits;
+use crate::lists::review::INCIDENT_CODE;
 use futures::future::join_all;
 use prost::Message;
 use sojourn_engine::actions::gate::Refusal;
@@ -29,7 +30,7 @@ pub(super) enum UnfinishedReason {
     Failed(String),
 }
 
-/// Counts members under a reason. Of the errors in rendering, the first stands for all.
+/// Counts members under a reason. Of the errors with one code, the first stands for all.
 pub(super) fn add_to_reason(
     all: &mut Vec<AudienceExclusion>,
     code: &str,
@@ -37,7 +38,8 @@ pub(super) fn add_to_reason(
     count: u64,
 ) {
     let mut of_code = all.iter_mut().filter(|one| one.code == code);
-    match of_code.find(|one| one.reason == reason || code == Refusal::UNRENDERABLE) {
+    let is_error = [Refusal::UNRENDERABLE, INCIDENT_CODE].contains(&code);
+    match of_code.find(|one| one.reason == reason || is_error) {
         Some(known) => known.count += count,
         None => {
             all.push(AudienceExclusion { code: code.to_owned(), reason: reason.to_owned(), count })

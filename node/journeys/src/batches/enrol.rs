@@ -4,11 +4,16 @@
 use super::change::{check_new_batch, rate_or_default, require_accepting_work};
 use super::validate::authorize_sending;
 use super::{BatchesService, reach, read};
+use crate::audiences::live_version;
+use crate::lists::values::parse_shared_data;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::batches::{enrolment, new_enrolment_batch};
 use sojourn_engine::catalog::view::journey_state_from_proto;
 use sojourn_engine::clock;
+use sojourn_journey::customers::list_signal::{ListSignal, check_shared_data};
 use sojourn_journey::customers::plan::JourneyState;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -17,29 +22,52 @@ use sojourn_proto::stored::{CatalogBatch, catalog_change::Change};
 use sojourn_proto::v1::{self, batch_operation::Enrol};
 use tonic::{Code, Status};
 
+/// An older owner would enrol the members without their data.
+pub(super) async fn check_level(
+    api: &BatchesService,
+    _: &CallContext,
+    request: &v1::EnrolAudienceRequest,
+) -> Result<(), Status> {
+    if !parse_shared_data(&request.data)?.is_empty() {
+        api.require_feature(Feature::ListOptions)?;
+    }
+    Ok(())
+}
+
 pub(super) async fn enrol(
     api: &BatchesService,
     call: &CallContext,
     request: &v1::EnrolAudienceRequest,
 ) -> Result<v1::EnrolAudienceResponse, Status> {
     let space = validate_workspace(&request.workspace)?;
+    let data = parse_shared_data(&request.data)?;
     let enrol = Enrol {
         audience: request.audience.clone(),
         journey: request.journey.clone(),
         again: request.again,
         at_most: request.at_most(),
         broadcast: String::new(),
+        data: if data.is_empty() { String::new() } else { Value::Map(data.clone()).to_json() },
     };
+
+    let mut response = v1::EnrolAudienceResponse::default();
+    let mut data_check = Ok(());
+    if let Ok((_, journey)) = live_version(api, space, &request.journey) {
+        let signal = ListSignal::AudienceEntry(&request.audience);
+        response.journey_fields = signal.fields(&journey);
+        response.time_fields = signal.time_fields(&journey);
+        data_check = check_shared_data(&journey, &data, clock::wall())
+            .map_err(|why| invalid_field("data", why));
+    }
 
     let state = read::committed_catalog(api, call).await?;
     if request.at_most.is_none() {
         let mut wanted = reach::audience_request(&state, space, &enrol.audience)?;
         require_active(&state, space, &enrol.journey)?;
+        data_check?;
         wanted.enrol = Some(enrol);
-        return Ok(v1::EnrolAudienceResponse {
-            reach: Some(reach::count(api, call, wanted).await?),
-            ..Default::default()
-        });
+        response.reach = Some(reach::count(api, call, wanted).await?);
+        return Ok(response);
     }
 
     authorize_sending(api, call, rpc::audiences::EnrolAudience::PATH, space)?;
@@ -62,6 +90,7 @@ pub(super) async fn enrol(
     if earlier.is_none() {
         let wanted = reach::audience_request(&state, space, &enrol.audience)?;
         require_active(&state, space, &enrol.journey)?;
+        data_check?;
         require_accepting_work(api)?;
         reach::check_recipient_limit(api, call, wanted, enrol.at_most).await?;
         let prepare = |state: &CatalogState| {
@@ -87,9 +116,9 @@ pub(super) async fn enrol(
         return Err(with_reason(Code::AlreadyExists, "exists", text));
     }
     Ok(v1::EnrolAudienceResponse {
-        reach: None,
         batch: Some(read::with_progress(api, call, earlier.as_ref().unwrap_or(&batch)).await),
         duplicate: earlier.is_some(),
+        ..response
     })
 }
 

@@ -25,7 +25,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> BatchesService {
         ListResults => read::results, CatalogOwner, ExecutionsRead, needs Batches, limit MAX_SMALL_MESSAGE_BYTES;
     });
     rpcs!(registry, service.clone() => audiences {
-        EnrolAudience => enrol::enrol, CatalogOwner, ExecutionsAct, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
+        EnrolAudience => enrol::enrol, CatalogOwner, ExecutionsAct, needs Audiences, check enrol::check_level, limit MAX_SMALL_MESSAGE_BYTES;
     });
     registry.peer_services.add_service(coordinator::service(&service));
     registry.add_job(Job::restartable("batch_lists", &service, coordinator::list_new_batches));

@@ -4,7 +4,8 @@
 use super::counts::add_to_reason;
 use super::reach::recipients;
 use crate::limits;
-use sojourn_engine::actions::gate::{Forecast, Prediction, Refusal};
+use crate::lists::review::{ContactOutlook, INCIDENT_CODE, predicted_incident};
+use sojourn_engine::actions::gate::{Forecast, Refusal};
 use sojourn_engine::batch::recipients::{RecipientVerdict, Recipients};
 use sojourn_engine::batch::{members, once};
 use sojourn_engine::catalog::broadcasts::{schedule, send_deadline};
@@ -20,6 +21,7 @@ use sojourn_journey::customers::plan::{Catalog, Enrolment, EnrolmentObstacle, Pl
 use sojourn_journey::data::reading;
 use sojourn_journey::executions::decide::Moment;
 use sojourn_journey::executions::enter::{self, ExecutionStart};
+use sojourn_journey::executions::event::Event;
 use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::language::template::language;
@@ -28,6 +30,7 @@ use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::stored::{BatchAnswer, CatalogBroadcast, CountMembers};
 use sojourn_proto::v1::BroadcastContent;
 use sojourn_proto::v1::batch_operation::Enrol;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::time::Instant;
 
@@ -79,6 +82,7 @@ pub(super) fn review_members(
                 customer: &record.customer,
                 at: clock::wall(),
                 deadline: None,
+                topic_changes: None,
             };
             if let Some(broadcast) = &broadcast {
                 let is_reached = broadcast.review(&member, &mut answer)?;
@@ -112,17 +116,17 @@ pub(super) fn review_members(
     }
 }
 
-/// Predicts the messages of a member's new execution.
-fn predict_messages(
+/// The first events of a member's new execution.
+fn first_events(
     member: &Forecast<'_>,
-    audience: &str,
+    enrolment: Enrolment<'_>,
     journey: &CompiledJourney,
     start: ExecutionStart,
-) -> Result<Vec<Prediction>, ReadError> {
+) -> Result<Vec<Event>, ReadError> {
     let due = member.deadline.map(|_| member.at);
-    let signal = signal_from_stored(members::entry_signal(0, audience, &member.customer.key, due))?;
-    let events = enter::start(journey, start, member.customer, &signal, Moment::now(member.at));
-    member.predict_messages(journey, Execution::replay(&events).as_ref())
+    let signal =
+        signal_from_stored(members::entry_signal(0, enrolment, &member.customer.key, due))?;
+    Ok(enter::start(journey, start, member.customer, &signal, Moment::now(member.at)))
 }
 
 fn review_enrolment(
@@ -130,10 +134,16 @@ fn review_enrolment(
     member: &Forecast<'_>,
     answer: &mut BatchAnswer,
 ) -> Result<(), ReadError> {
-    let enrolment =
-        Enrolment { audience: &enrol.audience, journey: &enrol.journey, again: enrol.again };
+    let data = members::shared_data(enrol);
+    let enrolment = Enrolment {
+        audience: &enrol.audience,
+        journey: &enrol.journey,
+        again: enrol.again,
+        data: &data,
+    };
     let view = member.shard.view();
     let space = view.workspace_or_empty(member.workspace);
+
     let planned = enrolment.plan(space, member.customer, member.at, &|_, _| false);
     if let Err(why) = planned {
         add_to_reason(&mut answer.excluded, why.code(), why.reason(), 1);
@@ -141,14 +151,17 @@ fn review_enrolment(
         && let Some(journey) = Catalog::version(space, &enrol.journey, version)
     {
         let start = ExecutionStart { version, instance, run, stage };
-        let all = predict_messages(member, &enrol.audience, &journey, start)?;
-        if let Some(Err(why)) = all.iter().min_by_key(|one| one.is_err()) {
-            add_to_reason(
-                &mut answer.notes,
-                why.code,
-                &format!("not contacted ({})", why.reason),
-                1,
-            );
+        let events = first_events(member, enrolment, &journey, start)?;
+        let messages = member.predict_messages(&journey, Execution::replay(&events).as_ref())?;
+
+        let mut note = |code: &str, reason: &str| add_to_reason(&mut answer.notes, code, reason, 1);
+        match (ContactOutlook::of_messages(messages), predicted_incident(&events)) {
+            (ContactOutlook::Refused(why), _) => {
+                note(why.code, &format!("not contacted ({})", why.reason))
+            }
+            (_, Some(incident)) => note(INCIDENT_CODE, &incident),
+            (ContactOutlook::RecipientUnknown(why), None) => note(why.code, &why.reason),
+            (ContactOutlook::Contacted | ContactOutlook::NoMessages, None) => {}
         }
     }
     Ok(())
@@ -201,8 +214,16 @@ impl<'a> BroadcastReview<'a> {
                 stage: self.journey.stages.len() - 1,
             };
             let member = Forecast { at, deadline, ..*member };
-            let email =
-                predict_messages(&member, &self.content.audience, &self.journey, start)?.pop();
+            let data = BTreeMap::new();
+            let enrolment = Enrolment {
+                audience: &self.content.audience,
+                journey: &self.journey.name,
+                again: false,
+                data: &data,
+            };
+            let started =
+                Execution::replay(&first_events(&member, enrolment, &self.journey, start)?);
+            let email = member.predict_messages(&self.journey, started.as_ref())?.pop();
             email.unwrap_or_else(|| Err(Exclusion::NoAddress.into()))
         };
         match &prediction {

@@ -58,6 +58,7 @@ fn email_check(api: &ApiContext, known: &FoundCustomer) -> Option<v1::EmailCheck
         customer: &known.customer.customer,
         at: sojourn_engine::clock::wall(),
         deadline: None,
+        topic_changes: None,
     };
     let mut check = v1::EmailCheck::default();
     match forecast.predict_generic_email().ok()? {

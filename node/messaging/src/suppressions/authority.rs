@@ -28,6 +28,12 @@ impl ClusterAuthority {
         self.api.get_or_init(|| Arc::downgrade(api));
     }
 
+    async fn add_entries(&self, request: v1::AddSuppressionsRequest) -> Result<(), String> {
+        let (api, call) = self.internal_call()?;
+        let mut added = super::add(&api, &call, &request).await.map_err(message)?;
+        added.rejected.pop().map_or(Ok(()), |rejected| Err(rejected.error))
+    }
+
     fn internal_call(&self) -> Result<(Arc<ApiContext>, CallContext), String> {
         let api =
             self.api.get().and_then(Weak::upgrade).ok_or("the node is starting or stopping")?;
@@ -73,16 +79,18 @@ impl Authority for ClusterAuthority {
         workspace: &'a str,
         entry: Suppression,
     ) -> BoxFuture<'a, Result<(), String>> {
-        Box::pin(async move {
-            let (api, call) = self.internal_call()?;
-            let request = v1::AddSuppressionsRequest {
-                workspace: workspace.to_owned(),
-                suppressions: vec![entry],
-                actor: SYSTEM_ACTOR.to_owned(),
-            };
-            let mut added = super::add(&api, &call, &request).await.map_err(message)?;
-            added.rejected.pop().map_or(Ok(()), |rejected| Err(rejected.error))
-        })
+        Box::pin(self.add_entries(v1::AddSuppressionsRequest {
+            workspace: workspace.to_owned(),
+            suppressions: vec![entry],
+            actor: SYSTEM_ACTOR.to_owned(),
+        }))
+    }
+
+    fn add_topic_choices(
+        &self,
+        request: v1::AddSuppressionsRequest,
+    ) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(self.add_entries(request))
     }
 
     fn lift<'a>(

@@ -5,7 +5,6 @@ use crate::limits;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::address::normalize;
 use sojourn_engine::catalog::change::SuppressionRequest;
-use sojourn_engine::catalog::consent::outlasts_erasure;
 use sojourn_engine::catalog::suppressions::{EntryKey, entry_key};
 use sojourn_engine::catalog::topics::is_customer_choice;
 use sojourn_engine::clock;
@@ -27,10 +26,10 @@ const MAX_NOTE_BYTES: usize = 200;
 const DEFAULT_PAGE_SIZE: usize = 100;
 const MAX_PAGE_SIZE: usize = 1_000;
 
-/// Whether a node is adding an erased customer's opt-out or consent, which clients can neither see
+/// Whether a node is adding an entry under a customer's identifier, which clients can neither see
 /// nor change.
 fn is_internal(call: &CallContext, entry: &Suppression) -> bool {
-    call.caller.via == AuthMethod::Node && outlasts_erasure(entry)
+    call.caller.via == AuthMethod::Node && is_customer_choice(entry.reason)
 }
 
 fn validate(
@@ -46,7 +45,7 @@ fn validate(
     }
     if !given.topic.is_empty() {
         check_name(&given.topic)?;
-        if given.reason() != SuppressionReason::Unsubscribed {
+        if given.reason() != SuppressionReason::Unsubscribed && !is_internal(call, given) {
             return Err("only an entry with the reason `unsubscribed` can have a topic".to_owned());
         }
         // This catches typos. An exported opt-out, which has a time, is kept even if its topic is
