@@ -18,6 +18,7 @@ pub mod offline;
 pub mod old_rows;
 pub mod quotes;
 pub mod tombstone;
+pub(crate) mod unconfirmed;
 
 use sha2::{Digest, Sha256};
 use sojourn_journey::data::identifier::customer_hash;

@@ -8,6 +8,7 @@ mod handover;
 mod inner_wakes;
 mod retention;
 mod time_repair;
+mod unconfirmed;
 mod waiting;
 
 pub use handover::{LEASE_COMMIT_TIMEOUT, SendingHold};
@@ -351,6 +352,7 @@ impl Shard {
         parts.push(Box::pin(time_repair::run(&self, &session)));
         parts.push(Box::pin(audiences::run(&self)));
         parts.push(Box::pin(expiry::run(&self)));
+        parts.push(Box::pin(unconfirmed::run(&self)));
         parts.push(Box::pin(future_consent::run(&self, &session)));
         parts.push(Box::pin(restart));
         parts.push(Box::pin(actor_ended.map(drop)));

@@ -228,7 +228,7 @@ fn invalid_json_error(error: &dyn std::fmt::Display) -> Unreadable {
 }
 
 /// The source of a hook's signals is this prefix and the hook's name.
-pub const SOURCE_PREFIX: &str = "hook-";
+pub const SOURCE_PREFIX: &str = sojourn_journey::customers::form::HOOK_SOURCE_PREFIX;
 
 fn source(hook: &str) -> String {
     format!("{SOURCE_PREFIX}{hook}")

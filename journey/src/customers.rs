@@ -10,6 +10,7 @@ pub mod contact;
 pub mod customer;
 pub mod date_rule;
 pub mod early;
+pub mod form;
 pub mod import;
 pub mod list_signal;
 pub mod lists;
@@ -17,3 +18,9 @@ pub mod notice;
 pub mod plan;
 pub mod turn;
 pub mod waiting;
+
+/// Whether Sojourn generated a journey, for a broadcast or a form.
+#[inline]
+pub fn is_generated_journey(journey: &str) -> bool {
+    broadcast::broadcast_of_journey(journey).is_some() || form::form_of_journey(journey).is_some()
+}

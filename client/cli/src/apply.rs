@@ -10,6 +10,7 @@ mod diff;
 mod directory;
 mod drift;
 mod fingerprints;
+mod form;
 mod local;
 mod object;
 mod plan;

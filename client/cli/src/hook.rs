@@ -1,6 +1,7 @@
 //! `hook`: manages incoming webhooks.
 
 mod events;
+pub(crate) mod form;
 mod put;
 mod sample;
 
@@ -49,6 +50,9 @@ pub struct NameArgs {
     /// Print only the hook's document
     #[arg(long)]
     document: bool,
+    /// Print only the HTML that embeds a public form
+    #[arg(long, conflicts_with = "document")]
+    snippet: bool,
 }
 
 fn read_file(path: &Path) -> Result<String, CliError> {
@@ -100,8 +104,11 @@ pub(super) async fn run(
     match command {
         HookCommand::Put(args) => put::run(&args, &client, output).await?,
         HookCommand::List => list_hooks(&client, output).await?,
+        HookCommand::Show(args) if args.snippet => {
+            print_snippet(&args.name, &client, output).await?
+        }
         HookCommand::Show(args) => {
-            let found = client.hook(&args.name).await.map_err(CliError::from_query)?;
+            let found = client.hook_with_people(&args.name).await.map_err(CliError::from_query)?;
             match found.hook.as_ref().filter(|_| args.document) {
                 None => print_hook(&found, output),
                 Some(hook) if hook.document.is_empty() => {
@@ -146,6 +153,25 @@ pub(super) async fn run(
         }
     }
     Ok(Exit::Done)
+}
+
+async fn print_snippet(
+    name: &str,
+    client: &sojourn_sdk::Client,
+    output: &mut Output,
+) -> Result<(), CliError> {
+    let found = client.hook(name).await.map_err(CliError::from_query)?;
+    let Some(details) = found.form else {
+        return Err(CliError::failure(format!(
+            "hook {name} is not a public form, or the server runs an earlier release"
+        )));
+    };
+    if output.json() {
+        output.value(&json!({ "snippet": details.snippet }));
+    } else {
+        output.data(&details.snippet);
+    }
+    Ok(())
 }
 
 async fn list_hooks(client: &sojourn_sdk::Client, output: &mut Output) -> Result<(), CliError> {
@@ -284,6 +310,9 @@ fn print_hook(found: &GetHookResponse, output: &mut Output) {
         value["failures"] = found.failures.iter().map(delivery_json).collect();
         value["warnings"] = found.warnings.clone().into();
         value["counts"] = counts_json(&found.counts);
+        if let Some(details) = &found.form {
+            value["form_details"] = form::details_json(details);
+        }
         value["write_key"] = Some(&found.write_key).filter(|key| !key.is_empty()).cloned().into();
         output.value(&value);
         return;
@@ -299,6 +328,9 @@ fn print_hook(found: &GetHookResponse, output: &mut Output) {
         "mapped by a document, which --document prints".to_owned()
     };
     output.talk(format_args!("{mapping}; accepted from: {}", accepted_senders_text(&hook)));
+    if let Some(details) = &found.form {
+        form::print_details(&hook.name, details, output);
+    }
     for warning in &found.warnings {
         output.talk(format_args!("warning: {warning}"));
     }
@@ -378,9 +410,7 @@ fn to_json(hook: &Hook) -> Value {
         "id_parts": hook.id_parts,
         "id_with_type": hook.id_with_type,
         "time_zone": hook.time_zone,
-        "form": hook.form.as_ref().map(|form| json!({
-            "fields": form.fields, "redirect": form.redirect, "per_address": form.per_address, "per_source": form.per_source,
-        })),
+        "form": hook.form.as_ref().map(form::settings_json),
         "segment": hook.write_key.as_ref().map(|key| {
             let [user_id, anonymous_id] = segment::identifier_names(key);
             json!({ "browser": key.browser, "user_id": user_id, "anonymous_id": anonymous_id, "traits": key.traits })

@@ -2,7 +2,9 @@
 //! the hook's name and its renewal count, so anyone who can read the hook can retrieve its URL.
 
 use hmac::{Hmac, KeyInit, Mac};
+use prost::Message;
 use sojourn_proto::stored::{CatalogHook, HookChange};
+use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -42,6 +44,22 @@ impl Hooks {
         workspace: &'a str,
     ) -> impl Iterator<Item = &'a Arc<CatalogHook>> {
         self.hooks.values().filter(move |hook| hook.workspace == workspace)
+    }
+
+    /// The public forms of all workspaces, with their settings.
+    pub fn public_forms(&self) -> impl Iterator<Item = (&CatalogHook, v1::PublicForm)> {
+        self.hooks.values().filter_map(|hook| {
+            let settings = v1::Hook::decode(hook.hook.clone()).ok()?;
+            Some((&**hook, settings.form?))
+        })
+    }
+
+    /// The name of a form whose confirmation email is this template.
+    pub fn form_sending(&self, workspace: &str, template: &str) -> Option<&str> {
+        self.public_forms().find_map(|(hook, form)| {
+            let sends_it = hook.workspace == workspace && form.confirmation?.template == template;
+            sends_it.then_some(hook.name.as_str())
+        })
     }
 
     pub(super) fn workspaces(&self) -> impl Iterator<Item = &str> {

@@ -3,6 +3,7 @@
 
 mod audiences;
 mod broadcasts;
+mod forms;
 mod journeys;
 mod workspace;
 
@@ -102,6 +103,7 @@ impl View {
         view.add_journeys(state, old);
         broadcasts::add_to_view(&mut view, state, old);
         audiences::add_to_view(&mut view, state, old);
+        forms::add_removal_periods(&mut view, state);
         view.add_path_definitions(state);
 
         for dashboard in state.dashboards.all().filter(|d| !d.signal_types.is_empty()) {
@@ -143,12 +145,14 @@ impl View {
                 .get(workspace)
                 .filter(|w| w.formats == to.formats && old.rules == self.rules)
                 .and_then(|w| w.journeys.get(name));
-            let compile =
-                |version: &_| compile(state, workspace, &old.console_url, &to.formats, version);
+            let compile = |version: &_| {
+                let compiled = compile(state, workspace, &old.console_url, &to.formats, version)?;
+                forms::with_generated_name(name, compiled)
+            };
             let built = Arc::new(journey_view(name, journey, before, compile));
 
             let mut is_unreadable = false;
-            for open in built.open_versions().filter(|_| !built.deleted) {
+            for open in built.open_versions().filter(|_| !built.deleted || built.serves_form()) {
                 match &open.compiled {
                     Ok(compiled) => to.add(compiled),
                     Err(_) => is_unreadable = true,

@@ -6,7 +6,7 @@ use crate::convert::value::identifier_from_proto;
 use crate::shard::decision::{Decision, DecisionPart};
 use bytes::Bytes;
 use serde_json::{Value, json};
-use sojourn_journey::customers::broadcast;
+use sojourn_journey::customers::is_generated_journey;
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::trace_parent::TraceParent;
 use sojourn_journey::executions::catch_up::EarlySignal;
@@ -36,15 +36,15 @@ fn type_of(event: &Event) -> Option<&'static str> {
     }
 }
 
-/// The parts of real journeys, as opposed to those that are generated for broadcasts.
-fn non_broadcast_parts(decision: &Decision) -> impl Iterator<Item = &DecisionPart> {
-    decision.parts.iter().filter(|part| broadcast::broadcast_of_journey(&part.journey).is_none())
+/// The parts of real journeys, as opposed to those that are generated for broadcasts and forms.
+fn published_journey_parts(decision: &Decision) -> impl Iterator<Item = &DecisionPart> {
+    decision.parts.iter().filter(|part| !is_generated_journey(&part.journey))
 }
 
 /// Whether any stream could need a decision, either for its events or because it is a merge, across
 /// which the stream must keep events in order.
 pub fn is_relevant(decision: &Decision, workspace: &WorkspaceView) -> bool {
-    let mut events = non_broadcast_parts(decision).flat_map(|part| &part.events);
+    let mut events = published_journey_parts(decision).flat_map(|part| &part.events);
     events.any(|event| type_of(event).is_some())
         || merged_customer_of(decision).is_some()
         || super::messages::is_relevant(decision, workspace)
@@ -70,7 +70,8 @@ pub(super) fn merged_customer_of(decision: &Decision) -> Option<v1::StreamMerge>
 pub(super) fn select_events(stream: &v1::EventStream, decision: &Decision) -> Vec<Bytes> {
     let allows = |names: &[String], name: &str| names.is_empty() || names.iter().any(|n| n == name);
     let mut found = Vec::new();
-    for part in non_broadcast_parts(decision).filter(|part| allows(&stream.journeys, &part.journey))
+    for part in
+        published_journey_parts(decision).filter(|part| allows(&stream.journeys, &part.journey))
     {
         for event in &part.events {
             if let Some(kind) = type_of(event)

@@ -62,6 +62,8 @@ pub struct ApiContext {
     pub audit: crate::audit::Collector,
     /// The customers that this node has recently listed for each caller.
     pub listings: crate::audit::downloads::RecentListings,
+    /// The floods and refusals that public forms have recently had on this node.
+    pub form_problems: crate::form_problems::FormProblems,
     /// Whether this node has caught up since its start.
     pub arrival: crate::health::readiness::CatchUpState,
     /// Cancelled when the listeners close. Streams then stop reading, send their remaining

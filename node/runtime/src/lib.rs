@@ -18,6 +18,7 @@ pub mod every_node;
 pub mod every_shard;
 pub mod fields;
 pub mod folder;
+pub mod form_problems;
 pub mod forward;
 mod grpc;
 pub mod health;

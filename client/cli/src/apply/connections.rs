@@ -1,6 +1,7 @@
 //! The files of endpoints, hooks and integrations. Their keys follow the flags of the commands that
 //! save them.
 
+use super::form::{read_form, write_form};
 use super::object::normalize_file_text;
 use super::settings::{read_map, write_map};
 use super::yaml::{self, Fields, Parsed, Yaml};
@@ -155,17 +156,6 @@ fn read_write_key(node: Node) -> Parsed<v1::WriteKey> {
     })
 }
 
-fn read_form(node: Node) -> Parsed<v1::PublicForm> {
-    Fields::read(node, |fields| {
-        Ok(v1::PublicForm {
-            fields: fields.or_default("fields", parse_text_list)?,
-            redirect: fields.required("redirect", parse_text)?,
-            per_address: fields.or_default("per_address", parse_positive_number)?,
-            per_source: fields.or_default("per_source", parse_positive_number)?,
-        })
-    })
-}
-
 fn read_hook_check(fields: &mut Fields, has_document: bool) -> Parsed<Option<v1::HookCheck>> {
     let signed = fields.or_default("signed", parse_boolean)?;
     let header = fields.optional("hmac", parse_text)?;
@@ -242,13 +232,7 @@ pub(super) fn write_hook(hook: &v1::Hook) -> Yaml {
         form,
     } = hook;
 
-    let form = form.as_ref().map(|form| {
-        Yaml::map()
-            .with("fields", &form.fields)
-            .with("redirect", &form.redirect)
-            .with_unless_default("per_address", form.per_address)
-            .with_unless_default("per_source", form.per_source)
-    });
+    let form = form.as_ref().map(write_form);
     let pairs = |all: &[v1::Identifier]| Yaml::pairs(all.iter().map(|i| (&i.name, &i.value)));
     let segment = write_key.as_ref().map(|key| {
         Yaml::map()

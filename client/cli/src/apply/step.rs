@@ -75,14 +75,18 @@ impl Step {
     }
 }
 
-fn step<R: Rpc>(_: R, request: R::Request, read: fn(R::Response) -> Reply) -> Step {
+fn step<R: Rpc>(
+    _: R,
+    request: R::Request,
+    read: impl Fn(R::Response) -> Reply + Send + Sync + 'static,
+) -> Step {
     Step {
         method: R::PATH,
         request: R::encode_request(&request),
         sample: None,
         read: Box::new(move |response| {
             let response = R::decode_response(response);
-            response.map(read).map_err(|s| Error::of_status(&s))
+            response.map(&read).map_err(|s| Error::of_status(&s))
         }),
     }
 }
@@ -181,8 +185,13 @@ impl StepBuilder<'_> {
     }
 
     pub fn save_hook(&self, hook: v1::Hook) -> Step {
+        let form = hook.form.clone();
         let request = request!(self, PutHookRequest { hook: Some(hook) });
-        step(rpc::hooks::Put, request, |saved| {
+        step(rpc::hooks::Put, request, move |saved| {
+            if saved.hook.as_ref().is_some_and(|hook| hook.form != form) {
+                let problem = error_at(0, 0, crate::hook::form::UNKNOWN_SETTINGS_ERROR);
+                return Reply::from_problems(vec![problem]);
+            }
             Reply::saved(saved.hook.map(Box::new).map(Content::Hook), saved.warnings)
         })
     }

@@ -1,11 +1,11 @@
 //! `hook put`: creates or updates a hook.
 
+use super::form::{self, FormArgs};
 use crate::exit::CliError;
 use crate::{ActorArgs, Output};
 use serde_json::json;
-use sojourn_sdk::wire::{Hook, HookCheck, PublicForm, WriteKey};
+use sojourn_sdk::wire::{Hook, HookCheck, WriteKey};
 use sojourn_sdk::{Client, Identifier};
-use std::num::NonZeroU32;
 use std::path::PathBuf;
 
 /// The flags that only a hook with JSON pointers has.
@@ -23,8 +23,6 @@ const POINTER_FLAGS: [&str; 12] = [
     "signed",
     "hmac",
 ];
-/// The flags that choose a kind of hook other than a form.
-const NON_FORM_FLAGS: [&str; 3] = ["customer", "file", "segment"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 enum WriteKeyKind {
@@ -119,23 +117,13 @@ pub struct PutArgs {
     /// the customer
     #[arg(
         long,
-        requires = "redirect",
+        requires = "next_page",
         conflicts_with_all = POINTER_FLAGS,
         conflicts_with_all = ["file", "segment", "secret_env", "secret_file"]
     )]
     form: bool,
-    /// Field of the form that becomes signal data; other fields are ignored
-    #[arg(long, value_name = "NAME", conflicts_with_all = NON_FORM_FLAGS)]
-    field: Vec<String>,
-    /// Page that visitors see after submitting the form
-    #[arg(long, value_name = "URL", conflicts_with_all = NON_FORM_FLAGS)]
-    redirect: Option<String>,
-    /// Maximum submissions per day for one email address, on each node [default: 3]
-    #[arg(long, value_name = "N", conflicts_with_all = NON_FORM_FLAGS)]
-    per_address: Option<NonZeroU32>,
-    /// Maximum submissions per hour from one IP address, on each node [default: 20]
-    #[arg(long, value_name = "N", conflicts_with_all = NON_FORM_FLAGS)]
-    per_source: Option<NonZeroU32>,
+    #[command(flatten)]
+    form_settings: FormArgs,
     /// Maximum signals per second on each node [default: 100; 1000 for a browser key; 10000 with a
     /// signature or server key]
     #[arg(long, default_value_t = 0.0, hide_default_value = true, value_name = "N")]
@@ -184,12 +172,7 @@ impl PutArgs {
             id_with_type: self.id_with_type,
             time_zone: self.time_zone.clone().unwrap_or_default(),
             write_key,
-            form: self.form.then(|| PublicForm {
-                fields: self.field.clone(),
-                redirect: self.redirect.clone().unwrap_or_default(),
-                per_address: self.per_address.map_or(0, NonZeroU32::get),
-                per_source: self.per_source.map_or(0, NonZeroU32::get),
-            }),
+            form: self.form.then(|| self.form_settings.to_form()),
         })
     }
 }
@@ -205,12 +188,17 @@ pub(super) async fn run(
 
     let newer = |hook: &Hook| (hook.each.is_some(), hook.id_parts.len(), hook.time_zone.len());
     let asked = newer(&hook);
+    let asked_form = hook.form.clone();
     let mut saved = client.put_hook(hook, args.actor.name()).await?;
     if saved.hook.as_ref().is_some_and(|hook| newer(hook) != asked) {
         return Err(CliError::failure(
             "the hook was saved without --each, --time-zone and further --id-at, because the server runs an earlier \
              release; upgrade it and run this command again",
         ));
+    }
+
+    if saved.hook.as_ref().is_some_and(|hook| hook.form != asked_form) {
+        return Err(CliError::failure(form::UNKNOWN_SETTINGS_ERROR));
     }
 
     if is_secret_unused {
@@ -226,6 +214,9 @@ pub(super) async fn run(
         let mut value = json!({ "address": saved.address, "warnings": saved.warnings });
         if !saved.write_key.is_empty() {
             value["write_key"] = saved.write_key.into();
+        }
+        if let Some(details) = &saved.form {
+            value["form_details"] = form::details_json(details);
         }
         output.value(&value);
     } else if saved.write_key.is_empty() {

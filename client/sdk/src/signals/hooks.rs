@@ -48,8 +48,25 @@ impl Client {
     /// # Errors
     /// [`crate::Code::NotFound`] if the hook does not exist.
     pub async fn hook(&self, name: &str) -> Result<v1::GetHookResponse, Error> {
-        let request =
-            v1::GetHookRequest { workspace: self.workspace.to_string(), name: name.to_owned() };
+        let request = v1::GetHookRequest {
+            workspace: self.workspace.to_string(),
+            name: name.to_owned(),
+            count_people: false,
+        };
+        self.call(rpc::hooks::Get, request).await
+    }
+
+    /// Like [`Client::hook`]. For a public form, also counts the people who are waiting and who have
+    /// confirmed, which reads every customer.
+    ///
+    /// # Errors
+    /// [`crate::Code::NotFound`] if the hook does not exist.
+    pub async fn hook_with_people(&self, name: &str) -> Result<v1::GetHookResponse, Error> {
+        let request = v1::GetHookRequest {
+            workspace: self.workspace.to_string(),
+            name: name.to_owned(),
+            count_people: true,
+        };
         self.call(rpc::hooks::Get, request).await
     }
 

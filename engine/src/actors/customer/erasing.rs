@@ -10,6 +10,7 @@ use crate::history::id_hash;
 use crate::linking::Answer;
 use crate::request::{CustomerInput, MergeStep, Reply};
 use crate::shard::queries::read::{self, ReadError};
+use crate::shard::replica::customer::hash_decision_ids;
 use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::customers::contact::consent;
 use sojourn_journey::customers::customer::Customer;
@@ -67,7 +68,9 @@ impl Erasure {
         }
 
         let step = tombstone::erase_step_for(record, state.is_vacant, request);
-        let has_changed = request.revision.is_some() && request.revision != step.revision;
+        let last_decision_hash = hash_decision_ids(state.last_decision().into_iter());
+        let has_changed = (request.revision.is_some() && request.revision != step.revision)
+            || request.last_decision_hash.is_some_and(|hash| hash != last_decision_hash);
         if has_changed || request.inactive_before.is_some_and(|at| !is_inactive(state, Time(at))) {
             return Err(Answer::No);
         }

@@ -110,7 +110,7 @@ impl CatalogState {
                 Keep
             }
             Change::PrivacySetting(c) => self.change_privacy_setting(index, at, actor, c)?,
-            Change::Hook(c) => self.change_hook(index, c),
+            Change::Hook(c) => self.change_hook(index, at, actor, c),
             Change::HookData(c) => self.change_hook_data(at, c),
             Change::Secret(c) => {
                 self.secrets.apply_change(at, actor, c);
@@ -355,7 +355,13 @@ impl CatalogState {
         Ok(if affects_decisions { Advance } else { Keep })
     }
 
-    fn change_hook(&mut self, index: u64, hook: stored::HookChange) -> PositionEffect {
+    fn change_hook(
+        &mut self,
+        index: u64,
+        at: i64,
+        actor: String,
+        mut hook: stored::HookChange,
+    ) -> PositionEffect {
         // Renewing a hook's URL says nothing about its definition.
         let old = self.hooks.get(&hook.workspace, &hook.name);
         let both = old.zip(hook.save.as_ref());
@@ -368,8 +374,16 @@ impl CatalogState {
         if hook.save.is_none() {
             self.hook_data.remove(&hook.workspace, &hook.name);
         }
+
+        let effect = match hook.form_journey.take() {
+            Some(text) => {
+                self.set_form_journey(&hook, text, at, actor);
+                Advance
+            }
+            None => Keep,
+        };
         self.hooks.apply_change(hook);
-        Keep
+        effect
     }
 
     fn change_hook_data(&mut self, at: i64, changes: stored::HookDataChanges) -> PositionEffect {

@@ -1,8 +1,10 @@
 //! Applies the publication of a journey's version, and changes of its state.
 
 use super::CatalogState;
+use sojourn_journey::customers::form;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored;
+use sojourn_proto::v1::JourneyState;
 
 impl CatalogState {
     pub(super) fn publish(
@@ -28,12 +30,12 @@ impl CatalogState {
                 stored::CatalogJourney {
                     workspace: p.workspace,
                     journey: p.journey,
-                    state: sojourn_proto::v1::JourneyState::Active as i32 as u32,
+                    state: JourneyState::Active as i32 as u32,
                     ..stored::CatalogJourney::default()
                 }
             });
         if std::mem::take(&mut journey.deleted) {
-            journey.state = sojourn_proto::v1::JourneyState::Active as i32 as u32;
+            journey.state = JourneyState::Active as i32 as u32;
         }
 
         match journey.versions.iter_mut().find(|v| v.version == p.version) {
@@ -65,6 +67,45 @@ impl CatalogState {
             journey.live_at = at;
         }
         Ok(())
+    }
+
+    /// Makes `text` the live version of a form's journey, which is marked as deleted to hide it from
+    /// lists. An empty text drops the journey: its unsent emails are withdrawn, and its timelines
+    /// stay readable.
+    pub(super) fn set_form_journey(
+        &mut self,
+        hook: &stored::HookChange,
+        text: String,
+        at: i64,
+        actor: String,
+    ) {
+        let name = form::journey_name(&hook.name);
+        let key = (hook.workspace.clone(), name.clone());
+        if text.is_empty() {
+            if let Some(journey) = self.journeys.get_mut(&key) {
+                journey.state = JourneyState::Dropped as u32;
+            }
+            return;
+        }
+
+        let journey = self.journeys.entry(key).or_insert_with(|| stored::CatalogJourney {
+            workspace: hook.workspace.clone(),
+            journey: name,
+            deleted: true,
+            ..stored::CatalogJourney::default()
+        });
+        journey.state = JourneyState::Active as u32;
+        if journey.versions.last().is_none_or(|live| live.text != text) {
+            journey.live += 1;
+            journey.versions.push(stored::CatalogVersion {
+                version: journey.live,
+                text,
+                at,
+                actor,
+                liquid: true,
+                ..stored::CatalogVersion::default()
+            });
+        }
     }
 
     pub(super) fn set_journey_state(&mut self, index: u64, at: i64, s: stored::SetJourneyState) {

@@ -46,6 +46,8 @@ pub struct WorkspaceView {
     pub streams_consent: bool,
     /// For how many days history is kept, if it expires by age.
     pub history_days: Option<u32>,
+    /// After how many days a form removes unconfirmed sign-ups, by the source of its submissions.
+    pub days_to_confirm: BTreeMap<String, u32>,
     /// The time zone and locale that the journeys were compiled with.
     pub(super) formats: (String, String),
     pub(super) index: TypeIndex,

@@ -1,7 +1,7 @@
 //! Groups a customer's runs by journey.
 
-use crate::customers::broadcast::broadcast_of_journey;
 use crate::customers::customer::Run;
+use crate::customers::is_generated_journey;
 use xxhash_rust::xxh3::xxh3_64;
 
 const HASH_BUCKETS: usize = 1_024;
@@ -52,13 +52,11 @@ pub(super) fn group_by_journey<'a>(
         }
     };
 
-    // Skip ended broadcasts, or every receipt would list all the broadcasts that the customer has
-    // had. Doing this in a separate pass lets the CPU fetch many runs from memory at once.
+    // Skip ended runs of generated journeys, or every receipt would list all the customer's
+    // broadcasts. A separate pass lets the CPU fetch many runs from memory at once.
     let mut listed = Vec::with_capacity(runs.len());
     listed.extend(runs.iter().filter(|run| {
-        broadcast_of_journey(&run.journey).is_none()
-            || run.is_active()
-            || listening.contains(&run.journey)
+        !is_generated_journey(&run.journey) || run.is_active() || listening.contains(&run.journey)
     }));
 
     for run in listed {

@@ -28,10 +28,12 @@ pub(super) struct SubjectCount {
 pub(super) async fn count_in_cluster(
     api: &ApiContext,
 ) -> Result<BTreeMap<String, BTreeMap<AlertSubject, SubjectCount>>, Status> {
-    let all = count_in_shards(api, &CallContext::internal()).await?;
+    let mut all = count_in_shards(api, &CallContext::internal()).await?;
     if all.incomplete {
         return Err(Status::unavailable("some shards have not been counted"));
     }
+    all.counts.extend(super::forms::count_on_all_nodes(api).await);
+
     let mut workspaces: BTreeMap<String, BTreeMap<AlertSubject, SubjectCount>> = BTreeMap::new();
     for part in all.counts {
         let subject = (part.kind(), part.subject);
@@ -52,7 +54,7 @@ pub(crate) async fn count_in_shards(
     call: &CallContext,
 ) -> Result<GetAlertCountsResponse, Status> {
     let here = |shard, until| count_in_shard(api, shard, until);
-    let request = GetAlertCountsRequest {};
+    let request = GetAlertCountsRequest::default();
     let method = rpc::alerts::GetShardCounts;
     let (parts, missing) = every_shard(api, call, &request, here, method).await?;
     Ok(GetAlertCountsResponse {

@@ -10,6 +10,7 @@ mod baselines;
 mod broadcasts;
 pub(crate) mod counts;
 pub(crate) mod deliver;
+mod forms;
 pub(crate) mod metrics;
 pub(crate) mod readings;
 mod recipients;
@@ -114,7 +115,9 @@ impl AlertChecker {
         let journeys = state.journeys.keys().map(|(workspace, _)| workspace);
         let stored = state.alerts.all().map(|record| &record.workspace);
         let sending = state.broadcasts.all().map(|record| &record.workspace);
-        let workspaces: BTreeSet<&String> = journeys.chain(stored).chain(sending).collect();
+        let with_forms = Vec::from_iter(state.hooks.public_forms().map(|form| &form.0.workspace));
+        let workspaces: BTreeSet<&String> =
+            journeys.chain(stored).chain(sending).chain(with_forms).collect();
         for workspace in workspaces {
             let last_seen = |kind: &str| api.shards.signal_types.last_seen(workspace, kind);
             let mut counts = counts.remove(workspace).unwrap_or_default();

@@ -126,8 +126,12 @@ impl AlertsService {
     pub(super) async fn get_shard_counts(
         &self,
         call: CallContext,
-        _: v1::GetAlertCountsRequest,
+        request: v1::GetAlertCountsRequest,
     ) -> Result<v1::GetAlertCountsResponse, Status> {
+        if request.forms {
+            let counts = super::forms::count_on_node(&self.api);
+            return Ok(v1::GetAlertCountsResponse { counts, incomplete: false });
+        }
         counts::count_in_shards(&self.api, &call).await
     }
 

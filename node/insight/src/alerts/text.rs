@@ -3,6 +3,7 @@
 use super::seconds_to_micros;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_journey::data::time::{Span, Time};
+use sojourn_node_runtime::form_problems::FormProblem;
 use sojourn_proto::v1::{Alert, AlertKind};
 
 /// The kind's name in commands, metrics and notifications.
@@ -18,6 +19,15 @@ pub(crate) fn with_title_and_description(
     alert: &Alert,
 ) -> Alert {
     let subject = alert.subject.as_str();
+    if alert.kind() == AlertKind::Ceiling
+        && let Some((problem, form)) = FormProblem::from_alert_subject(subject)
+    {
+        let title = format!("Form {form} {}", problem.symptom());
+        let description =
+            format!("Check it with `sojourn hook show {form}`; {}.", problem.remedy());
+        return Alert { title, description, ..alert.clone() };
+    }
+
     let (group, name) = subject.split_once('/').unwrap_or((subject, ""));
     let broadcast =
         sojourn_journey::customers::broadcast::broadcast_of_journey(subject).unwrap_or_default();

@@ -11,6 +11,7 @@ use sojourn_journey::feature::Feature;
 use sojourn_journey::language::action_kind::ActionKind;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::invalid_field;
+use sojourn_node_runtime::form_problems::FormProblem;
 use sojourn_proto::v1::{AlertKind, AlertRecipient, AlertRule, AlertSettings};
 use tonic::Status;
 
@@ -125,6 +126,7 @@ fn check_subject(view: Option<&WorkspaceView>, rule: &AlertRule) -> Result<(), S
             }
         }
         (AlertKind::Stalled | AlertKind::Overrides, _) => journey(subject).map(drop),
+        (AlertKind::Ceiling, _) if FormProblem::from_alert_subject(subject).is_some() => Ok(()),
         (AlertKind::Ceiling, _) => journey(subject).map(drop),
         (AlertKind::Late, _) if subject != "audiences" => {
             Err("this kind of rule needs no subject".to_owned())

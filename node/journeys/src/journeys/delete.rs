@@ -1,7 +1,7 @@
 //! `Journeys.Delete`, which runs on the catalog's owner. It hides a journey that has no active
 //! executions, but keeps its definitions and version numbers so that old timelines stay readable.
 
-use super::{JourneysService, find_published, reject_broadcast_journey};
+use super::{JourneysService, find_published, reject_generated_journey};
 use sojourn_engine::catalog::view::{JourneyView, journey_state_to_proto};
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
@@ -21,7 +21,7 @@ impl JourneysService {
     ) -> Result<v1::DeleteJourneyResponse, Status> {
         let space = validate_workspace(&request.workspace)?;
         let name = &request.journey;
-        reject_broadcast_journey(name)?;
+        reject_generated_journey(name)?;
         let journey = find_published(&self.api, space, name)?;
         if journey.deleted {
             return Ok(v1::DeleteJourneyResponse {});

@@ -258,8 +258,16 @@ pub fn find_published(
     })
 }
 
-/// Fails for the journey of a broadcast, which only the broadcast controls.
-pub(crate) fn reject_broadcast_journey(name: &str) -> Result<(), Status> {
+/// Fails for the journey of a broadcast or form, which only that controls.
+pub(crate) fn reject_generated_journey(name: &str) -> Result<(), Status> {
+    if let Some(form) = sojourn_journey::customers::form::form_of_journey(name) {
+        let text = format!(
+            "{name} is generated for a form, and cannot be changed or migrated; use `sojourn hook put {form}` or \
+             `sojourn hook delete {form}`"
+        );
+        return Err(with_reason(Code::FailedPrecondition, "generated", text));
+    }
+
     let Some(broadcast) = sojourn_journey::customers::broadcast::broadcast_of_journey(name) else {
         return Ok(());
     };

@@ -1,7 +1,7 @@
 //! `Journeys.Activate` and `Journeys.Deactivate`, which run on the catalog's owner. Both bring a
 //! deleted journey back.
 
-use super::{JourneysService, find_published, reject_broadcast_journey};
+use super::{JourneysService, find_published, reject_generated_journey};
 use crate::audiences::usage;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::batches::{BatchControl, enrolment, has_ended};
@@ -116,7 +116,7 @@ impl JourneysService {
         target: TargetState,
         actor_name: &str,
     ) -> Result<v1::JourneyInfo, Status> {
-        reject_broadcast_journey(name)?;
+        reject_generated_journey(name)?;
         let TargetState { state, entries_wait, .. } = target;
         let discard_entries =
             target.discard_entries && self.api.catalog.level().has(Feature::WaitingEntries);

@@ -6,7 +6,7 @@ mod summary;
 use crate::audiences::usage;
 use crate::executions::ExecutionsService;
 use crate::executions::commands::ValidatedCommand;
-use crate::journeys::{find_published, reject_broadcast_journey};
+use crate::journeys::{find_published, reject_generated_journey};
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::convert::migration::migration_from_proto;
 use sojourn_journey::executions::decide::CommandKind;
@@ -64,7 +64,7 @@ pub(crate) fn validate(
     journey: &str,
     migration: &v1::Migration,
 ) -> Result<CheckedMigration, Status> {
-    reject_broadcast_journey(journey)?;
+    reject_generated_journey(journey)?;
     let journey = find_published(api, workspace, journey)?;
     let new = compiled_version(&journey, migration.to_version)?;
     let complete = usage::require_existing(&api.catalog.state(), workspace, &new);

@@ -8,7 +8,7 @@ use crate::executions::filter::{Filter, require_audiences, require_level};
 use crate::executions::list::walk;
 use crate::executions::out_of_order::MissedSignalReader;
 use crate::executions::{read_error_status, run_blocking_read};
-use crate::journeys::{JourneysService, find_published, reject_broadcast_journey};
+use crate::journeys::{JourneysService, find_published, reject_generated_journey};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::past::with_backfilled_activity;
 use sojourn_engine::shard::queries::read::{self, ReadError};
@@ -75,7 +75,7 @@ impl JourneysService {
         if request.text.is_empty() {
             return validate(&self.api, space, &request.journey, migration);
         }
-        reject_broadcast_journey(&request.journey)?;
+        reject_generated_journey(&request.journey)?;
         let journey = find_published(&self.api, space, &request.journey)?;
         let invalid = |why: String| errors::invalid_field("text", why);
         let new = match self.compile(space, request.text.clone()).await? {

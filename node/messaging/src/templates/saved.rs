@@ -164,6 +164,11 @@ impl TemplatesService {
                     "template `{name}` is needed by broadcast {broadcast}: let it finish, or cancel it"
                 ));
             }
+            if let Some(form) = self.api.catalog.state().hooks.form_sending(space, &name) {
+                return Err(format!(
+                    "template `{name}` is the confirmation email of form {form}: change or delete the form first"
+                ));
+            }
             let uses = usage::by_template(&self.api, space, &library, &counters).remove(&name);
             usage::check_delete(all, current, &uses.unwrap_or_default(), waiting)?;
             Ok(TextEdit::Delete)

@@ -149,7 +149,7 @@ fn format_problem(problem: &HealthProblem) -> String {
     format!("{}; {}", problem.text, problem.advice)
 }
 
-fn is_proxy_header(name: &HeaderName) -> bool {
+pub(super) fn is_proxy_header(name: &HeaderName) -> bool {
     name.as_str().starts_with("x-forwarded-") || PROXY_HEADERS.contains(&name.as_str())
 }
 

@@ -62,6 +62,17 @@ impl TrustedProxies {
     }
 }
 
+/// Whether a request says that it was forwarded for someone other than `client`, the address that
+/// [`TrustedProxies::client_address`] found. Any sender can claim this.
+pub fn is_from_untrusted_proxy(client: IpAddr, headers: &HeaderMap) -> bool {
+    let first_hop = headers
+        .get("x-forwarded-for")
+        .and_then(|line| line.as_bytes().split(|byte| *byte == b',').next())
+        .and_then(parse_hop);
+    headers.keys().any(super::exposure::is_proxy_header)
+        && first_hop.is_none_or(|hop| hop.to_canonical() != client.to_canonical())
+}
+
 /// Some load balancers add the client's port.
 fn parse_hop(hop: &[u8]) -> Option<IpAddr> {
     let hop = std::str::from_utf8(hop).ok()?.trim();

@@ -511,6 +511,7 @@ impl<'a> Startup<'a> {
             observed: Default::default(),
             audit: Default::default(),
             listings: Default::default(),
+            form_problems: Default::default(),
             secrets_dir: self.config.secrets.absolute_dir(),
             arrival: Default::default(),
             closing: closing.clone(),

@@ -1,0 +1,126 @@
+//! The key `form` of a hook's file.
+
+use super::settings::{read_map, write_map};
+use super::yaml::{
+    Fields, Parsed, Yaml, parse_boolean, parse_positive_number, parse_text, parse_text_list,
+};
+use sojourn_journey::language::document::{Node, NodeKind};
+use sojourn_proto::v1::{FormConfirmation, PublicForm};
+
+pub(super) fn read_form(node: Node) -> Parsed<PublicForm> {
+    Fields::read(node, |fields| {
+        let hosted: bool = fields.or_default("hosted", parse_boolean)?;
+        let confirmation = fields.optional("confirmation", read_confirmation)?.flatten();
+        let redirect = if hosted || confirmation.is_some() {
+            fields.or_default("redirect", parse_text)?
+        } else {
+            fields.required("redirect", parse_text)?
+        };
+
+        Ok(PublicForm {
+            fields: fields.or_default("fields", parse_text_list)?,
+            redirect,
+            per_address: fields.or_default("per_address", parse_positive_number)?,
+            per_source: fields.or_default("per_source", parse_positive_number)?,
+            hosted,
+            title: fields.or_default("title", parse_text)?,
+            description: fields.or_default("description", parse_text)?,
+            button: fields.or_default("button", parse_text)?,
+            labels: fields.or_default("labels", read_map)?,
+            wording: fields.or_default("wording", parse_text)?,
+            topics: fields.or_default("topics", parse_text_list)?,
+            record_ip: fields.or_default("record_ip", parse_boolean)?,
+            confirmation,
+            trap: fields.or_default("trap", parse_boolean)?,
+            per_day: fields.or_default("per_day", parse_positive_number)?,
+            remove_after_days: fields.or_default("remove_after_days", parse_positive_number)?,
+        })
+    })
+}
+
+/// Reads the email's settings, or `true` for the defaults.
+fn read_confirmation(node: Node) -> Parsed<Option<FormConfirmation>> {
+    if !matches!(node.kind, NodeKind::Map(_)) {
+        return Ok(parse_boolean(node)?.then(FormConfirmation::default));
+    }
+    Fields::read(node, |fields| {
+        Ok(Some(FormConfirmation {
+            template: fields.or_default("template", parse_text)?,
+            redirect: fields.or_default("redirect", parse_text)?,
+            subject: fields.or_default("subject", parse_text)?,
+            text: fields.or_default("text", parse_text)?,
+            button: fields.or_default("button", parse_text)?,
+        }))
+    })
+}
+
+pub(super) fn write_form(form: &PublicForm) -> Yaml {
+    // Destructure without `..`, so that a new API field causes a compile error.
+    let PublicForm {
+        fields,
+        redirect,
+        per_address,
+        per_source,
+        hosted,
+        title,
+        description,
+        button,
+        labels,
+        wording,
+        topics,
+        record_ip,
+        confirmation,
+        trap,
+        per_day,
+        remove_after_days,
+    } = form;
+
+    Yaml::map()
+        .with_unless_default("hosted", *hosted)
+        .with("title", title)
+        .with("description", description)
+        .with("fields", fields)
+        .with("labels", write_map(labels))
+        .with("wording", wording)
+        .with("button", button)
+        .with("redirect", redirect)
+        .with_some("confirmation", confirmation.as_ref().map(write_confirmation))
+        .with("topics", topics)
+        .with_unless_default("record_ip", *record_ip)
+        .with_unless_default("trap", *trap)
+        .with_unless_default("per_day", *per_day)
+        .with_unless_default("per_address", *per_address)
+        .with_unless_default("per_source", *per_source)
+        .with_unless_default("remove_after_days", *remove_after_days)
+}
+
+fn write_confirmation(confirmation: &FormConfirmation) -> Yaml {
+    if *confirmation == FormConfirmation::default() {
+        return Yaml::Plain("true".to_owned());
+    }
+    let FormConfirmation { template, redirect, subject, text, button } = confirmation;
+    Yaml::map()
+        .with("template", template)
+        .with("subject", subject)
+        .with("text", text)
+        .with("button", button)
+        .with("redirect", redirect)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::apply::yaml;
+
+    #[test]
+    fn a_form_is_written_as_it_was_read() {
+        for text in [
+            "confirmation: true\n",
+            "hosted: true\ntitle: News\nlabels:\n  email: Adresse\nconfirmation:\n  subject: Hallo\n\
+             topics:\n  - news\nrecord_ip: true\ntrap: true\nper_day: 5\nremove_after_days: 7\n",
+        ] {
+            let form = read_form(yaml::parse(text).expect(text)).expect(text);
+            assert_eq!(write_form(&form).to_text(), text);
+        }
+    }
+}

@@ -1,0 +1,169 @@
+//! The flags and output of `hook` that concern public forms.
+
+use crate::Output;
+use serde_json::{Value, json};
+use sojourn_sdk::wire::{FormConfirmation, FormDetails, PublicForm};
+use std::num::NonZeroU32;
+
+/// The error for a server that has dropped the settings that it does not know.
+pub(crate) const UNKNOWN_SETTINGS_ERROR: &str = "the server runs an earlier release, which keeps only a form's fields, \
+    redirect and limits per address and source; upgrade it and run this command again";
+
+// A doc comment would replace the description of `hook put`.
+#[derive(Debug, clap::Args)]
+#[group(conflicts_with_all = ["customer", "file", "segment"])]
+#[command(group(clap::ArgGroup::new("next_page").multiple(true)))]
+pub(super) struct FormArgs {
+    /// Field of the form that becomes signal data; other fields are ignored
+    #[arg(long, value_name = "NAME")]
+    field: Vec<String>,
+    /// Page that visitors see after submitting the form; optional with --hosted or --confirm
+    #[arg(long, value_name = "URL", group = "next_page")]
+    redirect: Option<String>,
+    /// Serve the form as a page at its URL
+    #[arg(long, group = "next_page")]
+    hosted: bool,
+    /// Name of the subscription, on the form's pages and in its email
+    #[arg(long, value_name = "TEXT")]
+    title: Option<String>,
+    /// Text below the hosted page's title
+    #[arg(long, value_name = "TEXT")]
+    description: Option<String>,
+    /// Label of the form's button [default: Sign up]
+    #[arg(long, value_name = "TEXT")]
+    button: Option<String>,
+    /// Label of `email` or of a field
+    #[arg(long, value_name = "NAME=TEXT", value_parser = parse_label)]
+    label: Vec<(String, String)>,
+    /// Statement that visitors agree to, which is kept as evidence of their consent
+    #[arg(long, value_name = "TEXT")]
+    wording: Option<String>,
+    /// Keep the visitor's IP address with the evidence
+    #[arg(long)]
+    record_ip: bool,
+    /// Email a request to confirm, and store the fields as attributes on confirmation
+    #[arg(long, group = "next_page")]
+    confirm: bool,
+    /// Topic that confirming subscribes to
+    #[arg(long, value_name = "TOPIC", requires = "confirm")]
+    topic: Vec<String>,
+    /// Subject of the confirmation email
+    #[arg(long, value_name = "TEXT", requires = "confirm")]
+    confirm_subject: Option<String>,
+    /// Text above the confirmation email's button
+    #[arg(long, value_name = "TEXT", requires = "confirm")]
+    confirm_text: Option<String>,
+    /// Label of the confirmation email's button
+    #[arg(long, value_name = "TEXT", requires = "confirm")]
+    confirm_button: Option<String>,
+    /// Template with a `subscribe:` link that replaces the built-in confirmation email
+    #[arg(long, value_name = "NAME", requires = "confirm")]
+    confirm_template: Option<String>,
+    /// Page that people see after confirming
+    #[arg(long, value_name = "URL", requires = "confirm")]
+    confirm_redirect: Option<String>,
+    /// Discard submissions that fill in the hidden field `_gotcha`
+    #[arg(long)]
+    trap: bool,
+    /// Remove people whom only the form knows if they have not confirmed after this many days
+    #[arg(long, value_name = "N")]
+    remove_after_days: Option<NonZeroU32>,
+    /// Maximum submissions per day in total, on each node [default: no limit]
+    #[arg(long, value_name = "N")]
+    per_day: Option<NonZeroU32>,
+    /// Maximum submissions per day for one email address, on each node [default: 3]
+    #[arg(long, value_name = "N")]
+    per_address: Option<NonZeroU32>,
+    /// Maximum submissions per hour from one IP address, on each node [default: 20]
+    #[arg(long, value_name = "N")]
+    per_source: Option<NonZeroU32>,
+}
+
+fn parse_label(text: &str) -> Result<(String, String), String> {
+    let (field, label) = text.split_once('=').ok_or("expected NAME=TEXT")?;
+    Ok((field.to_owned(), label.to_owned()))
+}
+
+impl FormArgs {
+    pub(super) fn to_form(&self) -> PublicForm {
+        let text = |flag: &Option<String>| flag.clone().unwrap_or_default();
+        let number = |flag: Option<NonZeroU32>| flag.map_or(0, NonZeroU32::get);
+        PublicForm {
+            fields: self.field.clone(),
+            redirect: text(&self.redirect),
+            per_address: number(self.per_address),
+            per_source: number(self.per_source),
+            hosted: self.hosted,
+            title: text(&self.title),
+            description: text(&self.description),
+            button: text(&self.button),
+            labels: self.label.iter().cloned().collect(),
+            wording: text(&self.wording),
+            topics: self.topic.clone(),
+            record_ip: self.record_ip,
+            confirmation: self.confirm.then(|| FormConfirmation {
+                template: text(&self.confirm_template),
+                redirect: text(&self.confirm_redirect),
+                subject: text(&self.confirm_subject),
+                text: text(&self.confirm_text),
+                button: text(&self.confirm_button),
+            }),
+            trap: self.trap,
+            per_day: number(self.per_day),
+            remove_after_days: number(self.remove_after_days),
+        }
+    }
+}
+
+pub(super) fn settings_json(form: &PublicForm) -> Value {
+    let confirmation = form.confirmation.as_ref().map(|confirmation| {
+        json!({
+            "template": confirmation.template,
+            "redirect": confirmation.redirect,
+            "subject": confirmation.subject,
+            "text": confirmation.text,
+            "button": confirmation.button,
+        })
+    });
+    json!({
+        "fields": form.fields,
+        "redirect": form.redirect,
+        "per_address": form.per_address,
+        "per_source": form.per_source,
+        "hosted": form.hosted,
+        "title": form.title,
+        "description": form.description,
+        "button": form.button,
+        "labels": form.labels,
+        "wording": form.wording,
+        "topics": form.topics,
+        "record_ip": form.record_ip,
+        "confirmation": confirmation,
+        "trap": form.trap,
+        "per_day": form.per_day,
+        "remove_after_days": form.remove_after_days,
+    })
+}
+
+pub(super) fn details_json(details: &FormDetails) -> Value {
+    json!({
+        "snippet": details.snippet,
+        "confirmed_type": details.confirmed_type,
+        "confirmed_where": details.confirmed_where,
+        "waiting": details.waiting,
+        "confirmed": details.confirmed,
+    })
+}
+
+pub(super) fn print_details(name: &str, details: &FormDetails, output: &mut Output) {
+    if let Some((waiting, confirmed)) = details.waiting.zip(details.confirmed) {
+        output.talk(format_args!("people: {confirmed} confirmed, {waiting} waiting to confirm"));
+    }
+    output.talk(format_args!("`sojourn hook show {name} --snippet` prints the form's HTML"));
+    if !details.confirmed_type.is_empty() {
+        output.talk(format_args!(
+            "start a welcome journey with `entry: [{{ on: {}, where: '{}' }}]`",
+            details.confirmed_type, details.confirmed_where
+        ));
+    }
+}
