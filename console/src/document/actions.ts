@@ -1,4 +1,5 @@
 /** The kinds of action, and where a stage lists them. */
+import { TAGS_FEATURE_LEVEL } from "./feature-levels";
 import type { Path, Value } from "./nodes";
 import { isMap, itemPaths, valueAt } from "./values";
 import { parsePlace } from "./place";
@@ -6,6 +7,8 @@ import { parsePlace } from "./place";
 /** `verb` names the action in menus, `noun` on cards. */
 export const actionKinds = {
   email: { verb: "Send email", noun: "Email" },
+  add_tags: { verb: "Add tag", noun: "Add tag" },
+  remove_tags: { verb: "Remove tag", noun: "Remove tag" },
   task: { verb: "Create task", noun: "Task" },
   webhook: { verb: "Call webhook", noun: "Webhook" },
   signal: { verb: "Send signal", noun: "Signal" },
@@ -23,6 +26,12 @@ export type ActionKind = keyof typeof actionKinds;
 export const offeredActions = (Object.keys(actionKinds) as ActionKind[])
   .filter((kind) => !["create", "convert", "tag"].includes(kind))
   .map((kind) => [kind, actionKinds[kind].verb] as const);
+
+/** Whether an action changes the customer's own tags. The kind `tag` changes a record in a CRM. */
+export const isTagAction = (kind: ActionKind) => kind === "add_tags" || kind === "remove_tags";
+
+/** The feature level from which a journey with this action can be published. */
+export const actionFeatureLevel = (kind: ActionKind) => (isTagAction(kind) ? TAGS_FEATURE_LEVEL : 0);
 
 export const isActionKind = (word: string): word is ActionKind => Object.hasOwn(actionKinds, word);
 

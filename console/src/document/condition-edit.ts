@@ -12,6 +12,7 @@ import {
   operatorSymbols,
   maskNestedParts,
 } from "./condition";
+import { printCaselessTest } from "./caseless-tests";
 import { isDateOperator, printDateTest } from "./date-tests";
 
 export const blankRow: FieldCondition = { kind: "row", field: "", operator: "is", value: "", asText: false };
@@ -31,6 +32,8 @@ export const isAmbiguous = (row: FieldCondition) =>
 
 function printRow(row: FieldCondition): string {
   const { field, operator } = row;
+  if (row.includesMissing) return `(!has(${field}) || ${printRow({ ...row, includesMissing: false })})`;
+  if (row.ignoresCase) return printCaselessTest(operator, field, row.value);
   if (isDateOperator(operator)) return printDateTest(operator, field, row.value);
   const bare = operandKindOf(operator) === "number" || (isAmbiguous(row) && !row.asText);
   const operand = rowValues(row)

@@ -2,6 +2,7 @@
  * Conditions as rows of field, operator and value, in all/any groups.
  * A part of an expression that does not fit a row is kept verbatim.
  */
+import { negatedOperators, parseCaselessTest } from "./caseless-tests";
 import { dateOperators, dateTests, isDateOperator, isDay, printDateTest } from "./date-tests";
 
 export const operatorLabels = {
@@ -46,6 +47,9 @@ export interface FieldCondition {
   value: string;
   /** Compare as text even though the value looks like a number or a boolean. */
   asText: boolean;
+  ignoresCase?: boolean;
+  /** The row also matches customers who have no value for the field. */
+  includesMissing?: boolean;
   /** The original spelling, used until the row is edited. */
   source?: string;
 }
@@ -104,6 +108,10 @@ const FIELD_PATTERN = String.raw`(?:[A-Za-z_]\w*(?:\.[A-Za-z_]\w*|\["[^"\\\n]*"\
 const STRING_PATTERN = String.raw`"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'`;
 
 export const isField = (text: string) => new RegExp(`^${FIELD_PATTERN}$`).test(text);
+export const isCustomerField = (text: string) => /^customer\b/.test(text) && isField(text);
+/** Only attributes qualify, because a variable or an action's result that is missing has yet to arrive. */
+export const canIncludeMissing = ({ field, operator }: FieldCondition) =>
+  isCustomerField(field) && (operator === "empty" || negatedOperators.includes(operator));
 /** Leading zeros and very long digit strings are postcodes and account numbers, not numbers. */
 export const isNumber = (text: string) => /^-?(?:0|[1-9]\d{0,14})(?:\.\d+)?$/.test(text);
 export const isLiteral = (text: string) => isNumber(text) || text === "true" || text === "false";
@@ -145,9 +153,23 @@ function parseDateRow(source: string): FieldCondition | undefined {
   return fits ? { kind: "row", field, operator, value, asText: false, source } : undefined;
 }
 
+function parseCaselessRow(source: string): FieldCondition | undefined {
+  const test = parseCaselessTest(source);
+  if (!test || !isCustomerField(test.field)) return undefined;
+  return { kind: "row", ...test, asText: false, ignoresCase: true, source };
+}
+
+function parseRowIncludingMissing(source: string): FieldCondition | undefined {
+  const [, field, test = ""] = new RegExp(String.raw`^\(!has\((${FIELD_PATTERN})\) \|\| (.+)\)$`).exec(source) ?? [];
+  if (field === undefined) return undefined;
+  const row = parsePart(test);
+  const fits = row.kind === "row" && row.field === field && canIncludeMissing(row);
+  return fits ? { ...row, includesMissing: true, source } : undefined;
+}
+
 function parsePart(source: string): Condition {
-  const dated = parseDateRow(source);
-  if (dated) return dated;
+  const compound = parseDateRow(source) ?? parseCaselessRow(source) ?? parseRowIncludingMissing(source);
+  if (compound) return compound;
   const outline = maskNestedParts(source);
   if (outline === undefined || outline.includes("?")) return { kind: "expression", source };
   for (const [separator, match] of [
@@ -166,7 +188,7 @@ function parsePart(source: string): Condition {
 }
 
 /** A literal as a form would show it. Undefined if the form could not write it back with the same meaning. */
-function parseLiteral(source: string): { value: string; quoted: boolean } | undefined {
+export function parseLiteral(source: string): { value: string; quoted: boolean } | undefined {
   if (source === "" || isLiteral(source)) return { value: source, quoted: false };
   if (!new RegExp(`^(?:${STRING_PATTERN})$`).test(source) || /\\[^"'\\]/.test(source.replaceAll("\\\\", "")))
     return undefined;

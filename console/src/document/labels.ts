@@ -1,5 +1,5 @@
 /** Short plain-English labels for the parts of a journey, as shown on cards and in the side panel. */
-import { actionKinds, actionKindOf } from "./actions";
+import { actionKinds, actionKindOf, isTagAction } from "./actions";
 import {
   type Condition,
   isField,
@@ -14,6 +14,7 @@ import type { Value } from "./nodes";
 import { type CompletionTest, toCompletionTest, parseCompletionTest } from "./results";
 import { fillWithSamples } from "./samples";
 import { SEND_SMS_OPERATION } from "./sms";
+import { parseSubscriberTest } from "./subscriber-tests";
 import { isMap, listOf, stepSignal, textOf, toStringList, valueAt } from "./values";
 
 /** Stands in for a value that has not been entered yet. */
@@ -61,6 +62,14 @@ function comparisonLabel(source: string): string | undefined {
   return `${one} ${operatorLabels[operator]}${operandKindOf(operator) === "value" ? " the same as" : ""} ${other}`;
 }
 
+function subscriberTestLabel(source: string): string | undefined {
+  const test = parseSubscriberTest(source);
+  if (!test) return undefined;
+  const name = test.name || BLANK_PLACEHOLDER;
+  const state = test.call === "has_tag" ? `tagged “${name}”` : `subscribed to ${humaniseId(name)}`;
+  return `customer is ${test.negated ? "not " : ""}${state}`;
+}
+
 function describeCondition(condition: Condition, nested: boolean, clause: boolean): string {
   const completion = toCompletionTest(condition);
   if (completion) {
@@ -71,7 +80,7 @@ function describeCondition(condition: Condition, nested: boolean, clause: boolea
     const { audience, member } = parseMembership(condition.source) ?? {};
     if (audience !== undefined)
       return `customer is ${member ? "" : "not "}in ${humaniseId(audience) || BLANK_PLACEHOLDER}`;
-    return comparisonLabel(condition.source) ?? condition.source;
+    return subscriberTestLabel(condition.source) ?? comparisonLabel(condition.source) ?? condition.source;
   }
   if (condition.kind === "history") {
     const { signal, happened, within, email } = condition;
@@ -84,7 +93,8 @@ function describeCondition(condition: Condition, nested: boolean, clause: boolea
     const operand = operandKindOf(operator);
     const shown = operand === "day" ? dateLabel(value) : operand === "duration" ? spellOutDuration(value) : value;
     const [verb, ending = ""] = operatorLabels[operator].split(" …");
-    return `${fieldLabel(field)} ${verb}${operand === "none" ? "" : ` ${shown || BLANK_PLACEHOLDER}`}${ending}`;
+    const missing = condition.includesMissing ? " (or is not set)" : "";
+    return `${fieldLabel(field)} ${verb}${operand === "none" ? "" : ` ${shown || BLANK_PLACEHOLDER}`}${ending}${missing}`;
   }
   const text = condition.items
     .map((item) => describeCondition(item, true, clause))
@@ -239,7 +249,8 @@ export function actionLabel(action: Value | undefined): string {
   const body = valueAt(action, [kind]);
   const text = (key: string) => textOf(valueAt(body, [key]));
   let detail = text("to");
-  if (!isMap(body)) detail = textOf(body);
+  if (isTagAction(kind)) detail = toStringList(isMap(body) ? body["tags"] : body).join(", ");
+  else if (!isMap(body)) detail = textOf(body);
   else if (kind === "email") detail = text("subject") || humaniseId(text("template"));
   else if (kind === "task") detail = text("title") || text("to");
   else if (kind === "signal") detail = text("type");

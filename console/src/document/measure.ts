@@ -11,6 +11,7 @@ import {
 import { missingPart, printCondition, flattenRows } from "./condition-edit";
 import { spellOutDuration } from "./duration";
 import { conditionLabel, fieldLabel } from "./labels";
+import { hasBlankSubscriberTest } from "./subscriber-tests";
 
 export type ComparisonOperator = keyof typeof operatorSymbols;
 export const comparisonOperators = ["at_least", "greater", "at_most", "less", "is", "is_not"] as const;
@@ -84,6 +85,7 @@ export function isUnfinished(source: string): boolean {
   const condition = parseCondition(source);
   return (
     flattenRows(condition).some((row) => missingPart(row) !== undefined) ||
+    hasBlankSubscriberTest(condition) ||
     collectMeasures(condition).some(
       ({ sum, signal, within, where, value }) => [sum, signal, within, value].includes("") || isUnfinished(where),
     )

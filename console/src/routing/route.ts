@@ -172,6 +172,7 @@ export type Route =
       page: "new-broadcast";
       step?: BroadcastStep;
       everyone?: boolean;
+      tag?: string;
       exclude?: string[];
       resendOf?: string;
       audience?: string;
@@ -180,6 +181,7 @@ export type Route =
       at?: string;
       local?: boolean;
     }
+  | { page: "forms"; name?: string }
   | { page: "customers"; search?: string }
   | { page: "customer-import" }
   | { page: "enrol"; journey?: string }
@@ -269,12 +271,14 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
     case "broadcasts":
       return [place.name === undefined ? "/broadcasts" : `/broadcasts/${name(place.name)}`, []];
     case "new-broadcast": {
-      const { step, audience, everyone, exclude, resendOf, template, topic, at, local } = place;
+      const { step, audience, everyone, tag, exclude, resendOf, template, topic, at, local } = place;
       return [
         "/new-broadcast",
-        paramsToPairs({ step, audience, everyone, exclude, resend: resendOf, template, topic, at, local }),
+        paramsToPairs({ step, audience, everyone, tag, exclude, resend: resendOf, template, topic, at, local }),
       ];
     }
+    case "forms":
+      return [place.name === undefined ? "/forms" : `/forms/${name(place.name)}`, []];
     case "customer": {
       const { customer, kinds, source, journey } = place;
       return ["/customers", [[customer.name, customer.value], ...paramsToPairs({ kinds, source, journey })]];
@@ -429,12 +433,14 @@ function matchRoute(path: string[], taker: ParamReader): Route | undefined {
       ? { page: "audiences" }
       : { page: "audience", name: second, customer: taker.text("customer") };
   if (first === "new-audience" && second === undefined) return { page: "audience-editor" };
+  if (first === "forms") return { page: "forms", name: second };
   if (first === "broadcasts") return { page: "broadcasts", name: second };
   if (first === "new-broadcast" && second === undefined) {
     return {
       page: "new-broadcast",
       step: taker.one("step", broadcastSteps),
       everyone: taker.one("everyone", ["yes"]) && true,
+      tag: taker.text("tag"),
       exclude: taker.all("exclude"),
       resendOf: taker.text("resend"),
       audience: taker.text("audience"),

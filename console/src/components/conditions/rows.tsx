@@ -5,6 +5,7 @@ import {
   type HistoryCondition,
   type Operator,
   type FieldCondition,
+  canIncludeMissing,
   emailVerbs,
   isField,
   isNumber,
@@ -24,12 +25,15 @@ import {
   parseMeasure,
   printMeasure,
 } from "../../document/measure";
+import { canIgnoreCase, withDefaultOptions } from "../../document/row-options";
 import { validateSignalType } from "../../document/signal-type";
+import { type SubscriberTest, parseSubscriberTest, printSubscriberTest } from "../../document/subscriber-tests";
 import { Button, IconButton } from "../button";
 import { Checkbox } from "../field";
 import { Icon } from "../icon";
 import { DurationInput, CommittingInput, SIGNAL_PLACEHOLDER, Select, controlClass } from "./controls";
 import style from "./rows.module.css";
+import { SubscriberFields } from "./subscriber-fields";
 
 /** What a bare field name refers to: a property of the signal, or an attribute of the customer. */
 export type FieldScope = "signal.data" | "customer";
@@ -50,6 +54,10 @@ export interface ConditionVocabulary {
   audiences?: readonly (readonly [string, string])[];
   /** The filters and titles of the emails that an audience can choose from. */
   emails?: readonly (readonly [string, string])[];
+  /** Tags to suggest. Without them, no tag rows are offered. */
+  tags?: readonly string[];
+  /** The IDs and titles of the topics that an audience can test. */
+  testableTopics?: readonly (readonly [string, string])[];
   /** Offers counts and sums, which only audiences have. */
   measures?: boolean;
   /** The condition cannot read the current time, because nothing would evaluate it again. */
@@ -64,6 +72,9 @@ interface RowEditorProps<T> {
 }
 
 const expressionCondition = (source: string): Condition => ({ kind: "expression", source });
+const newSubscriberRow = (call: SubscriberTest["call"], name = "") =>
+  expressionCondition(printSubscriberTest({ call, name, negated: false }));
+const isUntouchedRow = (item: Condition) => printCondition(item) === printCondition(blankRow);
 const checkNumber = (value: string) =>
   value === "" || isNumber(value) ? undefined : "Enter a number, such as 1250.5.";
 
@@ -142,8 +153,15 @@ const timeIndependentOperators = allOperators.filter((one) => !isDateOperator(on
 function RowFields({ item: row, subject, known, change }: RowEditorProps<FieldCondition>) {
   const type = known.typeOf(row.field);
   const offered = known.timeless ? timeIndependentOperators : allOperators;
-  const update = (parts: Partial<FieldCondition>, join?: boolean) =>
-    change(editRow(row, parts, known.typeOf(parts.field ?? row.field), offered), join);
+  const update = (parts: Partial<FieldCondition>, join?: boolean) => {
+    const edited = editRow(row, parts, known.typeOf(parts.field ?? row.field), offered);
+    change(withDefaultOptions(row, edited, known.typeOf), join);
+  };
+  // A tag row matches whole tags, whether they are stored as a list or as text.
+  const setField = (field: string) =>
+    known.tags && field === "customer.tags" && row.operator === "is"
+      ? change(newSubscriberRow("has_tag", row.value))
+      : update({ field });
   const options = (fitting: boolean) =>
     allOperators
       .filter((one) => (offered.includes(one) || one === row.operator) && operatorFitsType(one, type) === fitting)
@@ -154,13 +172,7 @@ function RowFields({ item: row, subject, known, change }: RowEditorProps<FieldCo
       ));
   return (
     <>
-      <FieldInput
-        label="Field"
-        item={row.field}
-        subject={subject}
-        known={known}
-        commit={(field) => update({ field })}
-      />
+      <FieldInput label="Field" item={row.field} subject={subject} known={known} commit={setField} />
       <select
         aria-label="Operator"
         className={controlClass}
@@ -172,6 +184,22 @@ function RowFields({ item: row, subject, known, change }: RowEditorProps<FieldCo
         {type && <optgroup label="For other kinds of value">{options(false)}</optgroup>}
       </select>
       <ValueInput row={row} examples={known.values.get(row.field)} commit={(value, join) => update({ value }, join)} />
+      <div className={style.options}>
+        {(row.ignoresCase || canIgnoreCase(row, type)) && (
+          <Checkbox
+            label="Ignore letter case"
+            checked={row.ignoresCase ?? false}
+            onChange={({ target }) => update({ ignoresCase: target.checked })}
+          />
+        )}
+        {canIncludeMissing(row) && (
+          <Checkbox
+            label="Include customers without a value"
+            checked={row.includesMissing ?? false}
+            onChange={({ target }) => update({ includesMissing: target.checked })}
+          />
+        )}
+      </div>
       {!known.measures && !type && isAmbiguous(row) && (
         <div className={style.whole}>
           <Checkbox
@@ -343,6 +371,19 @@ function ExpressionFields({ item: source, ...editing }: RowEditorProps<string>) 
   const { known, change } = editing;
   const measure = known.measures && parseMeasure(source);
   if (measure) return <MeasureFields {...editing} item={measure} />;
+
+  const test = parseSubscriberTest(source);
+  if (test) {
+    return (
+      <SubscriberFields
+        test={test}
+        tags={known.tags}
+        topics={known.testableTopics}
+        write={(text, join) => change(expressionCondition(text), join)}
+      />
+    );
+  }
+
   const membership = parseMembership(source);
   if (!membership || !known.audiences) {
     return (
@@ -387,12 +428,14 @@ interface GroupFieldsProps extends RowEditorProps<ConditionGroup> {
 
 function GroupFields({ item: group, subject, known, change, nested, noun = "condition" }: GroupFieldsProps) {
   const { items, match } = group;
-  const adder = (what: string, item: Condition) => (
-    <Button small look="quiet" onClick={() => change({ ...group, items: [...items, item] })}>
+  const adder = (what: string, item: Condition, kept = items) => (
+    <Button small look="quiet" onClick={() => change({ ...group, items: [...kept, item] })}>
       <Icon name="plus" size={14} /> Add {what}
     </Button>
   );
   const ofCustomer = subject === "customer";
+  // A tag or topic is often the whole condition, so it replaces the blank row that a condition starts with.
+  const started = items.length === 1 && items.every(isUntouchedRow) ? [] : items;
   return (
     <div className={style.conditions}>
       {items.length > 1 && (
@@ -442,6 +485,10 @@ function GroupFields({ item: group, subject, known, change, nested, noun = "cond
       })}
       <div className={style.line}>
         {adder(noun, blankRow)}
+        {ofCustomer && known.tags && adder("tag condition", newSubscriberRow("has_tag"), started)}
+        {ofCustomer &&
+          !!known.testableTopics?.length &&
+          adder("topic condition", newSubscriberRow("subscribed"), started)}
         {ofCustomer && adder("earlier signal", blankHistory)}
         {ofCustomer && adder("email activity", { ...blankHistory, signal: "email.sent" })}
         {ofCustomer && known.measures && adder("count or sum", expressionCondition(printMeasure(blankMeasure)))}

@@ -52,6 +52,8 @@ export const CardCallbacksContext = createContext<CardCallbacks>({
 });
 
 export const actionIcons: Record<ActionKind, IconName> = {
+  add_tags: "tag",
+  remove_tags: "tag",
   email: "email",
   task: "tasks",
   webhook: "action",

@@ -4,6 +4,7 @@ import { navigate, Link, useCan, type WorkspaceRoute } from "../../routing";
 import { callWrite, refreshAll, useRead } from "../../api";
 import { audienceTitle } from "../../api/audiences/audience-list";
 import { type Audience, Audiences } from "../../api/audiences/audiences";
+import { changeMemberTags, supportsTags, useTagSuggestions } from "../../api/customers/tags";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { useTitles } from "../../api/journeys/titles";
 import {
@@ -18,6 +19,7 @@ import {
   Time,
   useActorFields,
 } from "../../components";
+import { ChangeTagsDialog, type TagOperation } from "../../components/tags";
 import { audienceLabel } from "../../document/measure";
 import { pluralise } from "../../format/numbers";
 import { humaniseId } from "../../format/states";
@@ -93,6 +95,20 @@ function DeleteDialog({ workspace, audience, close }: Props & { close: () => voi
   );
 }
 
+function TagMembersDialog({ workspace, audience, ...dialog }: Props & { operation: TagOperation; close: () => void }) {
+  const suggestions = useTagSuggestions(workspace);
+  return (
+    <ChangeTagsDialog
+      {...dialog}
+      whose={pluralise(audience.members, "member")}
+      suggestions={suggestions}
+      apply={(change) => changeMemberTags(workspace, audience.name, change)}
+    >
+      <p>Customers who join later are not affected. Keep this page open until the change is done.</p>
+    </ChangeTagsDialog>
+  );
+}
+
 type AudienceRoute = Extract<WorkspaceRoute, { page: "audience" }>;
 
 function AudienceView({ place }: { place: AudienceRoute }) {
@@ -101,10 +117,11 @@ function AudienceView({ place }: { place: AudienceRoute }) {
   const read = useRead(Audiences.method.get, { workspace, name }, { every: isComputing ? 1_000 : 5_000 });
   const audience = read.data?.audience;
   if (audience && isComputing === isReady(audience)) setComputing(!isComputing);
-  const [dialog, setDialog] = useState<"start" | "delete">();
+  const [dialog, setDialog] = useState<"start" | "delete" | TagOperation>();
   const close = () => setDialog(undefined);
   const seesCustomers = useCan("executions.read");
   const mayPublish = useCan("journeys.publish");
+  const mayTag = useCan("executions.act") && supportsTags() && audience !== undefined && isReady(audience);
   const title = audience ? audienceTitle(audience) : humaniseId(name);
   const explain = (customer: string) => navigate({ ...place, customer: customer || undefined }, true);
   return (
@@ -136,6 +153,8 @@ function AudienceView({ place }: { place: AudienceRoute }) {
               items={[
                 { label: "Show members’ records", to: { page: "executions", filter: { audience: [name] } } },
                 { label: "Show members’ paths", to: { page: "paths", audience: name } },
+                mayTag && { label: "Add tag to members…", run: () => setDialog("add") },
+                mayTag && { label: "Remove tag from members…", run: () => setDialog("remove") },
                 { label: "Delete…", danger: true, needs: "journeys.publish", run: () => setDialog("delete") },
               ]}
             />
@@ -157,6 +176,9 @@ function AudienceView({ place }: { place: AudienceRoute }) {
               {seesCustomers && <MembersPanel workspace={workspace} audience={audience} explain={explain} />}
               <CliEquivalent>{`sojourn audience members ${audience.name}`}</CliEquivalent>
               {dialog === "start" && <StartJourneyDialog workspace={workspace} audience={audience} close={close} />}
+              {(dialog === "add" || dialog === "remove") && (
+                <TagMembersDialog workspace={workspace} audience={audience} operation={dialog} close={close} />
+              )}
               {dialog === "delete" && <DeleteDialog workspace={workspace} audience={audience} close={close} />}
             </>
           )

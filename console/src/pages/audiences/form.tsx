@@ -4,6 +4,8 @@ import { Journeys, useRead } from "../../api";
 import { Audiences } from "../../api/audiences/audiences";
 import { fieldExpression, useCatalogue } from "../../api/signals/catalogue";
 import { customerFields } from "../../api/customers/customer-fields";
+import { supportsTags, useTagSuggestions } from "../../api/customers/tags";
+import { useTopics } from "../../api/messaging/topics";
 import { fieldTypes } from "../../api/signals/field-types";
 import { Templates } from "../../api/messaging/templates";
 import { Button, MoreOptions, Panel, SelectField, TextField } from "../../components";
@@ -67,7 +69,13 @@ interface AudienceFormProps {
 
 export function AudienceForm({ workspace, values, takenIds, edit }: AudienceFormProps) {
   const id = useId();
-  const known = { ...useVocabulary(workspace), emails: useEmails(workspace) };
+  const topics = useTopics(workspace);
+  const known = {
+    ...useVocabulary(workspace),
+    emails: useEmails(workspace),
+    tags: useTagSuggestions(workspace),
+    testableTopics: supportsTags() ? topics : [],
+  };
   const [asExpression, setAsExpression] = useState(false);
   const value = (key: string) => textOf(values[key]);
   const put = (key: string, next: string | undefined) => edit((text) => withKey(text, key, next));
@@ -124,7 +132,7 @@ export function AudienceForm({ workspace, values, takenIds, edit }: AudienceForm
               change={(when) => put("when", when)}
             />
           )}
-          <p className={style.hint}>A customer without a value matches only “is not set”.</p>
+          <p className={style.hint}>A customer without a value matches only “is not set” and rows that include them.</p>
           <div className={style.pair}>
             <SelectField
               label="New customers"

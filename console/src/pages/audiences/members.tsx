@@ -1,9 +1,11 @@
 // An audience's members, a page at a time, and the file that has all of them.
+import { useState } from "react";
 import { Link } from "../../routing";
 import { toApiError, useApiQuery } from "../../api";
 import { type Audience, type AudienceCustomer, listMembers } from "../../api/audiences/audiences";
 import {
   Button,
+  Checkbox,
   type Column,
   EmptyState,
   Pager,
@@ -16,9 +18,12 @@ import {
   usePager,
 } from "../../components";
 import { startDownload } from "../../api/customers/start-download";
+import { fetchContactList } from "../../api/customers/contact-list";
+import { supportsTags } from "../../api/customers/tags";
 import type { Cell } from "../../components/csv";
 import { OperationError } from "../../format/api-error";
 import { toDate } from "../../format/times";
+import style from "./audiences.module.css";
 import { WHY_INPUT_NAME } from "./why";
 
 const pageSize = 50;
@@ -61,6 +66,23 @@ async function fetchMemberExportRows(workspace: string, name: string): Promise<C
     ];
   });
   return [["Customer", "Identifier", "Other identifiers", "Joined (UTC)", "Consent", ...attributes], ...rows];
+}
+
+function MemberExport({ workspace, name }: { workspace: string; name: string }) {
+  const [asContactList, setAsContactList] = useState(false);
+  const fetchRows = asContactList ? fetchContactList : fetchMemberExportRows;
+  return (
+    <div className={style.export}>
+      {supportsTags() && (
+        <Checkbox
+          label="Export with tags and topics"
+          checked={asContactList}
+          onChange={({ target }) => setAsContactList(target.checked)}
+        />
+      )}
+      <SaveTable file={name} cells={() => fetchRows(workspace, name)} />
+    </div>
+  );
 }
 
 interface MembersPanelProps {
@@ -110,11 +132,7 @@ export function MembersPanel({ workspace, audience: { name, revision, members },
   ];
   const isEmpty = read.data?.items.length === 0 && from === "";
   return (
-    <Panel
-      title="Members"
-      flush
-      beside={!isEmpty && <SaveTable file={name} cells={() => fetchMemberExportRows(workspace, name)} />}
-    >
+    <Panel title="Members" flush beside={!isEmpty && <MemberExport workspace={workspace} name={name} />}>
       <ReadResult read={read}>
         {(page) =>
           isEmpty ? (

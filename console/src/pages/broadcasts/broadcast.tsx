@@ -151,13 +151,14 @@ function RescheduleDialog({ workspace, broadcast, old, close }: Props & { old: B
   );
 }
 
-const resend = (resendOf: string, { audience, everyone, exclude, template, topic }: BroadcastChoices) =>
+const resend = (resendOf: string, { audience, everyone, tag, exclude, template, topic }: BroadcastChoices) =>
   navigate({
     page: "new-broadcast",
     step: "message",
     resendOf,
     audience: audience || undefined,
     everyone,
+    tag: tag || undefined,
     exclude,
     template,
     topic: topic || undefined,

@@ -19,7 +19,7 @@ import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
 import { broadcastTitle } from "../../format/states";
 import { formatDateTime, formatReportPeriod, zoneName } from "../../format/times";
 import { BroadcastPage } from "./broadcast";
-import { StateTag } from "./status";
+import { StateTag, describeRecipients } from "./status";
 
 function NewBroadcast({ primary, children }: { primary: boolean; children: string }) {
   if (!useCan("journeys.publish")) return null;
@@ -57,9 +57,7 @@ function BroadcastList({ workspace }: { workspace: string }) {
       render: ({ content }) =>
         content?.resendOf
           ? `Did not open ${broadcastTitle(content.resendOf)}`
-          : content?.everyone
-            ? "Everyone"
-            : audienceTitle(content?.audience ?? ""),
+          : content && (describeRecipients(content) ?? audienceTitle(content.audience)),
     },
     {
       key: "time",

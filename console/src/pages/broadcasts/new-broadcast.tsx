@@ -13,10 +13,11 @@ const formsByStep = { audience: AudienceStep, message: MessageStep, time: TimeSt
 
 export default function NewBroadcastPage({ place }: { place: NewBroadcastRoute }) {
   const { workspace, audience = "", template = "", topic = "", at = "", local = false } = place;
-  const { everyone = false, exclude = [], resendOf = "" } = place;
+  const { everyone = false, tag = "", exclude = [], resendOf = "" } = place;
   const content: BroadcastChoices = {
     audience,
     everyone,
+    tag,
     exclude,
     resendOf,
     template,
@@ -25,7 +26,12 @@ export default function NewBroadcastPage({ place }: { place: NewBroadcastRoute }
     local: local && at !== "",
   };
   // The first step that is incomplete, or the review.
-  const furthest = [everyone || audience !== "", template !== "", at === "" || isDateTime(at), false].indexOf(false);
+  const furthest = [
+    everyone || tag !== "" || audience !== "",
+    template !== "",
+    at === "" || isDateTime(at),
+    false,
+  ].indexOf(false);
   const index = Math.min(furthest, broadcastSteps.indexOf(place.step ?? "audience"));
   const step = broadcastSteps[index] ?? "audience";
   const show = (next: BroadcastStep | undefined) => navigate({ ...place, step: next });

@@ -47,9 +47,10 @@ const nameTakenError = (name: string) =>
   );
 
 function cliCommand(name: string, content: BroadcastChoices, atMost: bigint | undefined) {
-  const { audience, everyone, exclude, resendOf, template, topic, at, local, oncePerAddress } = content;
+  const { audience, everyone, tag, exclude, resendOf, template, topic, at, local, oncePerAddress } = content;
   const flags = Object.entries({
     audience,
+    tag,
     "resend-of": resendOf,
     template,
     topic,
@@ -148,7 +149,11 @@ export function ReviewStep({
             {({ warnings }) =>
               reach && (
                 <>
-                  <ReachSummary reach={reach} verb="be contacted" noun={content.everyone ? "customer" : "member"} />
+                  <ReachSummary
+                    reach={reach}
+                    verb="be contacted"
+                    noun={content.audience === "" ? "customer" : "member"}
+                  />
                   <MutedText>
                     These are today’s numbers. Membership, consent and frequency caps are checked again as each email is
                     sent.

@@ -41,7 +41,7 @@ export function BroadcastProgress({ broadcast: { name, listed, counts } }: { bro
 
 export type BroadcastChoices = Pick<
   BroadcastContent,
-  "audience" | "everyone" | "exclude" | "resendOf" | "template" | "topic" | "at" | "local"
+  "audience" | "everyone" | "tag" | "exclude" | "resendOf" | "template" | "topic" | "at" | "local"
 > & {
   oncePerAddress?: boolean;
 };
@@ -57,6 +57,12 @@ export function describeSendTime({ at, local }: Pick<BroadcastChoices, "at" | "l
   return `${formatDay(toMicros(start), 0n)} at ${time}, in ${local ? "each customer’s time zone" : zone}`;
 }
 
+/** Who gets a broadcast that has no audience. */
+export function describeRecipients({ everyone, tag }: BroadcastChoices): string | undefined {
+  if (tag !== "") return `Customers tagged “${tag}”`;
+  return everyone ? "Everyone" : undefined;
+}
+
 /** The rows of a description list that say what is sent, to whom and when. */
 export function ContentRows({
   workspace,
@@ -67,14 +73,16 @@ export function ContentRows({
   content: BroadcastChoices;
   zone: string;
 }) {
-  const { audience, everyone, exclude, resendOf, template, topic } = content;
+  const { audience, exclude, resendOf, template, topic } = content;
   const audienceTitle = useAudienceTitles(workspace);
   const topics = new Map(useTopics(workspace));
   return (
     <>
       <dt>Audience</dt>
       <dd>
-        {everyone ? "Everyone" : <Link to={{ page: "audience", name: audience }}>{audienceTitle(audience)}</Link>}
+        {describeRecipients(content) ?? (
+          <Link to={{ page: "audience", name: audience }}>{audienceTitle(audience)}</Link>
+        )}
       </dd>
       {resendOf !== "" && (
         <>

@@ -3,6 +3,7 @@ import { Link } from "../../routing";
 import { call, Customers, useApiQuery, useRead } from "../../api";
 import { audienceTitle, useAudiences, useAudienceTitles } from "../../api/audiences/audience-list";
 import { Audiences, AudienceState, listMembers } from "../../api/audiences/audiences";
+import { useTagCounts } from "../../api/customers/tags";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { Templates } from "../../api/messaging/templates";
 import { useTopics } from "../../api/messaging/topics";
@@ -23,8 +24,28 @@ interface StepProps {
   choose: (choices: Partial<BroadcastChoices>) => void;
 }
 
-/** No audience can have this name. */
+// An audience's name has neither of these characters.
 const EVERYONE_OPTION = "*";
+const TAG_OPTION_PREFIX = "#";
+
+function recipientsOfOption(option: string): Partial<BroadcastChoices> {
+  const nobody = { everyone: false, audience: undefined, tag: undefined };
+  if (option === EVERYONE_OPTION) return { ...nobody, everyone: true };
+  if (option.startsWith(TAG_OPTION_PREFIX)) return { ...nobody, tag: option.slice(TAG_OPTION_PREFIX.length) };
+  return { ...nobody, audience: option };
+}
+
+/** The options for the tags in use, and for the chosen tag even if nobody has it. */
+function useTagOptions(workspace: string, chosen: string) {
+  const counts = useTagCounts(workspace).data ?? [];
+  const labels = new Map(counts.map(({ tag, customers }) => [tag, `${tag} (${pluralise(customers, "customer")})`]));
+  if (chosen !== "" && !labels.has(chosen)) labels.set(chosen, chosen);
+  return [...labels].map(([tag, label]) => (
+    <option key={tag} value={TAG_OPTION_PREFIX + tag}>
+      Tagged {label}
+    </option>
+  ));
+}
 
 /** The broadcast that is being resent, if any. */
 const useOriginal = (workspace: string, name: string) =>
@@ -32,7 +53,8 @@ const useOriginal = (workspace: string, name: string) =>
 
 export function AudienceStep({ workspace, content, choose }: StepProps) {
   const read = useAudiences(workspace, 5_000);
-  const { everyone, resendOf } = content;
+  const { everyone, tag, resendOf } = content;
+  const tagOptions = useTagOptions(workspace, tag);
   const inherited = (useOriginal(workspace, resendOf).data?.content?.exclude ?? []).filter(
     (name) => name !== content.audience && read.data?.audiences.some((one) => one.name === name),
   );
@@ -54,17 +76,11 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
                   ? "All customers who have an email address."
                   : chosen && `Condition: ${signals.within(audienceLabel(chosen.when))}`
               }
-              value={everyone ? EVERYONE_OPTION : (chosen?.name ?? "")}
-              onChange={({ target: { value } }) =>
-                choose({
-                  everyone: value === EVERYONE_OPTION,
-                  audience: value === EVERYONE_OPTION ? undefined : value,
-                  exclude: without(value),
-                })
-              }
+              value={everyone ? EVERYONE_OPTION : (chosen?.name ?? (tag && TAG_OPTION_PREFIX + tag))}
+              onChange={({ target: { value } }) => choose({ ...recipientsOfOption(value), exclude: without(value) })}
             >
               <option value="" disabled>
-                Choose an audience
+                Choose an audience{tagOptions.length > 0 && " or a tag"}
               </option>
               <option value={EVERYONE_OPTION}>Everyone</option>
               {audiences.map((one) => (
@@ -73,6 +89,7 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
                   {one.state === AudienceState.READY ? pluralise(one.members, "member") : "computing"})
                 </option>
               ))}
+              {tagOptions.length > 0 && <optgroup label="Tags">{tagOptions}</optgroup>}
             </SelectField>
             {others.length > 0 && (
               <SelectField
@@ -121,15 +138,23 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
   );
 }
 
+async function findSampleRecipient(workspace: string, { audience, tag }: BroadcastChoices, signal: AbortSignal) {
+  if (audience !== "") return (await listMembers(workspace, audience, { most: 1, signal })).items[0];
+  if (tag === "")
+    return (await call(Customers.method.list, { workspace, search: "@", pageSize: 1 }, signal)).customers[0];
+
+  // A search also matches parts of tags.
+  const { customers } = await call(Customers.method.list, { workspace, search: `tags=${tag}` }, signal);
+  return customers.find(({ tags }) => tags.some((one) => one.toLowerCase() === tag.toLowerCase()));
+}
+
 /** The email as one of the members would get it. */
-export function useSample(workspace: string, { audience, everyone, template }: BroadcastChoices) {
+export function useSample(workspace: string, content: BroadcastChoices) {
+  const { audience, tag, template } = content;
   return useApiQuery(
-    ["broadcast sample", workspace, audience, template],
+    ["broadcast sample", workspace, audience, tag, template],
     async (signal) => {
-      const [first] = everyone
-        ? (await call(Customers.method.list, { workspace, search: "@", pageSize: 1 }, signal)).customers
-        : (await listMembers(workspace, audience, { most: 1, signal })).items;
-      const customer = first?.identifiers[0];
+      const customer = (await findSampleRecipient(workspace, content, signal))?.identifiers[0];
       const who = customer ? { customer } : { attributes: JSON.stringify({ email: "sample@example.org" }) };
       const preview = await call(Templates.method.preview, { workspace, name: template, ...who }, signal);
       // The sample customer has no attributes, which says nothing about real members.

@@ -1,6 +1,7 @@
 // Checks that the builder makes itself: blank fields, which it can name better than the server, and manual-only stages.
 import { type Path, type Value, isMap, itemPaths, textOf, toStringList, valueAt } from "../../document";
-import { allActionPaths, actionKindOf } from "../../document/actions";
+import { allActionPaths, actionKindOf, isTagAction } from "../../document/actions";
+import { hasBlankSubscriberTest } from "../../document/subscriber-tests";
 import { parseCondition } from "../../document/condition";
 import { missingPart, flattenRows } from "../../document/condition-edit";
 import { Problem_Code } from "../../api";
@@ -44,8 +45,11 @@ export function checkJourney(root: Value): ValidationFinding[] {
     ifPresent([...path, "field"], "Choose the field that holds the date.");
   };
   const condition = (path: Path) => {
-    const rows = flattenRows(parseCondition(textOf(valueAt(root, path))));
-    const part = rows.map(missingPart).find((missing) => missing !== undefined);
+    const parsed = parseCondition(textOf(valueAt(root, path)));
+    if (hasBlankSubscriberTest(parsed)) findings.push({ path, message: "Enter a tag.", warning: false, blank: true });
+    const part = flattenRows(parsed)
+      .map(missingPart)
+      .find((missing) => missing !== undefined);
     if (/\bin_audience\(\s*\)/.test(textOf(valueAt(root, path))))
       findings.push({ path, message: "Choose an audience.", warning: false, blank: true });
     if (part) findings.push({ path, message: `Enter a ${part} for each condition.`, warning: false, blank: true });
@@ -139,6 +143,8 @@ export function checkJourney(root: Value): ValidationFinding[] {
     const kind = actionKindOf(valueAt(root, action));
     if (kind === undefined) continue;
     const key = (name: string) => [...action, kind, name];
+    if (isTagAction(kind))
+      require(isMap(valueAt(root, [...action, kind])) ? key("tags") : [...action, kind], "Enter a tag.");
     // The server only warns about these, except for a webhook.
     for (const [name, message] of Object.entries(requiredOfAction[kind] ?? {}))
       if (!(kind === "task" && name === "to" && has(["owner"]))) require(key(name), message, kind !== "webhook");

@@ -1,7 +1,8 @@
 // The palette. Clicking a block adds it to the selected stage; a block can also be dragged onto a card.
 import type { EndpointOperation } from "../../api";
+import { clusterFeatureLevel } from "../../api/access/session";
 import { type Stage, parseJourney } from "../../document";
-import { offeredActions } from "../../document/actions";
+import { actionFeatureLevel, offeredActions } from "../../document/actions";
 import { Button, Checkbox, Icon, type IconName } from "../../components";
 import { actionIcons } from "../../components/drawing";
 import { newTaskTransition } from "./awaited";
@@ -24,6 +25,8 @@ interface PaletteBlock {
   icon: IconName;
   /** It cannot be added to an end stage or a split. */
   waits?: boolean;
+  /** The block is left out below this feature level. */
+  featureLevel?: number;
   add: (target: Stage | undefined, operations: readonly EndpointOperation[]) => Edit;
 }
 
@@ -127,6 +130,7 @@ const blockGroups: Record<string, PaletteBlock[]> = {
     .map(([kind, label]): PaletteBlock => ({
       label,
       icon: actionIcons[kind],
+      featureLevel: actionFeatureLevel(kind),
       add: editInStage((stage) => appendAndOpenItem([...stage.path, "enter"], newAction(kind))),
     }))
     .toSpliced(1, 0, smsBlock),
@@ -134,6 +138,8 @@ const blockGroups: Record<string, PaletteBlock[]> = {
 
 /** The drag data type. Its value is a block's label. */
 export const BLOCK_DRAG_TYPE = "application/x-sojourn-block";
+
+const isBlockAvailable = ({ featureLevel = 0 }: PaletteBlock) => featureLevel <= clusterFeatureLevel();
 
 const canAddBlock = (block: PaletteBlock, target: Stage | undefined) =>
   !block.waits || (target?.end === undefined && target?.split === undefined);
@@ -166,7 +172,7 @@ export function Palette({ operations, target, act, counting, setCounting, showSh
       {Object.entries(blockGroups).map(([group, blocks]) => (
         <div key={group} className={style.blocks}>
           <h2>{group}</h2>
-          {blocks.map((block) => (
+          {blocks.filter(isBlockAvailable).map((block) => (
             <button
               key={block.label}
               type="button"

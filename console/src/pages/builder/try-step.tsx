@@ -1,6 +1,16 @@
 // One step of a test: what the test customer does, and what the journey does in response.
 import { useState } from "react";
-import { type Journey, type Path, type Value, type ValueMap, isMap, textOf, humaniseId, valueAt } from "../../document";
+import {
+  type Journey,
+  type Path,
+  type Value,
+  type ValueMap,
+  isMap,
+  textOf,
+  humaniseId,
+  valueAt,
+  toStringList,
+} from "../../document";
 import { actionKey, actionKinds, isActionKind } from "../../document/actions";
 import { spellOutDuration } from "../../document/duration";
 import { Button, Icon, IconButton, type IconName, ScreenReaderText } from "../../components";
@@ -67,7 +77,10 @@ function actionResults(
   const { kind, to } = action;
   const body = readJson(action.body) as Value | undefined;
   const field = (key: string) => textOf(valueAt(body, [key]));
+  const tags = toStringList(valueAt(body, ["tags"])).join(", ");
   const about = {
+    add_tags: tags,
+    remove_tags: tags,
     email: subject || field("subject") || humaniseId(field("template")),
     task: field("title"),
     signal: field("type"),

@@ -8,6 +8,7 @@ import { type EndpointOperation, Journeys, useRead } from "../../api";
 import { clusterFeatureLevel } from "../../api/access/session";
 import { fieldExpression, useCatalogue } from "../../api/signals/catalogue";
 import { customerFields } from "../../api/customers/customer-fields";
+import { useTagSuggestions } from "../../api/customers/tags";
 import { Integrations } from "../../api/integrations/integrations";
 import { Templates } from "../../api/messaging/templates";
 import { useTopics } from "../../api/messaging/topics";
@@ -18,6 +19,8 @@ export interface WorkspaceVocabulary extends KnownNames {
   templates: readonly { name: string; subject: string }[];
   /** The ID and title of each topic in the contact policy. */
   topics?: readonly (readonly [string, string])[];
+  /** Tags to suggest; undefined if the cluster does not support tags yet. */
+  tags?: readonly string[];
   operations: readonly EndpointOperation[];
   /** Fields for conditions and messages, such as `customer.email`. */
   fields: readonly string[];
@@ -63,6 +66,7 @@ export function useWorkspaceVocabulary(
   const integrations = useRead(Integrations.method.list, { workspace }, { every: 30_000 }).data?.integrations;
   const templates = useRead(Templates.method.list, { workspace }, { every: 30_000 }).data?.templates;
   const topics = useTopics(workspace);
+  const tags = useTagSuggestions(workspace);
   const catalogue = useCatalogue(workspace).data;
   const received = useMemo(() => {
     const types = (catalogue?.types ?? []).map(({ type, data }) => {
@@ -97,6 +101,7 @@ export function useWorkspaceVocabulary(
       endpoints: endpoints?.map(({ name }) => name) ?? [],
       operations: operations ?? [],
       topics,
+      tags,
       templates: templates?.filter(({ isLayout, language }) => !isLayout && !language) ?? [],
       signals: sortedUnique([...named, ...received.properties.keys(), ...emailSignals]).filter((type) => type !== ""),
       fields: sortedUnique([
@@ -108,7 +113,7 @@ export function useWorkspaceVocabulary(
       properties: received.properties,
       values,
     };
-  }, [journey, value, endpoints, operations, templates, topics, received]);
+  }, [journey, value, endpoints, operations, templates, topics, tags, received]);
 }
 
 /** The IDs of all journeys and of all drafts but this one. Undefined for a published journey, whose ID is fixed. */

@@ -6,6 +6,14 @@ import { humaniseId } from "../../format/states";
 import type { CustomerSummary } from "../../api";
 import style from "./customers.module.css";
 
+export const customerKey = ({ identifiers: [key] }: CustomerSummary) => `${key?.value} ${key?.name}`;
+
+const tagsColumn: Column<CustomerSummary> = {
+  key: "tags",
+  title: "Tags",
+  render: ({ tags }) => <span className={style.cell}>{tags.join(", ") || <MutedText>–</MutedText>}</span>,
+};
+
 function ConsentCell({ customer: { consent, unsubscribed } }: { customer: CustomerSummary }) {
   if (consent?.phoneOnly) return <Tag tone="warn">No texts</Tag>;
   if (unsubscribed || consent?.unsubscribedAt !== undefined) return <Tag tone="warn">Unsubscribed</Tag>;
@@ -18,9 +26,15 @@ interface ColumnOptions {
   attributes: readonly string[];
   journeyTitle: (journey: string) => string;
   isSearch: boolean;
+  hasTags: boolean;
 }
 
-export function customerColumns({ attributes, journeyTitle, isSearch }: ColumnOptions): Column<CustomerSummary>[] {
+export function customerColumns({
+  attributes,
+  journeyTitle,
+  isSearch,
+  hasTags,
+}: ColumnOptions): Column<CustomerSummary>[] {
   const matches: Column<CustomerSummary> = {
     key: "matches",
     title: "Matching attributes",
@@ -48,15 +62,18 @@ export function customerColumns({ attributes, journeyTitle, isSearch }: ColumnOp
         ),
     },
     { key: "name", title: "Name", render: ({ name }) => <span className={style.cell}>{name}</span> },
-    ...attributes.map((name): Column<CustomerSummary> => ({
-      key: `attribute ${name}`,
-      title: humaniseId(name),
-      render: (customer) => (
-        <span className={style.cell}>
-          {Object.hasOwn(customer.attributes, name) ? customer.attributes[name] : <MutedText>–</MutedText>}
-        </span>
-      ),
-    })),
+    ...(hasTags ? [tagsColumn] : []),
+    ...attributes
+      .filter((name) => !hasTags || name !== "tags")
+      .map((name): Column<CustomerSummary> => ({
+        key: `attribute ${name}`,
+        title: humaniseId(name),
+        render: (customer) => (
+          <span className={style.cell}>
+            {Object.hasOwn(customer.attributes, name) ? customer.attributes[name] : <MutedText>–</MutedText>}
+          </span>
+        ),
+      })),
     {
       key: "journeys",
       title: "In journeys",

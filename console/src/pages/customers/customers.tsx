@@ -1,7 +1,9 @@
 // All customers, a page at a time, with a search over identifiers and attributes.
-import { navigate, Link, type WorkspaceRoute } from "../../routing";
+import { useState } from "react";
+import { navigate, Link, useCan, type WorkspaceRoute } from "../../routing";
 import {
   CliEquivalent,
+  Button,
   buttonClass,
   EmptyState,
   Menu,
@@ -9,6 +11,7 @@ import {
   Pager,
   Panel,
   MutedText,
+  SaveTable,
   SearchField,
   ReadResult,
   Table,
@@ -19,14 +22,16 @@ import { shellQuote } from "../../format/shell";
 import { humaniseId } from "../../format/states";
 import { call, Customers, type CustomerSummary, useApiQuery, useDebounced } from "../../api";
 import { useTitles } from "../../api/journeys/titles";
-import { customerColumns, useChosenAttributes } from "./columns";
+import { fetchContactList } from "../../api/customers/contact-list";
+import { supportsTags } from "../../api/customers/tags";
+import { AddCustomerDialog } from "./add-customer";
+import { customerColumns, customerKey, useChosenAttributes } from "./columns";
 import style from "./customers.module.css";
+import { SelectionBar, selectionColumn, useCustomerSelection } from "./selection";
 
 const pageSize = 50;
 /** The server searches for about a second per request. After this many, the user decides whether to continue. */
 const requestsPerPage = 10;
-
-const customerKey = ({ identifiers: [key] }: CustomerSummary) => `${key?.value} ${key?.name}`;
 
 async function readPage(workspace: string, search: string, from: string, signal: AbortSignal) {
   const customers: CustomerSummary[] = [];
@@ -82,7 +87,13 @@ function CustomerList({ place }: { place: CustomersRoute }) {
   const titles = useTitles(workspace);
   const [attributes, toggle] = useChosenAttributes(workspace);
   const seen = read.data?.customers.flatMap((customer) => Object.keys(customer.attributes)) ?? [];
-  const offered = [...new Set([...attributes, ...seen])].filter((name) => name !== "name").toSorted();
+  const offered = [...new Set([...attributes, ...seen])]
+    .filter((name) => name !== "name" && name !== "tags")
+    .toSorted();
+
+  const mayChange = useCan("executions.act") && supportsTags();
+  const selection = useCustomerSelection();
+  const [isAdding, setAdding] = useState(false);
   return (
     <Page
       title="Customers"
@@ -90,6 +101,7 @@ function CustomerList({ place }: { place: CustomersRoute }) {
       beside={total && `${total}${search === "" ? "" : " found"}`}
       actions={
         <>
+          {mayChange && <Button onClick={() => setAdding(true)}>Add customer…</Button>}
           <Link to={{ page: "enrol" }} className={buttonClass()}>
             Enrol from CSV
           </Link>
@@ -106,6 +118,9 @@ function CustomerList({ place }: { place: CustomersRoute }) {
           set={(next) => navigate({ ...place, search: next || undefined }, true)}
         />
         <MutedText>By name, identifier or any attribute. To search one field, type city=Paris.</MutedText>
+        {supportsTags() && typed === "" && !!current?.customers.length && (
+          <SaveTable file="customers" cells={() => fetchContactList(workspace)} />
+        )}
         {offered.length > 0 && (
           <Menu
             label="Columns"
@@ -126,11 +141,23 @@ function CustomerList({ place }: { place: CustomersRoute }) {
             const isUnfinished = next !== "" && customers.length < pageSize;
             if (page.from === "" && next === "" && customers.length === 0)
               return <NoCustomers isSearch={page.search !== ""} />;
-            const columns = customerColumns({ attributes, journeyTitle: titles.journey, isSearch: page.search !== "" });
+            const columns = customerColumns({
+              attributes,
+              journeyTitle: titles.journey,
+              isSearch: page.search !== "",
+              hasTags: customers.some(({ tags }) => tags.length > 0),
+            });
             return (
               <>
+                {mayChange && <SelectionBar workspace={workspace} selection={selection} shown={customers} />}
                 {customers.length > 0 && (
-                  <Table caption="Customers" columns={columns} rows={customers} keyOf={customerKey} />
+                  <Table
+                    caption="Customers"
+                    columns={mayChange ? [selectionColumn(selection), ...columns] : columns}
+                    rows={customers}
+                    keyOf={customerKey}
+                    chosen={selection.has}
+                  />
                 )}
                 <Pager
                   pager={pager}
@@ -150,6 +177,7 @@ function CustomerList({ place }: { place: CustomersRoute }) {
         </ReadResult>
       </Panel>
       <CliEquivalent>{`sojourn customer list${search === "" ? "" : ` -- ${shellQuote(search)}`}`}</CliEquivalent>
+      {isAdding && <AddCustomerDialog workspace={workspace} close={() => setAdding(false)} />}
     </Page>
   );
 }

@@ -26,6 +26,7 @@ import {
   type Value,
   formatProtoValue,
 } from "../../api";
+import { supportsTags } from "../../api/customers/tags";
 import { attributeSource } from "../../api/executions/timeline";
 import style from "./attributes.module.css";
 
@@ -171,8 +172,10 @@ interface Props extends CustomerRef {
 export function AttributesPanel({ record: { identifiers, attributes }, entries, ...owner }: Props) {
   const [editing, setEditing] = useState<EditedAttribute>();
   const [showsAll, setShowsAll] = useState(false);
+  const hasOwnPanel = (name: string, value: Value | undefined) =>
+    isConsentAttribute(name) || (name === "tags" && value?.kind.case === "list" && supportsTags());
   const rows = Object.entries(attributes)
-    .filter(([name]) => !isConsentAttribute(name))
+    .filter(([name, { value }]) => !hasOwnPanel(name, value))
     .toSorted(([a], [b]) => (a < b ? -1 : 1));
   const shown = showsAll ? rows : rows.slice(0, INITIAL_ATTRIBUTE_COUNT);
   const isShown = (one: Identifier) =>

@@ -8,8 +8,10 @@ import { broadcastOfJourney, journeyTitle, humaniseId } from "../../format/state
 import { type CustomerRun, getCustomer, refreshAll, toStatusKeyword, useApiQuery, useWatch } from "../../api";
 import { useJourneys } from "../../api/journeys/journey";
 import { identifierText } from "../../api/customers/linking";
+import { supportsTags } from "../../api/customers/tags";
 import { AttributesPanel, customerName } from "./attributes";
 import { CustomerConsent } from "./consent";
+import { TagsPanel } from "./tags";
 import { TopicsPanel } from "./topics";
 import style from "./executions.module.css";
 import { IdentifiersPanel } from "./identifiers";
@@ -131,6 +133,7 @@ function CustomerDetails({
         <div className={style.cards}>
           <CustomerConsent workspace={workspace} customer={key} record={known} />
           <TopicsPanel workspace={workspace} customer={key} record={known} />
+          {supportsTags() && <TagsPanel workspace={workspace} customer={key} tags={known.tags} />}
           <MembershipsPanel workspace={workspace} customer={key} memberships={known.audiences} />
           <IdentifiersPanel workspace={workspace} customer={key} record={known} />
           {rest.length > 0 && (

@@ -2,7 +2,15 @@
 import type { ReactNode } from "react";
 import { Link } from "../../../routing";
 import { type Path, isMap, itemPaths, textOf, humaniseId, valueAt } from "../../../document";
-import { type ActionKind, actionKinds, isActionKind, actionKindOf, offeredActions } from "../../../document/actions";
+import {
+  type ActionKind,
+  actionFeatureLevel,
+  actionKinds,
+  isActionKind,
+  isTagAction,
+  actionKindOf,
+  offeredActions,
+} from "../../../document/actions";
 import { actionLabel } from "../../../document/labels";
 import { actionResultNames, freeResultName } from "../../../document/results";
 import { fillWithSamples } from "../../../document/samples";
@@ -84,7 +92,7 @@ function ResultFields({ path, kind }: ActionBodyProps & { kind: ActionKind }) {
   const { value, act } = useForm();
   const [awaited] = useValue([...path, "await"]);
   const name = awaited === true ? kind : textOf(awaited);
-  const result = ["email", "signal", "log"].includes(kind) ? "" : ` and action.${name}.result`;
+  const result = ["email", "signal", "log"].includes(kind) || isTagAction(kind) ? "" : ` and action.${name}.result`;
   return (
     <>
       <CheckboxField path={[...path, "await"]} label="Use the result in conditions" on={freeResultName(value, kind)} />
@@ -268,8 +276,25 @@ function QueueField({ path }: ActionBodyProps) {
   return <TextValueField path={[...path, "to"]} label="Queue" placeholder={placeholder} />;
 }
 
+function TagsField({ path }: ActionBodyProps) {
+  const { tags } = useForm().known;
+  return <ChipsField keep path={path} label="Tags" suggestions={tags} hint="The customer keeps their other tags." />;
+}
+
+const TagActionFields = ({ path, kind }: ActionBodyProps & { kind: ActionKind }) => (
+  <>
+    <TagsField path={[...path, "tags"]} />
+    <AdvancedFields path={path} keys={["attribute", "await"]}>
+      <TextValueField code path={[...path, "attribute"]} label="List attribute" placeholder="tags" />
+      <ResultFields path={path} kind={kind} />
+    </AdvancedFields>
+  </>
+);
+
 const formsByActionKind: Record<ActionKind, (body: ActionBodyProps) => ReactNode> = {
   email: EmailFields,
+  add_tags: ({ path }) => <TagActionFields path={path} kind="add_tags" />,
+  remove_tags: ({ path }) => <TagActionFields path={path} kind="remove_tags" />,
   task: ({ path }) => (
     <>
       <PersonalisedText path={[...path, "title"]} label="Title" spellCheck />
@@ -347,7 +372,11 @@ function ActionFields({ path, kind }: ActionBodyProps & { kind: ActionKind }) {
   const problems = useProblemsAt(path, false);
   // The short form, as in `log: "a message"`.
   if (body !== undefined && !isMap(body))
-    return <TextValueField keep path={path} label="Message" hint={PERSONALISE_HINT} />;
+    return isTagAction(kind) ? (
+      <TagsField path={path} />
+    ) : (
+      <TextValueField keep path={path} label="Message" hint={PERSONALISE_HINT} />
+    );
   const Fields = formsByActionKind[kind];
   return (
     <>
@@ -375,7 +404,7 @@ export function ActionsSection({ path, title, hint }: { path: Path; title: strin
       value=""
       options={[
         ["", "Add action"],
-        ...offeredActions,
+        ...offeredActions.filter(([kind]) => actionFeatureLevel(kind) <= known.featureLevel),
         [SEND_SMS_OPERATION, "Send SMS"],
         ...[...operations].map(([key, one]) => [key, `${humaniseId(one.endpoint)}: ${operationTitle(one)}`] as const),
       ]}

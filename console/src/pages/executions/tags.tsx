@@ -1,0 +1,45 @@
+// A customer's tags.
+import { useState } from "react";
+import { type Identifier, useCan } from "../../routing";
+import { Button, MutedText, Panel } from "../../components";
+import { ChangeTagsDialog, TagChips, type TagOperation } from "../../components/tags";
+import { changeCustomerTags, useTagSuggestions } from "../../api/customers/tags";
+
+interface TagsPanelProps {
+  workspace: string;
+  customer: Identifier;
+  tags: readonly string[];
+}
+
+export function TagsPanel({ workspace, customer, tags }: TagsPanelProps) {
+  const [dialog, setDialog] = useState<{ operation: TagOperation; initialTag?: string }>();
+  const isAdding = dialog?.operation === "add";
+  const suggestions = useTagSuggestions(workspace, isAdding);
+  const mayChange = useCan("executions.act");
+  const remove = (initialTag: string) => setDialog({ operation: "remove", initialTag });
+  return (
+    <Panel
+      title="Tags"
+      beside={
+        <Button needs="executions.act" small look="quiet" onClick={() => setDialog({ operation: "add" })}>
+          Add tag…
+        </Button>
+      }
+    >
+      {tags.length > 0 ? (
+        <TagChips tags={tags} remove={mayChange ? remove : undefined} />
+      ) : (
+        <MutedText>No tags.</MutedText>
+      )}
+      {dialog && (
+        <ChangeTagsDialog
+          {...dialog}
+          whose={customer.value}
+          suggestions={isAdding ? suggestions : tags}
+          apply={(change) => changeCustomerTags(workspace, [customer], change)}
+          close={() => setDialog(undefined)}
+        />
+      )}
+    </Panel>
+  );
+}
