@@ -16,4 +16,5 @@ pub mod place;
 pub mod schema;
 pub mod seen;
 pub mod template;
+pub mod visitor_text;
 pub mod wait;

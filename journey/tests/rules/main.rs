@@ -62,5 +62,6 @@ mod time;
 mod tour;
 mod upgraded;
 mod values;
+mod visitor_text;
 mod warnings;
 mod why_values;

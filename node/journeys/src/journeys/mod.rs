@@ -28,6 +28,7 @@ mod stranded;
 pub mod template_values;
 pub mod templates;
 pub mod trial;
+pub mod visitor_warnings;
 pub(crate) mod ways;
 
 pub(crate) use register::register;
@@ -146,6 +147,7 @@ impl JourneysService {
             let mut checked = Journey::compile(&text, &known)?;
             date_warnings::add(&api, &space, &text, &mut checked);
             sender_warnings::add(&api, &space, &text, &templates, &mut checked);
+            visitor_warnings::add_to_journey(&api, &space, &text, &mut checked);
             Ok(checked)
         };
         tokio::task::spawn_blocking(compile)

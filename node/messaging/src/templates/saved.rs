@@ -13,7 +13,7 @@ use sojourn_journey::feature::Feature;
 use sojourn_journey::language::template::Syntax;
 use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_journeys::journeys::drafts;
-use sojourn_node_journeys::journeys::{figures, template_values, templates};
+use sojourn_node_journeys::journeys::{figures, template_values, templates, visitor_warnings};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
@@ -124,6 +124,7 @@ impl TemplatesService {
             template.journey_warnings.extend(gaps.remove(&name).unwrap_or_default());
 
             warnings.extend(template.warnings.iter().chain(&template.journey_warnings).cloned());
+            warnings.extend(visitor_warnings::for_template(&self.api, space, &name));
             let policy = crate::suppressions::topics::policy(&self.api, space);
             let topics = subscribe_topics(&request.text).into_iter();
             warnings.extend(topics.filter_map(|topic| policy.require_topic(topic).err()));

@@ -1,0 +1,293 @@
+//! Finds the emails that can repeat what a visitor typed into a public form, before the owner of
+//! the address has confirmed it. Anyone could use such an email to send their own text to a stranger.
+
+use crate::customers::contact::consent::{PREFERENCES_CHANGED_SIGNAL, SUBSCRIBED_SIGNAL};
+use crate::language::action_kind::Destination;
+use crate::language::compiled::{
+    Action, Body, CompiledJourney, FactPath, Stage, Transition, Trigger, VariableKind,
+};
+use crate::language::expr::Expression;
+use crate::language::lint::flow::reachable;
+use crate::language::place::{Part, Place};
+use crate::language::template::Template;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The signals and attributes that can hold the text of one form's visitors.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct VisitorText {
+    /// The data fields, by signal type.
+    fields: BTreeMap<String, BTreeSet<String>>,
+    attributes: BTreeSet<String>,
+}
+
+/// The paths under which expressions can read a visitor's text.
+#[derive(Clone, Debug, Default)]
+pub struct VisitorPaths(BTreeSet<FactPath>);
+
+/// An email to the customer that does not wait for their confirmation.
+pub struct UnconfirmedEmail<'a> {
+    pub place: &'a str,
+    pub keys: &'a BTreeMap<String, Body>,
+    /// The visitor's text that the email's own subject or body prints, if any.
+    pub printed: Option<FactPath>,
+    /// The visitor's text that the email's template can read.
+    pub template_paths: VisitorPaths,
+}
+
+impl VisitorText {
+    /// Follows a form's fields through the `signal` actions of a workspace's journeys.
+    pub fn trace(
+        signal_type: &str,
+        fields: &[String],
+        journeys: &[&CompiledJourney],
+    ) -> VisitorText {
+        let mut text = VisitorText::default();
+        text.fields.insert(signal_type.to_owned(), fields.iter().cloned().collect());
+
+        loop {
+            let known = text.clone();
+            for journey in journeys {
+                for (action, paths) in known.unconfirmed_actions(journey, Destination::Journeys) {
+                    text.add_sent_signal(action, &paths);
+                }
+            }
+            if text == known {
+                return text;
+            }
+        }
+    }
+
+    pub fn unconfirmed_emails<'a>(
+        &self,
+        journey: &'a CompiledJourney,
+    ) -> Vec<UnconfirmedEmail<'a>> {
+        let mut emails = Vec::new();
+        for (action, mut paths) in self.unconfirmed_actions(journey, Destination::Relay) {
+            let Body::Map(keys) = &action.body else { continue };
+            let has_fixed_address = action.to.as_ref().is_some_and(Template::is_plain);
+            if action.options.internal.unwrap_or(has_fixed_address) {
+                continue;
+            }
+
+            let mut parts = ["subject", "text", "html"].into_iter().filter_map(|key| keys.get(key));
+            let printed = parts.find_map(|part| paths.printed_by_body(part)).cloned();
+            for name in paths.keys_with_text(keys.get("with")) {
+                paths.add("vars", &name);
+            }
+            emails.push(UnconfirmedEmail {
+                place: &action.place,
+                keys,
+                printed,
+                template_paths: paths,
+            });
+        }
+        emails
+    }
+
+    fn add_sent_signal(&mut self, action: &Action, paths: &VisitorPaths) {
+        let Body::Map(keys) = &action.body else { return };
+        self.attributes.extend(paths.keys_with_text(keys.get("attributes")));
+
+        let fields = paths.keys_with_text(keys.get("data"));
+        if let Some(Body::Plain(kind)) = keys.get("type")
+            && !fields.is_empty()
+        {
+            self.fields.entry(kind.to_text()).or_default().extend(fields);
+        }
+    }
+
+    /// The actions for a destination that can run before a confirmation, with what each can read.
+    fn unconfirmed_actions<'a>(
+        &self,
+        journey: &'a CompiledJourney,
+        destination: Destination,
+    ) -> Vec<(&'a Action, VisitorPaths)> {
+        let stored = self.stored_paths(journey);
+        let is_unconfirmed = self.unconfirmed_stages(journey);
+
+        let mut found = Vec::new();
+        for action in journey.actions().filter(|action| action.kind.goes_to(destination)) {
+            let Place { stage, part, .. } = Place::parse(&action.place);
+            let stage = stage.and_then(|name| journey.by_name.get(name).copied());
+            let types = causing_types(journey, stage, part);
+            let can_run = match (stage, part) {
+                (Some(stage), Part::Transition(number)) => {
+                    is_unconfirmed[stage]
+                        && !needs_confirmation(&journey.stages[stage].transitions[number])
+                }
+                (Some(stage), _) => is_unconfirmed[stage],
+                (None, _) => is_unconfirmed.contains(&true),
+            };
+
+            if can_run || types.iter().any(|kind| self.fields.contains_key(*kind)) {
+                found.push((action, self.with_signal_data(&stored, |kind| types.contains(&kind))));
+            }
+        }
+        found
+    }
+
+    /// For each stage, whether a customer can be in it without having confirmed their latest
+    /// submission.
+    fn unconfirmed_stages(&self, journey: &CompiledJourney) -> Vec<bool> {
+        let entries =
+            journey.entry.iter().filter(|rule| !rule.on.iter().all(|kind| is_confirmation(kind)));
+        let mut open = Vec::from_iter(entries.map(|rule| rule.stage));
+        if !open.is_empty() {
+            open.extend(journey.deadlines.iter().filter_map(|deadline| deadline.to));
+        }
+
+        let transitions = journey.stages.iter().flat_map(|stage| &stage.transitions);
+        let resubmissions = transitions
+            .filter(|way| trigger_types(way).iter().any(|kind| self.fields.contains_key(kind)));
+        open.extend(resubmissions.filter_map(|way| way.to));
+        reachable(journey, open, next_stages_without_confirmation)
+    }
+
+    /// The attributes, facts and variables in which an execution can find the text.
+    fn stored_paths(&self, journey: &CompiledJourney) -> VisitorPaths {
+        let mut paths = VisitorPaths::default();
+        for name in &self.attributes {
+            paths.add("customer", name);
+        }
+        for (kind, fields) in &self.fields {
+            let Some((object, _)) = kind.rsplit_once('.') else { continue };
+            for field in fields {
+                paths.add(object, field);
+            }
+        }
+
+        // Variables can copy each other in any order.
+        loop {
+            let known = paths.0.len();
+            for variable in &journey.variables {
+                let sources = self.with_signal_data(&paths, |kind| {
+                    variable.on.is_empty() || variable.on.contains(kind)
+                });
+                if matches!(variable.kind, VariableKind::Text | VariableKind::Any)
+                    && variable.from.as_ref().is_some_and(|from| sources.is_returned_by(from))
+                {
+                    paths.add("vars", &variable.name);
+                }
+            }
+            if paths.0.len() == known {
+                return paths;
+            }
+        }
+    }
+
+    fn with_signal_data(
+        &self,
+        stored: &VisitorPaths,
+        is_in_scope: impl Fn(&String) -> bool,
+    ) -> VisitorPaths {
+        let mut paths = stored.clone();
+        let in_scope = self.fields.iter().filter(|(kind, _)| is_in_scope(kind));
+        for field in in_scope.flat_map(|(_, fields)| fields) {
+            paths.add("signal.data", field);
+        }
+        paths
+    }
+}
+
+impl VisitorPaths {
+    /// A path whose value a template may print. Testing a value does not count.
+    pub fn printed_by(&self, template: &Template) -> Option<&FactPath> {
+        self.0.iter().find(|path| template.may_print(&|read| overlaps(path, read)))
+    }
+
+    fn printed_by_body(&self, body: &Body) -> Option<&FactPath> {
+        match body {
+            Body::Plain(_) => None,
+            Body::Text(template) | Body::Html(template) => self.printed_by(template),
+            Body::List(items) => items.iter().find_map(|item| self.printed_by_body(item)),
+            Body::Map(keys) => keys.values().find_map(|value| self.printed_by_body(value)),
+        }
+    }
+
+    fn is_returned_by(&self, expression: &Expression) -> bool {
+        expression.may_return(&|read| self.0.iter().any(|path| overlaps(path, read)))
+    }
+
+    /// The keys of a map whose values may contain the text.
+    fn keys_with_text(&self, map: Option<&Body>) -> Vec<String> {
+        match map {
+            Some(Body::Map(keys)) => {
+                let with_text =
+                    keys.iter().filter(|(_, value)| self.printed_by_body(value).is_some());
+                with_text.map(|(key, _)| key.clone()).collect()
+            }
+            // A computed map, such as `{{ signal.data }}`, keeps the names of its fields.
+            Some(computed) if self.printed_by_body(computed).is_some() => {
+                self.0.iter().filter_map(|path| path.0.last().cloned()).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    fn add(&mut self, parent: &str, name: &str) {
+        self.0.insert(FactPath(parent.split('.').chain([name]).map(str::to_owned).collect()));
+    }
+}
+
+/// Whether `read` names this path, a part of it, or a map that contains it.
+fn overlaps(path: &FactPath, read: &str) -> bool {
+    read.parse::<FactPath>().is_ok_and(|read| read.0.iter().zip(&path.0).all(|(a, b)| a == b))
+}
+
+fn trigger_types(transition: &Transition) -> &[String] {
+    match &transition.trigger {
+        Trigger::Any(kinds) => kinds,
+        trigger => trigger.members(),
+    }
+}
+
+/// Whether signals of this type come from the owner of the address.
+fn is_confirmation(kind: &str) -> bool {
+    [SUBSCRIBED_SIGNAL, PREFERENCES_CHANGED_SIGNAL].contains(&kind)
+}
+
+fn needs_confirmation(transition: &Transition) -> bool {
+    match &transition.trigger {
+        Trigger::Any(kinds) => kinds.iter().all(|kind| is_confirmation(kind)),
+        trigger => trigger.members().iter().any(|kind| is_confirmation(kind)),
+    }
+}
+
+fn next_stages_without_confirmation(stage: &Stage) -> Vec<usize> {
+    let transitions = stage.transitions.iter().filter(|way| !needs_confirmation(way));
+    transitions
+        .filter_map(|way| way.to)
+        .chain(stage.deadlines.iter().filter_map(|deadline| deadline.to))
+        .chain(stage.groups().iter().map(|group| group.to))
+        .collect()
+}
+
+/// The types that `signal` can have in the actions of a part of a journey.
+fn causing_types<'a>(
+    journey: &'a CompiledJourney,
+    stage: Option<usize>,
+    part: Part<'_>,
+) -> Vec<&'a String> {
+    let all_transitions = journey.stages.iter().flat_map(|stage| &stage.transitions);
+    match (stage, part) {
+        (Some(stage), Part::Enter) => {
+            // A split passes its signal on to the stages of its groups.
+            let leads_here = |to: usize| {
+                reachable(journey, vec![to], |split| split.groups().iter().map(|g| g.to).collect())
+                    [stage]
+            };
+            let entries = journey.entry.iter().filter(|rule| leads_here(rule.stage));
+            let arrivals = all_transitions.filter(|way| way.to.is_some_and(leads_here));
+            entries.flat_map(|rule| &rule.on).chain(arrivals.flat_map(trigger_types)).collect()
+        }
+        (Some(stage), Part::Leave) => {
+            let exits = journey.exit.iter().flat_map(|exit| &exit.on);
+            journey.stages[stage].transitions.iter().flat_map(trigger_types).chain(exits).collect()
+        }
+        (Some(stage), Part::Transition(number)) => {
+            trigger_types(&journey.stages[stage].transitions[number]).iter().collect()
+        }
+        (_, Part::OnMove) => all_transitions.flat_map(trigger_types).collect(),
+        _ => Vec::new(),
+    }
+}

@@ -1,0 +1,71 @@
+//! Which emails can repeat a form's field `name` to an address that is not confirmed.
+
+use crate::helper::compile;
+use sojourn_journey::language::visitor_text::VisitorText;
+
+/// The values that the journeys' emails would leak. `MAIL` stands for an email's keys up to its text.
+fn exposed_values(journeys: &[&str]) -> String {
+    let compiled = Vec::from_iter(journeys.iter().map(|rules| {
+        let rules = rules.replace("MAIL", "to: '{{ customer.email }}', subject: s, text:");
+        compile(&format!("journey: j\n{rules}"))
+    }));
+    let journeys = Vec::from_iter(compiled.iter().map(|journey| &**journey));
+
+    let text = VisitorText::trace("web.guide.asked", &["name".to_owned()], &journeys);
+    let emails = journeys.iter().flat_map(|journey| text.unconfirmed_emails(journey));
+    Vec::from_iter(emails.filter_map(|email| Some(email.printed?.to_string()))).join(" ")
+}
+
+#[test]
+fn a_field_is_exposed_by_any_route_that_prints_it() {
+    let journey = "entry: [{ on: web.guide.asked }]
+variables:
+  name: { from: signal.data.name }
+  greeting: { from: '\"Dear \" + vars.name' }
+  other: { on: crm.lead.saved, from: signal.data.name }
+stages: [{ stage: asked, enter: [{ email: { MAIL TEXT } }] }]";
+
+    for (text, expected) in [
+        ("'{{ signal.data.name | default: \"there\" }}'", "signal.data.name"),
+        ("'{{ signal.data[\"name\"] }}', required: true", "signal.data.name"),
+        ("'All: {{ signal.data }}'", "signal.data.name"),
+        ("'{% assign n = signal.data.name %}{{ n | upcase }}'", "signal.data.name"),
+        ("'{{ vars.greeting }}'", "vars.greeting"),
+        ("'{{ web.guide.name }}'", "web.guide.name"),
+        ("'{{ signal.data.name }}', internal: true", ""),
+        ("'{% if signal.data.name %}Hello{% endif %}'", ""),
+        ("'{{ vars.other }} {{ customer.name }} {{ signal.data.plan }}'", ""),
+    ] {
+        assert_eq!(exposed_values(&[&journey.replace("TEXT", text)]), expected, "{text}");
+    }
+}
+
+#[test]
+fn a_stage_exposes_nothing_if_only_a_confirmation_leads_to_it() {
+    let journey = "entry: [{ on: web.guide.asked }]
+variables: { name: { from: signal.data.name } }
+stages:
+  - { stage: asked, transitions: [{ to: welcomed, TRIGGER }] }
+  - { stage: welcomed, enter: [{ email: { MAIL '{{ vars.name }}' } }] }";
+
+    for (trigger, expected) in [
+        ("on: email.preferences.changed", ""),
+        ("all: [email.subscribed, web.page.viewed]", ""),
+        ("on: [email.subscribed, web.page.viewed]", "vars.name"),
+        ("after: 1d", "vars.name"),
+    ] {
+        assert_eq!(exposed_values(&[&journey.replace("TRIGGER", trigger)]), expected, "{trigger}");
+    }
+}
+
+#[test]
+fn a_field_is_followed_into_another_journey_as_data_or_as_an_attribute() {
+    let sender = "entry: [{ on: web.guide.asked }]
+stages: [{ stage: asked, enter: [{ signal: { type: crm.lead.saved, KEY: { who: '{{ signal.data.name }}' } } }] }]";
+    let reader = "entry: [{ on: crm.lead.saved }]
+stages: [{ stage: saved, enter: [{ email: { MAIL '{{ signal.data.who }} {{ customer.who }}' } }] }]";
+
+    assert_eq!(exposed_values(&[reader]), "");
+    assert_eq!(exposed_values(&[reader, &sender.replace("KEY", "data")]), "signal.data.who");
+    assert_eq!(exposed_values(&[reader, &sender.replace("KEY", "attributes")]), "customer.who");
+}

@@ -1,0 +1,167 @@
+//! Warns of emails that repeat a form's fields to an unconfirmed address. That takes a form, a
+//! journey and perhaps a template, so saving any of them asks here.
+
+use super::templates;
+use prost::Message;
+use sojourn_engine::actions::email::template::{Library, layout_name};
+use sojourn_journey::language::compile::CheckedJourney;
+use sojourn_journey::language::compiled::CompiledJourney;
+use sojourn_journey::language::place::Place;
+use sojourn_journey::language::visitor_text::{UnconfirmedEmail, VisitorText};
+use sojourn_journey::problem::{Problem, Severity};
+use sojourn_journey::reports::tally::Tally;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_proto::v1;
+use std::collections::BTreeSet;
+
+const REMEDY: &str = "anyone can send their own text to a stranger this way, so leave the value out until \
+                      the address is confirmed";
+
+/// An email that prints a visitor's text.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Exposure {
+    form: String,
+    journey: String,
+    stage: Option<String>,
+    /// The template that is sent, and the template or layout that prints the value.
+    templates: Option<[String; 2]>,
+    value: String,
+}
+
+impl Exposure {
+    fn describe(&self) -> String {
+        let Exposure { form, journey, value, .. } = self;
+        let printer = match &self.templates {
+            Some([sent, printer]) if sent == printer => format!("template `{sent}`"),
+            Some([_, layout]) => format!("layout `{layout}`"),
+            None => "an email".to_owned(),
+        };
+        let stage =
+            self.stage.as_ref().map(|name| format!("stage `{name}` of ")).unwrap_or_default();
+        format!(
+            "{printer} in {stage}journey `{journey}` sends `{value}`, which a visitor can type into form `{form}`, to \
+             an unconfirmed address"
+        )
+    }
+
+    fn to_warning(&self) -> String {
+        format!("{}: {REMEDY}", self.describe())
+    }
+}
+
+/// The warnings for a hook; none unless it is a form.
+pub fn for_form(api: &ApiContext, space: &str, hook: &v1::Hook) -> Vec<String> {
+    let exposures = find_exposures(api, space, std::slice::from_ref(hook), None);
+    exposures.iter().map(Exposure::to_warning).collect()
+}
+
+/// The warnings for a saved template or layout.
+pub fn for_template(api: &ApiContext, space: &str, name: &str) -> Vec<String> {
+    find_exposures(api, space, &saved_forms(api, space), None)
+        .iter()
+        .filter(|exposure| exposure.templates.iter().flatten().any(|template| template == name))
+        .map(Exposure::to_warning)
+        .collect()
+}
+
+/// Adds the warnings to a journey that was compiled from `text`: about its own emails, and about
+/// those of the journeys to which it starts passing a visitor's text.
+pub(super) fn add_to_journey(
+    api: &ApiContext,
+    space: &str,
+    text: &str,
+    checked: &mut CheckedJourney,
+) {
+    let forms = saved_forms(api, space);
+    let before = find_exposures(api, space, &forms, None);
+
+    for exposure in find_exposures(api, space, &forms, Some(&checked.compiled)) {
+        if exposure.journey != checked.compiled.name && before.contains(&exposure) {
+            continue;
+        }
+
+        let near = match &exposure.templates {
+            Some([sent, _]) => format!("template: {sent}"),
+            None => exposure.value.clone(),
+        };
+        let line = (1..).zip(text.lines()).find(|(_, line)| line.contains(&near));
+        checked.warnings.push(Problem {
+            path: String::new(),
+            line: line.map_or(1, |(number, _)| number),
+            column: 1,
+            message: exposure.describe(),
+            help: Some(REMEDY.to_owned()),
+            severity: Severity::Warning,
+            code: None,
+        });
+    }
+}
+
+fn saved_forms(api: &ApiContext, space: &str) -> Vec<v1::Hook> {
+    let catalog = api.catalog.state();
+    let hooks = catalog.hooks.in_workspace(space);
+    hooks
+        .filter_map(|saved| v1::Hook::decode(saved.hook.clone()).ok())
+        .filter(|hook| hook.form.is_some())
+        .collect()
+}
+
+/// Examines the journeys that customers can enter, with `draft` in place of its published versions.
+fn find_exposures(
+    api: &ApiContext,
+    space: &str,
+    hooks: &[v1::Hook],
+    draft: Option<&CompiledJourney>,
+) -> BTreeSet<Exposure> {
+    let library = api.actions.templates(space);
+    let view = api.catalog.newest_view();
+    let mut journeys = Vec::from_iter(draft);
+    for journey in view.workspace(space).into_iter().flat_map(|w| w.journeys.values()) {
+        if draft.is_none_or(|draft| draft.name != journey.name) {
+            let versions = templates::versions_in_use(space, journey, &Tally::default());
+            journeys.extend(versions.into_iter().map(|(_, compiled)| compiled));
+        }
+    }
+
+    let mut found = BTreeSet::new();
+    for hook in hooks {
+        let Some(form) = hook.form.as_ref().filter(|form| !form.fields.is_empty()) else {
+            continue;
+        };
+        let text = VisitorText::trace(&hook.r#type, &form.fields, &journeys);
+        for journey in &journeys {
+            for email in text.unconfirmed_emails(journey) {
+                let printed = printed_values(&email, &library).into_iter();
+                found.extend(printed.map(|(templates, value)| Exposure {
+                    form: hook.name.clone(),
+                    journey: journey.name.clone(),
+                    stage: Place::parse(email.place).stage.map(str::to_owned),
+                    templates,
+                    value,
+                }));
+            }
+        }
+    }
+    found
+}
+
+/// The [`Exposure::templates`] and [`Exposure::value`] of each text of an email that prints a field.
+fn printed_values(
+    email: &UnconfirmedEmail<'_>,
+    library: &Library,
+) -> Vec<(Option<[String; 2]>, String)> {
+    let mut found = Vec::from_iter(email.printed.iter().map(|path| (None, path.to_string())));
+
+    let names = templates::sent_by(email.keys, library);
+    for sent in names.iter().flat_map(|name| library.with_variants(name)) {
+        let layouts = layout_name(sent).into_iter().flat_map(|name| library.with_variants(name));
+        for text in layouts.chain([sent]) {
+            let Ok(source) = library.parsed(text) else { continue };
+            let mut parts = source.parts().into_iter();
+            if let Some(path) = parts.find_map(|part| email.template_paths.printed_by(part)) {
+                found.push((Some([sent.journey.clone(), text.journey.clone()]), path.to_string()));
+            }
+        }
+    }
+    found
+}
