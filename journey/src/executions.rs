@@ -18,3 +18,4 @@ pub(crate) mod satisfied;
 pub mod split;
 pub mod task;
 pub mod why;
+pub mod withdrawal;

@@ -12,7 +12,7 @@ use super::value::{identifier_from_proto, identifier_to_proto, value_from_proto,
 use super::{Unreadable, require_field};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::trace_parent::TraceParent;
-use sojourn_journey::executions::catch_up::EarlySignal;
+use sojourn_journey::executions::catch_up::{EarlySignal, Staleness};
 use sojourn_journey::executions::event::{
     Action, ActionOutcome, Attribution, Cause, Event, EventKind,
 };
@@ -23,12 +23,16 @@ use v1::event as wire;
 
 /// Converts an event for the API, including its number and times.
 pub fn event_to_proto(event: &Event) -> v1::Event {
-    v1::Event {
-        number: event.number,
-        at: event.at.0,
-        occurred: event.occurred.0,
-        what: Some(event_kind_to_proto(&event.what)),
+    let mut what = event_kind_to_proto(&event.what);
+    if let wire::What::Refused(refused) = &mut what {
+        let staleness = Staleness::from_reason(&refused.reason);
+        refused.stale = staleness.is_some();
+        if let Some(Staleness::BeforeMoveTo(stage)) = staleness {
+            stage.clone_into(&mut refused.later_stage);
+        }
     }
+
+    v1::Event { number: event.number, at: event.at.0, occurred: event.occurred.0, what: Some(what) }
 }
 
 /// Converts an event for storage. Its number and times are left out, because the part and the
@@ -189,9 +193,11 @@ fn event_kind_to_proto(what: &EventKind) -> wire::What {
             by: by.as_ref().map(author_to_proto),
             stage: stage.clone(),
         }),
-        EventKind::Refused { kind, reason } => {
-            wire::What::Refused(wire::Refused { r#type: kind.clone(), reason: reason.clone() })
-        }
+        EventKind::Refused { kind, reason } => wire::What::Refused(wire::Refused {
+            r#type: kind.clone(),
+            reason: reason.clone(),
+            ..Default::default()
+        }),
     }
 }
 

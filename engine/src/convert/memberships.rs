@@ -22,8 +22,12 @@ const STORED_CHANGE_CAUSES: [ChangeCause; 7] = [
 ];
 
 /// A timing is stored as its index in this list, so the order must not change.
-const STORED_QUIET_TIMINGS: [QuietTiming; 3] =
-    [QuietTiming::Settling, QuietTiming::Settled, QuietTiming::Redefined];
+const STORED_QUIET_TIMINGS: [QuietTiming; 4] = [
+    QuietTiming::Settling,
+    QuietTiming::Settled,
+    QuietTiming::Redefined,
+    QuietTiming::SettledBeforeUpgrade,
+];
 
 fn quiet_change_to_proto(change: &QuietChange) -> stored::QuietChange {
     let kind = STORED_QUIET_TIMINGS.iter().position(|timing| *timing == change.timing);

@@ -341,18 +341,16 @@ impl Engine {
 
     /// When the shard next has something to do, apart from actions.
     fn next_due(&self) -> Option<Time> {
+        let view = self.shard.view();
+        let space = view.workspace_or_empty(WORKSPACE);
         let due = |record: &CustomerState| {
-            if record.linking.has_unfinished_steps()
-                || record.executions.iter().any(|e| needs_release(e))
-            {
+            let runs = record.executions.iter();
+            let ready =
+                runs.filter(|e| !e.awaits_quiet_change(space, &record.customer, self.now()));
+            if record.linking.has_unfinished_steps() || ready.clone().any(|e| needs_release(e)) {
                 return Some(self.now());
             }
-            record
-                .executions
-                .iter()
-                .filter_map(|e| next_due(e))
-                .chain(record.customer.audiences.due())
-                .min()
+            ready.filter_map(|e| next_due(e)).chain(record.customer.audiences.due()).min()
         };
         self.records().iter().filter_map(due).min()
     }

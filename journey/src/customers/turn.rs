@@ -227,6 +227,8 @@ fn prepare_due_notice(
 ) -> Result<PreparedTurn, MissingData> {
     let audiences = context.catalog.audiences();
     let executions = context.record.map_or(&[][..], |record| record.executions);
+    let move_time =
+        audiences.quiet_move_time(context.catalog, &customer, executions, context.moment.at);
     let following = audiences.settle_quiet_changes(
         context.catalog,
         Arc::make_mut(&mut customer),
@@ -234,7 +236,8 @@ fn prepare_due_notice(
         context.moment.at,
     );
     if !following.is_empty() {
-        let changes = Changes::new(customer, context.moment);
+        let occurred = move_time.unwrap_or(context.moment.occurred);
+        let changes = Changes::new(customer, Moment { occurred, ..context.moment });
         let mut turn = Turn::new(TurnPurpose::QuietChange, changes, Vec::new());
         turn.touched = following.into_iter();
         return Ok(PreparedTurn::Ask(turn));
@@ -402,6 +405,20 @@ impl Turn {
         self.changes.add_entries(EntryChange { endings, ..EntryChange::default() });
     }
 
+    /// Adds a note to the receipt for each entry that overtook the end of a run, and so started
+    /// none. That is the only refusal which can follow the end.
+    fn note_lost_entries(&mut self) {
+        let changes = &mut *self.changes;
+        for part in &changes.parts {
+            let events = part.events.iter().map(|event| &event.what);
+            for what in events.skip_while(|what| !matches!(what, EventKind::Ended { .. })) {
+                if let EventKind::Refused { reason, .. } = what {
+                    changes.notes.push(format!("journey {}: {reason}", part.journey));
+                }
+            }
+        }
+    }
+
     /// Ends the turn for `input`, once every question has been answered.
     pub fn finish(
         mut self,
@@ -413,6 +430,7 @@ impl Turn {
             && Feature::LateEntries.is_available_at(self.changes.moment.level)
         {
             self.record_run_end_times(catalog, input);
+            self.note_lost_entries();
         }
 
         let mut changes = self.changes;

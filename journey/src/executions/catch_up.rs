@@ -15,6 +15,8 @@ mod early_values;
 mod offers;
 pub(crate) mod precision;
 mod recall;
+mod relevance;
+mod staleness;
 mod timer_time;
 mod usage;
 mod window;
@@ -23,14 +25,13 @@ pub use diagnosis::{MissedMove, explain_signals_before_visit};
 pub use offers::predict_catch_up;
 pub(crate) use offers::{catch_up_after_start, decide_and_catch_up};
 pub use recall::RecalledHistory;
+pub use staleness::Staleness;
 pub(crate) use timer_time::timer_event_time;
 pub(crate) use usage::is_progress;
 pub use window::{CatchUpWindow, ResendPeriod};
 
-use crate::customers::notice::is_internal;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
-use crate::language::compiled::CompiledJourney;
 
 /// A signal that arrived before an execution could use it.
 #[derive(Clone, Debug, PartialEq)]
@@ -45,14 +46,5 @@ impl EarlySignal {
     /// The signal's event time. A missing or future time counts as the arrival.
     pub fn occurred(&self) -> Time {
         self.signal.time.map_or(self.arrived, |time| time.min(self.arrived))
-    }
-}
-
-impl CompiledJourney {
-    /// Whether catching up offers signals of this type: they can move an execution, or set one of
-    /// its values. `idle` and `happened` already follow event time.
-    pub fn catches_up_on(&self, kind: &str) -> bool {
-        let sets_variable = || self.variables.iter().flat_map(|v| &v.on).any(|on| on == kind);
-        !is_internal(kind) && (self.moves_on(kind) || self.reads_facts_of(kind) || sets_variable())
     }
 }

@@ -41,6 +41,7 @@ use crate::data::value::Value;
 use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::{Execution, Status};
 use crate::executions::migration::Migration;
+use crate::executions::withdrawal::Withdrawal;
 use crate::feature::{Feature, NEWEST_LEVEL};
 use crate::language::compiled::{CompiledJourney, Stage};
 use crate::language::expr::{EvalFailure, Expression, Scope};
@@ -58,6 +59,7 @@ pub use set_aside::{PANIC_MESSAGE, hold_after_panic};
 pub(crate) use signal::may_change_customer;
 pub use skip::skip_if_unmatched;
 use std::fmt;
+use std::ops::Range;
 
 #[derive(Clone, Debug)]
 pub enum ExecutionInput<'a> {
@@ -372,8 +374,9 @@ pub(crate) struct DecisionBuilder<'a> {
     needs_reevaluation: bool,
     /// The value of a fact or variable changed in this decision.
     changed: bool,
-    /// Whether the current signal may have changed customer data that the journey reads.
-    customer_updated: bool,
+    /// Whether conditions may read values on which they have not been tested, although no fact or
+    /// variable has changed: new customer data, or the values of a signal that is out of order.
+    has_untested_values: bool,
     /// Set when the customer changes during a hold. Timers that are already queued came due before
     /// the change, so they must not be rescheduled.
     keeps_overdue_timers: bool,
@@ -425,7 +428,7 @@ impl<'a> DecisionBuilder<'a> {
             replay: None,
             needs_reevaluation: false,
             changed: false,
-            customer_updated: false,
+            has_untested_values: false,
             keeps_overdue_timers: false,
             by_timer: false,
             waited: moment.waited,
@@ -514,6 +517,14 @@ impl<'a> DecisionBuilder<'a> {
         let event = Event { number: self.state.next, at: self.at, occurred: self.occurred, what };
         crate::executions::evolve::evolve(&mut self.state, &event);
         self.events.push(event);
+    }
+
+    /// Marks the unfinished actions with these event numbers, so that the messages among them are
+    /// withdrawn.
+    pub(crate) fn mark_actions(&mut self, withdrawal: Withdrawal, numbers: Range<u64>) {
+        if let Some(note) = super::notes::withdrawal_event(&self.state, withdrawal, numbers) {
+            self.emit(note);
+        }
     }
 
     /// The current stage, or `None` if this version does not have it.

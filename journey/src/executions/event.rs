@@ -6,7 +6,7 @@ use crate::data::signal::{Identifier, Signal};
 use crate::data::time::Time;
 use crate::data::trace_parent::TraceParent;
 use crate::data::value::Value;
-use crate::executions::catch_up::EarlySignal;
+use crate::executions::catch_up::{EarlySignal, Staleness};
 use crate::executions::execution::{RecentSignal, RenderContext, Status, Timer};
 use crate::executions::migration::MigrationEvent;
 use crate::executions::split::GroupAssignment;
@@ -37,7 +37,7 @@ impl Event {
 
     /// Whether the event refuses a signal because it is stale.
     pub fn is_stale_refusal(&self) -> bool {
-        matches!(&self.what, EventKind::Refused { reason, .. } if reason.starts_with("stale:"))
+        matches!(&self.what, EventKind::Refused { reason, .. } if Staleness::from_reason(reason).is_some())
     }
 }
 

@@ -10,6 +10,7 @@ use crate::data::value::Value;
 use crate::executions::event::EventKind;
 use crate::executions::execution::{Execution, Fact};
 use crate::executions::migration::MovedNote;
+use crate::executions::withdrawal::Withdrawal;
 use crate::language::place::Place;
 use std::ops::Range;
 
@@ -39,18 +40,13 @@ pub enum NoteKey<'a> {
     Wake,
     /// The arrival times of the queued signals that were sent without an event time.
     Untimed,
-    /// Marks a timer's actions as obsolete because a queued signal was about to end the stage, such
-    /// as a cart reminder when the purchase arrived while the journey was paused. Covers the
-    /// actions from the event number stored in the note up to the note's own event.
-    Answered,
+    /// The event numbers of the actions with this mark: a list or, for [`Withdrawal::QueuedMove`],
+    /// the start of a range that ends at the note's own event.
+    Marked(Withdrawal),
     /// When the execution last followed a quiet change of membership with this notice type.
     Followed(&'a str),
-    /// The numbers of the unsent messages that a quiet change of membership caused.
-    Silenced,
     /// Whether a merge or a migration has left signals for the execution to catch up on.
     CatchUp,
-    /// The numbers of the pending actions of stages that catching up has passed.
-    Overtaken,
     /// Whether the entry signal had a time of day from its sender. Stored only if the execution's
     /// start times suggest otherwise.
     StatedStart,
@@ -73,11 +69,11 @@ impl<'a> NoteKey<'a> {
             Some(("move", "from")) => NoteKey::PreviousStage,
             Some(("history", "wake")) => NoteKey::Wake,
             Some(("waiting", "untimed")) => NoteKey::Untimed,
-            Some(("waiting", "answered")) => NoteKey::Answered,
+            Some(("waiting", "answered")) => NoteKey::Marked(Withdrawal::QueuedMove),
             Some(("followed", kind)) => NoteKey::Followed(kind),
-            Some(("quiet", "messages")) => NoteKey::Silenced,
+            Some(("quiet", "messages")) => NoteKey::Marked(Withdrawal::QuietChange),
             Some(("order", "pending")) => NoteKey::CatchUp,
-            Some(("order", "overtaken")) => NoteKey::Overtaken,
+            Some(("order", "overtaken")) => NoteKey::Marked(Withdrawal::Overtaken),
             Some(("start", "stated")) => NoteKey::StatedStart,
             Some(("start", "first")) => NoteKey::FirstRun,
             Some(("start", "form")) => NoteKey::FromForm,
@@ -93,11 +89,11 @@ impl<'a> NoteKey<'a> {
             NoteKey::PreviousStage => ("move/", "from"),
             NoteKey::Wake => ("history/", "wake"),
             NoteKey::Untimed => ("waiting/", "untimed"),
-            NoteKey::Answered => ("waiting/", "answered"),
+            NoteKey::Marked(Withdrawal::QueuedMove) => ("waiting/", "answered"),
             NoteKey::Followed(kind) => ("followed/", kind),
-            NoteKey::Silenced => ("quiet/", "messages"),
+            NoteKey::Marked(Withdrawal::QuietChange) => ("quiet/", "messages"),
             NoteKey::CatchUp => return CATCH_UP_PATH.to_owned(),
-            NoteKey::Overtaken => ("order/", "overtaken"),
+            NoteKey::Marked(Withdrawal::Overtaken) => ("order/", "overtaken"),
             NoteKey::StatedStart => ("start/", "stated"),
             NoteKey::FirstRun => ("start/", "first"),
             NoteKey::FromForm => ("start/", "form"),
@@ -216,24 +212,30 @@ pub(crate) fn untimed_signal_event(state: &Execution) -> Option<EventKind> {
         .then(|| NoteKey::Untimed.to_event(Value::List(times), false, None))
 }
 
-/// The event that marks the actions since event `first` as obsolete; see [`NoteKey::Answered`].
-pub(crate) fn obsolete_actions_event(first: u64) -> EventKind {
-    NoteKey::Answered.to_event(encode_number(&first), false, None)
+/// The event that marks the unfinished actions with these event numbers; `None` if there are none.
+pub(crate) fn withdrawal_event(
+    state: &Execution,
+    withdrawal: Withdrawal,
+    new: Range<u64>,
+) -> Option<EventKind> {
+    let pending = state.owed.iter().map(|owed| &owed.number);
+    let unfinished = pending.chain(state.failed.iter().map(|failed| &failed.number));
+    unfinished.clone().find(|number| new.contains(*number))?;
+
+    let value = if withdrawal == Withdrawal::QueuedMove {
+        encode_number(&new.start)
+    } else {
+        let marked = unfinished
+            .filter(|number| new.contains(*number) || state.is_action_marked(**number, withdrawal));
+        Value::List(marked.map(encode_number).collect())
+    };
+    Some(NoteKey::Marked(withdrawal).to_event(value, false, None))
 }
 
 /// The event that records that the execution has followed the quiet changes with this notice type
 /// up to `time`.
 pub(crate) fn followed_change_event(kind: &str, time: Time) -> EventKind {
     NoteKey::Followed(kind).to_event(Value::Bool(true), false, Some(time))
-}
-
-/// The event that replaces the list in [`NoteKey::Silenced`].
-pub(crate) fn silenced_actions_event(actions: &[u64]) -> EventKind {
-    NoteKey::Silenced.to_event(
-        Value::List(actions.iter().map(encode_number).collect()),
-        false,
-        None,
-    )
 }
 
 /// The event that records the newest action with an `await` name.
@@ -250,16 +252,6 @@ pub(crate) fn previous_stage_event(visit: u32, stage: &str) -> EventKind {
 /// The event that sets or clears [`Execution::awaits_catch_up`].
 pub(crate) fn catch_up_event(awaits: bool) -> EventKind {
     NoteKey::CatchUp.to_event(Value::Bool(awaits), false, None)
-}
-
-/// The event that marks the pending actions with these event numbers as overtaken; `None` if there
-/// are none.
-pub(crate) fn overtaken_actions_event(state: &Execution, new: &[Range<u64>]) -> Option<EventKind> {
-    let is_new = |number: &u64| new.iter().any(|range| range.contains(number));
-    let pending = || state.owed.iter().map(|owed| &owed.number);
-    pending().find(|number| is_new(number))?;
-    let all = pending().filter(|number| is_new(number) || state.is_action_overtaken(**number));
-    Some(NoteKey::Overtaken.to_event(Value::List(all.map(encode_number).collect()), false, None))
 }
 
 /// The event that sets [`Execution::has_stated_start`].
@@ -310,10 +302,13 @@ impl Execution {
         self.facts.get(CATCH_UP_PATH).filter(|_| self.awaits_catch_up()).map(|note| note.occurred)
     }
 
-    /// Whether an action belongs to a stage that catching up has passed.
-    pub fn is_action_overtaken(&self, action: u64) -> bool {
-        let note = self.note(NoteKey::Overtaken).map(|note| &note.value);
-        matches!(note, Some(Value::List(all)) if all.contains(&encode_number(&action)))
+    /// Whether the action with this event number has a mark.
+    pub(crate) fn is_action_marked(&self, action: u64, withdrawal: Withdrawal) -> bool {
+        self.note(NoteKey::Marked(withdrawal)).is_some_and(|note| match &note.value {
+            Value::List(all) => all.contains(&encode_number(&action)),
+            first => decode_number::<u64>(first)
+                .is_some_and(|first| (first..note.position).contains(&action)),
+        })
     }
 
     /// Whether the execution's start time is one that the entry signal's sender gave.
@@ -392,23 +387,9 @@ impl Execution {
         matches!((note, signal.time), (Some(Value::List(all)), Some(time)) if all.contains(&Value::Timestamp(time)))
     }
 
-    /// Whether a timer created this action when a signal that ends the stage was already queued.
-    pub(crate) fn is_action_obsolete(&self, action: u64) -> bool {
-        self.note(NoteKey::Answered).is_some_and(|note| {
-            decode_number::<u64>(&note.value)
-                .is_some_and(|first| (first..note.position).contains(&action))
-        })
-    }
-
     /// Whether the execution has followed the quiet change at `changed_at` with this notice type.
     pub(crate) fn has_followed(&self, kind: &str, changed_at: Time) -> bool {
         self.note(NoteKey::Followed(kind)).is_some_and(|note| note.occurred >= changed_at)
-    }
-
-    /// Whether a quiet change of membership caused this message.
-    pub(crate) fn is_action_silenced(&self, action: u64) -> bool {
-        let note = self.note(NoteKey::Silenced).map(|note| &note.value);
-        matches!(note, Some(Value::List(all)) if all.contains(&encode_number(&action)))
     }
 
     /// The stage before the current visit, if the journey keeps track of it.

@@ -213,6 +213,8 @@ pub(crate) struct JourneyCompiler<'k> {
     zone: Option<TimeZone>,
     /// Set while the actions of a transition without `to` are compiled.
     staying: bool,
+    /// Whether the journey has `reorder_within`.
+    reorders_signals: bool,
     /// The default topic of the journey's messages.
     topic: Option<String>,
     /// The source of the `owner` template, set once it has been compiled.
@@ -247,6 +249,7 @@ impl<'k> JourneyCompiler<'k> {
             features: BTreeSet::new(),
             zone: None,
             staying: false,
+            reorders_signals: definition.reorder_within.is_some(),
             topic: None,
             owner: None,
         }

@@ -245,11 +245,19 @@ impl<'w> Simulation<'w> {
             } else if let Some((_, key)) = self.queue.pop_first()
                 && !self.journeys.pause(&key.journey).entries_wait
                 && !self.is_catching_up(&key)
+                && !self.awaits_quiet_change(&key)
             {
                 self.fire_next_timer(&key);
             }
         }
         self.tick(to);
+    }
+
+    fn awaits_quiet_change(&self, key: &Key) -> bool {
+        let both = self.customer(&key.customer).zip(self.execution(key));
+        both.is_some_and(|(customer, run)| {
+            run.awaits_quiet_change(&self.journeys, customer, self.now())
+        })
     }
 
     /// Fires an execution's next timer.

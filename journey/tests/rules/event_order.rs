@@ -8,6 +8,7 @@ mod stale;
 
 use crate::helper::problems;
 use script::{check_paths, journey, run, time, without_key};
+use sojourn_journey::executions::event::EventKind;
 use sojourn_journey::limits::MAX_OFFERED_SIGNALS;
 
 const ORDER: &str = "
@@ -280,6 +281,43 @@ fn catching_up_undoes_no_move_and_starts_no_run() {
             ("placed1 placed3 declined2", "placed declined"),
         ],
     );
+}
+
+#[test]
+fn an_entry_that_overtakes_the_end_of_a_run_is_reported_in_its_timeline() {
+    for (rules, script, is_reported) in [
+        ("", "placed1 placed3 cancelled2", true),
+        ("", "placed1 placed3 declined2", true),
+        ("", "placed1 placed2 cancelled3", false),
+        ("", "placed1 placed3 paid2", false),
+        ("reentry: { mode: never }", "placed1 placed3 cancelled2", false),
+        ("instance_key: signal.data.key", "placed1,key=a placed3,key=b cancelled2,key=a", false),
+    ] {
+        let events = run(&journey(&format!("{rules}{ORDER}")), script).world.events();
+        let has_refusal = events.iter().any(|(_, event)| {
+            matches!(&event.what, EventKind::Refused { reason, .. } if reason.contains("started no run"))
+        });
+        assert_eq!(has_refusal, is_reported, "{rules} {script}");
+    }
+}
+
+#[test]
+fn rules_without_on_catch_up_on_any_signal_that_they_can_use() {
+    let exit = ORDER.replace("on: $cancelled", "when: signal.data.status == 'fraud'");
+    let many_views =
+        format!("known0,plan=free {} fraud3 placed1", "viewed2 ".repeat(MAX_OFFERED_SIGNALS));
+    check_paths(
+        &journey(&exit),
+        &[
+            ("known0,plan=free fraud2 placed1", "placed (cancelled)"),
+            ("known0,plan=free fraud1 placed2", "placed"),
+            ("placed1 fraud2,device,plan=free merge", "placed (cancelled)"),
+            (&many_views, "placed (cancelled)"),
+        ],
+    );
+
+    let variable = journey(&format!("variables: {{ coupon: {{ from: signal.data.key }} }}{ORDER}"));
+    assert_eq!(run(&variable, "known0,plan=free noted2,key=a placed1").variable("coupon"), "a");
 }
 
 #[test]

@@ -110,6 +110,21 @@ fn skipping_the_last_failed_action_resolves_the_incident() {
 }
 
 #[test]
+fn an_action_that_is_being_retried_can_be_skipped_and_a_wrong_number_points_to_it() {
+    for before in ["wait", "stop"] {
+        let mut world = World::new(&[SCORE]);
+        world.step("0s", "a.start");
+        world.step("1s", "retry score");
+        world.step("2s", before);
+
+        let (refusal, _) = world.step("3s", "skip 17");
+        assert!(refusal.contains("; action 1 ("), "{refusal}");
+        assert_eq!(world.step("4s", "skip 1").0, "");
+        assert!(world.execution().owed.iter().all(|owed| owed.number != 1));
+    }
+}
+
+#[test]
 fn retry_and_skip_refuse_an_action_that_has_not_failed() {
     check(
         SCORE,

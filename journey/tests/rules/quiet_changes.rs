@@ -120,6 +120,72 @@ fn every_rule_follows_a_change_whose_notice_an_outage_dropped() {
 }
 
 #[test]
+fn a_timer_waits_for_a_settling_change_and_fires_only_if_that_is_undone() {
+    for journey in every_rule() {
+        for [stop, start] in [["wait", "wait"], ["hold", "resume"]] {
+            for (then, expected) in [("wait", "converted"), (LATE_DOWNGRADE, "lost upgrade")] {
+                let mut world = started(&journey);
+                world.step("3d2h", stop);
+                world.step("3d23h59m30s", LATE_UPGRADE);
+                world.step("4d5s", start);
+                assert_eq!(result(&mut world, "4d10s"), "trying", "{stop} {journey}");
+                world.step("4d10s", then);
+                assert_eq!(result(&mut world, "4d30s"), expected, "{stop} {journey}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_timer_from_a_hold_waits_for_a_change_that_is_settling_when_the_hold_ends() {
+    for journey in every_rule() {
+        let mut world = started(&journey);
+        world.step("3d2h", "hold");
+        world.step("5d", LATE_UPGRADE);
+        world.step("5d5s", "resume");
+        assert_eq!(result(&mut world, "9d"), "converted", "{journey}");
+    }
+}
+
+#[test]
+fn a_quiet_move_catches_up_on_the_signals_from_during_settle() {
+    for (key, expected) in [("reorder_within: 1d", "converted thanks"), ("", "using")] {
+        let mut world = started(&(trial("{ to: using, joins: paying }") + key));
+        world.step("3d1h", LATE_UPGRADE);
+        world.step("3d1h30s", "a.renewed");
+        assert_eq!(result(&mut world, "9d"), expected);
+    }
+}
+
+#[test]
+fn a_quiet_exit_sends_only_the_required_messages_of_leave() {
+    let leave = format!(
+        "stage: trying, leave: [{}, {}],",
+        email("bye", ""),
+        email("receipt", ", required: true")
+    );
+    for journey in every_rule() {
+        let mut world = started(&journey.replace("stage: trying,", &leave));
+        world.step("3d1h", LATE_UPGRADE);
+        assert_eq!(result(&mut world, "9d"), "converted receipt", "{journey}");
+    }
+}
+
+#[test]
+fn a_run_that_an_edit_made_a_member_follows_the_exit_rule_of_its_next_version() {
+    let old = trial("{ to: using, joins: paying }");
+    let mut world = started(&old);
+    define_audiences(&mut world, "free");
+    let to = world
+        .simulation
+        .publish(compile(&format!("{old}exit: [{{ joins: paying, outcome: member }}]")));
+    let run = Key::of(world.execution());
+    let migration = Migration { from: 1, to, ..Migration::default() };
+    world.simulation.migrate(&run, &migration).expect("a migration");
+    assert_eq!(result(&mut world, "9d"), "member");
+}
+
+#[test]
 fn every_rule_follows_a_merge_with_a_member() {
     for journey in every_rule() {
         let mut world = started(&journey);
@@ -248,6 +314,8 @@ fn a_quiet_change_acts_once_and_counts_towards_a_pattern() {
 #[test]
 fn a_later_stage_that_waits_for_a_quiet_change_is_passed_without_its_message() {
     let journey = trial("{ to: won, on: a.won }").replace("on: a.renewed", "joins: paying");
+    let journey =
+        journey.replace("on: a.used", &format!("on: a.used, do: [{}]", email("offer", "")));
     let mut world = started(&journey);
     world.step("3d1h", LATE_UPGRADE);
     world.step("3d2h", "a.used");

@@ -65,6 +65,7 @@ fn leaving_through_late_or_imported_data_exits_after_the_settle_period() {
         world.simulation.signal(&upgrade);
         assert_eq!(result(&mut world, "3d1h59s"), RUNNING);
         assert_eq!(result(&mut world, "3d1h1m"), CONVERTED);
+        assert_eq!(world.simulation.actions()[0].action.place, "stage/invited/leave/0");
     }
 }
 
@@ -182,7 +183,23 @@ fn a_leave_that_settled_before_level_11_fires_no_transition_but_keeps_a_pending_
 
         let after = decide_at_level(&world, journey, &Arc::new(customer), 11, "a.viewed");
         assert_eq!((after.visit.stage.as_str(), after.outcome.as_deref()), ("invited", outcome));
+        assert!(after.owed.is_empty(), "an upgrade causes no actions");
     }
+}
+
+#[test]
+fn a_leave_that_was_kept_for_another_runs_exit_runs_no_transitions_actions_after_the_upgrade() {
+    let journey =
+        OFFER.replace("leaves: free", "on: a.paid").replace("on: a.asked", "leaves: free");
+    let mut world = started_on_plan(&journey, "free");
+    world.step("3d1h", LATE_UPGRADE);
+    let mut customer = world.simulation.customer(&key()).expect("a record").clone();
+    let mut record = customer.audiences.record().clone();
+    record.quiet_changes[0].timing = QuietTiming::SettledBeforeUpgrade;
+    customer.audiences = MembershipRecord { due: None, ..record }.into();
+
+    let after = decide_at_level(&world, &journey, &Arc::new(customer), 11, "a.viewed");
+    assert_eq!((after.status, after.owed.len()), (Status::Completed, 0));
 }
 
 /// The world's run after the signal `next`, if the cluster is at `level` and has stored `customer`.

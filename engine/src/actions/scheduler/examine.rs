@@ -157,7 +157,8 @@ impl Scheduler {
         // processed before the reminder that it should cancel.
         let space = view.workspace_or_empty(&customer.workspace);
         let is_paused = space.pause(&execution.journey).entries_wait;
-        if !is_paused && !self.is_held {
+        let awaits_quiet_change = execution.awaits_quiet_change(space, &customer.customer, now);
+        if !is_paused && !self.is_held && !awaits_quiet_change {
             self.lag.observe_timers(execution, now);
         }
 
@@ -263,6 +264,12 @@ impl Scheduler {
 
         if self.busy.contains(&ours) {
             // The reply to the input in flight triggers another examination.
+            return next;
+        }
+
+        if awaits_quiet_change {
+            // The decision that settles or undoes the change triggers another examination.
+            later(now.plus(PAUSED_RECHECK_INTERVAL));
             return next;
         }
 

@@ -44,6 +44,9 @@ pub enum QuietTiming {
     /// The audience's definition has changed. This can only end a run, and only when the run would
     /// next move or act, which leaves time to undo a mistaken edit.
     Redefined,
+    /// A leave that settled below feature level 11, on which a held run has yet to exit. It can
+    /// only end runs, and causes no actions.
+    SettledBeforeUpgrade,
 }
 
 impl QuietChange {
@@ -115,6 +118,28 @@ impl CompiledJourney {
     pub(crate) fn exit_on_notice(&self, scope: &Scope<'_>) -> Option<&Exit> {
         let kind = &scope.signal?.kind;
         self.exit.iter().find(|exit| exit.on.contains(kind) && exit.holds(self, scope))
+    }
+}
+
+impl Execution {
+    /// Whether a due timer must wait for a quiet change to settle. The change really happened
+    /// earlier, so it goes first unless it is undone. Inputs from a hold wait with the timer.
+    pub fn awaits_quiet_change(
+        &self,
+        catalog: &dyn Catalog,
+        customer: &Customer,
+        now: Time,
+    ) -> bool {
+        let audiences = catalog.audiences();
+        let mut changes = customer.audiences.record().quiet_changes.iter();
+        changes.any(|change| {
+            !audiences.only_follows_leaves
+                && self.timers.iter().any(|timer| timer.due <= now)
+                && audiences.settles_at(change, customer).is_some()
+                && catalog.version(&self.journey, self.version).is_some_and(|version| {
+                    audiences.can_follow(change, &version, customer, self, now)
+                })
+        })
     }
 }
 
@@ -247,6 +272,30 @@ impl Audiences {
         let is_member = customer.audiences.get(change.key).is_some_and(|entry| entry.member);
         (change.timing == QuietTiming::Settling && is_member == change.joined)
             .then(|| change.at.plus(settle))
+    }
+
+    /// The time of the latest change that settles by `now`, if a run with `reorder_within` follows
+    /// it. Its next visit starts then, so that it catches up on the signals from during `settle`.
+    pub(crate) fn quiet_move_time(
+        &self,
+        catalog: &dyn Catalog,
+        customer: &Customer,
+        executions: &[Arc<Execution>],
+        now: Time,
+    ) -> Option<Time> {
+        let catches_up = |change: &QuietChange, run: &Execution| {
+            catalog.version(&run.journey, run.version).is_some_and(|version| {
+                version.reorder_within.is_some()
+                    && self.can_follow(change, &version, customer, run, now)
+            })
+        };
+
+        let changes = customer.audiences.record().quiet_changes.iter();
+        changes
+            .filter(|change| self.settles_at(change, customer).is_some_and(|due| due <= now))
+            .filter(|change| executions.iter().any(|run| catches_up(change, run)))
+            .map(|change| change.at)
+            .max()
     }
 
     /// Marks quiet changes as settled once their `settle` period has passed, and returns the

@@ -91,11 +91,21 @@ pub struct MessageOptions {
     /// Whether to withdraw the message if the customer leaves the stage first. By default, the
     /// messages of a `repeat` or `remind` are withdrawn.
     pub only_in_stage: Option<bool>,
+    /// Set instead of `only_in_stage: true` for a message that is sent between stages. It is
+    /// withdrawn, even if `required`, when its move leads into a stage that is only passed.
+    pub lapses_if_overtaken: bool,
     /// The message's own topic, or else its journey's. Required and internal messages have none.
     pub topic: Option<String>,
     /// The `topic` key of a `call` action. It is ignored unless the contact policy defines that
     /// topic, because a worker may use the key for something else.
     pub call_topic: Option<String>,
+}
+
+impl MessageOptions {
+    /// Whether the message is dropped once it is known to be out of date.
+    pub(crate) fn can_lapse(&self) -> bool {
+        self.only_in_stage.unwrap_or(!self.required)
+    }
 }
 
 /// Whether a waiting message may go out.

@@ -13,6 +13,7 @@ use crate::executions::event;
 use crate::executions::execution::{Execution, PendingAction};
 use crate::executions::owed::predecessors;
 use crate::executions::reminder;
+use crate::executions::withdrawal::Withdrawal;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::{Action, CompiledJourney};
 use crate::language::expr::{EvalFailure, Expression, Scope};
@@ -164,20 +165,12 @@ impl SendScreen<'_> {
         let journey = self.catalog.state(&execution.journey);
         let standing = message::send_status(version, defined, execution, journey);
         let obsolete = || {
-            let options = &defined.options;
-            let can_lapse = options.only_in_stage.unwrap_or(!options.required);
-            let is_answered = can_lapse && self.execution.is_action_obsolete(owed.number);
-            let is_overtaken = can_lapse && self.execution.is_action_overtaken(owed.number);
-            let is_silenced = !options.required && self.execution.is_action_silenced(owed.number);
+            let withdrawal = self.execution.withdrawal_of(owed.number, &defined.options);
             reminder::outdated_reason(version, execution, self.customer, owed, self.now)
                 .or(self
                     .is_replaced_by_later_round(defined, owed)
                     .then_some("a later round has replaced it"))
-                .or(is_answered.then_some("the customer moved on while its timer was paused"))
-                .or(is_silenced.then_some(
-                    "an import, a merge or a late change of membership moved the customer",
-                ))
-                .or(is_overtaken.then_some("overtaken by a signal that had already arrived"))
+                .or(withdrawal.map(Withdrawal::reason))
                 .or(misaddressed)
         };
         match (standing == SendStatus::Wanted).then(obsolete).flatten() {
@@ -196,7 +189,7 @@ impl SendScreen<'_> {
                 && later.recurring_place() == owed.recurring_place()
                 && (later.action.kind, in_list(later)) == (owed.action.kind, in_list(owed))
         };
-        options.only_in_stage.unwrap_or(!options.required)
+        options.can_lapse()
             && matches!(Place::parse(&owed.action.place).part, Part::Repeat(_))
             && owed.recurring_place().is_some()
             && self.execution.owed.iter().any(is_successor)

@@ -152,7 +152,7 @@ impl TypeIndex {
     pub fn add_in_use(&mut self, version: &CompiledJourney) {
         self.measured.extend(version.measured_signal_types().cloned());
         if version.reorder_within.is_some() {
-            let types = version.listens.iter().filter(|kind| version.catches_up_on(kind));
+            let types = version.listens.iter().filter(|kind| version.always_catches_up_on(kind));
             self.reordered.extend(types.cloned());
         }
     }

@@ -240,6 +240,7 @@ pub fn answer_question(
                 (events, state) = catch_up::catch_up_after_start(
                     compiled,
                     customer,
+                    signal,
                     (events, state),
                     history,
                     moment,

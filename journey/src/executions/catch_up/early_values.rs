@@ -2,18 +2,27 @@
 //! a late input can enter a stage and leave it again before any signal is offered.
 
 use super::precision::latest_occurrence;
+use super::relevance::names_under;
 use super::usage::UsageLedger;
+use super::{EarlySignal, RecalledHistory};
+use crate::customers::customer::{Attribute, Customer};
 use crate::customers::early::facts_of;
 use crate::data::signal::Signal;
+use crate::data::time::Time;
 use crate::executions::event::{Cause, Event, EventKind};
-use crate::executions::execution::{EventTimes, Execution};
+use crate::executions::execution::{EventTimes, Execution, Status};
 use crate::executions::migration::stage_named;
 use crate::language::compiled::CompiledJourney;
+use crate::language::expr::{Expression, Scope};
 use crate::language::place::{Part, Place};
 
 /// One input's effect on an execution.
 pub(super) struct DecidedInput<'a> {
     pub compiled: &'a CompiledJourney,
+    pub customer: &'a Customer,
+    pub history: &'a RecalledHistory,
+    /// Must include the input's events.
+    pub ledger: &'a UsageLedger<'a>,
     pub signal: Option<&'a Signal>,
     pub events: &'a [Event],
     pub after: &'a Execution,
@@ -21,10 +30,13 @@ pub(super) struct DecidedInput<'a> {
 
 impl DecidedInput<'_> {
     /// The number of the first event of the last move that an early signal's value caused, if the
-    /// input had entered a stage before it. `ledger` must include the input's events.
-    pub fn find_overtaking_move(&self, ledger: &UsageLedger<'_>) -> Option<u64> {
-        let index =
-            self.events.iter().rposition(|event| self.is_move_by_later_value(event, ledger))?;
+    /// input had entered a stage before it.
+    pub fn find_overtaking_move(&self) -> Option<u64> {
+        let index = self.events.iter().rposition(|event| {
+            let mut conditions = self.conditions_behind(event).into_iter();
+            matches!(event.what, EventKind::Moved { .. })
+                && conditions.any(|condition| self.later_value_time(condition, event).is_some())
+        })?;
 
         // A move starts with the `leave` actions and those of its transition.
         let previous = self.events[..index].iter().rfind(|event| match &event.what {
@@ -36,35 +48,115 @@ impl DecidedInput<'_> {
         Some(previous.number + 1)
     }
 
-    /// Whether a move's condition reads a fact or variable that had another value at its event
-    /// time.
-    fn is_move_by_later_value(&self, event: &Event, ledger: &UsageLedger<'_>) -> bool {
-        let EventKind::Moved { from, cause: Cause::Condition { place }, .. } = &event.what else {
-            return false;
-        };
-        let mut ways = stage_named(self.compiled, from).into_iter().flat_map(|s| &s.transitions);
-        let Some(condition) =
-            ways.find(|way| way.place == *place).and_then(|way| way.when.as_ref())
-        else {
-            return false;
-        };
+    /// The latest early signal for whose values the run would otherwise have waited. If the input
+    /// has ended the run, that signal is the true cause.
+    pub fn find_awaited_signal(&self) -> Option<EarlySignal> {
+        let waits = self.events.iter().filter(|event| !self.leaves_branching_stage(event));
+        let times = waits.flat_map(|event| {
+            self.conditions_behind(event)
+                .into_iter()
+                .filter(move |condition| self.holds(condition, self.customer, event))
+                .filter_map(move |condition| self.later_value_time(condition, event))
+        });
+        let time = times.max()?;
 
+        let mut signals = self.history.signals.values();
+        signals
+            .find(|early| early.occurred() == time && !self.compiled.starts_on(&early.signal.kind))
+            .cloned()
+    }
+
+    /// The conditions that may have caused a move or an exit without a trigger.
+    fn conditions_behind(&self, event: &Event) -> Vec<&Expression> {
+        match &event.what {
+            EventKind::Moved { from, cause: Cause::Condition { place }, .. } => {
+                let ways =
+                    stage_named(self.compiled, from).into_iter().flat_map(|s| &s.transitions);
+                ways.filter(|way| way.place == *place).flat_map(|way| &way.when).collect()
+            }
+            EventKind::Ended { status: Status::Exited, .. } => {
+                let exits = self.compiled.exit.iter().filter(|exit| exit.on.is_empty());
+                exits.flat_map(|exit| &exit.when).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// Whether an event leaves a stage with `otherwise`, which waits for no value.
+    fn leaves_branching_stage(&self, event: &Event) -> bool {
+        let EventKind::Moved { from, .. } = &event.what else { return false };
+        let stage = stage_named(self.compiled, from);
+        stage.is_some_and(|stage| stage.transitions.iter().any(|way| way.otherwise))
+    }
+
+    /// The event time of the newest value that a condition reads, if that was different when
+    /// `event` occurred.
+    fn later_value_time(&self, condition: &Expression, event: &Event) -> Option<Time> {
         let time =
             latest_occurrence(self.compiled, EventTimes { at: event.at, occurred: event.occurred });
         let facts = condition.mentioned_facts();
-        let mut sent = self.signal.into_iter().flat_map(|signal| facts_of(signal, facts.iter()));
-        let is_superseded = sent.any(|(path, value)| {
-            let known = self.after.facts.get(&path);
-            known.is_some_and(|known| known.occurred > time && !known.value.same(value))
+        let sent = self.signal.into_iter().flat_map(|signal| facts_of(signal, facts.iter()));
+        let superseded = sent.filter_map(|(path, value)| {
+            let known = self.after.facts.get(&path)?;
+            (!known.value.same(value)).then_some(known.occurred)
         });
 
-        let mut variables =
-            condition.builtins().iter().filter_map(|path| match path.0.as_slice() {
-                [root, name, ..] if root == "vars" => Some(name),
-                _ => None,
-            });
-        is_superseded
-            || facts.iter().any(|path| ledger.fact_changes.get(&path.to_string()) > Some(&time))
-            || variables.any(|name| ledger.variable_changes.get(name) > Some(&time))
+        let ledger = self.ledger;
+        let fact_changes =
+            facts.iter().filter_map(|path| ledger.fact_changes.get(&path.to_string()));
+        let variable_changes =
+            names_under(condition, "vars").filter_map(|name| ledger.variable_changes.get(name));
+
+        superseded
+            .chain(fact_changes.chain(variable_changes).copied())
+            .chain(self.later_customer_value_time(condition, event, time))
+            .max()
+            .filter(|changed| *changed > time)
+    }
+
+    /// Like [`Self::later_value_time`], for attributes and `happened`. Their earlier values are not
+    /// kept, so the test is whether the condition holds without the signals since `time`.
+    fn later_customer_value_time(
+        &self,
+        condition: &Expression,
+        event: &Event,
+        time: Time,
+    ) -> Option<Time> {
+        let sources = Vec::from_iter(self.history.signals.values().filter(|early| {
+            early.occurred() > time && early.supplies_customer_value(condition, self.customer)
+        }));
+        let newest = sources.last()?.occurred();
+
+        let mut before = self.customer.clone();
+        for early in sources {
+            self.undo_customer_values(early, &mut before, time);
+        }
+        let is_awaited =
+            !self.leaves_branching_stage(event) && !self.holds(condition, &before, event);
+        is_awaited.then_some(newest)
+    }
+
+    /// Replaces what an early signal has told a customer's record with what is known as of `time`.
+    fn undo_customer_values(&self, early: &EarlySignal, customer: &mut Customer, time: Time) {
+        let names = early.signal.attributes.keys();
+        for name in names.filter(|name| early.is_source_of(name, self.customer)) {
+            customer.attributes.remove(name);
+            if let Some(value) = self.signal.and_then(|signal| signal.attributes.get(name)) {
+                let attribute = Attribute { value: value.clone(), occurred: time };
+                customer.attributes.insert(name.clone(), attribute);
+            }
+        }
+
+        let kind = &early.signal.kind;
+        let signals = &mut customer.activity.signals;
+        if let Some(mut times) = signals.remove(kind).filter(|times| times.first <= time) {
+            times.last = times.first;
+            signals.insert(kind.clone(), times);
+        }
+    }
+
+    fn holds(&self, condition: &Expression, customer: &Customer, event: &Event) -> bool {
+        let scope = Scope::of_execution(customer, self.after, event.at);
+        condition.holds(&self.compiled.base, &scope) == Ok(true)
     }
 }

@@ -3,7 +3,7 @@
 use super::early_values::DecidedInput;
 use super::precision::latest_occurrence;
 use super::usage::{SignalMove, SignalRef, UsageLedger, is_progress, signal_hash};
-use super::{EarlySignal, RecalledHistory};
+use super::{EarlySignal, RecalledHistory, Staleness};
 use crate::customers::customer::Customer;
 use crate::customers::plan::{is_about_other_run, matches_entry_rule};
 use crate::data::identifier::Origin;
@@ -15,8 +15,8 @@ use crate::executions::decide::{
 use crate::executions::event::{Cause, Event, EventKind};
 use crate::executions::execution::{EventTimes, Execution};
 use crate::executions::migration::stage_named;
-use crate::executions::notes;
-use crate::language::compiled::{CompiledJourney, Transition, Trigger};
+use crate::executions::withdrawal::Withdrawal;
+use crate::language::compiled::{CompiledJourney, Reentry, Transition, Trigger};
 use crate::language::place::Part;
 use crate::limits;
 use std::borrow::Cow;
@@ -31,12 +31,13 @@ type Decided = (Vec<Event>, Execution);
 pub(crate) fn catch_up_after_start(
     compiled: &CompiledJourney,
     customer: &Customer,
+    entry: &Signal,
     (events, state): Decided,
     history: &RecalledHistory,
     moment: Moment,
 ) -> Decided {
     let mut catch_up = CatchUp::new(compiled, &state, customer, history, moment);
-    catch_up.accept(None, (events, state));
+    catch_up.accept(Some(entry), (events, state));
     catch_up.offer_signals(OfferScope::After(history.window.occurred_after));
     catch_up.finish()
 }
@@ -116,6 +117,10 @@ struct CatchUp<'a> {
     passed: Option<Range<u64>>,
     /// The event numbers of the steps that followed a value which has already been replaced.
     outdated: Vec<Range<u64>>,
+    /// Whether a signal has ended the run in this decision.
+    is_ended_by_signal: bool,
+    /// The early signal whose values have ended the run before it could be offered.
+    ending_signal: Option<EarlySignal>,
 }
 
 impl<'a> CatchUp<'a> {
@@ -136,6 +141,8 @@ impl<'a> CatchUp<'a> {
             events: Vec::new(),
             passed: None,
             outdated: Vec::new(),
+            is_ended_by_signal: false,
+            ending_signal: None,
         }
     }
 
@@ -181,10 +188,21 @@ impl<'a> CatchUp<'a> {
         self.ledger.record(None, &events);
         if events.iter().any(starts_or_ends_visit) {
             let first = events[0].number;
-            let input =
-                DecidedInput { compiled: self.compiled, signal, events: &events, after: &state };
-            let last_move = input.find_overtaking_move(&self.ledger).unwrap_or(first);
+            let input = DecidedInput {
+                compiled: self.compiled,
+                customer: &self.customer,
+                history: self.history,
+                ledger: &self.ledger,
+                signal,
+                events: &events,
+                after: &state,
+            };
+            let last_move = input.find_overtaking_move().unwrap_or(first);
             self.passed.get_or_insert(first..first).end = last_move;
+            if state.is_ended() {
+                self.is_ended_by_signal = signal.is_some();
+                self.ending_signal = input.find_awaited_signal();
+            }
         }
         if let Some(assigned) = self.customer.with_assignments(&state.journey, &events) {
             self.customer = Cow::Owned(assigned);
@@ -377,10 +395,8 @@ impl<'a> CatchUp<'a> {
                 && self.history.needs_signal(&later.kind, later.occurred)
                 && entered.iter().any(|stage| self.leads_out_of(made, stage))
         })?;
-        Some(format!(
-            "stale: this signal occurred at {}, and would undo the move to `{}` that `{}` caused at {}",
-            signal.occurred, later.to, later.signal.kind, later.signal.occurred
-        ))
+        let cause = &later.signal;
+        Some(Staleness::before_move_reason(signal.occurred, &later.to, &cause.kind, cause.occurred))
     }
 
     /// Whether a move left this stage, or its signal leads from there to the same place. A payment
@@ -411,12 +427,38 @@ impl<'a> CatchUp<'a> {
         self.state = builder.state;
     }
 
-    /// Marks the actions of passed stages and outdated steps as overtaken, and returns the
-    /// decision.
+    /// The refusal of an entry that would have started the next run, had it not overtaken the end
+    /// of this one.
+    fn lost_entry_refusal(&self) -> Option<EventKind> {
+        let (kind, occurred) = self.history.absorbed_entry.as_ref()?;
+        let Reentry::AfterExit { wait } = self.compiled.reentry else { return None };
+        let ended = self.state.ended.filter(|_| self.is_ended_by_signal)?;
+        let end = self.ending_signal.as_ref().map_or(self.latest(ended), EarlySignal::occurred);
+
+        (*occurred > end.plus(wait)).then(|| EventKind::Refused {
+            kind: kind.clone(),
+            reason: format!(
+                "`{kind}` occurred at {occurred}, after this run's end, but arrived before it and so started no run; \
+                 send it again with a new ID, or give each case its own run with `instance_key`"
+            ),
+        })
+    }
+
+    /// Marks the actions of passed stages and outdated steps as overtaken, records the signals that
+    /// overtook the run's end, and returns the decision.
     fn finish(mut self) -> Decided {
-        self.outdated.extend(self.passed.take());
-        if let Some(note) = notes::overtaken_actions_event(&self.state, &self.outdated) {
-            self.append(|builder| builder.emit(note));
+        let overtaken = std::mem::take(&mut self.outdated).into_iter().chain(self.passed.take());
+        for numbers in overtaken {
+            self.append(|builder| builder.mark_actions(Withdrawal::Overtaken, numbers));
+        }
+
+        if let Some(refusal) = self.lost_entry_refusal() {
+            self.append(|builder| builder.emit(refusal));
+        }
+        // Late entries are compared with the last signal that the run has caught up on.
+        if let Some(early) = self.ending_signal.take() {
+            let early = EarlySignal { is_repeat: true, ..early };
+            self.append(|builder| builder.switch_to_early_signal(&early));
         }
         (self.events, self.state)
     }

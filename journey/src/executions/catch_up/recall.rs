@@ -3,13 +3,14 @@
 use super::usage::{SignalRef, TimelineStep};
 use super::{CatchUpWindow, EarlySignal};
 use crate::customers::customer::Customer;
-use crate::customers::plan::{Instance, SIGNAL_DROPPED_REASON, instance_of};
+use crate::customers::notice::is_internal;
+use crate::customers::plan::{Instance, SIGNAL_DROPPED_REASON, instance_of, matches_entry_rule};
 use crate::customers::turn::DecisionPart;
 use crate::customers::waiting::run_hash;
 use crate::data::identifier::Origin;
 use crate::data::signal::{Identifier, Signal};
 use crate::data::time::Time;
-use crate::executions::event::Event;
+use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::Execution;
 use crate::language::compiled::CompiledJourney;
 use crate::limits;
@@ -36,6 +37,9 @@ pub struct RecalledHistory {
     instance: Option<String>,
     pub(super) signals: BTreeMap<OfferOrder, EarlySignal>,
     pub(super) steps: Vec<TimelineStep>,
+    /// The type and event time of the latest entry signal that went to a run in progress, instead
+    /// of starting one.
+    pub(super) absorbed_entry: Option<(String, Time)>,
     /// Whether the newest signals were left out, because there were too many.
     pub(super) is_truncated: bool,
     signal_bytes: usize,
@@ -56,6 +60,7 @@ impl RecalledHistory {
             instance,
             signals: BTreeMap::new(),
             steps: Vec::new(),
+            absorbed_entry: None,
             is_truncated: false,
             signal_bytes: 0,
             decisions: 0,
@@ -65,7 +70,8 @@ impl RecalledHistory {
     /// Whether a signal with this type and event time matters. If none of the customer's signals
     /// does, their history need not be read.
     pub fn needs_signal(&self, kind: &str, occurred: Time) -> bool {
-        occurred > self.window.occurred_after && self.compiled.catches_up_on(kind)
+        let may_enter = || self.compiled.starts_on(kind) && !is_internal(kind);
+        occurred > self.window.occurred_after && (self.compiled.catches_up_on(kind) || may_enter())
     }
 
     /// Adds a decision of one of the customer's records. Each record's decisions must be added in
@@ -85,12 +91,15 @@ impl RecalledHistory {
             .filter(|cause| self.needs_signal(&cause.kind, cause.occurred));
 
         let mut is_dropped = false;
+        let mut is_absorbed = false;
         for part in parts {
             if part.journey == self.compiled.name && part.instance == self.instance {
                 let (key, run) = Origin::key_and_run(part.origin.as_deref(), record, part.run);
                 let run = run_hash(key, part.instance.as_deref(), run);
                 self.steps.extend(TimelineStep::new(run, cause.clone(), &part.events));
                 is_dropped |= part.refusal() == Some(SIGNAL_DROPPED_REASON);
+                let first = part.events.first();
+                is_absorbed |= first.is_some_and(|e| !matches!(e.what, EventKind::Started { .. }));
             }
         }
 
@@ -100,7 +109,13 @@ impl RecalledHistory {
             && !is_dropped
             && self.window.admits_arrival(at)
         {
-            self.keep_signal(record, signal, at);
+            let early = EarlySignal { signal: signal.clone(), arrived: at, is_repeat: false };
+            if is_absorbed {
+                self.remember_if_entry(&early);
+            }
+            if early.is_relevant(&self.compiled, &self.customer) {
+                self.keep_signal(record, early);
+            }
         }
     }
 
@@ -117,15 +132,23 @@ impl RecalledHistory {
         }
     }
 
-    fn keep_signal(&mut self, record: &Identifier, signal: &Signal, arrived: Time) {
-        let early = EarlySignal { signal: signal.clone(), arrived, is_repeat: false };
+    fn remember_if_entry(&mut self, early: &EarlySignal) {
+        let occurred = early.occurred();
+        if self.absorbed_entry.as_ref().is_none_or(|(_, latest)| *latest < occurred)
+            && matches_entry_rule(&self.compiled, &self.customer, &early.signal, early.arrived)
+        {
+            self.absorbed_entry = Some((early.signal.kind.clone(), occurred));
+        }
+    }
+
+    fn keep_signal(&mut self, record: &Identifier, early: EarlySignal) {
         let order = OfferOrder {
             occurred: early.occurred(),
-            arrived,
+            arrived: early.arrived,
             record: record.clone(),
             decision: self.decisions,
         };
-        self.signal_bytes += signal.size();
+        self.signal_bytes += early.signal.size();
         self.signals.insert(order, early);
 
         while (self.signals.len() > limits::MAX_OFFERED_SIGNALS

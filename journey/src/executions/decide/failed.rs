@@ -122,11 +122,21 @@ impl DecisionBuilder<'_> {
             )));
         }
         let numbers: Vec<String> = failed.iter().map(|f| f.number.to_string()).collect();
-        Err(Refusal::new(if numbers.is_empty() {
+        let mut text = if numbers.is_empty() {
             format!("action {number} has not failed: this execution has no failed actions")
         } else {
             format!("action {number} has not failed: expected one of {}", numbers.join(", "))
-        }))
+        };
+
+        let retrying = self.state.owed.iter().filter(|owed| owed.next.is_some());
+        text.extend(retrying.map(|owed| {
+            format!(
+                "; action {} ({}) is waiting for its next attempt",
+                owed.number,
+                owed.action.kind.word()
+            )
+        }));
+        Err(Refusal::new(text))
     }
 
     /// Updates `action.<name>.status` for an action with an `await` name, and re-evaluates the

@@ -15,6 +15,7 @@ use crate::executions::execution::{Execution, PendingAction, Status};
 use crate::executions::migration::stage_named;
 use crate::executions::notes;
 use crate::executions::split::CONVERTED_OUTCOME;
+use crate::executions::withdrawal::Withdrawal;
 use crate::feature::Feature;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::CompiledJourney;
@@ -31,7 +32,7 @@ pub(super) struct QuietEnd {
     /// The move to an end stage; `None` for an exit rule.
     last_move: Option<EventKind>,
     outcome: Option<String>,
-    is_redefined: bool,
+    timing: QuietTiming,
 }
 
 /// Whether an edit that causes `change` would end an execution in its current stage. `customer`
@@ -69,7 +70,7 @@ impl<'a> DecisionBuilder<'a> {
             self.quiet_end = self.find_quiet_end(|change| match change.timing {
                 QuietTiming::Settling => false,
                 // A signal that was queued during a hold, before the change, still takes effect.
-                QuietTiming::Settled => {
+                QuietTiming::Settled | QuietTiming::SettledBeforeUpgrade => {
                     self.occurred > change.at
                         || !self.events.iter().any(|e| e.what == EventKind::SignalTaken)
                 }
@@ -101,7 +102,9 @@ impl<'a> DecisionBuilder<'a> {
                 && queued.is_new_to(state)
                 && self.compiled.moves_on(&queued.signal.kind)
         });
-        change.timing == QuietTiming::Settled && !is_behind_hold && !is_behind_pause
+        matches!(change.timing, QuietTiming::Settled | QuietTiming::SettledBeforeUpgrade)
+            && !is_behind_hold
+            && !is_behind_pause
     }
 
     /// Offers the current stage each settled change that it waits for. An execution is offered a
@@ -125,9 +128,14 @@ impl<'a> DecisionBuilder<'a> {
             self.apply_signal(&notice, false);
             self.skip_hand_offs_since(first_event);
 
-            // A stage that is left in the decision that entered it sends no messages either.
+            // A stage that is left in the decision that entered it sends no messages either, and
+            // the move into it is out of date.
             let passed = arrival.filter(|_| self.state.visit.number != visit);
-            self.silence_messages_since(passed.unwrap_or(first_event));
+            let silenced = passed.unwrap_or(first_event)..self.state.next;
+            self.mark_actions(Withdrawal::QuietChange, silenced);
+            if let Some(arrival) = passed {
+                self.mark_actions(Withdrawal::Overtaken, self.events[0].number..arrival);
+            }
 
             self.standing = standing;
         }
@@ -147,7 +155,8 @@ impl<'a> DecisionBuilder<'a> {
         self.quiet_changes().iter().filter(|change| self.is_due(change)).find_map(|change| {
             let notice =
                 change.missed_notice(self.compiled, self.customer, &self.state, self.at)?;
-            let is_awaited = stage.awaits_notice(&notice.kind)
+            let is_awaited = change.timing == QuietTiming::Settled
+                && stage.awaits_notice(&notice.kind)
                 && !self.state.has_followed(&notice.kind, change.at);
             is_awaited.then_some((change, notice))
         })
@@ -158,10 +167,11 @@ impl<'a> DecisionBuilder<'a> {
         due.find_map(|change| self.end_caused_by(change))
     }
 
-    /// How a change would end the execution: by an exit rule or, after an edit, by a transition to
-    /// an end stage.
+    /// How a change would end the execution: by an exit rule or, after an edit or an upgrade, by a
+    /// transition to an end stage.
     fn end_caused_by(&self, change: &QuietChange) -> Option<Box<QuietEnd>> {
-        let is_redefined = change.timing == QuietTiming::Redefined;
+        let only_ends_runs =
+            matches!(change.timing, QuietTiming::Redefined | QuietTiming::SettledBeforeUpgrade);
         let follows_every_rule = self.has_feature(Feature::QuietChanges);
         if change.joined && !follows_every_rule {
             return None;
@@ -170,7 +180,7 @@ impl<'a> DecisionBuilder<'a> {
         let notice = change.missed_notice(self.compiled, self.customer, &self.state, self.at)?;
         let (last_move, outcome) = match self.compiled.exit_on_notice(&self.scope(Some(&notice))) {
             Some(exit) => (None, exit.outcome.clone()),
-            None if is_redefined && follows_every_rule => {
+            None if only_ends_runs && follows_every_rule => {
                 let (last_move, outcome) = self.move_to_end_on(&notice)?;
                 (Some(last_move), Some(outcome))
             }
@@ -183,7 +193,7 @@ impl<'a> DecisionBuilder<'a> {
             notice,
             last_move,
             outcome,
-            is_redefined,
+            timing: change.timing,
         }))
     }
 
@@ -216,17 +226,17 @@ impl<'a> DecisionBuilder<'a> {
         self.ignores_quiet_changes = true;
 
         let first_event = self.state.next;
-        if end.is_redefined || !self.has_feature(Feature::QuietChanges) {
-            self.cancel_tasks();
-        } else {
+        if end.timing == QuietTiming::Settled && self.has_feature(Feature::QuietChanges) {
             self.leave_stage(Some(&end.notice));
-            self.silence_messages_since(first_event);
+            self.mark_actions(Withdrawal::QuietChange, first_event..self.state.next);
+        } else {
+            self.cancel_tasks();
         }
 
-        // After an edit, the run counts as timed out, and never as a conversion.
-        self.by_timer = end.is_redefined;
-        let outcome =
-            end.outcome.filter(|outcome| !end.is_redefined || outcome != CONVERTED_OUTCOME);
+        // A run that only an edit or an upgrade ends counts as timed out, and never as a conversion.
+        let has_lapsed = end.timing == QuietTiming::Redefined || end.last_move.is_some();
+        self.by_timer = has_lapsed;
+        let outcome = end.outcome.filter(|outcome| !has_lapsed || outcome != CONVERTED_OUTCOME);
         let status = if end.last_move.is_some() { Status::Completed } else { Status::Exited };
         if let Some(last_move) = end.last_move {
             self.emit(last_move);
@@ -248,22 +258,6 @@ impl<'a> DecisionBuilder<'a> {
             };
             let reason = "a quiet change of membership starts no journey".to_owned();
             self.handle_action_result(number, 1, AttemptResult::Skipped { reason });
-        }
-    }
-
-    /// Marks the possible messages since event `first` as caused by a quiet change. Only the [send
-    /// screen](crate::customers::contact::screen) knows which of them go to the customer.
-    pub(super) fn silence_messages_since(&mut self, first: u64) {
-        let state = &self.state;
-        let pending = state.owed.iter().map(|owed| (owed.number, owed.action.kind));
-        let failed = state.failed.iter().map(|failed| (failed.number, failed.action.kind));
-        let silenced: Vec<u64> = pending
-            .chain(failed)
-            .filter_map(|(number, kind)| kind.can_be_message().then_some(number))
-            .filter(|number| *number >= first || state.is_action_silenced(*number))
-            .collect();
-        if silenced.iter().any(|number| *number >= first) {
-            self.emit(notes::silenced_actions_event(&silenced));
         }
     }
 }

@@ -6,8 +6,8 @@ use crate::customers::customer::Customer;
 use crate::customers::plan::{Instance, instance_of};
 use crate::data::signal::Signal;
 use crate::data::time::Time;
-use crate::executions::catch_up::EarlySignal;
 use crate::executions::catch_up::precision::{is_date_only, last_covered_instant, stated_time};
+use crate::executions::catch_up::{EarlySignal, Staleness};
 use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::Execution;
 use crate::executions::notes;
@@ -80,7 +80,7 @@ impl<'a> DecisionBuilder<'a> {
         (self.events, self.state)
     }
 
-    fn switch_to_early_signal(&mut self, early: &EarlySignal) {
+    pub(crate) fn switch_to_early_signal(&mut self, early: &EarlySignal) {
         self.occurred = early.occurred();
         self.emit(EventKind::CaughtUp(Box::new(early.clone())));
     }
@@ -124,12 +124,8 @@ impl<'a> DecisionBuilder<'a> {
             return None;
         }
         self.standing.stale_reason.clone().or_else(|| {
-            predates_run(self.compiled, &self.state, self.customer, signal, self.at).then(|| {
-                format!(
-                    "stale: this signal occurred at {}, before the run started at {}",
-                    self.occurred, self.state.started.occurred
-                )
-            })
+            predates_run(self.compiled, &self.state, self.customer, signal, self.at)
+                .then(|| Staleness::before_run_reason(self.occurred, self.state.started.occurred))
         })
     }
 
@@ -147,7 +143,7 @@ impl<'a> DecisionBuilder<'a> {
         if age <= self.compiled.lookback && !self.standing.is_repeat {
             self.update_facts(signal);
         }
-        if std::mem::take(&mut self.customer_updated) || self.changed {
+        if std::mem::take(&mut self.has_untested_values) || self.changed {
             self.try_conditions();
         }
         self.retry_unrendered();

@@ -103,7 +103,7 @@ impl DecisionBuilder<'_> {
         // If an import has already deferred this execution's conditions (`awaits_wake`), further
         // imported rows must not trigger them either: the customer's values are not final until the
         // import ends.
-        self.customer_updated = self.take_wake_marker()
+        self.has_untested_values = self.take_wake_marker()
             || (self.compiled.wakes_on_customer
                 && may_change_customer(self.compiled, signal)
                 && !self.state.awaits_wake());
@@ -120,11 +120,11 @@ impl DecisionBuilder<'_> {
         // An evaluation error has already raised an incident, and causes no move.
         let moved = self.with_values_of(signal, |this| this.try_rules(signal)).unwrap_or_default();
 
-        if (self.changed || self.customer_updated) && !self.state.is_ended() {
+        if (self.changed || self.has_untested_values) && !self.state.is_ended() {
             self.reschedule_changed_timers();
             self.move_if_unblocked();
         }
-        self.customer_updated = false;
+        self.has_untested_values = false;
         self.retry_unrendered();
 
         let is_progress = |what: &EventKind| {
@@ -225,7 +225,7 @@ impl DecisionBuilder<'_> {
         let moved = moved?;
         if moved
             || self.needs_reevaluation
-            || self.customer_updated
+            || self.has_untested_values
             || self.has_trigger_awaiting_condition()
         {
             self.take_automatic_transitions(Some(signal));
@@ -237,7 +237,7 @@ impl DecisionBuilder<'_> {
     /// without `on`.
     fn try_exits(&mut self, signal: &Signal) -> Result<bool, EvaluationFailed> {
         let compiled = self.compiled;
-        let has_changed = self.changed || self.customer_updated;
+        let has_changed = self.changed || self.has_untested_values;
         for exit in &compiled.exit {
             let applies =
                 if exit.on.is_empty() { has_changed } else { exit.on.contains(&signal.kind) };

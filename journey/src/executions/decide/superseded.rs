@@ -43,7 +43,7 @@ impl DecisionBuilder<'_> {
         rules: impl FnOnce(&mut Self) -> T,
     ) -> T {
         // A repeated signal changes no value, but the conditions may not have seen its values yet.
-        self.customer_updated |= self.standing.is_repeat
+        self.has_untested_values |= self.standing.is_repeat
             && self.state.facts.values().any(|fact| fact.occurred == self.occurred);
         if self.standing.offered_times.is_empty()
             || self.replay.is_some()
@@ -61,9 +61,7 @@ impl DecisionBuilder<'_> {
             return rules(self);
         }
 
-        // Have the conditions evaluated, although no stored value has changed.
-        self.customer_updated = true;
-
+        self.has_untested_values = true;
         overlay.swap_with(&mut self.state);
         let result = rules(self);
         if let Some(snapshot) = &mut self.quiet_end {
@@ -76,10 +74,7 @@ impl DecisionBuilder<'_> {
     /// Whether a condition would see an overlaid value together with a newer one, a combination
     /// that may never have existed.
     fn would_mix_times(&self, overlay: &ValueOverlay) -> bool {
-        let transitions = self.compiled.stages.iter().flat_map(|stage| &stage.transitions);
-        let exits = self.compiled.exit.iter().flat_map(|exit| &exit.when);
-
-        transitions.flat_map(|way| &way.when).chain(exits).any(|condition| {
+        self.compiled.conditions().any(|condition| {
             let mut reads_overlaid = false;
             let mut reads_newer = false;
             let mut read = |name: &str, overlaid: &[(String, Value)], since: Option<Time>| {

@@ -8,8 +8,8 @@ use crate::data::time::Time;
 use crate::executions::event::{Cause, EventKind};
 use crate::executions::execution::{Status, Timer, TimerKind};
 use crate::executions::migration::pins;
-use crate::executions::notes;
 use crate::executions::satisfied::ABSENCE_TIMED_OUT_STEP;
+use crate::executions::withdrawal::Withdrawal;
 use crate::feature::Feature;
 use crate::language::compiled::{Repeat, Stage, Trigger};
 use crate::language::expr::EvalFailure;
@@ -46,7 +46,7 @@ impl DecisionBuilder<'_> {
                 if self.state.owed.iter().any(|owed| owed.number >= first)
                     && has_queued_move(self.compiled, self.customer, &self.state)
                 {
-                    self.emit(notes::obsolete_actions_event(first));
+                    self.mark_actions(Withdrawal::QueuedMove, first..self.state.next);
                 }
             }
         }

@@ -10,6 +10,7 @@ use crate::data::signal::Signal;
 use crate::data::value::Value;
 use crate::executions::event::{self, Attribution, EventKind};
 use crate::executions::execution::{FailedAction, ROUND, RenderContext, Status};
+use crate::executions::withdrawal::Withdrawal;
 use crate::feature::Feature;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::Action;
@@ -131,8 +132,10 @@ impl DecisionBuilder<'_> {
         let replacement = self.state.next;
         self.emit(EventKind::Action(action));
         self.assign_to_owner(defined, replacement);
-        if self.state.is_action_silenced(number) {
-            self.silence_messages_since(replacement);
+        for withdrawal in [Withdrawal::QuietChange, Withdrawal::Overtaken] {
+            if self.state.is_action_marked(number, withdrawal) {
+                self.mark_actions(withdrawal, replacement..self.state.next);
+            }
         }
         if decides {
             self.await_result(defined, replacement, "pending");

@@ -57,11 +57,10 @@ impl Preview {
         for event in events {
             match event.what {
                 EventKind::Moved { .. } | EventKind::Ended { .. } => preview.moves = true,
-                EventKind::Action(action) => {
-                    let is_overtaken = after.is_action_overtaken(event.number);
-                    if !(is_overtaken && is_withdrawn_if_overtaken(compiled, &action)) {
-                        preview.actions.push(action);
-                    }
+                EventKind::Action(action)
+                    if !is_withdrawn(compiled, after, event.number, &action) =>
+                {
+                    preview.actions.push(action);
                 }
                 _ => {}
             }
@@ -70,15 +69,20 @@ impl Preview {
     }
 }
 
-/// Whether an action is certainly an ordinary message. For a webhook, a call or an email to a fixed
+/// Whether an action is certain to be withdrawn. For a webhook, a call or an email to a fixed
 /// address, that depends on the recipient, so the plan assumes that they run.
-fn is_withdrawn_if_overtaken(compiled: &CompiledJourney, action: &Action) -> bool {
+fn is_withdrawn(
+    compiled: &CompiledJourney,
+    state: &Execution,
+    number: u64,
+    action: &Action,
+) -> bool {
     action_at(compiled, &action.place).is_some_and(|defined| {
         let options = &defined.options;
         let has_fixed_address = defined.to.as_ref().is_some_and(|to| to.is_plain());
         defined.kind.goes_to(Destination::Relay)
             && !options.internal.unwrap_or(has_fixed_address)
-            && options.only_in_stage.unwrap_or(!options.required)
+            && state.withdrawal_of(number, options).is_some()
     })
 }
 

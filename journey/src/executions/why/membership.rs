@@ -28,7 +28,7 @@ impl Explainer<'_> {
         let consequence = match timing {
             Some(QuietTiming::Settling) => ", which counts after the audience's `settle` period",
             Some(QuietTiming::Settled) => ", which counts once nothing holds this rule back",
-            Some(QuietTiming::Redefined) => {
+            Some(QuietTiming::Redefined | QuietTiming::SettledBeforeUpgrade) => {
                 " after an edit or an upgrade, which can only end the execution, at its next step"
             }
             None => ", but this rule needs a new change; `in_audience` tests the membership itself",

@@ -364,8 +364,15 @@ fn options_field(action: &Action) -> Field {
     if !action.kind.has_body_key() {
         return plain_field(String::new());
     }
-    let MessageOptions { required, internal, only_in_stage, topic: _, call_topic: _ } =
-        action.options;
+    let MessageOptions {
+        required,
+        internal,
+        only_in_stage,
+        lapses_if_overtaken,
+        topic: _,
+        call_topic: _,
+    } = action.options;
+    let only_in_stage = only_in_stage.or(lapses_if_overtaken.then_some(true));
     let flags = [
         required.then(|| "`required: true`".to_owned()),
         internal.map(|value| format!("`internal: {value}`")),

@@ -57,8 +57,10 @@ impl JourneyCompiler<'_> {
         }
         let during_visit =
             self.staying || (stage.is_some() && !matches!(part, Part::Leave | Part::Transition(_)));
-        if !during_visit
-            && options.only_in_stage.take_if(|is_tied| *is_tied).is_some()
+        options.lapses_if_overtaken =
+            !during_visit && options.only_in_stage.take_if(|is_tied| *is_tied).is_some();
+        if options.lapses_if_overtaken
+            && !self.reorders_signals
             && let Some((_, at)) = entries.get("only_in_stage")
         {
             self.problems.warning(

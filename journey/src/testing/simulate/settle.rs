@@ -29,6 +29,7 @@ impl Simulation<'_> {
         self.keep_decision(&changes, cause);
         let customer = changes.customer.key.clone();
         let record = self.record_mut(&customer);
+        let had_quiet_changes = !record.customer.audiences.record().quiet_changes.is_empty();
         record.customer = changes.customer;
         Changes::update_unsettled(&mut record.unsettled, &changes.executions);
 
@@ -66,6 +67,14 @@ impl Simulation<'_> {
             }
         }
 
+        // `advance` drops the timers that wait for a quiet change, so queue them again.
+        if had_quiet_changes {
+            let runs = self.unsettled_executions(&customer).iter();
+            let timers =
+                Vec::from_iter(runs.filter_map(|run| Some((next_due(run)?, Key::of(run)))));
+            self.queue.extend(timers);
+        }
+
         self.schedule_audience_wake(&customer);
         self.check_messages(&customer);
     }
@@ -97,6 +106,7 @@ impl Simulation<'_> {
             while let Some(state) = self.execution(&key)
                 && needs_release(state)
                 && !self.journeys.pause(&key.journey).entries_wait
+                && !self.awaits_quiet_change(&key)
                 && last.replace(state.next) != Some(state.next)
             {
                 let now = Moment::now(self.now());

@@ -36,6 +36,8 @@ fn a_passed_stages_message_is_sent_only_if_it_outlives_the_stage() {
         ("paid", "required: true, only_in_stage: true", "shipping shipped"),
         ("paying", "only_in_stage: false", "paying shipping shipped"),
         ("paying", "required: true", "paying shipping shipped"),
+        ("paying", "required: true, only_in_stage: true", "shipping shipped"),
+        ("shipping", "required: true, only_in_stage: true", "shipping shipped"),
     ] {
         let email = format!("MAIL {subject}");
         let journey = journey(&NOTIFYING_ORDER.replace(&email, &format!("{email}, {options}")));
@@ -70,8 +72,13 @@ fn a_stage_that_an_early_signals_value_ends_at_once_is_passed() {
         ("$status == 'paid'", "opened0 paid1 paid3 failed2", "thanks"),
         ("$key == 'a'", "opened0 paid3,key=a failed2", "thanks"),
         ("vars.paid", "opened0 paid3 failed2", "thanks"),
+        ("customer.plan == 'pro'", "opened0 paid3,plan=pro failed2", "thanks"),
+        ("customer.plan != 'free'", "opened0 paid3,plan=pro failed2,plan=free", "thanks"),
+        ("happened($paid)", "opened0 paid3 failed2", "thanks"),
         // The condition was already true, so the true order sends both messages too.
         ("$key == 'a'", "opened0,key=a paid3,key=a failed2", "demand thanks"),
+        ("customer.plan == 'pro'", "opened0 paid3,plan=pro failed2,plan=pro", "demand thanks"),
+        ("happened($paid)", "opened0 paid1 paid3 failed2", "demand thanks"),
     ] {
         let transition = format!("when: {condition}, do: [{{ email: {{ MAIL thanks }} }}]");
         let rules = SUBSCRIPTION.replace("on: $paid", &transition);
@@ -81,20 +88,50 @@ fn a_stage_that_an_early_signals_value_ends_at_once_is_passed() {
 }
 
 #[test]
-fn a_first_stage_is_passed_with_or_without_lookback() {
-    let dunning = journey(
-        "entry: [{ on: $failed }]
+fn a_first_stage_that_an_early_value_ends_is_passed_and_older_entries_are_refused() {
+    for (lookback, condition) in [
+        ("", "$status == 'paid'"),
+        ("lookback: 1d", "$status == 'paid'"),
+        ("", "customer.plan == 'pro'"),
+        ("", "happened($paid)"),
+    ] {
+        let dunning = journey(&format!(
+            "{lookback}
+entry: [{{ on: $failed }}]
 stages:
   - stage: dunning
-    enter: [{ email: { MAIL demand } }]
-    transitions: [{ to: paid, when: $status == 'paid' }]
-  - { stage: paid, enter: [{ email: { MAIL thanks } }], end: converted }",
-    );
-    for (lookback, script) in [("", "paid3 failed1 failed2"), ("lookback: 1d", "paid3 failed1")] {
-        let paid = run(&format!("{dunning}{lookback}"), script);
-        assert_eq!(paid.path(), "dunning paid", "{lookback}");
-        assert_eq!(paid.sent_subjects(), "thanks", "{lookback}");
+    enter: [{{ email: {{ MAIL demand }} }}]
+    transitions: [{{ to: paid, when: {condition} }}]
+  - {{ stage: paid, enter: [{{ email: {{ MAIL thanks }} }}], end: converted }}"
+        ));
+        let paid = run(&dunning, "paid3,plan=pro failed1 failed2");
+        assert_eq!(paid.path(), "dunning paid", "{lookback} {condition}");
+        assert_eq!(paid.sent_subjects(), "thanks", "{lookback} {condition}");
+        assert!(paid.then("failed4").path().contains("| dunning"), "{lookback} {condition}");
     }
+}
+
+#[test]
+fn a_stage_that_only_branches_on_a_later_attribute_keeps_its_message() {
+    let welcome = journey(
+        "entry: [{ on: $opened }]
+stages:
+  - stage: new
+    enter: [{ email: { MAIL welcome } }]
+    transitions: [{ to: pro, when: customer.plan == 'pro' }, { to: free, otherwise: true }]
+  - { stage: pro }
+  - { stage: free }",
+    );
+    assert_eq!(run(&welcome, "synced2,plan=pro opened1").sent_subjects(), "welcome");
+}
+
+#[test]
+fn a_required_demand_on_leaving_is_withdrawn_only_if_the_next_stage_is_passed() {
+    let leave =
+        "stage: active, leave: [{ email: { MAIL notice, required: true, only_in_stage: true } }],";
+    let journey = journey(&SUBSCRIPTION.replace("stage: active,", leave));
+    assert_eq!(run(&journey, "opened0 paid2 failed1").sent_subjects(), "");
+    assert_eq!(run(&journey, "opened0 failed1 paid2").sent_subjects(), "notice demand");
 }
 
 #[test]

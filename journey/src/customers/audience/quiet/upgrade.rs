@@ -116,7 +116,7 @@ impl Audiences {
 
     /// Makes the leaves that settled below feature level 11 count like an edit, because transitions
     /// would otherwise act on them long afterwards. A leave that a held run has yet to exit on
-    /// stays as it is, so that the run keeps its outcome.
+    /// still gives that run its outcome.
     pub(crate) fn adopt_pre_upgrade_leaves(
         &self,
         catalog: &dyn Catalog,
@@ -130,13 +130,14 @@ impl Audiences {
         }
 
         for (index, change) in stored.quiet_changes.iter().enumerate() {
-            let mut runs = record.executions.iter();
-            if change.timing == QuietTiming::Settled
-                && !runs.any(|run| change.triggers_exit(catalog, record.customer, run, now))
-            {
-                let adopted = Arc::make_mut(customer).audiences.edit();
-                adopted.quiet_changes[index].timing = QuietTiming::Redefined;
+            if change.timing != QuietTiming::Settled {
+                continue;
             }
+
+            let mut runs = record.executions.iter();
+            let has_exit = runs.any(|run| change.triggers_exit(catalog, record.customer, run, now));
+            Arc::make_mut(customer).audiences.edit().quiet_changes[index].timing =
+                if has_exit { QuietTiming::SettledBeforeUpgrade } else { QuietTiming::Redefined };
         }
     }
 

@@ -1,0 +1,124 @@
+//! Decides which signals are worth offering. A signal's type says whether history must be read,
+//! and its contents say whether it is kept, so that page views don't use up the limit on offers.
+
+use super::EarlySignal;
+use crate::customers::customer::Customer;
+use crate::customers::notice::is_internal;
+use crate::data::signal::Signal;
+use crate::language::compiled::CompiledJourney;
+use crate::language::expr::{Expression, Scope};
+
+impl CompiledJourney {
+    /// Whether catching up may offer a signal of this type.
+    pub fn catches_up_on(&self, kind: &str) -> bool {
+        let hears_any_type = || {
+            self.wakes_on_customer
+                || self
+                    .untyped_exit_conditions()
+                    .chain(self.untyped_variable_sources())
+                    .next()
+                    .is_some()
+        };
+        self.always_catches_up_on(kind) || (!is_internal(kind) && hears_any_type())
+    }
+
+    /// Whether catching up offers every signal of this type, because a rule or variable names it
+    /// or its facts.
+    pub(crate) fn always_catches_up_on(&self, kind: &str) -> bool {
+        let sets_variable = || self.variables.iter().flat_map(|v| &v.on).any(|on| on == kind);
+        !is_internal(kind) && (self.moves_on(kind) || self.reads_facts_of(kind) || sets_variable())
+    }
+
+    /// The `when` of every transition and exit rule.
+    pub(crate) fn conditions(&self) -> impl Iterator<Item = &Expression> {
+        let transitions = self.stages.iter().flat_map(|stage| &stage.transitions);
+        transitions.flat_map(|way| &way.when).chain(self.exit.iter().flat_map(|exit| &exit.when))
+    }
+
+    /// The conditions of the exit rules that test signals of every type.
+    fn untyped_exit_conditions(&self) -> impl Iterator<Item = &Expression> {
+        self.exit.iter().filter(|exit| exit.tests_every_signal()).flat_map(|exit| &exit.when)
+    }
+
+    /// The expressions of the variables that signals of every type can change.
+    fn untyped_variable_sources(&self) -> impl Iterator<Item = &Expression> {
+        self.variables
+            .iter()
+            .filter(|variable| variable.on.is_empty() && variable.is_set_by_signal())
+            .filter(move |variable| !variable.copies_instance_key(self))
+            .flat_map(|variable| &variable.from)
+    }
+}
+
+impl EarlySignal {
+    /// Whether the signal may move an execution of this journey, or change a value that it reads.
+    pub(super) fn is_relevant(&self, compiled: &CompiledJourney, customer: &Customer) -> bool {
+        let signal = &self.signal;
+        let scope = Scope { signal: Some(signal), customer, execution: None, now: self.arrived };
+        let may_hold = |condition: &Expression| {
+            if reads_only_signal(condition) {
+                condition.holds(&compiled.base, &scope) == Ok(true)
+            } else {
+                reads_part_of(condition, signal)
+            }
+        };
+
+        compiled.always_catches_up_on(&signal.kind)
+            || compiled.untyped_exit_conditions().any(may_hold)
+            || compiled.untyped_variable_sources().any(|from| reads_part_of(from, signal))
+            || compiled
+                .conditions()
+                .any(|condition| self.supplies_customer_value(condition, customer))
+    }
+
+    /// Whether the signal is the source of an attribute or a time of `happened` that a condition
+    /// reads.
+    pub(super) fn supplies_customer_value(
+        &self,
+        condition: &Expression,
+        customer: &Customer,
+    ) -> bool {
+        let kind = &self.signal.kind;
+        let times = customer.activity.signals.get(kind);
+        let is_remembered = times.is_some_and(|t| [t.first, t.last].contains(&self.occurred()));
+
+        (is_remembered && condition.happened_signal_types().contains(kind))
+            || names_under(condition, "customer").any(|name| self.is_source_of(name, customer))
+    }
+
+    /// Whether the signal has set an attribute's current value.
+    pub(super) fn is_source_of(&self, attribute: &str, customer: &Customer) -> bool {
+        self.signal.attributes.contains_key(attribute)
+            && customer.attributes.get(attribute).is_some_and(|a| a.occurred == self.occurred())
+    }
+}
+
+/// The names that an expression reads under a built-in root, such as `plan` in `customer.plan`.
+pub(super) fn names_under<'a>(
+    expression: &'a Expression,
+    root: &'a str,
+) -> impl Iterator<Item = &'a String> {
+    expression.builtins().iter().filter_map(move |path| match path.0.as_slice() {
+        [first, name, ..] if first == root => Some(name),
+        _ => None,
+    })
+}
+
+fn reads_only_signal(expression: &Expression) -> bool {
+    expression.mentioned_facts().is_empty()
+        && expression
+            .builtins()
+            .iter()
+            .all(|path| path.0.first().is_some_and(|root| root == "signal"))
+}
+
+/// Whether the signal has anything that the expression reads from it.
+fn reads_part_of(expression: &Expression, signal: &Signal) -> bool {
+    expression.builtins().iter().any(|path| match path.0.as_slice() {
+        [root, part, field, ..] if root == "signal" && part == "data" => {
+            signal.data.contains_key(field)
+        }
+        [root, ..] => root == "signal",
+        [] => false,
+    })
+}

@@ -1,0 +1,53 @@
+//! Messages that are already out of date when they are created. A decision only marks its actions,
+//! because the [send screen](crate::customers::contact::screen) alone knows which of them go to the
+//! customer.
+
+use crate::customers::contact::message::MessageOptions;
+use crate::executions::execution::Execution;
+
+/// Why a decision has marked actions as out of date.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Withdrawal {
+    /// A timer fired while a signal that ends the stage was queued, such as a cart reminder when
+    /// the purchase arrived during a pause.
+    QueuedMove,
+    /// A quiet change of membership caused the actions.
+    QuietChange,
+    /// The actions belong to a stage that was only passed, or follow a value that has been
+    /// replaced.
+    Overtaken,
+}
+
+impl Withdrawal {
+    /// Whether a marked message with these options is withdrawn.
+    fn applies_to(self, options: &MessageOptions) -> bool {
+        match self {
+            Withdrawal::QueuedMove => options.can_lapse(),
+            Withdrawal::QuietChange => !options.required,
+            Withdrawal::Overtaken => options.can_lapse() || options.lapses_if_overtaken,
+        }
+    }
+
+    pub(crate) fn reason(self) -> &'static str {
+        match self {
+            Withdrawal::QueuedMove => "the customer moved on while its timer was paused",
+            Withdrawal::QuietChange => {
+                "an import, a merge or a late change of membership moved the customer"
+            }
+            Withdrawal::Overtaken => "overtaken by a signal that had already arrived",
+        }
+    }
+}
+
+impl Execution {
+    /// The mark, if any, that withdraws the message with this event number.
+    pub(crate) fn withdrawal_of(
+        &self,
+        message: u64,
+        options: &MessageOptions,
+    ) -> Option<Withdrawal> {
+        [Withdrawal::QueuedMove, Withdrawal::QuietChange, Withdrawal::Overtaken]
+            .into_iter()
+            .find(|mark| mark.applies_to(options) && self.is_action_marked(message, *mark))
+    }
+}
