@@ -2,6 +2,7 @@
 //! which export it is in, but identical rows in one file get different IDs.
 
 use sha2::Digest as _;
+use sojourn_journey::data::signal::DERIVED_ID_PREFIX;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 
@@ -47,15 +48,9 @@ impl RowIdGenerator {
                 *entry.get()
             }
         };
-        let id = format!("row-{}", hex::encode(&hash[..12]));
+        let id = format!("{DERIVED_ID_PREFIX}{}", hex::encode(&hash[..12]));
         if count == 1 { id } else { format!("{id}-{count}") }
     }
-}
-
-/// Whether an ID looks as if [`RowIdGenerator`] generated it. Only identical rows share such an ID.
-pub(super) fn is_derived(id: &str) -> bool {
-    let hash = id.strip_prefix("row-").and_then(|rest| rest.get(..24));
-    hash.is_some_and(|hash| hash.bytes().all(|byte| byte.is_ascii_hexdigit()))
 }
 
 fn hash_part(hash: &mut sha2::Sha256, part: &[u8]) {

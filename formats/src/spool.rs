@@ -2,11 +2,11 @@
 //! Rows beyond a memory limit spill to temporary files.
 
 use super::course::Course;
-use super::ids::is_derived;
 use super::{People, Row, RowError};
 use prost::Message as _;
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::signal::is_derived_id;
 use sojourn_types::Signal;
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
@@ -160,7 +160,7 @@ impl Spool {
     /// A hash of what identifies a signal, if sorting could put a different row with that ID first.
     fn deduplication_hash(&self, signal: &Signal) -> Option<u64> {
         let id = signal.signal_id();
-        if !self.by_time || id.is_empty() || is_derived(id) {
+        if !self.by_time || id.is_empty() || is_derived_id(id) {
             return None;
         }
         let mut hasher = DefaultHasher::new();

@@ -6,6 +6,7 @@
 //! after a broken connection.
 
 mod consent;
+mod edited_rows;
 mod linked;
 mod old_rows;
 mod paths;
@@ -23,6 +24,7 @@ use super::incidents::{AffectedExecutions, IncidentCounts};
 use super::mapping::{ConsentArgs, MappingArgs};
 use super::{GlobalOpts, Output, args, show};
 use consent::OptOutRecorder;
+use edited_rows::EditedRows;
 use linked::IdentifierGroups;
 use old_rows::OldRows;
 use plan::{FileBatch, RowOrder, plan_batches};
@@ -173,6 +175,7 @@ async fn import_files(
         },
         touched: AffectedExecutions::default(),
         unwoken: ExecutionsToWake::default(),
+        edited: EditedRows::default(),
         old: OldRows::new(args.history || args.yes),
         linked: IdentifierGroups::scan(client.with_deadline(args.patience), &args.files, &mapping)
             .await?,
@@ -306,6 +309,7 @@ struct ImportState {
     opt_outs: OptOutRecorder,
     touched: AffectedExecutions,
     unwoken: ExecutionsToWake,
+    edited: EditedRows,
     old: OldRows,
     linked: Option<IdentifierGroups>,
 }
@@ -370,6 +374,9 @@ async fn send_batch(
     progress.finish();
     for note in source.notes() {
         output.talk(format_args!("warning: {name}: {note}"));
+    }
+    if let Some(warning) = rows.seen.edited.take_warning() {
+        output.talk(format_args!("warning: {name}: {warning}"));
     }
 
     let summaries = rows.summaries;

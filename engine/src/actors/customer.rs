@@ -38,6 +38,7 @@ use crate::linking::Answer;
 use crate::messages::delivery::missed_signal;
 use crate::request::{CustomerInput, CustomerKey, ExecutionKey, Reply, Request};
 use ractor::ActorRef;
+use sojourn_journey::data::signal::SAME_TIME_NOTE;
 use sojourn_proto::v1;
 use std::sync::Arc;
 
@@ -158,13 +159,18 @@ impl AwakeCustomer {
             return self.propose_or_reply(request, response);
         }
 
-        let response = match sent.to_turn_input() {
+        let mut response = match sent.to_turn_input() {
             _ if matches!(**sent, CustomerInput::Audiences) => {
                 Box::pin(self.refresh_audiences(sent)).await
             }
             Some(input) => self.take_turn(sent, input).await,
             None => Box::pin(self.decide_record_request(sent)).await,
         };
+        if let Ok(Response::Decision(draft)) = &mut response
+            && repeated_rows::may_be_edited_row(&self.state, sent)
+        {
+            draft.changes.notes.push(SAME_TIME_NOTE.to_owned());
+        }
         self.propose_or_reply(request, response)
     }
 

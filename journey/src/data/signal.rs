@@ -58,6 +58,18 @@ pub const TAGGED_SOURCE: &str = "sojourn";
 pub const FEEDBACK: &str = "customer.email_feedback";
 /// The only source that may use [`FEEDBACK`].
 pub const FEEDBACK_SOURCE: &str = "email-provider";
+
+/// The start of the ID that an import derives from the content of a row that has none.
+pub const DERIVED_ID_PREFIX: &str = "row-";
+/// The receipt's note for such a row if it may be an edited copy of an earlier one. Importers look
+/// for this exact text.
+pub const SAME_TIME_NOTE: &str = "the customer already has a signal of this type and time";
+
+/// Whether an ID was derived from a row's content. Only identical rows share such an ID.
+pub fn is_derived_id(id: &str) -> bool {
+    let hash = id.strip_prefix(DERIVED_ID_PREFIX).and_then(|rest| rest.get(..24));
+    hash.is_some_and(|hash| hash.bytes().all(|byte| byte.is_ascii_hexdigit()))
+}
 /// The type of the signal that records a request to confirm a sign-up, just before it is emailed.
 /// No journey receives it.
 pub const CONFIRMATION_REQUESTED: &str = "customer.confirmation_requested";

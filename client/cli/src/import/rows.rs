@@ -1,5 +1,6 @@
 //! Passes rows to the SDK and collects their results in the same order.
 
+use super::edited_rows::event_hash;
 use super::linked::to_sdk_identifier;
 use super::progress::Progress;
 use super::resume::ResumeFile;
@@ -29,6 +30,8 @@ struct PendingRow {
     number: u64,
     line: u64,
     bytes: usize,
+    /// The row's [`event_hash`].
+    event: Option<u64>,
     /// The signal that ends the customer's history if this row, their last, is refused.
     ends_history: Option<Signal>,
     answer: RowStatus,
@@ -107,6 +110,7 @@ impl RowSender<'_> {
                         let size = row.signal.as_ref().map_or(0, Signal::size);
                         let people = self.seen.linked.as_ref().map(|linked| &*linked.people);
                         let signal = row.signal.as_ref().ok();
+                        let event = signal.and_then(event_hash);
                         let ends_history = signal.and_then(|s| end_of_history_signal(s, people));
                         // Check for old rows here too, because stdin could not be scanned in
                         // advance.
@@ -131,6 +135,7 @@ impl RowSender<'_> {
                             number: row.number,
                             line: row.line,
                             bytes: size,
+                            event,
                             ends_history,
                             answer,
                             also_ends,
@@ -250,6 +255,10 @@ impl RowSender<'_> {
                     Ok(Outcome::Done(receipt)) => {
                         self.seen.touched.add_from_receipt(&receipt);
                         self.seen.unwoken.add_from_receipt(&receipt);
+                        if let Some(event) = row.event {
+                            self.seen.edited.observe(event, row.line, &receipt);
+                        }
+
                         let summary = &mut self.summaries[row.file];
                         summary.count_receipt(receipt.word(), receipt.first_word());
                         if receipt.no_match && !receipt.duplicate && !receipt.decision.is_empty() {

@@ -9,10 +9,12 @@ use super::state::PendingState;
 use crate::history::id_hash;
 use crate::linking::{Answer, Step};
 use crate::past::{self, old_ids};
-use crate::request::{CustomerInput, Reply};
+use crate::request::{CustomerInput, CustomerKey, Reply};
 use crate::shard::queries::read::ReadError;
 use crate::shard::receipt;
-use sojourn_journey::data::signal::Identifier;
+use crate::shard::replica::customer::customer_of;
+use sojourn_journey::data::signal::{Identifier, is_derived_id};
+use sojourn_journey::data::time::Time;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::{stored, v1};
 
@@ -33,6 +35,30 @@ pub(super) fn imported_row(input: &CustomerInput) -> Option<&v1::Signal> {
         }
         _ => None,
     }
+}
+
+/// Whether the input is a row without an ID of its own that repeats the type and time of a signal
+/// in the record's trace. Editing a row changes its ID, so it is not recognised as a duplicate.
+pub(super) fn may_be_edited_row(state: &PendingState, input: &CustomerInput) -> bool {
+    let CustomerInput::Signal { sent, .. } = input else { return false };
+    let Some(time) = sent.time.filter(|_| is_derived_id(&sent.id)) else { return false };
+    let Some(pending) = state.unerased_record() else { return false };
+    if !state.may_have_signal_after(Time(time.saturating_sub(1))) {
+        return false;
+    }
+
+    // The pending record's trace lacks the signals since the customer woke.
+    let CustomerKey { hash, workspace, key } = &state.customer_key;
+    let shard = state.context.state.lock();
+    let number = shard.traces.signal_type_number(&sent.r#type);
+    let bucket = shard.bucket_in_memory(*hash).ok().flatten();
+    drop(shard);
+    let committed = bucket.as_deref().and_then(|bucket| customer_of(bucket, workspace, key));
+
+    number != 0
+        && sojourn_paths::steps(committed.unwrap_or(pending).trace.bytes())
+            .take_while(|step| step.time <= time)
+            .any(|step| step.time == time && step.activity == number)
 }
 
 impl RowDeduplicator {
