@@ -4,13 +4,19 @@ mod header;
 mod identifier_list;
 #[cfg(test)]
 mod import_tests;
+mod list_cell;
+#[cfg(test)]
+mod list_tests;
+mod lists_and_topics;
 mod members;
 mod opt_outs;
 mod profile;
 mod propose;
+mod repeated_people;
 mod table;
 #[cfg(test)]
 mod tests;
+mod validate;
 
 pub(crate) use header::first_rows;
 pub use identifier_list::read_identifiers;
@@ -21,6 +27,7 @@ use crate::mapping::DateOrder;
 use crate::number_columns::is_code_heading;
 use crate::table::list::ListFile;
 use bytes::Bytes;
+use lists_and_topics::ListUse;
 use profile::ColumnProfile;
 use sojourn_proto::v1::{
     AudienceColumn, AudienceRow, ColumnFormat, ColumnRole, ConsentColumn, ListPurpose,
@@ -63,6 +70,14 @@ pub struct ListOptions {
     pub date_order: Option<DateOrder>,
     /// Whether decimals follow a comma; `None` to detect it.
     pub decimal_comma: Option<bool>,
+    /// Headings that the file is known to have, which identify its header row.
+    pub headings: Vec<String>,
+    /// Tags to add to everyone in the file.
+    pub tags: Vec<String>,
+    /// The titles of the workspace's topics, by name.
+    pub topics: BTreeMap<String, String>,
+    /// Whether to propose lists and topics. Otherwise, notes suggest them.
+    pub propose_lists_and_topics: bool,
 }
 
 /// The channels on which an audience will be contacted. The default is all of them.
@@ -147,6 +162,7 @@ impl AudienceFile {
 
     fn survey(input: ListFile, mut options: ListOptions) -> Result<AudienceFile, String> {
         let mut input = table::with_encoding(input, &options.encoding)?;
+        input.known_headings.clone_from(&options.headings);
         input.options.sheet.clone_from(&options.sheet);
         input.options.decimal_comma = options.decimal_comma == Some(true);
 
@@ -221,6 +237,35 @@ impl AudienceFile {
         Ok(self.with_headings(columns))
     }
 
+    /// Reads the consent columns again if `columns` changes which of them are about a single topic.
+    /// Call this before using such columns.
+    ///
+    /// # Errors
+    /// The file can no longer be read.
+    pub fn read_topics(&mut self, columns: &[AudienceColumn]) -> Result<(), String> {
+        if self.has_read_topics(columns) {
+            return Ok(());
+        }
+
+        let headings = &self.table.headings;
+        let mut consent =
+            ConsentReader::new(FileKind::Audience, headings, &[], &self.options.consent);
+        consent.limit_to_topics(&topic_indexes(columns));
+        self.table.each_row(|_, row| {
+            if !row.is_shifted {
+                consent.observe(row.line, |column| row.cell(column));
+            }
+            Ok(())
+        })?;
+        consent.finish_observing();
+        self.consent = consent;
+        Ok(())
+    }
+
+    fn has_read_topics(&self, columns: &[AudienceColumn]) -> bool {
+        self.consent.topic_indexes() == topic_indexes(columns)
+    }
+
     fn with_headings(&self, mut columns: Vec<AudienceColumn>) -> Vec<AudienceColumn> {
         for (index, column) in columns.iter_mut().enumerate() {
             column.heading = self.table.heading(index);
@@ -255,6 +300,10 @@ impl AudienceFile {
         for (index, column) in columns.iter().enumerate() {
             let is_value = matches!(column.role(), ColumnRole::Attribute | ColumnRole::Data);
             notes.extend(propose::non_date_values_warning(self, index).filter(|_| is_value));
+            notes.extend(propose::list_or_topic_suggestion(self, hints, index, column));
+            if ListUse::of(column).is_some() {
+                notes.extend(self.profiles[index].separators.ambiguity_note(&column.heading));
+            }
             if is_value && column.format() == ColumnFormat::Unspecified {
                 notes.extend(propose::imported_as_text_warning(self, index));
             }
@@ -344,6 +393,10 @@ impl AudienceFile {
     fn uses_decimal_comma(&self, column: usize) -> Option<bool> {
         self.options.decimal_comma.or(self.profiles[column].decimal_comma).or(self.decimal_comma)
     }
+}
+
+fn topic_indexes(columns: &[AudienceColumn]) -> Vec<usize> {
+    (0..columns.len()).filter(|index| columns[*index].role() == ColumnRole::Topic).collect()
 }
 
 pub(crate) fn truncate_sample(text: &str) -> String {

@@ -6,19 +6,26 @@
 mod answers;
 mod column;
 mod heading;
+mod partly_understood;
 mod signals;
+mod topics;
 mod value;
 
 pub use answers::ConsentAnswers;
 pub(crate) use heading::{address_channel, suggests_consent};
 pub use signals::SignalConsent;
 pub(crate) use signals::{FileConsent, OptOutMark};
+pub(crate) use topics::heading_is_about_topic;
 pub(crate) use value::parse_latest_possible_time;
 
 use column::{Column, ConsentStatement};
 use heading::ColumnKind;
+use partly_understood::PartialReading;
 use sojourn_proto::v1::{ConsentColumn, SuppressionReason};
 use value::Meaning;
+
+/// The heading of the consent column in Sojourn's own export of customers.
+pub(crate) const EXPORTED_CONSENT_HEADING: &str = "Email marketing (consent)";
 
 /// What the rows of a file are. The same heading can mean consent in a list of people, but not in
 /// an event log.
@@ -80,6 +87,12 @@ impl ConsentReader {
     /// Call after the last row. If no column covers email consent, asks about indirect evidence,
     /// such as a consent date that only some people have.
     pub fn finish_observing(&mut self) {
+        for column in self.columns.iter_mut().filter(|column| !column.is_topic) {
+            if self.answers.column_meaning(&column.name).is_none() {
+                column.partial_reading = PartialReading::detect(column, self.file);
+            }
+        }
+
         if self.has_column_for(Channel::All) || self.has_column_for(Channel::Email) {
             return;
         }
@@ -139,9 +152,11 @@ impl ConsentReader {
         }
     }
 
-    /// Whether any consent column is about exactly this channel.
+    /// Whether any consent column is about all messages on exactly this channel.
     pub fn has_column_for(&self, channel: Channel) -> bool {
-        self.columns.iter().any(|column| column.reading.is_some() && column.channel == channel)
+        self.columns
+            .iter()
+            .any(|column| column.reading.is_some() && !column.is_topic && column.channel == channel)
     }
 
     /// Warns if several columns are about phone messages, because a number is suppressed for all of
@@ -150,6 +165,7 @@ impl ConsentReader {
         let columns = self
             .columns
             .iter()
+            .filter(|column| !column.is_topic)
             .filter(|column| column.reading.is_some() && column.channel == Channel::Phone);
         let names = Vec::from_iter(columns.map(|column| column.name.clone()));
         (names.len() > 1).then(|| format!(
@@ -172,13 +188,14 @@ impl ConsentReader {
     pub fn columns(&self) -> Vec<ConsentColumn> {
         let shown = self.columns.iter().filter(|c| {
             c.reading.is_some()
+                || c.partial_reading.is_some()
                 || c.is_answered
                 || c.doubt.is_some()
                 || c.suspected_opt_out_event().is_some()
         });
         let described = shown.map(|column| ConsentColumn {
             name: column.name.clone(),
-            applied: column.reading.is_some(),
+            applied: column.is_applied(),
             question: column.question().unwrap_or_default(),
             unknown_values: column
                 .suspected_opt_out_event()
@@ -247,25 +264,30 @@ impl ConsentReader {
         ))
     }
 
-    /// Points out events that sound like opt-outs.
+    /// Points out events that sound like opt-outs, and columns that apply only in part.
     pub fn notes(&self) -> impl Iterator<Item = String> {
-        self.columns.iter().filter_map(|column| {
+        let events = self.columns.iter().filter_map(|column| {
             let event = column.suspected_opt_out_event()?;
             let answer = answer_as_flag(&format!("{}:{event}=unsubscribed", column.name));
             Some(format!(
                 "the event {event:?} is not read as an opt-out; if it is one, add {answer}"
             ))
-        })
+        });
+        let partial = self.columns.iter().filter_map(|column| column.partial_reading?.note(column));
+        events.chain(partial).chain(self.topics_only_note())
     }
 
     pub fn row_verdict<'a>(&self, cell: impl Fn(usize) -> &'a str) -> ConsentVerdict {
-        let read = self.columns.iter().enumerate().filter(|(_, column)| column.reading.is_some());
+        let read = self.columns.iter().enumerate().filter(|(_, column)| column.is_applied());
         let findings = read.filter_map(|(index, column)| {
             // A value that cannot be read is never permission.
             let fallback = (!column.is_validated).then_some(ConsentStatement::Pending);
             let statement = column.interpret_cell(cell(index)).or(fallback)?;
             let finding = ConsentFinding { column: index, channel: column.channel, statement };
-            (statement != ConsentStatement::Nothing).then_some(finding)
+            // A bounce or complaint concerns the address, whichever topic it came from.
+            let is_general =
+                !column.is_topic || finding.reason() != SuppressionReason::Unsubscribed;
+            (is_general && statement != ConsentStatement::Nothing).then_some(finding)
         });
         ConsentVerdict(findings.collect())
     }
@@ -325,6 +347,11 @@ impl ConsentFinding {
     /// Whether the cell is blank or pending.
     pub fn is_undecided(&self) -> bool {
         matches!(self.statement, ConsentStatement::Unanswered | ConsentStatement::Pending)
+    }
+
+    /// Whether the cell says that a sign-up has not been confirmed.
+    pub fn is_pending(&self) -> bool {
+        self.statement == ConsentStatement::Pending
     }
 
     pub fn reason(&self) -> SuppressionReason {

@@ -44,7 +44,7 @@ pub(crate) fn is_code_heading(name: &str) -> bool {
 }
 
 /// `unit_price`, `amount_eur` and `cost_per_click` are measures, but `sales_order` is not.
-fn is_measure_heading(name: &str) -> bool {
+pub(crate) fn is_measure_heading(name: &str) -> bool {
     let name = name.split_once("_per_").map_or(name, |(measure, _)| measure);
     let first = name.split('_').next();
     let last = name.rsplit('_').next();

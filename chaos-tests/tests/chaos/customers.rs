@@ -6,6 +6,7 @@ mod audiences;
 mod enrolment;
 mod identifiers;
 mod import;
+mod import_columns;
 mod indexes;
 mod list;
 pub mod merges;

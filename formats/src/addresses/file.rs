@@ -171,6 +171,7 @@ impl SuppressionFile {
             consent.ask_about_weak_consent(has_reasons);
         }
 
+        notes.extend(consent.notes());
         notes.extend(opened.notes.all().iter().map(|note| input.adapt_advice(note)));
         let find = |names: &[&str]| {
             headings.iter().position(|heading| names.contains(&squash(heading).as_str()))

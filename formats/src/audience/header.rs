@@ -6,6 +6,7 @@ use super::propose::is_identifier_heading;
 use crate::table::MAX_PREAMBLE_ROWS;
 use crate::table::list::{ListRows, Row};
 use crate::unpack::Stream;
+use std::collections::HashSet;
 
 /// The maximum number of rows that [`first_rows`] returns.
 const MAX_SAMPLE_ROWS: usize = 1_000;
@@ -37,7 +38,42 @@ pub(super) fn find_table_start(rows: &[Row]) -> Option<usize> {
     // Addresses in rows as wide as the table are data, even if a later cell happens to say "email".
     let is_data =
         |row: &Row| has_address(row) && row.filled_cell_count() >= rows[named].filled_cell_count();
-    if rows[..named].iter().any(is_data) { rows.iter().position(is_wide) } else { Some(named) }
+    if rows[..named].iter().any(is_data) {
+        return rows.iter().position(is_wide);
+    }
+
+    // "ID" can be Idaho, and "Email" the source of a lead. Unless identifiers follow, an earlier
+    // row that spans the table is its header.
+    let last_filled = |row: &Row| row.cells.iter().rposition(|cell| !cell.is_empty());
+    let is_full = |row: &Row| {
+        is_wide(row) && row.filled_cell_count() > 1 && last_filled(row) >= last_filled(&rows[named])
+    };
+    match rows[..named].iter().position(is_full) {
+        Some(full) if !heads_identifiers(&rows[named], &rows[named + 1..]) => Some(full),
+        _ => Some(named),
+    }
+}
+
+/// Whether a row has the heading of an identifier above values that mostly look like identifiers.
+fn heads_identifiers(row: &Row, below: &[Row]) -> bool {
+    let is_identifier = |cell: &str| cell.contains(|c: char| c == '@' || c.is_ascii_digit());
+    (0..row.cells.len()).filter(|column| is_identifier_heading(row.cell(*column))).any(|column| {
+        let values = || below.iter().map(|row| row.cell(column)).filter(|cell| !cell.is_empty());
+        values().filter(|cell| is_identifier(cell)).count() * 2 > values().count()
+    })
+}
+
+/// Like [`find_table_start`], but prefers a row with all the headings that the user has named.
+pub(super) fn find_named_header(rows: &[Row], headings: &[String]) -> Option<usize> {
+    let has_headings = |row: &Row| {
+        let cells: HashSet<String> = row.cells.iter().map(|cell| cell.to_lowercase()).collect();
+        headings.iter().all(|heading| cells.contains(&heading.to_lowercase()))
+    };
+    let detected = find_table_start(rows)?;
+    if has_headings(&rows[detected]) {
+        return Some(detected);
+    }
+    Some(rows.iter().position(|row| has_headings(row) && !has_address(row)).unwrap_or(detected))
 }
 
 /// Returns a table's header and first rows, stopping at the first row that cannot be parsed.

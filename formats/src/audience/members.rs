@@ -1,7 +1,11 @@
 //! Converts the rows of an audience file to members.
 
+use super::list_cell::parse_items;
+use super::lists_and_topics::{ListUse, ListsAndTopics};
 use super::profile::is_missing;
+use super::repeated_people::{FirstRows, RowPosition};
 use super::table::Table;
+use super::validate::validate_columns;
 use super::{AudienceFile, ListOptions, extract_email_address, opt_outs, truncate_sample};
 use crate::consent::{Channel, ConsentVerdict, address_channel};
 use crate::mapping::{DateOrder, Mapping};
@@ -13,14 +17,13 @@ use crate::{cells, days, numbers};
 use sojourn_journey::data::phone::Phone;
 use sojourn_journey::data::reading;
 use sojourn_journey::data::signal::Identifier;
-use sojourn_journey::limits::{
-    MAX_ATTRIBUTES_PER_CUSTOMER, MAX_SIGNAL_DATA_BYTES, MAX_SIGNAL_IDENTIFIERS,
+use sojourn_journey::limits::MAX_SIGNAL_DATA_BYTES;
+use sojourn_proto::v1::{
+    self, AudienceColumn, ColumnFormat, ColumnRole, ImportedAnswer, ListPurpose,
 };
-use sojourn_proto::v1::{self, AudienceColumn, ColumnFormat, ColumnRole, ListPurpose};
-use std::collections::{HashMap, HashSet};
-use std::hash::{BuildHasher as _, RandomState};
+use std::collections::HashMap;
 
-pub(super) const MAX_NAME_BYTES: usize = 64;
+const ROW_TOO_LARGE_ERROR: &str = "the row has more than 256 KiB";
 /// Phone numbers are compared by this many trailing digits, so that they match with or without a
 /// country code.
 const COMPARED_PHONE_DIGITS: usize = 9;
@@ -42,6 +45,23 @@ struct MappedColumn<'a> {
     file: &'a AudienceFile,
 }
 
+/// The list items and topic answers that belong in a person's first row, but come from others.
+#[derive(Default)]
+struct ValuesFromOtherRows {
+    /// From valid rows, by the number of the person's first row.
+    repeated: HashMap<u32, ListsAndTopics>,
+    /// The topics that invalid rows refuse, by the name and value of their key.
+    refused: HashMap<(String, String), ListsAndTopics>,
+}
+
+/// Whether a person's later row has no single value that their first row lacks.
+fn adds_no_value(first: &v1::AudienceMember, later: &v1::AudienceMember) -> bool {
+    let is_covered = |first: &[u8], later: &[u8]| later.is_empty() || later == first;
+    later.identifiers.iter().all(|given| first.identifiers.contains(given))
+        && is_covered(&first.attributes, &later.attributes)
+        && is_covered(&first.data, &later.data)
+}
+
 pub(super) fn parse_boolean(cell: &str) -> Option<bool> {
     match cell.to_lowercase().as_str() {
         "true" | "yes" | "y" | "1" | "wahr" | "ja" | "vrai" | "oui" | "verdadero" => Some(true),
@@ -59,7 +79,7 @@ impl<'a> RowConverter<'a> {
         zone: &str,
     ) -> Result<RowConverter<'a>, String> {
         file.consent.check_questions_and_answers()?;
-        validate_columns(columns)?;
+        validate_columns(file, columns)?;
         if columns.len() > file.profiles.len() {
             return Err(format!("the file has only {} columns", file.profiles.len()));
         }
@@ -121,67 +141,144 @@ impl<'a> RowConverter<'a> {
         mut take: impl FnMut(v1::AudienceRow) -> Result<(), String>,
     ) -> Result<(), String> {
         let opted_out = self.opt_out_lines()?;
-        // These maps find duplicate rows. They grow with the file, so they hold only an
-        // identifier's hash and the part and line where it appeared.
-        let mut first_rows: HashMap<u64, (u32, u32)> = HashMap::with_capacity(self.file.rows);
-        let mut mentions: HashMap<u64, (u32, u32)> = HashMap::new();
-        let hasher = RandomState::new();
+        let mut other_rows = self.values_from_other_rows()?;
+        let mut first_rows = FirstRows::new(self.file.rows, self.file.is_import());
+        let mut repeated_members: HashMap<u32, v1::AudienceMember> = HashMap::new();
 
-        let read = self.table.each_row(|part, row| {
+        self.each_positioned_row(|position, row| {
             let verdict = self.consent_verdict(&row);
-            let member = self.to_audience_member(&row, &verdict).and_then(|member| {
+            let mut refused_topics = self.refused_topics(&row);
+            let mut combined = false;
+            let member = self.parse_row(&row, &verdict).and_then(|(member, mut values)| {
                 if !opted_out.is_empty()
                     && let Some(line) = self.person_keys(&row).find_map(|name| opted_out.get(&name))
                 {
                     return Err(format!("opted out on line {line}"));
                 }
 
-                let mut hashes = member
-                    .identifiers
-                    .iter()
-                    .map(|given| hasher.hash_one((&given.name, &given.value)));
-                let key = hashes.next().unwrap_or_default();
-                // Rows with different keys may share an address. But if one row's key is another
-                // row's secondary identifier, the later row is a duplicate.
-                let others = Vec::from_iter(hashes.filter(|_| self.file.is_import()));
-                let earlier = others.iter().chain([&key]).find_map(|hash| first_rows.get(hash));
-                if let Some(&(part, line)) = earlier.or_else(|| mentions.get(&key)) {
-                    return Err(match self.table.part_name(part as usize) {
-                        "" => format!("duplicate of line {line}"),
-                        file => format!("duplicate of line {line} in {file}"),
-                    });
+                if let Some(first) = first_rows.find_or_insert(&member.identifiers, position) {
+                    let Some(known) = repeated_members.get(&first.number) else {
+                        return Err(self.duplicate_error(first));
+                    };
+                    refused_topics.clear();
+                    combined = adds_no_value(known, &member);
+                    let error = self.duplicate_error(first);
+                    return Err(format!("{error}, which gets this row's list items and topics"));
                 }
 
-                let place = (part as u32, row.line as u32);
-                first_rows.insert(key, place);
-                mentions.extend(others.into_iter().map(|hash| (hash, place)));
+                let repeated = other_rows.repeated.remove(&position.number);
+                let single_values = repeated.is_some().then(|| member.clone());
+                values.absorb(repeated.unwrap_or_default());
+                for given in &member.identifiers {
+                    let key = (given.name.clone(), given.value.clone());
+                    values.absorb(other_rows.refused.remove(&key).unwrap_or_default());
+                }
+                let member = self.complete_member(member, values)?;
+                repeated_members.extend(single_values.map(|known| (position.number, known)));
                 Ok(member)
             });
 
             let mut error = member.as_ref().err().cloned().unwrap_or_default();
             if row.is_shifted
-                && !verdict.has_no_findings()
+                && (!verdict.has_no_findings() || self.topic_fields().next().is_some())
                 && self.file.options.purpose != ListPurpose::Unspecified
             {
                 error += "; an opt-out in this row may not have been recorded";
             }
 
             let mut member = member.ok();
-            let customer = match self.file.options.purpose {
-                ListPurpose::Unspecified => None,
-                ListPurpose::EnrolAndOptOut => self.to_imported_customer(&row, &verdict, None),
-                ListPurpose::Import => self.to_imported_customer(&row, &verdict, member.take()),
+            let customer = match member.take_if(|_| self.file.is_import()) {
+                Some(member) => Some(self.to_imported_customer(&row, &verdict, member)),
+                None if self.file.options.purpose == ListPurpose::Unspecified => None,
+                None => self.refusals_only(&row, &verdict, refused_topics),
             };
             take(v1::AudienceRow {
                 line: row.line,
-                file: self.table.part_name(part).to_owned(),
+                file: self.table.part_name(position.part as usize).to_owned(),
                 key: truncate_sample(row.cell(self.key_field(&row).index)),
                 error,
                 member,
                 customer,
+                combined,
             })
+        })
+    }
+
+    fn each_positioned_row(
+        &self,
+        mut take: impl FnMut(RowPosition, Row) -> Result<(), String>,
+    ) -> Result<(), String> {
+        let mut number = 0;
+        let read = self.table.each_row(|part, row| {
+            number += 1;
+            take(RowPosition { number, part: part as u32, line: row.line as u32 }, row)
         });
         read.map(drop)
+    }
+
+    fn duplicate_error(&self, RowPosition { part, line, .. }: RowPosition) -> String {
+        match self.table.part_name(part as usize) {
+            "" => format!("duplicate of line {line}"),
+            file => format!("duplicate of line {line} in {file}"),
+        }
+    }
+
+    fn values_from_other_rows(&self) -> Result<ValuesFromOtherRows, String> {
+        let mut found = ValuesFromOtherRows::default();
+        let has_lists = self.fields.iter().any(|field| ListUse::of(field.column).is_some());
+        if !has_lists && self.topic_fields().next().is_none() {
+            return Ok(found);
+        }
+
+        let mut first_rows = FirstRows::new(self.file.rows, self.file.is_import());
+        self.each_positioned_row(|position, row| {
+            if let Ok((member, values)) = self.parse_row(&row, &self.consent_verdict(&row)) {
+                if let Some(first) = first_rows.find_or_insert(&member.identifiers, position) {
+                    found.repeated.entry(first.number).or_default().absorb(values);
+                }
+            } else if let Some(key) = self.valid_key(&row) {
+                for refusal in self.refused_topics(&row) {
+                    let known = found.refused.entry((key.name.clone(), key.value.clone()));
+                    known.or_default().add_answer(&refusal.topic, ImportedAnswer::No);
+                }
+            }
+            Ok(())
+        })?;
+        Ok(found)
+    }
+
+    /// Adds a person's lists and topics, and the tags that everyone in the file gets.
+    fn complete_member(
+        &self,
+        mut member: v1::AudienceMember,
+        mut values: ListsAndTopics,
+    ) -> Result<v1::AudienceMember, String> {
+        let tags = &self.file.options.tags;
+        if !tags.is_empty() {
+            values.add_tags(tags.iter().map(|tag| tag.trim().to_owned()).collect());
+        }
+        values.write_to(&mut member);
+
+        let item_bytes: usize =
+            member.lists.iter().flat_map(|list| &list.items).map(String::len).sum();
+        if member.attributes.len() + member.data.len() + item_bytes > MAX_SIGNAL_DATA_BYTES {
+            return Err(ROW_TOO_LARGE_ERROR.to_owned());
+        }
+        Ok(member)
+    }
+
+    fn topic_fields(&self) -> impl Iterator<Item = &MappedColumn<'a>> {
+        self.fields.iter().filter(|field| field.column.role() == ColumnRole::Topic)
+    }
+
+    fn refused_topics(&self, row: &Row) -> Vec<v1::ImportedTopic> {
+        self.topic_fields()
+            .filter(|field| field.topic_answer(row) == Some(ImportedAnswer::No))
+            .map(|field| v1::ImportedTopic {
+                topic: field.column.name.clone(),
+                answer: ImportedAnswer::No.into(),
+            })
+            .collect()
     }
 
     fn consent_verdict(&self, row: &Row) -> ConsentVerdict {
@@ -205,29 +302,42 @@ impl<'a> RowConverter<'a> {
         Ok(lines)
     }
 
-    /// Builds the customer to import for a row. Without a `member`, the result has only the row's
-    /// opt-outs, which must be recorded even if the row is rejected.
     fn to_imported_customer(
         &self,
         row: &Row,
         verdict: &ConsentVerdict,
-        member: Option<v1::AudienceMember>,
-    ) -> Option<v1::ImportedCustomer> {
-        if let Some(member) = member {
-            let consents = verdict.consents_to(Channel::Email) || verdict.consents_to(Channel::All);
-            return Some(v1::ImportedCustomer {
-                identifiers: member.identifiers,
-                attributes: member.attributes,
-                opt_outs: opt_outs::from_row(row, verdict, &self.addresses, true, false),
-                subscribed: consents && verdict.refusals(Channel::Email).next().is_none(),
-            });
+        member: v1::AudienceMember,
+    ) -> v1::ImportedCustomer {
+        let consents = verdict.consents_to(Channel::Email) || verdict.consents_to(Channel::All);
+        v1::ImportedCustomer {
+            identifiers: member.identifiers,
+            attributes: member.attributes,
+            opt_outs: opt_outs::from_row(row, verdict, &self.addresses, true, false),
+            subscribed: consents && verdict.refusals(Channel::Email).next().is_none(),
+            lists: member.lists,
+            topics: member.topics,
         }
+    }
 
+    /// A row's key, unless it is invalid or the row's cells cannot be trusted.
+    fn valid_key(&self, row: &Row) -> Option<v1::Identifier> {
         let field = self.key_field(row);
-        let key = field
-            .parse_identifier(row.cell(field.index))
-            .ok()
-            .filter(|_| row.error.is_none() && !field.is_empty(row.cell(field.index)));
+        let cell = row.cell(field.index);
+        field.parse_identifier(cell).ok().filter(|_| row.error.is_none() && !field.is_empty(cell))
+    }
+
+    /// A customer with only a row's opt-outs and refused `topics`, which must be recorded even if
+    /// the row is rejected.
+    fn refusals_only(
+        &self,
+        row: &Row,
+        verdict: &ConsentVerdict,
+        mut topics: Vec<v1::ImportedTopic>,
+    ) -> Option<v1::ImportedCustomer> {
+        let key = self.valid_key(row);
+        if key.is_none() {
+            topics.clear();
+        }
 
         let mut opt_outs = opt_outs::from_row(row, verdict, &self.addresses, key.is_some(), true);
         // The cells of a damaged row may have shifted, and a "no" from another column must not
@@ -237,9 +347,11 @@ impl<'a> RowConverter<'a> {
         opt_outs.retain(|opt_out| is_certain && !opt_out.only_if_new);
 
         let unsubscribes = opt_outs.iter().any(|opt_out| opt_out.address.is_empty());
-        (!opt_outs.is_empty()).then(|| v1::ImportedCustomer {
-            identifiers: Vec::from_iter(key.filter(|_| unsubscribes)),
+        let leaves_topics = !topics.is_empty();
+        (leaves_topics || !opt_outs.is_empty()).then(|| v1::ImportedCustomer {
+            identifiers: Vec::from_iter(key.filter(|_| unsubscribes || leaves_topics)),
             opt_outs,
+            topics,
             ..v1::ImportedCustomer::default()
         })
     }
@@ -291,11 +403,12 @@ impl<'a> RowConverter<'a> {
         key.into_iter().chain(addresses)
     }
 
-    fn to_audience_member(
+    /// Reads a row's single values, and separately those that add up across a person's rows.
+    fn parse_row(
         &self,
         row: &Row,
         verdict: &ConsentVerdict,
-    ) -> Result<v1::AudienceMember, String> {
+    ) -> Result<(v1::AudienceMember, ListsAndTopics), String> {
         if let Some(error) = &row.error {
             return Err(error.clone());
         }
@@ -310,6 +423,7 @@ impl<'a> RowConverter<'a> {
         let mut identifiers = Vec::new();
         let mut attributes = Vec::new();
         let mut data = Vec::new();
+        let mut values = ListsAndTopics::default();
         for field in &self.fields {
             let role = field.column.role();
             let mut cell = row.cell(field.index);
@@ -317,7 +431,22 @@ impl<'a> RowConverter<'a> {
             if self.table.is_workbook {
                 cell = cells::workbook_value(cell).map_err(|why| wrong(why.to_owned()))?;
             }
+            if let Some(usage) = ListUse::of(field.column) {
+                // A spreadsheet's error is neither an item nor a reason to empty the list.
+                if !cells::is_error(row.cell(field.index)) {
+                    let separator = self.file.profiles[field.index].separators.separator();
+                    let items = parse_items(cell, separator).map_err(wrong)?;
+                    values.add_items(usage, &field.column.name, items);
+                }
+                continue;
+            }
+
             match role {
+                ColumnRole::Topic => {
+                    if let Some(answer) = field.topic_answer(row) {
+                        values.add_answer(&field.column.name, answer);
+                    }
+                }
                 ColumnRole::Key
                     if field.is_empty(cell) && self.key_field(row).index == field.index =>
                 {
@@ -346,13 +475,23 @@ impl<'a> RowConverter<'a> {
         let attributes = object(attributes);
         let data = object(data);
         if attributes.len() + data.len() > MAX_SIGNAL_DATA_BYTES {
-            return Err("the row has more than 256 KiB".to_owned());
+            return Err(ROW_TOO_LARGE_ERROR.to_owned());
         }
-        Ok(v1::AudienceMember { identifiers, attributes: attributes.into(), data: data.into() })
+        let member = v1::AudienceMember {
+            identifiers,
+            attributes: attributes.into(),
+            data: data.into(),
+            ..v1::AudienceMember::default()
+        };
+        Ok((member, values))
     }
 }
 
 impl MappedColumn<'_> {
+    fn topic_answer(&self, row: &Row) -> Option<ImportedAnswer> {
+        self.file.consent.topic_answer(self.index, row.cell(self.index))
+    }
+
     fn parse_identifier(&self, cell: &str) -> Result<v1::Identifier, String> {
         cells::reject_rounded_id(cell)?;
         check_precision(cell)?;
@@ -425,45 +564,4 @@ impl MappedColumn<'_> {
         };
         value.map(Some).ok_or_else(|| format!("{} is not {expected}", excerpt_for_error(cell)))
     }
-}
-
-fn validate_columns(columns: &[AudienceColumn]) -> Result<(), String> {
-    let count = |role| columns.iter().filter(|c| c.role() == role).count();
-    match count(ColumnRole::Key) {
-        0 => return Err("choose the column that identifies each person".to_owned()),
-        1 => {}
-        _ => return Err("only one column can be the primary identifier".to_owned()),
-    }
-    if count(ColumnRole::Identifier) >= MAX_SIGNAL_IDENTIFIERS {
-        return Err(format!("at most {MAX_SIGNAL_IDENTIFIERS} columns can be identifiers"));
-    }
-    if count(ColumnRole::Attribute) > MAX_ATTRIBUTES_PER_CUSTOMER {
-        return Err(format!("at most {MAX_ATTRIBUTES_PER_CUSTOMER} columns can be attributes"));
-    }
-
-    let mut names = HashSet::new();
-    for column in columns {
-        let AudienceColumn { heading, name, .. } = column;
-        match column.role() {
-            ColumnRole::Unspecified => {}
-            _ if name.trim() != name || name.is_empty() || name.len() > MAX_NAME_BYTES => {
-                return Err(format!(
-                    "column {heading:?} needs a name of 1 to {MAX_NAME_BYTES} characters, without spaces around it"
-                ));
-            }
-            ColumnRole::Key | ColumnRole::Identifier if Identifier::new(name, "x").is_err() => {
-                return Err(format!(
-                    "the identifier name {name:?} must start with a lowercase letter, followed by lowercase letters, \
-                     digits or underscores"
-                ));
-            }
-            // Identifiers and attributes share the `customer` namespace, while signal data has its
-            // own.
-            role if !names.insert((role == ColumnRole::Data, name)) => {
-                return Err(format!("two columns are both imported as {name:?}"));
-            }
-            _ => {}
-        }
-    }
-    Ok(())
 }

@@ -33,6 +33,7 @@ pub(super) fn from_row(
             reason: refusal.reason().into(),
             at: dates.max().map_or(0, |time| time.as_microsecond()),
             only_if_new: refusal.is_undecided(),
+            pending: refusal.is_pending(),
         };
         if !all.contains(&opt_out) {
             all.push(opt_out);

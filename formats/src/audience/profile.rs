@@ -1,6 +1,7 @@
 //! Summarises a column's values in constant memory, so that its format can be chosen from the whole
 //! file.
 
+use super::list_cell::SeparatorEvidence;
 use super::members::parse_boolean;
 use super::{extract_email_address, truncate_sample};
 use crate::days::{self, DateOrderEvidence};
@@ -27,15 +28,20 @@ pub(super) struct ColumnProfile {
     /// Whether decimals follow a comma, according to the first value that shows it.
     pub decimal_comma: Option<bool>,
     pub orders: DateOrderEvidence,
-    /// The number of leading values examined, excluding placeholders such as `n/a`. The next three
+    pub separators: SeparatorEvidence,
+    /// The first number that looks like a code, such as `007` or one with many digits.
+    pub first_code: Option<String>,
+    /// The first amount that has a currency or a percent sign.
+    pub first_with_unit: Option<String>,
+    /// The number of leading values examined, excluding placeholders such as `n/a`. The next four
     /// fields count among these.
     first: usize,
     addresses: usize,
     numbers: usize,
+    numbers_with_units: usize,
     dates: usize,
     /// The first value that is not a number, for each of [`DECIMAL_MARKS`].
     misfits: [Option<String>; 3],
-    has_codes: bool,
     has_long_flag: bool,
     has_non_flag: bool,
 }
@@ -43,6 +49,22 @@ pub(super) struct ColumnProfile {
 /// Whether a cell in a column of numbers, dates or flags stands for a missing value.
 pub(super) fn is_missing(cell: &str) -> bool {
     is_missing_number_placeholder(cell) || matches!(cell, "-" | "--" | "–" | "—" | "(No value)")
+}
+
+/// Whether a cell is a number with a currency or a percent sign, such as `$1,250.00` or `12 EUR`.
+fn is_number_with_unit(cell: &str) -> bool {
+    const CURRENCY_NAMES: [&str; 15] = [
+        "USD", "EUR", "GBP", "CHF", "CAD", "AUD", "INR", "JPY", "SEK", "NOK", "DKK", "PLN", "kr",
+        "zł", "Rs",
+    ];
+    let number = cell.trim_matches(|c: char| !c.is_ascii_digit());
+    let Some((before, after)) = cell.split_once(number) else { return false };
+    let around = [before, after].concat();
+    let unit = around.trim_matches(|c: char| c.is_whitespace() || "-−().".contains(c));
+
+    let is_symbol = unit.chars().count() <= 3 && unit.ends_with(['$', '€', '£', '¥', '₹', '%']);
+    (is_symbol || CURRENCY_NAMES.contains(&unit))
+        && DECIMAL_MARKS.into_iter().any(|mark| numbers::to_json(number, mark, false).is_ok())
 }
 
 impl ColumnProfile {
@@ -62,29 +84,39 @@ impl ColumnProfile {
         self.has_long_flag |= cell.len() > 2;
         self.has_non_flag = self.has_non_flag || parse_boolean(cell).is_none();
         self.orders.observe(cell, line);
+        self.separators.observe(cell, line);
+
         let is_early = self.first < VALUES_FOR_TYPE_DETECTION;
         let is_number = (is_early || self.numbers > 0) && self.observe_number(cell, semicolons);
         if is_early {
             self.first += 1;
             self.addresses += usize::from(extract_email_address(cell).is_some());
             self.numbers += usize::from(is_number);
+            if is_number_with_unit(cell) {
+                self.numbers_with_units += 1;
+                self.first_with_unit.get_or_insert_with(|| truncate_sample(cell));
+            }
             self.dates += usize::from(days::looks_like_date(heading, cell));
         }
     }
 
     /// Returns whether the cell is a number with either decimal mark.
     fn observe_number(&mut self, cell: &str, semicolons: bool) -> bool {
-        self.has_codes |= matches!(cell.as_bytes(), [b'0', b'0'..=b'9', ..] | [b'+', ..])
-            || (cell.contains(['e', 'E']) && !cell.contains(['.', ',']));
+        if matches!(cell.as_bytes(), [b'0', b'0'..=b'9', ..] | [b'+', ..])
+            || (cell.contains(['e', 'E']) && !cell.contains(['.', ',']))
+        {
+            self.first_code.get_or_insert_with(|| truncate_sample(cell));
+        }
         if cell.len() <= MAX_AMOUNT_DIGITS && cell.bytes().all(|byte| byte.is_ascii_digit()) {
             return true;
         }
         let readings = DECIMAL_MARKS.map(|mark| numbers::to_json(cell, mark, semicolons));
         for (misfit, reading) in self.misfits.iter_mut().zip(&readings) {
             match reading {
-                Ok(number) => {
-                    self.has_codes |= number.find('.').unwrap_or(number.len()) > MAX_AMOUNT_DIGITS
+                Ok(number) if number.find('.').unwrap_or(number.len()) > MAX_AMOUNT_DIGITS => {
+                    self.first_code.get_or_insert_with(|| truncate_sample(cell));
                 }
+                Ok(_) => {}
                 Err(_) => _ = misfit.get_or_insert_with(|| truncate_sample(cell)),
             }
         }
@@ -103,6 +135,10 @@ impl ColumnProfile {
         self.numbers * 2 > self.first
     }
 
+    pub fn is_mostly_numbers_with_or_without_units(&self) -> bool {
+        (self.numbers + self.numbers_with_units) * 2 > self.first
+    }
+
     pub fn is_mostly_dates(&self) -> bool {
         self.dates * 2 > self.first
     }
@@ -118,6 +154,8 @@ impl ColumnProfile {
     }
 
     pub fn is_amount(&self, comma: Option<bool>) -> bool {
-        self.is_mostly_numbers() && !self.has_codes && self.first_non_number(comma).is_none()
+        self.is_mostly_numbers()
+            && self.first_code.is_none()
+            && self.first_non_number(comma).is_none()
     }
 }

@@ -1,10 +1,12 @@
 //! Proposes a role, name and format for each column, from its heading and values.
 
+use super::list_cell::starts_like_text_array;
 use super::{AudienceFile, ColumnHints};
 use crate::addresses::EMAIL_COLUMNS;
-use crate::consent::suggests_consent;
-use crate::number_columns::is_code_heading;
+use crate::consent::{EXPORTED_CONSENT_HEADING, heading_is_about_topic, suggests_consent};
+use crate::number_columns::{is_code_heading, is_measure_heading};
 use crate::values::{excerpt_for_error, fold, squash};
+use sojourn_journey::data::list::TAGS_ATTRIBUTE;
 use sojourn_journey::limits::MAX_ATTRIBUTES_PER_CUSTOMER;
 use sojourn_proto::v1::{AudienceColumn, ColumnFormat, ColumnRole};
 use std::collections::{BTreeMap, HashSet};
@@ -26,6 +28,11 @@ const UNPROPOSED_FLAG_HEADINGS: [&str; 17] = [
     "unsubscribedfromallemail", "subscribed", "optin", "optedin", "emailoptin", "consent", "marketingconsent",
     "acceptsmarketing", "acceptsemailmarketing",
 ];
+/// The last words of headings that other products use for tags.
+const TAG_WORDS: [&str; 7] =
+    ["tags", "tag", "labels", "schlagworte", "schlagworter", "etiquettes", "etiquetas"];
+/// The last words of other headings that suggest a list.
+const LIST_WORDS: [&str; 5] = ["groups", "lists", "segments", "interests", "categories"];
 /// The number of attribute slots that an import leaves free, so that signals can still add
 /// attributes.
 const RESERVED_ATTRIBUTE_SLOTS: usize = 16;
@@ -61,7 +68,7 @@ pub(super) fn columns(file: &AudienceFile, hints: &ColumnHints) -> Vec<AudienceC
     let mut columns = Vec::new();
     for (index, heading) in headings.iter().enumerate() {
         let mut own = snake_case(&table.headings[index]);
-        own.truncate(own.floor_char_boundary(super::members::MAX_NAME_BYTES));
+        own.truncate(own.floor_char_boundary(super::validate::MAX_NAME_BYTES));
         let synonym =
             ATTRIBUTE_HEADING_SYNONYMS.iter().find(|(_, s)| s.contains(&heading.as_str()));
         let own = synonym.map_or(own, |(name, _)| (*name).to_owned());
@@ -108,6 +115,9 @@ pub(super) fn columns(file: &AudienceFile, hints: &ColumnHints) -> Vec<AudienceC
         });
     }
 
+    propose_lists_and_topics(file, hints, &mut columns);
+    follow_export_headings(&table.headings, &mut columns);
+
     let mut attributes =
         Vec::from_iter(columns.iter_mut().filter(|column| column.role() == ColumnRole::Attribute));
     attributes.sort_by_key(|column| !hints.attributes.contains_key(&column.name));
@@ -116,6 +126,114 @@ pub(super) fn columns(file: &AudienceFile, hints: &ColumnHints) -> Vec<AudienceC
     }
 
     columns
+}
+
+/// In Sojourn's own export of customers, headings such as `tags (list)` state a column's use.
+/// Elsewhere, `Price (list)` means something else.
+fn follow_export_headings(headings: &[String], columns: &mut [AudienceColumn]) {
+    if !headings.iter().any(|heading| heading == EXPORTED_CONSENT_HEADING) {
+        return;
+    }
+    for (heading, column) in headings.iter().zip(columns) {
+        let (name, role, format) = match heading.rsplit_once(' ') {
+            Some((name, "(list)")) => (name, ColumnRole::Attribute, ColumnFormat::List),
+            Some((name, "(topic)")) => (name, ColumnRole::Topic, ColumnFormat::Unspecified),
+            Some((_, "(consent)") | ("Email" | "SMS", "suppression")) => {
+                column.set_role(ColumnRole::Unspecified);
+                continue;
+            }
+            _ => continue,
+        };
+        name.clone_into(&mut column.name);
+        column.set_role(role);
+        column.set_format(format);
+    }
+}
+
+/// Changes proposed columns to lists and topics, as far as the options ask for that.
+fn propose_lists_and_topics(
+    file: &AudienceFile,
+    hints: &ColumnHints,
+    columns: &mut [AudienceColumn],
+) {
+    let is_wanted = file.options.propose_lists_and_topics;
+    for (index, column) in columns.iter_mut().enumerate() {
+        let has_tags = column.role() == ColumnRole::Attribute && column.name == TAGS_ATTRIBUTE;
+        if has_tags && (is_wanted || !file.options.tags.is_empty()) {
+            column.set_format(ColumnFormat::List);
+        } else if is_wanted && let Some(topic) = suggested_topic(file, index, column) {
+            column.set_role(ColumnRole::Topic);
+            column.set_format(ColumnFormat::Unspecified);
+            column.name = topic;
+        } else if is_wanted && let Some(name) = suggested_list(file, hints, index, column) {
+            column.set_format(ColumnFormat::List);
+            column.name = name;
+        }
+    }
+}
+
+/// The topic that a column seems to be about. An enrolment gets no suggestion, because there a "no"
+/// should keep the person out.
+fn suggested_topic(file: &AudienceFile, index: usize, column: &AudienceColumn) -> Option<String> {
+    let samples = &file.profiles[index].samples;
+    let is_free = matches!(column.role(), ColumnRole::Attribute | ColumnRole::Unspecified);
+    if !file.is_import() || !is_free || samples.is_empty() {
+        return None;
+    }
+    let is_about = |name: &str| heading_is_about_topic(&file.table.headings[index], name, samples);
+    let mut matching =
+        file.options.topics.iter().filter(|(name, title)| is_about(name) || is_about(title));
+    let (topic, _) = matching.next()?;
+    matching.next().is_none().then(|| topic.clone())
+}
+
+/// The list attribute that a column of text seems to hold.
+fn suggested_list(
+    file: &AudienceFile,
+    hints: &ColumnHints,
+    index: usize,
+    column: &AudienceColumn,
+) -> Option<String> {
+    if column.role() != ColumnRole::Attribute || column.format() != ColumnFormat::Unspecified {
+        return None;
+    }
+    let known_kind = hints.attributes.get(&column.name);
+    let name = column.name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '_');
+    if known_kind.is_none() && TAG_WORDS.contains(&name) {
+        return Some(TAGS_ATTRIBUTE.to_owned());
+    }
+
+    let last_word = name.rsplit('_').next().unwrap_or_default();
+    let is_list = known_kind.is_some_and(|kind| kind == "list")
+        || (TAG_WORDS.contains(&last_word) && last_word != "tag")
+        || LIST_WORDS.contains(&last_word)
+        || file.profiles[index].samples.iter().any(|cell| starts_like_text_array(cell));
+    is_list.then(|| column.name.clone())
+}
+
+/// Suggests reading a column as a list or a topic, unless the user has turned that proposal down.
+pub(super) fn list_or_topic_suggestion(
+    file: &AudienceFile,
+    hints: &ColumnHints,
+    index: usize,
+    column: &AudienceColumn,
+) -> Option<String> {
+    if file.options.propose_lists_and_topics {
+        return None;
+    }
+    let heading = file.table.heading(index);
+    let quoted = heading.replace(char::is_control, " ").replace('\'', r"'\''");
+    if let Some(topic) = suggested_topic(file, index, column) {
+        return Some(format!(
+            "column {heading:?} is not read as the topic `{topic}`; to apply it to that topic only, add --column \
+             '{quoted}=topic:{topic}'"
+        ));
+    }
+    let name = suggested_list(file, hints, index, column)?;
+    Some(format!(
+        "column {heading:?} is imported as one piece of text, which replaces any list that a customer has there; to add \
+         its items to a list, use --column '{quoted}=attribute:{name}:list'"
+    ))
 }
 
 /// The column headed "Email", or else the only one that mostly holds addresses. Between several,
@@ -163,10 +281,24 @@ fn detect_format(file: &AudienceFile, column: usize, name: &str, known_kind: &st
 pub(super) fn imported_as_text_warning(file: &AudienceFile, column: usize) -> Option<String> {
     let heading = file.table.heading(column);
     let profile = &file.profiles[column];
-    if profile.is_mostly_numbers() {
-        let odd = excerpt_for_error(profile.first_non_number(file.uses_decimal_comma(column))?);
-        return (!is_code_heading(&snake_case(&heading))).then(|| {
-            format!("column {heading:?} looks like numbers but is imported as text: {odd} is not an unambiguous number")
+    if profile.is_mostly_numbers_with_or_without_units() {
+        let name = snake_case(&heading);
+        let (value, problem) = if let Some(value) = profile.first_with_unit.as_deref() {
+            (value, "has a currency or percent sign; remove those to compare the values")
+        } else if let Some(value) = profile.first_non_number(file.uses_decimal_comma(column)) {
+            (value, "is not an unambiguous number")
+        } else {
+            let code = profile.first_code.as_deref()?;
+            if !is_measure_heading(&name) && !code.contains(['e', 'E']) {
+                return None;
+            }
+            (code, "could be a code; if it is an amount, give the column the format number")
+        };
+        let value = excerpt_for_error(value);
+        return (!is_code_heading(&name)).then(|| {
+            format!(
+                "column {heading:?} looks like numbers but is imported as text: {value} {problem}"
+            )
         });
     }
     // ISO 8601 dates need no warning, because journeys can read them from text.

@@ -1,6 +1,6 @@
 //! The columns and rows of a list of people. A local file is streamed, so its size does not matter.
 
-use super::header::{find_table_start, has_address, score_separator};
+use super::header::{find_named_header, find_table_start, has_address, score_separator};
 use super::propose::{is_identifier_heading, snake_case};
 use crate::notes::Notes;
 use crate::number_columns::is_code_heading;
@@ -16,7 +16,7 @@ const MAX_UPLOAD_ROWS: usize = 100_000;
 /// The maximum number of cells in an upload, including the empty ones that short rows and JSON
 /// records omit.
 const MAX_UPLOAD_CELLS: usize = 16 << 20;
-/// The maximum number of rows in a local file. Duplicate detection needs about 35 bytes of memory
+/// The maximum number of rows in a local file. Duplicate detection needs about 45 bytes of memory
 /// per identifier.
 const MAX_ROWS: usize = 10_000_000;
 pub(super) const MAX_COLUMNS: usize = 1_000;
@@ -87,7 +87,9 @@ impl Table {
         let list = input.open(score_separator)?;
         let separator = list.rows.separator();
         let early: Vec<Row> = list.rows.take(MAX_PREAMBLE_ROWS).collect::<Result<_, _>>()?;
-        let index = separator.map_or(Some(0), |_| find_table_start(&early)).ok_or("it is empty")?;
+        let index = separator
+            .map_or(Some(0), |_| find_named_header(&early, &input.known_headings))
+            .ok_or("it is empty")?;
         let first = &early[index];
 
         let notes = Notes::default();

@@ -1,8 +1,9 @@
 //! Decides how one column is read, from its heading and the values seen so far.
 
-use super::heading::{ColumnKind, classify};
+use super::heading::{ColumnKind, classify, delivery_failure};
+use super::partly_understood::PartialReading;
 use super::value::{Meaning, may_be_unsubscribed};
-use super::{Channel, ConsentAnswers, FileKind};
+use super::{Channel, ConsentAnswers, EXPORTED_CONSENT_HEADING, FileKind};
 use crate::values::{excerpt_for_error, fold};
 use sojourn_proto::v1::SuppressionReason::{self, Manual, Unsubscribed};
 
@@ -52,6 +53,10 @@ pub(super) struct Column {
     pub kind: ColumnKind,
     /// How the values are read, if they are about consent.
     pub reading: Option<ColumnKind>,
+    /// How to find the refusals that `reading` misses.
+    pub partial_reading: Option<PartialReading>,
+    /// Whether the column is about one topic, rather than all messages.
+    pub is_topic: bool,
     pub is_answered: bool,
     /// Whether rows with unknown values are refused one by one, so that there is no need to ask.
     pub is_validated: bool,
@@ -59,6 +64,8 @@ pub(super) struct Column {
     pub doubt: Option<String>,
     /// Whether the doubt is only about leaving rows off a suppression list.
     pub needs_confirmation: bool,
+    /// Whether the heading mentions bounces or spam, whatever else it says.
+    mentions_delivery_failure: bool,
     file: FileKind,
     explained: Vec<(String, Meaning)>,
     samples: Vec<Sample>,
@@ -93,10 +100,13 @@ impl Column {
             channel,
             kind,
             reading: None,
+            partial_reading: None,
+            is_topic: false,
             is_answered: answer.is_some() || !explained.is_empty(),
             is_validated: false,
             doubt: None,
             needs_confirmation: false,
+            mentions_delivery_failure: role.is_none() && delivery_failure(name, file).is_some(),
             file,
             explained,
             samples: Vec::new(),
@@ -106,6 +116,17 @@ impl Column {
 
     pub fn has_any_of(&self, words: &[Meaning]) -> bool {
         words.iter().any(|word| self.counts[*word as usize] > 0)
+    }
+
+    /// Whether the column's cells can affect anyone's consent.
+    pub fn is_applied(&self) -> bool {
+        self.reading.is_some() || self.partial_reading.is_some_and(|reading| reading.is_applied)
+    }
+
+    /// The distinct values seen so far, apart from those that the user has explained.
+    pub fn unexplained_values(&self) -> impl Iterator<Item = &str> {
+        let values = self.samples.iter().map(|sample| sample.text.as_str());
+        values.filter(|text| self.user_given_meaning(text).is_none())
     }
 
     pub fn can_grant_consent(&self) -> bool {
@@ -150,7 +171,7 @@ impl Column {
     }
 
     pub fn observe(&mut self, text: &str, line: u64) {
-        if self.kind == ColumnKind::Unrelated
+        if (self.kind == ColumnKind::Unrelated && !self.mentions_delivery_failure)
             || self.can_skip_classifying(text)
             || self.sample(text).is_some()
         {
@@ -165,6 +186,11 @@ impl Column {
         }
     }
 
+    /// Whether the user or Sojourn's own export says that this is a consent column.
+    fn has_stated_use(&self) -> bool {
+        self.is_topic || self.name == EXPORTED_CONSENT_HEADING
+    }
+
     fn infer_kind(&self) -> Option<ColumnKind> {
         let is_flag = self.has_any_of(&[Meaning::Yes, Meaning::No]);
         let has_other_values = self.has_any_of(&[
@@ -172,11 +198,13 @@ impl Column {
             Meaning::Date,
             Meaning::Commercial,
             Meaning::Cancelled,
+            Meaning::NotAsked,
             Meaning::Mention,
         ]);
 
         match self.kind {
             ColumnKind::Unrelated => None,
+            kind if self.has_stated_use() => Some(kind),
             ColumnKind::Event => self.is_answered.then_some(ColumnKind::Event),
             // Ignore an entirely blank column, because exports include fields that nobody has ever
             // used.
@@ -271,6 +299,13 @@ impl Column {
 
     /// What a cell says; `None` if it is not understood.
     pub fn interpret_cell(&self, text: &str) -> Option<ConsentStatement> {
+        if let Some(partial) = self.partial_reading.filter(|reading| reading.is_applied)
+            && self.user_given_meaning(text).is_none()
+            && let Some(refusal) = partial.refusal(text)
+        {
+            return Some(refusal);
+        }
+
         let Some(reading) = self.reading else {
             return Some(ConsentStatement::Nothing);
         };
@@ -293,6 +328,10 @@ impl Column {
             (ColumnKind::OptOutDetail(_), Meaning::Blank | Meaning::No)
             | (ColumnKind::Event, _) => Nothing,
             (_, Meaning::Subscribed) => Consent,
+            (_, Meaning::NotAsked) if self.has_stated_use() => NoRefusal,
+            (ColumnKind::OptOut(_), Meaning::Manual) if self.file == FileKind::Audience => {
+                Named(Manual)
+            }
             (ColumnKind::OptOutDetail(reason), _) => Flagged(reason),
             (_, Meaning::NeverSubscribed) => NoConsent,
             (ColumnKind::Reason | ColumnKind::Status, Meaning::Manual)
@@ -328,9 +367,12 @@ impl Column {
     }
 
     pub fn unknown_values(&self) -> Vec<String> {
+        let doubtful =
+            self.partial_reading.iter().flat_map(|reading| reading.doubtful_values(self));
         self.unknown_samples()
-            .take(MAX_SAMPLES_PER_MEANING)
             .map(|sample| sample.text.clone())
+            .chain(doubtful)
+            .take(MAX_SAMPLES_PER_MEANING)
             .collect()
     }
 

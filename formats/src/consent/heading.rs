@@ -490,6 +490,96 @@ pub(super) fn classify(heading: &str, file: FileKind) -> (ColumnKind, Channel) {
     (special.unwrap_or_else(|| terms.kind(file)), terms.channel())
 }
 
+/// How to read a column that the user has assigned to a topic. Its heading can be any text, so only
+/// words of refusal matter.
+pub(super) fn topic_kind(heading: &str) -> ColumnKind {
+    use Term::*;
+    if heading.ends_with(" (topic)") {
+        return ColumnKind::OptIn;
+    }
+
+    let terms = HeadingTerms::from_heading(heading);
+    let is_out = terms.has_any(&[Unsubscribe, OptOut]);
+    let is_negated = terms.has_any(&[Not, Deny]);
+    match classify(heading, FileKind::Audience).0 {
+        kind @ (ColumnKind::OptIn | ColumnKind::OptOut(_) | ColumnKind::OptOutDetail(_)) => kind,
+        _ if is_negated || (is_out && terms.has_any(&[OptIn, Subscribed, Allow])) => {
+            ColumnKind::Unclear
+        }
+        _ if is_out => ColumnKind::OptOut(Unsubscribed),
+        // A word after the consent can reverse it, as in "Newsletter consent missing".
+        ColumnKind::Unclear if terms.ends_with(Unknown) => ColumnKind::Unclear,
+        _ => ColumnKind::OptIn,
+    }
+}
+
+/// Whether a text has no words but those that surround a topic's name in a heading.
+pub(super) fn has_only_consent_words(text: &str) -> bool {
+    use Term::*;
+    let terms = HeadingTerms::from_heading(&text.replace("topic", ""));
+    terms.has_only(&[Unsubscribe, OptOut, OptIn, Subscribed, Allow, Email, Subscription, Status])
+}
+
+/// If a heading mentions spam or bounces, returns which, and whether its other words only describe
+/// the report. That is true of `marked_email_as_spam`, but not of `Passed spam check`.
+pub(super) fn delivery_failure(heading: &str, file: FileKind) -> Option<(SuppressionReason, bool)> {
+    use Term::*;
+    const REPORTING_WORDS: &str = "mark marked marks flagged report reported reports reporter filed \
+        complaints as about last latest ever previously hard permanent permanently count als markiert \
+        gemeldet signale comme marcado como";
+
+    let spelled = fold(&snake_case(truncate_heading(heading)))
+        .replace("hard_bounces", "hard_bounce")
+        .replace("abuse", "spam")
+        .replace("junk", "spam");
+    let is_reporting = |word: &str| REPORTING_WORDS.split_whitespace().any(|known| known == word);
+    let others = Vec::from_iter(spelled.split('_').filter(|word| !is_reporting(word)));
+    let terms = HeadingTerms::from_heading(&others.join(" "));
+    let is_about_mail = terms.has_any(&[Email]);
+    if !terms.has_any(&[Spam, Bounce])
+        || terms.has_any(&[Never, Business])
+        || (file == FileKind::Events && !is_about_mail)
+    {
+        return None;
+    }
+
+    // A complaint can be about an order, and a bounce can be temporary.
+    let (reason, is_specific) = if terms.has_any(&[Spam]) {
+        (Complaint, is_about_mail || spelled.contains("spam"))
+    } else {
+        (HardBounce, spelled.contains("hard") || spelled.contains("permanent"))
+    };
+    let is_report =
+        terms.has_only(&[Spam, Bounce, Email, Address, Marketing, Contact, Time, Activity, Status]);
+    Some((reason, is_specific && is_report))
+}
+
+/// What a column of statuses describes.
+pub(super) enum StatusSubject {
+    /// The person's place on a mailing list, as in `subscriber_type`.
+    Subscriber,
+    /// A subscription, which may be a paid one.
+    Subscription,
+    /// The person, as in `Status`.
+    Person,
+}
+
+/// `None` unless the heading names a status of the person or their subscription.
+pub(super) fn status_subject(heading: &str) -> Option<StatusSubject> {
+    use Term::*;
+    let spelled = snake_case(truncate_heading(heading)).replace("type", "status");
+    let terms = HeadingTerms::from_heading(&spelled);
+    if !terms.has_any(&[Status]) || !terms.has_only(&[Status, Subscription, Contact, Email]) {
+        None
+    } else if spelled.contains("subscriber") {
+        Some(StatusSubject::Subscriber)
+    } else if terms.has_any(&[Subscription]) {
+        Some(StatusSubject::Subscription)
+    } else {
+        Some(StatusSubject::Person)
+    }
+}
+
 /// Whether a heading alone suggests a consent column.
 pub(crate) fn suggests_consent(heading: &str) -> bool {
     matches!(

@@ -315,7 +315,7 @@ impl FileConsent {
 
 impl FileState {
     fn has_consent(&self) -> bool {
-        self.reader.columns.iter().any(|column| column.reading.is_some())
+        self.reader.columns.iter().any(Column::is_applied)
     }
 
     /// Puts a row's cells in the order of the reader's columns, and observes them if this pass does

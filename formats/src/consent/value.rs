@@ -23,6 +23,8 @@ pub(super) enum Meaning {
     Subscribed,
     /// Means subscribed in a consent column, but is common elsewhere too.
     Active,
+    /// In Sojourn's own export, someone who can be contacted. Elsewhere it may mean no consent.
+    NotAsked,
     NeverSubscribed,
     /// Means no consent in a consent column, but is common elsewhere too.
     Pending,
@@ -73,6 +75,7 @@ const VOCABULARY: &[(Meaning, &str)] = &[
     (Meaning::Bounced, "bounce bounced hardbounce hardbounced cleaned invalid invalidemail undeliverable unzustellbar bereinigt \
         nettoye rebotado"),
     (Meaning::Complained, "complaint complained spam spamreport spamcomplaint markedasspam junk abuse"),
+    (Meaning::NotAsked, "notasked"),
     (Meaning::Manual, "manual manualsuppression"),
     (Meaning::Commercial, "paid unpaid refunded shipped fulfilled cleared trial trialing intrial pastdue overdue \
         churned expired incomplete nonrenewing free"),

@@ -68,13 +68,22 @@ pub(crate) struct ListFile {
     pub encoding: Option<&'static Encoding>,
     /// The most bytes of text, after unpacking and decoding.
     pub text_bytes: Option<u64>,
+    /// Headings that the user has named, which identify the header row.
+    pub known_headings: Vec<String>,
     /// The fields of all JSON records.
     fields: OnceLock<Vec<String>>,
 }
 
 impl ListFile {
     fn new(source: SeekableSource, options: UnpackOptions) -> ListFile {
-        ListFile { source, options, encoding: None, text_bytes: None, fields: OnceLock::new() }
+        ListFile {
+            source,
+            options,
+            encoding: None,
+            text_bytes: None,
+            known_headings: Vec::new(),
+            fields: OnceLock::new(),
+        }
     }
 
     /// A local file. A pipe, or the standard input for `-`, is copied to a temporary file.

@@ -108,12 +108,21 @@ pub fn split_items(text: &str) -> Vec<String> {
     {
         return items_of(&list);
     }
+    split_items_at(text, is_separator, &['"'])
+}
 
+/// Splits text at the characters that `ends_item` accepts, except inside an item that is wholly in
+/// one of these `quotes`.
+pub fn split_items_at(
+    text: &str,
+    ends_item: impl Fn(char) -> bool,
+    quotes: &[char],
+) -> Vec<String> {
     let mut items = Vec::new();
     let mut rest = text.trim();
     while !rest.is_empty() {
-        let (item, after) = take_quoted_item(rest).unwrap_or_else(|| {
-            let (item, after) = rest.split_once(is_separator).unwrap_or((rest, ""));
+        let (item, after) = take_quoted_item(rest, quotes).unwrap_or_else(|| {
+            let (item, after) = rest.split_once(&ends_item).unwrap_or((rest, ""));
             (item.to_owned(), after)
         });
         items.push(item);
@@ -136,18 +145,23 @@ fn is_separator(c: char) -> bool {
     matches!(c, ',' | ';' | '|' | '\n' | '\r')
 }
 
-/// The first item and the text after it, if the whole item is in quotes.
-fn take_quoted_item(text: &str) -> Option<(String, &str)> {
-    let (first, mut rest) = text.strip_prefix('"')?.split_once('"')?;
-    let mut item = first.to_owned();
-    while let Some(after_doubled_quote) = rest.strip_prefix('"') {
-        let (part, after) = after_doubled_quote.split_once('"')?;
-        item.push('"');
-        item.push_str(part);
-        rest = after;
+/// The first item and the text after its separator, if the whole item is in quotes.
+fn take_quoted_item<'a>(text: &'a str, quotes: &[char]) -> Option<(String, &'a str)> {
+    let mut chars = text.chars();
+    let quote = chars.next().filter(|first| quotes.contains(first))?;
+    let mut item = String::new();
+    loop {
+        match chars.next()? {
+            c if (c == quote || c == '\\') && chars.as_str().starts_with(quote) => {
+                item.extend(chars.next());
+            }
+            c if c == quote => break,
+            c => item.push(c),
+        }
     }
-    let rest = rest.trim_start_matches(' ');
-    (rest.is_empty() || rest.starts_with(is_separator)).then_some((item, rest))
+
+    let mut after = chars.as_str().trim_start_matches(' ').chars();
+    after.next().is_none_or(is_separator).then_some((item, after.as_str()))
 }
 
 fn without_blanks(items: impl IntoIterator<Item = String>) -> Vec<String> {

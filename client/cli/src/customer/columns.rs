@@ -6,14 +6,15 @@ use crate::table::{Align, Table};
 use serde_json::{Value, json};
 use sojourn_proto::v1::{self, ColumnFormat, ColumnRole};
 
-const COLUMN_ROLE_NAMES: [(&str, ColumnRole); 5] = [
+const COLUMN_ROLE_NAMES: [(&str, ColumnRole); 6] = [
     ("key", ColumnRole::Key),
     ("identifier", ColumnRole::Identifier),
     ("attribute", ColumnRole::Attribute),
     ("data", ColumnRole::Data),
+    ("topic", ColumnRole::Topic),
     ("ignore", ColumnRole::Unspecified),
 ];
-const COLUMN_FORMAT_NAMES: [(&str, ColumnFormat); 7] = [
+const COLUMN_FORMAT_NAMES: [(&str, ColumnFormat); 9] = [
     ("text", ColumnFormat::Unspecified),
     ("number", ColumnFormat::Number),
     ("boolean", ColumnFormat::Boolean),
@@ -21,7 +22,23 @@ const COLUMN_FORMAT_NAMES: [(&str, ColumnFormat); 7] = [
     ("time", ColumnFormat::Time),
     ("day-first", ColumnFormat::TimeDayFirst),
     ("month-first", ColumnFormat::TimeMonthFirst),
+    ("list", ColumnFormat::List),
+    ("list-replace", ColumnFormat::ListReplace),
 ];
+
+/// The headings that `--column` flags name.
+pub(super) fn headings(flags: &[String]) -> Vec<String> {
+    flags.iter().filter_map(|text| Some(text.rsplit_once('=')?.0.to_owned())).collect()
+}
+
+pub(super) fn has_lists_or_topics(columns: &[v1::AudienceColumn]) -> bool {
+    columns.iter().any(|column| match column.role() {
+        ColumnRole::Attribute | ColumnRole::Data => {
+            matches!(column.format(), ColumnFormat::List | ColumnFormat::ListReplace)
+        }
+        role => role == ColumnRole::Topic,
+    })
+}
 
 pub(super) fn apply_column_flags(
     columns: &mut [v1::AudienceColumn],
@@ -42,8 +59,8 @@ pub(super) fn columns_table(
         let example = column.samples.first().cloned().unwrap_or_default();
         let used = match (is_consent(column, consent), column.role()) {
             (true, ColumnRole::Unspecified) => "consent".to_owned(),
+            (false, _) | (_, ColumnRole::Topic) => role_text(column),
             (true, _) => format!("{}, and consent", role_text(column)),
-            (false, _) => role_text(column),
         };
         table.row([column.heading.clone(), used, example]);
     }
@@ -99,6 +116,7 @@ fn role_text(column: &v1::AudienceColumn) -> String {
     let format = format.map_or("", |f| f.0);
     match column.role() {
         ColumnRole::Unspecified => role.to_owned(),
+        ColumnRole::Topic => format!("{role}:{}", column.name),
         ColumnRole::Key | ColumnRole::Identifier if column.format() != ColumnFormat::Number => {
             format!("{role}:{}", column.name)
         }

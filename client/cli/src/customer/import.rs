@@ -40,10 +40,13 @@ pub struct ImportArgs {
     file: PathBuf,
     /// Override the proposed use of a column, as HEADING=ROLE[:NAME[:FORMAT]]
     ///
-    /// ROLE is key, identifier, attribute or ignore. FORMAT is text, number, boolean, date, time,
-    /// day-first or month-first.
+    /// ROLE is key, identifier, attribute, topic or ignore. FORMAT is text, number, boolean, date,
+    /// time, day-first, month-first, list (adds items) or list-replace.
     #[arg(long, value_name = "USE")]
     column: Vec<String>,
+    /// Add this tag to everyone in the file; repeat it for several tags
+    #[arg(long, value_name = "TAG")]
+    tag: Vec<String>,
     #[command(flatten)]
     consent: ConsentArgs,
     /// Whether dates such as 05/06/1990 start with the day or the month [default: detected]
@@ -147,15 +150,27 @@ async fn open_customer_file(
     options.encoding = args.encoding.clone().unwrap_or_default();
     options.sheet.clone_from(&args.sheet);
     options.consent = args.consent.answers()?;
+    options.headings = columns::headings(&args.column);
+    options.tags.clone_from(&args.tag);
+    options.topics = names.topics.into_iter().collect();
 
     let progress =
         Progress::new(output.terminal() && !output.json(), "reading", None, Arc::default());
     let file = AudienceFile::open(&args.file, options);
     progress.finish();
-    let file = file.map_err(|why| CliError::failure(format!("{path} cannot be read: {why}")))?;
+    let unreadable = |why: String| CliError::failure(format!("{path} cannot be read: {why}"));
+    let mut file = file.map_err(unreadable)?;
 
     let mut columns = file.propose(&hints);
     columns::apply_column_flags(&mut columns, &args.column)?;
+    if !args.tag.is_empty() || columns::has_lists_or_topics(&columns) {
+        client
+            .require_feature(Feature::ListOptions, "import lists, tags or topics")
+            .await
+            .map_err(CliError::from_query)?;
+    }
+    file.read_topics(&columns).map_err(unreadable)?;
+
     let consent = file.consent_columns();
     output.talk(columns::columns_table(&columns, &consent));
     for note in file.notes(&columns, &hints) {

@@ -8,6 +8,7 @@ use sojourn_formats::{
     AudienceChannels, AudienceFile, ColumnHints, ConsentAnswers, ListOptions, read_until,
 };
 use sojourn_journey::data::signal::IMPORTED;
+use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compiled::{Body, CompiledJourney, FactPath};
 use sojourn_journey::language::expr::Expression;
 use sojourn_journey::language::seen::is_built_in;
@@ -24,7 +25,7 @@ use tonic::Status;
 pub(super) async fn read(
     api: &ApiContext,
     call: &CallContext,
-    request: v1::ReadAudienceRequest,
+    mut request: v1::ReadAudienceRequest,
 ) -> Result<v1::ReadAudienceResponse, Status> {
     let space = validate_workspace(&request.workspace)?;
     if request.file.len() > limits::MAX_AUDIENCE_FILE_BYTES {
@@ -45,6 +46,9 @@ pub(super) async fn read(
     let channels =
         journey.as_ref().map(|journey| super::channels::used_by_journey(api, space, journey));
 
+    let topics = importable_topics(api, space);
+    request.propose_lists_and_topics &= api.require_feature(Feature::ListOptions).is_ok();
+
     let turn = tokio::time::timeout_at(call.until, api.trials.clone().acquire_owned()).await;
     let Ok(Ok(turn)) = turn else {
         let retry_after = Duration::from_secs(1);
@@ -53,7 +57,7 @@ pub(super) async fn read(
     let until = call.for_upload().until.into_std();
     run_blocking_read(move || {
         let _turn = turn;
-        let read = || read_page(request, &hints, channels.unwrap_or_default());
+        let read = || read_page(request, &hints, channels.unwrap_or_default(), topics);
         read_until(until, read).map_err(|timeout| Status::deadline_exceeded(timeout.to_string()))?
     })
     .await
@@ -63,6 +67,7 @@ fn read_page(
     request: v1::ReadAudienceRequest,
     hints: &ColumnHints,
     channels: AudienceChannels,
+    topics: BTreeMap<String, String>,
 ) -> Result<v1::ReadAudienceResponse, Status> {
     let answers = ConsentAnswers::parse(&request.consent)
         .map_err(|why| errors::invalid_field("consent", why))?;
@@ -73,7 +78,11 @@ fn read_page(
     options.name = request.file_name;
     options.encoding = request.encoding;
     options.sheet = Some(request.sheet).filter(|sheet| !sheet.is_empty());
-    let file = AudienceFile::from_upload(request.file, options)
+    options.headings = request.headings;
+    options.tags = request.tags;
+    options.topics.clone_from(&topics);
+    options.propose_lists_and_topics = request.propose_lists_and_topics;
+    let mut file = AudienceFile::from_upload(request.file, options)
         .map_err(|why| errors::invalid_field("file", why))?;
 
     let columns = if request.columns.is_empty() {
@@ -81,7 +90,10 @@ fn read_page(
     } else {
         file.describe(request.columns).map_err(|why| errors::invalid_field("columns", why))?
     };
+    file.read_topics(&columns).map_err(|why| errors::invalid_field("file", why))?;
+
     let mut response = v1::ReadAudienceResponse {
+        topics: topics.into_iter().collect(),
         total: file.row_count() as u32,
         notes: file.notes(&columns, hints),
         consent_columns: file.consent_columns(),
@@ -92,7 +104,7 @@ fn read_page(
     let mut bytes = 0;
     let mut index = 0;
     let read = file.each_row(&columns, &request.time_zone, |row| {
-        response.rejected += u32::from(!row.error.is_empty());
+        response.rejected += u32::from(!row.error.is_empty() && !row.combined);
         let is_full = bytes >= limits::MAX_PAGE_BYTES
             || (request.page_size > 0 && response.rows.len() >= request.page_size as usize);
         if index >= request.offset && !is_full {
@@ -104,6 +116,12 @@ fn read_page(
     response.problem = read.err().unwrap_or_default();
     response.columns = columns;
     Ok(response)
+}
+
+/// The titles of the topics that a column can be read as, by name.
+pub(super) fn importable_topics(api: &ApiContext, space: &str) -> BTreeMap<String, String> {
+    let policy = api.actions.contacts.policy(&api.actions, space).unwrap_or_default();
+    policy.topics().iter().map(|topic| (topic.topic.clone(), topic.title(""))).collect()
 }
 
 /// An import is often a workspace's first data, so the names that it links count even if no signal

@@ -22,17 +22,50 @@ pub(super) struct CustomerImportSummary {
     new: u64,
     changed: u64,
     unchanged: u64,
+    /// Rows whose list items and topics were added to the same person's first row.
+    combined: u64,
     pub rejected: ProblemRows,
     warnings: ProblemRows,
     unsubscribed: u64,
     suppressed: u64,
     stay_unsubscribed: u64,
+    topics: BTreeMap<String, TopicCounts>,
+    /// For each list attribute, the number of customers who lose items because a row replaces it.
+    losing_items: BTreeMap<String, u64>,
     /// For each journey, the number of entries that imported dates schedule, and the time of the
     /// earliest.
     date_entries: BTreeMap<String, (u64, i64)>,
     running_journeys: BTreeMap<String, u64>,
     /// Receives every rejected row.
     writer: Option<TableWriter<File>>,
+}
+
+/// The numbers of customers whose rows affect one topic.
+#[derive(Default, serde::Serialize)]
+struct TopicCounts {
+    subscribed: u64,
+    unsubscribed: u64,
+    stay_unsubscribed: u64,
+}
+
+impl TopicCounts {
+    fn text(&self, is_preview: bool) -> String {
+        let [subscribed, unsubscribed] = if is_preview {
+            ["to subscribe", "to unsubscribe"]
+        } else {
+            ["subscribed", "unsubscribed"]
+        };
+        let counts = [
+            (self.subscribed, subscribed),
+            (self.unsubscribed, unsubscribed),
+            (
+                self.stay_unsubscribed,
+                "still unsubscribed, because an import never lifts an opt-out",
+            ),
+        ];
+        let shown = counts.into_iter().filter(|(number, _)| *number > 0);
+        Vec::from_iter(shown.map(|(number, label)| format!("{} {label}", count(number)))).join(", ")
+    }
 }
 
 /// A count of rows that were rejected or have a warning, with the first few. Each row's message is
@@ -111,7 +144,15 @@ impl CustomerImportSummary {
         for journey in result.running_journeys {
             *self.running_journeys.entry(journey).or_default() += 1;
         }
+        for list in result.lost_items {
+            *self.losing_items.entry(list.attribute).or_default() += 1;
+        }
+        self.count_topics(result.topics.unwrap_or_default());
 
+        if row.combined {
+            self.combined += 1;
+            return Ok(());
+        }
         match status {
             ImportStatus::New => self.new += 1,
             ImportStatus::Changed => self.changed += 1,
@@ -133,6 +174,18 @@ impl CustomerImportSummary {
         Ok(())
     }
 
+    fn count_topics(&mut self, changes: v1::ImportedTopicChanges) {
+        for topic in changes.subscribed {
+            self.topics.entry(topic).or_default().subscribed += 1;
+        }
+        for topic in changes.unsubscribed {
+            self.topics.entry(topic).or_default().unsubscribed += 1;
+        }
+        for topic in changes.stay_unsubscribed {
+            self.topics.entry(topic).or_default().stay_unsubscribed += 1;
+        }
+    }
+
     pub fn finish(mut self) -> Result<CustomerImportSummary, CliError> {
         self.writer.take().map(TableWriter::finish).transpose().map_err(write_error)?;
         Ok(self)
@@ -140,6 +193,7 @@ impl CustomerImportSummary {
 
     pub fn has_changes(&self) -> bool {
         self.new + self.changed + self.unsubscribed + self.suppressed > 0
+            || self.topics.values().any(|topic| topic.unsubscribed > 0)
     }
 
     pub fn text(&self, is_preview: bool) -> String {
@@ -155,6 +209,7 @@ impl CustomerImportSummary {
             "{title}: {new} new, {changed} changed, {unchanged} unchanged, {rejected} rejected"
         )];
         for (label, number) in [
+            ("rows combined with the same person's first row", self.combined),
             (unsubscribed, self.unsubscribed),
             (suppressed, self.suppressed),
             (
@@ -165,6 +220,15 @@ impl CustomerImportSummary {
             lines.extend((number > 0).then(|| format!("{label}: {}", count(number))));
         }
 
+        for (topic, counts) in &self.topics {
+            lines.push(format!("topic {topic}: {}", counts.text(is_preview)));
+        }
+        for (attribute, number) in &self.losing_items {
+            lines.push(format!(
+                "customers losing items of {attribute}, which the file replaces: {}",
+                count(*number)
+            ));
+        }
         for (journey, (number, first)) in &self.date_entries {
             lines.push(format!(
                 "date entries {armed} for journey {journey}: {}, the first at {}",
@@ -201,6 +265,9 @@ impl CustomerImportSummary {
             "unsubscribed": self.unsubscribed,
             "suppressed": self.suppressed,
             "stay_unsubscribed": self.stay_unsubscribed,
+            "combined": self.combined,
+            "topics": self.topics,
+            "losing_items": self.losing_items,
             "date_entries": Value::from_iter(dates),
             "running_journeys": self.running_journeys,
         })

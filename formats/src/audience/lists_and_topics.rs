@@ -1,0 +1,98 @@
+//! The list items and topic answers of one person. Unlike other values, they add up across the
+//! person's rows.
+
+use crate::values::json_string;
+use serde_json::Value;
+use sojourn_journey::data::list::{TAGS_ATTRIBUTE, item_key};
+use sojourn_proto::v1::{
+    self, AudienceColumn, ColumnFormat, ColumnRole, ImportedAnswer, ImportedListItems,
+    ImportedTopic,
+};
+use std::collections::{BTreeMap, HashSet};
+
+/// What happens to the items of a list.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum ListUse {
+    AddToAttribute,
+    ReplaceAttribute,
+    SignalData,
+}
+
+impl ListUse {
+    /// `None` if the column is not read as a list.
+    pub fn of(column: &AudienceColumn) -> Option<ListUse> {
+        match (column.role(), column.format()) {
+            (ColumnRole::Attribute, ColumnFormat::List) => Some(ListUse::AddToAttribute),
+            (ColumnRole::Attribute, ColumnFormat::ListReplace) => Some(ListUse::ReplaceAttribute),
+            (ColumnRole::Data, ColumnFormat::List | ColumnFormat::ListReplace) => {
+                Some(ListUse::SignalData)
+            }
+            _ => None,
+        }
+    }
+}
+
+#[derive(Default)]
+pub(super) struct ListsAndTopics {
+    lists: BTreeMap<(ListUse, String), Vec<String>>,
+    topics: BTreeMap<String, ImportedAnswer>,
+}
+
+impl ListsAndTopics {
+    pub fn add_items(&mut self, usage: ListUse, name: &str, items: Vec<String>) {
+        self.lists.entry((usage, name.to_owned())).or_default().extend(items);
+    }
+
+    /// Adds tags, as part of the replacement if the row replaces the person's tags.
+    pub fn add_tags(&mut self, tags: Vec<String>) {
+        match self.lists.get_mut(&(ListUse::ReplaceAttribute, TAGS_ATTRIBUTE.to_owned())) {
+            Some(replacement) => replacement.extend(tags),
+            None => self.add_items(ListUse::AddToAttribute, TAGS_ATTRIBUTE, tags),
+        }
+    }
+
+    /// Adds an answer. No outweighs pending, which outweighs yes, which outweighs a blank.
+    pub fn add_answer(&mut self, topic: &str, answer: ImportedAnswer) {
+        let known = self.topics.entry(topic.to_owned()).or_insert(answer);
+        *known = answer.max(*known);
+    }
+
+    pub fn absorb(&mut self, other: ListsAndTopics) {
+        for ((usage, name), items) in other.lists {
+            self.add_items(usage, &name, items);
+        }
+        for (topic, answer) in other.topics {
+            self.add_answer(&topic, answer);
+        }
+    }
+
+    pub fn write_to(self, member: &mut v1::AudienceMember) {
+        for ((usage, name), mut items) in self.lists {
+            let mut seen = HashSet::new();
+            items.retain(|item| seen.insert(item_key(item)));
+            match usage {
+                ListUse::AddToAttribute if items.is_empty() => {}
+                ListUse::AddToAttribute => {
+                    member.lists.push(ImportedListItems { attribute: name, items });
+                }
+                ListUse::ReplaceAttribute => {
+                    member.attributes = with_array(&member.attributes, &name, items).into();
+                }
+                ListUse::SignalData => member.data = with_array(&member.data, &name, items).into(),
+            }
+        }
+
+        let topics = self.topics.into_iter();
+        member.topics =
+            topics.map(|(topic, answer)| ImportedTopic { topic, answer: answer.into() }).collect();
+    }
+}
+
+/// Appends a field to a JSON object without parsing it, so that its numbers keep their digits.
+fn with_array(object: &[u8], name: &str, items: Vec<String>) -> String {
+    let field = format!("{}:{}", json_string(name), Value::from(items));
+    match String::from_utf8_lossy(object).strip_suffix('}') {
+        Some(start) => format!("{start},{field}}}"),
+        None => format!("{{{field}}}"),
+    }
+}

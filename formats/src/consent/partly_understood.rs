@@ -1,0 +1,136 @@
+//! Finds refusals in columns whose heading or values are only partly understood.
+//!
+//! Such a column gives no consent and raises no question, so it cannot stop a script. Its refusals
+//! apply if the column is recognisably about a mailing list. Either way, the user gets a note.
+
+use super::column::{Column, ConsentStatement};
+use super::heading::{ColumnKind, StatusSubject, delivery_failure, status_subject};
+use super::value::Meaning;
+use super::{FileKind, answer_as_flag};
+use crate::values::{excerpt_for_error, fold, squash};
+use sojourn_proto::v1::SuppressionReason::{self, Complaint, Unsubscribed};
+
+/// Statuses of a sign-up that has not been confirmed.
+#[rustfmt::skip]
+const UNCONFIRMED_STATUSES: [&str; 6] = [
+    "unactivated", "notactivated", "unconfirmed", "notconfirmed", "pendingconfirmation", "awaitingconfirmation",
+];
+/// The statuses that mailing lists give their subscribers.
+const SUBSCRIBER_STATUSES: [&str; 3] = ["active", "regular", "subscribed"];
+const MAX_VALUES_IN_NOTE: usize = 5;
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct PartialReading {
+    content: ColumnContent,
+    /// Whether the refusals apply, rather than only being pointed out.
+    pub is_applied: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum ColumnContent {
+    /// Flags, dates or counts of bounces or complaints.
+    DeliveryFailures(SuppressionReason),
+    /// People's statuses. Next to those of a paid plan, "cancelled" is about that plan.
+    Statuses { has_paid_plans: bool },
+}
+
+impl PartialReading {
+    /// Examines a column whose values have all been observed.
+    pub fn detect(column: &Column, file: FileKind) -> Option<PartialReading> {
+        if !matches!(column.reading, None | Some(ColumnKind::Labels)) {
+            return None;
+        }
+        let reading = match delivery_failure(&column.name, file) {
+            Some((reason, is_applied)) => {
+                PartialReading { content: ColumnContent::DeliveryFailures(reason), is_applied }
+            }
+            None if file == FileKind::Audience => PartialReading::of_statuses(column)?,
+            None => return None,
+        };
+        column.unexplained_values().any(|value| reading.refusal(value).is_some()).then_some(reading)
+    }
+
+    fn of_statuses(column: &Column) -> Option<PartialReading> {
+        let has_status = |statuses: &[&str]| {
+            column.unexplained_values().any(|value| statuses.contains(&squash(value).as_str()))
+        };
+        let has_paid_plans = column.has_any_of(&[Meaning::Commercial]);
+        let has_subscribers = has_status(&SUBSCRIBER_STATUSES);
+        let has_cancellations = column.has_any_of(&[Meaning::Cancelled]) && !has_paid_plans;
+        let is_mailing_list = column.has_any_of(&[Meaning::Unsubscribed])
+            || (has_subscribers && has_status(&UNCONFIRMED_STATUSES));
+
+        let is_applied = match status_subject(&column.name)? {
+            StatusSubject::Subscriber => true,
+            StatusSubject::Person => is_mailing_list || (has_subscribers && has_cancellations),
+            StatusSubject::Subscription => is_mailing_list,
+        };
+        let content = ColumnContent::Statuses { has_paid_plans };
+        (is_applied || !has_paid_plans).then_some(PartialReading { content, is_applied })
+    }
+
+    /// The refusal in a cell, if it has one.
+    pub fn refusal(self, cell: &str) -> Option<ConsentStatement> {
+        let meaning = Meaning::classify(cell);
+        match self.content {
+            ColumnContent::DeliveryFailures(reason) => {
+                let has_failed = matches!(meaning, Meaning::Yes | Meaning::Date)
+                    || cell.parse::<u32>().is_ok_and(|count| count > 0);
+                has_failed.then_some(ConsentStatement::Flagged(reason))
+            }
+            ColumnContent::Statuses { has_paid_plans } => {
+                match (meaning, squash(&fold(cell)).as_str()) {
+                    (Meaning::Cancelled, _) if has_paid_plans => None,
+                    (Meaning::Cancelled | Meaning::Refused, _) | (_, "removed" | "spammy") => {
+                        Some(ConsentStatement::Flagged(Unsubscribed))
+                    }
+                    (_, status)
+                        if meaning == Meaning::Pending
+                            || UNCONFIRMED_STATUSES.contains(&status) =>
+                    {
+                        Some(ConsentStatement::Pending)
+                    }
+                    _ => meaning.suppression_reason().map(ConsentStatement::Named),
+                }
+            }
+        }
+    }
+
+    /// Says how the column is read, and how to change that.
+    pub fn note(self, column: &Column) -> Option<String> {
+        let name = &column.name;
+        let refusals = column.unexplained_values().filter(|value| self.refusal(value).is_some());
+        let refusals = Vec::from_iter(refusals.take(MAX_VALUES_IN_NOTE));
+        let first = refusals.first()?;
+        let values = Vec::from_iter(refusals.iter().copied().map(excerpt_for_error)).join(" or ");
+
+        let (meaning, answer) = match self.content {
+            ColumnContent::DeliveryFailures(Complaint) => ("a spam complaint", "complained"),
+            ColumnContent::DeliveryFailures(_) => ("a bounce", "bounced"),
+            ColumnContent::Statuses { .. } => ("a lack of consent", "unsubscribed"),
+        };
+        Some(if self.is_applied {
+            format!(
+                "in column {name:?}, {values} is read as {meaning}, so those people get no email; if the column means \
+                 something else, add {}",
+                answer_as_flag(&format!("{name}=ignore"))
+            )
+        } else {
+            format!(
+                "in column {name:?}, {values} is not read as {meaning}; if those people must get no email, add {} for \
+                 each such value",
+                answer_as_flag(&format!("{name}:{first}={answer}"))
+            )
+        })
+    }
+
+    /// The values that sound like refusals, but do not apply unless the user says so.
+    pub fn doubtful_values(self, column: &Column) -> Vec<String> {
+        column
+            .unexplained_values()
+            .filter(|value| !self.is_applied && self.refusal(value).is_some())
+            .take(MAX_VALUES_IN_NOTE)
+            .map(str::to_owned)
+            .collect()
+    }
+}
