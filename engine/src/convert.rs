@@ -4,6 +4,7 @@
 pub(crate) mod activity;
 pub mod api;
 mod archive;
+pub mod consent;
 mod entries;
 pub mod event;
 mod fate;

@@ -13,6 +13,7 @@ pub use sojourn_journey::customers::turn::ExecutionKey;
 
 use crate::convert::signal::{ValidatedSignal, Violation, validate_signal};
 use crate::linking::{Answer, Routing};
+use sojourn_journey::customers::contact::statement::ConsentStatement;
 use sojourn_journey::customers::turn::{self, SignalDelivery};
 use sojourn_journey::data::identifier::{ExecutionId, Origin};
 use sojourn_journey::data::signal::{Identifier, Signal};
@@ -90,6 +91,8 @@ pub enum CustomerInput {
         content: u64,
         /// Set by the receiving node if the workspace links the signal's identifiers.
         routing: Option<Box<Routing>>,
+        /// The parsed form of `sent.consent`.
+        consent: Option<Box<ConsentStatement>>,
     },
     /// An operator's command.
     Command {
@@ -160,7 +163,7 @@ impl CustomerInput {
         workspace: &str,
         signal: v1::Signal,
     ) -> Result<(CustomerKey, CustomerInput), Vec<Violation>> {
-        let ValidatedSignal { signal, sent, content } = validate_signal(signal)?;
+        let ValidatedSignal { signal, sent, content, consent } = validate_signal(signal)?;
         let Some(key) = signal.identifiers.first().cloned() else {
             return Err(vec![Violation {
                 field: "signal.identifiers".into(),
@@ -173,6 +176,7 @@ impl CustomerInput {
             sent: Box::new(sent),
             content,
             routing: None,
+            consent,
         };
         Ok((CustomerKey::new(workspace, key), input))
     }
@@ -180,11 +184,12 @@ impl CustomerInput {
     /// Converts the input for the journey rules. Returns `None` for record steps and housekeeping.
     pub fn to_turn_input(&self) -> Option<turn::TurnInput<'_>> {
         Some(match self {
-            CustomerInput::Signal { signal, sent, routing, .. } => match sent.history() {
+            CustomerInput::Signal { signal, sent, routing, consent, .. } => match sent.history() {
                 v1::History::End => turn::TurnInput::EndHistory,
                 v1::History::Wake => turn::TurnInput::Wake,
                 _ => turn::TurnInput::Signal(SignalDelivery {
                     conflicts: routing.as_ref().map(|routing| &routing.conflicts[..]),
+                    consent: consent.as_deref(),
                     ..SignalDelivery::unrestricted(signal)
                 }),
             },

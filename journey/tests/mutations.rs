@@ -68,6 +68,7 @@ fn customer() -> Customer {
         attributes: BTreeMap::new(),
         runs: vec![],
         forgotten: 0,
+        consent: None,
         broadcasts: None,
         links: Default::default(),
         assignments: Default::default(),

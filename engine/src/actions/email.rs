@@ -23,6 +23,7 @@ pub use relay::{PASSWORD_SECRET, Password, Relay, RelayConfig, Relays, is_host_n
 
 use super::attempt::{ActionContext, Attempt, retry_or_give_up};
 use super::backoff::Backoff;
+use super::gate::request::RequestAttempt;
 use super::gate::{self, RecipientKind, Refusal};
 use super::signal;
 use crate::catalog::TextKind;
@@ -32,7 +33,7 @@ use crate::messages::delivery::Delivery;
 use crate::messages::{OTHER_RECIPIENT_CLASS, SENT_SIGNAL};
 use compose::EmailAction;
 use lettre::Message;
-use links::LinkBuilder;
+use links::{LinkBuilder, LinkedSignUp};
 use reply::SmtpFault;
 use smtp::SendError;
 use sojourn_journey::customers::contact::class::MessageClass;
@@ -191,7 +192,13 @@ async fn deliver(
             Some(_) => gate::admit(context, attempt).await?,
             None => gate::admit_provisionally(context, attempt).await?,
         };
-        compose(context, attempt, relay, action, audience)
+        let request = RequestAttempt::of(context, attempt);
+        let sign_up = request.as_ref().map(|request| &request.sign_up);
+        let message = compose(context, attempt, relay, action, audience, sign_up)?;
+        if let Some(request) = &request {
+            Box::pin(request.claim(&message.email)).await?;
+        }
+        Ok::<_, AttemptResult>(message)
     };
     if let Some(inbox) = relay.inbox() {
         return Ok(prepare.await.map(|message| {
@@ -236,6 +243,7 @@ fn compose(
     relay: &Relay,
     mut action: EmailAction,
     audience: RecipientKind,
+    sign_up: Option<&LinkedSignUp>,
 ) -> Result<ComposedEmail, AttemptResult> {
     let templates = context.templates(&attempt.customer.workspace);
     let known = attempt.snapshot();
@@ -268,7 +276,8 @@ fn compose(
             url,
             cluster_key,
             tracking: relay.is_tracking_enabled() && reader != EmailReader::Other,
-            link: links::link_for_attempt(attempt, reader, signal_data(attempt)),
+            link: links::link_for_attempt(attempt, reader, signal_data(attempt))
+                .with_sign_up(sign_up),
         }),
     };
 

@@ -7,6 +7,7 @@
 //! this node has just lost the shard. Reviews make the same checks through [`Forecast`].
 
 mod forecast;
+pub(super) mod request;
 
 pub(crate) use forecast::email_address;
 pub use forecast::{Forecast, Prediction, Refusal};
@@ -120,6 +121,7 @@ pub fn screen_pending_action(
                 || recipients::declared_recipient(view, workspace, action).is_some()
         },
         is_swept: &|| is_swept(catalog.audiences.fingerprint()),
+        template_text: &|name| request::template_text(context, workspace, name),
         now: clock::wall(),
         resumed,
     };
@@ -253,7 +255,7 @@ async fn admit_with(
     if audience == RecipientKind::System {
         return Ok(audience);
     }
-    let limited = matches!(audience, RecipientKind::Customer | RecipientKind::Record);
+    let limited = audience.is_limited();
     // Reading history is the slow part, so it comes before the checks that must be fresh.
     let sent = if limited {
         context.contacts.earlier_messages(context, attempt).await.map_err(|why| postpone(&why))?

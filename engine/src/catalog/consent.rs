@@ -1,10 +1,13 @@
 //! Finds the entries of the suppression list that apply to an address or a customer.
 
+mod evidence;
 mod inherited;
 mod lookup;
 
+pub use evidence::add_topic_evidence;
+pub(super) use evidence::listed_evidence;
 pub use inherited::{InheritedOptOuts, outlasts_erasure};
-pub use lookup::{ConsentObjection, ConsentQuery};
+pub use lookup::{ConsentObjection, ConsentQuery, refused_at};
 
 use super::CatalogState;
 use super::address::dialling::{self, Country};
@@ -157,7 +160,7 @@ mod tests {
     use super::*;
     use sojourn_journey::data::signal::Identifier;
     use sojourn_proto::stored::SuppressionChange;
-    use sojourn_proto::v1::CustomerConsent;
+    use sojourn_proto::v1::{ConsentState, CustomerConsent};
 
     #[test]
     fn consent_overrides_older_opt_outs_but_not_bounces() {
@@ -200,11 +203,14 @@ mod tests {
             (Some(3), Some(6), None),
             (Some(7), Some(6), Some(7)),
         ] {
+            let state =
+                unsubscribed_at.map_or(ConsentState::Subscribed, |_| ConsentState::OptedOut);
             let expected = CustomerConsent {
-                phone_only: false,
+                state: state.into(),
                 unsubscribed_at,
                 resubscribed_at,
                 blocks: vec![entry(SuppressionReason::HardBounce)],
+                ..CustomerConsent::default()
             };
             assert_eq!(
                 catalog.describe_consent("shop", &customer(opt_out, resubscribed_at)),
@@ -213,7 +219,7 @@ mod tests {
         }
         assert_eq!(
             catalog.describe_consent("other", &customer(None, None)),
-            CustomerConsent::default()
+            CustomerConsent { state: ConsentState::NotAsked.into(), ..CustomerConsent::default() }
         );
     }
 }

@@ -6,14 +6,14 @@
 //! lists them.
 
 use super::CatalogState;
-use super::consent::addresses_of;
+use super::consent::{addresses_of, listed_evidence};
 use crate::convert::value::identifier_to_proto;
 use crate::erasure::{RecordId, hashed_address};
 use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::customers::contact::ContactPolicy;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
-use sojourn_proto::v1::{GetTopicsRequest, Suppression, TopicChoice};
+use sojourn_proto::v1::{ConsentState, GetTopicsRequest, Suppression, TopicChoice};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The reason code for a customer's opt-out from the entry's topic, which overrides
@@ -94,36 +94,43 @@ impl CatalogState {
             entries.extend(self.suppressions_of(workspace, address));
         }
 
-        let mut left = BTreeMap::<String, i64>::new();
-        let mut joined = BTreeSet::new();
-        for entry in entries.into_iter().filter(|entry| !entry.topic.is_empty()) {
-            if entry.reason == REASON_JOINED {
-                joined.insert(entry.topic);
-            } else {
-                let latest = left.entry(entry.topic).or_insert(entry.at);
-                *latest = entry.at.max(*latest);
-            }
-        }
+        // The last entry of a topic decides, and an opt-out overrides a subscription.
+        entries.retain(|entry| !entry.topic.is_empty());
+        entries.sort_by_key(|entry| (entry.reason != REASON_JOINED, entry.at));
+        let mut deciding: BTreeMap<&str, &Suppression> =
+            entries.iter().map(|entry| (entry.topic.as_str(), entry)).collect();
 
         let mut choices = Vec::new();
         for topic in policy.topics() {
-            let unsubscribed_at = left.remove(&topic.topic);
-            let opt_in = topic.is_opt_in();
+            let entry = deciding.remove(topic.topic.as_str());
             choices.push(TopicChoice {
-                topic: topic.topic.clone(),
                 title: topic.title(""),
                 description: topic.description("").to_owned(),
-                subscribed: unsubscribed_at.is_none() && (!opt_in || joined.contains(&topic.topic)),
-                unsubscribed_at,
-                opt_in,
+                ..listed_choice(&topic.topic, topic.is_opt_in(), entry)
             });
         }
 
-        choices.extend(left.into_iter().map(|(topic, at)| TopicChoice {
-            topic,
-            unsubscribed_at: Some(at),
-            ..TopicChoice::default()
-        }));
+        deciding.retain(|_, entry| entry.reason != REASON_JOINED);
+        choices.extend(deciding.into_iter().map(|(name, e)| listed_choice(name, false, Some(e))));
         choices
+    }
+}
+
+/// A person's choice of a topic, given the entry that decides it.
+fn listed_choice(topic: &str, opt_in: bool, entry: Option<&Suppression>) -> TopicChoice {
+    let (state, subscribed) = match entry {
+        None => (ConsentState::NotAsked, !opt_in),
+        Some(entry) if entry.reason == REASON_JOINED => (ConsentState::Subscribed, true),
+        Some(_) => (ConsentState::OptedOut, false),
+    };
+    let evidence = entry.map(|entry| listed_evidence(state, entry));
+    TopicChoice {
+        topic: topic.to_owned(),
+        subscribed,
+        unsubscribed_at: entry.filter(|_| !subscribed).map(|entry| entry.at),
+        opt_in,
+        state: state.into(),
+        evidence: evidence.map(Box::new),
+        ..TopicChoice::default()
     }
 }

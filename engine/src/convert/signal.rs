@@ -1,7 +1,9 @@
 //! Converts and validates incoming signals, reporting every invalid field.
 
 use super::Unreadable;
+use super::consent::statement_from_proto;
 use super::value::{identifier_from_proto, identifier_to_proto};
+use sojourn_journey::customers::contact::statement::ConsentStatement;
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::trace_parent::TraceParent;
@@ -28,6 +30,8 @@ pub struct ValidatedSignal {
     /// The xxh3-64 hash of the signal's content, which shows whether a duplicate differs from the
     /// original.
     pub content: u64,
+    /// The parsed form of `sent.consent`.
+    pub consent: Option<Box<ConsentStatement>>,
 }
 
 /// The valid range of a signal's time: RFC 3339's years 1 to 9999.
@@ -122,7 +126,8 @@ pub fn validate_signal(mut sent: v1::Signal) -> Result<ValidatedSignal, Vec<Viol
     }
     sent.traceparent = format_traceparent(signal.trace.as_ref());
     let content = content_hash(&sent);
-    Ok(ValidatedSignal { signal, sent, content })
+    let consent = sent.consent.as_deref().and_then(statement_from_proto).map(Box::new);
+    Ok(ValidatedSignal { signal, sent, content, consent })
 }
 
 /// Moves the text in `json` into the signal's `data` and `attributes`.
@@ -229,6 +234,7 @@ pub fn signal_to_proto(signal: &Signal) -> v1::Signal {
         unless_erased_since: None,
         unless_erased: false,
         json: None,
+        consent: None,
         history: if signal.history {
             v1::History::More.into()
         } else {

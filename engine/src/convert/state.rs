@@ -4,6 +4,7 @@ use super::activity::{activity_from_proto, activity_to_proto};
 use super::archive::{
     archive_from_proto, archive_to_proto, archived_from_proto, archived_to_proto,
 };
+use super::consent::{consent_record_from_proto, consent_record_to_proto};
 use super::entries::{
     entries_from_proto, entries_to_proto, queued_signals_from_proto, queued_signals_to_proto,
 };
@@ -300,6 +301,7 @@ pub fn customer_to_proto(customer: &Customer, into: &mut stored::CustomerState) 
     into.links = links_to_proto(&customer.links);
     into.assignments = assignments_to_proto(&customer.assignments);
     into.forgotten = customer.forgotten;
+    into.consent = customer.consent.as_deref().map(consent_record_to_proto).map(Box::new);
     into.broadcasts = customer.broadcasts.as_deref().map(archive_to_proto);
     into.waiting = queued_signals_to_proto(&customer.waiting);
     into.audiences =
@@ -324,6 +326,11 @@ pub fn customer_from_proto(from: &mut stored::CustomerState) -> Result<Customer,
             .collect::<Result<_, _>>()?,
         list_times: list_times_from_proto(&from.list_times),
         forgotten: from.forgotten,
+        consent: from
+            .consent
+            .take()
+            .map(|record| consent_record_from_proto(*record))
+            .transpose()?,
         broadcasts: from.broadcasts.take().map(|stored| archive_from_proto(stored).into()),
         waiting: queued_signals_from_proto(std::mem::take(&mut from.waiting))?,
         assignments: assignments_from_proto(std::mem::take(&mut from.assignments)),
@@ -414,6 +421,7 @@ pub fn change_to_proto(change: &CustomerChange) -> Option<stored::CustomerChange
         rewind_to: change.rewind_to.map(|time| time.0),
         archived: change.archived.iter().flatten().map(archived_to_proto).collect(),
         entries: change.entries.as_deref().map(entries_to_proto),
+        consent: change.consent.as_deref().map(consent_record_to_proto).map(Box::new),
         audiences: change.audiences.as_ref().map(memberships_to_proto),
     })
 }
@@ -431,6 +439,7 @@ pub fn change_from_proto(change: stored::CustomerChange) -> Result<CustomerChang
             .then(|| change.archived.into_iter().map(archived_from_proto).collect::<Result<_, _>>())
             .transpose()?,
         entries: change.entries.map(entries_from_proto).transpose()?,
+        consent: change.consent.map(|record| consent_record_from_proto(*record)).transpose()?,
         audiences: change.audiences.map(memberships_from_proto).transpose()?,
         latest: latest_identifiers_from_proto(change.latest),
         conflicts: conflicts_from_proto(change.conflicts)?,

@@ -41,6 +41,7 @@ impl CustomerState {
         let mut customer = Customer::new(key.clone());
         customer.forgotten = self.customer.forgotten;
         customer.attributes.clone_from(&self.customer.attributes);
+        customer.consent.clone_from(&self.customer.consent);
         self.customer = Arc::new(customer);
         workspace.clone_into(&mut self.workspace);
     }

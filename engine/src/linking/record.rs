@@ -127,7 +127,7 @@ pub fn apply(
             customer.forgotten = record.customer.forgotten;
             // Keep any opt-out that a restore wrote to this record while it was merged. A merged
             // record has no other attributes.
-            customer.attributes.extend(record.customer.consent());
+            customer.attributes.extend(record.customer.consent_attributes());
             record.customer = detached;
             record.linking.state = RecordState::Customer;
             customers = 1;

@@ -14,6 +14,7 @@ mod definition;
 mod explain;
 mod fill;
 mod forecast;
+mod held;
 mod index;
 mod measure;
 mod merge;

@@ -6,6 +6,7 @@ use crate::customers::adoption::RunHistory;
 use crate::customers::audience::Memberships;
 use crate::customers::broadcast::{Archive, ArchivedRun};
 use crate::customers::contact::consent;
+use crate::customers::contact::state::ConsentRecord;
 use crate::customers::early::EarlyFact;
 use crate::customers::lists::{ListTimes, ListUpdate};
 use crate::customers::waiting::{EntryChange, QueuedSignal};
@@ -53,6 +54,8 @@ pub struct Customer {
     pub audiences: Memberships,
     /// The signals that wait for paused journeys, oldest first.
     pub waiting: Vec<QueuedSignal>,
+    /// The evidence of consent, and the unconfirmed sign-ups.
+    pub consent: Option<Arc<ConsentRecord>>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -117,11 +120,16 @@ pub struct CustomerChange {
     /// Changes to the queue for paused journeys, refused entries, and the times of signals that
     /// ended runs.
     pub entries: Option<Box<EntryChange>>,
+    /// Replaces [`Customer::consent`].
+    pub consent: Option<Arc<ConsentRecord>>,
 }
 
 impl CustomerChange {
     pub fn is_empty(&self) -> bool {
-        self.identifiers.is_empty() && self.latest.is_empty() && !self.justifies_record()
+        self.identifiers.is_empty()
+            && self.latest.is_empty()
+            && self.consent.is_none()
+            && !self.justifies_record()
     }
 
     /// Whether the change justifies creating a record for an unknown customer. Identifiers alone do
@@ -180,6 +188,7 @@ impl Customer {
             assignments: Assignments::new(),
             audiences: Memberships::default(),
             waiting: Vec::new(),
+            consent: None,
         }
     }
 
@@ -275,6 +284,9 @@ impl Customer {
         }
         if let Some(entries) = &change.entries {
             entries.apply(self);
+        }
+        if change.consent.is_some() {
+            self.consent.clone_from(&change.consent);
         }
         if let Some(now) = change.rewind_to {
             crate::executions::rewind::rewind_customer(self, now);

@@ -1,9 +1,10 @@
 //! Predicts the effect of importing one customer, by planning the signal that the import would
 //! send.
 
+use crate::customers::contact::statement::StatedSignal;
 use crate::customers::customer::Customer;
-use crate::customers::plan::{Catalog, plan};
-use crate::data::signal::{Identifier, Signal};
+use crate::customers::plan::{Catalog, plan_stated};
+use crate::data::signal::Identifier;
 use crate::data::time::Time;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -29,16 +30,17 @@ pub fn predict_effect(
     catalog: &dyn Catalog,
     record: Option<&Arc<Customer>>,
     key: &Identifier,
-    signal: &Signal,
+    signal: StatedSignal<'_>,
     now: Time,
 ) -> ImportEffect {
-    let mut plan = plan(catalog, record, key, signal, now);
+    let mut plan = plan_stated(catalog, record, key, signal, now);
     // Recording the time of the import does not count as changing the customer.
     plan.change.activity.signals.clear();
     let before = record.map(|record| record.audiences.clone()).unwrap_or_default();
     let date_entries = catalog.audiences().scheduled_since(catalog, &before, &plan.customer);
     ImportEffect {
-        changes: record.is_none_or(|record| plan.change.is_visible_to_expressions(record)),
+        changes: plan.change.consent.is_some()
+            || record.is_none_or(|record| plan.change.is_visible_to_expressions(record)),
         left_out: plan.change.left_out,
         date_entries,
         running_journeys: plan.touched.into_iter().map(|run| run.journey).collect(),

@@ -3,7 +3,9 @@
 //! has a run.
 
 use crate::customers::activity::OccurrenceRange;
-use crate::customers::contact::unconfirmed;
+use crate::customers::audience::{ChangeCause, is_recent};
+use crate::customers::contact::statement::{StatedSignal, record_consent};
+use crate::customers::contact::{consent, unconfirmed};
 use crate::customers::customer::{Customer, CustomerChange, Run};
 use crate::customers::notice;
 use crate::data::signal::{IMPORTED, Identifier, Signal, TAGGED};
@@ -116,6 +118,17 @@ pub fn plan(
     signal: &Signal,
     at: Time,
 ) -> Plan {
+    plan_stated(catalog, customer, key, (signal, None), at)
+}
+
+/// Like [`plan`], for a signal that may come with a statement about consent.
+pub fn plan_stated(
+    catalog: &dyn Catalog,
+    customer: Option<&Arc<Customer>>,
+    key: &Identifier,
+    signal: StatedSignal<'_>,
+    at: Time,
+) -> Plan {
     plan_capped(catalog, customer, customer.is_some(), key, signal, Moment::now(at), &|_, _| false)
 }
 
@@ -126,10 +139,11 @@ pub fn plan_capped(
     customer: Option<&Arc<Customer>>,
     exists: bool,
     key: &Identifier,
-    signal: &Signal,
+    stated: StatedSignal<'_>,
     moment: Moment,
     is_full: IsCapFull<'_>,
 ) -> Plan {
+    let (signal, _) = stated;
     let at = moment.clock();
     let level = moment.level;
     let is_new = customer.is_none();
@@ -137,6 +151,9 @@ pub fn plan_capped(
 
     let mut change = customer.compute_change(signal, at);
     let time = signal.time.map_or(at, |time| time.min(at));
+    if Feature::ConsentEvidence.is_available_at(level) {
+        record_consent(&customer, stated, time, &mut change);
+    }
     let seen = catalog.watchers().activity_from_signal(signal, time, level);
     change.activity = seen.without_known_times(&customer.activity);
     if signal.kind == IMPORTED && customer.attributes.is_empty() && customer.runs.is_empty() {
@@ -145,7 +162,7 @@ pub fn plan_capped(
         change.activity.record(IMPORTED, OccurrenceRange::at(time));
     }
     if Feature::SignUps.is_available_at(level) {
-        let mark = unconfirmed::form_only_change(&customer, exists, signal, time);
+        let mark = unconfirmed::form_only_change(catalog, &customer, exists, stated, time, level);
         change.attributes.extend(mark);
     }
     if !change.list_times.is_empty() && !Feature::Tags.is_available_at(level) {
@@ -153,6 +170,7 @@ pub fn plan_capped(
     }
     change.latest = customer.newest_identifiers(catalog.identity(), signal, time, level);
 
+    let held_joins = catalog.audiences().held_joins(&customer);
     let changes = change.is_visible_to_expressions(&customer);
     if !change.is_empty() {
         Arc::make_mut(&mut customer).apply(&change);
@@ -165,6 +183,13 @@ pub fn plan_capped(
     }
 
     update_memberships(catalog, &mut customer, &mut change, signal, is_new, moment.at);
+    if !held_joins.is_empty() {
+        let cause = cause_of_released_joins(signal, time, moment.at);
+        let record = Arc::make_mut(&mut customer);
+        if catalog.audiences().release_joins(record, &held_joins, cause, moment.at) {
+            change.audiences = Some(record.audiences.clone());
+        }
+    }
 
     let listening = catalog.listening(&signal.kind);
     let mut planning = Planner {
@@ -206,6 +231,13 @@ pub fn plan_capped(
         change,
         customer,
     }
+}
+
+/// Whether journeys are told of the joins that stop waiting for a confirmation because of a signal.
+fn cause_of_released_joins(signal: &Signal, occurred: Time, now: Time) -> ChangeCause {
+    let is_live = !signal.history && signal.kind != IMPORTED && is_recent(occurred, now);
+    let abandons_sign_up = consent::opts_out(signal) || unconfirmed::is_submission(signal);
+    if is_live && !abandons_sign_up { ChangeCause::Live } else { ChangeCause::Past }
 }
 
 /// Applies a signal to the customer's audience memberships, and adds the result to `change`.

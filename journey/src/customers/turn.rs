@@ -157,7 +157,8 @@ fn prepare_signal(
     let recalled = record.as_mut().map(|r| context.backfill_activity(r)).transpose()?;
     let is_full = |journey: &str, cap: &_| context.fetched.is_full(journey, cap);
     let exists = context.unerased_record().is_some();
-    let mut plan = plan_capped(catalog, record.as_ref(), exists, key, signal, moment, &is_full);
+    let stated = (signal, delivery.consent);
+    let mut plan = plan_capped(catalog, record.as_ref(), exists, key, stated, moment, &is_full);
     if signal.kind == TAGGED
         && let Some(failure) = tagging_failure(context, &plan.change.left_out)
     {

@@ -59,6 +59,9 @@ pub(crate) fn rewind_customer(record: &mut Customer, now: Time) {
     for attribute in record.attributes.values_mut() {
         cap(&mut attribute.occurred);
     }
+    if let Some(consent) = &mut record.consent {
+        std::sync::Arc::make_mut(consent).rewind(now);
+    }
     record.list_times.0.values_mut().for_each(cap);
 
     for run in &mut record.runs {

@@ -15,7 +15,9 @@ impl Customer {
     /// Merges `other` into this customer, except for its runs. `link` describes the merge of
     /// `other`'s key. Returns the names of the attributes and early facts that did not fit.
     pub fn absorb(&mut self, other: &Customer, link: Link) -> Vec<String> {
+        let before = self.clone();
         let mut left_out = self.absorb_attributes(other);
+        self.merge_consent([&before, other]);
         left_out.extend(self.absorb_early(other));
         self.activity.absorb(&other.activity);
         self.absorb_assignments(other);
@@ -58,7 +60,7 @@ impl Customer {
 
     /// The attributes that record an opt-out or consent. An unlinked identifier keeps a copy of
     /// them.
-    pub fn consent(&self) -> BTreeMap<String, Attribute> {
+    pub fn consent_attributes(&self) -> BTreeMap<String, Attribute> {
         let mut kept = self.attributes.clone();
         kept.retain(|name, _| consent::is_consent_attribute(name));
         if let Some(occurred) = consent::unsubscribed_at(self) {
@@ -69,8 +71,8 @@ impl Customer {
     }
 
     /// The customer that an unlinked identifier becomes, from the results of [`Customer::unlink`]
-    /// and [`Customer::consent`]. The caller restores [`Customer::forgotten`], so that no execution
-    /// ID is reused.
+    /// and [`Customer::consent_attributes`]. The caller restores [`Customer::forgotten`], so that
+    /// no execution ID is reused.
     pub fn from_unlinked(
         key: Identifier,
         mut links: Vec<Link>,
@@ -114,7 +116,6 @@ impl Customer {
     }
 
     fn absorb_attributes(&mut self, other: &Customer) -> Vec<String> {
-        let opt_out = consent::unsubscribed_at(self).max(consent::unsubscribed_at(other));
         let mut left_out = Vec::new();
         for (name, theirs) in &other.attributes {
             let united = self.united_list(other, name).unwrap_or_default();
@@ -134,12 +135,6 @@ impl Customer {
         }
         self.list_times.merge(&other.list_times);
 
-        if let Some(opt_out) = opt_out {
-            let newest = self.attributes.get(UNSUBSCRIBED);
-            let occurred = newest.map_or(opt_out, |newest| newest.occurred.max(opt_out));
-            let value = Value::Bool(true);
-            self.attributes.insert(UNSUBSCRIBED.to_owned(), Attribute { value, occurred });
-        }
         left_out
     }
 

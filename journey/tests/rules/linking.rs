@@ -232,7 +232,7 @@ fn unlinking_takes_dependent_identifiers_and_the_opt_out_along() {
     set(&mut ada, "plan", Value::Int(1), 3);
     assert!(ada.unlink(&id("crm_id=1")).is_err());
     let links = ada.unlink(&id("email=a")).expect("it is linked");
-    let alone = Customer::from_unlinked(id("email=a"), links, ada.consent());
+    let alone = Customer::from_unlinked(id("email=a"), links, ada.consent_attributes());
     assert_eq!(ada.identifiers, ids("crm_id=1 phone=1"));
     assert_eq!(alone.identifiers, ids("email=a visitor=v"));
     assert_eq!(alone.attributes.keys().collect::<Vec<_>>(), ["unsubscribed"]);

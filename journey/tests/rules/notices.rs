@@ -303,6 +303,7 @@ fn a_message_waits_for_the_sweep_if_a_new_revision_may_exclude_its_customer() {
     ] {
         let edited = parse(&format!("audience: pro\nwhen: customer.plan {condition}"));
         let screen = SendScreen {
+            template_text: &|_| String::new(),
             catalog: &EditedCatalog(Audiences::default().with_audience(edited, at("6m"))),
             customer: world.simulation.customer(&execution.customer).expect("a customer"),
             execution,

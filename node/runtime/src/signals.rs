@@ -37,6 +37,10 @@ pub fn validate_and_authorize(
         return Err(errors::invalid_field("signal", "it is missing"));
     };
     access.check(api, space, &signal.source)?;
+    if signal.consent.is_some() && !access.is_from_node() {
+        let why = "only Sojourn can set it; to record consent, send the type `email.subscribed`";
+        return Err(errors::invalid_field("signal.consent", why));
+    }
     if signal.r#type == IMPORTED {
         api.require_feature(Feature::CustomerImport)?;
     } else if signal.r#type == FEEDBACK {

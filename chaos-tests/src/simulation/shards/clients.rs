@@ -24,6 +24,7 @@ fn input(known: ClientInput) -> Option<CustomerInput> {
             sent: Box::new(checked.sent),
             content: checked.content,
             routing: None,
+            consent: checked.consent,
         });
     };
 

@@ -6,7 +6,7 @@ mod token;
 use super::entities::decode;
 use crate::actions::attempt::Attempt;
 pub(super) use sojourn_journey::customers::contact::message::{PREFERENCES_URL, UNSUBSCRIBE_URL};
-use sojourn_journey::customers::contact::message::{subscribe_topic, subscribe_topics};
+use sojourn_journey::customers::contact::message::{subscribe_links, subscribe_topic};
 use sojourn_journey::customers::contact::reader::EmailReader;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
@@ -22,6 +22,9 @@ pub const PREVIEW_PATH: &str = "/mail/preview";
 pub const PREFERENCES_QUERY: &str = "view=preferences";
 /// The key in [`MailLink::about`] that holds when the message was sent.
 const SENT_AT_KEY: &str = "sent_at";
+/// The keys in [`MailLink::about`] that hold a [`LinkedSignUp`].
+const FORM_KEY: &str = "form";
+const SUBMITTED_AT_KEY: &str = "submitted_at";
 /// The bytes charged to the rendering budget for each link's token, in addition to its destination.
 /// Previews have no tokens but are charged too, so that they fail whenever sending would.
 const TOKEN_COST_BYTES: usize = 768;
@@ -56,6 +59,13 @@ pub struct ReaderProvenance {
     /// If the customer was erased at or after this time, following the link records nothing about
     /// them.
     pub known_since: Time,
+}
+
+/// The sign-up that an email asks to confirm.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LinkedSignUp {
+    pub form: String,
+    pub submitted_at: Time,
 }
 
 /// The data in a link.
@@ -142,6 +152,20 @@ impl MailLink {
         Time::parse(&self.about.get(SENT_AT_KEY)?.to_text()).ok()
     }
 
+    /// The sign-up that the email asked to confirm, if it did.
+    pub fn sign_up(&self) -> Option<LinkedSignUp> {
+        let submitted_at = Time(self.about_text(SUBMITTED_AT_KEY).parse().ok()?);
+        Some(LinkedSignUp { form: self.about_text(FORM_KEY), submitted_at })
+    }
+
+    pub(super) fn with_sign_up(mut self, sign_up: Option<&LinkedSignUp>) -> MailLink {
+        if let Some(LinkedSignUp { form, submitted_at }) = sign_up {
+            self.about.insert(FORM_KEY.to_owned(), Value::String(form.clone()));
+            self.about.insert(SUBMITTED_AT_KEY.to_owned(), Value::Int(submitted_at.0));
+        }
+        self
+    }
+
     /// The destination as the author meant it. Earlier versions left some character references in
     /// it.
     pub fn destination(&self) -> String {
@@ -194,8 +218,19 @@ fn preferences_url(unsubscribe: &str) -> String {
 fn subscribe_url(unsubscribe: &str, topic: &str) -> String {
     match unsubscribe.strip_suffix("?subject=unsubscribe") {
         Some(sender) => format!("{sender}?subject=subscribe%20{topic}"),
+        None if topic.is_empty() => format!("{unsubscribe}/subscribe"),
         None => format!("{unsubscribe}/subscribe/{topic}"),
     }
+}
+
+/// Whether a finished email has a link that [`subscribe_url`] made.
+pub(in crate::actions) fn has_filled_subscribe_link(email: &sojourn_proto::v1::Email) -> bool {
+    let subscribes = |from_token: &str| {
+        from_token.split_once('/').is_some_and(|(_, path)| path.starts_with("subscribe"))
+    };
+    [&email.text, &email.html].into_iter().any(|part| {
+        part.contains("?subject=subscribe%20") || part.split("/mail/u/").skip(1).any(subscribes)
+    })
 }
 
 /// Fills in the unsubscribe, preference and subscribe links of the plain-text part. Its other links
@@ -211,7 +246,7 @@ pub(super) fn fill_text_links(
         (PREFERENCES_URL.to_owned(), preferences_url(unsubscribe)),
     ];
     let topics =
-        subscribe_topics(&text).into_iter().take(sojourn_journey::limits::MAX_TOPICS_PER_POLICY);
+        subscribe_links(&text).into_iter().take(sojourn_journey::limits::MAX_TOPICS_PER_POLICY);
     links.extend(
         topics.map(|topic| (format!("subscribe:{topic}"), subscribe_url(unsubscribe, topic))),
     );

@@ -81,7 +81,8 @@ impl Scheduler {
         let record = &*customer.customer;
         let pending_changes = |key: AudienceKey| {
             let entry = record.audiences.get(key);
-            let notice = entry.and_then(|entry| Some((entry.since, audiences.notice_due(entry)?)));
+            let notice =
+                entry.and_then(|entry| Some((entry.since, audiences.notice_due(record, entry)?)));
             let quiet = record.audiences.record().quiet_changes.iter();
             quiet
                 .filter(move |change| change.key == key)

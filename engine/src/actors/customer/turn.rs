@@ -252,6 +252,7 @@ impl AwakeCustomer {
             return Cause::Signal(v1::Signal {
                 exact_time: false,
                 unless_erased_since: None,
+                consent: None,
                 unless_erased: false,
                 ..v1::Signal::clone(sent)
             });
@@ -334,6 +335,7 @@ fn internal_signal_input(signal: &Signal) -> Arc<CustomerInput> {
         signal: Box::new(signal.clone()),
         content: 0,
         routing: None,
+        consent: None,
     })
 }
 

@@ -7,6 +7,7 @@
 use super::ConsentLogs;
 use crate::backup::restoring::Restore;
 use crate::clock;
+use crate::convert::consent::consent_record_from_proto;
 use crate::convert::linking::{merge_from_proto, merge_to_proto};
 use crate::erasure::RecordId;
 use crate::linking::record::RecordState;
@@ -127,6 +128,10 @@ pub fn apply_consent_logs(
             restore.change_consent(&record, packed, change)?;
         }
     }
+
+    for entry in logs.own.iter().flat_map(|span| &span.evidence) {
+        restore.add_evidence(entry, &deleted)?;
+    }
     Ok(())
 }
 
@@ -198,13 +203,7 @@ impl Restore<'_> {
             let hash = entry.hash;
             let check = entry.check;
             let id = RecordId { hash, check };
-            let erased_at = self
-                .record_or_new(id)?
-                .0
-                .erased_at
-                .map(|at| at.0)
-                .max(deleted.get(entry.workspace.as_str()).copied());
-            if erased_at.is_none_or(|at| at < entry.as_of) {
+            if self.erased_at(id, &entry.workspace, deleted)? < Some(entry.as_of) {
                 let consent = Consent {
                     unsubscribed_at: entry.unsubscribed_at,
                     resubscribed_at: entry.resubscribed_at,
@@ -215,6 +214,37 @@ impl Restore<'_> {
             }
         }
         Ok(latest)
+    }
+
+    /// When a record was last erased, by itself or with its workspace.
+    fn erased_at(
+        &self,
+        id: RecordId,
+        workspace: &str,
+        deleted: &HashMap<&str, i64>,
+    ) -> Result<Option<i64>, String> {
+        let (record, _) = self.record_or_new(id)?;
+        Ok(record.erased_at.map(|at| at.0).max(deleted.get(workspace).copied()))
+    }
+
+    /// Adds logged evidence to a record whose opt-out or consent has been restored.
+    fn add_evidence(
+        &mut self,
+        entry: &stored::LoggedEvidence,
+        deleted: &HashMap<&str, i64>,
+    ) -> Result<(), String> {
+        let id = RecordId { hash: entry.hash, check: entry.check };
+        let (record, packed) = self.consent_holder(id)?;
+        let is_vacant = record.is_tombstone() && record.customer.attributes.is_empty();
+        let is_erased = self.erased_at(id, &entry.workspace, deleted)? >= Some(entry.as_of);
+        if is_vacant || is_erased || record.pointer().is_some() {
+            return Ok(());
+        }
+
+        let logged = consent_record_from_proto(entry.record.clone().unwrap_or_default())
+            .map_err(|error| error.to_string())?;
+        let change = record.customer.change_from_logged_evidence(&logged, entry.confirmed);
+        if change.is_empty() { Ok(()) } else { self.change_consent(&record, packed, change) }
     }
 
     /// The record that holds an identifier's consent once the merges and unlinks in the backup have

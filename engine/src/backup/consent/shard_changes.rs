@@ -1,6 +1,7 @@
 //! Finds the customers of a shard whose consent has changed.
 
 use super::journal::Journal;
+use crate::convert::consent::consent_record_to_proto;
 use crate::convert::value::identifier_from_proto;
 use crate::erasure::RecordId;
 use crate::shard::decision::Decision;
@@ -9,6 +10,7 @@ use crate::shard::replica::customer::CustomerState;
 use crate::shard::replica::machine::ShardMachine;
 use crate::shard::replica::state::ShardState;
 use sojourn_journey::customers::contact::consent::{self, RESUBSCRIBED_AT, UNSUBSCRIBED};
+use sojourn_journey::customers::contact::unconfirmed::has_cleared_mark;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
@@ -30,6 +32,17 @@ fn sets_consent(decision: &Decision) -> bool {
     flag == Some(&Value::Bool(true)) || attributes.contains_key(RESUBSCRIBED_AT)
 }
 
+fn sets_evidence(decision: &Decision) -> bool {
+    let change = &decision.change;
+    change.consent.as_ref().is_some_and(|record| record.has_evidence())
+        || has_cleared_mark(&change.attributes)
+}
+
+fn has_evidence(record: &CustomerState) -> bool {
+    let customer = &record.customer;
+    customer.consent_record().has_evidence() || has_cleared_mark(&customer.attributes)
+}
+
 fn is_merge(decision: &Decision) -> bool {
     matches!(&decision.cause, Cause::Link(link) if matches!(link.step, Some(Step::Adopt(_) | Step::Detach(_))))
 }
@@ -41,11 +54,13 @@ fn has_consent(record: &CustomerState) -> bool {
 
 /// Whether a decision that has just been applied may have changed the consent of an identifier.
 pub(crate) fn may_change_consent(state: &ShardState, decision: &Decision) -> bool {
-    let spreads_opt_out = || match state.bucket_in_memory(decision.hash) {
-        Ok(Some(bucket)) => bucket.iter().any(|r| consent::unsubscribed_at(&r.customer).is_some()),
+    let spreads_choice = || match state.bucket_in_memory(decision.hash) {
+        Ok(Some(bucket)) => bucket
+            .iter()
+            .any(|r| consent::unsubscribed_at(&r.customer).is_some() || has_evidence(r)),
         Ok(None) | Err(_) => true,
     };
-    sets_consent(decision) || (is_merge(decision) && spreads_opt_out())
+    sets_consent(decision) || sets_evidence(decision) || (is_merge(decision) && spreads_choice())
 }
 
 /// The hashes of the customers whose consent may have changed after a log index. If the journal
@@ -90,7 +105,7 @@ pub fn collect_consent_changes(
         let latest = record.recent.back();
         record.pointer().is_some() && latest.is_some_and(|signal| signal.index > after)
     };
-    for record in bucket.iter().filter(|r| has_consent(r) || was_merged(r)) {
+    for record in bucket.iter().filter(|r| has_consent(r) || has_evidence(r) || was_merged(r)) {
         let mut changes = ConsentChanges::default();
         read::records_while(machine, hash, after + 1, |stored| {
             let decision = Decision::decode(&stored.bytes)?;
@@ -99,15 +114,35 @@ pub fn collect_consent_changes(
             }
             Ok(true)
         })?;
+        if (changes.any || changes.sets_evidence) && has_evidence(record) {
+            append_evidence(record, span);
+        }
         changes.append_to_span(record, span);
     }
     Ok(())
+}
+
+fn append_evidence(record: &CustomerState, span: &mut ConsentSpan) {
+    let customer = &record.customer;
+    let evidence = consent_record_to_proto(&customer.consent_record().without_personal_data());
+    for identifier in customer.owned_identifiers() {
+        let RecordId { hash, check } = RecordId::from_key(&record.workspace, identifier);
+        span.evidence.push(stored::LoggedEvidence {
+            workspace: record.workspace.clone(),
+            hash,
+            check,
+            as_of: record.last_at.0,
+            record: Some(evidence.clone()),
+            confirmed: has_cleared_mark(&customer.attributes),
+        });
+    }
 }
 
 /// The consent changes found in one record's decisions.
 #[derive(Default)]
 struct ConsentChanges {
     any: bool,
+    sets_evidence: bool,
     signals: Vec<stored::ConsentSignal>,
     /// If a signal to this record gave consent: when the consent occurred, and when it was decided.
     given: Option<(Time, Time)>,
@@ -117,6 +152,7 @@ struct ConsentChanges {
 
 impl ConsentChanges {
     fn add_decision(&mut self, decision: &Decision) {
+        self.sets_evidence |= sets_evidence(decision);
         self.any |= sets_consent(decision)
             || is_merge(decision)
             || decision.is_expiry()

@@ -7,11 +7,12 @@
 use super::{addresses_of, inherited, suppression_applies};
 use crate::catalog::CatalogState;
 use crate::catalog::topics::Subscriber;
+use crate::convert::consent::state_to_proto;
 use sojourn_journey::customers::contact::screen::RecipientKind;
 use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL, consent};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_proto::v1::{
-    ConsentListing, CustomerConsent, Suppression, SuppressionReason, TopicChoice,
+    ConsentListing, ConsentState, CustomerConsent, Suppression, SuppressionReason, TopicChoice,
 };
 use std::collections::BTreeSet;
 
@@ -47,7 +48,7 @@ fn is_opt_out(entry: &Suppression) -> bool {
 
 /// Whether an entry opts the customer out of every channel. An opt-out of their email address does,
 /// but a STOP reply covers only its phone number.
-fn is_full_opt_out(entry: &Suppression, customer: &Customer) -> bool {
+pub(super) fn is_full_opt_out(entry: &Suppression, customer: &Customer) -> bool {
     is_opt_out(entry)
         && addresses_of(customer, EMAIL_CHANNEL).contains(&entry.address)
         && suppression_applies(entry, customer)
@@ -58,6 +59,17 @@ fn opted_out_at(customer: &Customer, listing: &ConsentListing) -> Option<i64> {
     consent::unsubscribed_at(customer)
         .map(|at| at.0)
         .or_else(|| inherited::latest_opt_out_time(&listing.inherited, customer))
+}
+
+/// When the customer last refused all messages, on their record or on the list, if that still holds.
+/// A list's blank or pending answer is not a refusal.
+pub fn refused_at(customer: &Customer, listing: &ConsentListing) -> Option<i64> {
+    let listed = listing.entries.iter().filter(|entry| is_full_opt_out(entry, customer));
+    listed
+        .map(|entry| entry.at)
+        .chain(customer.opted_out_at().map(|at| at.0))
+        .chain(inherited::latest_opt_out_time(&listing.inherited, customer))
+        .max()
 }
 
 impl<'a> ConsentQuery<'a> {
@@ -92,12 +104,16 @@ impl<'a> ConsentQuery<'a> {
         if needs_consent && opted_out_at(self.customer, listing).is_some() {
             return Some(ConsentObjection::Unsubscribed);
         }
+        let follows_sign_up = |entry: &Suppression| match self.audience {
+            RecipientKind::SignUp { submitted_at, .. } => entry.at >= submitted_at.0,
+            _ => false,
+        };
         let applies = |entry: &&Suppression| match (
             self.recipients.contains(&entry.address),
             is_opt_out(entry),
         ) {
             (is_recipient, false) => is_recipient,
-            _ if !needs_consent => false,
+            _ if !needs_consent && !follows_sign_up(entry) => false,
             (true, true) => !self.reaches_customer || suppression_applies(entry, self.customer),
             (false, true) => is_full_opt_out(entry, self.customer),
         };
@@ -169,6 +185,10 @@ impl CatalogState {
         let listing = self.consent_listing(workspace, &any_message.subscriber(), None);
         let is_stopped = any_message.objection(&listing).is_some();
         let own = opted_out_at(customer, &listing);
+        let state = match refused_at(customer, &listing) {
+            Some(_) => ConsentState::OptedOut,
+            None => state_to_proto(customer.consent_state()),
+        };
         let (opt_outs, blocks): (Vec<_>, Vec<_>) = (listing.entries.into_iter())
             .filter(|entry| suppression_applies(entry, customer))
             .partition(is_opt_out);
@@ -177,6 +197,8 @@ impl CatalogState {
             unsubscribed_at: own.or(opt_outs.iter().map(|entry| entry.at).max()),
             resubscribed_at: consent::displayed_consent_time(customer).map(|at| at.0),
             blocks,
+            state: state.into(),
+            ..CustomerConsent::default()
         }
     }
 }

@@ -18,7 +18,7 @@ impl Audiences {
         let pending = |entry: &Membership| {
             Some((
                 notice_signal(&self.by_key(entry.key)?.audience.name, entry),
-                self.notice_due(entry)?,
+                self.notice_due(after, entry)?,
             ))
         };
         after.audiences.entries().iter().filter(has_changed).filter_map(pending).collect()

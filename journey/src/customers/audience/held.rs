@@ -19,7 +19,7 @@ impl Audiences {
         let is_caused_by = |sign_up: &SignUp| {
             let readers = self.by_type.get(&sign_up.signal_type);
             let mut places = readers.into_iter().flat_map(|readers| &readers.audiences);
-            entry.since <= sign_up.submitted_at
+            entry.since == sign_up.submitted_at
                 && places.any(|place| self.all()[*place].audience.key() == entry.key)
         };
 
@@ -36,6 +36,16 @@ impl Audiences {
         }
         let entries = customer.audiences.entries().iter();
         entries.filter(|e| self.awaits_confirmation(customer, e)).map(|e| e.key).collect()
+    }
+
+    /// Releases the joins of a sign-up whom a merge has made a known customer.
+    pub(super) fn release_merged_joins(&self, merged: &mut Customer, is_quiet: bool, now: Time) {
+        let sign_ups = &merged.consent_record().sign_ups;
+        if sign_ups.iter().any(|s| s.double_opt_in) && unconfirmed::marked_at(merged).is_some() {
+            let all = Vec::from_iter(merged.audiences.entries().iter().map(|entry| entry.key));
+            let cause = if is_quiet { ChangeCause::Merge } else { ChangeCause::Live };
+            self.release_joins(merged, &all, cause, now);
+        }
     }
 
     /// Dates the `held` joins that have stopped waiting to `now`, so that their notices are not

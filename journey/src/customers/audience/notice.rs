@@ -33,10 +33,12 @@ pub fn parse_notice_type(signal_type: &str) -> Option<(&str, bool)> {
 }
 
 impl Audiences {
-    /// When journeys are to be told of a membership change; `None` if no notice is pending.
-    pub fn notice_due(&self, entry: &Membership) -> Option<Time> {
+    /// When journeys are to be told of a membership change; `None` if no notice is pending, or if
+    /// it waits for the customer to confirm their sign-up.
+    pub fn notice_due(&self, customer: &Customer, entry: &Membership) -> Option<Time> {
         let saved = self.by_key(entry.key).filter(|_| entry.has_pending_notice())?;
-        Some(entry.since.plus(saved.audience.settle))
+        let is_held = self.awaits_confirmation(customer, entry);
+        (!is_held).then(|| entry.since.plus(saved.audience.settle))
     }
 
     /// Returns the next audience notice or date signal that is due, and marks it as sent. Any that
@@ -53,7 +55,7 @@ impl Audiences {
         let mut due: Vec<(Time, Membership)> = before
             .entries()
             .iter()
-            .filter_map(|entry| Some((self.notice_due(entry)?, *entry)))
+            .filter_map(|entry| Some((self.notice_due(customer, entry)?, *entry)))
             .filter(|(due, _)| *due <= now)
             .collect();
         // A customer who moves from one audience to another leaves first, so that a journey can end

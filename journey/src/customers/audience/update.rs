@@ -348,6 +348,8 @@ impl Audiences {
         now: Time,
     ) -> bool {
         let settles = self.prune_quiet_changes(customer);
+        let entries = customer.audiences.entries().iter();
+        let next_notice = entries.filter_map(|entry| self.notice_due(customer, entry)).min();
         let record = customer.audiences.edit();
         record.tallies.retain_mut(|tally| {
             if let Some(tracked) = self.tracked.get(&tally.key) {
@@ -355,9 +357,9 @@ impl Audiences {
             }
             !tally.is_empty()
         });
-        let changes = record.entries.iter().flat_map(|entry| [entry.next, self.notice_due(entry)]);
+        let changes = record.entries.iter().map(|entry| entry.next);
         let dates = record.dates.iter().map(|date| date.next);
-        record.due = changes.chain(dates).chain([settles]).flatten().min();
+        record.due = changes.chain(dates).chain([settles, next_notice]).flatten().min();
         if *record == *before.record() {
             customer.audiences = before.clone();
             return false;

@@ -3,14 +3,14 @@
 //! The first request for a sign-up reaches even someone who has opted out. Each request is recorded
 //! in the customer's turn before it is sent, which keeps them a day apart on any node.
 
-use super::EMAIL_CHANNEL;
 use super::message::subscribe_links;
 use super::reader::strip_display_name;
 use super::sign_up::SignUp;
 use super::state::ConsentRecord;
+use super::{ContactVerdict, EMAIL_CHANNEL};
 use crate::customers::customer::Customer;
 use crate::data::time::{Span, Time};
-use crate::executions::decide::AttemptResult;
+use crate::data::value::Value;
 use crate::executions::event;
 use crate::executions::execution::{Execution, PendingAction};
 use crate::language::action_kind::Destination;
@@ -109,7 +109,7 @@ impl RequestCandidate<'_> {
 /// An email's own text, without its layout.
 fn email_text(action: &event::Action, template_text: TemplateText<'_>) -> String {
     let fields = action.fields();
-    let text_of = |key: &str| fields.get(key).map(crate::data::value::Value::to_text);
+    let text_of = |key: &str| fields.get(key).map(Value::to_text);
     match text_of("template") {
         Some(name) => template_text(&name),
         None => ["text", "html"].map(|key| text_of(key).unwrap_or_default()).join("\n"),
@@ -127,36 +127,29 @@ impl ConfirmationRequest {
 }
 
 impl ConsentRecord {
-    /// Checks that no other request was sent in the last 24 hours.
-    ///
-    /// # Errors
-    /// The result to record instead of sending. Another form's request waits, because the link that
-    /// the customer already has does not confirm it.
-    pub fn check_request_interval(
-        &self,
-        request: &ConfirmationRequest,
-        now: Time,
-    ) -> Result<(), AttemptResult> {
-        let Some(last) = &self.last_request else { return Ok(()) };
-        let next = last.at.plus(MIN_REQUEST_INTERVAL);
-        if last.message == request.message || next <= now {
-            return Ok(());
+    /// Allows one request in 24 hours. Another form's request waits instead of being skipped,
+    /// because the link that the customer already has does not confirm it.
+    pub fn decide_request(&self, request: &ConfirmationRequest, now: Time) -> ContactVerdict {
+        let Some(last) = &self.last_request else { return ContactVerdict::Send };
+        let until = last.at.plus(MIN_REQUEST_INTERVAL);
+        if last.message == request.message || until <= now {
+            return ContactVerdict::Send;
         }
 
-        let reason = "the address has had a request to confirm in the last 24 hours".to_owned();
+        let why = "the address has had a request to confirm in the last 24 hours".to_owned();
         let is_for_other_form = |sign_up: &SignUp| {
             sign_up.submitted_at == request.submitted_at && sign_up.form != last.form
         };
         if self.sign_ups.iter().any(is_for_other_form) {
-            Err(AttemptResult::Deferred { error: reason, next })
+            ContactVerdict::Wait { until, why }
         } else {
-            Err(AttemptResult::Skipped { reason })
+            ContactVerdict::Skip { why }
         }
     }
 
     /// Records a request, unless another has taken the day's place.
     pub(crate) fn add_request(&mut self, request: &ConfirmationRequest, at: Time) {
-        let is_allowed = self.check_request_interval(request, at).is_ok();
+        let is_allowed = matches!(self.decide_request(request, at), ContactVerdict::Send);
         let found = self.sign_ups.iter_mut().find(|s| s.submitted_at == request.submitted_at);
         let Some(sign_up) = found.filter(|_| is_allowed) else { return };
 

@@ -3,6 +3,7 @@
 
 use super::message::{self, SendStatus};
 use super::queue::postponed_until;
+use super::request::{ConfirmationRequest, RequestCandidate, TemplateText};
 use super::{EMAIL_CHANNEL, consent, unconfirmed};
 use crate::customers::address::{ADDRESS_NAMES, is_blank};
 use crate::customers::customer::Customer;
@@ -31,12 +32,26 @@ pub enum RecipientKind {
     /// A transactional message, which ignores opt-outs, caps and quiet hours. Holds and
     /// undeliverable addresses still stop it.
     Required,
+    /// The first request to confirm a sign-up, which passes the opt-outs from before the
+    /// submission. A form's own request also ignores caps and quiet hours.
+    SignUp { submitted_at: Time, is_forms_own: bool },
     /// An email to staff, which is only checked for an undeliverable address.
     Staff,
     /// A record update at an endpoint that the contact policy names: caps and quiet hours only.
     Record,
     /// Any other action: no checks apply.
     System,
+}
+
+impl RecipientKind {
+    /// Whether caps and quiet hours apply.
+    pub fn is_limited(self) -> bool {
+        match self {
+            RecipientKind::Customer | RecipientKind::Record => true,
+            RecipientKind::SignUp { is_forms_own, .. } => !is_forms_own,
+            RecipientKind::Required | RecipientKind::Staff | RecipientKind::System => false,
+        }
+    }
 }
 
 /// The result of screening an action.
@@ -46,6 +61,8 @@ pub struct ScreeningResult {
     pub send_status: SendStatus,
     /// The current recipient of an email, if that is no longer the one in the action.
     pub readdressed: Option<String>,
+    /// Set if the email asks to confirm a sign-up, which must be recorded before it is sent.
+    pub request: Option<ConfirmationRequest>,
 }
 
 /// The context for checking one execution's pending actions just before they are sent.
@@ -59,6 +76,7 @@ pub struct SendScreen<'a> {
     /// Whether the newest audience revisions have been applied to every record in the customer's
     /// shard.
     pub is_swept: &'a dyn Fn() -> bool,
+    pub template_text: TemplateText<'a>,
     pub now: Time,
     /// When sending last resumed after an interruption. [`counts_as_slow_at`] does not count the
     /// time before that.
@@ -68,7 +86,7 @@ pub struct SendScreen<'a> {
 impl ScreeningResult {
     /// A result that keeps the action's recipient.
     pub fn new(audience: RecipientKind, standing: SendStatus) -> ScreeningResult {
-        ScreeningResult { audience, send_status: standing, readdressed: None }
+        ScreeningResult { audience, send_status: standing, readdressed: None, request: None }
     }
 }
 
@@ -119,26 +137,53 @@ impl SendScreen<'_> {
 
         let recipient = self.updated_recipient(version, defined, action);
         let readdressed = recipient.clone().ok().flatten();
-        let (audience, standing) = if message::is_staff_email(defined, self.customer) {
-            (RecipientKind::Staff, SendStatus::Wanted)
-        } else if defined.options.required {
-            let standing = self.send_status(version, defined, owed, recipient.err());
-            (RecipientKind::Required, standing)
-        } else if consent::unsubscribed_at(self.customer).is_some() {
-            let why = "the customer has unsubscribed".to_owned();
-            (RecipientKind::Customer, SendStatus::Withdrawn(why))
-        } else if unconfirmed::blocks_messages(self.customer, Some(self.execution)) {
-            let why = "the customer has not confirmed their sign-up".to_owned();
-            (RecipientKind::Customer, SendStatus::Withdrawn(why))
+        if message::is_staff_email(defined, self.customer) {
+            let to_staff = ScreeningResult::new(RecipientKind::Staff, SendStatus::Wanted);
+            return ScreeningResult { readdressed, ..to_staff };
+        }
+
+        let SendScreen { customer, execution, .. } = *self;
+        let to = readdressed.as_deref().unwrap_or(&action.to);
+        let candidate = RequestCandidate { customer, execution, version, defined, owed, to };
+        let (request, needless) = match candidate.request(self.template_text) {
+            Ok(request) => (request, None),
+            Err(why) => (None, Some(why)),
+        };
+        let sign_up = request.as_ref().and_then(|r| r.as_first_for(customer, self.now));
+
+        let audience = match sign_up {
+            _ if defined.options.required => RecipientKind::Required,
+            Some(sign_up) => RecipientKind::SignUp {
+                submitted_at: sign_up.submitted_at,
+                is_forms_own: sign_up.double_opt_in,
+            },
+            None => RecipientKind::Customer,
+        };
+        let send_status = if audience == RecipientKind::Customer
+            && let Some(why) = self.missing_consent().or(needless)
+        {
+            SendStatus::Withdrawn(why.to_owned())
         } else {
             match self.send_status(version, defined, owed, recipient.err()) {
-                SendStatus::Wanted if self.is_behind_earlier_message(owed) => {
-                    (RecipientKind::Customer, SendStatus::Queued)
+                SendStatus::Wanted
+                    if !defined.options.required && self.is_behind_earlier_message(owed) =>
+                {
+                    SendStatus::Queued
                 }
-                standing => (RecipientKind::Customer, standing),
+                standing => standing,
             }
         };
-        ScreeningResult { audience, send_status: standing, readdressed }
+        ScreeningResult { audience, send_status, readdressed, request }
+    }
+
+    /// Why the customer's record allows no ordinary message from this execution.
+    fn missing_consent(&self) -> Option<&'static str> {
+        if consent::unsubscribed_at(self.customer).is_some() {
+            Some("the customer has unsubscribed")
+        } else {
+            unconfirmed::blocks_messages(self.customer, Some(self.execution))
+                .then_some("the customer has not confirmed their sign-up")
+        }
     }
 
     /// The topic of one of the execution's pending messages.

@@ -1,5 +1,6 @@
 //! The inputs of a turn.
 
+use crate::customers::contact::statement::ConsentStatement;
 use crate::customers::plan::{Catalog, Enrolment, PlanPart};
 use crate::data::signal::Signal;
 use crate::executions::decide::{self, AttemptResult, Command, CommandKind};
@@ -126,12 +127,14 @@ pub struct SignalDelivery<'a> {
     pub conflicts: Option<&'a [Conflict]>,
     /// If set, the only running executions that receive the signal. It can still start new ones.
     pub only: Option<&'a [Arc<Execution>]>,
+    /// What the route that sent the signal knows about the customer's consent.
+    pub consent: Option<&'a ConsentStatement>,
 }
 
 impl<'a> SignalDelivery<'a> {
     /// A signal that links nothing and reaches all executions.
     pub fn unrestricted(signal: &'a Signal) -> SignalDelivery<'a> {
-        SignalDelivery { signal, conflicts: None, only: None }
+        SignalDelivery { signal, conflicts: None, only: None, consent: None }
     }
 
     /// The signal without the identifiers that linking drops, and the notes about linking for its

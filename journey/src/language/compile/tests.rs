@@ -163,6 +163,7 @@ fn due(wait: &str) -> String {
         attributes: BTreeMap::from([("renewal".to_owned(), since)]),
         runs: vec![],
         forgotten: 0,
+        consent: None,
         broadcasts: None,
         links: Default::default(),
         assignments: Default::default(),

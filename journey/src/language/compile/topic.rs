@@ -1,7 +1,7 @@
 //! Compiles the `topic` key of journeys and messages.
 
 use super::JourneyCompiler;
-use crate::customers::contact::message::{MessageOptions, has_preferences_link, subscribe_topics};
+use crate::customers::contact::message::{MessageOptions, has_preferences_link, subscribe_links};
 use crate::customers::contact::topic::check_name;
 use crate::feature::Feature;
 use crate::language::action_kind::{ActionKind, Destination};
@@ -35,9 +35,13 @@ impl JourneyCompiler<'_> {
             self.features.insert(Feature::Topics);
         }
         for key in ["text", "html"].into_iter().filter(|_| is_email) {
-            for topic in subscribe_topics(&text(key).unwrap_or_default()) {
+            for topic in subscribe_links(&text(key).unwrap_or_default()) {
                 self.features.insert(Feature::SignUps);
-                self.use_topic(topic, &entries[key].1);
+                if topic.is_empty() {
+                    self.features.insert(Feature::ConsentEvidence);
+                } else {
+                    self.use_topic(topic, &entries[key].1);
+                }
             }
         }
 

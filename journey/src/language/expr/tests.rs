@@ -39,6 +39,7 @@ fn customer() -> Customer {
         ]),
         runs: vec![],
         forgotten: 0,
+        consent: None,
         broadcasts: None,
         links: Default::default(),
         assignments: Default::default(),

@@ -19,6 +19,7 @@ fn due(kind: WaitKind, from: &str) -> String {
         )]),
         runs: vec![],
         forgotten: 0,
+        consent: None,
         broadcasts: None,
         links: Default::default(),
         assignments: Default::default(),

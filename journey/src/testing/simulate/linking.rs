@@ -81,7 +81,8 @@ impl Simulation<'_> {
         self.catch_up(&self.key_of(identifier).clone());
         let mut customer = Customer::clone(&*self.existing_customer(identifier)?);
         let links = customer.unlink(identifier)?;
-        let mut detached = Customer::from_unlinked(identifier.clone(), links, customer.consent());
+        let mut detached =
+            Customer::from_unlinked(identifier.clone(), links, customer.consent_attributes());
         detached.forgotten = self.record(identifier).highest_run();
         self.audiences().initialize_record(&mut detached);
         if Feature::WholeHistory.is_available_at(self.level) {

@@ -4,6 +4,7 @@
 use super::{Key, MAX_TIMERS_PER_INSTANT, SIMULATED_SKIP_REASON, Simulation};
 use crate::customers::contact::message::SendStatus;
 use crate::customers::contact::queue::QueuePosition;
+use crate::customers::contact::request::ConfirmationRequest;
 use crate::customers::contact::screen::{RecipientKind, ScreeningResult, SendScreen, channel};
 use crate::customers::contact::topic::{Topic, skip_reason};
 use crate::customers::contact::{ContactPolicy, ContactVerdict};
@@ -16,6 +17,7 @@ use crate::executions::event::Action;
 use crate::executions::owed::ready_actions;
 use crate::language::action_kind::Destination;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// A message that was sent or withdrawn.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -84,7 +86,7 @@ impl Outbox {
 
 /// The next thing to do about a customer's messages.
 enum Delivery {
-    Finish(Key, Box<Message>),
+    Finish(Key, Box<Message>, Option<ConfirmationRequest>),
     Defer(Key, u64, Time, AttemptResult),
 }
 
@@ -181,7 +183,13 @@ impl Simulation<'_> {
                     outbox.checks.insert((next, customer.clone()));
                     (key, number, result)
                 }
-                Delivery::Finish(key, message) => {
+                Delivery::Finish(key, message, request) => {
+                    if let Some(request) = request.filter(|_| message.withdrawn.is_none())
+                        && let Some(record) = self.customers.get_mut(customer)
+                        && let Some(consent) = &mut Arc::make_mut(&mut record.customer).consent
+                    {
+                        Arc::make_mut(consent).add_request(&request, message.at);
+                    }
                     outbox.messages.push((*message).clone());
                     if message.withdrawn.is_none() && message.audience != RecipientKind::Staff {
                         let name = channel(&message.action).unwrap_or_default().to_owned();
@@ -219,6 +227,7 @@ impl Simulation<'_> {
                 execution,
                 is_channel: &|action| outbox.policy.names_channel(&action.to),
                 is_swept: &|| true,
+                template_text: &|_| String::new(),
                 now,
                 resumed: None,
             };
@@ -228,7 +237,7 @@ impl Simulation<'_> {
                     continue;
                 }
 
-                let ScreeningResult { audience, send_status: standing, readdressed } =
+                let ScreeningResult { audience, send_status: standing, readdressed, request } =
                     screen.check_action(owed);
                 let to = readdressed.unwrap_or_else(|| owed.action.to.clone());
                 let is_email = owed.action.kind.goes_to(Destination::Relay);
@@ -239,9 +248,7 @@ impl Simulation<'_> {
                     SendStatus::Wanted if is_email && !to.contains('@') => ContactVerdict::Skip {
                         why: "the recipient is not an email address".to_owned(),
                     },
-                    SendStatus::Wanted if audience != RecipientKind::Customer => {
-                        ContactVerdict::Send
-                    }
+                    SendStatus::Wanted if !audience.is_limited() => ContactVerdict::Send,
                     SendStatus::Wanted => screen
                         .topic(owed, &outbox.policy)
                         .and_then(|topic| outbox.check_topic(&record.customer, &topic))
@@ -251,6 +258,15 @@ impl Simulation<'_> {
                             let position = QueuePosition::of(all, execution, owed);
                             outbox.decide_send(&record.customer, name, position, now)
                         }),
+                };
+
+                let verdict = match (verdict, &request) {
+                    (ContactVerdict::Send, Some(request))
+                        if audience != RecipientKind::Required =>
+                    {
+                        record.customer.consent_record().decide_request(request, now)
+                    }
+                    (verdict, _) => verdict,
                 };
 
                 let defer =
@@ -273,7 +289,7 @@ impl Simulation<'_> {
                     audience,
                     withdrawn,
                 };
-                return Some(Delivery::Finish(Key::of(execution), Box::new(message)));
+                return Some(Delivery::Finish(Key::of(execution), Box::new(message), request));
             }
         }
         None

@@ -70,10 +70,9 @@ pub async fn restore(
 
     let newer = erasures::read_newer(archive, &catalog).await?;
     let mut unnamed = restore_list::apply(&mut catalog.suppressions, position, &log.logs, &newer);
-    let has_changes = log
-        .logs
-        .spans()
-        .any(|span| span.customers.len() + span.signals.len() + span.list.len() > 0);
+    let has_changes = log.logs.spans().any(|span| {
+        span.customers.len() + span.signals.len() + span.list.len() + span.evidence.len() > 0
+    });
     if has_changes {
         // The original cluster reached this level after the backup, or it would have no log.
         catalog.rest.level = catalog.rest.level.max(Feature::ConsentLog.min_level());

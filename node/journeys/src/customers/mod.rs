@@ -111,7 +111,7 @@ pub(crate) fn customer_to_proto(
         conflicts: conflicts.map(|c| conflict_to_proto(customer, c)).collect(),
         // A replica that is out of touch could miss any number of opt-outs.
         consent: (api.catalog.group().is_current())
-            .then(|| api.catalog.state().describe_consent(workspace, customer)),
+            .then(|| api.catalog.state().consent_with_evidence(workspace, customer)),
         ..Default::default()
     }
 }

@@ -7,7 +7,7 @@ use sojourn_engine::actions::email::template::{
 };
 use sojourn_engine::catalog::{SavedTexts, TextKind};
 use sojourn_journey::customers::contact::message::{
-    has_preferences_link, has_unsubscribe_link, subscribe_topics,
+    has_preferences_link, has_unsubscribe_link, subscribe_links, subscribe_topics,
 };
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::template::Syntax;
@@ -53,6 +53,9 @@ impl TemplatesService {
         }
         if !subscribe_topics(&request.text).is_empty() {
             self.api.require_feature(Feature::SignUps)?;
+        }
+        if subscribe_links(&request.text).contains("") {
+            self.api.require_feature(Feature::ConsentEvidence)?;
         }
 
         let liquid = self.api.require_feature(Feature::Liquid).is_ok();

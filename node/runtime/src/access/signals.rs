@@ -38,6 +38,11 @@ impl SourceCheck {
         }
     }
 
+    /// Whether the signals come from a node, and not directly from an application.
+    pub fn is_from_node(&self) -> bool {
+        self.changes.is_none()
+    }
+
     /// Checks that the caller may send a signal with this source to this workspace.
     ///
     /// # Errors

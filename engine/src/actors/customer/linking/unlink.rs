@@ -39,7 +39,8 @@ impl Linker<'_> {
             .revision;
         let merge = Some(merge_to_proto(&identifier, revision));
         let stored_links = links.iter().map(link_to_proto).collect();
-        let detached = Customer::from_unlinked(identifier, links, self.record.customer.consent());
+        let detached =
+            Customer::from_unlinked(identifier, links, self.record.customer.consent_attributes());
 
         let mut leaving = PastSignalScan::for_types(&self.state.context, &detached);
         if self.state.context.has(Feature::WholeHistory) {

@@ -187,7 +187,7 @@ impl Writer {
     }
 
     fn append(&mut self, span: ConsentSpan) {
-        if span.customers.len() + span.signals.len() + span.list.len() > 0 {
+        if span.customers.len() + span.signals.len() + span.list.len() + span.evidence.len() > 0 {
             self.change_bytes += span.encoded_len();
             self.has_unsaved_changes = true;
         }
@@ -199,6 +199,7 @@ impl Writer {
             }
             last.customers.extend(span.customers);
             last.signals.extend(span.signals);
+            last.evidence.extend(span.evidence);
             last.list.extend(span.list);
         } else {
             self.file.spans.push(span);

@@ -1,0 +1,188 @@
+//! Converts statements about consent, and the evidence in a customer's record.
+
+use super::Unreadable;
+use super::value::{value_from_proto, value_to_proto};
+use sojourn_journey::customers::contact::request::{ConfirmationRequest, SentRequest};
+use sojourn_journey::customers::contact::sign_up::SignUp;
+use sojourn_journey::customers::contact::state::{
+    ConsentEvidence, ConsentRecord, ConsentSource, ConsentState,
+};
+use sojourn_journey::customers::contact::statement::{
+    Confirmation, ConsentAnswers, ConsentStatement, Submission,
+};
+use sojourn_journey::data::time::Time;
+use sojourn_proto::stored;
+use sojourn_proto::v1::{self, consent_statement::Kind, consent_statement::TopicAnswer};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// The value for the field `consent` of a signal.
+pub fn statement(kind: Kind) -> Option<Box<v1::ConsentStatement>> {
+    Some(Box::new(v1::ConsentStatement { kind: Some(kind) }))
+}
+
+pub(super) fn statement_from_proto(sent: &v1::ConsentStatement) -> Option<ConsentStatement> {
+    Some(match sent.kind.clone()? {
+        Kind::Submission(submission) => ConsentStatement::Submission(Submission {
+            form: submission.form,
+            wording: submission.wording,
+            ip: submission.ip,
+            topics: submission.topics,
+            double_opt_in: submission.double_opt_in,
+        }),
+        Kind::Request(request) => ConsentStatement::Request(ConfirmationRequest {
+            submitted_at: Time(request.submitted_at),
+            message: request.message,
+            topics: request.topics,
+        }),
+        Kind::Confirmation(confirmation) => ConsentStatement::Confirmation(Confirmation {
+            submitted_at: confirmation.submitted_at.map(Time),
+            form: confirmation.form,
+            ip: confirmation.ip,
+            topics: topics_from_proto(&confirmation.topics),
+        }),
+        Kind::Answers(answers) => ConsentStatement::Answers(ConsentAnswers {
+            source: source_from_proto(answers.source()),
+            overall: state_from_proto(answers.overall()),
+            topics: topics_from_proto(&answers.topics),
+            actor: answers.actor,
+        }),
+    })
+}
+
+fn topics_from_proto(answers: &[TopicAnswer]) -> BTreeMap<String, ConsentState> {
+    answers.iter().map(|answer| (answer.topic.clone(), state_from_proto(answer.state()))).collect()
+}
+
+pub(crate) fn state_to_proto(state: ConsentState) -> v1::ConsentState {
+    match state {
+        ConsentState::NotAsked => v1::ConsentState::NotAsked,
+        ConsentState::NoConsent => v1::ConsentState::NoConsent,
+        ConsentState::Pending => v1::ConsentState::Pending,
+        ConsentState::Subscribed => v1::ConsentState::Subscribed,
+        ConsentState::OptedOut => v1::ConsentState::OptedOut,
+    }
+}
+
+pub(crate) fn state_from_proto(state: v1::ConsentState) -> ConsentState {
+    match state {
+        v1::ConsentState::Unspecified | v1::ConsentState::NotAsked => ConsentState::NotAsked,
+        v1::ConsentState::NoConsent => ConsentState::NoConsent,
+        v1::ConsentState::Pending => ConsentState::Pending,
+        v1::ConsentState::Subscribed => ConsentState::Subscribed,
+        v1::ConsentState::OptedOut => ConsentState::OptedOut,
+    }
+}
+
+fn source_to_proto(source: ConsentSource) -> v1::ConsentSource {
+    match source {
+        ConsentSource::Unknown => v1::ConsentSource::Unspecified,
+        ConsentSource::Form => v1::ConsentSource::Form,
+        ConsentSource::Link => v1::ConsentSource::Link,
+        ConsentSource::Import => v1::ConsentSource::Import,
+        ConsentSource::Operator => v1::ConsentSource::Operator,
+        ConsentSource::Signal => v1::ConsentSource::Signal,
+    }
+}
+
+fn source_from_proto(source: v1::ConsentSource) -> ConsentSource {
+    match source {
+        v1::ConsentSource::Unspecified | v1::ConsentSource::SuppressionList => {
+            ConsentSource::Unknown
+        }
+        v1::ConsentSource::Form => ConsentSource::Form,
+        v1::ConsentSource::Link => ConsentSource::Link,
+        v1::ConsentSource::Import => ConsentSource::Import,
+        v1::ConsentSource::Operator => ConsentSource::Operator,
+        v1::ConsentSource::Signal => ConsentSource::Signal,
+    }
+}
+
+pub fn evidence_to_proto(evidence: ConsentEvidence) -> v1::ConsentEvidence {
+    v1::ConsentEvidence {
+        state: state_to_proto(evidence.state).into(),
+        source: source_to_proto(evidence.source).into(),
+        at: evidence.at.0,
+        actor: evidence.actor,
+        form: evidence.form,
+        wording: evidence.wording,
+        submitted_at: evidence.submitted_at.map(|at| at.0),
+        submitted_ip: evidence.submitted_ip,
+        confirmed_ip: evidence.confirmed_ip,
+    }
+}
+
+fn evidence_from_proto(evidence: v1::ConsentEvidence) -> ConsentEvidence {
+    ConsentEvidence {
+        state: state_from_proto(evidence.state()),
+        source: source_from_proto(evidence.source()),
+        at: Time(evidence.at),
+        actor: evidence.actor,
+        form: evidence.form,
+        wording: evidence.wording,
+        submitted_at: evidence.submitted_at.map(Time),
+        submitted_ip: evidence.submitted_ip,
+        confirmed_ip: evidence.confirmed_ip,
+    }
+}
+
+fn sign_up_to_proto(sign_up: SignUp) -> stored::SignUp {
+    stored::SignUp {
+        form: sign_up.form,
+        wording: sign_up.wording,
+        ip: sign_up.ip,
+        topics: sign_up.topics,
+        double_opt_in: sign_up.double_opt_in,
+        signal_type: sign_up.signal_type,
+        submitted_at: sign_up.submitted_at.0,
+        fields: sign_up.fields.into_iter().map(|(name, v)| (name, value_to_proto(&v))).collect(),
+        first_request: sign_up.first_request,
+    }
+}
+
+fn sign_up_from_proto(sign_up: stored::SignUp) -> Result<SignUp, Unreadable> {
+    let mut fields = BTreeMap::new();
+    for (name, value) in sign_up.fields {
+        fields.insert(name, value_from_proto(value)?);
+    }
+    Ok(SignUp {
+        form: sign_up.form,
+        wording: sign_up.wording,
+        ip: sign_up.ip,
+        topics: sign_up.topics,
+        double_opt_in: sign_up.double_opt_in,
+        signal_type: sign_up.signal_type,
+        submitted_at: Time(sign_up.submitted_at),
+        fields,
+        first_request: sign_up.first_request,
+    })
+}
+
+pub(crate) fn consent_record_to_proto(record: &ConsentRecord) -> stored::ConsentRecord {
+    let record = record.clone();
+    stored::ConsentRecord {
+        overall: record.overall.map(evidence_to_proto),
+        earlier_consent: record.earlier_consent.map(evidence_to_proto),
+        topics: record.topics.into_iter().map(|(name, e)| (name, evidence_to_proto(e))).collect(),
+        sign_ups: record.sign_ups.into_iter().map(sign_up_to_proto).collect(),
+        last_request: record.last_request.map(|SentRequest { message, form, at }| {
+            stored::SentConfirmationRequest { message, form, at: at.0 }
+        }),
+    }
+}
+
+pub(crate) fn consent_record_from_proto(
+    record: stored::ConsentRecord,
+) -> Result<Arc<ConsentRecord>, Unreadable> {
+    Ok(Arc::new(ConsentRecord {
+        overall: record.overall.map(evidence_from_proto),
+        earlier_consent: record.earlier_consent.map(evidence_from_proto),
+        topics: record.topics.into_iter().map(|(name, e)| (name, evidence_from_proto(e))).collect(),
+        sign_ups: record.sign_ups.into_iter().map(sign_up_from_proto).collect::<Result<_, _>>()?,
+        last_request: record.last_request.map(|request| SentRequest {
+            message: request.message,
+            form: request.form,
+            at: Time(request.at),
+        }),
+    }))
+}
