@@ -105,7 +105,8 @@ pub fn check_shared_data(
             && !variable.from.iter().any(|from| from.reads_builtin("customer"))
     };
     let variables = journey.variables.iter().filter(depends_only_on_data);
-    let places = Vec::from_iter(variables.map(|one| Part::Variable(&one.name).place_in(None)));
+    let places =
+        Vec::from_iter(variables.map(|one| Part::Variable(&one.name).place_in(None).to_string()));
 
     for event in enter::start(journey, start, &customer, &signal, Moment::now(now)) {
         if let EventKind::Incident { place, message, .. } = event.what

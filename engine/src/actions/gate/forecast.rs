@@ -284,6 +284,7 @@ impl Forecast<'_> {
         for choice in &mut listing.topics {
             choice.subscribed |= changes.subscribed.contains(&choice.topic);
             choice.subscribed &= !changes.unsubscribed.contains(&choice.topic);
+            choice.subscribed &= !changes.without_consent.contains(&choice.topic);
         }
         inquiry.objection(&listing)
     }

@@ -1,70 +1,88 @@
 //! Works out, without changing anything, what importing one customer would do. The preview and the
 //! import both use it.
 
-use sojourn_engine::audience::with_current_memberships;
-use sojourn_engine::catalog::address::normalize;
 use sojourn_engine::clock;
-use sojourn_engine::convert::signal::validate_signal;
-use sojourn_engine::erasure::{RecordId, hashed_address};
+use sojourn_engine::convert::signal::{ValidatedSignal, signal_from_stored, validate_signal};
+use sojourn_engine::convert::value::identifier_to_proto;
+use sojourn_engine::erasure::old_rows::ERASED_ROW_REASON;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::request::CustomerKey;
-use sojourn_engine::shard::queries::read;
-use sojourn_engine::shard::replica::customer::customer_of;
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::contact::consent::{self, UNSUBSCRIBED};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::import::predict_effect;
 use sojourn_journey::customers::plan::Catalog;
-use sojourn_journey::data::signal::{IMPORT_SOURCE, IMPORTED, Identifier};
+use sojourn_journey::data::signal::{IMPORT_SOURCE, IMPORTED, Signal};
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::data::value::Value;
-use sojourn_node_journeys::executions::read_error_status;
+use sojourn_node_journeys::lists::evidence::attach_answers;
+use sojourn_node_journeys::lists::keys::normalise_identifiers;
+use sojourn_node_journeys::lists::record::ListedRecord;
+use sojourn_node_journeys::lists::topics;
+use sojourn_node_journeys::lists::values::{add_list_items, lost_items, parse_json_object};
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::errors;
-use sojourn_proto::stored;
-use sojourn_proto::v1::{self, ImportStatus, SuppressionReason};
-use std::collections::BTreeMap;
-use std::sync::Arc;
-use tonic::{Code, Status};
+use sojourn_proto::v1::{self, ConsentState, ImportStatus, SuppressionReason};
+use tonic::Status;
 
 /// How much later than its date an opt-out may have happened. Files give days without times, and
 /// times without zones.
 const OPT_OUT_DATE_MARGIN: Span = Span::from_seconds(2 * 86_400);
-const ERASED_MESSAGE: &str =
-    "this customer was erased; if they have come back, send a signal for them first";
 
+/// Rejects a row. Its opt-outs and refusals of topics still apply.
 pub(super) fn reject(result: &mut v1::ImportResult, reason: impl Into<String>) {
     result.set_status(ImportStatus::Rejected);
     result.reason = reason.into();
+    result.topics = result.topics.take().map(topics::only_refusals);
+    result.date_entries.clear();
+    result.running_journeys.clear();
+    result.lost_items.clear();
+}
+
+/// What a row says about consent to all messages.
+fn overall_answer(row: &v1::ImportedCustomer) -> ConsentState {
+    let own = || row.opt_outs.iter().filter(|opt_out| opt_out.address.is_empty());
+    if own().any(|opt_out| !opt_out.only_if_new) {
+        ConsentState::OptedOut
+    } else if own().any(|opt_out| opt_out.pending) {
+        ConsentState::Pending
+    } else if own().next().is_some() {
+        ConsentState::NoConsent
+    } else if row.subscribed {
+        ConsentState::Subscribed
+    } else {
+        ConsentState::Unspecified
+    }
 }
 
 /// The signal that carries out a result. For a rejected customer, it has only their opt-out.
 pub(super) fn import_signal(
     id: &str,
+    uploader: &str,
     row: &v1::ImportedCustomer,
     result: &v1::ImportResult,
-) -> v1::Signal {
+) -> Result<v1::Signal, String> {
     let mut signal = v1::Signal {
         id: id.to_owned(),
         source: IMPORT_SOURCE.to_owned(),
         r#type: IMPORTED.to_owned(),
         identifiers: row.identifiers.clone(),
-        attributes: row.attributes.clone(),
         ..v1::Signal::default()
     };
-    if result.status() == ImportStatus::Rejected {
-        signal.attributes.clear();
+
+    let mut topic_answers = Vec::new();
+    if result.status() != ImportStatus::Rejected {
+        signal.attributes = row.attributes.clone();
+        add_list_items(&mut signal, &row.lists)?;
+        topic_answers = topics::effective_answers(&row.topics, result.topics.as_ref());
     }
     if result.unsubscribed {
-        let mut attributes = match Value::from_json(&signal.attributes) {
-            Ok(Value::Map(attributes)) => attributes,
-            _ if signal.attributes.is_empty() => BTreeMap::new(),
-            _ => return signal,
-        };
+        let mut attributes = parse_json_object(&signal.attributes)?;
         attributes.insert(UNSUBSCRIBED.to_owned(), Value::Bool(true));
         signal.attributes = Value::Map(attributes).to_json().into();
     }
-    signal
+
+    attach_answers(&mut signal, uploader, overall_answer(row), topic_answers);
+    Ok(signal)
 }
 
 /// A result with those of a row's opt-outs that apply and are not recorded yet.
@@ -88,8 +106,12 @@ pub(super) fn assess_opt_outs(
         if opt_out.address.is_empty() {
             let is_outdated =
                 opt_out.at > 0 && consent > Some(Time(opt_out.at).plus(OPT_OUT_DATE_MARGIN));
-            result.unsubscribed |=
-                !is_outdated && known.and_then(consent::unsubscribed_at).is_none();
+            let recorded_at = if opt_out.only_if_new {
+                known.and_then(consent::unsubscribed_at)
+            } else {
+                known.and_then(Customer::opted_out_at)
+            };
+            result.unsubscribed |= !is_outdated && recorded_at.is_none();
             continue;
         }
 
@@ -138,22 +160,14 @@ pub(super) fn add_email_opt_out(row: &mut v1::ImportedCustomer) {
     }
 }
 
-/// Whether someone with one of a row's identifiers was erased on request, which an old export must
-/// not undo.
-fn was_erased(api: &ApiContext, space: &str, row: &v1::ImportedCustomer) -> bool {
-    let state = api.catalog.state();
-    let is_requested = |erasure: stored::Erasure| {
-        erasure.inactive_before.is_none() && !erasure.pseudonym.is_empty()
-    };
-    let had = |identifier: Identifier| {
-        let record = RecordId::from_key(space, &identifier).to_string();
-        let address = hashed_address(space, &normalize(&identifier.value).unwrap_or_default());
-        state.erasures.of_record(&record).any(is_requested)
-            || (identifier.name == EMAIL_CHANNEL
-                && state.erasures.of_address(&address).any(is_requested))
-    };
-    state.erasures.count() > 0
-        && row.identifiers.iter().flat_map(super::normalise_identifier).any(had)
+/// The parts of a row that say who it is about, even if the rest is invalid.
+fn identifying_signal(row: &v1::ImportedCustomer) -> Option<Signal> {
+    let identifiers =
+        normalise_identifiers(&row.identifiers).ok()?.iter().map(identifier_to_proto).collect();
+    let mut signal =
+        signal_from_stored(v1::Signal { identifiers, ..v1::Signal::default() }).ok()?;
+    signal.attributes = parse_json_object(&row.attributes).unwrap_or_default();
+    Some(signal)
 }
 
 /// Runs on the owner of the customer's shard.
@@ -163,78 +177,86 @@ pub(super) fn assess(
     customer: &CustomerKey,
     row: &v1::ImportedCustomer,
 ) -> Result<v1::ImportResult, Status> {
-    let CustomerKey { hash, workspace, key } = customer;
-    let view = shard.view();
-    let now = clock::wall();
-    let space = view.workspace_or_empty(workspace);
+    let workspace = &customer.workspace;
+    let record = ListedRecord::read(shard, customer)?;
+    let is_erased = identifying_signal(row).is_some_and(|who| record.would_undo_erasure(api, &who));
 
-    let (bucket, _) = read::bucket(shard, *hash).map_err(|e| read_error_status(&e))?;
-    let state = customer_of(&bucket, workspace, key).filter(|state| !state.is_tombstone());
-    let record = match state {
-        Some(state) if state.pointer().is_some() => {
-            let text = "a customer was merged during the request; try again";
-            return Err(errors::with_reason(Code::Unavailable, "busy", text));
+    let reason = if is_erased {
+        ERASED_ROW_REASON.to_owned()
+    } else if row.only_opt_outs {
+        "only the row's opt-outs are recorded".to_owned()
+    } else {
+        match predict_import(api, shard, customer, &record, row) {
+            Ok(result) => return Ok(result),
+            Err(reason) => reason,
         }
-        Some(state) if Catalog::audiences(space).is_current(&state.customer) => {
-            Some(state.customer.clone())
-        }
-        Some(state) => {
-            let current = with_current_memberships(
-                &shard.context,
-                Catalog::audiences(space),
-                *hash,
-                state,
-                now,
-            );
-            Some(Arc::new(current.map_err(|e| read_error_status(&e))?))
-        }
-        None => None,
     };
 
-    let known = record.as_deref();
-    let rejected = |reason: String| {
-        let mut result = assess_opt_outs(api, workspace, row, known, false);
-        reject(&mut result, reason);
-        Ok(result)
-    };
-
-    if known.is_none() && was_erased(api, workspace, row) {
+    let mut result = if is_erased && record.counts_as_new() {
         // A signal could create a record, so the opt-out goes to the suppression list, which keeps
         // only a hash.
         let mut by_address = row.clone();
         add_email_opt_out(&mut by_address);
         by_address.opt_outs.retain(|opt_out| !opt_out.address.is_empty());
-        let mut result = assess_opt_outs(api, workspace, &by_address, None, false);
-        reject(&mut result, ERASED_MESSAGE);
-        return Ok(result);
-    }
-
-    let mut result = assess_opt_outs(api, workspace, row, known, known.is_none());
-    let mut signal = match validate_signal(import_signal("preview", row, &result)) {
-        Ok(checked) => checked.signal,
-        Err(wrong) => {
-            return rejected(Vec::from_iter(wrong.into_iter().map(|v| v.description)).join("; "));
-        }
+        assess_opt_outs(api, workspace, &by_address, None, false)
+    } else {
+        assess_opt_outs(api, workspace, row, record.customer.as_deref(), false)
     };
-    if let Some(Err(why)) =
-        space.identity().map(|settings| settings.route_and_rewrite_identifiers(&mut signal))
-    {
-        return rejected(why);
+    result.topics = record.topic_refusals(api, &row.topics);
+    reject(&mut result, reason);
+    Ok(result)
+}
+
+/// The result of importing a row, or why it must be rejected.
+fn predict_import(
+    api: &ApiContext,
+    shard: &Shard,
+    customer: &CustomerKey,
+    record: &ListedRecord<'_>,
+    row: &v1::ImportedCustomer,
+) -> Result<v1::ImportResult, String> {
+    let CustomerKey { workspace, key, .. } = customer;
+    let view = shard.view();
+    let space = view.workspace_or_empty(workspace);
+    let known = record.customer.as_deref();
+
+    let mut result = assess_opt_outs(api, workspace, row, known, record.counts_as_new());
+    let ValidatedSignal { mut signal, consent: statement, .. } =
+        validate_signal(import_signal("preview", "", row, &result)?)
+            .map_err(|wrong| Vec::from_iter(wrong.into_iter().map(|v| v.description)).join("; "))?;
+    if let Some(settings) = space.identity() {
+        settings.route_and_rewrite_identifiers(&mut signal)?;
     }
 
-    let effect = predict_effect(space, record.as_ref(), key, &signal, now);
+    let stated = (&signal, statement.as_deref());
+    let effect = predict_effect(space, record.customer.as_ref(), key, stated, clock::wall());
     if !effect.left_out.is_empty() {
-        return rejected(format!(
+        return Err(format!(
             "the customer's record has no room for {}",
             effect.left_out.join(", ")
         ));
     }
 
+    result.lost_items = lost_items(known, &signal, &effect.customer);
+    result.topics = topics::predict_changes(
+        api,
+        workspace,
+        &row.topics,
+        &effect.customer,
+        record.counts_as_new(),
+    );
+    let changes_consent = result.unsubscribed
+        || !result.suppressed.is_empty()
+        || result
+            .topics
+            .iter()
+            .any(|topics| !topics.subscribed.is_empty() || !topics.unsubscribed.is_empty());
     result.set_status(match known {
         None => ImportStatus::New,
-        Some(_) if effect.changes || !result.suppressed.is_empty() => ImportStatus::Changed,
+        Some(_) if effect.changes || changes_consent => ImportStatus::Changed,
         Some(_) => ImportStatus::Unchanged,
     });
+
     if row.subscribed {
         let consent = api.catalog.state().describe_consent(workspace, &effect.customer);
         result.stays_unsubscribed = consent.unsubscribed_at.is_some() && !consent.phone_only;

@@ -15,12 +15,12 @@ use sojourn_engine::clock;
 use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::request::CustomerKey;
-use sojourn_journey::data::signal::{IMPORT_SOURCE, Identifier};
-use sojourn_journey::limits::MAX_SIGNAL_IDENTIFIERS;
+use sojourn_journey::data::signal::IMPORT_SOURCE;
 use sojourn_node_journeys::executions::run_blocking_read;
-use sojourn_node_journeys::linking::commands::resolve;
+use sojourn_node_journeys::lists::keys::{KeyLookup, RowKey};
+use sojourn_node_journeys::lists::topics::TopicWriter;
+use sojourn_node_journeys::lists::{IMPORT_ACTOR, evidence, validate_row_options};
 use sojourn_node_messaging::suppressions;
-use sojourn_node_runtime::access::signals::SourceCheck;
 use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::ReadFreshness;
@@ -35,10 +35,6 @@ use tonic::{Code, Status};
 
 service!(ImportService);
 
-/// The actor of the entries that an import adds to the suppression list.
-const ACTOR: &str = "import";
-/// The customers whose linked identifiers are looked up at the same time.
-const MAX_CONCURRENT_LOOKUPS: usize = 250;
 /// The opt-outs of one customer.
 const MAX_OPT_OUTS_PER_CUSTOMER: usize = 256;
 
@@ -64,13 +60,18 @@ impl ImportService {
             return Err(errors::invalid_field("customers", text));
         }
 
-        // Each signal is checked too, but by then the addresses would have been suppressed.
-        if !rows.is_empty() {
-            SourceCheck::new(&self.api, &call, customers::Import::PATH).check(
-                &self.api,
-                space,
-                IMPORT_SOURCE,
-            )?;
+        if rows.is_empty() {
+            return Ok(v1::ImportCustomersResponse::default());
+        }
+        let sending_call = evidence::authorize_signals(
+            &self.api,
+            &call,
+            customers::Import::PATH,
+            space,
+            IMPORT_SOURCE,
+        )?;
+        for row in rows {
+            validate_row_options(&self.api, space, &row.lists, &row.topics)?;
         }
 
         let started = clock::wall().0;
@@ -78,12 +79,20 @@ impl ImportService {
         if !call.forwarded {
             self.extend_opt_outs_to_email(space, rows).await;
         }
-        let mut results = self.assess(call, space, rows).await?;
+        let lookup = KeyLookup { api: &self.api, call: &call, workspace: space, journey: None };
+        let identifiers = Vec::from_iter(rows.iter().map(|row| row.identifiers.as_slice()));
+        let keys = lookup.find_all(&identifiers).await?;
+        let mut results = self.assess(call, space, rows, &keys).await?;
+
         if !request.dry_run {
             // Addresses come first: once a customer exists, a repeated request would skip their
             // `only_if_new` entries.
             self.add_suppressions(&call, space, &results).await?;
-            self.send_signals(call, space, started, rows, &mut results).await?;
+            self.store_topics(space, rows, &keys, &results).await?;
+
+            address_rejected_rows_by_key(rows, &keys, &results);
+            let uploader = evidence::uploader_name(&self.api, &call);
+            self.send_signals(sending_call, space, &uploader, started, rows, &mut results).await?;
         }
         Ok(v1::ImportCustomersResponse { results })
     }
@@ -109,27 +118,19 @@ impl ImportService {
         }
     }
 
-    /// Works out each row's result, and gives a rejected row the key of the record that needs its
-    /// opt-out.
+    /// Works out each row's result.
     async fn assess(
         &self,
         call: CallContext,
         space: &str,
-        rows: &mut [v1::ImportedCustomer],
+        rows: &[v1::ImportedCustomer],
+        keys: &[RowKey],
     ) -> Result<Vec<v1::ImportResult>, Status> {
-        let mut keys = Vec::new();
-        for chunk in rows.chunks(MAX_CONCURRENT_LOOKUPS) {
-            let lookups = Vec::from_iter(
-                chunk.iter().map(|row| self.resolve_customer_key(&call, space, row)),
-            );
-            keys.extend(try_join_all(lookups).await?);
-        }
-
         let mut results = vec![v1::ImportResult::default(); rows.len()];
         let mut shards: BTreeMap<u16, Vec<KeyedRow>> = BTreeMap::new();
         let mut seen = HashSet::new();
         let mut repeats = Vec::new();
-        for (index, (row, key)) in rows.iter().zip(keys.clone()).enumerate() {
+        for (index, (row, key)) in rows.iter().zip(keys.iter().cloned()).enumerate() {
             match key {
                 Ok(key) => {
                     let customer = CustomerKey::new(space, key);
@@ -162,58 +163,9 @@ impl ImportService {
         // Two rows for one customer would take turns to win, each time that the request is
         // repeated.
         for index in repeats {
-            let result = &mut results[index];
-            result.date_entries.clear();
-            result.running_journeys.clear();
-            reject(result, "an earlier row is for the same customer");
-        }
-
-        for ((row, key), result) in rows.iter_mut().zip(keys).zip(&results) {
-            if let Ok(key) = key
-                && result.status() == ImportStatus::Rejected
-            {
-                row.identifiers = vec![identifier_to_proto(&key)];
-            }
+            reject(&mut results[index], "an earlier row is for the same customer");
         }
         Ok(results)
-    }
-
-    /// The key of the record that a row's signal would reach, or why it has none.
-    async fn resolve_customer_key(
-        &self,
-        call: &CallContext,
-        space: &str,
-        row: &v1::ImportedCustomer,
-    ) -> Result<Result<Identifier, String>, Status> {
-        let mut given =
-            row.identifiers.iter().take(MAX_SIGNAL_IDENTIFIERS).map(normalise_identifier);
-        let first = given.next().unwrap_or_else(|| Err("there is no identifier".to_owned()));
-        let view = self.api.catalog.newest_view();
-        let Ok(key) = &first else { return Ok(first) };
-        let Some(settings) = view.identity(space).filter(|_| !call.forwarded) else {
-            return Ok(first);
-        };
-
-        let mut all = vec![key.clone()];
-        all.extend(given.flatten());
-        let mut linked = match settings.route(&all) {
-            Ok(Some(route)) => route.identifiers,
-            Ok(None) => return Ok(first),
-            Err(why) => return Ok(Err(why)),
-        };
-
-        for (rank, identifier) in linked.iter().enumerate() {
-            // Whoever has another value of a stronger identifier is a different person, who only
-            // shares this one.
-            let is_rival =
-                |owned: &Identifier| linked[..rank].iter().any(|own| own.name == owned.name);
-            if let Some(customer) = resolve(&self.api, call, space, identifier).await?
-                && !customer.owned_identifiers().any(is_rival)
-            {
-                return Ok(Ok(customer.key));
-            }
-        }
-        Ok(Ok(linked.swap_remove(0)))
     }
 
     async fn assess_at_owner(
@@ -260,7 +212,7 @@ impl ImportService {
             let request = v1::AddSuppressionsRequest {
                 workspace: space.to_owned(),
                 suppressions: chunk.to_vec(),
-                actor: ACTOR.to_owned(),
+                actor: IMPORT_ACTOR.to_owned(),
             };
             if let Some(rejected) =
                 suppressions::add(&self.api, call, &request).await?.rejected.pop()
@@ -271,6 +223,24 @@ impl ImportService {
         Ok(())
     }
 
+    async fn store_topics(
+        &self,
+        space: &str,
+        rows: &[v1::ImportedCustomer],
+        keys: &[RowKey],
+        results: &[v1::ImportResult],
+    ) -> Result<(), Status> {
+        let mut writer = TopicWriter::new(&self.api, space);
+        for ((row, key), result) in rows.iter().zip(keys).zip(results) {
+            if let Ok(key) = key
+                && let Some(changes) = &result.topics
+            {
+                writer.add_row(key, &row.identifiers, &row.attributes, changes);
+            }
+        }
+        writer.store().await
+    }
+
     /// Sends the signals, and corrects the results of those that fail. An unchanged row has one
     /// too: it keeps an older signal from overwriting its values, and counts as activity for
     /// retention.
@@ -278,6 +248,7 @@ impl ImportService {
         &self,
         call: CallContext,
         space: &str,
+        uploader: &str,
         started: i64,
         rows: &[v1::ImportedCustomer],
         results: &mut [v1::ImportResult],
@@ -290,8 +261,9 @@ impl ImportService {
         let request_id: u64 = rand::random();
         for (row, result) in rows.iter().zip(results) {
             if result.unsubscribed || result.status() != ImportStatus::Rejected {
+                let id = format!("{request_id:x}-{}", sent.len());
                 let mut signal =
-                    assess::import_signal(&format!("{request_id:x}-{}", sent.len()), row, result);
+                    assess::import_signal(&id, uploader, row, result).map_err(Status::internal)?;
                 signal.unless_erased_since = Some(started);
                 signals.push(signal);
                 sent.push(result);
@@ -310,6 +282,7 @@ impl ImportService {
                 Some(Error(error)) => {
                     *result = v1::ImportResult {
                         suppressed: std::mem::take(&mut result.suppressed),
+                        topics: result.topics.take(),
                         ..v1::ImportResult::default()
                     };
                     reject(result, error.message);
@@ -327,6 +300,17 @@ impl ImportService {
     }
 }
 
-fn normalise_identifier(given: &v1::Identifier) -> Result<Identifier, String> {
-    Identifier::new(&given.name, &given.value)
+/// Leaves a rejected row only the key of the record that needs its opt-out.
+fn address_rejected_rows_by_key(
+    rows: &mut [v1::ImportedCustomer],
+    keys: &[RowKey],
+    results: &[v1::ImportResult],
+) {
+    for ((row, key), result) in rows.iter_mut().zip(keys).zip(results) {
+        if let Ok(key) = key
+            && result.status() == ImportStatus::Rejected
+        {
+            row.identifiers = vec![identifier_to_proto(key)];
+        }
+    }
 }

@@ -1,23 +1,27 @@
-//! Works out, without changing anything, what enrolling one person would do.
+//! Works out, without changing anything, what a list's signal would do for one person.
 
 use crate::executions::read_error_status;
+use crate::lists::keys::RowKey;
+use crate::lists::record::ListedRecord;
+use crate::lists::review::{ContactOutlook, predicted_incident};
+use crate::lists::topics;
+use crate::lists::values::{add_list_items, lost_items, parse_json_object};
 use sha2::{Digest, Sha256};
 use sojourn_engine::actions::gate::Forecast;
-use sojourn_engine::audience::with_current_memberships;
 use sojourn_engine::catalog::WorkspaceView;
 use sojourn_engine::clock;
 use sojourn_engine::convert::signal::validate_signal;
+use sojourn_engine::erasure::old_rows::ERASED_ROW_REASON;
 use sojourn_engine::history::id_hash;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::past::with_backfilled_activity;
 use sojourn_engine::request::CustomerKey;
-use sojourn_engine::shard::queries::read;
-use sojourn_engine::shard::replica::customer::{CustomerState, customer_of};
+use sojourn_engine::shard::queries::read::{self, ReadError};
 use sojourn_journey::customers::plan::{self, Catalog, Plan, PlanPart};
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
-use sojourn_journey::executions::decide::Moment;
+use sojourn_journey::executions::decide::{ExecutionInput, Moment, decide_and_evolve};
 use sojourn_journey::executions::enter::{self, ExecutionStart};
 use sojourn_journey::executions::event::{Event, EventKind};
 use sojourn_journey::executions::execution::Execution;
@@ -26,14 +30,13 @@ use sojourn_node_runtime::errors;
 use sojourn_proto::v1;
 use sojourn_proto::v1::EnrolmentStatus::{AlreadyEnrolled, Enrolled, Rejected};
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use tonic::{Code, Status};
 
 /// The source of enrolment signals.
-const SIGNAL_SOURCE: &str = "audience";
+pub(super) const SIGNAL_SOURCE: &str = "audience";
 
 pub(super) const IN_PROGRESS_REASON: &str = "already in this journey";
-pub(super) const REPEATED_REASON: &str = "recently enrolled with the same data";
+pub(super) const LEFT_REASON: &str = "has left this journey";
 pub(super) const NOT_ADMITTED_REASON: &str = "does not meet the journey's entry conditions";
 const FINISHED_REASON: &str = "has been in this journey before";
 
@@ -45,6 +48,10 @@ pub(super) struct EnrolmentSettings {
     pub kind: String,
     pub data: BTreeMap<String, Value>,
     pub again: bool,
+    /// Whether the signal goes to the people who are in the journey, instead of enrolling any.
+    pub to_enrolled: bool,
+    /// When the request arrived.
+    pub started: Time,
 }
 
 /// A member with their validated entry signal.
@@ -54,6 +61,7 @@ pub(super) struct Candidate {
     pub customer: CustomerKey,
     pub sent: v1::Signal,
     pub signal: Signal,
+    pub topics: Vec<v1::ImportedTopic>,
 }
 
 pub(super) fn enrolment_result(
@@ -68,19 +76,22 @@ impl EnrolmentSettings {
         &self,
         index: usize,
         member: &v1::AudienceMember,
+        key: RowKey,
     ) -> Result<Candidate, String> {
         let mut data = self.data.clone();
-        data.extend(super::parse_json_object(&member.data).map_err(|why| format!("data: {why}"))?);
+        data.extend(parse_json_object(&member.data).map_err(|why| format!("data: {why}"))?);
         let data = Value::Map(data).to_json();
-        let sent = v1::Signal {
+        let mut sent = v1::Signal {
             id: self.signal_id(&data),
             source: SIGNAL_SOURCE.to_owned(),
             r#type: self.kind.clone(),
             identifiers: member.identifiers.clone(),
             data: data.into(),
             attributes: member.attributes.clone(),
+            unless_erased_since: Some(self.started.0),
             ..v1::Signal::default()
         };
+        add_list_items(&mut sent, &member.lists)?;
 
         let checked = validate_signal(sent).map_err(|violations| {
             let reasons = violations.iter().map(|violation| {
@@ -89,24 +100,40 @@ impl EnrolmentSettings {
             });
             Vec::from_iter(reasons).join("; ")
         })?;
-        let key = checked.signal.identifiers.first().cloned();
         Ok(Candidate {
             index,
-            customer: CustomerKey::new(&self.workspace, key.ok_or("there is no identifier")?),
+            customer: CustomerKey::new(&self.workspace, key?),
+            topics: member.topics.clone(),
             sent: checked.sent,
             signal: checked.signal,
         })
     }
 
     /// IDs are compared per customer. This one is the same for a repeated or concurrent request,
-    /// however the file was saved. Unless the ID is the only guard (`again`), a new version may
+    /// however the file was saved. Unless the ID is the only guard, a new version may
     /// admit someone whom an earlier one refused.
     fn signal_id(&self, data: &str) -> String {
-        let version = if self.again { 0 } else { self.version };
+        let version = if self.is_guarded_only_by_id() { 0 } else { self.version };
         let content = format!("{}\n{version}\n{}\n{data}", self.journey, self.kind);
-        format!("enrol-{}", hex::encode(&Sha256::digest(content)[..12]))
+        let prefix = if self.to_enrolled { "list" } else { "enrol" };
+        format!("{prefix}-{}", hex::encode(&Sha256::digest(content)[..12]))
     }
 
+    /// Whether a person's executions cannot show that the request is a repetition.
+    fn is_guarded_only_by_id(&self) -> bool {
+        self.again || self.to_enrolled
+    }
+
+    pub fn repeated_result(&self) -> v1::Enrolment {
+        let reason = if self.to_enrolled {
+            "recently got the same signal"
+        } else {
+            "recently enrolled with the same data"
+        };
+        enrolment_result(AlreadyEnrolled, reason)
+    }
+
+    /// Runs on the owner of the candidate's shard.
     pub fn assess(
         &self,
         api: &ApiContext,
@@ -118,90 +145,150 @@ impl EnrolmentSettings {
             let text = "the journey has not reached every shard yet; try again";
             return Err(errors::with_reason(Code::Unavailable, "behind", text));
         };
-        let CustomerKey { hash, key, .. } = &candidate.customer;
-        let (bucket, _) = read::bucket(shard, *hash).map_err(|e| read_error_status(&e))?;
-        let record = customer_of(&bucket, &self.workspace, key);
-        if record.is_some_and(|state| state.pointer().is_some()) {
-            let text = "a customer was merged during the request; try again";
-            return Err(errors::with_reason(Code::Unavailable, "busy", text));
-        }
 
-        let now = clock::wall();
-        let current = |state: &CustomerState| {
-            let customer = with_current_memberships(
-                &shard.context,
-                Catalog::audiences(space),
-                *hash,
-                state,
-                now,
-            )?;
-            with_backfilled_activity(&shard.context, *hash, state, Arc::new(customer))
+        let record = ListedRecord::read(shard, &candidate.customer)?;
+        let mut result = if record.would_undo_erasure(api, &candidate.signal) {
+            enrolment_result(Rejected, ERASED_ROW_REASON)
+        } else {
+            self.predict(api, shard, space, candidate, &record)
+                .map_err(|e| read_error_status(&e))?
         };
-        let record = record.map(current).transpose().map_err(|e| read_error_status(&e))?;
+        if result.status() != Enrolled {
+            result.topics = record.topic_refusals(api, &candidate.topics);
+        }
+        Ok(result)
+    }
 
-        let plan = plan::plan(space, record.as_ref(), key, &candidate.signal, now);
-        if let Some(obstacle) = self.rejection(&plan) {
+    fn predict(
+        &self,
+        api: &ApiContext,
+        shard: &Shard,
+        space: &WorkspaceView,
+        candidate: &Candidate,
+        record: &ListedRecord<'_>,
+    ) -> Result<v1::Enrolment, ReadError> {
+        let CustomerKey { hash, key, .. } = &candidate.customer;
+        let signal = &candidate.signal;
+        let now = clock::wall();
+        let known = record
+            .stored()
+            .zip(record.customer.clone())
+            .map(|(state, customer)| {
+                with_backfilled_activity(&shard.context, *hash, state, customer)
+            })
+            .transpose()?;
+
+        let plan = plan::plan(space, known.as_ref(), key, signal, now);
+        let obstacle = if self.to_enrolled {
+            self.delivery_obstacle(&plan)
+        } else {
+            self.entry_obstacle(&plan)
+        };
+        if let Some(obstacle) = obstacle {
             return Ok(obstacle);
         }
-        if self.again && record.is_some() {
+        if self.is_guarded_only_by_id() && known.is_some() {
             let id = id_hash(*hash, SIGNAL_SOURCE, &candidate.sent.id);
-            let first =
-                read::original_decision(shard, *hash, id).map_err(|e| read_error_status(&e))?;
-            if first.is_some() {
-                return Ok(enrolment_result(AlreadyEnrolled, REPEATED_REASON));
+            if read::original_decision(shard, *hash, id)?.is_some() {
+                return Ok(self.repeated_result());
             }
         }
 
-        let events = |journey: &str| first_events(space, &plan, journey, &candidate.signal, now);
-        // Fixing the file after an incident would not help, because nobody is enrolled twice.
-        let incident = events(&self.journey).into_iter().find_map(|event| match event.what {
-            EventKind::Incident { message, .. } => Some(message),
-            _ => None,
-        });
-        if let Some(incident) = incident {
-            return Ok(enrolment_result(Rejected, format!("the journey would fail: {incident}")));
+        let decide = |part| predict_decision(space, record, &plan, part, signal, now);
+        let decisions = Vec::from_iter(plan.parts.iter().filter_map(decide));
+        if let Some(obstacle) = self.decision_obstacle(space, &decisions) {
+            return Ok(obstacle);
         }
 
-        let before = record.map(|record| record.audiences.clone()).unwrap_or_default();
+        let before = known.as_ref().map(|known| known.audiences.clone()).unwrap_or_default();
         let affected = super::knock_on::affected_journeys(space, &self.kind, &before, &plan);
-        let others = affected.iter().map(|journey| journey.name.clone());
         let scheduled = Catalog::audiences(space).scheduled_since(space, &before, &plan.customer);
-        let others: BTreeSet<String> = others
+        let others: BTreeSet<String> = affected
+            .iter()
+            .map(|journey| journey.name.clone())
             .chain(scheduled.into_iter().map(|(journey, _)| journey))
             .filter(|name| *name != self.journey)
             .collect();
 
+        let topics = topics::predict_changes(
+            api,
+            &self.workspace,
+            &candidate.topics,
+            &plan.customer,
+            record.counts_as_new(),
+        );
         let forecast = Forecast {
             context: &api.actions,
             shard: &shard.context,
             workspace: &self.workspace,
-            record: customer_of(&bucket, &self.workspace, key),
+            record: record.stored(),
             customer: &plan.customer,
             at: now,
             deadline: None,
+            topic_changes: topics.as_ref(),
         };
         let mut messages = Vec::new();
+        let mut executions = Vec::from_iter(decisions.iter().map(|(_, execution)| execution));
         for journey in &affected {
-            let started = Execution::replay(&events(&journey.name));
-            messages.extend(
-                forecast
-                    .predict_messages(journey, started.as_ref())
-                    .map_err(|e| read_error_status(&e))?,
-            );
+            let place = executions.iter().position(|one| one.journey == journey.name);
+            let execution = place.map(|place| executions.remove(place));
+            messages.extend(forecast.predict_messages(journey, execution)?);
         }
 
-        let contacted = messages.iter().any(Result::is_ok);
-        let reason =
-            messages.into_iter().find_map(Result::err).filter(|_| !contacted).map(|why| why.reason);
         Ok(v1::Enrolment {
-            contacted,
             other_journeys: others.into_iter().collect(),
-            ..enrolment_result(Enrolled, reason.unwrap_or_default())
+            lost_items: lost_items(known.as_deref(), signal, &plan.customer),
+            topics,
+            ..accepted_result(ContactOutlook::of_messages(messages))
         })
     }
 
-    /// The result for someone whose signal must not be sent.
-    fn rejection(&self, plan: &Plan) -> Option<v1::Enrolment> {
+    /// The result for someone whose execution would fail, or would have no use for the signal.
+    fn decision_obstacle(
+        &self,
+        space: &WorkspaceView,
+        decisions: &[PredictedDecision],
+    ) -> Option<v1::Enrolment> {
+        let own = || decisions.iter().filter(|(_, execution)| execution.journey == self.journey);
+        // Fixing the file after an incident would not help, because nobody is enrolled twice.
+        if let Some(incident) = own().find_map(|(events, _)| predicted_incident(events)) {
+            return Some(enrolment_result(Rejected, incident));
+        }
+
+        let (_, execution) = own().next().filter(|_| self.to_enrolled)?;
+        let is_remembered =
+            space.version(&self.journey, execution.version)?.happened.contains(&self.kind);
+        let is_unmatched = |event: &Event| matches!(event.what, EventKind::Unmatched { .. });
+        (!is_remembered && own().all(|(events, _)| events.iter().any(is_unmatched))).then(|| {
+            let reason = format!("the signal has no effect in the stage {}", execution.visit.stage);
+            enrolment_result(AlreadyEnrolled, reason)
+        })
+    }
+
+    /// The result for someone whose signal would not simply reach their running execution.
+    fn delivery_obstacle(&self, plan: &Plan) -> Option<v1::Enrolment> {
+        let mut is_reached = false;
+        for part in &plan.parts {
+            match part {
+                PlanPart::Existing { journey, .. } if *journey == self.journey => is_reached = true,
+                PlanPart::Enter { journey, .. } if *journey == self.journey => {
+                    let reason = "the signal would start this journey for them; enrol them instead";
+                    return Some(enrolment_result(Rejected, reason));
+                }
+                PlanPart::Refused { journey, reason, .. } if *journey == self.journey => {
+                    return Some(enrolment_result(Rejected, reason.as_str()));
+                }
+                PlanPart::Ended { journey, .. } if *journey == self.journey => {
+                    return Some(enrolment_result(AlreadyEnrolled, LEFT_REASON));
+                }
+                _ => {}
+            }
+        }
+        (!is_reached).then(|| enrolment_result(Rejected, "is not in this journey"))
+    }
+
+    /// The result for someone whose entry signal must not be sent.
+    fn entry_obstacle(&self, plan: &Plan) -> Option<v1::Enrolment> {
         let mut entry = None;
         let mut refusal = None;
         for part in &plan.parts {
@@ -229,27 +316,61 @@ impl EnrolmentSettings {
     }
 }
 
-/// The first events of the execution that a plan starts in a journey, if any.
-fn first_events(
+fn accepted_result(outlook: ContactOutlook) -> v1::Enrolment {
+    let mut result = enrolment_result(Enrolled, "");
+    match outlook {
+        ContactOutlook::Contacted => result.contacted = true,
+        ContactOutlook::RecipientUnknown(_) => {
+            result.contacted = true;
+            result.recipient_unknown = true;
+        }
+        ContactOutlook::Refused(why) => result.reason = why.reason,
+        ContactOutlook::NoMessages => {}
+    }
+    result
+}
+
+/// The events that a signal would cause in one execution, and its state afterwards.
+type PredictedDecision = (Vec<Event>, Execution);
+
+fn predict_decision(
     space: &WorkspaceView,
+    record: &ListedRecord<'_>,
     plan: &Plan,
-    name: &str,
+    part: &PlanPart,
     signal: &Signal,
     now: Time,
-) -> Vec<Event> {
-    let events = plan.parts.iter().find_map(|part| match part {
-        PlanPart::Enter { journey, version, instance, run, stage, .. } if journey == name => {
+) -> Option<PredictedDecision> {
+    let moment = Moment::of(signal, now);
+    match part {
+        PlanPart::Enter { journey, version, instance, run, stage, .. } => {
+            let compiled = space.version(journey, *version)?;
             let start = ExecutionStart {
                 version: *version,
                 instance: instance.clone(),
                 run: *run,
                 stage: *stage,
             };
-            let compiled = space.version(name, *version)?;
-            let moment = Moment::of(signal, now);
-            Some(enter::start(&compiled, start, &plan.customer, signal, moment))
+            let events = enter::start(&compiled, start, &plan.customer, signal, moment);
+            let started = Execution::replay(&events)?;
+            Some((events, started))
         }
-        _ => None,
-    });
-    events.unwrap_or_default()
+        PlanPart::Existing { journey, instance, run, version } => {
+            let compiled = space.version(journey, *version)?;
+            let running = record
+                .stored()?
+                .executions
+                .iter()
+                .find(|one| one.is_run(journey, instance, *run))?;
+            decide_and_evolve(
+                &compiled,
+                running,
+                &plan.customer,
+                ExecutionInput::Signal(signal),
+                moment,
+            )
+            .ok()
+        }
+        PlanPart::Refused { .. } | PlanPart::Ended { .. } => None,
+    }
 }

@@ -1,0 +1,49 @@
+//! Attaches a row's answers about consent to its signal, so that the customer's record keeps them
+//! as evidence.
+
+use sojourn_engine::convert::consent::statement;
+use sojourn_node_runtime::access::Caller;
+use sojourn_node_runtime::access::signals::SourceCheck;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_proto::v1::consent_statement::{Answers, Kind, TopicAnswer};
+use sojourn_proto::v1::{self, ConsentSource, ConsentState};
+use tonic::Status;
+
+/// Checks that the caller may send a list's signals, and returns the call with which the node sends
+/// them. Only a node's own signals can carry evidence.
+///
+/// # Errors
+/// The caller may not use this source.
+pub fn authorize_signals(
+    api: &ApiContext,
+    call: &CallContext,
+    rpc: &'static str,
+    workspace: &str,
+    source: &str,
+) -> Result<CallContext, Status> {
+    SourceCheck::new(api, call, rpc).check(api, workspace, source)?;
+    Ok(CallContext { caller: Caller::NODE, ..*call })
+}
+
+/// The name of whoever uploads a list; empty if they have not signed in.
+pub fn uploader_name(api: &ApiContext, call: &CallContext) -> String {
+    call.caller.name(&api.catalog.access()).unwrap_or_default()
+}
+
+/// States a row's answers on its signal, if it has any.
+pub fn attach_answers(
+    signal: &mut v1::Signal,
+    uploader: &str,
+    overall: ConsentState,
+    topics: Vec<TopicAnswer>,
+) {
+    if overall != ConsentState::Unspecified || !topics.is_empty() {
+        signal.consent = statement(Kind::Answers(Answers {
+            source: ConsentSource::Import.into(),
+            actor: uploader.to_owned(),
+            overall: overall.into(),
+            topics,
+        }));
+    }
+}

@@ -1,0 +1,44 @@
+//! The steps that customer imports, enrolments from a file and enrolments from an audience share.
+//!
+//! The receiving node finds each row's [record key](keys). The record's owner reads the
+//! [record], refuses erased people, and predicts the effect of the row's [values] and [topics].
+//! An enrolment also gets a [review] of its messages. Unless it is a dry run, the receiving node
+//! then stores the topics and sends one signal for each row, with its [evidence] of consent.
+
+pub mod evidence;
+pub mod keys;
+pub mod record;
+pub mod review;
+pub mod topics;
+pub mod values;
+
+use sojourn_journey::feature::Feature;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::invalid_field;
+use sojourn_proto::v1::{ImportedListItems, ImportedTopic};
+use tonic::Status;
+
+/// The actor of the entries that a list adds to the suppression list.
+pub const IMPORT_ACTOR: &str = "import";
+
+/// Checks a row's list items and topics for the mistakes that concern the whole file.
+///
+/// # Errors
+/// The cluster cannot store them yet, or a topic does not exist.
+pub fn validate_row_options(
+    api: &ApiContext,
+    workspace: &str,
+    lists: &[ImportedListItems],
+    answers: &[ImportedTopic],
+) -> Result<(), Status> {
+    if lists.is_empty() && answers.is_empty() {
+        return Ok(());
+    }
+    api.require_feature(Feature::ListOptions)?;
+
+    let policy = topics::contact_policy(api, workspace);
+    for answer in answers {
+        policy.require_topic(&answer.topic).map_err(|why| invalid_field("topics", why))?;
+    }
+    Ok(())
+}
