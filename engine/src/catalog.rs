@@ -24,6 +24,7 @@ pub mod revised;
 pub mod secrets;
 pub mod sending;
 pub mod staff;
+pub mod subscriptions;
 pub mod suppression_feed;
 pub mod suppressions;
 mod titles;

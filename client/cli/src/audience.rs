@@ -1,6 +1,7 @@
 //! `audience`: manages saved audiences.
 
 mod enrol;
+mod export;
 mod preview;
 mod print;
 pub(crate) mod reach;
@@ -36,6 +37,10 @@ pub enum AudienceCommand {
     Show(NameArgs),
     /// Print the key of each member, one per line
     Members(NameArgs),
+    /// Write the members to stdout as CSV, with their attributes, tags, topics and consent
+    ///
+    /// `sojourn customer import` reads the file without further options.
+    Export(export::ExportArgs),
     /// Explain why a customer is or is not a member
     Why(WhyArgs),
     /// Count the members who would enter a journey and, with --at-most, enrol them
@@ -110,6 +115,7 @@ pub(super) async fn run(
             output.warn_missing_shards(&found.missing_shards);
         }
         AudienceCommand::Members(args) => list_members(&client, &args.name, output).await?,
+        AudienceCommand::Export(args) => export::run(&client, args, output).await?,
         AudienceCommand::Why(args) => {
             let why = client.why_audience(&args.name, &args.customer).await;
             print::why(&why.map_err(CliError::from_query)?, output);

@@ -35,11 +35,14 @@ pub struct SendArgs {
     /// Broadcast name; each name is sent only once
     name: String,
     /// Audience to send to
-    #[arg(long, value_name = "NAME", required_unless_present_any = ["everyone", "resend_of"])]
+    #[arg(long, value_name = "NAME", required_unless_present_any = ["everyone", "tag", "resend_of"])]
     audience: Option<String>,
     /// Send to all customers who have an email address
     #[arg(long, conflicts_with = "audience")]
     everyone: bool,
+    /// Send to the customers who have this tag
+    #[arg(long, conflicts_with_all = ["audience", "everyone"], value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    tag: Option<String>,
     /// Skip the members of this audience; can be repeated
     #[arg(long, value_name = "AUDIENCE")]
     exclude: Vec<String>,
@@ -178,6 +181,7 @@ async fn send(client: &Client, args: SendArgs, output: &mut Output) -> Result<Ex
     let content = v1::BroadcastContent {
         audience: args.audience.unwrap_or_default(),
         everyone: args.everyone,
+        tag: args.tag.unwrap_or_default(),
         exclude: args.exclude,
         resend_of: args.resend_of.unwrap_or_default(),
         template: args.template.unwrap_or_default(),

@@ -1,5 +1,6 @@
 //! `customer`: finding customers, and their attributes and consent.
 
+mod add;
 mod columns;
 mod downloads;
 mod enrol;
@@ -9,6 +10,7 @@ mod list;
 mod privacy;
 mod retention;
 mod set;
+mod tags;
 mod topics;
 
 use super::exit::{CliError, Exit};
@@ -31,6 +33,17 @@ pub enum CustomerCommand {
     /// Set a customer's attributes
     #[command(visible_alias = "put")]
     Set(set::SetArgs),
+    /// Add one customer, or update them if they exist
+    ///
+    /// Like an import, it lifts no opt-out and starts no journey.
+    Add(add::AddArgs),
+    /// Add or remove tags for some customers, or for an audience's members
+    ///
+    /// This can start journeys, through the audiences that test the tags. It is safe to run again.
+    /// Exits with code 1 if a customer does not exist or has no room for the tags.
+    Tag(tags::TagArgs),
+    /// List the tags in use, with their numbers of customers
+    Tags(tags::ListTagsArgs),
     /// Create or update customers from a contact list
     ///
     /// Shows how the columns are read and how many customers are new, changed and rejected, then
@@ -137,6 +150,9 @@ pub(super) async fn run(
         CustomerCommand::Messages(args) => {
             crate::messages::list_for_customer(&client, args, output).await?
         }
+        CustomerCommand::Add(args) => add::run(&client, args, output).await?,
+        CustomerCommand::Tag(args) => tags::change(&client, &args, output).await?,
+        CustomerCommand::Tags(args) => tags::list(&client, &args, output).await?,
         CustomerCommand::Set(args) => set::run(&client, args, output).await?,
         CustomerCommand::Enrol(args) => return enrol::run(&client, &args, output).await,
         CustomerCommand::Import(args) => return import::run(&client, &args, output).await,

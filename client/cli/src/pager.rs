@@ -22,16 +22,19 @@ macro_rules! pages {
 
 pages!(
     BackfillResponse,
+    ChangeTagsResponse,
     ExportCustomerResponse,
     ListAudienceMembersResponse,
     ListAuditResponse,
     ListBatchResultsResponse,
     ListConflictsResponse,
+    ListCustomerRowsResponse,
     ListCustomersResponse,
     ListErasuresResponse,
     ListJoinedAccountsResponse,
     ListMessagesResponse,
     ListSuppressionsResponse,
+    ListTagsResponse,
     ListUnmatchedResponse,
     PreviewAudienceResponse
 );

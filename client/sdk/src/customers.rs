@@ -1,6 +1,7 @@
 //! The `Customers` service, which looks up and imports customers.
 
 mod linking;
+mod tags;
 
 use crate::client::Client;
 use crate::executions::Read;
@@ -41,6 +42,22 @@ impl Client {
     ) -> Result<v1::ListCustomersResponse, Error> {
         request.workspace = self.workspace.to_string();
         self.call(rpc::customers::List, request).await
+    }
+
+    /// Returns a page of an audience's members as the rows of a contact list, with their tags,
+    /// topics and consent. An empty `audience` stands for all customers.
+    ///
+    /// # Errors
+    /// [`crate::Code::NotFound`] if the audience does not exist.
+    pub async fn customer_rows(
+        &self,
+        audience: &str,
+        page_token: String,
+    ) -> Result<v1::ListCustomerRowsResponse, Error> {
+        let workspace = self.workspace.to_string();
+        let request =
+            v1::ListCustomerRowsRequest { workspace, audience: audience.to_owned(), page_token };
+        self.call_patiently(rpc::customers::ListRows, request).await
     }
 
     /// Creates or updates up to 1,000 customers and records their opt-outs, or with `dry_run`

@@ -10,7 +10,6 @@ use crate::request::{CustomerInput, CustomerKey, Reply};
 use crate::shard::decision::Decision;
 use crate::shard::queries::read;
 use futures::future::BoxFuture;
-use sojourn_journey::data::list::items_of;
 use sojourn_journey::data::signal::{Identifier, TAGGED};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
@@ -89,8 +88,7 @@ pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> AttemptRe
             AttemptResult::Skipped { reason: "the recipient has been erased".to_owned() }
         }
         Reply::Receipt(_) if attempt.action.kind.changes_tags() => {
-            let tags = attempt.action.fields().get("tags").map(items_of).unwrap_or_default();
-            AttemptResult::Done { detail: shorten(&tags.join(", ")) }
+            AttemptResult::Done { detail: shorten(&attempt.action.tags().join(", ")) }
         }
         Reply::Receipt(receipt) => {
             AttemptResult::Done { detail: receipt_summary(&receipt).to_owned() }

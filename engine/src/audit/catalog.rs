@@ -279,8 +279,11 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
             Some(new) => {
                 let state = last_word(new.state().as_str_name());
                 let content = new.content.clone().unwrap_or_default();
-                let audience =
-                    if content.everyone { "the workspace" } else { content.audience.as_str() };
+                let audience = match content.tag.as_str() {
+                    _ if content.everyone => "the workspace".to_owned(),
+                    "" => content.audience.clone(),
+                    tag => format!("the tag {tag}"),
+                };
                 row.set_object(&new.workspace, "broadcast", &new.name).set_detail(format!(
                     "{state}: template {} to at most {} members of {audience}",
                     content.template, new.at_most

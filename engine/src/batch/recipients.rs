@@ -2,6 +2,7 @@
 //! the journey and the check before sending all use these rules.
 
 use super::once;
+use crate::audience::with_current_memberships;
 use crate::catalog::WorkspaceView;
 use crate::messages::{all_events, fold_into_records};
 use crate::past::page;
@@ -23,6 +24,7 @@ use tokio::runtime::Handle;
 pub struct Recipients<'a> {
     audience: &'a str,
     everyone: bool,
+    tag: &'a str,
     exclude: &'a [String],
     resend_of: &'a str,
 }
@@ -42,6 +44,7 @@ impl<'a> From<&'a BroadcastContent> for Recipients<'a> {
         Recipients {
             audience: &content.audience,
             everyone: content.everyone,
+            tag: &content.tag,
             exclude: &content.exclude,
             resend_of: &content.resend_of,
         }
@@ -65,13 +68,13 @@ impl<'a> Recipients<'a> {
 
     /// The audiences that are included or excluded.
     pub fn audiences(self) -> impl Iterator<Item = &'a str> {
-        let own = (!self.everyone).then_some(self.audience);
+        let own = (!self.everyone && self.tag.is_empty()).then_some(self.audience);
         own.into_iter().chain(self.exclude.iter().map(String::as_str))
     }
 
     /// Whether the list is exactly an audience, whose size is known without a scan.
     pub fn is_audience(self) -> bool {
-        !self.everyone && self.resend_of.is_empty()
+        !self.everyone && self.tag.is_empty() && self.resend_of.is_empty()
     }
 
     /// The list's name in notes and error messages.
@@ -88,6 +91,8 @@ impl<'a> Recipients<'a> {
             // "Everyone" requires an email address, because anonymous visitors can far outnumber
             // reachable customers.
             customer.address(EMAIL_CHANNEL).is_some()
+        } else if !self.tag.is_empty() {
+            customer.has_tag(self.tag)
         } else {
             customer.audiences.is_member(AudienceKey::from_name(self.audience), now)
         }
@@ -114,12 +119,15 @@ impl<'a> Recipients<'a> {
         record: &CustomerState,
         now: Time,
     ) -> Result<RecipientVerdict, ReadError> {
-        let mut choice = RecipientVerdict {
-            is_listed: self.is_member(&record.customer, now),
-            bars_address: false,
-        };
         let view = shard.view();
         let space = view.workspace_or_empty(&record.workspace);
+        let refreshed = (space.audiences.has_stale_subscriptions(&record.customer))
+            .then(|| with_current_memberships(shard, &space.audiences, hash, record, now))
+            .transpose()?;
+        let customer = refreshed.as_ref().unwrap_or(&*record.customer);
+        let mut choice =
+            RecipientVerdict { is_listed: self.is_member(customer, now), bars_address: false };
+
         // A customer who opened the original blocks a resend to their address, even after leaving
         // the audience.
         let original = space.broadcasts.get(self.resend_of);
@@ -129,7 +137,7 @@ impl<'a> Recipients<'a> {
             choice.is_listed &= found.is_listed;
             choice.bars_address = found.bars_address;
         }
-        choice.bars_address |= self.excludes(&record.customer, now);
+        choice.bars_address |= self.excludes(customer, now);
         choice.bars_address |= !choice.is_listed
             && once::fails_follow_up_condition(space, self.audience, &record.customer, now);
         Ok(choice)

@@ -78,21 +78,26 @@ impl ChangeError {
 impl Catalog {
     /// Creates the catalog for an open group, and builds its first view.
     pub fn new(machine: Arc<CatalogMachine>, group: Group, console_url: &str) -> Arc<Catalog> {
-        let empty = View { console_url: console_url.to_owned(), ..View::default() };
-        let view = Arc::new(View::build(&machine.state(), &empty));
-        let catalog = Catalog {
-            level: ClusterLevel::new(machine.cluster.subscribe()),
-            machine,
-            group,
-            turns: ProposalLock::default(),
-            bulk: bulk::Queues::default(),
-            list: list::Queue::default(),
-            hook_data: hook_data::Queue::default(),
-            newest: watch::channel(view).0,
-            time_confirmed: Default::default(),
-            secret_keys: Default::default(),
-        };
-        Arc::new(catalog)
+        Arc::new_cyclic(|catalog| {
+            let empty = View {
+                console_url: console_url.to_owned(),
+                live_catalog: super::subscriptions::LiveCatalog(catalog.clone()),
+                ..View::default()
+            };
+            let view = Arc::new(View::build(&machine.state(), &empty));
+            Catalog {
+                level: ClusterLevel::new(machine.cluster.subscribe()),
+                machine,
+                group,
+                turns: ProposalLock::default(),
+                bulk: bulk::Queues::default(),
+                list: list::Queue::default(),
+                hook_data: hook_data::Queue::default(),
+                newest: watch::channel(view).0,
+                time_confirmed: Default::default(),
+                secret_keys: Default::default(),
+            }
+        })
     }
 
     /// Rebuilds the view after each change, until the node stops.

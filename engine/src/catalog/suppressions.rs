@@ -202,6 +202,11 @@ impl Suppressions {
         self.list(workspace).with_topic > 0
     }
 
+    /// Whether nothing has changed since `earlier` was cloned. It compares no entries.
+    pub(crate) fn is_unchanged_since(&self, earlier: &Suppressions) -> bool {
+        Arc::ptr_eq(&self.0, &earlier.0)
+    }
+
     /// The number of entries in all workspaces.
     pub fn total(&self) -> usize {
         self.0.values().map(|list| list.entries.len()).sum()

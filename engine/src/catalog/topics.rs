@@ -81,6 +81,15 @@ impl CatalogState {
             .collect()
     }
 
+    /// The entries that are listed under a person's identifiers or addresses.
+    pub(super) fn entries_about(&self, workspace: &str, who: &Subscriber) -> Vec<Suppression> {
+        let mut entries = self.own_choices(workspace, who);
+        for address in &who.addresses {
+            entries.extend(self.suppressions_of(workspace, address));
+        }
+        entries
+    }
+
     /// Whether a person is subscribed to each of the policy's topics, followed by any other topics
     /// that they have unsubscribed from.
     pub fn topic_choices(
@@ -89,10 +98,7 @@ impl CatalogState {
         policy: &ContactPolicy,
         who: &Subscriber,
     ) -> Vec<TopicChoice> {
-        let mut entries = self.own_choices(workspace, who);
-        for address in &who.addresses {
-            entries.extend(self.suppressions_of(workspace, address));
-        }
+        let entries = self.entries_about(workspace, who);
 
         // The last entry of a topic decides, and an opt-out overrides a subscription.
         entries.retain(|entry| !entry.topic.is_empty());

@@ -15,6 +15,7 @@ use super::identities::settings_from_proto;
 use super::machine::CatalogState;
 use super::retention::{HISTORY_SETTING, RetentionPeriod};
 use super::sending::SendingPauses;
+use super::subscriptions::LiveCatalog;
 use super::undecided::ENDPOINT_KIND;
 use crate::batch::selection::Selection;
 use crate::event_stream::messages::lists_type_prefix;
@@ -39,6 +40,7 @@ use std::sync::{Arc, LazyLock};
 pub struct View {
     /// The console's URL on this node, for `execution.url`.
     pub console_url: String,
+    pub live_catalog: LiveCatalog,
     pub position: u64,
     /// Whether the cluster was restored and has not been resumed. Until then, nothing moves or is
     /// sent.
@@ -87,6 +89,7 @@ impl View {
             restored_consent: state.restored_consent.clone(),
             meters: old.meters.clone(),
             console_url: old.console_url.clone(),
+            live_catalog: old.live_catalog.clone(),
             batches: state.batches.clone(),
             selections: parse_batch_selections(&state.batches, old),
             ..View::default()

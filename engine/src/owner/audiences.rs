@@ -2,6 +2,7 @@
 //! audience or date trigger is due. This includes evicted customers.
 
 mod sweep;
+mod topics;
 
 use super::Shard;
 use crate::actions::scheduler::turns;
@@ -49,7 +50,7 @@ pub(super) async fn run(shard: &Shard) {
         // This cannot fail, because the context holds the sender.
         let _ = catalog.changed().await;
     }
-    futures::future::join(wake_due(shard), sweep::run(shard)).await;
+    futures::future::join3(wake_due(shard), sweep::run(shard), topics::run(shard)).await;
 }
 
 async fn wake_due(shard: &Shard) {

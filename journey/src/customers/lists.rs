@@ -6,7 +6,7 @@
 use crate::customers::address::ADDRESS_NAMES;
 use crate::customers::contact::consent::is_consent_attribute;
 use crate::customers::customer::{Attribute, Customer};
-use crate::data::list::{ListEdit, TAGS_ATTRIBUTE, item_key, items_of, split_items};
+use crate::data::list::{ListEdit, TAGS_ATTRIBUTE, has_item, item_key, items_of, split_items};
 use crate::data::time::Time;
 use crate::data::value::Value;
 use crate::executions::event::Action;
@@ -80,6 +80,10 @@ impl Customer {
     /// The customer's tags, even if they are stored as text.
     pub fn tags(&self) -> Vec<String> {
         self.attributes.get(TAGS_ATTRIBUTE).map(|tags| items_of(&tags.value)).unwrap_or_default()
+    }
+
+    pub fn has_tag(&self, tag: &str) -> bool {
+        self.attributes.get(TAGS_ATTRIBUTE).is_some_and(|tags| has_item(&tags.value, tag))
     }
 
     /// The effect of a signal's `value` for an attribute; `None` if no list edit is involved.
@@ -205,10 +209,25 @@ impl Action {
     /// The signal attributes that carry out `add_tags` or `remove_tags`; `None` for other kinds.
     pub fn tag_attributes(&self) -> Option<BTreeMap<String, Value>> {
         let to_edit = self.kind.list_edit()?;
-        let fields = self.fields();
-        let name =
-            fields.get("attribute").map_or_else(|| TAGS_ATTRIBUTE.to_owned(), Value::to_text);
-        let tags = fields.get("tags").map(items_of).unwrap_or_default();
-        Some(BTreeMap::from([(name, to_edit(tags).to_value())]))
+        let name = self
+            .fields()
+            .get("attribute")
+            .map_or_else(|| TAGS_ATTRIBUTE.to_owned(), Value::to_text);
+        Some(BTreeMap::from([(name, to_edit(self.tags()).to_value())]))
+    }
+
+    /// The tags that `add_tags` or `remove_tags` names.
+    pub fn tags(&self) -> Vec<String> {
+        self.fields().get("tags").map(items_of).unwrap_or_default()
+    }
+
+    /// Whether one action adds a tag that the other removes, so that they must not race.
+    pub(crate) fn undoes_tags_of(&self, earlier: &Action) -> bool {
+        let keys =
+            |action: &Action| BTreeSet::from_iter(action.tags().iter().map(|tag| item_key(tag)));
+        self.kind.changes_tags()
+            && earlier.kind.changes_tags()
+            && self.kind.word() != earlier.kind.word()
+            && !keys(self).is_disjoint(&keys(earlier))
     }
 }

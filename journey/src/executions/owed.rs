@@ -97,7 +97,9 @@ pub(crate) fn predecessors<'a>(
 ) -> impl Iterator<Item = &'a PendingAction> {
     let place = LazyCell::new(|| Place::parse(&owed.action.place));
     state.owed.iter().take_while(|o| o.number < owed.number).filter(move |before| {
-        follows_in_action_list(before, owed, *place) || follows_passed_stage(state, before, owed)
+        follows_in_action_list(before, owed, *place)
+            || owed.action.undoes_tags_of(&before.action)
+            || follows_passed_stage(state, before, owed)
     })
 }
 

@@ -30,6 +30,7 @@ mod pause;
 mod record;
 mod settle;
 mod tags;
+mod topics;
 mod turns;
 mod versions;
 mod watch;
@@ -147,6 +148,7 @@ impl<'w> Simulation<'w> {
         self.problems.clear();
         self.entries.clear();
         self.outbox.iter_mut().for_each(Outbox::clear);
+        self.share_topics_with_audiences();
         self.timelines.iter_mut().for_each(Timelines::clear);
     }
 

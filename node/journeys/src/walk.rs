@@ -3,10 +3,12 @@
 
 use crate::customers::texts;
 use crate::executions::read_error_status;
+use prost::Message;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::read::ReadError;
 use sojourn_engine::shard::queries::scan::{self, RecordDetail};
 use sojourn_engine::shard::replica::customer::CustomerState;
+use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::page_token::{self, Hex, PageToken as _};
 use std::ops::ControlFlow;
@@ -69,6 +71,35 @@ impl CustomerWalk {
         let walk = Hex(self.id);
         let from = Hex(self.from);
         Token { walk, from }.encode()
+    }
+
+    /// Reads the page from one shard after another, until it is full or its time is up. Returns the
+    /// shards' parts and the next page's token.
+    pub async fn read_shards<Part: Message, Reading: Future<Output = Result<Part, Status>>>(
+        self,
+        api: &ApiContext,
+        call: &CallContext,
+        read: impl Fn(u16, CustomerWalk) -> Reading,
+        next_token: fn(&Part) -> String,
+    ) -> Result<(Vec<Part>, String), Status> {
+        let count = api.shards.count();
+        let mut parts = Vec::new();
+        let mut bytes = 0;
+        for shard in call.shards(api.shards.shard_of(self.from), count) {
+            let walk = self.in_shard(shard, count);
+            if !parts.is_empty() && (bytes >= MAX_PAGE_BYTES || walk.is_out_of_time()) {
+                return Ok((parts, walk.token()));
+            }
+
+            let part = read(shard, walk).await?;
+            let token = next_token(&part);
+            bytes += part.encoded_len();
+            parts.push(part);
+            if !token.is_empty() {
+                return Ok((parts, token));
+            }
+        }
+        Ok((parts, String::new()))
     }
 
     /// Visits a shard's customers until `visit` breaks or the time is up. Returns the next page's

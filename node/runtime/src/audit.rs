@@ -49,6 +49,7 @@ impl RecordingMode {
                 | "Audiences.Enrol"
                 | "Cluster.RepairTime"
                 | "Cluster.Transfer"
+                | "Customers.ChangeTags"
                 | "Customers.Import"
                 | "Dashboards.Send"
                 | "EmailSetup.SendTest"

@@ -166,7 +166,7 @@ impl SignalTypes {
                 .map(|field| field.path.clone())
                 .collect()
         };
-        let customer = Fields {
+        let mut customer = Fields {
             texts: texts(&listed.attributes),
             paths: paths(listed.identifiers).chain(paths(listed.attributes)).collect(),
             incomplete: listed.types.iter().any(|seen| {
@@ -174,6 +174,14 @@ impl SignalTypes {
                     && seen.attributes.len() >= crate::limits::MAX_CATALOGUE_FIELDS_PER_TYPE
             }),
         };
+        // Tagging one customer leaves the tags of the others as text.
+        for field in listed.types.iter().flat_map(|seen| &seen.attributes) {
+            if field.kind == "text" && sojourn_journey::data::list::is_named_like_tags(&field.path)
+            {
+                customer.texts.insert(field.path.clone());
+            }
+        }
+
         let types = listed.types.into_iter().map(|seen| {
             let fields = Fields {
                 texts: texts(&seen.data),

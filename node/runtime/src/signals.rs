@@ -14,7 +14,8 @@ use sojourn_engine::request::{
     CustomerInput, CustomerKey, InFlightCounter, RejectedRequest, Reply, Responder,
 };
 use sojourn_journey::customers::contact::consent::opts_out;
-use sojourn_journey::data::signal::{FEEDBACK, IMPORTED};
+use sojourn_journey::data::list::ListEdit;
+use sojourn_journey::data::signal::{FEEDBACK, IMPORTED, TAGGED};
 use sojourn_journey::feature::Feature;
 use sojourn_proto::rpc::{Rpc, signals};
 use sojourn_proto::v1;
@@ -46,7 +47,17 @@ pub fn validate_and_authorize(
     } else if signal.r#type == FEEDBACK {
         api.require_feature(Feature::MessageRecords)?;
     }
-    CustomerInput::signal(space, signal).map_err(|wrong| invalid_fields(&wrong))
+
+    let (customer, input) =
+        CustomerInput::signal(space, signal).map_err(|wrong| invalid_fields(&wrong))?;
+    // An earlier release would replace the list with the edit itself.
+    if let CustomerInput::Signal { signal, .. } = &input
+        && (signal.kind == TAGGED
+            || signal.attributes.values().any(|value| ListEdit::from_value(value).is_some()))
+    {
+        api.require_feature(Feature::Tags)?;
+    }
+    Ok((customer, input))
 }
 
 /// Sends a signal on the node's own behalf, and returns whether it has a receipt.

@@ -11,9 +11,13 @@ pub(super) fn state_name(broadcast: &v1::Broadcast) -> String {
 }
 
 fn recipients_text(content: &v1::BroadcastContent) -> String {
-    let audience = if content.everyone { "everyone" } else { content.audience.as_str() };
+    let audience = match content.tag.as_str() {
+        _ if content.everyone => "everyone".to_owned(),
+        "" => content.audience.clone(),
+        tag => format!("tag {tag}"),
+    };
     match content.resend_of.as_str() {
-        "" => audience.to_owned(),
+        "" => audience,
         original => format!("{audience}, if they did not open {original}"),
     }
 }
@@ -28,6 +32,7 @@ fn to_json(broadcast: &v1::Broadcast) -> Value {
         "note": broadcast.note,
         "audience": content.audience,
         "everyone": content.everyone,
+        "tag": given(content.tag),
         "exclude": content.exclude,
         "resend_of": given(content.resend_of),
         "template": content.template,

@@ -89,6 +89,7 @@ pub(super) async fn run(
                     "identifiers": json::identifiers_to_json(&customer.identifiers),
                     "name": customer.name,
                     "journeys": customer.journeys,
+                    "tags": customer.tags,
                     "unsubscribed": customer.unsubscribed,
                     "matches": customer.matches,
                     "attributes": customer.attributes,

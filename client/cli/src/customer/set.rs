@@ -17,7 +17,7 @@ pub struct SetArgs {
     attributes: Vec<(String, Value)>,
 }
 
-fn parse_attribute(text: &str) -> Result<(String, Value), String> {
+pub(super) fn parse_attribute(text: &str) -> Result<(String, Value), String> {
     let (name, value) = text
         .split_once('=')
         .filter(|(name, _)| !name.trim_end_matches(':').is_empty())

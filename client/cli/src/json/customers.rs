@@ -46,6 +46,7 @@ pub(crate) fn customer_to_json(c: &v1::GetCustomerResponse) -> Value {
     json!({
         "identifiers": identifiers_to_json(&c.identifiers),
         "attributes": attributes,
+        "tags": c.tags,
         "consent": c.consent.as_ref().map(consent),
         "email_check": c.email_check.as_ref().map(|check| json!({
             "code": check.code, "reason": check.reason, "delayed_until": time_to_json(check.delayed_until),

@@ -67,6 +67,9 @@ impl Client {
     /// Fails if the broadcast uses recipient options that the cluster does not support. An older
     /// server would ignore them, and send to the whole audience.
     async fn require_recipient_options(&self, content: &v1::BroadcastContent) -> Result<(), Error> {
+        if !content.tag.is_empty() {
+            self.require_feature(Feature::Tags, "send to a tag").await?;
+        }
         if content.everyone || !content.exclude.is_empty() || !content.resend_of.is_empty() {
             self.require_feature(Feature::BroadcastChoices, "choose these recipients").await?;
         }

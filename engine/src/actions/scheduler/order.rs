@@ -1,9 +1,8 @@
-//! Keeps a customer's updates to their tags, or to one external record such as a CRM contact, in
-//! order. Each waits until the earlier ones have succeeded or permanently failed.
+//! Keeps a customer's updates to one external record, such as a CRM contact, in order. Each waits
+//! until the earlier ones have succeeded or permanently failed.
 
 use crate::catalog::View;
 use crate::shard::replica::customer::CustomerState;
-use sojourn_journey::executions::owed::ready_actions;
 use sojourn_journey::language::endpoint::record_key;
 use std::collections::HashSet;
 
@@ -12,10 +11,7 @@ use std::collections::HashSet;
 pub(super) fn blocked_actions(view: &View, customer: &CustomerState) -> HashSet<(usize, u64)> {
     let mut pending = Vec::new();
     for (position, execution) in customer.executions.iter().enumerate() {
-        let sent = execution
-            .owed
-            .iter()
-            .filter(|o| o.action.kind.has_endpoint() || o.action.kind.changes_tags());
+        let sent = execution.owed.iter().filter(|o| o.action.kind.has_endpoint());
         pending.extend(sent.map(|owed| (position, owed)));
     }
     if pending.len() < 2 {
@@ -26,15 +22,8 @@ pub(super) fn blocked_actions(view: &View, customer: &CustomerState) -> HashSet<
     pending.sort_by_key(|(position, owed)| (owed.decided, *position, owed.number));
     let space = view.workspace(&customer.workspace);
     let mut busy = HashSet::new();
-    let mut is_tagging = false;
-    pending.retain(|(position, owed)| {
+    pending.retain(|(_, owed)| {
         let action = &owed.action;
-        if action.kind.changes_tags() {
-            // A change that waits for an earlier action in its own list holds up no others.
-            let mut ready = ready_actions(&customer.executions[*position]);
-            return ready.any(|ready| ready.number == owed.number)
-                && std::mem::replace(&mut is_tagging, true);
-        }
         let definition = space.and_then(|space| space.definitions.get(&action.to));
         let record = record_key(definition.map(|d| &**d), action);
         record.is_some_and(|record| !busy.insert((action.to.clone(), record)))

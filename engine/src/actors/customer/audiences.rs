@@ -25,8 +25,9 @@ impl AwakeCustomer {
         let mut record = self.state.record_or_blank();
         let view = self.state.context.view();
         let audiences = &view.workspace_or_empty(&self.state.customer_key.workspace).audiences;
-        let may_be_behind =
-            !audiences.is_current(&record.customer) || record.customer.audiences.due().is_some();
+        let may_be_behind = !audiences.is_current(&record.customer)
+            || record.customer.audiences.due().is_some()
+            || audiences.has_stale_subscriptions(&record.customer);
         if may_be_behind
             && self.state.is_live_customer()
             && let Response::Decision(draft) = Box::pin(self.catch_up_memberships(force)).await?

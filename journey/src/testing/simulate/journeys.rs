@@ -1,5 +1,6 @@
 //! A simulation's catalog, in which the latest version of every journey is live.
 
+use super::topics::SimulatedSubscriptions;
 use crate::customers::activity::ActivityWatchers;
 use crate::customers::audience::{self, Audience, Audiences, DateEntries, SavedAudience};
 use crate::customers::plan::{Catalog, DateCounters, JourneyState, TypeIndex};
@@ -19,6 +20,7 @@ pub(super) struct Journeys {
     pub pauses: BTreeMap<String, JourneyPause>,
     pub identity: Option<Settings>,
     pub audiences: Audiences,
+    subscriptions: Arc<SimulatedSubscriptions>,
     pub watchers: Arc<ActivityWatchers>,
     /// Increases with each published version or saved audience, like the log position of a server's
     /// catalog.
@@ -82,6 +84,7 @@ impl Journeys {
             pauses: BTreeMap::new(),
             identity: None,
             audiences: Audiences::default(),
+            subscriptions: Arc::default(),
             watchers: Arc::default(),
             position: 1,
             published: BTreeMap::new(),
@@ -138,7 +141,13 @@ impl Journeys {
                 self.published.get(&live.name).copied().unwrap_or((1, Time::default()));
             (live.clone(), position, at)
         });
-        self.audiences = Audiences::new(all, DateEntries::new(dated.collect()), None);
+        self.audiences = Audiences::new(all, DateEntries::new(dated.collect()), None)
+            .with_subscriptions(self.subscriptions.clone());
+    }
+
+    pub(super) fn set_subscriptions(&mut self, subscriptions: SimulatedSubscriptions) {
+        self.subscriptions = Arc::new(subscriptions);
+        self.index_audiences(self.audiences.all().to_vec());
     }
 
     /// Maps an entry cap's counter name in the live version to the name under which its count is

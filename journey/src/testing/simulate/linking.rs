@@ -134,7 +134,7 @@ impl Simulation<'_> {
         customer.ok_or_else(|| format!("there is no customer {identifier}"))
     }
 
-    pub(super) fn key_of<'a>(&'a self, identifier: &'a Identifier) -> &'a Identifier {
+    pub(crate) fn key_of<'a>(&'a self, identifier: &'a Identifier) -> &'a Identifier {
         self.merge_chain(identifier).last().unwrap_or(identifier)
     }
 

@@ -1,6 +1,7 @@
 //! Simulates message delivery. Messages stay pending until they pass the same checks as on a
 //! server, and the outbox records what was sent to whom.
 
+use super::topics::{SimulatedSubscriptions, TopicChoices, choice_of};
 use super::{Key, MAX_TIMERS_PER_INSTANT, SIMULATED_SKIP_REASON, Simulation};
 use crate::customers::contact::message::SendStatus;
 use crate::customers::contact::queue::QueuePosition;
@@ -47,8 +48,7 @@ pub(super) struct Outbox {
     unanswered: BTreeSet<(Key, u64)>,
     /// The customers whose messages must be checked, and when.
     checks: BTreeSet<(Time, Identifier)>,
-    /// Whether an identifier has subscribed to a topic or left it.
-    topics: BTreeMap<(Identifier, String), bool>,
+    topics: TopicChoices,
 }
 
 impl Outbox {
@@ -56,11 +56,9 @@ impl Outbox {
         *self = Outbox { policy: std::mem::take(&mut self.policy), ..Outbox::default() };
     }
 
-    /// Returns a skip verdict if the customer is not subscribed to the topic. If merged records
-    /// disagree, the opt-out wins.
+    /// Returns a skip verdict if the customer is not subscribed to the topic.
     fn check_topic(&self, customer: &Customer, topic: &str) -> Option<ContactVerdict> {
-        let choice = |key: &Identifier| self.topics.get(&(key.clone(), topic.to_owned())).copied();
-        let chosen = customer.owned_identifiers().filter_map(choice).min();
+        let chosen = choice_of(&self.topics, customer, topic);
         let is_opt_in = self.policy.topic(topic).is_some_and(Topic::is_opt_in);
         (!chosen.unwrap_or(!is_opt_in))
             .then(|| ContactVerdict::Skip { why: skip_reason(topic, chosen.is_some()) })
@@ -95,6 +93,17 @@ impl Simulation<'_> {
     /// makes before sending.
     pub fn use_outbox(&mut self, policy: ContactPolicy) {
         self.outbox.get_or_insert_default().policy = policy;
+        self.share_topics_with_audiences();
+    }
+
+    pub(super) fn share_topics_with_audiences(&mut self) {
+        let Some(outbox) = &self.outbox else { return };
+        let subscriptions = SimulatedSubscriptions {
+            topics: outbox.policy.topics().to_vec(),
+            choices: outbox.topics.clone(),
+            changed_at: self.now(),
+        };
+        self.journeys.set_subscriptions(subscriptions);
     }
 
     /// Subscribes a customer to a topic, or unsubscribes them.
@@ -122,6 +131,12 @@ impl Simulation<'_> {
             } else {
                 outbox.topics.insert((identifier, topic.to_owned()), subscribed);
             }
+        }
+
+        self.share_topics_with_audiences();
+        if self.audiences().reads_topics() {
+            self.catch_up(&key);
+            self.deliver();
         }
         Ok(())
     }

@@ -7,7 +7,8 @@ use sojourn_engine::catalog::{CatalogState, View};
 use sojourn_engine::convert::api::problem_to_proto;
 use sojourn_journey::customers::audience::Audience;
 use sojourn_journey::data::time::Span;
-use sojourn_journey::language::seen::is_built_in;
+use sojourn_journey::language::expr::tags_as_text_warning;
+use sojourn_journey::language::seen::{SeenNames, is_built_in};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
@@ -49,6 +50,8 @@ pub(super) struct UnseenNames {
     pub types: Vec<String>,
     /// A message and advice for each attribute.
     attributes: Vec<(String, String)>,
+    /// The same for tags that are stored as text, and for topics that the policy lacks.
+    tags_and_topics: Vec<(String, String)>,
     discarded: Option<(String, String)>,
     expired: Option<(String, String)>,
 }
@@ -65,6 +68,7 @@ impl UnseenNames {
         let days = api.catalog.newest_view().workspace_or_empty(space).history_days;
         let kept = days.map(|days| Span::from_seconds(i64::from(days) * 86_400));
         let expired = kept.and_then(|kept| audience.retention_warning(kept));
+        let names = seen.seen_names(space);
         UnseenNames {
             expired: expired.map(|message| {
                 (message, "shorten its period, or keep history for longer".to_owned())
@@ -76,7 +80,8 @@ impl UnseenNames {
                     .iter()
                     .any(|measure| measure.still_counts(kind, at, sojourn_engine::clock::wall()))
             }),
-            attributes: seen.seen_names(space).unset_attributes([&audience.when]),
+            tags_and_topics: tag_and_topic_warnings(api, space, audience, &names),
+            attributes: names.unset_attributes([&audience.when]),
         }
     }
 
@@ -99,11 +104,31 @@ impl UnseenNames {
         };
         types
             .chain(self.attributes.iter().cloned())
+            .chain(self.tags_and_topics.iter().cloned())
             .chain(self.discarded.clone())
             .chain(self.expired.clone())
             .map(warning)
             .collect()
     }
+}
+
+fn tag_and_topic_warnings(
+    api: &ApiContext,
+    space: &str,
+    audience: &Audience,
+    seen: &SeenNames,
+) -> Vec<(String, String)> {
+    let searched = audience.when.searched_tag_attributes().into_iter();
+    let as_text = searched.filter(|name| seen.customer.texts.contains(*name));
+    let mut warnings = Vec::from_iter(as_text.map(tags_as_text_warning));
+
+    let policy = api.actions.contacts.policy(&api.actions, space).unwrap_or_default();
+    for topic in audience.when.topics() {
+        if let Err(message) = policy.require_topic(topic) {
+            warnings.push((message, "this test selects nobody until the topic exists".to_owned()));
+        }
+    }
+    warnings
 }
 
 /// What a request does with the catalog as it is now.

@@ -56,7 +56,7 @@ pub async fn member_hashes(
     }
 }
 
-async fn read_page(
+pub(crate) async fn read_page(
     api: &ApiContext,
     call: &CallContext,
     request: &v1::ListAudienceMembersRequest,

@@ -30,7 +30,8 @@ pub(crate) fn refreshed_if_stale<'a>(
         let state = shard.context.state.lock();
         state.audiences.is_swept(&record.workspace, index.fingerprint())
     };
-    let is_due = customer.audiences.due().is_some_and(|due| due <= now);
+    let is_due = customer.audiences.due().is_some_and(|due| due <= now)
+        || index.has_stale_subscriptions(customer);
     if !is_due && (index.is_current(customer) || is_swept()) {
         return Ok(Cow::Borrowed(customer));
     }
@@ -73,7 +74,7 @@ pub(crate) fn all_to_proto(index: &Audiences, customer: &Customer) -> Vec<v1::Au
 
 /// The catalog to read consent from. A replica that is out of touch could miss any number of
 /// opt-outs.
-pub(super) fn catalog_if_current(api: &ApiContext) -> Option<Arc<CatalogState>> {
+pub(crate) fn catalog_if_current(api: &ApiContext) -> Option<Arc<CatalogState>> {
     let is_current = api.catalog.group().is_current();
     is_current.then(|| api.catalog.state())
 }

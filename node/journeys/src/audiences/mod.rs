@@ -7,7 +7,7 @@ mod definitions;
 mod enrol;
 mod knock_on;
 mod lookup;
-mod members;
+pub(crate) mod members;
 pub(crate) mod membership;
 mod preview;
 mod read;

@@ -71,9 +71,10 @@ pub(super) async fn preview(
     }
 
     let now = clock::wall();
+    let subscriptions = api.catalog.newest_view().live_catalog.subscriptions_in(space);
     let comparison = Arc::new(DefinitionComparison {
         workspace: space.to_owned(),
-        after: before.with_audience(audience.clone(), now),
+        after: before.with_audience(audience.clone(), now).with_subscriptions(subscriptions),
         audience,
         before,
         now,
@@ -155,8 +156,12 @@ impl DefinitionComparison {
         let has_listeners = self.before.by_key(key).is_some_and(|saved| saved.has_listeners);
         let may_end_runs = has_listeners && view.rules == ParsingRules::Current;
         let reads_history = !self.audience.measures().is_empty();
-        let detail =
-            if is_saved { RecordDetail::Whole } else { RecordDetail::Verdict(&self.audience) };
+        let reads_topics = !self.audience.when.topics().is_empty();
+        let detail = if is_saved || reads_topics {
+            RecordDetail::Whole
+        } else {
+            RecordDetail::Verdict(&self.audience)
+        };
 
         let token = walk.visit(shard, &self.workspace, detail, |hash, record| {
             let was_member = is_saved && {
@@ -171,6 +176,9 @@ impl DefinitionComparison {
             let running = (may_end_runs && !record.executions.is_empty()).then(|| record.clone());
             // Unless the customer is shared, adding the tallies does not copy it.
             let mut customer = record.customer;
+            if reads_topics {
+                self.after.refresh_subscriptions(Arc::make_mut(&mut customer));
+            }
             if let Some(fill) = fill.transpose()? {
                 self.after.apply_backfill(Arc::make_mut(&mut customer), fill, now);
             }

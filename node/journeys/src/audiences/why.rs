@@ -121,6 +121,9 @@ fn describe_announcement(audience: &Audience, membership: &Membership) -> Option
             return Some("Journeys heard of the join, but refused entry.".to_owned());
         }
         ChangeCause::Unheard => "none was listening",
+        ChangeCause::Past if !audience.when.topics().is_empty() => {
+            "it came from an import, a signal over a day old, the contact policy or a lifted suppression"
+        }
         ChangeCause::Past => "it came from an import or a signal over a day old",
         ChangeCause::Definition => "it came from saving the audience, a restore or an upgrade",
         ChangeCause::Merge => "it came from a manual or backfilled merge",

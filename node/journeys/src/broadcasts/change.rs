@@ -46,6 +46,16 @@ fn check_references(
     if content.everyone && !audience.is_empty() {
         return Err(("content.audience", "expected either an audience or everyone".to_owned()));
     }
+    if !content.tag.is_empty() {
+        sojourn_journey::data::list::check_item(&content.tag)
+            .map_err(|why| ("content.tag", why))?;
+        if content.everyone || !audience.is_empty() {
+            return Err((
+                "content.tag",
+                "expected only one of a tag, an audience and everyone".to_owned(),
+            ));
+        }
+    }
     if let Some(name) = Recipients::from(content)
         .audiences()
         .find(|name| state.audiences.get(space, name).is_none())
@@ -79,6 +89,9 @@ async fn validate_and_build_record(
     content: &v1::BroadcastContent,
 ) -> Result<(CatalogBroadcast, Vec<String>), Status> {
     check_references(state, space, content).map_err(|(field, why)| invalid_field(field, why))?;
+    if !content.tag.is_empty() {
+        api.require_feature(Feature::Tags)?;
+    }
     if content.once_per_address {
         api.require_feature(Feature::OncePerAddress)?;
     }

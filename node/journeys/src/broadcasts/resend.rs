@@ -19,7 +19,8 @@ pub(super) fn content_with_defaults(
     if !content.resend_of.is_empty() {
         let mut original =
             find(state, space, &content.resend_of)?.content.clone().unwrap_or_default();
-        if content.audience.is_empty() && !content.everyone {
+        if content.audience.is_empty() && content.tag.is_empty() && !content.everyone {
+            content.tag = original.tag;
             content.audience = original.audience;
             content.everyone = original.everyone;
         } else {

@@ -295,6 +295,7 @@ fn summarise_customer(
         identifiers: customer.identifiers.iter().map(identifier_to_proto).collect(),
         name: shorten(&display_name(customer)),
         journeys: journeys.into_iter().collect(),
+        tags: customer.tags(),
         unsubscribed,
         matches,
         attributes: attributes.collect(),

@@ -1,10 +1,12 @@
-//! The Customers service, which looks up customers.
+//! The Customers service, which looks up, tags and exports customers.
 
 mod archived;
 mod find;
 pub(crate) mod list;
 mod messages;
 mod register;
+mod rows;
+mod tags;
 pub(crate) mod texts;
 
 pub(crate) use register::register;
@@ -104,6 +106,7 @@ pub(crate) fn customer_to_proto(
 
     v1::GetCustomerResponse {
         waiting_entries: waiting.collect(),
+        tags: customer.tags(),
         identifiers: customer.identifiers.iter().map(identifier_to_proto).collect(),
         attributes: attributes.collect(),
         runs,

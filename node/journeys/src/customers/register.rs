@@ -11,6 +11,9 @@ pub(crate) fn register(registry: &mut Registry<'_>, batches: &BatchesService) {
         Find => CustomersService::find, Receiver, ExecutionsRead;
         List => CustomersService::list, Receiver, ExecutionsRead;
         Get => CustomersService::get, Receiver, ExecutionsRead;
+        ChangeTags => CustomersService::change_tags, Receiver, ExecutionsAct, needs Tags;
+        ListTags => CustomersService::list_tags, Receiver, ExecutionsRead, needs Tags, limit MAX_SMALL_MESSAGE_BYTES;
+        ListRows => CustomersService::list_rows, Receiver, ExecutionsRead, needs Tags, limit MAX_SMALL_MESSAGE_BYTES;
     });
     let messages = MessagesService { api: registry.api.clone(), batches: batches.clone() };
     rpcs!(registry, messages => customers {

@@ -8,7 +8,7 @@ use sojourn_engine::shard::decision::Decision;
 use sojourn_engine::shard::queries::read::{self, ReadError};
 use sojourn_engine::shard::replica::customer::customer_of;
 use sojourn_journey::customers::notice::is_internal;
-use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::signal::{IMPORTED, Identifier, TAGGED};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::decide::AttemptResult;
@@ -141,7 +141,7 @@ impl RecordedSteps {
 
     fn add_signal(&mut self, mut sent: v1::Signal, occurred: Time, customer: &Identifier) {
         // A replay makes its own notices and dates.
-        if is_internal(&sent.r#type) && sent.r#type != sojourn_journey::data::signal::IMPORTED {
+        if is_internal(&sent.r#type) && ![IMPORTED, TAGGED].contains(&sent.r#type.as_str()) {
             return;
         }
         sent.time = Some(occurred.0);

@@ -51,6 +51,16 @@ pub(super) fn row_for_call(
             row.object = field("journey")?.as_str()?.to_owned();
             row.detail = format!("audience of {}", field("members")?.as_list()?.len());
         }
+        "Customers.ChangeTags" => {
+            let request: v1::ChangeTagsRequest = request.transcode_to().ok()?;
+            let whom = match request.audience.as_str() {
+                "" => format!("list of {}", request.customers.len()),
+                audience => format!("audience {audience}"),
+            };
+            // The trail outlives an erasure, and a tag can say something personal.
+            row.detail =
+                format!("{whom}: {} added, {} removed", request.add.len(), request.remove.len());
+        }
         "Customers.Import" => {
             row.detail = format!("list of {}", field("customers")?.as_list()?.len());
         }

@@ -1,6 +1,7 @@
 //! Describes a signal as a catalogue entry.
 
 use crate::limits;
+use sojourn_journey::data::list::ListEdit;
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::language::compiled::FactPath;
@@ -41,7 +42,7 @@ fn hash_object_shape(object: &Object, depth: usize, mut hash: u64) -> u64 {
 
 pub(super) fn to_seen_type(signal: &Signal, sent: &v1::Signal, now: i64) -> stored::SeenType {
     let (data, all_data) = fields(&signal.data, now);
-    let (attributes, all_attributes) = fields(&signal.attributes, now);
+    let (attributes, all_attributes) = fields(&with_edits_as_lists(&signal.attributes), now);
     let identifiers = signal.identifiers.iter().map(|i| v1::SignalField {
         path: i.name.clone(),
         kind: "text".to_owned(),
@@ -69,6 +70,17 @@ pub(super) fn to_seen_type(signal: &Signal, sent: &v1::Signal, now: i64) -> stor
         }),
         overflowed_at: if all_data && all_attributes { 0 } else { now },
     }
+}
+
+/// A signal's attributes as conditions will see them, where a list edit has become a list.
+fn with_edits_as_lists(attributes: &Object) -> Object {
+    let mut stored = attributes.clone();
+    for value in stored.values_mut() {
+        if let Some(edit) = ListEdit::from_value(value) {
+            *value = Value::List(edit.add.into_iter().map(Value::String).collect());
+        }
+    }
+    stored
 }
 
 /// The fields of an object, outer ones first, and whether these are all of them.

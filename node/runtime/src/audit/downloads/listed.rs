@@ -72,6 +72,10 @@ pub(super) fn customer_hashes(path: &str, response: &[u8]) -> Vec<u64> {
             let page: v1::ListMessagesResponse = decode(response);
             key_hashes(&page.messages, |row| row.customer.as_ref())
         }
+        rpc::customers::ListRows::PATH => {
+            let page: v1::ListCustomerRowsResponse = decode(response);
+            key_hashes(&page.rows, |row| row.customer.as_ref())
+        }
         rpc::executions::List::PATH => {
             let page: v1::ListExecutionsResponse = decode(response);
             key_hashes(&page.executions, |row| row.customer.as_ref())

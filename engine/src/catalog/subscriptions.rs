@@ -1,0 +1,84 @@
+//! Answers an audience's `subscribed(TOPIC)` from this node's catalog. Views are not rebuilt when
+//! the suppression list or a contact policy changes, so this reads the newest state.
+
+use super::consent::CONTACT_POLICY_NAME;
+use super::topics::{REASON_JOINED, Subscriber};
+use super::{Catalog, CatalogState};
+use parking_lot::Mutex;
+use sojourn_journey::customers::audience::{Subscription, SubscriptionSource, Subscriptions};
+use sojourn_journey::customers::contact::ContactPolicy;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::time::Time;
+use sojourn_proto::v1::{ConsentState, Suppression};
+use std::sync::{Arc, Weak};
+
+/// The actor of the entries that a list of customers adds to the suppression list.
+pub const IMPORT_ACTOR: &str = "import";
+
+/// A view's link to the catalog that built it.
+#[derive(Clone, Debug, Default)]
+pub struct LiveCatalog(pub(super) Weak<Catalog>);
+
+impl LiveCatalog {
+    /// The newest state; `None` while the replica is out of touch, and could miss any choice.
+    pub(crate) fn current_state(&self) -> Option<Arc<CatalogState>> {
+        let catalog = self.0.upgrade()?;
+        catalog.group().is_current().then(|| catalog.state())
+    }
+
+    pub fn subscriptions_in(&self, workspace: &str) -> Arc<dyn SubscriptionSource> {
+        Arc::new(WorkspaceSubscriptions {
+            catalog: self.clone(),
+            workspace: workspace.to_owned(),
+            policy: Mutex::default(),
+        })
+    }
+}
+
+#[derive(Debug)]
+struct WorkspaceSubscriptions {
+    catalog: LiveCatalog,
+    workspace: String,
+    /// The parsed contact policy, with its revision.
+    policy: Mutex<(u64, Arc<ContactPolicy>)>,
+}
+
+impl WorkspaceSubscriptions {
+    fn policy(&self, state: &CatalogState) -> Option<Arc<ContactPolicy>> {
+        let saved = state.contact_policies.get(&self.workspace, CONTACT_POLICY_NAME)?;
+        let mut parsed = self.policy.lock();
+        if parsed.0 != saved.revision {
+            *parsed = (saved.revision, Arc::new(ContactPolicy::read(&saved.text).ok()?));
+        }
+        Some(parsed.1.clone())
+    }
+}
+
+impl SubscriptionSource for WorkspaceSubscriptions {
+    fn subscriptions(&self, customer: &Customer) -> Option<Subscriptions> {
+        let state = self.catalog.current_state()?;
+        let policy = self.policy(&state).unwrap_or_default();
+        let overall = state.describe_consent(&self.workspace, customer).state();
+        let is_contactable = matches!(overall, ConsentState::NotAsked | ConsentState::Subscribed);
+
+        let who = Subscriber::from_customer(customer);
+        let entries = state.entries_about(&self.workspace, &who);
+        let mut subscriptions = Subscriptions::new();
+        for choice in state.topic_choices(&self.workspace, &policy, &who) {
+            let is_subscribed = is_contactable && choice.subscribed;
+            let chosen_at = choice_time(&entries, &choice.topic, is_subscribed);
+            subscriptions.insert(choice.topic, Subscription { is_subscribed, chosen_at });
+        }
+        Some(subscriptions)
+    }
+}
+
+/// The time of the newest entry that joins or stops a topic, unless an import added it.
+fn choice_time(entries: &[Suppression], topic: &str, is_subscribed: bool) -> Option<Time> {
+    let decides = |entry: &&Suppression| {
+        let covers_topic = entry.topic == topic || (entry.topic.is_empty() && !is_subscribed);
+        covers_topic && (entry.reason == REASON_JOINED) == is_subscribed
+    };
+    let newest = entries.iter().filter(decides).max_by_key(|entry| entry.at)?;
+    (newest.actor != IMPORT_ACTOR).then_some(Time(newest.at))
+}

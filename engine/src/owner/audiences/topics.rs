@@ -1,0 +1,116 @@
+//! Updates the audiences that test topics after the suppression list or a contact policy changes.
+//!
+//! A customer's own choice comes with a signal, which updates their record at once. An entry for an
+//! address or a new default names no customer, so every record is checked.
+
+use super::{Shard, refresh};
+use crate::actions::scheduler::turns;
+use crate::audience;
+use crate::catalog::suppressions::Suppressions;
+use crate::request::CustomerKey;
+use crate::shard::leader::context::ShardContext;
+use std::time::Duration;
+use tokio::time::Instant;
+
+const BUCKETS_PER_PAGE: usize = 512;
+/// The shortest pause between two checks.
+const MIN_PAUSE: Duration = Duration::from_secs(1);
+/// The pause after a check is this many times as long as the check took.
+const PAUSE_FACTOR: u32 = 10;
+
+/// Everything outside a customer's record that their subscriptions depend on.
+struct SubscriptionInputs {
+    list: Suppressions,
+    /// The revisions of the contact policies, and the fingerprints of the audiences.
+    definitions: Vec<u64>,
+}
+
+impl SubscriptionInputs {
+    fn read(context: &ShardContext) -> Option<SubscriptionInputs> {
+        let view = context.view();
+        let state = view.live_catalog.current_state()?;
+        let mut definitions =
+            Vec::from_iter(state.contact_policies.all().map(|policy| policy.revision));
+        definitions.extend(view.workspaces.values().map(|space| space.audiences.fingerprint()));
+        Some(SubscriptionInputs { list: state.suppressions.clone(), definitions })
+    }
+
+    fn is_unchanged_since(&self, earlier: &SubscriptionInputs) -> bool {
+        self.list.is_unchanged_since(&earlier.list) && self.definitions == earlier.definitions
+    }
+}
+
+fn has_topic_audiences(context: &ShardContext) -> bool {
+    context.view().workspaces.values().any(|space| space.audiences.reads_topics())
+}
+
+pub(super) async fn run(shard: &Shard) {
+    let mut catalog = shard.context.watch_catalog_position();
+    let mut checked: Option<SubscriptionInputs> = None;
+    loop {
+        while !has_topic_audiences(&shard.context) {
+            checked = None;
+            // This cannot fail, because the context holds the sender.
+            let _ = catalog.changed().await;
+        }
+
+        let started = Instant::now();
+        checked = match (SubscriptionInputs::read(&shard.context), checked) {
+            (None, _) => None,
+            (Some(inputs), Some(earlier)) if inputs.is_unchanged_since(&earlier) => Some(inputs),
+            (Some(inputs), _) => match update_records(shard).await {
+                Ok(is_complete) => is_complete.then_some(inputs),
+                Err(error) => {
+                    tracing::warn!(
+                        shard = shard.number,
+                        error,
+                        "the check of subscriptions will be retried"
+                    );
+                    None
+                }
+            },
+        };
+        tokio::time::sleep(MIN_PAUSE.max(started.elapsed() * PAUSE_FACTOR)).await;
+    }
+}
+
+/// Updates the records whose subscriptions have changed, and returns whether none was missed.
+async fn update_records(shard: &Shard) -> Result<bool, String> {
+    let context = &shard.context;
+    // A decision that read the earlier list could otherwise be stored behind the scan.
+    shard.customers.await_running_decisions().await;
+
+    let mut is_complete = true;
+    let mut next = Some(0);
+    while let Some(from) = next {
+        let reader = context.clone();
+        let read = move || stale_records(&reader, from);
+        let reading = async { context.env.executor.blocking(read).await };
+        let (stale, after) = turns::run_in_turn(shard.runner.turns(), reading).await.flatten()?;
+
+        for records in stale.chunks(turns::MAX_REFRESHES_PER_TURN) {
+            is_complete &= refresh(shard, records.to_vec()).await;
+        }
+        is_complete &= context.view().live_catalog.current_state().is_some();
+        next = after;
+    }
+    Ok(is_complete)
+}
+
+/// The stale records in one page, and the start of the next page. Blocks.
+fn stale_records(
+    context: &ShardContext,
+    from: u64,
+) -> Result<(Vec<CustomerKey>, Option<u64>), String> {
+    let view = context.view();
+    let mut stale = Vec::new();
+    let next =
+        audience::scan_all_customers(context, from, BUCKETS_PER_PAGE, &mut |hash, record| {
+            let audiences = &view.workspace_or_empty(&record.workspace).audiences;
+            if audiences.has_stale_subscriptions(&record.customer) {
+                stale.push(CustomerKey::from_record(hash, record));
+            }
+            Ok(())
+        });
+    Ok((stale, next.map_err(|error| error.to_string())?))
+}

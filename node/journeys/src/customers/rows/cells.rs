@@ -1,0 +1,104 @@
+//! The headings and words with which a customer is written to a contact list.
+
+use sojourn_journey::customers::contact::EMAIL_CHANNEL;
+use sojourn_journey::customers::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED};
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::list::{TAGS_ATTRIBUTE, items_of, join_items};
+use sojourn_journey::data::value::Value;
+use sojourn_proto::v1::{ConsentState, CustomerConsent, SuppressionReason, TopicChoice};
+
+/// The attributes that the consent column stands for.
+const CONSENT_ATTRIBUTES: [&str; 3] = [UNSUBSCRIBED, RESUBSCRIBED_AT, "only_from_form"];
+
+/// The groups of columns, from left to right.
+#[derive(Clone, Copy)]
+pub(super) enum ColumnGroup {
+    Key,
+    Identifier,
+    Attribute,
+    List,
+    Topic,
+    Consent,
+}
+
+pub(super) struct Cell {
+    pub group: ColumnGroup,
+    pub heading: String,
+    pub text: String,
+}
+
+fn cell(group: ColumnGroup, heading: impl Into<String>, text: impl Into<String>) -> Cell {
+    Cell { group, heading: heading.into(), text: text.into() }
+}
+
+pub(super) fn of_customer(
+    customer: &Customer,
+    consent: &CustomerConsent,
+    topics: &[TopicChoice],
+) -> Vec<Cell> {
+    let mut cells = identifier_cells(customer);
+    for (name, attribute) in &customer.attributes {
+        let is_identifier = customer.identifiers.iter().any(|one| one.name == *name);
+        let is_consent = CONSENT_ATTRIBUTES.iter().any(|known| name.eq_ignore_ascii_case(known));
+        if !is_identifier && !is_consent && attribute.value != Value::Null {
+            cells.push(attribute_cell(name, &attribute.value));
+        }
+    }
+
+    for choice in topics {
+        let answer = consent_word(choice.state(), "yes", "no");
+        cells.push(cell(ColumnGroup::Topic, format!("{} (topic)", choice.topic), answer));
+    }
+    let overall = consent_word(consent.state(), "subscribed", "unsubscribed");
+    cells.push(cell(ColumnGroup::Consent, "Email marketing consent", overall));
+    cells.extend(suppression_cells(customer, consent));
+    cells
+}
+
+/// The current value of each identifier, so that a row has the address that messages go to.
+fn identifier_cells(customer: &Customer) -> Vec<Cell> {
+    let cells = customer.identifiers.iter().map(|identifier| {
+        let name = identifier.name.as_str();
+        let group =
+            if name == customer.key.name { ColumnGroup::Key } else { ColumnGroup::Identifier };
+        cell(group, name, customer.field(name).map(|value| value.to_text()).unwrap_or_default())
+    });
+    cells.collect()
+}
+
+fn attribute_cell(name: &str, value: &Value) -> Cell {
+    let is_text = |item: &Value| matches!(item, Value::String(_));
+    if name == TAGS_ATTRIBUTE || matches!(value, Value::List(items) if items.iter().all(is_text)) {
+        cell(ColumnGroup::List, format!("{name} (list)"), join_items(&items_of(value)))
+    } else {
+        cell(ColumnGroup::Attribute, name, value.to_text())
+    }
+}
+
+fn consent_word(state: ConsentState, yes: &'static str, no: &'static str) -> &'static str {
+    match state {
+        ConsentState::Subscribed => yes,
+        ConsentState::OptedOut => no,
+        ConsentState::Pending => "pending",
+        ConsentState::NotAsked => "not asked",
+        ConsentState::NoConsent | ConsentState::Unspecified => "",
+    }
+}
+
+fn suppression_cells(customer: &Customer, consent: &CustomerConsent) -> Vec<Cell> {
+    let mut cells = Vec::new();
+    let email = customer.address(EMAIL_CHANNEL).unwrap_or_default();
+    let email = sojourn_engine::catalog::address::normalize(&email).unwrap_or_default();
+    if let Some(block) = consent.blocks.iter().find(|block| block.address == email) {
+        let reason = match block.reason() {
+            SuppressionReason::HardBounce => "bounced",
+            SuppressionReason::Complaint => "complained",
+            _ => "blocked",
+        };
+        cells.push(cell(ColumnGroup::Consent, "Email suppression", reason));
+    }
+    if consent.phone_only || consent.blocks.iter().any(|block| !block.address.contains('@')) {
+        cells.push(cell(ColumnGroup::Consent, "SMS suppression", "unsubscribed"));
+    }
+    cells
+}
