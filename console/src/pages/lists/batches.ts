@@ -47,6 +47,8 @@ export function* splitIntoBatches<T extends { row: AudienceRow }>(people: readon
     batch.push(person);
     const { member, customer } = person.row;
     bytes += ((member ?? customer)?.attributes.length ?? 0) + (member?.data.length ?? 0);
+    // A character takes up to three bytes.
+    for (const { items } of (member ?? customer)?.lists ?? []) bytes += 3 * items.join(" ").length;
     if (batch.length === MAX_BATCH_ROWS || bytes >= MAX_BATCH_BYTES) {
       yield batch;
       [batch, bytes] = [[], 0];
@@ -93,7 +95,8 @@ export interface ContactRow {
 export const isPending = ({ row, result }: ContactRow) =>
   row.customer !== undefined && (result?.status ?? ImportStatus.RETRY) === ImportStatus.RETRY;
 export const optsOut = ({ result }: ContactRow) =>
-  result !== undefined && (result.unsubscribed || result.suppressed.length > 0);
+  result !== undefined &&
+  (result.unsubscribed || result.suppressed.length > 0 || (result.topics?.unsubscribed.length ?? 0) > 0);
 
 /** Imports the pending rows of a batch, and retries while the server is busy. Some may still be pending afterwards. */
 export async function importBatch(

@@ -4,6 +4,7 @@ import { formatNumber } from "../../format/numbers";
 import { toSentence } from "../../format/states";
 import { type ImportedOptOut, readJson, formatPlainValue } from "../../api";
 import { type AudienceColumn, type AudienceRow, ColumnFormat, ColumnRole } from "../../api/audiences/audiences";
+import { ImportedAnswer } from "../../api/generated/sojourn/v1/customers_pb";
 import { SuppressionReason } from "../../api/messaging/suppressions";
 import style from "./lists.module.css";
 
@@ -11,6 +12,7 @@ const columnRoles = [
   [ColumnRole.KEY, "Primary identifier"],
   [ColumnRole.IDENTIFIER, "Other identifier"],
   [ColumnRole.ATTRIBUTE, "Attribute"],
+  [ColumnRole.TOPIC, "Topic subscription"],
   [ColumnRole.DATA, "Signal data"],
   [ColumnRole.UNSPECIFIED, "Don’t import"],
 ] as const;
@@ -22,7 +24,17 @@ const columnFormats = [
   [ColumnFormat.DATE, "Date"],
   [ColumnFormat.TIME_DAY_FIRST, "Date, day first"],
   [ColumnFormat.TIME_MONTH_FIRST, "Date, month first"],
+  [ColumnFormat.LIST, "List, add items"],
+  [ColumnFormat.LIST_REPLACE, "List, replace items"],
 ] as const;
+
+const topicAnswerLabels = {
+  [ImportedAnswer.UNSPECIFIED]: "not asked",
+  [ImportedAnswer.BLANK]: "no consent given",
+  [ImportedAnswer.YES]: "subscribed",
+  [ImportedAnswer.PENDING]: "pending",
+  [ImportedAnswer.NO]: "unsubscribed",
+};
 
 interface SelectProps<T> {
   label: string;
@@ -31,13 +43,13 @@ interface SelectProps<T> {
   set: (value: T) => void;
 }
 
-function Select<T extends number>({ label, options, value, set }: SelectProps<T>) {
+function Select<T extends number | string>({ label, options, value, set }: SelectProps<T>) {
   return (
     <select
       aria-label={label}
       className={style.control}
       value={value}
-      onChange={({ target }) => set(Number(target.value) as T)}
+      onChange={({ target }) => set(options[target.selectedIndex]?.[0] ?? value)}
     >
       {options.map(([option, words]) => (
         <option key={option} value={option}>
@@ -55,12 +67,39 @@ interface ColumnMappingProps {
   hasData: boolean;
   /** The headings of the columns that are read as consent, even if they are not imported. */
   consent: readonly string[];
+  /** The titles of the workspace's topics, by name. */
+  topics: Record<string, string>;
 }
 
-export function ColumnMapping({ columns, set, hasData, consent }: ColumnMappingProps) {
+interface ColumnNameProps extends Pick<ColumnMappingProps, "topics"> {
+  column: AudienceColumn;
+  set: (name: string) => void;
+}
+
+function ColumnName({ column: { heading, role, name }, topics, set }: ColumnNameProps) {
+  if (role === ColumnRole.UNSPECIFIED) return null;
+  if (role === ColumnRole.TOPIC) {
+    const options = Object.entries(topics).toSorted((a, b) => a[1].localeCompare(b[1]));
+    if (!Object.hasOwn(topics, name)) options.unshift([name, "Choose a topic"]);
+    return <Select label={`Topic for ${heading}`} options={options} value={name} set={set} />;
+  }
+  return (
+    <input
+      aria-label={`Name for ${heading}`}
+      className={style.control}
+      autoComplete="off"
+      spellCheck={false}
+      value={name}
+      onChange={({ target }) => set(target.value)}
+    />
+  );
+}
+
+export function ColumnMapping({ columns, set, hasData, consent, topics }: ColumnMappingProps) {
+  const hasTopics = Object.keys(topics).length > 0 || columns.some(({ role }) => role === ColumnRole.TOPIC);
   const offered = (heading: string) =>
     columnRoles
-      .filter(([role]) => hasData || role !== ColumnRole.DATA)
+      .filter(([role]) => (hasData || role !== ColumnRole.DATA) && (hasTopics || role !== ColumnRole.TOPIC))
       .map(
         ([role, label]) =>
           [role, role === ColumnRole.UNSPECIFIED && consent.includes(heading) ? "Consent only" : label] as const,
@@ -96,17 +135,7 @@ export function ColumnMapping({ columns, set, hasData, consent }: ColumnMappingP
     {
       key: "name",
       title: "Name",
-      render: ({ heading, role, name, index }) =>
-        role !== ColumnRole.UNSPECIFIED && (
-          <input
-            aria-label={`Name for ${heading}`}
-            className={style.control}
-            autoComplete="off"
-            spellCheck={false}
-            value={name}
-            onChange={({ target }) => change(index, { name: target.value })}
-          />
-        ),
+      render: (column) => <ColumnName column={column} topics={topics} set={(name) => change(column.index, { name })} />,
     },
     {
       key: "format",
@@ -128,29 +157,42 @@ export function ColumnMapping({ columns, set, hasData, consent }: ColumnMappingP
 const parseJsonEntries = (json?: Uint8Array) => (json ? Object.entries(readJson(json) as Record<string, unknown>) : []);
 const rowLocation = ({ file, line }: AudienceRow) => (file === "" ? String(line) : `${file}:${line}`);
 
-function optOutLabel({ address, reason, onlyIfNew }: ImportedOptOut) {
+function optOutLabel({ address, reason, onlyIfNew, pending }: ImportedOptOut) {
   if (reason === SuppressionReason.HARD_BOUNCE) return "Bounced";
-  return `${address === "" || address.includes("@") ? "Unsubscribed" : "No SMS"}${onlyIfNew ? " if new" : ""}`;
+  if (reason === SuppressionReason.COMPLAINT) return "Reported spam";
+  if (address !== "" && !address.includes("@")) return onlyIfNew ? "No SMS if new" : "No SMS";
+  if (!onlyIfNew) return "Unsubscribed";
+  return pending ? "Pending if new" : "No consent if new";
 }
 
-function RowValues({ row: { member, customer, error } }: { row: AudienceRow }) {
+const ListItems = ({ items }: { items: readonly unknown[] }) =>
+  items.length === 0 ? "none" : items.map(String).map((item) => <Tag key={item}>{item}</Tag>);
+
+function RowValues({ row: { member, customer, error, combined } }: { row: AudienceRow }) {
   const person = member ?? customer;
   const identifiers = person?.identifiers.slice(1).map(({ name, value }) => [name, value] as const) ?? [];
+  const lists = person?.lists.map(({ attribute, items }) => [attribute, items] as const) ?? [];
   return (
     <span className={style.values}>
-      {error !== "" && (
+      {combined && <MutedText>Combined with this person’s first row</MutedText>}
+      {error !== "" && !combined && (
         <Tag tone="warn" icon="warning">
           {toSentence(error)}
         </Tag>
       )}
-      {[...identifiers, ...parseJsonEntries(person?.attributes), ...parseJsonEntries(member?.data)].map(
+      {[...identifiers, ...parseJsonEntries(person?.attributes), ...parseJsonEntries(member?.data), ...lists].map(
         ([name, value], index) => (
           // oxlint-disable-next-line react/no-array-index-key
           <span key={index}>
-            <MutedText>{name}</MutedText> {formatPlainValue(value)}
+            <MutedText>{name}</MutedText> {Array.isArray(value) ? <ListItems items={value} /> : formatPlainValue(value)}
           </span>
         ),
       )}
+      {person?.topics.map(({ topic, answer }) => (
+        <Tag key={topic} tone={answer === ImportedAnswer.YES ? "good" : "warn"}>
+          {topic}: {topicAnswerLabels[answer]}
+        </Tag>
+      ))}
       {[...new Set(customer?.optOuts.map(optOutLabel))].map((label) => (
         <Tag key={label} tone="warn">
           {label}

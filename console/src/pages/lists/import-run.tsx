@@ -41,7 +41,10 @@ const headingsByPhase = {
 };
 
 const formatCustomerCount = (count: number) => pluralise(count, "customer");
-const contactStatus = ({ row, result }: ContactRow) => (row.error === "" ? result?.status : ImportStatus.REJECTED);
+function contactStatus({ row, result }: ContactRow) {
+  if (row.combined) return undefined;
+  return row.error === "" ? result?.status : ImportStatus.REJECTED;
+}
 const causesChange = (one: ContactRow) =>
   optsOut(one) || contactStatus(one) === ImportStatus.NEW || contactStatus(one) === ImportStatus.CHANGED;
 
@@ -109,6 +112,14 @@ function ImportEffects({
   const staying = results.filter((result) => result.staysUnsubscribed).length;
   const dates = results.flatMap((result) => result.dateEntries).toSorted((a, b) => Number(a.at - b.at));
   const willBe = isReview ? "will be " : "";
+  const combined = contacts.filter(({ row }) => row.combined).length;
+  const lostItems = results.flatMap((result) => result.lostItems);
+  const topicChanges = (change: "subscribed" | "unsubscribed" | "stayUnsubscribed", verb: string) =>
+    countOccurrences(results.flatMap(({ topics }) => topics?.[change] ?? [])).map(([topic, count]) => (
+      <li key={topic}>
+        {formatCustomerCount(count)} {verb} the topic “{topic}”.
+      </li>
+    ));
   return (
     <>
       <ul className={style.details}>
@@ -125,8 +136,22 @@ function ImportEffects({
         {staying > 0 && (
           <li>{formatCustomerCount(staying)} will stay unsubscribed, although the file lists them as subscribed.</li>
         )}
+        {topicChanges("subscribed", `${willBe}subscribed to`)}
+        {topicChanges("unsubscribed", `${willBe}unsubscribed from`)}
+        {topicChanges("stayUnsubscribed", "listed as subscribed will stay unsubscribed from")}
+        {combined > 0 && (
+          <li>
+            {pluralise(combined, "row")} {willBe}combined with the same person’s first row.
+          </li>
+        )}
         {isReview && <li>Audiences will be updated without starting their journeys.</li>}
       </ul>
+      {countOccurrences(lostItems.map(({ attribute }) => attribute)).map(([attribute, count]) => (
+        <Notice key={attribute} tone="warn">
+          The file replaces “{attribute}”, so {formatCustomerCount(count)} {isReview ? "will lose" : "lost"} items such
+          as “{lostItems.find((list) => list.attribute === attribute)?.items[0]}”.
+        </Notice>
+      ))}
       {countOccurrences(dates.map(({ journey }) => journey)).map(([journey, count]) => (
         <Notice key={journey} tone="warn">
           {pluralise(count, "date entry", "date entries")} {willBe}scheduled for {titles.journey(journey)}. The first is
@@ -142,6 +167,20 @@ function ImportEffects({
     </>
   );
 }
+
+/** Where to go after an import, in which everyone may have been given a `tag`. */
+const NextSteps = ({ tag }: { tag?: string }) => (
+  <>
+    <Link to={{ page: "customers" }} className={buttonClass({ look: tag === undefined ? "primary" : "plain" })}>
+      View customers
+    </Link>
+    {tag !== undefined && (
+      <Link to={{ page: "new-broadcast", tag, step: "message" }} className={buttonClass({ look: "primary" })}>
+        Email everyone tagged “{tag}”
+      </Link>
+    )}
+  </>
+);
 
 export function ImportRun({ file, back }: { file: ImportFileRequest; back: () => void }) {
   const { phase, contacts, done, error, checkAgain, run, stop } = useImport(file);
@@ -197,9 +236,7 @@ export function ImportRun({ file, back }: { file: ImportFileRequest; back: () =>
                 {isReview ? "Import" : "Continue"}
               </Button>
             ) : (
-              <Link to={{ page: "customers" }} className={buttonClass({ look: "primary" })}>
-                View customers
-              </Link>
+              <NextSteps tag={file.tags?.[0]} />
             )}
           </div>
         </div>

@@ -9,7 +9,7 @@ import { shellQuote } from "../../format/shell";
 import { toSentence } from "../../format/states";
 import { zoneName } from "../../format/times";
 import { call, useApiQuery, useDebounced } from "../../api";
-import { type AudienceColumn, Audiences, ColumnFormat, ListPurpose } from "../../api/audiences/audiences";
+import { type AudienceColumn, Audiences, ColumnFormat, ColumnRole, ListPurpose } from "../../api/audiences/audiences";
 import { TIMEOUT_MS } from "./batches";
 import { ColumnMapping, PreviewTable } from "./columns";
 
@@ -34,17 +34,36 @@ async function readUpload(file: File): Promise<Upload> {
   }
 }
 
+/** The `--column` value for a list or a topic, which the command does not propose. */
+function listOrTopicUse({ heading, role, name, format }: AudienceColumn) {
+  if (role === ColumnRole.TOPIC) return [`${heading}=topic:${name}`];
+  if (role !== ColumnRole.ATTRIBUTE && role !== ColumnRole.DATA) return [];
+  const target = `${heading}=${role === ColumnRole.DATA ? "data" : "attribute"}:${name}`;
+  if (format === ColumnFormat.LIST) return [`${target}:list`];
+  return format === ColumnFormat.LIST_REPLACE ? [`${target}:list-replace`] : [];
+}
+
+const repeatFlag = (flag: string, values: readonly string[]) =>
+  values.map((value) => ` --${flag} ${shellQuote(value)}`).join("");
+
+const hasTimesOfDay = ({ format, samples }: AudienceColumn) =>
+  format >= ColumnFormat.TIME && format <= ColumnFormat.DATE && samples.some((text) => text.includes(":"));
+
 /** The server's reading of a file, with its proposed columns until the user changes them. */
-export function useParsedFile(workspace: string, purpose: ListPurpose, journey = "") {
+export function useParsedFile(workspace: string, purpose: ListPurpose, journey = "", signalType = "") {
   const [upload, setUpload] = useState<Upload>();
   const canRead = upload?.content !== undefined && (purpose === ListPurpose.IMPORT || journey !== "");
-  const source = `${upload?.id} ${journey}`;
+  const source = `${upload?.id} ${journey} ${signalType}`;
   const [edited, setEdited] = useState<{ source: string; columns: AudienceColumn[] }>();
   const chosen = edited?.source === source ? edited.columns : undefined;
   const [answered, setAnswered] = useState<{ upload?: string; consent: string[] }>({ consent: [] });
   const consent = answered.upload === upload?.id ? answered.consent : [];
-  const wanted = JSON.stringify([source, chosen, consent, purpose]);
-  const isSettled = useDebounced(wanted, 300) === wanted || chosen === undefined;
+  const [tagged, setTagged] = useState<{ upload?: string; tag: string }>({ tag: "" });
+  const tag = tagged.upload === upload?.id ? tagged.tag : "";
+  const tags = tag.trim() === "" ? [] : [tag.trim()];
+
+  const wanted = JSON.stringify([source, chosen, consent, purpose, tags]);
+  const isSettled = useDebounced(wanted, 300) === wanted || (chosen === undefined && tag === "");
   const request = {
     workspace,
     journey,
@@ -53,6 +72,9 @@ export function useParsedFile(workspace: string, purpose: ListPurpose, journey =
     file: upload?.content,
     columns: chosen,
     consent,
+    tags,
+    signal: signalType,
+    proposeListsAndTopics: true,
     timeZone: zoneName(),
   };
   const read = useApiQuery(
@@ -72,7 +94,10 @@ export function useParsedFile(workspace: string, purpose: ListPurpose, journey =
     canRead,
     ...fieldErrors(read.error, { file: "file" }),
     file: read.data?.file,
-    flags: consent.map((answer) => ` --consent ${shellQuote(answer)}`).join(""),
+    flags:
+      repeatFlag("column", columns.flatMap(listOrTopicUse)) + repeatFlag("consent", consent) + repeatFlag("tag", tags),
+    tag,
+    setTag: (next: string) => setTagged({ upload: upload?.id, tag: next }),
     isReady: read.data?.wanted === wanted && read.data.file.problem === "",
     setConsent: (next: string[]) => setAnswered({ upload: upload?.id, consent: next }),
     setColumns: (next: AudienceColumn[]) => setEdited({ source, columns: next }),
@@ -124,16 +149,13 @@ export function ParsedFileView({
           ))}
           <Panel
             title="Columns"
-            beside={
-              columns.some(
-                ({ format, samples }) => format >= ColumnFormat.TIME && samples.some((text) => text.includes(":")),
-              ) && <MutedText>Times without an offset are in {zoneName()}</MutedText>
-            }
+            beside={columns.some(hasTimesOfDay) && <MutedText>Times without an offset are in {zoneName()}</MutedText>}
             flush
           >
             <ColumnMapping
               columns={columns}
               set={setColumns}
+              topics={file.topics}
               consent={file.consentColumns.filter(({ applied }) => applied).map(({ name }) => name)}
               hasData={request.purpose !== ListPurpose.IMPORT}
             />
@@ -143,6 +165,15 @@ export function ParsedFileView({
               <ConsentColumns columns={file.consentColumns} answers={request.consent} set={setConsent} />
             </Panel>
           )}
+          <Panel title="Tag">
+            <TextField
+              label="Tag everyone in this file"
+              hint="Optional. A tag such as “spring-fair” lets you find and email these people afterwards."
+              autoComplete="off"
+              value={reading.tag}
+              onChange={({ target }) => reading.setTag(target.value)}
+            />
+          </Panel>
           {children}
           {file.problem === "" ? (
             <Panel

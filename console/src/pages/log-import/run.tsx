@@ -100,6 +100,12 @@ export function ImportRun({ request, back }: { request: LogRequest; back: () => 
               The server refused {pluralise(totals.refused, "event")}. The first reason was: {totals.reason}
             </Notice>
           )}
+          {totals.possiblyEdited !== undefined && (
+            <Notice tone="warn">
+              {pluralise(totals.possiblyEdited, "row")} repeated the customer, activity and time of an earlier event. A
+              row that was edited after it was imported counts twice.
+            </Notice>
+          )}
           {totals.consentWarning && <Notice tone="warn">The file’s {totals.consentWarning}.</Notice>}
           {totals.consentProblem !== undefined && (
             <Notice tone="warn">Some opt-outs were not recorded. The first reason was: {totals.consentProblem}</Notice>

@@ -18,6 +18,10 @@ export interface ImportTotals {
   imported: number;
   duplicates: number;
   refused: number;
+  /** The rows that repeat the customer, type and time of a signal from before this import. */
+  possiblyEdited?: number;
+  /** The events that this import was the first to send. Further rows for one, such as an order's items, are not edits. */
+  newEvents?: Set<string>;
   /** Why the first refused signal was refused. */
   reason?: string;
   /** Why the first opt-out that could not be recorded was refused. */
@@ -28,6 +32,15 @@ export interface ImportTotals {
 
 export const TIMEOUT_MS = 60_000;
 const MAX_ATTEMPTS = 5;
+/** `SAME_TIME_NOTE` in journey/src/data/signal.rs. */
+const SAME_TIME_NOTE = "the customer already has a signal of this type and time";
+
+function countIfEdited(totals: ImportTotals, { identifiers, type, time }: Signal, notes: readonly string[]) {
+  const event = `${type} ${time} ${identifiers[0]?.value}`;
+  totals.newEvents ??= new Set();
+  if (!notes.includes(SAME_TIME_NOTE)) totals.newEvents.add(event);
+  else if (!totals.newEvents.has(event)) totals.possiblyEdited = (totals.possiblyEdited ?? 0) + 1;
+}
 
 /** Returns the batches encoded, which takes a fraction of the memory. */
 export async function convertToBatches(request: LogRequest, signal: AbortSignal) {
@@ -92,6 +105,7 @@ async function sendSignals(workspace: string, signals: Signal[], totals: ImportT
         if (result?.case === "receipt") {
           // On a retry, count a duplicate as imported: an earlier attempt may have succeeded and lost its response.
           sum[result.value.duplicate && attempt === 1 ? "duplicates" : "imported"] += 1;
+          if (!result.value.duplicate || attempt > 1) countIfEdited(sum, signal, result.value.notes);
         } else if (result?.case === "error" && result.value.code === Code.InvalidArgument) {
           sum.refused += 1;
           sum.reason ??= result.value.message;
