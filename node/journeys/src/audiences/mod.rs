@@ -48,8 +48,10 @@ impl AudiencesService {
         _: CallContext,
         request: v1::GetColumnHintsRequest,
     ) -> Result<v1::GetColumnHintsResponse, Status> {
-        let hints = read::import_hints(&self.api, validate_workspace(&request.workspace)?).await;
+        let space = validate_workspace(&request.workspace)?;
+        let hints = read::import_hints(&self.api, space).await;
         Ok(v1::GetColumnHintsResponse {
+            topics: read::importable_topics(&self.api, space).into_iter().collect(),
             keys: hints.keys,
             identifiers: hints.identifiers,
             attributes: hints.attributes.into_iter().collect(),
