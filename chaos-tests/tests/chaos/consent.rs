@@ -8,3 +8,4 @@ mod sign_up;
 mod suppressions;
 mod topics;
 mod vendors;
+mod visitor_text;

@@ -1,7 +1,9 @@
 //! Finds the emails that can repeat what a visitor typed into a public form, before the owner of
 //! the address has confirmed it. Anyone could use such an email to send their own text to a stranger.
 
-use crate::customers::contact::consent::{PREFERENCES_CHANGED_SIGNAL, SUBSCRIBED_SIGNAL};
+use crate::customers::contact::consent::{
+    CONFIRMED_SIGNAL, PREFERENCES_CHANGED_SIGNAL, SUBSCRIBED_SIGNAL,
+};
 use crate::language::action_kind::Destination;
 use crate::language::compiled::{
     Action, Body, CompiledJourney, FactPath, Stage, Transition, Trigger, VariableKind,
@@ -243,7 +245,7 @@ fn trigger_types(transition: &Transition) -> &[String] {
 
 /// Whether signals of this type come from the owner of the address.
 fn is_confirmation(kind: &str) -> bool {
-    [SUBSCRIBED_SIGNAL, PREFERENCES_CHANGED_SIGNAL].contains(&kind)
+    [CONFIRMED_SIGNAL, SUBSCRIBED_SIGNAL, PREFERENCES_CHANGED_SIGNAL].contains(&kind)
 }
 
 fn needs_confirmation(transition: &Transition) -> bool {

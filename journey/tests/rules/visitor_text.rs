@@ -49,6 +49,7 @@ stages:
   - { stage: welcomed, enter: [{ email: { MAIL '{{ vars.name }}' } }] }";
 
     for (trigger, expected) in [
+        ("on: email.subscription.confirmed", ""),
         ("on: email.preferences.changed", ""),
         ("all: [email.subscribed, web.page.viewed]", ""),
         ("on: [email.subscribed, web.page.viewed]", "vars.name"),

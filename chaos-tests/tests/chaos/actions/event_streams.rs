@@ -128,6 +128,30 @@ async fn status(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn each_move_of_catching_up_is_streamed_with_its_own_signal() -> Result<()> {
+    let bench = EndpointFixture::start().await?;
+    let cli = &bench.server.commands();
+    let sink = Receiver::start(cli, "").await?;
+    publish(&bench.client, &format!("{ORDER_JOURNEY}reorder_within: 1d")).await?;
+    run(cli, 0, "stream put all --endpoint sink").await?;
+
+    for (step, minutes_ago) in [("shipped", 1), ("paid", 2), ("placed", 3)] {
+        let time = jiff::Timestamp::from_microsecond(now() - minutes_ago * 60_000_000)?;
+        let late = signal(&format!("order.{step}"), &customer("ann"), step).time(time);
+        send(&bench.client, late).await?;
+    }
+
+    let events = sink.until("all", 4).await?;
+    ensure!(summaries(&events, "ann") == WHOLE_ORDER, "{events:#?}");
+    let causes = Vec::from_iter(events.iter().map(|event| event["signal"]["type"].clone()));
+    ensure!(
+        causes == ["order.placed", "order.paid", "order.shipped", "order.shipped"],
+        "{causes:?}"
+    );
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stream_is_filtered_signed_paused_and_rewound() -> Result<()> {
     let bench = EndpointFixture::start().await?;
     let client = &bench.client;

@@ -1,5 +1,7 @@
 //! `reorder_within` on a real server, where early signals are read back from history.
 
+use crate::privacy::erasure::{erase, until_receipt};
+use crate::support::disk_search::search;
 use crate::support::mailing::Shop;
 use crate::support::{customer, ensure_contains, execution, now, publish, send, signal};
 use anyhow::{Result, ensure};
@@ -33,6 +35,57 @@ stages:
 fn order_signal(step: &str, who: &Identifier, minutes_ago: i64) -> Result<Signal> {
     let time = Timestamp::from_microsecond(now() - minutes_ago * 60_000_000)?;
     Ok(signal(&format!("order.{step}"), who, &format!("{step}-{}", who.value)).time(time))
+}
+
+const BOOKING_JOURNEY: &str = r#"
+journey: booking
+reorder_within: 3d
+entry: [{ on: order.booked }]
+exit: [{ on: order.cancelled }]
+stages:
+  - stage: booked
+    enter: [{ email: { to: "{{ customer.id }}@example.org", subject: Demand, text: Hello. } }]
+    transitions: [{ to: paid, when: customer.paid == true }]
+  - { stage: paid }
+"#;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_early_attribute_stops_a_demand_and_a_lost_rebooking_is_in_the_receipt() -> Result<()> {
+    let shop = Shop::open(Setup::default()).await?;
+    publish(&shop.client, BOOKING_JOURNEY).await?;
+    let ann = customer("ann");
+
+    let payment =
+        order_signal("synced", &ann, 20)?.attributes(&serde_json::json!({ "paid": true }))?;
+    send(&shop.client, payment).await?;
+    send(&shop.client, order_signal("booked", &ann, 30)?).await?;
+    ensure_contains(&shop.wait_until_settled("ann", "booking").await?, "overtaken")?;
+    ensure!(shop.subjects("ann@example.org").is_empty());
+
+    send(&shop.client, signal("order.booked", &ann, "again")).await?;
+    let receipt = send(&shop.client, order_signal("cancelled", &ann, 10)?).await?;
+    ensure_contains(&receipt.notes.join("\n"), "started no run")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn an_erasure_removes_the_timelines_copy_of_an_early_signal_from_disk() -> Result<()> {
+    const MARKER: &str = "Zq7Wx3Kv9Jm2";
+    let mut shop = Shop::open(Setup::default()).await?;
+    publish(&shop.client, BOOKING_JOURNEY).await?;
+    let ann = customer("ann");
+    send(&shop.client, signal("order.cancelled", &ann, MARKER)).await?;
+    send(&shop.client, order_signal("booked", &ann, 30)?).await?;
+    ensure_contains(&shop.wait_until_settled("ann", "booking").await?, MARKER)?;
+
+    let cli = shop.server.commands();
+    let id = erase(&cli, "id=ann").await?;
+    until_receipt(&cli, &id, |receipt| receipt["state"] == "complete").await?;
+    shop.server.stop().await?;
+
+    let found = search(&shop.server.data(), &[MARKER], &[])?;
+    ensure!(found.places.is_empty(), "{:?}", found.places);
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

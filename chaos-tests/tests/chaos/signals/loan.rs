@@ -54,12 +54,15 @@ async fn check_import(file: &Path, expected: &ExpectedResults) -> Result<()> {
 
 /// Runs `sojourn simulate` in file order or time order, and checks its results.
 async fn check_simulation(file: &Path, file_order: bool, expected: &ExpectedResults) -> Result<()> {
-    let journey = loan::write_journey()?;
+    // In time order, the example's `reorder_within` must change nothing.
+    let without_key = loan::write_journey()?;
+    let journey =
+        if file_order { without_key.path() } else { Path::new("examples/loan/journey.yaml") };
     let mut command = Command::new(binary::sojourn()?);
     command
         .current_dir(binary::workspace())
         .args(["--json", "simulate"])
-        .arg(journey.path())
+        .arg(journey)
         .args(["--map", MAPPING_FILE, "--input"])
         .arg(file)
         .args(file_order.then_some("--file-order"));

@@ -29,10 +29,6 @@ export function decodeActionError(message: string): { error: string; missing?: s
 export const awaitsRestoreDecision = ({ disabled, error }: EndpointState) =>
   disabled && error.includes("`sojourn cluster restored`");
 
-/** Reads the stored reason for refusing a stale signal. `stage` is where a later signal had moved the customer, if one had. */
-export const decodeStaleReason = (reason: string): { stage?: string } | undefined =>
-  reason.startsWith("stale:") ? { stage: /undo the move to `(\w+)`/.exec(reason)?.[1] } : undefined;
-
 /** Whether an action was skipped because it belongs to imported history. Only the stored reason says so. */
 export const isImportSkip = ({ what }: Event) =>
   what.case === "settled" &&

@@ -2,7 +2,6 @@
 import { spellOutDuration } from "../../document/duration";
 import { toSentence } from "../../format/states";
 import { formatTimePhrase, toMicros } from "../../format/times";
-import { decodeStaleReason } from "../core/legacy";
 import type { TimelineEntry } from "../generated/sojourn/v1/executions_pb";
 import type { Event, Signal } from "../generated/sojourn/v1/types_pb";
 
@@ -27,8 +26,7 @@ export function splitAtCatchUps(events: readonly Event[]): { signal?: Signal; ev
 }
 
 const signalKey = ({ source, id }: Signal) => JSON.stringify([source, id]);
-const isStaleRefusal = ({ what }: Event) =>
-  what.case === "refused" && decodeStaleReason(what.value.reason) !== undefined;
+const isStaleRefusal = ({ what }: Event) => what.case === "refused" && what.value.stale;
 
 /** `entries` are in order of arrival. Those that arrived in order are not in the result. */
 export function classifyArrivals(

@@ -54,7 +54,8 @@ test("the timeline groups a cause with its effects, and lists the newest entry f
 });
 
 const move = (from: string, to: string) => ({ what: { case: "moved", value: { from, to } } }) as const;
-const refusal = (reason: string) => ({ what: { case: "refused", value: { reason } } }) as const;
+const staleRefusal = (laterStage: string) =>
+  ({ what: { case: "refused", value: { stale: true, laterStage } } }) as const;
 const unmatched = { what: { case: "unmatched", value: {} } } as const;
 
 test("swapped signals are marked as early and late, and each move is credited to its own signal", () => {
@@ -93,10 +94,10 @@ test("without catching up, a signal is late only if the newer one matters to the
 });
 
 test.each([
-  ["stale: this signal occurred at 1, before the run started at 2", "entered the journey"],
-  ["stale: this signal occurred at 1, and would undo the move to `paid` that `a.b` caused at 2", "moved to Paid"],
-])("a signal that is refused with “%s” is explained in plain words", (reason, since) =>
-  expect(timelineItems([entry(1, signal("failed"), [refusal(reason)])], noJourney)).toMatchObject([
+  ["", "entered the journey"],
+  ["paid", "moved to Paid"],
+])("a stale signal with the later stage “%s” is explained in plain words", (stage, since) =>
+  expect(timelineItems([entry(1, signal("failed"), [staleRefusal(stage)])], noJourney)).toMatchObject([
     {
       arrival: "stale",
       effects: [{ text: `no move, because it happened before the customer ${since}`, tone: "warn" }],

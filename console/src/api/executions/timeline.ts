@@ -13,7 +13,7 @@ import { type Arrival, classifyArrivals, splitAtCatchUps } from "./arrival";
 import { toStatusKeyword } from "./list";
 import { ATTRIBUTE_EDIT_SIGNAL } from "../signals/signals";
 import { readJson, formatPlainValue, formatProtoValue } from "../core/values";
-import { changesIdentity, decodeStaleReason, isImportSkip } from "../core/legacy";
+import { changesIdentity, isImportSkip } from "../core/legacy";
 
 export type Tone = "bad" | "warn" | "good" | "plain" | "quiet";
 
@@ -159,9 +159,9 @@ function describeEvent(
       );
     }
     case "refused": {
-      const stale = decodeStaleReason(what.value.reason);
-      if (!stale) return toPhrase(`refused: ${what.value.reason}`, "bad");
-      const since = stale.stage === undefined ? "entered the journey" : `moved to ${title(stale.stage)}`;
+      const { reason, stale, laterStage } = what.value;
+      if (!stale) return toPhrase(`refused: ${reason}`, "bad");
+      const since = laterStage === "" ? "entered the journey" : `moved to ${title(laterStage)}`;
       return toPhrase(`no move, because it happened before the customer ${since}`, "warn");
     }
     case "retried":

@@ -50,6 +50,34 @@ async fn exported(cli: &Cli, table: &str) -> Result<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn the_copy_of_an_early_signal_outlasts_expiry_only_in_a_running_timeline() -> Result<()> {
+    let server = Server::start(Setup::default().with_faults()).await?;
+    let client = server.client()?;
+    let order = "journey: order\nreorder_within: 1d\nentry: [{ on: order.placed }]\nstages:
+- { stage: placed, transitions: [{ to: paid, on: order.paid }] }
+- { stage: paid, transitions: [{ to: done, on: order.shipped }] }
+- { stage: done, end: done }";
+    publish(&client, order).await?;
+
+    let an_hour_ago = jiff::Timestamp::now() - Duration::from_hours(1);
+    for who in ["ann", "bo"] {
+        send(&client, signal("order.paid", &customer(who), "early-payment")).await?;
+        send(&client, event("order.placed", who).time(an_hour_ago)).await?;
+    }
+    send(&client, event("order.shipped", "bo")).await?;
+    server.faults()?.skip(40 * DAY)?;
+    expire(&client).await?;
+
+    let kept = records(&client, &customer("ann")).await?;
+    ensure!(kept.len() == 1, "{kept:?}");
+    ensure_contains(&format!("{kept:?}"), "early-payment")?;
+    ensure!(execution(&client, &customer("ann"), "order").await?.stage == "paid");
+    ensure!(records(&client, &customer("bo")).await?.is_empty());
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_active_customer_loses_old_history_quietly_and_keeps_running_timelines() -> Result<()> {
     let mut server = Server::start(Setup::default().with_faults()).await?;
     let client = server.client()?;

@@ -5,7 +5,7 @@ import { CheckboxField, Field } from "./fields";
 import style from "./forms.module.css";
 import { Select } from "./input";
 
-/** Whether the action at `path` runs while the customer is in a stage. Only such a message can be tied to it. */
+/** Whether the action at `path` runs while the customer is in a stage. */
 function runsDuringVisit(root: Value, path: Path): boolean {
   if (path[0] !== "stages" || path[2] === "leave") return false;
   if (path[2] !== "transitions") return true;
@@ -27,7 +27,9 @@ export function MovedOnField({ path }: { path: Path }) {
         fallback={isReminder || path.includes("repeat")}
       />
     );
-  if (onlyInStage !== true && !runsDuringVisit(value, path))
+
+  const canLapse = runsDuringVisit(value, path) || valueAt(value, ["reorder_within"]) !== undefined;
+  if (onlyInStage !== true && !canLapse)
     return (
       <p className={style.hint}>
         This message is sent even if the customer has already moved on. To have a choice, send it when they enter a

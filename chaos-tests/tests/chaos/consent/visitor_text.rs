@@ -1,0 +1,40 @@
+//! The warning about an email that repeats a form's field to an unconfirmed address.
+
+use crate::support::mailing::Shop;
+use anyhow::{Result, ensure};
+use sojourn_chaos_tests::process::Setup;
+
+const JOURNEY: &str = r#"
+journey: guide
+entry: [{ on: guide.requested }]
+stages:
+  - stage: sent
+    enter: [{ email: { to: "{{ customer.email }}", template: guide, with: { who: "{{ signal.data.name }}" } } }]
+    end: done
+"#;
+const PUT_FORM: &str = "hook put guide --form --type guide.requested --field name --redirect https://example.org/thanks";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn whichever_of_form_journey_and_template_is_saved_last_warns_of_a_visitors_text()
+-> Result<()> {
+    let shop = Shop::open(Setup::default()).await?;
+    let file = shop.server.scratch().join("saved").display().to_string();
+
+    for (command, text, should_warn) in [
+        ("template put guide FILE", "Subject: Guide\n\nHello {{ vars.who }}", false),
+        ("journey publish FILE", JOURNEY, false),
+        (PUT_FORM, "", true),
+        ("journey publish FILE", &format!("{JOURNEY}title: Guide"), true),
+        ("template put guide FILE", "Subject: Guide\n\nHello", false),
+        ("template put guide FILE", "Subject: For {{ vars.who }}\n\nHello", true),
+    ] {
+        std::fs::write(&file, text)?;
+        let command = command.replace("FILE", &file);
+        let output = shop.server.commands().run(command.split(' ')).await?;
+
+        let printed = String::from_utf8([output.stdout, output.stderr].concat())?;
+        ensure!(output.status.success(), "{command}: {printed}");
+        ensure!(printed.contains("a visitor can type") == should_warn, "{command}: {printed}");
+    }
+    Ok(())
+}
