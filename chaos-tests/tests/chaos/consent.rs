@@ -1,6 +1,7 @@
 //! Opt-outs, suppressions and topics, by every route and on every channel.
 
 mod files;
+mod forms;
 mod hooks;
 mod opt_outs;
 pub mod restores;

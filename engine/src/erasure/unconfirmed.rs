@@ -8,12 +8,12 @@ use super::inspect::each_decision;
 use super::late::is_delivery_report;
 use crate::shard::queries::read::{ReadError, Replica};
 use crate::shard::replica::customer::{CustomerState, hash_decision_ids};
+use sojourn_journey::customers::audience::parse_notice_type;
 use sojourn_journey::customers::contact::unconfirmed::{self, UNVERIFIED_ADDRESS_TIME};
 use sojourn_journey::customers::form::form_of_journey;
-use sojourn_journey::customers::notice;
-use sojourn_journey::data::signal::IMPORTED;
+use sojourn_journey::data::signal::{CONFIRMATION_REQUESTED, FEEDBACK};
 use sojourn_journey::data::time::{Span, Time};
-use sojourn_journey::executions::decide::ACTION_FAILED;
+use sojourn_journey::executions::decide::action::ACTION_FAILED;
 use sojourn_proto::stored::{EraseRecord, cause::Cause};
 use std::collections::BTreeMap;
 
@@ -41,8 +41,9 @@ impl HistoryEntry {
             }
             Cause::Signal(signal) => {
                 let kind = signal.r#type.as_str();
-                let is_notice = notice::is_internal(kind) && kind != IMPORTED;
-                is_notice || is_delivery_report(kind) || kind == ACTION_FAILED
+                [CONFIRMATION_REQUESTED, FEEDBACK, ACTION_FAILED].contains(&kind)
+                    || is_delivery_report(kind)
+                    || parse_notice_type(kind).is_some()
             }
             // Nobody can tell what the expired history contained.
             Cause::Leave(leave) => !leave.expires && !leave.by_age,
@@ -126,7 +127,7 @@ mod tests {
             (signal("hook-news", "news.submitted", true), Submission(7)),
             (signal("hook-contact", "news.submitted", true), OtherUse),
             (signal("shop", "news.submitted", false), OtherUse),
-            (signal("sojourn", IMPORTED, false), OtherUse),
+            (signal("sojourn", "customer.imported", false), OtherUse),
             (signal("sojourn", "email.opened", false), Consequence),
             (signal("hook-sendgrid", "sendgrid.bounce", false), Consequence),
             (Cause::Command(CommandCause::default()), OtherUse),

@@ -11,6 +11,8 @@ use std::collections::BTreeMap;
 
 /// The field that identifies the visitor.
 pub const EMAIL: &str = "email";
+/// The hidden field that only bots fill in. Browsers don't complete a field with this name.
+pub const TRAP_FIELD: &str = "_gotcha";
 /// The maximum length of a field's value.
 const MAX_VALUE_CHARS: usize = 5_000;
 
@@ -25,15 +27,29 @@ fn is_address(text: &str) -> bool {
     })
 }
 
+fn submitted_fields(request: &Request) -> Result<BTreeMap<String, Value>, Unreadable> {
+    Ok(match parse(&request.json()?)? {
+        Value::Map(given) => given,
+        _ => BTreeMap::new(),
+    })
+}
+
+fn is_filled(value: &Value) -> bool {
+    *value != Value::Null && !value.to_text().trim().is_empty()
+}
+
+/// Whether the form has a trap, and the submission has filled it in.
+pub fn is_trapped(form: &v1::PublicForm, request: &Request) -> bool {
+    form.trap
+        && submitted_fields(request).is_ok_and(|given| given.get(TRAP_FIELD).is_some_and(is_filled))
+}
+
 /// The one event of a submission, whose signal gets this ID.
 ///
 /// # Errors
 /// The address or a listed field is not valid. The message is for the visitor.
 pub fn items(hook: &v1::Hook, request: &Request, id: &str) -> Result<Items, Unreadable> {
-    let given = match parse(&request.json()?)? {
-        Value::Map(given) => given,
-        _ => BTreeMap::new(),
-    };
+    let given = submitted_fields(request)?;
 
     let address = given.get(EMAIL).map(Value::to_text).unwrap_or_default();
     let Some(Identifier { name, value }) =
@@ -44,9 +60,7 @@ pub fn items(hook: &v1::Hook, request: &Request, id: &str) -> Result<Items, Unre
 
     let mut data = BTreeMap::new();
     for field in hook.form.iter().flat_map(|form| &form.fields) {
-        let is_filled =
-            |value: &&Value| **value != Value::Null && !value.to_text().trim().is_empty();
-        let Some(value) = given.get(field).filter(is_filled) else {
+        let Some(value) = given.get(field).filter(|value| is_filled(value)) else {
             continue;
         };
         let is_plain = |one: &Value| {

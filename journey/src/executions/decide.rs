@@ -2,7 +2,7 @@
 //! "How a signal is processed" in docs/reference/language.md. The caller passes in the time and
 //! must commit the events before acting on them.
 
-mod action;
+pub mod action;
 mod all;
 mod command;
 mod facts;

@@ -10,7 +10,7 @@ mod tls;
 
 pub(crate) use admin_socket::{ADMIN_SOCKET, AdminSocket};
 pub(crate) use port::Port;
-pub use proxies::TrustedProxies;
+pub use proxies::{TrustedProxies, is_from_untrusted_proxy};
 pub(crate) use serve::{GrpcPorts, serve_http};
 
 use crate::config::{ClientTls, Config, Listen};

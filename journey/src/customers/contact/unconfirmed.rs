@@ -47,6 +47,13 @@ pub fn is_unconfirmed(customer: &Customer) -> bool {
     marked_at(customer).is_some() && customer.identifiers.len() == 1
 }
 
+/// Whether an unconfirmed customer has no attribute, opt-out or other choice of their own.
+pub fn has_only_submissions(customer: &Customer) -> bool {
+    is_unconfirmed(customer)
+        && customer.attributes.len() == 1
+        && !customer.consent_record().has_evidence()
+}
+
 /// Whether to skip a message that is neither required nor internal. A customer who has not
 /// confirmed their sign-up gets messages only from executions that the form started. `sender` is
 /// the execution that would send it, or `None` before enrolment.

@@ -205,7 +205,7 @@ impl HookIntake {
         }
     }
 
-    fn record_request(&self, status: StatusCode, outcome: DeliveryOutcome, said: &str) {
+    pub(super) fn record_request(&self, status: StatusCode, outcome: DeliveryOutcome, said: &str) {
         let counts = OutcomeCounts::from([(outcome, 1)]);
         let deliveries = &self.api.deliveries;
         deliveries.record(&self.hook, self.new_delivery(status, said), &counts);

@@ -1,33 +1,40 @@
-//! `/forms/…`: accepts submissions of public forms.
+//! `/forms/…`: serves public forms and accepts their submissions.
+//!
+//! A form with a confirmation email has a generated [`journey`] that sends it. The page behind the
+//! email's link belongs to messaging, and the engine removes unconfirmed sign-ups.
 
 mod allowance;
+pub(super) mod journey;
+mod markup;
+mod page;
+pub(super) mod report;
+mod submit;
+pub(super) mod validate;
 
 pub(super) use allowance::Allowances;
 
 use super::deliver::{self, HookIntake, Refusal};
-use super::deliveries::DeliveryOutcome;
 use super::{HooksService, hook_settings};
 use crate::signals::answer;
-use allowance::SubmissionLimit;
 use axum::body::Bytes;
 use axum::extract::rejection::BytesRejection;
 use axum::extract::{DefaultBodyLimit, Path, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
-use axum::routing::post;
+use axum::routing::get;
 use axum::{Extension, Router};
+use page::FormPage;
 use serde_json::json;
 use sojourn_engine::clock;
-use sojourn_formats::hook::{Request, public_form};
 use sojourn_journey::language::template::{escape_html, url};
 use sojourn_node_messaging::links::notice_page;
 use sojourn_node_runtime::access::Connection;
-use xxhash_rust::xxh3::xxh3_128;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_proto::v1::PublicForm;
+use submit::Submission;
 
 /// Bytes of a submission.
 const MAX_BODY_BYTES: usize = 32 << 10;
-/// Identical submissions within one period of this many microseconds count once.
-const DEDUP_PERIOD_MICROS: i64 = 600_000_000;
 const CORS_HEADERS: [(header::HeaderName, &str); 2] = [
     (header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
     (header::ACCESS_CONTROL_ALLOW_HEADERS, "content-type"),
@@ -35,9 +42,61 @@ const CORS_HEADERS: [(header::HeaderName, &str); 2] = [
 
 pub(super) fn routes(api: HooksService) -> Router {
     Router::new()
-        .route("/forms/{token}", post(receive).options(|| async { CORS_HEADERS }))
+        .route("/forms/{token}", get(show_form).post(receive).options(|| async { CORS_HEADERS }))
+        .route("/forms/{token}/sent", get(show_thanks))
         .layer(DefaultBodyLimit::max(MAX_BODY_BYTES))
         .with_state(api)
+}
+
+/// Visitors reach forms where they reach the links in emails.
+fn public_base_url(api: &ApiContext) -> String {
+    let relay = api.actions.relays.real();
+    let for_links = relay.as_ref().and_then(|relay| relay.public_url());
+    for_links.unwrap_or(&api.public_url).to_owned()
+}
+
+pub(super) fn form_url(api: &ApiContext, token: &str) -> String {
+    format!("{}/forms/{token}", public_base_url(api))
+}
+
+fn text_or<'a>(setting: &'a str, default: &'a str) -> &'a str {
+    if setting.trim().is_empty() { default } else { setting }
+}
+
+fn find_form(api: &HooksService, token: &str) -> Result<(HookIntake, PublicForm), Refusal> {
+    let state = api.catalog.state();
+    let found = state.hooks.find(token, clock::wall().0).and_then(|hook| {
+        let settings = hook_settings(hook);
+        let form = settings.form.clone()?;
+        Some((HookIntake::new(api.clone(), hook.clone(), settings), form))
+    });
+    found.ok_or_else(|| {
+        deliver::unknown_token_refusal(api, StatusCode::NOT_FOUND, "this form no longer exists")
+    })
+}
+
+fn refusal_page(title: &str, refusal: &Refusal) -> Response {
+    let why = format!("<p>Sorry, {}.</p>", escape_html(refusal.message()));
+    notice_page(refusal.status, title, &why)
+}
+
+async fn show_form(State(api): State<HooksService>, Path(token): Path<String>) -> Response {
+    match find_form(&api, &token) {
+        Ok((intake, form)) if form.hosted => FormPage::new(&intake, &form).blank(),
+        Ok(_) => {
+            let why = "<p>This address only receives submissions from another site.</p>";
+            let page = notice_page(StatusCode::METHOD_NOT_ALLOWED, "This form has no page", why);
+            ([(header::ALLOW, "POST,OPTIONS")], page).into_response()
+        }
+        Err(refusal) => refusal_page("The form is not available", &refusal),
+    }
+}
+
+async fn show_thanks(State(api): State<HooksService>, Path(token): Path<String>) -> Response {
+    match find_form(&api, &token) {
+        Ok((intake, form)) => FormPage::new(&intake, &form).thanks(),
+        Err(refusal) => refusal_page("The form is not available", &refusal),
+    }
 }
 
 async fn receive(
@@ -47,89 +106,38 @@ async fn receive(
     headers: HeaderMap,
     body: Result<Bytes, BytesRejection>,
 ) -> Response {
-    let request =
-        Request { headers: super::receive::sender_headers(&headers), ..Request::default() };
-    let wants_json = request.header("accept").starts_with("application/json");
-
-    let found = api
-        .catalog
-        .state()
-        .hooks
-        .find(&token, clock::wall().0)
-        .cloned()
-        .map(|hook| (hook_settings(&hook), hook));
-    let result = match found.filter(|(settings, _)| settings.form.is_some()) {
-        None => Err(deliver::unknown_token_refusal(
-            &api,
-            StatusCode::NOT_FOUND,
-            "this form no longer exists",
-        )),
-        Some((settings, hook)) => {
-            let intake = HookIntake::new(api, hook, settings);
-            submit(&intake, &connection, request, body)
-                .await
-                .map_err(|refusal| intake.record_refusal(refusal))
-        }
+    let accept = headers.get(header::ACCEPT);
+    let wants_json = accept.is_some_and(|types| types.as_bytes().starts_with(b"application/json"));
+    let refuse = |refusal: &Refusal| {
+        if wants_json { refusal.response() } else { refusal_page("The form was not sent", refusal) }
+    };
+    let (intake, form) = match find_form(&api, &token) {
+        Ok(found) => found,
+        Err(refusal) => return (CORS_HEADERS, refuse(&refusal)).into_response(),
     };
 
-    let response = match result {
-        Ok(page) if wants_json => {
+    let source = connection.address.map(|from| from.ip().to_canonical());
+    let submission = Submission { intake: &intake, form: &form, source, headers: &headers };
+    let response = match submission.process(body).await {
+        Ok(()) if wants_json => {
+            let page = next_page(&form, &form_url(&api, &token));
             answer::respond(StatusCode::OK, None, json!({ "redirect": page }))
         }
-        Ok(page) => Redirect::to(&page).into_response(),
-        Err(refusal) if wants_json => refusal.response(),
-        Err(refusal) => {
-            let why = format!("<p>Sorry, {}.</p>", escape_html(refusal.message()));
-            notice_page(refusal.status, "The form was not sent", &why)
+        // A relative URL keeps the host and the path prefix that the visitor used.
+        Ok(()) => Redirect::to(&next_page(&form, &token)).into_response(),
+        Err(refusal) if form.hosted && !wants_json => {
+            FormPage::new(&intake, &form).refused(&refusal)
         }
+        Err(refusal) => refuse(&refusal),
     };
     (CORS_HEADERS, response).into_response()
 }
 
-/// Sends a submission's signal, and returns the next page. The visitor learns nothing about the
-/// customer.
-async fn submit(
-    intake: &HookIntake,
-    connection: &Connection,
-    mut request: Request,
-    body: Result<Bytes, BytesRejection>,
-) -> Result<String, Refusal> {
-    intake.require_restore_decision()?;
-    let form = intake.settings.form.clone().unwrap_or_default();
-    let body = body.map_err(|rejection| {
-        Refusal::new(
-            rejection.status(),
-            DeliveryOutcome::Unreadable,
-            "the submission is too large or incomplete",
-        )
-    })?;
-    request.body = body.to_vec();
-
-    let id = format!("{:032x}-{}", xxh3_128(&body), intake.arrived_at / DEDUP_PERIOD_MICROS);
-    let items = public_form::items(&intake.settings, &request, &id)?;
-
-    let event = items.items.first().and_then(|item| item.event.as_ref().ok());
-    let address = event.map_or("", |event| event.signal.identifiers[0].value.as_str());
-    let limits = [
-        SubmissionLimit::for_source(&intake.hook, &form, connection.address.map(|from| from.ip())),
-        SubmissionLimit::for_address(&intake.hook, &form, address),
-    ];
-    let allowances = &intake.api.allowances;
-    if !allowances.take(&limits) {
-        let why = "there have been too many submissions; try again later";
-        return Err(Refusal::new(StatusCode::TOO_MANY_REQUESTS, DeliveryOutcome::RateLimited, why));
+/// The page that follows a submission to `form_url`.
+fn next_page(form: &PublicForm, form_url: &str) -> String {
+    if form.redirect.is_empty() {
+        format!("{form_url}/sent")
+    } else {
+        url::normalize(&form.redirect)
     }
-
-    let delivered =
-        Box::pin(intake.deliver(items, false)).await.inspect_err(|_| allowances.refund(&limits))?;
-    if let Some((_, _, why)) = delivered.required_retry() {
-        allowances.refund(&limits);
-        return Err(Refusal::unavailable(why));
-    }
-    if delivered.counts().contains_key(&DeliveryOutcome::Duplicate) {
-        allowances.refund(&limits);
-    }
-
-    intake.record_results(&delivered, StatusCode::SEE_OTHER);
-    Ok(url::normalize(&form.redirect))
 }

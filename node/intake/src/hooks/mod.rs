@@ -35,11 +35,13 @@ use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::every_node::{self, PeerSelection};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_node_runtime::service;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{CatalogHook, HookChange};
 use sojourn_proto::{rpc, v1};
 use std::sync::Arc;
+use tokio::time::Instant;
 use tonic::{Code, Status};
 
 /// How long a hook's old URL works after a renewal: one day, in microseconds.
@@ -76,8 +78,8 @@ async fn validate(service: &HooksService, hook: Option<v1::Hook>) -> Result<v1::
     let api = service.api.clone();
     run_blocking(move || {
         let definition = validate::check_mapping(&hook)?;
-        if hook.form.is_some() {
-            api.require_feature(Feature::SignUps)?;
+        if let Some(form) = &hook.form {
+            api.require_feature(forms::validate::required_feature(form))?;
         }
         validate::check_secret(&hook, definition.as_ref())?;
         for feature in definition.iter().flat_map(|definition| &definition.features) {
@@ -102,8 +104,13 @@ fn random_first_generation() -> Result<u32, Status> {
     Ok(u32::from_le_bytes(random.expose()) >> 1)
 }
 
-/// Adds another node's deliveries and counts.
+/// Adds another node's deliveries, counts and warnings.
 fn merge_deliveries(all: &mut v1::GetHookResponse, other: v1::GetHookResponse) {
+    for warning in other.warnings {
+        if !all.warnings.contains(&warning) {
+            all.warnings.push(warning);
+        }
+    }
     for (list, more) in
         [(&mut all.deliveries, other.deliveries), (&mut all.failures, other.failures)]
     {
@@ -127,7 +134,7 @@ impl HooksService {
         let settings = hook_settings(hook);
         match settings.write_key {
             Some(_) => (base.clone(), token),
-            None if settings.form.is_some() => (format!("{base}/forms/{token}"), String::new()),
+            None if settings.form.is_some() => (forms::form_url(&self.api, &token), String::new()),
             None => (format!("{base}/hooks/{token}"), String::new()),
         }
     }
@@ -150,13 +157,63 @@ impl HooksService {
         if request.hook.as_ref().is_some_and(validate::needs_general_hooks) {
             self.api.require_feature(Feature::GeneralHooks)?;
         }
-        if request.hook.as_ref().is_some_and(|hook| hook.form.is_some()) {
-            self.api.require_feature(Feature::SignUps)?;
+        if let Some(form) = request.hook.as_ref().and_then(|hook| hook.form.as_ref()) {
+            self.api.require_feature(forms::validate::required_feature(form))?;
         }
+        self.authorize_confirmation_email(&call, &request)?;
         self.authorize_merges(&call, &request).await?;
         let here = || self.save(&call, &request);
         let needs = Some(Feature::Hooks);
         at_catalog_owner(&self.api, &call, rpc::hooks::Put, needs, &request, here).await
+    }
+
+    /// Adding or changing a form's email needs the same permission as a journey that sends it.
+    fn authorize_confirmation_email(
+        &self,
+        call: &CallContext,
+        request: &v1::PutHookRequest,
+    ) -> Result<(), Status> {
+        let space = validate_workspace(&request.workspace)?;
+        let Some(hook) = &request.hook else { return Ok(()) };
+        let state = self.api.catalog.state();
+        let stored = state.hooks.get(space, &hook.name).map(|stored| hook_settings(stored));
+
+        let journey = forms::journey::journey_text(hook);
+        if journey.is_some() && journey != stored.as_ref().and_then(forms::journey::journey_text) {
+            call.caller.require(&state.access, Permission::JourneysPublish, space)?;
+        }
+        Ok(())
+    }
+
+    /// The [`HookChange::form_journey`] of a change to `hook`, after which it has this journey.
+    fn form_journey_change(&self, hook: &v1::Hook, journey: Option<String>) -> Option<String> {
+        let is_available = self.api.require_feature(Feature::CompleteForms).is_ok();
+        (hook.form.is_some() && is_available).then(|| journey.unwrap_or_default())
+    }
+
+    /// Commits a change to a hook. If it concerns a form's journey, also waits until the shards use
+    /// it, so that the next submission gets its email.
+    async fn commit(
+        &self,
+        call: &CallContext,
+        by: &str,
+        prepare: impl FnOnce(&CatalogState) -> Result<Option<HookChange>, String>,
+    ) -> Result<(), Status> {
+        let mut concerns_journey = false;
+        let prepare = |state: &CatalogState| {
+            let change = prepare(state)?;
+            concerns_journey = change.as_ref().is_some_and(|change| change.form_journey.is_some());
+            Ok(change.map(Change::Hook))
+        };
+        let catalog = &self.api.catalog;
+        let committed = catalog.change_without_awaiting_view(by, call.time_left(), prepare).await;
+        committed.map_err(errors::change_failed)?;
+
+        if concerns_journey {
+            let position = catalog.state().position;
+            wait_for_shards(&self.api, position, Instant::now() + call.time_left() / 3).await;
+        }
+        Ok(())
     }
 
     /// `person` merges customers despite conflicts, so adding or changing it needs the same
@@ -192,6 +249,10 @@ impl HooksService {
     ) -> Result<v1::Hook, Status> {
         let space = validate_workspace(&request.workspace)?;
         let mut hook = validate(self, request.hook.clone()).await?;
+        if let Some(form) = &hook.form {
+            forms::validate::check_references(&self.api, space, form)
+                .map_err(|(field, why)| errors::invalid_field(field, why))?;
+        }
 
         let stored = self
             .api
@@ -268,21 +329,21 @@ impl HooksService {
                 generation: known.map_or(first_generation, |known| known.generation),
                 old_until: known.map_or(0, |known| known.old_until),
             };
-            Ok(Some(hook_change(space, &hook.name, Some(saved))))
+            Ok(Some(HookChange {
+                form_journey: self.form_journey_change(&hook, forms::journey::journey_text(&hook)),
+                ..hook_change(space, &hook.name, Some(saved))
+            }))
         };
-
-        self.api
-            .catalog
-            .change_without_awaiting_view(by, call.time_left(), save)
-            .await
-            .map_err(errors::change_failed)?;
+        self.commit(call, by, save).await?;
 
         let all = self.api.catalog.hooks();
         let (address, write_key) = all
             .get(space, &hook.name)
             .map(|one| self.credentials(&all, one, one.generation))
             .unwrap_or_default();
-        Ok(v1::PutHookResponse { hook: Some(hook), address, warnings, write_key })
+        warnings.extend(forms::report::setup_warnings(&self.api, space, &hook));
+        let form = forms::report::details(&hook, &address);
+        Ok(v1::PutHookResponse { hook: Some(hook), address, warnings, write_key, form })
     }
 
     pub(crate) async fn preview(
@@ -321,12 +382,7 @@ impl HooksService {
                 hook_change(space, &request.name, Some(hook))
             }))
         };
-
-        self.api
-            .catalog
-            .change_without_awaiting_view(by, call.time_left(), renew)
-            .await
-            .map_err(errors::change_failed)?;
+        self.commit(call, by, renew).await?;
 
         let (all, hook) = self.find_hook(space, &request.name)?;
         let (address, write_key) = self.credentials(&all, &hook, hook.generation);
@@ -342,15 +398,14 @@ impl HooksService {
         let by = validate_actor(&request.actor)?;
         let mut deleted = false;
         let remove = |state: &CatalogState| {
-            let all = &state.hooks;
-            deleted = all.get(space, &request.name).is_some();
-            Ok(deleted.then(|| hook_change(space, &request.name, None)))
+            let known = state.hooks.get(space, &request.name);
+            deleted = known.is_some();
+            Ok(known.map(|known| HookChange {
+                form_journey: self.form_journey_change(&hook_settings(known), None),
+                ..hook_change(space, &request.name, None)
+            }))
         };
-        self.api
-            .catalog
-            .change_without_awaiting_view(by, call.time_left(), remove)
-            .await
-            .map_err(errors::change_failed)?;
+        self.commit(call, by, remove).await?;
         if sojourn_engine::catalog::rehearsal::is_active() {
             return Ok(v1::DeleteHookResponse { deleted });
         }
@@ -401,9 +456,16 @@ impl HooksService {
         request: v1::GetHookRequest,
     ) -> Result<v1::GetHookResponse, Status> {
         let space = validate_workspace(&request.workspace)?;
+        if call.shard.is_some() && request.count_people {
+            let counts = forms::report::count_people(&self.api, &call, space, &request).await?;
+            return Ok(v1::GetHookResponse { form: Some(counts), ..Default::default() });
+        }
+
         let (all, hook) = self.find_hook(space, &request.name)?;
+        let definition = hook_settings(&hook);
 
         let mut seen = self.deliveries.local_report(&hook);
+        seen.warnings = self.current_warnings(&hook, &definition).await;
         if !call.forwarded {
             let responses = every_node::forward(
                 &self.api,
@@ -422,8 +484,6 @@ impl HooksService {
             seen.deliveries.iter_mut().chain(&mut seen.failures).for_each(quotes::redact_delivery);
         }
 
-        let definition = hook_settings(&hook);
-        let any_audience = validate::jwt_audience_warning(&definition).await;
         let has_generated_secret = definition.check.as_ref().is_some_and(|check| {
             [&definition.document, &check.header, &check.secret_env, &check.secret_file]
                 .into_iter()
@@ -432,25 +492,17 @@ impl HooksService {
         let old = hook.generation.checked_sub(1).filter(|_| hook.old_until > clock::wall().0);
         let (address, write_key) = self.credentials(&all, &hook, hook.generation);
 
-        let view = self.api.catalog.newest_view();
-        let key = definition.write_key.as_ref();
-        let setup_warning = key
-            .and_then(|key| validate::identity_warning(key, view.identity(space)))
-            .or_else(|| crate::integrations::outdated::warning(&self.api, &hook));
-        let is_unused = definition.form.is_some()
-            && !Catalog::records(view.workspace_or_empty(space), &definition.r#type)
-            && Catalog::listening(view.workspace_or_empty(space), &definition.r#type).is_empty();
-        let warning = setup_warning.or_else(|| {
-            is_unused.then(|| {
-                format!(
-                    "no journey starts with {} yet, so submissions from new people are discarded",
-                    definition.r#type
-                )
-            })
-        });
+        let mut form = forms::report::details(&definition, &address);
+        if let Some(form) = form.as_mut().filter(|_| request.count_people && !call.forwarded) {
+            // The settings and deliveries are useful even without the counts.
+            let counts = forms::report::count_people(&self.api, &call, space, &request).await;
+            let counts = counts.unwrap_or_default();
+            form.waiting = counts.waiting;
+            form.confirmed = counts.confirmed;
+        }
 
         Ok(v1::GetHookResponse {
-            warnings: warning.into_iter().chain(any_audience).collect(),
+            form,
             old_address: old
                 .filter(|_| write_key.is_empty())
                 .map(|generation| self.credentials(&all, &hook, generation).0)
@@ -467,8 +519,34 @@ impl HooksService {
             ..seen
         })
     }
+
+    /// The problems of a saved hook that this node can see.
+    async fn current_warnings(&self, hook: &CatalogHook, definition: &v1::Hook) -> Vec<String> {
+        let space = hook.workspace.as_str();
+        let view = self.api.catalog.newest_view();
+        let key = definition.write_key.as_ref();
+        let setup_warning = key
+            .and_then(|key| validate::identity_warning(key, view.identity(space)))
+            .or_else(|| crate::integrations::outdated::warning(&self.api, hook));
+        let mut warnings = Vec::from_iter(setup_warning);
+
+        let kind = &definition.r#type;
+        let is_unused = definition.form.is_some()
+            && !Catalog::records(view.workspace_or_empty(space), kind)
+            && Catalog::listening(view.workspace_or_empty(space), kind).is_empty();
+        if is_unused {
+            warnings.push(format!(
+                "no journey starts with {kind} yet, so submissions from new people are discarded"
+            ));
+        }
+
+        warnings.extend(validate::jwt_audience_warning(definition).await);
+        warnings.extend(forms::report::setup_warnings(&self.api, space, definition));
+        warnings.extend(forms::report::traffic_warnings(&self.api, space, &hook.name));
+        warnings
+    }
 }
 
-fn hook_change(space: &str, name: &str, save: Option<CatalogHook>) -> Change {
-    Change::Hook(HookChange { workspace: space.to_owned(), name: name.to_owned(), save })
+fn hook_change(space: &str, name: &str, save: Option<CatalogHook>) -> HookChange {
+    HookChange { workspace: space.to_owned(), name: name.to_owned(), save, form_journey: None }
 }

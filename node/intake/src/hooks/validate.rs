@@ -20,12 +20,8 @@ use tonic::Status;
 const MAX_ID_PARTS: usize = 8;
 /// Bytes of a write key's type prefix.
 const MAX_PREFIX_BYTES: usize = 65;
-/// Fields of a public form.
-const MAX_FORM_FIELDS: usize = 32;
-/// Bytes of the URL that a form redirects to.
-const MAX_REDIRECT_URL_BYTES: usize = 2_000;
 
-fn ensure(holds: bool, field: &str, expected: &str) -> Result<(), Status> {
+pub(super) fn ensure(holds: bool, field: &str, expected: &str) -> Result<(), Status> {
     if holds { Ok(()) } else { Err(invalid_field(field, expected)) }
 }
 
@@ -155,19 +151,7 @@ fn check_public_form(hook: &v1::Hook, form: &v1::PublicForm) -> Result<(), Statu
         "hook.type",
         "expected a signal type such as newsletter.requested; Sojourn's own types, such as email.subscribed, are not allowed",
     )?;
-    ensure(
-        form.fields.len() <= MAX_FORM_FIELDS && form.fields.iter().all(|name| is_name(name)),
-        "hook.form.fields",
-        "expected up to 32 names made of letters, digits, _, . and -",
-    )?;
-    let is_web = ["https://", "http://"].iter().any(|scheme| form.redirect.starts_with(scheme));
-    ensure(
-        is_web
-            && form.redirect.len() <= MAX_REDIRECT_URL_BYTES
-            && url::Url::parse(&form.redirect).is_ok(),
-        "hook.form.redirect",
-        "expected the full URL of the page to show afterwards, such as https://example.org/thanks",
-    )
+    super::forms::validate::check_settings(hook, form)
 }
 
 fn check_write_key(hook: &v1::Hook, key: &v1::WriteKey) -> Result<(), Status> {

@@ -1,5 +1,5 @@
-//! Counts a form's submissions by email address and by source. The counts are in memory, under
-//! hashes.
+//! Counts a form's submissions by email address, by source and in total. The counts are in memory,
+//! under hashes.
 
 use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
@@ -13,30 +13,55 @@ use tokio::time::Instant;
 
 const DEFAULT_SUBMISSIONS_PER_ADDRESS: u32 = 3;
 const DEFAULT_SUBMISSIONS_PER_SOURCE: u32 = 20;
+/// More submissions than this are a flood, unless the form's daily limit is higher.
+const USUAL_MAX_SUBMISSIONS_PER_HOUR: u32 = 500;
 const HOUR: Duration = Duration::from_secs(3_600);
 /// The most addresses and sources that are tracked.
 const MAX_TRACKED_KEYS: usize = 100_000;
 
 type Key = [u8; 32];
 
-/// The limit of one address or source.
+/// The submissions that count together.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum LimitKind {
+    Address,
+    Source,
+    Total,
+}
+
+/// The limit of one address or source, or of a whole form.
 pub(super) struct SubmissionLimit {
+    kind: LimitKind,
     key: Key,
     max_submissions: u32,
     period: Duration,
 }
 
+fn counter_key(hook: &CatalogHook, subject: &str) -> Key {
+    Sha256::digest(format!("{} {} {subject}", hook.workspace, hook.name)).into()
+}
+
+fn setting_or(setting: u32, default: u32) -> u32 {
+    if setting == 0 { default } else { setting }
+}
+
 impl SubmissionLimit {
-    fn new(
-        hook: &CatalogHook,
-        subject: &str,
-        (most, default): (u32, u32),
-        period: Duration,
-    ) -> SubmissionLimit {
+    pub fn for_day(hook: &CatalogHook, form: &PublicForm) -> Option<SubmissionLimit> {
+        (form.per_day > 0).then(|| SubmissionLimit {
+            kind: LimitKind::Total,
+            key: counter_key(hook, "daily total"),
+            max_submissions: form.per_day,
+            period: 24 * HOUR,
+        })
+    }
+
+    /// Counts refused submissions too. Reaching it only raises an alert.
+    pub fn flood_threshold(hook: &CatalogHook, form: &PublicForm) -> SubmissionLimit {
         SubmissionLimit {
-            key: Sha256::digest(format!("{} {} {subject}", hook.workspace, hook.name)).into(),
-            max_submissions: if most == 0 { default } else { most },
-            period,
+            kind: LimitKind::Total,
+            key: counter_key(hook, "hourly total"),
+            max_submissions: form.per_day.max(USUAL_MAX_SUBMISSIONS_PER_HOUR),
+            period: HOUR,
         }
     }
 
@@ -46,12 +71,12 @@ impl SubmissionLimit {
         let address = normalize(address).unwrap_or_default();
         let (local, domain) = address.split_once('@').unwrap_or_default();
         let mailbox = local.split('+').next().unwrap_or_default().replace('.', "");
-        SubmissionLimit::new(
-            hook,
-            &format!("{mailbox}@{domain}"),
-            (form.per_address, DEFAULT_SUBMISSIONS_PER_ADDRESS),
-            24 * HOUR,
-        )
+        SubmissionLimit {
+            kind: LimitKind::Address,
+            key: counter_key(hook, &format!("{mailbox}@{domain}")),
+            max_submissions: setting_or(form.per_address, DEFAULT_SUBMISSIONS_PER_ADDRESS),
+            period: 24 * HOUR,
+        }
     }
 
     /// An IPv6 client can choose any address in its /64.
@@ -65,12 +90,12 @@ impl SubmissionLimit {
             Some(IpAddr::V6(address)) => hex::encode(&address.octets()[..8]),
             None => String::new(),
         };
-        SubmissionLimit::new(
-            hook,
-            &network,
-            (form.per_source, DEFAULT_SUBMISSIONS_PER_SOURCE),
-            HOUR,
-        )
+        SubmissionLimit {
+            kind: LimitKind::Source,
+            key: counter_key(hook, &network),
+            max_submissions: setting_or(form.per_source, DEFAULT_SUBMISSIONS_PER_SOURCE),
+            period: HOUR,
+        }
     }
 }
 
@@ -79,8 +104,8 @@ impl SubmissionLimit {
 pub struct Allowances(Mutex<HashMap<Key, (u32, Instant)>>);
 
 impl Allowances {
-    /// Counts a submission, unless one of the limits has been reached.
-    pub(super) fn take(&self, limits: &[SubmissionLimit]) -> bool {
+    /// Counts a submission, or fails with the first limit that has been reached.
+    pub(super) fn take(&self, limits: &[SubmissionLimit]) -> Result<(), LimitKind> {
         let mut all = self.0.lock();
         let now = Instant::now();
         if all.len() >= MAX_TRACKED_KEYS {
@@ -97,12 +122,12 @@ impl Allowances {
                 .copied()
                 .unwrap_or((0, now + limit.period));
             if count >= limit.max_submissions {
-                return false;
+                return Err(limit.kind);
             }
             counted.push((limit.key, (count + 1, until)));
         }
         all.extend(counted);
-        true
+        Ok(())
     }
 
     /// Takes back a submission that had no effect.

@@ -1,0 +1,169 @@
+//! Checks a form's settings before it is saved.
+
+use super::journey::journey_text;
+use crate::hooks::validate::ensure;
+use sojourn_engine::actions::email::template::is_layout;
+use sojourn_formats::hook::public_form::{EMAIL, TRAP_FIELD};
+use sojourn_journey::customers::contact::message::has_subscribe_link;
+use sojourn_journey::data::identifier::is_name;
+use sojourn_journey::feature::Feature;
+use sojourn_journey::language::compile::{CompileContext, Journey};
+use sojourn_journey::language::template::Syntax;
+use sojourn_journey::limits::MAX_TOPICS_PER_POLICY;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::invalid_field;
+use sojourn_proto::v1::{FormConfirmation, Hook, PublicForm};
+use std::collections::BTreeSet;
+use tonic::Status;
+
+const MAX_FIELDS_PER_FORM: usize = 32;
+const MAX_REDIRECT_URL_BYTES: usize = 2_000;
+/// The limit of a title, a label or a subject.
+const MAX_LINE_CHARS: usize = 200;
+/// The limit of a description, the wording or the email's text.
+const MAX_PARAGRAPH_CHARS: usize = 1_000;
+const MAX_DAYS_TO_CONFIRM: u32 = 365;
+
+/// The feature that a form's settings need.
+pub fn required_feature(form: &PublicForm) -> Feature {
+    let basic = PublicForm {
+        fields: form.fields.clone(),
+        redirect: form.redirect.clone(),
+        per_address: form.per_address,
+        per_source: form.per_source,
+        ..PublicForm::default()
+    };
+    if *form == basic { Feature::SignUps } else { Feature::CompleteForms }
+}
+
+/// Checks everything that does not depend on the workspace. Blocks.
+pub fn check_settings(hook: &Hook, form: &PublicForm) -> Result<(), Status> {
+    check_fields(form)?;
+    check_text("title", &form.title, MAX_LINE_CHARS)?;
+    check_text("button", &form.button, MAX_LINE_CHARS)?;
+    check_text("description", &form.description, MAX_PARAGRAPH_CHARS)?;
+    check_text("wording", &form.wording, MAX_PARAGRAPH_CHARS)?;
+
+    let has_own_page = form.hosted || form.confirmation.is_some();
+    if !(has_own_page && form.redirect.is_empty()) {
+        check_redirect("hook.form.redirect", &form.redirect)?;
+    }
+    ensure(
+        form.remove_after_days <= MAX_DAYS_TO_CONFIRM,
+        "hook.form.remove_after_days",
+        "expected at most 365 days",
+    )?;
+    ensure(
+        form.topics.len() <= MAX_TOPICS_PER_POLICY && are_distinct(&form.topics),
+        "hook.form.topics",
+        "expected topics of the contact policy, each once",
+    )?;
+
+    match &form.confirmation {
+        Some(confirmation) => check_confirmation(hook, confirmation),
+        None => ensure(
+            form.topics.is_empty(),
+            "hook.form.topics",
+            "people join these topics when they confirm, so the form needs `confirmation`",
+        ),
+    }
+}
+
+fn are_distinct(names: &[String]) -> bool {
+    BTreeSet::from_iter(names).len() == names.len()
+}
+
+fn check_fields(form: &PublicForm) -> Result<(), Status> {
+    ensure(
+        form.fields.len() <= MAX_FIELDS_PER_FORM && form.fields.iter().all(|name| is_name(name)),
+        "hook.form.fields",
+        "expected up to 32 names made of letters, digits, _, . and -",
+    )?;
+    ensure(
+        are_distinct(&form.fields) || required_feature(form) == Feature::SignUps,
+        "hook.form.fields",
+        "a field is listed twice",
+    )?;
+    ensure(
+        !(form.trap && form.fields.iter().any(|name| name == TRAP_FIELD)),
+        "hook.form.fields",
+        "`_gotcha` is the trap for bots, so it cannot be a field",
+    )?;
+
+    for (field, label) in &form.labels {
+        let why = format!("{field:?} is neither `email` nor one of the form's fields");
+        ensure(field == EMAIL || form.fields.contains(field), "hook.form.labels", &why)?;
+        check_text("labels", label, MAX_LINE_CHARS)?;
+    }
+    Ok(())
+}
+
+fn check_text(setting: &str, text: &str, max_chars: usize) -> Result<(), Status> {
+    let is_printable = |c: char| !c.is_control() || "\r\n\t".contains(c);
+    ensure(
+        text.chars().count() <= max_chars && text.chars().all(is_printable),
+        &format!("hook.form.{setting}"),
+        &format!("expected at most {max_chars} printable characters"),
+    )
+}
+
+fn check_redirect(field: &str, url: &str) -> Result<(), Status> {
+    let is_web = ["https://", "http://"].iter().any(|scheme| url.starts_with(scheme));
+    ensure(
+        is_web && url.len() <= MAX_REDIRECT_URL_BYTES && url::Url::parse(url).is_ok(),
+        field,
+        "expected the full URL of the page to show afterwards, such as https://example.org/thanks",
+    )
+}
+
+fn check_confirmation(hook: &Hook, confirmation: &FormConfirmation) -> Result<(), Status> {
+    let FormConfirmation { template, redirect, subject, text, button } = confirmation;
+    check_text("confirmation.template", template, MAX_LINE_CHARS)?;
+    check_text("confirmation.subject", subject, MAX_LINE_CHARS)?;
+    check_text("confirmation.text", text, MAX_PARAGRAPH_CHARS)?;
+    check_text("confirmation.button", button, MAX_LINE_CHARS)?;
+    ensure(
+        template.is_empty() || [subject, text, button].into_iter().all(String::is_empty),
+        "hook.form.confirmation.template",
+        "a template replaces the subject, the text and the button; leave them empty",
+    )?;
+    if !redirect.is_empty() {
+        check_redirect("hook.form.confirmation.redirect", redirect)?;
+    }
+
+    let context = CompileContext { syntax: Syntax::Liquid, ..CompileContext::default() };
+    let compiled = Journey::compile(&journey_text(hook).unwrap_or_default(), &context);
+    compiled.map(drop).map_err(|problems| {
+        let messages = Vec::from_iter(problems.into_iter().map(|problem| problem.message));
+        invalid_field("hook.form.confirmation", messages.join("; "))
+    })
+}
+
+/// Checks that the workspace has the form's topics and template, or returns the field and why not.
+pub fn check_references(
+    api: &ApiContext,
+    workspace: &str,
+    form: &PublicForm,
+) -> Result<(), (&'static str, String)> {
+    let Some(confirmation) = &form.confirmation else { return Ok(()) };
+    let policy = api.actions.contacts.policy(&api.actions, workspace).unwrap_or_default();
+    for topic in &form.topics {
+        policy.require_topic(topic).map_err(|why| ("hook.form.topics", why))?;
+    }
+
+    let name = &confirmation.template;
+    if name.is_empty() {
+        return Ok(());
+    }
+    let library = api.actions.templates(workspace);
+    let why = if library.get(name).is_none_or(|saved| is_layout(saved)) {
+        format!("there is no template {name:?}")
+    } else if let Some(saved) =
+        library.with_variants(name).find(|one| !has_subscribe_link(&one.text))
+    {
+        format!("template {} has no link to confirm; add [Confirm](subscribe:)", saved.journey)
+    } else {
+        return Ok(());
+    };
+    Err(("hook.form.confirmation.template", why))
+}
