@@ -268,6 +268,23 @@ stages: [{ stage: greeted, end: done }]`;
   await user.sees("0 new, 0 changed, 3 unchanged, 1 rejected");
 });
 
+test("an import proposes a list of tags, tags everyone, and offers to email them", async () => {
+  const workspace = `tagged-${runId}`;
+  const user = await visit(workspace, "customers");
+  await user.click(user.link("Import customers"));
+  const buffer = Buffer.from('Email,Tags\nann@example.com,"vip, trade"\nann@example.com,new');
+  await user.page.getByLabel("Contact list").setInputFiles({ name: "fair.csv", mimeType: "text/csv", buffer });
+  await user.page.getByLabel("Tag everyone in this file").fill("fair");
+  await row(user, /ann@example.com tags vip.*trade.*new.*fair/).waitFor();
+
+  await user.click(user.button("Review"));
+  await user.sees("1 new, 0 changed, 0 unchanged, 0 rejected");
+  await user.click(user.button("Import"));
+  await user.link("Email everyone tagged “fair”").waitFor();
+  const { customers } = await api.customers.list({ workspace });
+  expect(customers.map(({ tags }) => tags)).toEqual([["vip", "trade", "new", "fair"]]);
+});
+
 test("an enrolment records the file's opt-outs by default", async () => {
   const workspace = `opt-outs-${runId}`;
   await publish(api, webinar, "Kim", workspace);

@@ -316,6 +316,7 @@ impl<'a> RowConverter<'a> {
             subscribed: consents && verdict.refusals(Channel::Email).next().is_none(),
             lists: member.lists,
             topics: member.topics,
+            only_opt_outs: false,
         }
     }
 
@@ -352,6 +353,7 @@ impl<'a> RowConverter<'a> {
             identifiers: Vec::from_iter(key.filter(|_| unsubscribes || leaves_topics)),
             opt_outs,
             topics,
+            only_opt_outs: true,
             ..v1::ImportedCustomer::default()
         })
     }

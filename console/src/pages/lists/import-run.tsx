@@ -114,7 +114,7 @@ function ImportEffects({
   const willBe = isReview ? "will be " : "";
   const combined = contacts.filter(({ row }) => row.combined).length;
   const lostItems = results.flatMap((result) => result.lostItems);
-  const topicChanges = (change: "subscribed" | "unsubscribed" | "stayUnsubscribed", verb: string) =>
+  const topicChanges = (change: "subscribed" | "unsubscribed" | "withoutConsent" | "stayUnsubscribed", verb: string) =>
     countOccurrences(results.flatMap(({ topics }) => topics?.[change] ?? [])).map(([topic, count]) => (
       <li key={topic}>
         {formatCustomerCount(count)} {verb} the topic “{topic}”.
@@ -138,6 +138,7 @@ function ImportEffects({
         )}
         {topicChanges("subscribed", `${willBe}subscribed to`)}
         {topicChanges("unsubscribed", `${willBe}unsubscribed from`)}
+        {topicChanges("withoutConsent", "with a blank or pending cell will not get")}
         {topicChanges("stayUnsubscribed", "listed as subscribed will stay unsubscribed from")}
         {combined > 0 && (
           <li>

@@ -45,6 +45,7 @@ pub(super) struct CustomerImportSummary {
 struct TopicCounts {
     subscribed: u64,
     unsubscribed: u64,
+    without_consent: u64,
     stay_unsubscribed: u64,
 }
 
@@ -58,6 +59,7 @@ impl TopicCounts {
         let counts = [
             (self.subscribed, subscribed),
             (self.unsubscribed, unsubscribed),
+            (self.without_consent, "blank or pending"),
             (
                 self.stay_unsubscribed,
                 "still unsubscribed, because an import never lifts an opt-out",
@@ -180,6 +182,9 @@ impl CustomerImportSummary {
         }
         for topic in changes.unsubscribed {
             self.topics.entry(topic).or_default().unsubscribed += 1;
+        }
+        for topic in changes.without_consent {
+            self.topics.entry(topic).or_default().without_consent += 1;
         }
         for topic in changes.stay_unsubscribed {
             self.topics.entry(topic).or_default().stay_unsubscribed += 1;
