@@ -146,7 +146,7 @@ impl Files {
     /// Keeps the installed version's rule for identifying customers when a built-in preset is
     /// updated, because existing executions are keyed by those identifiers. An integration that
     /// can replace an account's address also keeps doing so, unless its settings say otherwise.
-    pub fn keep_identifiers(&mut self, installed: &Files) {
+    pub fn keep_installed_behaviour(&mut self, installed: &Files) {
         if installed.hook.contains(PREFIXED_PHONE_RULE) {
             self.hook = self.hook.replace(BARE_PHONE_RULE, PREFIXED_PHONE_RULE);
         }
@@ -421,7 +421,7 @@ mod tests {
             [(&new, "", true), (&new, "false", false), (&old, "", false), (&old, "true", true)]
         {
             let mut preset = built_in("hubspot");
-            preset.files.keep_identifiers(installed);
+            preset.files.keep_installed_behaviour(installed);
             let given = BTreeMap::from([("protect_addresses".to_owned(), setting.to_owned())]);
             let text = preset.values(&given, "").unwrap().fill(&preset.files.hook).unwrap();
 
@@ -434,9 +434,9 @@ mod tests {
     #[test]
     fn only_existing_twilio_integrations_keep_phone_number_prefixes() {
         let mut files = built_in("twilio").files;
-        files.keep_identifiers(&Files::default());
+        files.keep_installed_behaviour(&Files::default());
         assert!(files.hook.contains(BARE_PHONE_RULE));
-        files.keep_identifiers(&Files {
+        files.keep_installed_behaviour(&Files {
             hook: format!("customer:\n  {PREFIXED_PHONE_RULE}\n"),
             ..Files::default()
         });

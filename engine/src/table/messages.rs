@@ -6,6 +6,7 @@ use crate::convert::Unreadable;
 use crate::limits::DEFERRED_DECISION_BYTES;
 use crate::messages::{MessageTracker, OWN_SIGNAL_SOURCE, decode_if_relevant};
 use crate::wire::{field, fields, take_bytes};
+use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::data::signal::FEEDBACK;
 use sojourn_proto::v1::{MessageEvent, message_event::Kind};
 
@@ -47,7 +48,9 @@ impl EmailEventCollector {
         for event in self.follower.add(&decision)? {
             // Skip emails from before feature level 8. Their opens were not counted, so including
             // them would understate the open rate.
-            if decision.counted.is_some() && !matches!(event.kind(), Kind::Waiting | Kind::Skipped)
+            if decision.counted.is_some()
+                && event.channel == EMAIL_CHANNEL
+                && !matches!(event.kind(), Kind::Waiting | Kind::Skipped)
             {
                 self.events.push(MessageEvent {
                     kind: event.kind,

@@ -62,7 +62,8 @@ impl Definition {
             report.subject = reader.text("delivery.subject", &rule.subject)?;
             report.sent_at = self
                 .evaluate_time(reader, &rule.sent_at)
-                .map_err(|why| format!("delivery.sent_at: {why}"))?;
+                .map_err(|why| format!("delivery.sent_at: {why}"))?
+                .filter(|time| *time > 0);
         }
         Ok(())
     }
@@ -93,7 +94,7 @@ impl Definition {
             identifiers,
             time: self.readable_event_time(reader),
             note: reader.text("delivery.note", &rule.note).ok().flatten().unwrap_or_default(),
-            suppress_after: self.suppress_after,
+            suppress_after: self.suppress_after.filter(|_| reason == Reason::SoftBounce),
             ..OptOut::default()
         }))
     }

@@ -159,7 +159,15 @@ impl Definition {
         };
         let email = reader.text("person.email", &rule.email)?;
         let is_copy = holds("person.copied", rule.copied.as_ref())?;
-        let protection = reader.first_value("person.protect_addresses", &rule.protect_addresses)?;
+        let key = "person.protect_addresses";
+        let protects_addresses = match reader.first_value(key, &rule.protect_addresses)? {
+            Some(Value::Bool(protects)) => protects,
+            Some(other) => {
+                return Err(format!("{key}: expected true or false, found {}", other.kind()));
+            }
+            None => false,
+        };
+
         Ok(Some(Person {
             id,
             same,
@@ -168,7 +176,7 @@ impl Definition {
             is_copy,
             as_of: self.evaluate_address_time(reader, &rule.as_of, is_copy),
             is_lead: holds("person.lead", rule.lead.as_ref())?,
-            protects_addresses: protection.is_some_and(|value| value != Value::Bool(false)),
+            protects_addresses,
         }))
     }
 }

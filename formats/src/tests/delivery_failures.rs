@@ -119,6 +119,16 @@ fn twilio_reports_undelivered_and_failed_messages() {
 }
 
 #[test]
+fn a_soft_bounce_raises_no_common_signal() {
+    let document = "type: body.kind\ncustomer: { email: body.to }\ndelivery: { failure: body.kind }\ncommon_signals: true";
+    let body = json!({ "kind": "soft_bounce", "to": EMAIL }).to_string();
+    let request = Request { body: body.into_bytes(), ..Request::default() };
+
+    let items = preview::document_items("mail", &Definition::parse(document).unwrap(), &request);
+    assert!(!items.unwrap().items[0].opt_outs[0].raises_signal);
+}
+
+#[test]
 fn every_email_preset_takes_suppress_after_only_from_1_to_100() {
     for preset in ["amazon_ses", "mailgun", "postmark", "sendgrid"] {
         for (count, is_valid) in [("3", true), ("0", false), ("101", false), ("yes", false)] {

@@ -23,7 +23,7 @@ pub(super) fn adapt_preset(
     installed: Option<&IntegrationRecord>,
 ) {
     if let Some(installed) = installed.filter(|record| record.incoming) {
-        files.keep_identifiers(&installed.files);
+        files.keep_installed_behaviour(&installed.files);
     }
     if api.require_feature(Feature::OptOutRules).is_err() {
         files.restrict_to_level_8();
@@ -52,7 +52,7 @@ impl IntegrationRecord {
     /// The current files of its preset, if they differ in a part that it uses.
     fn newer_files(&self) -> Option<Files> {
         let (_, mut files) = Files::built_in().find(|(name, _)| *name == self.preset)?;
-        files.keep_identifiers(&self.files);
+        files.keep_installed_behaviour(&self.files);
         (self.differs_from(&files) && !self.custom).then_some(files)
     }
 
