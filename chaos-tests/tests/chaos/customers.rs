@@ -9,5 +9,6 @@ mod import;
 mod import_columns;
 mod indexes;
 mod list;
+mod list_rules;
 pub mod merges;
 mod merges_under_load;

@@ -65,6 +65,7 @@ mod secret;
 mod sending;
 mod show;
 mod signal;
+mod signal_data;
 mod simulate;
 mod stream;
 mod suppression;

@@ -2,7 +2,9 @@
 
 use super::reach::{self, retry_until_ready};
 use crate::exit::{CliError, Exit};
-use crate::{ActorArgs, Output, batch};
+use crate::{ActorArgs, Output, batch, signal_data};
+use serde_json::Value;
+use sojourn_journey::feature::Feature;
 use sojourn_proto::v1;
 use sojourn_sdk::{Client, Command};
 
@@ -13,6 +15,9 @@ pub struct EnrolArgs {
     name: String,
     /// Journey to start
     journey: String,
+    /// Data for everyone's entry signal, as a JSON object
+    #[arg(long, value_name = "JSON")]
+    data: Option<String>,
     /// Enrol the members, unless there are more than this many
     #[arg(long, value_name = "N")]
     at_most: Option<u64>,
@@ -38,6 +43,14 @@ pub(super) async fn run(
     args: EnrolArgs,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
+    let data = signal_data::parse(args.data.as_deref())?;
+    if data.is_some() {
+        client
+            .require_feature(Feature::ListOptions, "use --data")
+            .await
+            .map_err(CliError::from_query)?;
+    }
+
     let command = Command::new(args.who.name(), "");
     let request = v1::EnrolAudienceRequest {
         workspace: String::new(),
@@ -48,6 +61,7 @@ pub(super) async fn run(
         id: args.command_id.unwrap_or(command.id),
         actor: command.actor,
         rate: args.rate,
+        data: data.as_ref().map(Value::to_string).unwrap_or_default().into(),
     };
     let response = retry_until_ready(output, || client.enrol_audience(request.clone()))
         .await
@@ -56,13 +70,17 @@ pub(super) async fn run(
             None => CliError::from_query(error),
         })?;
 
+    let missing =
+        signal_data::report_missing_fields(response.journey_fields, data.as_ref(), output);
     if let Some(started) = &response.batch {
         return batch::report_started(client, started, response.duplicate, args.wait, output).await;
     }
 
     let counts = response.reach.unwrap_or_default();
     if output.json() {
-        output.value(&reach::to_json(&counts));
+        let mut review = reach::to_json(&counts);
+        review["missing_fields"] = missing.into();
+        output.value(&review);
     } else {
         output.data(reach::reach_table(&counts, "would be enrolled"));
         output.talk(format_args!(

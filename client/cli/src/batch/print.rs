@@ -60,6 +60,7 @@ fn describe_operation(batch: &v1::Batch) -> (&'static str, String, Value) {
                 "journey": enrol.journey,
                 "again": enrol.again,
                 "at_most": enrol.at_most,
+                "data": serde_json::from_str::<serde_json::Value>(&enrol.data).ok(),
             }),
         ),
         Some(Operation::Migrate(m)) => (

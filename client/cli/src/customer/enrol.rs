@@ -1,26 +1,26 @@
 //! `customer enrol`: enrols the people in a CSV file in a journey.
 
+mod summary;
+
 use super::{columns, import};
+use crate::Output;
 use crate::exit::{CliError, Exit};
 use crate::mapping::ConsentArgs;
-use crate::table::{Align, Table};
-use crate::{Output, args, show};
+use crate::signal_data;
 use prost::Message;
-use serde_json::{Value, json};
+use serde_json::Value;
 use sojourn_journey::feature::Feature;
-use sojourn_proto::v1::{self, ColumnRole, EnrolmentStatus, ListPurpose};
+use sojourn_proto::v1::{self, ColumnRole, ListPurpose};
 use sojourn_sdk::Client;
-use std::collections::BTreeMap;
 use std::io::Read;
 use std::path::PathBuf;
+use summary::EnrolmentSummary;
 
 /// The server's limit on a file.
 const MAX_FILE_BYTES: u64 = 8 << 20;
 /// The maximum number and total size of the people in one request.
 const MAX_BATCH_ROWS: usize = 200;
 const MAX_BATCH_BYTES: usize = 1 << 20;
-/// The maximum number of rejected rows in text output. `--json` lists all.
-const MAX_REJECTED_ROWS_SHOWN: usize = 20;
 
 /// `sojourn customer enrol`.
 #[derive(Debug, clap::Args)]
@@ -33,16 +33,22 @@ pub struct EnrolArgs {
     file: PathBuf,
     /// Override the proposed use of a column, as HEADING=ROLE[:NAME[:FORMAT]]
     ///
-    /// ROLE is key, identifier, attribute, data or ignore. FORMAT is text, number, boolean, date,
-    /// time, day-first or month-first.
+    /// ROLE is key, identifier, attribute, data, topic or ignore. FORMAT is text, number, boolean,
+    /// date, time, day-first, month-first, list (adds items) or list-replace.
     #[arg(long, value_name = "USE")]
     column: Vec<String>,
+    /// Add this tag to everyone who gets the signal; repeat it for several tags
+    #[arg(long, value_name = "TAG")]
+    tag: Vec<String>,
     #[command(flatten)]
     consent: ConsentArgs,
     /// Entry signal to send, if the journey has several
     #[arg(long = "type", value_name = "TYPE")]
     kind: Option<String>,
-    /// Data for everyone's entry signal, as a JSON object
+    /// Enrol nobody, but send this signal to those who are in the journey, such as webinar.attended
+    #[arg(long, value_name = "TYPE", conflicts_with_all = ["kind", "again"])]
+    signal: Option<String>,
+    /// Data for everyone's signal, as a JSON object
     #[arg(long, value_name = "JSON")]
     data: Option<String>,
     /// Time zone of times without an offset, such as Europe/Berlin
@@ -68,34 +74,16 @@ pub struct EnrolArgs {
     yes: bool,
 }
 
-/// The results of one pass over the rows.
-#[derive(Default)]
-struct EnrolmentSummary {
-    enrolled: u64,
-    contacted: u64,
-    already_enrolled: u64,
-    unfinished: u64,
-    /// The people with opt-outs or bounces that were not recorded before.
-    opt_outs: u64,
-    other_journeys: BTreeMap<String, u64>,
-    /// The line number, customer key and reason for each rejected row.
-    rejected: Vec<(u64, String, String)>,
-}
-
 pub(super) async fn run(
     client: &Client,
     args: &EnrolArgs,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let data = args
-        .data
-        .as_deref()
-        .map(args::parse_json_object)
-        .transpose()
-        .map_err(|why| CliError::usage(format!("--data: {why}")))?;
+    let data = signal_data::parse(args.data.as_deref())?;
     let mut request = v1::EnrolRequest {
         journey: args.journey.clone(),
-        r#type: args.kind.clone().unwrap_or_default(),
+        r#type: args.signal.as_ref().or(args.kind.as_ref()).cloned().unwrap_or_default(),
+        to_enrolled: args.signal.is_some(),
         data: data.as_ref().map(Value::to_string).unwrap_or_default().into(),
         dry_run: true,
         again: args.again,
@@ -103,36 +91,30 @@ pub(super) async fn run(
     };
 
     let file = parse_file_on_server(client, args, output).await?;
-    for field in &file.journey_fields {
-        let is_column = |c: &v1::AudienceColumn| c.role() == ColumnRole::Data && c.name == *field;
-        let is_shared = data.as_ref().is_some_and(|data| data.get(field).is_some());
-        if !is_shared && !file.columns.iter().any(is_column) {
-            output.talk(format_args!(
-                "note: the journey reads the field {field:?}, which neither a column nor --data provides"
-            ));
-        }
-    }
+    let mut unmapped = file.journey_fields.clone();
+    unmapped.retain(|field| {
+        !file.columns.iter().any(|c| c.role() == ColumnRole::Data && c.name == *field)
+    });
+    let missing = signal_data::report_missing_fields(unmapped, data.as_ref(), output);
 
     let mut summary = enrol_rows(client, &request, &file.rows).await?;
-    summary.opt_outs = record_opt_outs(client, &file.rows, true).await?;
+    summary.opt_outs += record_opt_outs(client, &file.rows, true).await?;
     if !args.dry_run && summary.enrolled + summary.opt_outs > 0 {
         output.talk(summary.text(true));
         if !args.yes {
-            match output.confirm("Enrol them?") {
-                Some(true) => {}
-                Some(false) => return Err(CliError::failure("nobody was enrolled")),
-                None => return Err(CliError::usage("nobody was enrolled; add --yes to confirm")),
-            }
+            confirm(request.to_enrolled, output)?;
         }
 
         request.dry_run = false;
         let opt_outs = record_opt_outs(client, &file.rows, false).await?;
         summary = enrol_rows(client, &request, &file.rows).await?;
-        summary.opt_outs = opt_outs;
+        summary.opt_outs += opt_outs;
     }
 
     if output.json() {
-        output.value(&summary.to_json(args.dry_run, &file.columns));
+        let mut result = summary.to_json(args.dry_run, &file.columns);
+        result["missing_fields"] = missing.into();
+        output.value(&result);
     } else {
         output.data(summary.text(args.dry_run));
         if !summary.rejected.is_empty() {
@@ -147,6 +129,21 @@ pub(super) async fn run(
     Ok(if summary.rejected.is_empty() { Exit::Done } else { Exit::No })
 }
 
+fn confirm(to_enrolled: bool, output: &mut Output) -> Result<(), CliError> {
+    let question = if to_enrolled { "Send the signal?" } else { "Enrol them?" };
+    let outcome = if to_enrolled { "nothing was sent" } else { "nobody was enrolled" };
+    match output.confirm(question) {
+        Some(true) => Ok(()),
+        Some(false) => Err(CliError::failure(outcome)),
+        None => Err(CliError::usage(format!("{outcome}; add --yes to confirm"))),
+    }
+}
+
+fn records_opt_out(result: &v1::ImportResult) -> bool {
+    let leaves_topic = result.topics.iter().any(|topics| !topics.unsubscribed.is_empty());
+    result.unsubscribed || !result.suppressed.is_empty() || leaves_topic
+}
+
 /// Returns the number of rows with opt-outs that were not recorded before.
 async fn record_opt_outs(
     client: &Client,
@@ -157,8 +154,7 @@ async fn record_opt_outs(
     let mut count = 0;
     for batch in customers.chunks(MAX_BATCH_ROWS) {
         let results = import::submit_batch(client, batch, dry_run).await?;
-        count +=
-            results.iter().filter(|r| r.unsubscribed || !r.suppressed.is_empty()).count() as u64;
+        count += results.iter().filter(|result| records_opt_out(result)).count() as u64;
     }
     Ok(count)
 }
@@ -198,6 +194,9 @@ async fn parse_file_on_server(
         page_size: 1,
         file_name: args.file.file_name().unwrap_or_default().to_string_lossy().into_owned(),
         sheet: args.sheet.clone().unwrap_or_default(),
+        headings: columns::headings(&args.column),
+        tags: args.tag.clone(),
+        signal: args.signal.clone().unwrap_or_default(),
         ..v1::ReadAudienceRequest::default()
     };
     if args.record_opt_outs {
@@ -208,6 +207,15 @@ async fn parse_file_on_server(
     request.columns = proposal.map_err(CliError::from_query)?.columns;
     request.page_size = 0;
     columns::apply_column_flags(&mut request.columns, &args.column)?;
+    if args.signal.is_some()
+        || !args.tag.is_empty()
+        || columns::has_lists_or_topics(&request.columns)
+    {
+        client
+            .require_feature(Feature::ListOptions, "use --signal, lists, tags or topics")
+            .await
+            .map_err(CliError::from_query)?;
+    }
 
     let mut file = client.read_audience(request.clone()).await.map_err(CliError::from_query)?;
     output.talk(columns::columns_table(&file.columns, &file.consent_columns));
@@ -245,7 +253,7 @@ async fn enrol_rows(
     request: &v1::EnrolRequest,
     mut rows: &[v1::AudienceRow],
 ) -> Result<EnrolmentSummary, CliError> {
-    let mut summary = EnrolmentSummary::default();
+    let mut summary = EnrolmentSummary::new(request.to_enrolled);
     while !rows.is_empty() {
         let mut count = 0;
         let mut bytes = 0;
@@ -278,79 +286,4 @@ async fn enrol_rows(
         }
     }
     Ok(summary)
-}
-
-impl EnrolmentSummary {
-    fn add(&mut self, row: &v1::AudienceRow, result: Option<v1::Enrolment>) {
-        let Some(result) = result else {
-            return self.reject(row, row.error.clone());
-        };
-        match result.status() {
-            EnrolmentStatus::Enrolled => {
-                self.enrolled += 1;
-                self.contacted += u64::from(result.contacted);
-                for journey in result.other_journeys {
-                    *self.other_journeys.entry(journey).or_default() += 1;
-                }
-            }
-            EnrolmentStatus::AlreadyEnrolled => self.already_enrolled += 1,
-            EnrolmentStatus::Rejected => self.reject(row, result.reason),
-            EnrolmentStatus::Retry | EnrolmentStatus::Unspecified => self.unfinished += 1,
-        }
-    }
-
-    fn reject(&mut self, row: &v1::AudienceRow, reason: String) {
-        self.rejected.push((row.line, row.key.clone(), reason));
-    }
-
-    fn text(&self, planned: bool) -> String {
-        let mut text = format!(
-            "{} {}, of whom {} will be contacted; {} already enrolled; {} rejected",
-            show::count(self.enrolled),
-            if planned { "to enrol" } else { "enrolled" },
-            show::count(self.contacted),
-            show::count(self.already_enrolled),
-            show::count(self.rejected.len() as u64),
-        );
-        if self.opt_outs > 0 {
-            let verb = if planned { "to record" } else { "recorded" };
-            text += &format!("\nopt-outs and bounces {verb}: {}", show::count(self.opt_outs));
-        }
-        for (journey, count) in &self.other_journeys {
-            let count = show::count(*count);
-            text +=
-                &format!("\nthis may also start or advance journey {journey} for {count} of them");
-        }
-        text
-    }
-
-    fn rejected_table(&self) -> Table {
-        let mut table =
-            Table::new(&[("line", Align::Right), ("person", Align::Left), ("reason", Align::Left)]);
-        for (line, key, reason) in self.rejected.iter().take(MAX_REJECTED_ROWS_SHOWN) {
-            table.row([line.to_string(), key.clone(), reason.clone()]);
-        }
-        if self.rejected.len() > MAX_REJECTED_ROWS_SHOWN {
-            table.row(["…", "", "--json lists all"]);
-        }
-        table
-    }
-
-    fn to_json(&self, dry_run: bool, columns: &[v1::AudienceColumn]) -> Value {
-        let rejected = self
-            .rejected
-            .iter()
-            .map(|(line, key, why)| json!({ "line": line, "key": key, "reason": why }));
-        json!({
-            "dry_run": dry_run,
-            "columns": columns::to_json(columns),
-            "enrolled": self.enrolled,
-            "contacted": self.contacted,
-            "already_enrolled": self.already_enrolled,
-            "unfinished": self.unfinished,
-            "opt_outs": self.opt_outs,
-            "other_journeys": self.other_journeys,
-            "rejected": Vec::from_iter(rejected),
-        })
-    }
 }

@@ -7,6 +7,7 @@ use prost::Message;
 use sojourn_formats::{
     AudienceChannels, AudienceFile, ColumnHints, ConsentAnswers, ListOptions, read_until,
 };
+use sojourn_journey::customers::list_signal::ListSignal;
 use sojourn_journey::data::signal::IMPORTED;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compiled::{Body, CompiledJourney, FactPath};
@@ -37,11 +38,17 @@ pub(super) async fn read(
         "" => None,
         name => Some(super::live_version(api, space, name)?.1),
     };
+    let signal = match request.signal.as_str() {
+        "" => ListSignal::Entry,
+        kind => ListSignal::ToEnrolled(kind),
+    };
+    let time_fields =
+        journey.as_ref().map(|journey| signal.time_fields(journey)).unwrap_or_default();
     let hints = if request.purpose() == v1::ListPurpose::Import {
         import_hints(api, space).await
     } else {
         sync::pull_if_stale(&api.membership).await;
-        column_hints(api.shards.signal_types.types(space), journey.as_deref())
+        column_hints(api.shards.signal_types.types(space), journey.as_deref(), signal)
     };
     let channels =
         journey.as_ref().map(|journey| super::channels::used_by_journey(api, space, journey));
@@ -55,12 +62,12 @@ pub(super) async fn read(
         return Err(errors::overloaded("overloaded_trials", retry_after));
     };
     let until = call.for_upload().until.into_std();
-    run_blocking_read(move || {
+    let page = run_blocking_read(move || {
         let _turn = turn;
         let read = || read_page(request, &hints, channels.unwrap_or_default(), topics);
         read_until(until, read).map_err(|timeout| Status::deadline_exceeded(timeout.to_string()))?
-    })
-    .await
+    });
+    Ok(v1::ReadAudienceResponse { time_fields, ..page.await? })
 }
 
 fn read_page(
@@ -128,7 +135,7 @@ pub(super) fn importable_topics(api: &ApiContext, space: &str) -> BTreeMap<Strin
 /// has used them.
 pub(super) async fn import_hints(api: &ApiContext, space: &str) -> ColumnHints {
     sync::pull_if_stale(&api.membership).await;
-    let mut hints = column_hints(api.shards.signal_types.types(space), None);
+    let mut hints = column_hints(api.shards.signal_types.types(space), None, ListSignal::Entry);
     if let Some(settings) = api.catalog.newest_view().identity(space) {
         hints.keys.splice(..0, settings.names.iter().cloned());
         hints.identifiers.extend(settings.names.iter().cloned());
@@ -139,6 +146,7 @@ pub(super) async fn import_hints(api: &ApiContext, space: &str) -> ColumnHints {
 fn column_hints(
     mut seen: v1::ListSignalTypesResponse,
     journey: Option<&CompiledJourney>,
+    signal: ListSignal<'_>,
 ) -> ColumnHints {
     let is_entry =
         |kind: &String| journey.is_some_and(|j| j.entry.iter().any(|r| r.on.contains(kind)));
@@ -154,19 +162,24 @@ fn column_hints(
         data: BTreeMap::new(),
     };
 
-    let entries = seen.types.iter().filter(|seen| is_entry(&seen.r#type));
-    let kinds = top_level_fields(entries.flat_map(|seen| &seen.data));
-    let expressions = journey.map(entry_expressions).unwrap_or_default();
-    for path in expressions.into_iter().flat_map(Expression::builtins) {
-        match path.0.as_slice() {
-            [root, data, name, ..] if root == "signal" && data == "data" => {
-                let kind = kinds.get(name).cloned().unwrap_or_default();
-                hints.data.insert(name.clone(), kind);
-            }
-            [root, name, ..] if root == "customer" && name != "id" => {
-                hints.attributes.entry(name.clone()).or_default();
-            }
-            _ => {}
+    let Some(journey) = journey else { return hints };
+
+    let sent_types = seen.types.iter().filter(|seen| match signal {
+        ListSignal::ToEnrolled(kind) => seen.r#type == kind,
+        ListSignal::Entry | ListSignal::AudienceEntry(_) => is_entry(&seen.r#type),
+    });
+    let kinds = top_level_fields(sent_types.flat_map(|seen| &seen.data));
+    for name in signal.fields(journey) {
+        let kind = kinds.get(&name).cloned().unwrap_or_default();
+        hints.data.insert(name, kind);
+    }
+
+    for path in signal.expressions(journey).into_iter().flat_map(Expression::builtins) {
+        if let [root, name, ..] = path.0.as_slice()
+            && root == "customer"
+            && name != "id"
+        {
+            hints.attributes.entry(name.clone()).or_default();
         }
     }
     hints
@@ -182,21 +195,6 @@ fn top_level_fields<'a>(
         Some((name, field.kind.clone()))
     });
     fields.collect()
-}
-
-/// The expressions that can read a journey's entry signal.
-fn entry_expressions(journey: &CompiledJourney) -> Vec<&Expression> {
-    let mut all: Vec<&Expression> =
-        journey.entry.iter().flat_map(|r| r.where_.iter().chain(&r.when)).collect();
-    all.extend(&journey.instance_key);
-    all.extend(journey.variables.iter().filter_map(|v| v.from.as_ref()));
-    let actions = journey
-        .entry
-        .iter()
-        .filter_map(|rule| journey.stages.get(rule.stage))
-        .flat_map(|stage| &stage.enter);
-    all.extend(body_expressions(actions.map(|action| &action.body).collect()));
-    all
 }
 
 pub(super) fn body_expressions(mut bodies: Vec<&Body>) -> Vec<&Expression> {

@@ -1,0 +1,210 @@
+//! The rules that imports, enrolments from a file and enrolments from an audience share.
+
+use crate::cluster::handovers::wait_until_all_settled;
+use crate::support::mailing::{Shop, eventually};
+use crate::support::senders::{FORM, request};
+use crate::support::{ensure_contains, publish, send};
+use anyhow::{Result, ensure};
+use serde_json::{Value, json};
+use sojourn_chaos_tests::cluster::Cluster;
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_client::Signal;
+
+const WEBINAR_JOURNEY: &str = r#"
+journey: webinar
+instance_key: signal.data.title
+variables:
+  title: { type: text, from: signal.data.title, on: [crm.invited] }
+  starts: { type: time, from: signal.data.starts, on: [crm.invited] }
+entry: [{ on: crm.invited }]
+stages:
+  - stage: invited
+    enter: [{ email: { to: "{{ customer.email }}", subject: "{{ vars.title }}", text: Join us } }]
+    transitions:
+      - { to: attended, on: webinar.left, where: signal.data.minutes >= 15 }
+      - { to: missed, at: vars.starts }
+  - stage: attended
+    enter: [{ email: { to: "{{ customer.email }}", subject: Thanks, text: Thanks } }]
+    end: converted
+  - { stage: missed, end: lost }
+"#;
+const INVITE_JOURNEY: &str = r#"
+journey: invite
+entry: [{ on: club.invited }]
+stages:
+  - { stage: invited, end: done, enter: [{ email: { to: "{{ customer.email }}", subject: Hello, text: Hello } }] }
+"#;
+const LATER_EMAIL_JOURNEY: &str = r#"
+journey: later
+variables: { email: { type: text, from: signal.data.address } }
+entry: [{ on: club.invited }]
+stages:
+  - { stage: waiting, transitions: [{ to: invited, on: club.opened }] }
+  - { stage: invited, end: done, enter: [{ email: { to: "RECIPIENT", subject: Hello, text: Hello } }] }
+"#;
+const TOPICS_POLICY: &str = "topics: [{ topic: news, default: unsubscribed }, { topic: offers }]";
+
+async fn run(server: &Server, line: &str) -> Result<Value> {
+    server.commands().json(&Vec::from_iter(line.split(' '))).await
+}
+
+async fn expect_exit(server: &Server, code: i32, line: &str) -> Result<String> {
+    server.commands().expect_exit(code, &Vec::from_iter(line.split(' '))).await
+}
+
+/// Writes a CSV file, and returns its path.
+fn csv_file(server: &Server, text: &str) -> Result<String> {
+    let path = server.scratch().join("people.csv");
+    std::fs::write(&path, text)?;
+    Ok(path.display().to_string())
+}
+
+async fn run_on_file(server: &Server, line: &str, text: &str) -> Result<Value> {
+    run(server, &format!("{line} {}", csv_file(server, text)?)).await
+}
+
+async fn subscribed_topics(server: &Server, name: &str) -> Result<String> {
+    let shown = run(server, &format!("customer topics email={name}@x.org")).await?;
+    let topics = shown["topics"].as_array().into_iter().flatten();
+    let names =
+        topics.filter(|one| one["subscribed"] == true).filter_map(|one| one["topic"].as_str());
+    Ok(Vec::from_iter(names).join(" "))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_file_brings_back_an_erased_person_even_after_an_unconfirmed_sign_up() -> Result<()> {
+    let shop = Shop::open(Setup::default()).await?;
+    let server = &shop.server;
+    publish(&shop.client, INVITE_JOURNEY).await?;
+    expect_exit(server, 0, "hook put signup --form --type news.requested --redirect https://x.org")
+        .await?;
+    let form = shop.client.hook("signup").await?.address;
+    let file = csv_file(server, "email,member,name\nann@x.org,7,Ann Lee\n")?;
+    let import = "customer import --column email=key --column member=ignore";
+    expect_exit(server, 0, &format!("{import} --yes {file}")).await?;
+    expect_exit(server, 0, "customer erase email=ann@x.org --reason request --yes").await?;
+
+    for has_signed_up in [false, true] {
+        if has_signed_up {
+            request("POST", &form, &[FORM], b"email=ann@x.org").await?.with_status(303)?;
+            expect_exit(server, 0, "customer show email=ann@x.org").await?;
+        }
+        for command in [
+            import,
+            "customer enrol invite --column email=key",
+            "customer enrol invite --column member=key --column email=attribute",
+            "signal import --type club.invited --customer email=email",
+        ] {
+            let said = expect_exit(server, 1, &format!("{command} --yes {file}")).await?;
+            ensure_contains(&said, "was erased")?;
+        }
+    }
+    ensure!(shop.relay.received().is_empty());
+
+    let order = Signal::new("shop.paid").customer("email", "ann@x.org");
+    send(&shop.client, order.attributes(&json!({ "plan": "pro" }))?).await?;
+    expect_exit(server, 0, &format!("customer enrol invite --yes {file}")).await?;
+    eventually("the invitation", || shop.subjects("ann@x.org") == ["Hello"]).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_audience_is_invited_with_data_and_a_file_says_who_attended() -> Result<()> {
+    let shop = Shop::open(Setup::default()).await?;
+    let server = &shop.server;
+    publish(&shop.client, WEBINAR_JOURNEY).await?;
+    shop.client
+        .put_audience("audience: leeds\nwhen: customer.city == 'Leeds'", None, "test")
+        .await?;
+    run_on_file(server, "customer import --yes", "email,city\nann@x.org,Leeds\nbo@x.org,Leeds")
+        .await?;
+
+    let review = run(server, "audience enrol leeds webinar").await?;
+    ensure!(review["missing_fields"] == json!(["starts", "title"]), "{review}");
+    let invite = |title: &str, starts: &str| {
+        let data = json!({ "title": title, "starts": starts });
+        format!("audience enrol leeds webinar --at-most 2 --wait --data {data}")
+    };
+    ensure_contains(&expect_exit(server, 1, &invite("May", "soon")).await?, "expected a time")?;
+    for (title, entered) in [("May", 2), ("May", 0), ("June", 2)] {
+        let batch = run(server, &invite(title, "2030-05-01T09:00:00Z")).await?;
+        ensure!(batch["done"] == entered, "{title}: {batch}");
+        wait_until_all_settled(&shop.client).await?;
+    }
+
+    let attendees = "email,title,minutes\nann@x.org,May,40\nbo@x.org,May,5\ncy@x.org,May,40";
+    for expected in [[1, 1, 1], [0, 0, 2]] {
+        let out =
+            run_on_file(server, "customer enrol webinar --signal webinar.left --yes", attendees)
+                .await?;
+        let counts = json!([out["enrolled"], out["contacted"], out["already_enrolled"]]);
+        ensure!(counts == json!(expected) && out["rejected"][0]["key"] == "cy@x.org", "{out}");
+    }
+    eventually("the thanks", || shop.subjects("ann@x.org") == ["May", "June", "Thanks"]).await?;
+    ensure!(shop.subjects("bo@x.org") == ["May", "June"]);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_review_checks_a_later_recipient_however_it_is_written() -> Result<()> {
+    let shop = Shop::open(Setup::default()).await?;
+    let server = &shop.server;
+    expect_exit(server, 0, "suppression add bo@x.org --reason hard-bounce").await?;
+    let review = "customer enrol later --column member=key --column email=attribute --column address=data --dry-run";
+    let people = "member,email,address\n1,ann@x.org,ann@x.org\n2,bo@x.org,bo@x.org\n3,,";
+
+    for (to, contacted, unknown) in [
+        ("{{ customer.email | downcase }}", 1, 0),
+        ("Member <{{ customer['email'] }}>", 1, 0),
+        ("{{ vars.email }}", 2, 1),
+        ("{{ signal.data.address }}", 3, 3),
+    ] {
+        publish(&shop.client, &LATER_EMAIL_JOURNEY.replace("RECIPIENT", to)).await?;
+        let out = run_on_file(server, review, people).await?;
+        ensure!(
+            out["contacted"] == contacted && out["unknown_recipients"] == unknown,
+            "{to}: {out}"
+        );
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn imported_topics_never_lift_an_opt_out_and_lost_tags_are_reported_on_any_node() -> Result<()>
+{
+    let cluster = Cluster::start(2, Setup::default()).await?;
+    cluster.client()?.put_contact_policy(TOPICS_POLICY, "test").await?;
+    let import = "customer import --yes --column news=topic:news --column offers=topic:offers --column tags=attribute:tags";
+
+    let first =
+        "email,news,offers,tags\nann@x.org,yes,yes,vip\nbo@x.org,no,yes,vip\ncy@x.org,,,vip";
+    let out = run_on_file(cluster.node(0), &format!("{import}:list --tag fair"), first).await?;
+    ensure!(out["new"] == 3 && out["losing_items"] == json!({}), "{out}");
+
+    let second =
+        "email,news,offers,tags\nann@x.org,,,\"VIP,fair\"\nbo@x.org,yes,no,vip\ncy@x.org,yes,,new";
+    let out = run_on_file(cluster.node(1), &format!("{import}:list-replace"), second).await?;
+    ensure!(out["losing_items"] == json!({ "tags": 2 }), "{out}");
+
+    for (name, expected) in [("ann", "news offers"), ("bo", ""), ("cy", "news")] {
+        let topics = subscribed_topics(cluster.node(0), name).await?;
+        ensure!(topics == expected, "{name}: {topics}");
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_enrolments_review_counts_the_subscriptions_in_its_own_file() -> Result<()> {
+    let shop = Shop::open(Setup::default()).await?;
+    shop.client.put_contact_policy(TOPICS_POLICY, "test").await?;
+    publish(&shop.client, &format!("{INVITE_JOURNEY}topic: news")).await?;
+
+    let people = "email,news\nann@x.org,yes\nbo@x.org,no\ncy@x.org,";
+    for flag in ["--dry-run", "--yes"] {
+        let enrol = format!("customer enrol invite --column news=topic:news {flag}");
+        let out = run_on_file(&shop.server, &enrol, people).await?;
+        ensure!(out["enrolled"] == 3 && out["contacted"] == 1, "{out}");
+    }
+    wait_until_all_settled(&shop.client).await?;
+    ensure!(shop.relay.received().len() == 1 && shop.subjects("ann@x.org") == ["Hello"]);
+    Ok(())
+}
