@@ -13,7 +13,7 @@ use sojourn_journey::customers::contact::unconfirmed::{self, UNVERIFIED_ADDRESS_
 use sojourn_journey::customers::form::form_of_journey;
 use sojourn_journey::data::signal::{CONFIRMATION_REQUESTED, FEEDBACK};
 use sojourn_journey::data::time::{Span, Time};
-use sojourn_journey::executions::decide::action::ACTION_FAILED;
+use sojourn_journey::executions::decide::ACTION_FAILED;
 use sojourn_proto::stored::{EraseRecord, cause::Cause};
 use std::collections::BTreeMap;
 

@@ -2,7 +2,7 @@
 //! "How a signal is processed" in docs/reference/language.md. The caller passes in the time and
 //! must commit the events before acting on them.
 
-pub mod action;
+mod action;
 mod all;
 mod command;
 mod facts;
@@ -45,6 +45,7 @@ use crate::executions::withdrawal::Withdrawal;
 use crate::feature::{Feature, NEWEST_LEVEL};
 use crate::language::compiled::{CompiledJourney, Stage};
 use crate::language::expr::{EvalFailure, Expression, Scope};
+pub use action::ACTION_FAILED;
 pub use command::check_outcome;
 use history::Replay;
 pub use membership::is_ended_by_edit;
