@@ -12,3 +12,4 @@ mod list;
 mod list_rules;
 pub mod merges;
 mod merges_under_load;
+mod tags;

@@ -98,6 +98,11 @@ impl<'a> Recipients<'a> {
         }
     }
 
+    /// Whether the list is a tag that the customer does not have.
+    pub(crate) fn lacks_tag(self, customer: &Customer) -> bool {
+        !self.tag.is_empty() && !customer.has_tag(self.tag)
+    }
+
     /// Whether a customer is in an excluded audience. They are listed anyway, so that the results
     /// say why they got nothing.
     pub fn excludes(self, customer: &Customer, now: Time) -> bool {

@@ -183,6 +183,9 @@ pub(crate) fn withdrawal_reason(
             Some("withdrawn: the address changed after the recipients were selected")
         }
         BroadcastState::Paused => None,
+        _ if Recipients::for_broadcast(broadcast).lacks_tag(customer) => {
+            Some("withdrawn: the tag was removed")
+        }
         _ if Recipients::for_broadcast(broadcast).excludes(customer, now) => {
             Some("withdrawn: the customer is in an excluded audience")
         }

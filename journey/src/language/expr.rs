@@ -373,13 +373,14 @@ impl Expression {
         &self.mentions.builtins
     }
 
-    /// Whether the expression reads the built-in name. `happened` and `in_audience` read
+    /// Whether the expression reads the built-in name. `happened`, `in_audience` and `has_tag` read
     /// `customer`.
     pub fn reads_builtin(&self, root: &str) -> bool {
         let mut paths = self.mentions.builtins.iter();
         paths.any(|path| path.0.first().is_some_and(|first| first == root))
             || (root == "customer" && !self.mentions.happened.is_empty())
             || (root == "customer" && !self.mentions.audiences.is_empty())
+            || (root == "customer" && self.mentions.has_tag)
     }
 
     /// The signal types that the expression asks about with `happened`.

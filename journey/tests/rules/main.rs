@@ -56,6 +56,7 @@ mod stay;
 mod steps;
 mod stored_text;
 mod swapped_examples;
+mod tags;
 mod tasks;
 mod testfile;
 mod time;

@@ -67,6 +67,9 @@ pub(super) async fn run(
     if result.stays_unsubscribed {
         notes.push("the customer stays unsubscribed; see `sojourn customer subscribe`".to_owned());
     }
+    for topic in result.topics.unwrap_or_default().stay_unsubscribed {
+        notes.push(format!("the customer stays unsubscribed from {topic}"));
+    }
     if output.json() {
         output.value(&json!({ "status": status, "notes": notes }));
     }

@@ -226,11 +226,9 @@ fn parse_audience(text: &str, rules: ParsingRules) -> Result<Audience, Vec<Probl
         .map(str::to_owned)
         .collect();
 
-    let tests_tags =
-        |measure: &Arc<Measure>| measure.condition.as_ref().is_some_and(Expression::calls_has_tag);
     let feature = if !when.topics().is_empty() {
         Feature::TopicAudiences
-    } else if when.calls_has_tag() || when.measures().iter().any(tests_tags) {
+    } else if when.calls_has_tag() {
         Feature::Tags
     } else if fields.values.contains_key("new_customers") {
         Feature::NewCustomers

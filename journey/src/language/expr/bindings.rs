@@ -96,6 +96,7 @@ impl Expression {
         let happened = (!self.mentions.happened.is_empty()).then_some("happened");
         let roots = roots.chain(&self.mentions.roots_alone).map(String::as_str);
         let audiences = (!self.mentions.audiences.is_empty()).then_some("in_audience");
-        roots.chain(happened).chain(audiences).collect()
+        let tagged = self.mentions.has_tag.then_some("customer");
+        roots.chain(happened).chain(audiences).chain(tagged).collect()
     }
 }

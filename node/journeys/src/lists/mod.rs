@@ -18,8 +18,7 @@ use sojourn_node_runtime::errors::invalid_field;
 use sojourn_proto::v1::{ImportedListItems, ImportedTopic};
 use tonic::Status;
 
-/// The actor of the entries that a list adds to the suppression list.
-pub const IMPORT_ACTOR: &str = "import";
+pub use sojourn_engine::catalog::subscriptions::IMPORT_ACTOR;
 
 /// Checks a row's list items and topics for the mistakes that concern the whole file.
 ///

@@ -54,6 +54,11 @@ impl Source {
     /// The newest cluster feature that this template or layout uses, which every node must support
     /// to render it.
     pub fn required_feature(&self) -> Option<Feature> {
+        let mut expressions = self.parts().into_iter().flat_map(|part| part.expressions());
+        if expressions.any(sojourn_journey::language::expr::Expression::calls_has_tag) {
+            return Some(Feature::Tags);
+        }
+
         let t = match self {
             Source::Template(t) => t,
             Source::Layout(layout) => {

@@ -50,7 +50,7 @@ pub(super) fn of_customer(
         cells.push(cell(ColumnGroup::Topic, format!("{} (topic)", choice.topic), answer));
     }
     let overall = consent_word(consent.state(), "subscribed", "unsubscribed");
-    cells.push(cell(ColumnGroup::Consent, "Email marketing consent", overall));
+    cells.push(cell(ColumnGroup::Consent, "Email marketing (consent)", overall));
     cells.extend(suppression_cells(customer, consent));
     cells
 }
@@ -93,7 +93,7 @@ fn suppression_cells(customer: &Customer, consent: &CustomerConsent) -> Vec<Cell
         let reason = match block.reason() {
             SuppressionReason::HardBounce => "bounced",
             SuppressionReason::Complaint => "complained",
-            _ => "blocked",
+            _ => "manual",
         };
         cells.push(cell(ColumnGroup::Consent, "Email suppression", reason));
     }

@@ -1,0 +1,194 @@
+//! Tags: list edits, the actions that make them, and the conditions on tags and topics.
+
+use crate::helper::{at, compile, key, parse_map, problems, signal};
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::signal::{Identifier, Signal};
+use sojourn_journey::feature::Feature;
+use sojourn_journey::language::expr::{EvalSettings, Expression, Scope};
+use sojourn_journey::linking::{Link, LinkCause};
+use sojourn_journey::testing::testfile;
+
+fn signal_with_tags(time: &str, value: &str) -> Signal {
+    Signal {
+        attributes: parse_map(&format!(r#"{{"tags": {value}}}"#)),
+        ..signal("crm.updated", "1", at(time))
+    }
+}
+
+/// A customer who has received these values of `tags`, each with its event time.
+fn customer_after(values: &[(&str, &str)]) -> Customer {
+    let mut customer = Customer::new(key());
+    for (time, value) in values {
+        let change = customer.compute_change(&signal_with_tags(time, value), at("1d"));
+        customer.apply(&change);
+    }
+    customer
+}
+
+fn assert_passes(journey: &str, tests: &str) {
+    let report = testfile::run(tests, &compile(journey)).expect("a test file");
+    assert!(report.passed(), "{report:#?}");
+}
+
+#[test]
+fn an_edit_of_tags_stored_as_text_keeps_the_other_tags_and_their_spelling() {
+    let customer = customer_after(&[
+        ("1s", r#""VIP, newsletter, Été""#),
+        ("2s", r#"{"$add": ["vip", " fair ", "FAIR", ""], "$remove": ["éTÉ", "news"]}"#),
+    ]);
+    assert_eq!(customer.attributes["tags"].value.to_json(), r#"["VIP","newsletter","fair"]"#);
+}
+
+#[test]
+fn edits_and_replacements_give_the_same_tags_in_any_order_and_when_repeated() {
+    let values = [
+        ("1s", r#"{"$add": ["replaced"]}"#),
+        ("2s", r#"["kept", "trial"]"#),
+        ("3s", r#"{"$add": ["vip", "lead"], "$remove": ["back"]}"#),
+        ("4s", r#"{"$remove": ["trial", "lead"]}"#),
+        ("5s", r#"{"$add": ["back"]}"#),
+    ];
+    for permutation in 0..120 {
+        let mut left = values.to_vec();
+        let mut order = Vec::new();
+        let mut digits = permutation;
+        for count in (1..=values.len()).rev() {
+            order.push(left.remove(digits % count));
+            digits /= count;
+        }
+
+        for arrivals in [order.repeat(2), order] {
+            let mut tags = customer_after(&arrivals).tags();
+            tags.sort();
+            assert_eq!(tags, ["back", "kept", "vip"], "{arrivals:?}");
+        }
+    }
+}
+
+#[test]
+fn an_edit_that_does_not_fit_is_reported_and_changes_nothing() {
+    let customer = customer_after(&[("1s", r#"["vip"]"#)]);
+    let many = Vec::from_iter((0..500).map(|number| format!("tag-{number}")));
+    let edit = signal_with_tags("2s", &format!(r#"{{"$add": {many:?}}}"#));
+    let change = customer.compute_change(&edit, at("1d"));
+    assert_eq!(change.left_out, ["tags"]);
+    assert!(change.is_empty());
+}
+
+#[test]
+fn a_merge_unites_edited_lists_and_takes_the_newer_of_two_plain_ones() {
+    for (older, newer, expected) in [
+        (r#"{"$add": ["a", "b"]}"#, r#"{"$add": ["B", "c"]}"#, "a b c"),
+        (r#"{"$add": ["a"]}"#, r#""b, c""#, "a b c"),
+        (r#"["a"]"#, r#"{"$add": ["b"]}"#, "a b"),
+        (r#"["a"]"#, r#"["b"]"#, "b"),
+    ] {
+        let identifier = Identifier::new("id", "c2").expect("an identifier");
+        let link =
+            Link { identifier, into: key(), revision: 1, at: at("1d"), cause: LinkCause::Backfill };
+        let mut merged = customer_after(&[("1s", older)]);
+        merged.absorb(&customer_after(&[("2s", newer)]), link);
+        assert_eq!(merged.tags().join(" "), expected);
+    }
+}
+
+#[test]
+fn has_tag_finds_whole_tags_in_any_case_and_is_false_for_the_untagged() {
+    let condition = Expression::parse(r#"has_tag("vip")"#).expect("a condition");
+    let holds = |customer: &Customer| {
+        condition.holds(&EvalSettings::default(), &Scope::of_customer(customer, at("1d")))
+    };
+    for (tags, expected) in [
+        (r#"["Trade", "VIP"]"#, true),
+        (r#""wholesale, Vip""#, true),
+        (r#"["Former VIP"]"#, false),
+        (r#""non-vip""#, false),
+        ("null", false),
+    ] {
+        assert_eq!(holds(&customer_after(&[("1s", tags)])), Ok(expected), "{tags}");
+    }
+    assert_eq!(holds(&customer_after(&[])), Ok(false));
+}
+
+#[test]
+fn a_tag_action_that_would_be_misread_does_not_compile() {
+    for (settings, expected) in [
+        ("[]", "needs `tags`"),
+        ("[1.10]", "put it in quotes"),
+        ("' '", "not a valid tag"),
+        ("{ tags: [a], atribute: b }", "unknown key `atribute`"),
+        ("{ tags: [a], attribute: email }", "cannot hold tags"),
+        ("{ tags: [a], to: id=2 }", "remove `to`"),
+    ] {
+        let found = problems(&format!(
+            "journey: j\nentry: [{{ on: a.b }}]\nstages: [{{ stage: s, end: done, enter: [{{ add_tags: {settings} }}] }}]"
+        ));
+        assert!(found.contains(expected), "{settings}: {found}");
+    }
+}
+
+const BUYER_JOURNEY: &str = r#"
+journey: buyer
+entry: [{ on: shop.ordered }]
+stages:
+  - stage: ordered
+    enter:
+      - add_tags: [buyer, "{{ signal.data.line }}"]
+      - remove_tags: lead
+    transitions: [{ to: tagged, when: 'has_tag("BUYER") && !has_tag("lead")' }]
+  - stage: tagged
+    transitions: [{ to: refunded, on: shop.refunded }]
+  - { stage: refunded, end: lost, enter: [{ remove_tags: { tags: [buyer] } }] }
+"#;
+
+#[test]
+fn a_journeys_tags_reach_conditions_and_audiences_but_not_from_imported_history() {
+    assert!(compile(BUYER_JOURNEY).features.contains(&Feature::Tags));
+    let tests = r#"
+audiences: [{ audience: buyers, when: 'has_tag("buyer")' }]
+tests:
+  - test: an order and a refund
+    customer: { id: c1 }
+    steps:
+      - signal: shop.ordered
+        data: { line: "Tea, loose" }
+        attributes: { tags: "Lead, fair" }
+        expect: { stage: tagged, tags: [fair, buyer, "Tea, loose"], audiences: [buyers] }
+      - signal: shop.refunded
+        expect: { tags: [fair, "Tea, loose"], audiences: [] }
+  - test: a hold keeps the tag and delays the move
+    customer: { id: c1 }
+    steps:
+      - { signal: shop.ordered, data: { line: tea } }
+      - hold: checking
+      - { signal: shop.refunded, expect: { tags: [buyer, tea] } }
+      - { resume: checked, expect: { tags: [tea] } }
+  - test: history runs no action
+    customer: { id: c1 }
+    steps:
+      - history: [{ signal: shop.ordered, time: -3d, data: { line: tea } }]
+        expect: { tags: [] }
+"#;
+    assert_passes(BUYER_JOURNEY, tests);
+}
+
+#[test]
+fn subscribed_follows_defaults_choices_and_opt_outs() {
+    let journey = "journey: welcome\nentry: [{ joins: readers, per_day: 10 }]\nstages: [{ stage: welcomed, end: done }]";
+    let tests = r#"
+contact: { topics: [{ topic: news, default: unsubscribed }, { topic: offers }] }
+audiences:
+  - { audience: readers, when: 'subscribed("news")' }
+  - { audience: no_offers, when: '!subscribed(offers)' }
+  - { audience: misspelt, when: '!subscribed("newz")' }
+tests:
+  - test: joining and leaving
+    customer: { id: c1 }
+    steps:
+      - { signal: crm.updated, attributes: { name: Ann }, expect: { audiences: [] } }
+      - { topics: { news: true }, expect: { audiences: [readers] } }
+      - { after: 2m, expect: { stage: welcomed } }
+      - { signal: email.unsubscribed, expect: { audiences: [no_offers] } }
+"#;
+    assert_passes(journey, tests);
+}
