@@ -297,6 +297,14 @@ impl Trigger {
         )
     }
 
+    /// The signal types whose arrival can fire the trigger.
+    pub(crate) fn firing_types(&self) -> &[String] {
+        match self {
+            Trigger::Any(kinds) => kinds,
+            _ => self.members(),
+        }
+    }
+
     /// The signal type of each entry of `all` or `sequence`.
     pub(crate) fn members(&self) -> &[String] {
         match self {

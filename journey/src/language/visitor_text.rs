@@ -30,7 +30,7 @@ pub struct VisitorPaths(BTreeSet<FactPath>);
 pub struct UnconfirmedEmail<'a> {
     pub place: &'a str,
     pub keys: &'a BTreeMap<String, Body>,
-    /// The visitor's text that the email's own subject or body prints, if any.
+    /// The visitor's text that the email's own headers or body print, if any.
     pub printed: Option<FactPath>,
     /// The visitor's text that the email's template can read.
     pub template_paths: VisitorPaths,
@@ -71,8 +71,11 @@ impl VisitorText {
                 continue;
             }
 
-            let mut parts = ["subject", "text", "html"].into_iter().filter_map(|key| keys.get(key));
-            let printed = parts.find_map(|part| paths.printed_by_body(part)).cloned();
+            let mut parts =
+                ["subject", "text", "html", "reply_to"].into_iter().filter_map(|key| keys.get(key));
+            let in_recipient = action.to.as_ref().and_then(|to| paths.printed_by(to));
+            let printed =
+                parts.find_map(|part| paths.printed_by_body(part)).or(in_recipient).cloned();
             for name in paths.keys_with_text(keys.get("with")) {
                 paths.add("vars", &name);
             }
@@ -237,10 +240,7 @@ fn overlaps(path: &FactPath, read: &str) -> bool {
 }
 
 fn trigger_types(transition: &Transition) -> &[String] {
-    match &transition.trigger {
-        Trigger::Any(kinds) => kinds,
-        trigger => trigger.members(),
-    }
+    transition.trigger.firing_types()
 }
 
 /// Whether signals of this type come from the owner of the address.

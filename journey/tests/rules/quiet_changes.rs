@@ -137,6 +137,13 @@ fn a_timer_waits_for_a_settling_change_and_fires_only_if_that_is_undone() {
 }
 
 #[test]
+fn a_timer_does_not_wait_for_a_change_that_only_acts_and_stays() {
+    let mut world = started(&trial("{ joins: paying, do: [{ log: joined }] }"));
+    world.step("3d23h59m30s", LATE_UPGRADE);
+    assert_eq!(result(&mut world, "4d"), "lost upgrade");
+}
+
+#[test]
 fn a_timer_from_a_hold_waits_for_a_change_that_is_settling_when_the_hold_ends() {
     for journey in every_rule() {
         let mut world = started(&journey);

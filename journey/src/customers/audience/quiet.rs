@@ -14,8 +14,10 @@ use crate::data::reading::ParsingRules;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::executions::execution::Execution;
+use crate::executions::migration::stage_named;
 use crate::language::compiled::{CompiledJourney, Exit};
 use crate::language::expr::Scope;
+use crate::language::lint::flow::next_stages;
 use std::sync::Arc;
 
 /// Records that a customer joined or left an audience without a notice. It is kept until it is
@@ -84,6 +86,26 @@ impl QuietChange {
         customer.waiting.iter().any(|queued| queued.entry.is_some() && queued.at <= self.at)
     }
 
+    /// Whether the change would end an execution, or take it out of its current stage or the next.
+    fn is_about_to_move(
+        &self,
+        version: &CompiledJourney,
+        customer: &Customer,
+        execution: &Execution,
+        now: Time,
+    ) -> bool {
+        let notice = self.missed_notice(version, customer, execution, now);
+        let Some((notice, stage)) = notice.zip(stage_named(version, &execution.visit.stage)) else {
+            return false;
+        };
+
+        let scope = Scope { signal: Some(&notice), customer, execution: Some(execution), now };
+        let nearby = next_stages(stage).map(|next| &version.stages[next]).chain([stage]);
+        let mut ways = nearby.flat_map(|stage| &stage.transitions);
+        version.exit_on_notice(&scope).is_some()
+            || ways.any(|way| way.to.is_some() && way.trigger.firing_types().contains(&notice.kind))
+    }
+
     /// The notice that an execution has missed. Returns `None` if the change does not affect the
     /// execution, is no longer true, or is not named in its journey.
     pub(crate) fn missed_notice(
@@ -136,9 +158,9 @@ impl Execution {
             !audiences.only_follows_leaves
                 && self.timers.iter().any(|timer| timer.due <= now)
                 && audiences.settles_at(change, customer).is_some()
-                && catalog.version(&self.journey, self.version).is_some_and(|version| {
-                    audiences.can_follow(change, &version, customer, self, now)
-                })
+                && catalog
+                    .version(&self.journey, self.version)
+                    .is_some_and(|version| change.is_about_to_move(&version, customer, self, now))
         })
     }
 }

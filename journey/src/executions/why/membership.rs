@@ -26,6 +26,9 @@ impl Explainer<'_> {
             quiet.map(|change| change.timing).or(is_unannounced.then_some(QuietTiming::Settling));
 
         let consequence = match timing {
+            Some(QuietTiming::Settling) if quiet.is_some() => {
+                ", which counts after the audience's `settle` period; timers may wait until then"
+            }
             Some(QuietTiming::Settling) => ", which counts after the audience's `settle` period",
             Some(QuietTiming::Settled) => ", which counts once nothing holds this rule back",
             Some(QuietTiming::Redefined | QuietTiming::SettledBeforeUpgrade) => {

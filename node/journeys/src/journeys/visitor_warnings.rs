@@ -113,6 +113,10 @@ fn find_exposures(
     hooks: &[v1::Hook],
     draft: Option<&CompiledJourney>,
 ) -> BTreeSet<Exposure> {
+    if hooks.iter().all(|hook| hook.form.is_none()) {
+        return BTreeSet::new();
+    }
+
     let library = api.actions.templates(space);
     let view = api.catalog.newest_view();
     let mut journeys = Vec::from_iter(draft);
