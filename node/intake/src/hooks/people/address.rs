@@ -100,9 +100,9 @@ impl PersonLinker<'_> {
     }
 
     /// Stops the application's opt-outs and bounces from reaching the ignored addresses that it has
-    /// replaced with `current`.
+    /// replaced with `current`. Conflicts have no event time, so the last address to arrive wins.
     async fn abandon_earlier_addresses(
-        &self,
+        &mut self,
         ours: &Customer,
         current: &Identifier,
     ) -> Result<(), Status> {
@@ -117,6 +117,10 @@ impl PersonLinker<'_> {
             if is_replaced && is_ignored_address(&conflict.reason, id_name) {
                 let reason = format_abandoned_address(id_name, &conflict.reason);
                 self.record_conflict(ours, (earlier, &conflict.owner), &reason).await?;
+                self.event.notes.push(format!(
+                    "this application's bounces and opt-outs apply to {current} instead of \
+                     {earlier}, which arrived earlier"
+                ));
             }
         }
         Ok(())
