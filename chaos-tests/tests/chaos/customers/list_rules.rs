@@ -64,10 +64,14 @@ async fn run_on_file(server: &Server, line: &str, text: &str) -> Result<Value> {
 }
 
 async fn subscribed_topics(server: &Server, name: &str) -> Result<String> {
-    let shown = run(server, &format!("customer topics email={name}@x.org")).await?;
-    let topics = shown["topics"].as_array().into_iter().flatten();
-    let names =
-        topics.filter(|one| one["subscribed"] == true).filter_map(|one| one["topic"].as_str());
+    let shown =
+        expect_exit(server, 0, &format!("customer topics email={name}@x.org --json")).await?;
+    let topics: Vec<Value> =
+        shown.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
+    let names = topics
+        .iter()
+        .filter(|one| one["subscribed"] == true)
+        .filter_map(|one| one["topic"].as_str());
     Ok(Vec::from_iter(names).join(" "))
 }
 
@@ -79,7 +83,7 @@ async fn no_file_brings_back_an_erased_person_even_after_an_unconfirmed_sign_up(
     expect_exit(server, 0, "hook put signup --form --type news.requested --redirect https://x.org")
         .await?;
     let form = shop.client.hook("signup").await?.address;
-    let file = csv_file(server, "email,member,name\nann@x.org,7,Ann Lee\n")?;
+    let file = csv_file(server, "email,member,name,event\nann@x.org,7,Ann Lee,club.invited\n")?;
     let import = "customer import --column email=key --column member=ignore";
     expect_exit(server, 0, &format!("{import} --yes {file}")).await?;
     expect_exit(server, 0, "customer erase email=ann@x.org --reason request --yes").await?;
@@ -93,7 +97,7 @@ async fn no_file_brings_back_an_erased_person_even_after_an_unconfirmed_sign_up(
             import,
             "customer enrol invite --column email=key",
             "customer enrol invite --column member=key --column email=attribute",
-            "signal import --type club.invited --customer email=email",
+            "signal import --source club --type event --customer email=email",
         ] {
             let said = expect_exit(server, 1, &format!("{command} --yes {file}")).await?;
             ensure_contains(&said, "was erased")?;
@@ -139,8 +143,8 @@ async fn an_audience_is_invited_with_data_and_a_file_says_who_attended() -> Resu
         let counts = json!([out["enrolled"], out["contacted"], out["already_enrolled"]]);
         ensure!(counts == json!(expected) && out["rejected"][0]["key"] == "cy@x.org", "{out}");
     }
-    eventually("the thanks", || shop.subjects("ann@x.org") == ["May", "June", "Thanks"]).await?;
-    ensure!(shop.subjects("bo@x.org") == ["May", "June"]);
+    eventually("the thanks", || shop.subjects("ann@x.org") == ["June", "May", "Thanks"]).await?;
+    ensure!(shop.subjects("bo@x.org") == ["June", "May"]);
     Ok(())
 }
 

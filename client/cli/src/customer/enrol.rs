@@ -99,6 +99,9 @@ pub(super) async fn run(
 
     let mut summary = enrol_rows(client, &request, &file.rows).await?;
     summary.opt_outs += record_opt_outs(client, &file.rows, true).await?;
+    if !args.tag.is_empty() && summary.already_enrolled > 0 {
+        output.talk("note: people who are skipped get no tag; to tag everyone, use `sojourn customer import --tag`");
+    }
     if !args.dry_run && summary.enrolled + summary.opt_outs > 0 {
         output.talk(summary.text(true));
         if !args.yes {

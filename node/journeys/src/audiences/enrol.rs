@@ -52,8 +52,8 @@ impl AudiencesService {
 
         let mut results = vec![v1::Enrolment::default(); request.members.len()];
         let mut candidates = Vec::new();
-        for (index, (member, key)) in request.members.iter().zip(record_keys).enumerate() {
-            match campaign.to_candidate(index, member, key) {
+        for (index, (member, key)) in request.members.iter().zip(&record_keys).enumerate() {
+            match campaign.to_candidate(index, member, key.clone()) {
                 Ok(candidate) => candidates.push(candidate),
                 Err(reason) => results[index] = enrolment_result(Rejected, reason),
             }
@@ -84,7 +84,16 @@ impl AudiencesService {
         let parts = futures::future::try_join_all(parts).await?;
         let mut assessed = Vec::from_iter(parts.into_iter().flatten());
         if !request.dry_run {
-            self.carry_out(call, &campaign, &mut assessed).await?;
+            // Only the invalid and repeated members have a result so far.
+            let mut topic_writer = TopicWriter::new(&self.api, &campaign.workspace);
+            for ((member, key), result) in request.members.iter().zip(&record_keys).zip(&results) {
+                if let Ok(key) = key
+                    && matches!(result.status(), Rejected | AlreadyEnrolled)
+                {
+                    topic_writer.add_refusals(key, member);
+                }
+            }
+            self.carry_out(call, &campaign, topic_writer, &mut assessed).await?;
         }
 
         for (candidate, result) in assessed {
@@ -98,6 +107,7 @@ impl AudiencesService {
         &self,
         mut call: CallContext,
         campaign: &EnrolmentSettings,
+        mut topic_writer: TopicWriter<'_>,
         assessed: &mut [AssessedCandidate],
     ) -> Result<(), Status> {
         let workspace = &campaign.workspace;
@@ -112,7 +122,6 @@ impl AudiencesService {
             )?;
         }
 
-        let mut topic_writer = TopicWriter::new(&self.api, workspace);
         let mut signals = Vec::new();
         let mut predicted = Vec::new();
         for (candidate, result) in assessed {

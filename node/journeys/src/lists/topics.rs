@@ -148,6 +148,14 @@ impl<'a> TopicWriter<'a> {
         }
     }
 
+    /// Adds the refusals of a member who is left out before their record is read.
+    pub fn add_refusals(&mut self, key: &Identifier, member: &v1::AudienceMember) {
+        let refused = member.topics.iter().filter(|one| one.answer() == ImportedAnswer::No);
+        let unsubscribed = refused.map(|one| one.topic.clone()).collect();
+        let changes = ImportedTopicChanges { unsubscribed, ..ImportedTopicChanges::default() };
+        self.add_row(key, &member.identifiers, &member.attributes, &changes);
+    }
+
     fn add_entry(&mut self, address: &str, reason: i32, topic: &str) {
         self.entries.push(v1::Suppression {
             address: address.to_owned(),

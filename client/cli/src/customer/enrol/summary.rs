@@ -24,7 +24,7 @@ pub(super) struct EnrolmentSummary {
     skipped: BTreeMap<String, u64>,
     /// For each list attribute, the people who lose items because a row replaces it.
     losing_items: BTreeMap<String, u64>,
-    already_enrolled: u64,
+    pub already_enrolled: u64,
     pub unfinished: u64,
     /// The people with opt-outs or bounces that were not recorded before.
     pub opt_outs: u64,
