@@ -9,6 +9,8 @@ use crate::audience;
 use crate::catalog::suppressions::Suppressions;
 use crate::request::CustomerKey;
 use crate::shard::leader::context::ShardContext;
+use crate::shard::leader::proposer;
+use sojourn_proto::stored::CatalogAt;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -77,8 +79,10 @@ pub(super) async fn run(shard: &Shard) {
 /// Updates the records whose subscriptions have changed, and returns whether none was missed.
 async fn update_records(shard: &Shard) -> Result<bool, String> {
     let context = &shard.context;
-    // A decision that read the earlier list could otherwise be stored behind the scan.
+    // Wait until the decisions that read the earlier list have been applied, as they are once an
+    // empty entry has followed them. They could otherwise change a record behind the scan.
     shard.customers.await_running_decisions().await;
+    proposer::commit(&shard.group, CatalogAt::default()).await?;
 
     let mut is_complete = true;
     let mut next = Some(0);

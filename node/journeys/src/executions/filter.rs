@@ -214,6 +214,9 @@ pub(crate) fn require_level(
     if sojourn_journey::language::outline::FIELDS.iter().any(reads) {
         api.require_feature(Feature::Owners)?;
     }
+    if condition.contains("has_tag(") {
+        api.require_feature(Feature::Tags)?;
+    }
     if filter.is_some_and(|filter| !filter.audiences.is_empty()) {
         api.require_feature(Feature::Audiences)?;
     }
