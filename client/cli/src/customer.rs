@@ -4,6 +4,7 @@ mod add;
 mod columns;
 mod downloads;
 mod enrol;
+mod evidence;
 mod import;
 mod linking;
 mod list;
@@ -256,12 +257,21 @@ fn consent_text(consent: Option<&v1::CustomerConsent>) -> String {
         return "consent is unknown, because a node is out of date or runs an earlier release"
             .to_owned();
     };
+    let state = consent.state();
+    let is_from_form = consent.evidence.as_ref().is_some_and(|one| !one.form.is_empty());
     let status = match (consent.unsubscribed_at, consent.resubscribed_at) {
+        _ if state == v1::ConsentState::NoConsent => "no consent given".to_owned(),
+        _ if state == v1::ConsentState::Pending => "pending confirmation".to_owned(),
         (at @ Some(_), _) if consent.phone_only => {
             format!("unsubscribed from texts since {}", show::time(at))
         }
         (at @ Some(_), _) => format!("unsubscribed since {}", show::time(at)),
+        (None, at @ Some(_)) if is_from_form => format!("subscribed since {}", show::time(at)),
         (None, at @ Some(_)) => format!("resubscribed since {}", show::time(at)),
+        (None, None) if state == v1::ConsentState::Subscribed => "subscribed".to_owned(),
+        (None, None) if state == v1::ConsentState::NotAsked => {
+            "not asked for consent, and not unsubscribed".to_owned()
+        }
         (None, None) => "not unsubscribed".to_owned(),
     };
     let blocks = consent.blocks.iter().map(suppression_text);
@@ -280,6 +290,7 @@ fn customer_text(customer: &v1::GetCustomerResponse) -> String {
     lines.extend(links.chain(conflicts).map(|line| format!("  {line}")));
 
     lines.push(format!("  {}", consent_text(customer.consent.as_ref())));
+    lines.extend(customer.consent.iter().flat_map(evidence::lines));
     lines.extend(customer.email_check.iter().map(|check| match check.delayed_until {
         _ if !check.code.is_empty() => format!("  cannot be emailed: {}", check.reason),
         None => "  can be emailed".to_owned(),
@@ -324,10 +335,9 @@ mod tests {
     fn consent_is_unknown_unless_the_server_reports_it() {
         let text = |unsubscribed_at, resubscribed_at| {
             consent_text(Some(&v1::CustomerConsent {
-                phone_only: false,
                 unsubscribed_at,
                 resubscribed_at,
-                blocks: Vec::new(),
+                ..Default::default()
             }))
         };
         assert_eq!(text(None, None), "not unsubscribed");

@@ -46,6 +46,11 @@ impl Hooks {
         self.hooks.values().filter(move |hook| hook.workspace == workspace)
     }
 
+    /// A hook's settings as a public form, if it is one.
+    pub fn public_form(&self, workspace: &str, name: &str) -> Option<v1::PublicForm> {
+        v1::Hook::decode(self.get(workspace, name)?.hook.clone()).ok()?.form
+    }
+
     /// The public forms of all workspaces, with their settings.
     pub fn public_forms(&self) -> impl Iterator<Item = (&CatalogHook, v1::PublicForm)> {
         self.hooks.values().filter_map(|hook| {

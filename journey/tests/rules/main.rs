@@ -49,6 +49,7 @@ mod repair_time;
 mod rhythm;
 mod satisfied;
 mod seen;
+mod sign_ups;
 mod signals;
 mod simulation;
 mod splits;

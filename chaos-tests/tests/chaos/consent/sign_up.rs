@@ -1,6 +1,6 @@
 //! Public forms and double opt-in, with the files in examples/signup.
 
-use super::restores::{backup, restore};
+use super::restores::{backup, restore, wait_until_consent_logged};
 use crate::cluster::handovers::wait_until_all_settled;
 use crate::support::mailing::{Shop, eventually};
 use crate::support::senders::{
@@ -73,7 +73,7 @@ async fn only_the_button_behind_the_emailed_link_subscribes() -> Result<()> {
     let both = ["Please confirm your subscription", "Welcome to our newsletter"];
     eventually("the welcome", || shop.subjects(ann) == both).await?;
 
-    // Neither the form nor the link lifts a full opt-out.
+    // Neither the form nor a link from before a full opt-out lifts it.
     let link = &sign_up(shop, url, bo).await?;
     run(shop, 0, "customer unsubscribe email=bo@example.org").await?;
     let again = "email=bo@example.org&unsubscribed=false";
@@ -218,10 +218,57 @@ async fn a_sign_up_journey_can_request_confirmation_after_a_pause_and_a_migratio
     run(shop, 0, "journey activate signup").await?;
     eventually("the first link", || shop.subjects(ann).len() == 1).await?;
 
+    // An address gets one request a day, so the migrated run sends an email without a link.
     let text = std::fs::read_to_string(workspace().join("examples/signup/journeys/journey.yaml"))?;
-    publish(&shop.client, &text.replace("30d", "20d")).await?;
+    publish(&shop.client, &text.replace("template: signup_confirm", "subject: Reminder, text: x"))
+        .await?;
     let migrate = "execution migrate --journey signup --from 1 --to 2 --reason test";
     run(shop, 0, &format!("{migrate} --customer email={ann}")).await?;
     browse(shop, "POST", url, &format!("email={ann}&page=blog")).await?.with_status(303)?;
-    eventually("the second link", || shop.subjects(ann).len() == 2).await
+    eventually("the reminder", || shop.subjects(ann).len() == 2).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn someone_who_opted_out_returns_to_one_topic_with_evidence_that_survives_a_restore()
+-> Result<()> {
+    let (shop, url) = &open().await?;
+    let [ann, new, blocked] = ["ann@example.org", "new@example.org", "blocked@example.org"];
+    let policy = shop.server.scratch().join("contact.yaml");
+    std::fs::write(
+        &policy,
+        "topics: [{ topic: newsletter, default: unsubscribed }, { topic: offers }]",
+    )?;
+    run(shop, 0, &format!("contact put {}", policy.display())).await?;
+    run(shop, 0, &format!("customer unsubscribe email={ann}")).await?;
+    run(shop, 0, &format!("suppression add {blocked} --reason complaint")).await?;
+
+    let links = [sign_up(shop, url, ann).await?, sign_up(shop, url, new).await?];
+    for address in [ann, blocked] {
+        browse(shop, "POST", url, &format!("email={address}&page=blog")).await?.with_status(303)?;
+    }
+    wait_until_all_settled(&shop.client).await?;
+    ensure!(shop.subjects(ann).len() == 1 && shop.subjects(blocked).is_empty());
+
+    let place = shop.server.scratch().join("backups").display().to_string();
+    let id = backup(&shop.server, &place).await?;
+    for link in &links {
+        browse(shop, "POST", link, CONFIRM).await?.with_status(200)?;
+    }
+    eventually("the welcome", || shop.subjects(ann).len() == 2).await?;
+    wait_until_consent_logged(&shop.server).await?;
+    let (restored, _) = restore(&place, &id, Setup::default()).await?;
+
+    for shop in [shop, &restored] {
+        for (address, gets_offers) in [(ann, false), (new, true)] {
+            let key = format!("email={address}");
+            let shown = shop.server.commands().json(&["customer", "show", &key]).await?;
+            ensure!(shown["consent"]["state"] == "subscribed", "{shown}");
+            ensure!(shown["consent"]["evidence"]["form"] == "signup", "{shown}");
+            ensure!(shown["email_check"]["code"] == "", "{shown}");
+
+            let topics = shop.client.topics(&Identifier::new("email", address)).await?;
+            ensure!(topics[0].subscribed && topics[1].subscribed == gets_offers, "{topics:?}");
+        }
+    }
+    Ok(())
 }

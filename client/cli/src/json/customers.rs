@@ -38,6 +38,10 @@ pub(crate) fn customer_to_json(c: &v1::GetCustomerResponse) -> Value {
         json!({
             "unsubscribed_at": time_to_json(consent.unsubscribed_at),
             "phone_only": consent.phone_only,
+            "state": consent_state_name(consent.state()),
+            "evidence": consent.evidence.as_deref().map(consent_evidence_to_json),
+            "earlier_consent": consent.earlier_consent.as_deref().map(consent_evidence_to_json),
+            "sign_ups": consent.sign_ups.iter().map(consent_evidence_to_json).collect::<Vec<_>>(),
             "resubscribed_at": time_to_json(consent.resubscribed_at),
             "blocks": consent.blocks.iter().map(suppression_to_json).collect::<Vec<_>>(),
         })
@@ -56,6 +60,24 @@ pub(crate) fn customer_to_json(c: &v1::GetCustomerResponse) -> Value {
         "waiting_entries": c.waiting_entries.iter().map(waiting).collect::<Vec<_>>(),
         "links": c.links.iter().map(link_to_json).collect::<Vec<_>>(),
         "conflicts": c.conflicts.iter().map(conflict_to_json).collect::<Vec<_>>(),
+    })
+}
+
+pub(crate) fn consent_state_name(state: v1::ConsentState) -> String {
+    short_enum_name(state.as_str_name(), "CONSENT_STATE_")
+}
+
+pub(crate) fn consent_evidence_to_json(evidence: &v1::ConsentEvidence) -> Value {
+    json!({
+        "state": consent_state_name(evidence.state()),
+        "source": short_enum_name(evidence.source().as_str_name(), "CONSENT_SOURCE_"),
+        "at": time_to_json(Some(evidence.at)),
+        "actor": evidence.actor,
+        "form": evidence.form,
+        "wording": evidence.wording,
+        "submitted_at": time_to_json(evidence.submitted_at),
+        "submitted_ip": evidence.submitted_ip,
+        "confirmed_ip": evidence.confirmed_ip,
     })
 }
 

@@ -51,6 +51,7 @@ fn json_output_includes_every_proto_field_except_the_listed_ones() {
         "Event.Refused.type",
         "IdentifierLink.backfill",
         "Signal.address_time",
+        "Signal.consent",
         "Signal.exact_time",
         "Signal.history",
         "Signal.json",

@@ -228,7 +228,7 @@ pub(in crate::actions) fn has_filled_subscribe_link(email: &sojourn_proto::v1::E
     let subscribes = |from_token: &str| {
         from_token.split_once('/').is_some_and(|(_, path)| path.starts_with("subscribe"))
     };
-    [&email.text, &email.html].into_iter().any(|part| {
+    email.text.iter().chain(&email.html).any(|part| {
         part.contains("?subject=subscribe%20") || part.split("/mail/u/").skip(1).any(subscribes)
     })
 }

@@ -2,6 +2,7 @@
 //! records.
 
 mod audiences;
+mod consent;
 mod hook_events;
 pub(super) mod lines;
 pub(super) mod record;

@@ -1,82 +1,91 @@
-//! The page behind a `subscribe:TOPIC` link. Only its button subscribes, because link scanners open
-//! the link too.
+//! The page behind a `subscribe:` link. Only its button subscribes, because link scanners open the
+//! link too.
 
 use super::page::Page;
+use super::subscribe::{SubscriptionOffer, SubscriptionState};
 use super::visit::LinkVisit;
-use super::{notice_page, read_link};
+use super::{RESPONSE_HEADERS, notice_page, read_link};
+use axum::Extension;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
-use axum::http::{HeaderMap, Method, StatusCode};
-use axum::response::Response;
+use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
+use axum::response::{IntoResponse, Redirect, Response};
 use sojourn_engine::actions::email::links::LinkKind;
-use sojourn_journey::customers::contact::topic::Topic;
+use sojourn_journey::language::template::url;
+use sojourn_node_runtime::access::Connection;
 use sojourn_node_runtime::context::ApiContext;
+use std::collections::HashMap;
 use std::sync::Arc;
-use tonic::Status;
 
-enum SubscriptionState {
-    Unconfirmed,
-    Subscribed,
-    /// The reader has opted out of everything, has been erased, or is not the customer.
-    Refused,
-}
+/// Has no `form-action`, which browsers also apply to the redirects that follow a submission.
+const REDIRECTING_PAGE_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; img-src 'self' https: data:; frame-ancestors 'none'";
 
 pub(super) async fn page(
     State(api): State<Arc<ApiContext>>,
-    Path((token, topic)): Path<(String, String)>,
+    Extension(connection): Extension<Connection>,
+    Path(path): Path<HashMap<String, String>>,
     method: Method,
     headers: HeaderMap,
     body: Bytes,
 ) -> Response {
-    let Some(link) = read_link(&api, LinkKind::Unsubscribe, &token) else {
+    let Some(link) = path.get("token").and_then(|t| read_link(&api, LinkKind::Unsubscribe, t))
+    else {
         return notice_page(StatusCode::NOT_FOUND, "This link is incomplete", "");
     };
     let visit = LinkVisit::from_link(api, link).await;
-    let Some(topic) = visit.policy.topic(&topic) else {
+    let Some(offer) = SubscriptionOffer::new(&visit, path.get("topic").map(String::as_str)) else {
         return notice_page(StatusCode::NOT_FOUND, "This subscription is not available", "");
     };
 
     let confirms = method == Method::POST && body.trim_ascii() == b"action=confirm";
-    let mut page = Page::new(&visit, &headers);
-    page.has_footnote = false;
+    let state = if confirms {
+        Box::pin(offer.accept(connection.address.map(|from| from.ip()))).await.ok()
+    } else {
+        Some(offer.preview().await.unwrap_or(SubscriptionState::Unconfirmed))
+    };
+
+    let mut response = render(Page::new(&visit, &headers), &offer, state);
+    let next_page = offer.form.confirmation.as_ref().map(|settings| settings.redirect.as_str());
+    if let Some(next_page) = next_page.filter(|address| !address.is_empty()) {
+        if state == Some(SubscriptionState::Subscribed) {
+            return (RESPONSE_HEADERS, Redirect::to(&url::normalize(next_page))).into_response();
+        }
+        let policy = HeaderValue::from_static(REDIRECTING_PAGE_POLICY);
+        response.headers_mut().insert(header::CONTENT_SECURITY_POLICY, policy);
+    }
+    response
+}
+
+/// `state` is `None` if the confirmation could not be recorded.
+fn render(
+    mut page: Page<'_>,
+    offer: &SubscriptionOffer<'_>,
+    state: Option<SubscriptionState>,
+) -> Response {
     let words = page.words;
+    let titles =
+        Vec::from_iter(offer.topics.iter().map(|topic| page.with_topic_title("{}", topic)));
+    let title =
+        if offer.form.title.is_empty() { titles.join(", ") } else { offer.form.title.clone() };
     let fields = [("action".to_owned(), "confirm".to_owned())];
-    let (status, heading) = match resolve_subscription(&visit, topic, confirms).await {
-        Ok(SubscriptionState::Subscribed) => (StatusCode::OK, words.joined_topic),
-        Ok(SubscriptionState::Refused) => (StatusCode::CONFLICT, words.unchanged),
-        Err(_) if confirms => {
+
+    let (status, heading) = match state {
+        Some(SubscriptionState::Subscribed) if title.is_empty() => (StatusCode::OK, words.saved),
+        Some(SubscriptionState::Subscribed) => (StatusCode::OK, words.joined_topic),
+        Some(SubscriptionState::Refused) => (StatusCode::CONFLICT, words.unchanged),
+        Some(SubscriptionState::Unconfirmed) => {
+            if let Some(sign_up) = offer.sign_up.filter(|sign_up| !sign_up.wording.is_empty()) {
+                page.add_paragraph(&sign_up.wording);
+            }
+            page.add_button(words.confirm, &fields);
+            (StatusCode::OK, if title.is_empty() { words.confirm } else { words.ask_join })
+        }
+        None => {
             page.add_button(words.retry, &fields);
             (StatusCode::SERVICE_UNAVAILABLE, words.failed)
         }
-        Ok(SubscriptionState::Unconfirmed) | Err(_) => {
-            page.add_button(words.confirm, &fields);
-            (StatusCode::OK, words.ask_join)
-        }
     };
 
-    let heading = page.with_topic_title(heading, topic);
-    page.respond(status, &heading)
-}
-
-async fn resolve_subscription(
-    visit: &LinkVisit,
-    topic: &Topic,
-    confirms: bool,
-) -> Result<SubscriptionState, Status> {
-    if !visit.is_complete {
-        return Err(Status::unavailable("the customer could not be looked up"));
-    }
-    if visit.customer().is_none() || visit.consent(visit.customer()).await?.is_unsubscribed {
-        return Ok(SubscriptionState::Refused);
-    }
-    if !confirms {
-        return Ok(SubscriptionState::Unconfirmed);
-    }
-    // Existing subscribers confirm too, so that a journey that waits for them continues.
-    visit.join_topics(std::slice::from_ref(&topic.topic)).await?;
-    Ok(if visit.topics().await?.contains(&(topic, true)) {
-        SubscriptionState::Subscribed
-    } else {
-        SubscriptionState::Refused
-    })
+    page.has_footnote = false;
+    page.respond(status, &heading.replace("{}", &title))
 }

@@ -6,6 +6,7 @@ mod origin;
 mod page;
 mod preferences;
 mod register;
+mod subscribe;
 mod topics;
 mod unsubscribe;
 mod visit;

@@ -21,6 +21,7 @@ pub(super) struct Page<'a> {
     pub words: &'static Wording,
     /// Whether the page ends by saying that essential messages are still sent.
     pub has_footnote: bool,
+    introduction: String,
     forms: String,
 }
 
@@ -36,6 +37,7 @@ impl<'a> Page<'a> {
             words: Wording::choose(&tags),
             language: tags.into_iter().next().unwrap_or_default(),
             has_footnote: true,
+            introduction: String::new(),
             forms: String::new(),
         }
     }
@@ -49,6 +51,10 @@ impl<'a> Page<'a> {
     /// A sentence with the title of a topic in it.
     pub fn with_topic_title(&self, sentence: &str, topic: &Topic) -> String {
         sentence.replace("{}", &topic.title(self.language_of(topic)))
+    }
+
+    pub fn add_paragraph(&mut self, text: &str) {
+        self.introduction += &format!("<p dir=\"auto\">{}</p>\n", escape_html(text));
     }
 
     /// Adds a button that posts these fields.
@@ -104,12 +110,13 @@ impl<'a> Page<'a> {
         let footnote =
             if self.has_footnote { format!("<small>{required}</small>") } else { String::new() };
         let heading = escape_html(heading);
+        let introduction = &self.introduction;
         let forms = &self.forms;
         let html = format!(
             "<!DOCTYPE html>\n<html lang=\"{language}\" dir=\"{direction}\"><head><meta charset=\"utf-8\">\
              <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\"><meta name=\"robots\" content=\"noindex\">\
              <title>{heading}</title><style>:root {{ --brand: {colour} }}\n{STYLE}</style></head>\n\
-             <body><main><header>{sender}</header><h1>{heading}</h1>\n{forms}{footnote}</main></body></html>\n"
+             <body><main><header>{sender}</header><h1>{heading}</h1>\n{introduction}{forms}{footnote}</main></body></html>\n"
         );
         (status, RESPONSE_HEADERS, Html(html)).into_response()
     }

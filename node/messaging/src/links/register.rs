@@ -18,6 +18,8 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         .route(PREVIEW_PATH, get(preview_link_page).post(preview_link_page))
         .route("/mail/u/{token}", get(preferences::show).post(preferences::submit))
         .route(&format!("{PREVIEW_PATH}/subscribe/{{topic}}"), get(preview_link_page))
+        .route(&format!("{PREVIEW_PATH}/subscribe"), get(preview_link_page))
+        .route("/mail/u/{token}/subscribe", get(confirm::page).post(confirm::page))
         .route("/mail/u/{token}/subscribe/{topic}", get(confirm::page).post(confirm::page))
         .with_state(api.clone());
     // Each link is signed, and only someone who has a picture can guess its URL.

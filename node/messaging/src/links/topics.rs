@@ -56,9 +56,15 @@ impl LinkVisit {
         self.change_topics(self.reader(), request).await.map(drop)
     }
 
-    /// Subscribes the reader to topics. An address that the customer no longer has cannot consent
-    /// for them.
+    /// Subscribes the reader to topics.
     pub async fn join_topics(&self, topics: &[String]) -> Result<(), Status> {
+        let request = SetTopicsRequest { subscribe: topics.to_vec(), ..Default::default() };
+        self.change_topics(self.joining_reader(), request).await.map(drop)
+    }
+
+    /// Whom a subscription covers. An address that the customer no longer has cannot consent for
+    /// them.
+    pub fn joining_reader(&self) -> Subscriber {
         let mut who = self.reader();
         match self.customer() {
             Some(customer)
@@ -73,8 +79,7 @@ impl LinkVisit {
             }
             _ => who.identifiers.clear(),
         }
-        let request = SetTopicsRequest { subscribe: topics.to_vec(), ..Default::default() };
-        self.change_topics(who, request).await.map(drop)
+        who
     }
 
     /// The address that received the email, and the customer's identifiers if it went to them.
@@ -98,15 +103,17 @@ impl LinkVisit {
         request.workspace.clone_from(&self.link.workspace);
         READER_ACTOR.clone_into(&mut request.actor);
         let after = set(&self.api, &CallContext::internal(), &who, &request).await?;
-        if let Some(recipient) = self.recipient.as_ref().filter(|_| !who.identifiers.is_empty()) {
-            announce_topic_changes(
-                &self.api,
-                (&recipient.key, recipient.known_since),
-                &request,
-                &after,
-            )
-            .await;
+        if !who.identifiers.is_empty() {
+            self.announce_topics(&request, &after).await;
         }
         Ok(after)
+    }
+
+    /// Tells the customer's journeys which of a request's changes took effect.
+    pub async fn announce_topics(&self, request: &SetTopicsRequest, after: &[TopicChoice]) {
+        if let Some(recipient) = &self.recipient {
+            let customer = (&recipient.key, recipient.known_since);
+            announce_topic_changes(&self.api, customer, request, after).await;
+        }
     }
 }

@@ -2,10 +2,11 @@
 //! suppression list.
 
 use super::authority::entries_of;
-use super::{listing, topics};
+use super::{READER_ACTOR, listing, topics};
 use sojourn_engine::catalog::address::normalize;
 use sojourn_engine::catalog::topics::Subscriber;
 use sojourn_engine::clock;
+use sojourn_engine::convert::consent::statement;
 use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::erasure::late::is_customer_erased;
 use sojourn_engine::request::{CustomerInput, Reply};
@@ -20,6 +21,7 @@ use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{parse_identifier, validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_proto::v1::consent_statement::{Answers, Kind, TopicAnswer};
 use sojourn_proto::v1::{self, Suppression, SuppressionReason};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -60,6 +62,18 @@ pub(crate) async fn opt_out_with_note(
     super::default_if_unsupported(super::add(api, call, &request).await).map(drop)
 }
 
+/// The statement that a signal's choices were made by a reader, or else by this operator.
+pub(crate) fn statement_by(
+    actor: &str,
+    topics: Vec<TopicAnswer>,
+) -> Option<Box<v1::ConsentStatement>> {
+    let (source, actor) = match actor {
+        READER_ACTOR => (v1::ConsentSource::Link, String::new()),
+        operator => (v1::ConsentSource::Operator, operator.to_owned()),
+    };
+    statement(Kind::Answers(Answers { source: source.into(), actor, topics, ..Answers::default() }))
+}
+
 pub(super) async fn set(
     api: &Arc<ApiContext>,
     call: &CallContext,
@@ -78,6 +92,7 @@ pub(super) async fn set(
         data: serde_json::json!({ "actor": by }).to_string().into(),
         // An owner that has not been upgraded yet goes by the attribute alone.
         attributes: serde_json::json!({ UNSUBSCRIBED: !request.subscribed }).to_string().into(),
+        consent: statement_by(by, Vec::new()),
         ..v1::Signal::default()
     };
     let (customer, input) =

@@ -1,10 +1,12 @@
 //! Reads and changes a person's topics. The receiving node looks up the customer, and the catalog's
 //! owner does the rest.
 
+use super::consent::statement_by;
 use super::{SuppressionsService, default_if_unsupported, entries};
 use crate::limits;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::change::SuppressionRequest;
+use sojourn_engine::catalog::consent::add_topic_evidence;
 use sojourn_engine::catalog::topics::{REASON_JOINED, REASON_LEFT, Subscriber};
 use sojourn_engine::clock;
 use sojourn_engine::convert::value::identifier_to_proto;
@@ -25,6 +27,7 @@ use sojourn_node_runtime::router::merging_status;
 use sojourn_node_runtime::signals::send_internal;
 use sojourn_proto::rpc;
 use sojourn_proto::stored::{SuppressionChange, catalog_change::Change};
+use sojourn_proto::v1::consent_statement::TopicAnswer;
 use sojourn_proto::v1::{self, Suppression, SuppressionReason, TopicChoice};
 use std::sync::Arc;
 use tonic::Status;
@@ -227,6 +230,12 @@ async fn set_locally(
     Ok(v1::SetTopicsResponse { topics: local_choices(api, space, who) })
 }
 
+pub(crate) fn topic_answers(joined: &[String], left: &[String]) -> Vec<TopicAnswer> {
+    let joined = joined.iter().map(|topic| (topic.clone(), v1::ConsentState::Subscribed));
+    let left = left.iter().map(|topic| (topic.clone(), v1::ConsentState::OptedOut));
+    joined.chain(left).map(|(topic, state)| TopicAnswer { topic, state: state.into() }).collect()
+}
+
 /// Tells a customer's timeline and journeys which of a request's changes took effect. They hold
 /// even if this fails.
 pub(crate) async fn announce_topic_changes(
@@ -248,6 +257,7 @@ pub(crate) async fn announce_topic_changes(
         identifiers: vec![identifier_to_proto(key)],
         data: data.to_string().into(),
         unless_erased_since: Some(known_since.0),
+        consent: statement_by(&request.actor, topic_answers(&subscribed, &request.unsubscribe)),
         ..v1::Signal::default()
     };
     send_internal(api, &request.workspace, signal).await;
@@ -287,6 +297,21 @@ async fn resolve_subscriber(
 }
 
 impl SuppressionsService {
+    /// Adds the evidence in the record of the customer whom a request names, if it names one.
+    async fn add_evidence(
+        &self,
+        space: &str,
+        customer: Option<v1::Identifier>,
+        topics: &mut [TopicChoice],
+    ) -> Result<(), Status> {
+        if customer.is_some() {
+            let key = parse_identifier("customer", customer)?;
+            let customer = resolve_customer(&self.api, space, &key).await?;
+            add_topic_evidence(topics, &customer);
+        }
+        Ok(())
+    }
+
     pub(crate) async fn get_topics(
         &self,
         call: CallContext,
@@ -301,7 +326,8 @@ impl SuppressionsService {
             &request.addresses,
         )
         .await?;
-        let topics = fetch_choices(&self.api, &call, space, &who).await?;
+        let mut topics = fetch_choices(&self.api, &call, space, &who).await?;
+        self.add_evidence(space, request.customer.clone(), &mut topics).await?;
         Ok(v1::GetTopicsResponse { topics })
     }
 
@@ -333,10 +359,12 @@ impl SuppressionsService {
             &request.addresses,
         )
         .await?;
-        let topics = set(&self.api, &call, &who, &request).await?;
+        let mut topics = set(&self.api, &call, &who, &request).await?;
         if let Some(key) = who.identifiers.first().filter(|_| request.customer.is_some()) {
             announce_topic_changes(&self.api, (key, Time(0)), &request, &topics).await;
         }
+        // The change has been made, so the response does without evidence that cannot be read.
+        let _ = self.add_evidence(space, request.customer.clone(), &mut topics).await;
         Ok(v1::SetTopicsResponse { topics })
     }
 }

@@ -23,7 +23,7 @@ fn value_to_json(value: &Value) -> Json {
     serde_json::from_str(&value.to_json()).unwrap_or_else(|_| value.to_text().into())
 }
 
-fn values_to_json<'a>(all: impl IntoIterator<Item = (&'a String, &'a Value)>) -> Json {
+pub(super) fn values_to_json<'a>(all: impl IntoIterator<Item = (&'a String, &'a Value)>) -> Json {
     let all = all.into_iter().map(|(name, one)| (name.clone(), value_to_json(one)));
     Json::Object(all.collect::<Map<_, _>>())
 }
@@ -54,7 +54,12 @@ fn append_raw_json(object: &Json, fields: &[(&str, &[u8])]) -> String {
     line + "}"
 }
 
-pub(super) fn customer_line(workspace: &str, customer: &Customer, audiences: &Audiences) -> String {
+pub(super) fn customer_line(
+    workspace: &str,
+    customer: &Customer,
+    audiences: &Audiences,
+    consent: &Json,
+) -> String {
     let attributes = customer.attributes.iter().map(|(name, a)| (name, &a.value));
     let linked = customer
         .links
@@ -73,6 +78,7 @@ pub(super) fn customer_line(workspace: &str, customer: &Customer, audiences: &Au
 
     let line = json!({
         "kind": "customer",
+        "consent": consent,
         "workspace": workspace,
         "key": identifier_to_json(&customer.key),
         "identifiers": customer.identifiers.iter().map(identifier_to_json).collect::<Json>(),

@@ -1,5 +1,6 @@
 //! Exports one record: its state, then its ended executions, then its history.
 
+use super::consent::consent_to_json;
 use super::lines;
 use crate::privacy::service::PrivacyService;
 use sojourn_engine::catalog::CatalogState;
@@ -66,6 +67,8 @@ pub(crate) async fn read_page(
     let cursor = Cursor::decode(&request.cursor).ok_or_else(page_token::invalid_token_error)?;
     let key = identifier_from_proto(request.key.clone().unwrap_or_default());
     let workspace = workspace.to_owned();
+    let state = api.catalog.state();
+    let policy = api.actions.contacts.policy(&api.actions, &workspace).unwrap_or_default();
     // A node of an earlier release expects the suppressions from here.
     let catalog = (!request.without_suppressions).then(|| api.catalog.state());
     run_blocking_read(move || {
@@ -75,7 +78,8 @@ pub(crate) async fn read_page(
             let text = format!("no customer {key} exists in workspace {workspace}");
             return Err(with_reason(Code::NotFound, "not_found", text));
         };
-        let mut page = Page { shard: &shard, hash, record, lines: Vec::new(), bytes: 0 };
+        let consent = consent_to_json(&state, &workspace, &policy, &record.customer);
+        let mut page = Page { shard: &shard, hash, record, consent, lines: Vec::new(), bytes: 0 };
         let mut next = Some(cursor);
         while let Some(cursor) = next.filter(|_| !page.is_full()) {
             next =
@@ -90,6 +94,7 @@ struct Page<'a> {
     shard: &'a Shard,
     hash: u64,
     record: &'a CustomerState,
+    consent: serde_json::Value,
     lines: Vec<String>,
     bytes: usize,
 }
@@ -122,7 +127,12 @@ impl Page<'_> {
                     let view = shard.context.view();
                     let audiences =
                         view.workspace(workspace).map(|w| w.audiences.clone()).unwrap_or_default();
-                    self.push(lines::customer_line(workspace, &record.customer, &audiences));
+                    self.push(lines::customer_line(
+                        workspace,
+                        &record.customer,
+                        &audiences,
+                        &self.consent,
+                    ));
                     if let Some(catalog) = catalog {
                         let addresses = ADDRESS_NAMES
                             .iter()

@@ -1,0 +1,199 @@
+//! The consent states, requests to confirm, and what waits for a confirmation, as described in
+//! docs/messages/consent.md.
+
+use crate::helper::{World, at, parse_span, signal};
+use sojourn_journey::customers::audience::Audience;
+use sojourn_journey::customers::contact::ContactPolicy;
+use sojourn_journey::customers::contact::state::ConsentState::{
+    self, NoConsent, NotAsked, OptedOut, Pending, Subscribed,
+};
+use sojourn_journey::customers::contact::statement::{
+    Confirmation, ConsentAnswers, ConsentStatement, Submission,
+};
+use sojourn_journey::customers::contact::unconfirmed::{UNVERIFIED_ADDRESS_TIME, is_unconfirmed};
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::linking::{Link, LinkCause};
+use std::sync::Arc;
+
+const ASK: &str = r#"{ journey: ask, entry: [{ on: form.sent }], stages: [{ stage: s, end: done, enter: [
+    { email: { to: "{{ customer.email }}", subject: Confirm, text: "Confirm (subscribe:)" } }] }] }"#;
+const PITCH: &str = r#"{ journey: pitch, entry: [{ on: form.sent }], stages: [
+    { stage: s, enter: [{ email: { to: "{{ customer.email }}", subject: Offer, text: Buy } }],
+      transitions: [{ to: t, after: 2d }] },
+    { stage: t, end: done, enter: [
+      { email: { to: "{{ customer.email }}", subject: Reminder, text: "Buy (subscribe:)" } }] }] }"#;
+const THANK: &str = r#"{ journey: thank, entry: [{ on: shop.ordered }, { on: relay.delivered }], stages: [
+    { stage: s, end: done, enter: [{ email: { to: "{{ customer.email }}", subject: Thanks, text: x } }] }] }"#;
+const WELCOME: &str = r#"{ journey: welcome, entry: [{ joins: readers, per_day: 9 }], stages: [
+    { stage: s, end: done, enter: [{ email: { to: "{{ customer.email }}", subject: Welcome, text: x } }] }] }"#;
+
+fn ann() -> Identifier {
+    Identifier::new("email", "ann@example.org").expect("an identifier")
+}
+
+/// One person's history. Steps are an hour apart.
+struct History {
+    world: World,
+    now: Time,
+    first_submission: Option<Time>,
+}
+
+impl History {
+    fn of(journeys: &[&str], steps: &str) -> History {
+        let mut world = World::new(journeys);
+        let readers = Audience::parse("{ audience: readers, when: happened('form.sent') }");
+        world.simulation.put_audience(Arc::new(readers.expect("an audience"))).expect("room");
+        world.simulation.use_outbox(ContactPolicy::default());
+
+        let mut history = History { world, now: at("1h"), first_submission: None };
+        for step in steps.split(' ') {
+            history.take_step(step);
+            history.now = history.now.plus(parse_span("1h"));
+            history.world.simulation.advance(history.now);
+        }
+        history
+    }
+
+    fn take_step(&mut self, step: &str) {
+        match step {
+            "submit" => self.submit("news", "Ann"),
+            "submit_as_stranger" => self.submit("news", "Mallory"),
+            "submit_other_form" => self.submit("events", "Ann"),
+            "confirm" => self.confirm_first_submission(),
+            "blank" => self.import(NoConsent),
+            "pending" => self.import(Pending),
+            "no" => self.import(OptedOut),
+            "yes" => self.import(Subscribed),
+            "wait" => self.now = self.now.plus(parse_span("3d")),
+            signal_type => self.send(signal_type, None),
+        }
+    }
+
+    fn submit(&mut self, form: &str, name: &str) {
+        self.first_submission.get_or_insert(self.now);
+        let submission = Submission {
+            form: form.to_owned(),
+            wording: "Send me news".to_owned(),
+            ip: "192.0.2.1".to_owned(),
+            topics: Vec::new(),
+            double_opt_in: true,
+        };
+        let text = format!(r#"form.sent {{"name":"{name}"}}"#);
+        self.send(&text, Some(&ConsentStatement::Submission(submission)));
+    }
+
+    fn confirm_first_submission(&mut self) {
+        let confirmation = ConsentStatement::Confirmation(Confirmation {
+            submitted_at: self.first_submission,
+            form: "news".to_owned(),
+            ..Confirmation::default()
+        });
+        self.send("email.subscription.confirmed", Some(&confirmation));
+    }
+
+    fn import(&mut self, overall: ConsentState) {
+        let is_new = self.world.simulation.customer(&ann()).is_none_or(is_unconfirmed);
+        let stops = overall == OptedOut || (is_new && overall.is_undecided());
+        let attributes = if stops { r#"{"unsubscribed":true}"# } else { "{}" };
+        let answers = ConsentStatement::Answers(ConsentAnswers { overall, ..Default::default() });
+        self.send(&format!("customer.imported attributes={attributes}"), Some(&answers));
+    }
+
+    fn send(&mut self, text: &str, statement: Option<&ConsentStatement>) {
+        let mut signal = signal(text, &self.now.0.to_string(), self.now);
+        signal.identifiers = vec![ann()];
+        signal.address_time = (signal.kind == "form.sent").then_some(UNVERIFIED_ADDRESS_TIME);
+        self.world.simulation.stated_signal((&signal, statement));
+    }
+
+    fn customer(&self) -> Customer {
+        self.world.simulation.customer(&ann()).expect("a record").clone()
+    }
+
+    fn subjects(&self) -> String {
+        let sent = self.world.simulation.messages().iter().filter(|m| m.withdrawn.is_none());
+        Vec::from_iter(sent.map(|message| message.action.fields()["subject"].to_text())).join(" ")
+    }
+}
+
+#[test]
+fn each_history_leads_to_the_documented_state_and_emails() {
+    for (steps, state, subjects) in [
+        ("submit wait", Pending, "Confirm"),
+        ("submit wait confirm", Subscribed, "Confirm Welcome"),
+        ("submit submit wait submit", Pending, "Confirm Confirm"),
+        ("submit submit_other_form", Pending, "Confirm"),
+        ("submit submit_other_form submit_other_form wait", Pending, "Confirm Confirm"),
+        ("submit email.subscription.confirmed relay.delivered", Pending, "Confirm"),
+        ("submit shop.ordered", NotAsked, "Confirm Thanks"),
+        ("shop.ordered submit", NotAsked, "Thanks Confirm"),
+        ("shop.ordered blank pending", NotAsked, "Thanks"),
+        ("submit pending shop.ordered", Pending, "Confirm"),
+        ("submit blank confirm", Subscribed, "Confirm Welcome"),
+        ("blank yes shop.ordered", NoConsent, ""),
+        ("blank no", OptedOut, ""),
+        ("blank submit", Pending, "Confirm"),
+        ("yes blank", Subscribed, ""),
+        ("no blank yes submit", OptedOut, "Confirm"),
+        ("no submit confirm shop.ordered", Subscribed, "Confirm Welcome Thanks"),
+        ("submit email.unsubscribed confirm", OptedOut, "Confirm"),
+        ("no submit email.unsubscribed submit confirm", OptedOut, "Confirm"),
+    ] {
+        let history = History::of(&[ASK, THANK, WELCOME], steps);
+        assert_eq!(history.customer().consent_state(), state, "{steps}");
+        assert_eq!(history.subjects(), subjects, "{steps}");
+    }
+}
+
+#[test]
+fn a_submission_lets_only_one_request_and_no_marketing_past_an_opt_out() {
+    assert_eq!(History::of(&[ASK, PITCH], "no submit wait").subjects(), "Confirm");
+    assert!(History::of(&[ASK, PITCH], "submit wait").subjects().ends_with("Reminder"));
+}
+
+#[test]
+fn confirming_stores_the_fields_and_evidence_of_the_emailed_submission_despite_a_flood() {
+    let flood = format!("submit{}", " submit_as_stranger".repeat(9));
+    assert!(!History::of(&[ASK], &flood).customer().attributes.contains_key("name"));
+
+    let customer = History::of(&[ASK], &format!("{flood} confirm email.subscribed")).customer();
+    let evidence = customer.consent_evidence().expect("evidence");
+    assert_eq!(customer.attributes["name"].value.to_text(), "Ann");
+    assert_eq!((evidence.submitted_at, evidence.at), (Some(at("1h")), at("11h")));
+    assert_eq!(evidence.wording, "Send me news");
+    assert_eq!(customer.open_sign_ups().count(), 0);
+}
+
+#[test]
+fn a_merge_keeps_the_stricter_state_unless_the_address_has_confirmed() {
+    for (one, other, expected) in [
+        ("no", "submit confirm", OptedOut),
+        ("no", "wait blank", OptedOut),
+        ("blank", "wait yes", NoConsent),
+        ("wait blank", "submit confirm", Subscribed),
+    ] {
+        for sides in [[one, other], [other, one]] {
+            let [mut into, from] = sides.map(|steps| History::of(&[ASK], steps).customer());
+            let cause = LinkCause::Backfill;
+            into.absorb(
+                &from,
+                Link { identifier: ann(), into: ann(), revision: 0, at: at("9d"), cause },
+            );
+            assert_eq!(into.consent_state(), expected, "{sides:?}");
+        }
+    }
+}
+
+#[test]
+fn logged_evidence_has_no_ip_address_but_completes_a_restored_sign_up() {
+    let confirmed = History::of(&[ASK], "submit confirm").customer();
+    let logged = confirmed.consent_record().without_personal_data();
+    assert!(!format!("{logged:?}").contains("192.0.2.1"));
+
+    let mut restored = History::of(&[ASK], "submit").customer();
+    restored.apply(&restored.change_from_logged_evidence(&logged, true));
+    assert_eq!(restored.consent_evidence(), confirmed.consent_evidence());
+    assert_eq!(restored.attributes["name"].value.to_text(), "Ann");
+}
