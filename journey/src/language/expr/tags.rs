@@ -44,6 +44,10 @@ impl Expression {
                 Node::Call(Function::Contains, arguments) => {
                     arguments.first().and_then(tag_attribute)
                 }
+                // The console writes its "contains" as `string(customer.tags).matches("(?i)vip")`.
+                Node::Matches(text, _) if matches!(**text, Node::Call(Function::ToText, _)) => {
+                    tag_attribute(text)
+                }
                 Node::Binary(Op::In, sides) => tag_attribute(&sides[1]),
                 _ => None,
             });
@@ -55,7 +59,7 @@ impl Expression {
 
 fn tag_attribute(node: &Node) -> Option<&str> {
     match node {
-        Node::Call(Function::Lower | Function::Upper, arguments) => {
+        Node::Call(Function::Lower | Function::Upper | Function::ToText, arguments) => {
             tag_attribute(arguments.first()?)
         }
         Node::Path(path) => match (path.root, path.fields.as_slice()) {
