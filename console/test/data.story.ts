@@ -194,6 +194,39 @@ test("a file from Excel enrols its people once, after saying how many will be co
     .toEqual(["Tax for Zoë"]);
 });
 
+test("an audience is invited with a date, and a file then says who attended", async () => {
+  const workspace = `attended-${runId}`;
+  const talk = `journey: talk
+variables: { starts: { type: time, from: signal.data.starts, on: talk.invited } }
+entry: [{ on: talk.invited }]
+stages:
+  - { stage: invited, transitions: [{ to: came, on: talk.attended }, { to: missed, at: vars.starts }] }
+  - { stage: came, end: converted }
+  - { stage: missed, end: lost }`;
+  await publish(api, talk, "Kim", workspace);
+  await api.audiences.put({ workspace, text: "audience: all\nwhen: has(customer.email)", actor: "Kim" });
+  const customers = ["ann", "bo"].map((name) => ({ identifiers: [{ name: "email", value: `${name}@example.com` }] }));
+  await api.customers.import({ workspace, customers });
+
+  const user = await visit(workspace, "audiences/all");
+  await user.click(user.button("Start a journey…"));
+  await user.page.getByRole("dialog").getByLabel("Journey", { exact: true }).selectOption("Talk");
+  await user.sees(/The journey reads “starts”/);
+  await user.page.getByLabel("starts").fill("2030-03-04T17:00");
+  await user.click(user.button("Enrol 2 members"));
+  await user.sees("2 done");
+
+  await user.open(`/w/${workspace}/customers/enrol`);
+  await user.page.getByLabel("What to do").selectOption("Send a signal to those enrolled");
+  await upload(user, Buffer.from("ann@example.com\ncy@example.com"));
+  await user.click(user.button("Review"));
+  await row(user, /cy@example.com Is not in this journey/).waitFor();
+  await user.click(user.button("Send the signal to 1 person"));
+  await user.sees("1 person got the signal in Talk.");
+  expect((await api.journeys.list({ workspace })).journeys[0]?.active).toBe(1n);
+  expect(user.errors).toEqual([]);
+});
+
 test("a long enrolment shows its progress, stops, and continues", async () => {
   const workspace = `enrol-long-${runId}`;
   const quiet =

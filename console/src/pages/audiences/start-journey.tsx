@@ -1,14 +1,40 @@
 // Starts a journey for an audience's current members, after counting them.
 import { useState } from "react";
 import { navigate } from "../../routing";
-import { call, callWrite, Journeys, useApiQuery, useRead } from "../../api";
+import { call, callWrite, Journeys, useApiQuery, useDebounced, useRead } from "../../api";
 import { audienceTitle } from "../../api/audiences/audience-list";
 import { type Audience, Audiences, COUNT_TIMEOUT_MS } from "../../api/audiences/audiences";
-import { Checkbox, ConfirmDialog, MoreOptions, SelectField, ReadResult, useActorFields } from "../../components";
+import {
+  Checkbox,
+  ConfirmDialog,
+  MoreOptions,
+  Notice,
+  SelectField,
+  ReadResult,
+  useActorFields,
+} from "../../components";
 import { ReachSummary, useRecipientLimit } from "../../components/reach";
+import { missingFieldsWarning, useSignalData } from "../../components/signal-data";
 import { newIdempotencyId } from "../../format/ids";
 import { pluralise } from "../../format/numbers";
 import { journeyTitle } from "../../format/states";
+
+interface EnrolmentChoices {
+  workspace: string;
+  audience: string;
+  journey: string;
+  again: boolean;
+}
+
+const withData = (choices: EnrolmentChoices, json: string) => ({ ...choices, data: new TextEncoder().encode(json) });
+
+function useEnrolmentReview(dialogId: string, choices: EnrolmentChoices, json: string) {
+  return useApiQuery(
+    ["enrolment", dialogId, choices.journey, choices.again, json],
+    (signal) => call(Audiences.method.enrolAudience, withData(choices, json), signal, COUNT_TIMEOUT_MS),
+    { every: false, when: choices.journey !== "" },
+  );
+}
 
 export function StartJourneyDialog({
   workspace,
@@ -24,17 +50,19 @@ export function StartJourneyDialog({
   const [journey, setJourney] = useState("");
   const [again, setAgain] = useState(false);
   const journeys = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys ?? [];
-  const request = { workspace, audience: audience.name, journey, again };
-  const read = useApiQuery(
-    ["enrolment", id, journey, again],
-    (signal) => call(Audiences.method.enrolAudience, request, signal, COUNT_TIMEOUT_MS),
-    { every: false, when: journey !== "" },
-  );
+  const choices = { workspace, audience: audience.name, journey, again };
+
+  // The fields come from a review without data, so that they stay in view if a value is refused.
+  const withoutData = useEnrolmentReview(id, { ...choices, again: false }, "{}").data;
+  const data = useSignalData(withoutData?.journeyFields, withoutData?.timeFields);
+  const reviewedJson = useDebounced(data.json, 400);
+  const read = useEnrolmentReview(id, choices, reviewedJson);
   const reach = read.data?.reach;
+
   const ceiling = useRecipientLimit(reach?.members, "If the audience has more members than this, nobody is enrolled.");
   const act = async () => {
     ceiling.freeze();
-    const start = { ...request, id, atMost: ceiling.value, actor: who.actor() };
+    const start = { ...withData(choices, reviewedJson), id, atMost: ceiling.value, actor: who.actor() };
     const { batch } = await callWrite(Audiences.method.enrolAudience, start, COUNT_TIMEOUT_MS);
     navigate({ page: "batches", number: Number(batch?.number) });
   };
@@ -42,7 +70,7 @@ export function StartJourneyDialog({
     <ConfirmDialog
       title={`Start a journey for ${audienceTitle(audience)}`}
       verb={reach ? `Enrol ${pluralise(reach.reached, "member")}` : "Enrol members"}
-      ready={reach !== undefined && reach.reached > 0n && ceiling.value !== undefined}
+      ready={reviewedJson === data.json && reach !== undefined && reach.reached > 0n && ceiling.value !== undefined}
       needs={[...(journey === "" ? ["a journey"] : []), ...who.needs]}
       close={close}
       act={act}
@@ -64,6 +92,8 @@ export function StartJourneyDialog({
           </option>
         ))}
       </SelectField>
+      {data.inputs}
+      {data.missing.length > 0 && <Notice tone="warn">{missingFieldsWarning(data.missing)}</Notice>}
       <Checkbox
         label="Also enrol members who have already finished this journey"
         hint="The journey’s re-entry rule still applies."

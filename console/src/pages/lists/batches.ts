@@ -13,7 +13,7 @@ import {
 export type FileRequest = MessageInitShape<typeof ReadAudienceRequestSchema>;
 export type EnrolmentTarget = Pick<
   MessageInitShape<typeof EnrolRequestSchema>,
-  "workspace" | "journey" | "type" | "data" | "again"
+  "workspace" | "journey" | "type" | "data" | "again" | "toEnrolled"
 >;
 
 /** A row and its latest result from the server. Rows that were rejected during parsing have no result. */
@@ -135,15 +135,4 @@ export function countOccurrences(texts: readonly string[]): [string, number][] {
   const counts = new Map<string, number>();
   for (const text of texts) counts.set(text, (counts.get(text) ?? 0) + 1);
   return [...counts].toSorted((a, b) => b[1] - a[1]);
-}
-
-/** Typed values as JSON. Numbers, `true` and `false` keep their type unless they are in quotes; empty ones are left out. */
-export function encodeSharedData(values: Record<string, string>, names: readonly string[]): Uint8Array {
-  const entries = names.flatMap((name) => {
-    const text = Object.hasOwn(values, name) ? (values[name] ?? "").trim() : "";
-    const isLiteral = /^(true|false|-?(0|[1-9]\d{0,14})(\.\d+)?)$/.test(text);
-    const json = isLiteral ? text : JSON.stringify(/^"(.*)"$/.exec(text)?.[1] ?? text);
-    return text === "" ? [] : [`${JSON.stringify(name)}:${json}`];
-  });
-  return new TextEncoder().encode(`{${entries.join(",")}}`);
 }

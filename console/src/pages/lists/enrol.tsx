@@ -11,10 +11,11 @@ import {
   Panel,
   MutedText,
   SelectField,
-  TextField,
   ErrorBox,
   LoadingSkeleton,
 } from "../../components";
+import { useSignalData } from "../../components/signal-data";
+import { listTriggerSignals } from "../../document/model";
 import { shellQuote } from "../../format/shell";
 import { journeyTitle } from "../../format/states";
 import { type JourneyInfo, Journeys, useRead } from "../../api";
@@ -22,12 +23,13 @@ import { Access } from "../../api/access/access";
 import { ColumnRole, ListPurpose } from "../../api/audiences/audiences";
 import { useJourneys } from "../../api/journeys/journey";
 import style from "./lists.module.css";
-import { encodeSharedData } from "./batches";
 import { FileField, ParsedFileView, useParsedFile } from "./reading";
 import { EnrolmentRun } from "./run";
 
 /** The feature level from which a cluster can record a file's opt-outs. */
 const OPT_OUT_FEATURE_LEVEL = 10;
+/** The feature level from which a file can send a signal to the people in a journey. */
+const LATER_SIGNAL_FEATURE_LEVEL = 11;
 
 function EnrolForm({
   place,
@@ -40,28 +42,39 @@ function EnrolForm({
   const info = journeys.find(({ name }) => name === place.journey) ?? (journeys.length === 1 ? journeys[0] : undefined);
   const journey = info?.name ?? "";
   const version = { name: journey, version: info?.liveVersion ?? 0 };
-  const entry = useJourneys(workspace, [version])(version)?.entry ?? [];
-  const types = [...new Set(entry.flatMap(({ signals }) => signals))];
+  const level = useRead(Access.method.whoAmI, {}, { every: false }).data?.featureLevel ?? OPT_OUT_FEATURE_LEVEL;
+
+  const definition = useJourneys(workspace, [version])(version);
+  const [wantsLaterSignal, setWantsLaterSignal] = useState(false);
+  const laterTypes =
+    definition && level >= LATER_SIGNAL_FEATURE_LEVEL ? listTriggerSignals({ ...definition, entry: [] }) : [];
+  const toEnrolled = wantsLaterSignal && laterTypes.length > 0;
+  const types = toEnrolled ? laterTypes : [...new Set(definition?.entry.flatMap(({ signals }) => signals))];
   const [chosenType, setType] = useState("");
   const type = types.includes(chosenType) ? chosenType : (types[0] ?? "");
+
   const [wantsOptOuts, setWantsOptOuts] = useState(true);
-  const level = useRead(Access.method.whoAmI, {}, { every: false }).data?.featureLevel ?? OPT_OUT_FEATURE_LEVEL;
   const recordsOptOuts = wantsOptOuts && level >= OPT_OUT_FEATURE_LEVEL;
-  const [values, setValues] = useState<Record<string, string>>({});
   const [again, setAgain] = useState(false);
   const [reviewing, setReviewing] = useState(false);
   const reading = useParsedFile(
     workspace,
     recordsOptOuts ? ListPurpose.ENROL_AND_OPT_OUT : ListPurpose.UNSPECIFIED,
     journey,
+    toEnrolled ? type : "",
   );
   const { file, request } = reading;
   const { columns } = request;
   const isMapped = (field: string) => columns.some(({ role, name }) => role === ColumnRole.DATA && name === field);
   const unmapped = file?.journeyFields.filter((field) => !isMapped(field)) ?? [];
-  const valueOf = (name: string) => (Object.hasOwn(values, name) ? (values[name] ?? "") : "");
-  const missing = unmapped.filter((name) => valueOf(name).trim() === "");
-  const campaign = { workspace, journey, type, again, data: encodeSharedData(values, unmapped) };
+  const { json, missing, inputs } = useSignalData(unmapped, file?.timeFields);
+  const campaign = { workspace, journey, type, again, toEnrolled, data: new TextEncoder().encode(json) };
+  const flags = [
+    (toEnrolled || types.length > 1) && ` --${toEnrolled ? "signal" : "type"} ${shellQuote(type)}`,
+    json !== "{}" && ` --data ${shellQuote(json)}`,
+    recordsOptOuts && " --record-opt-outs",
+    reading.flags,
+  ].filter(Boolean);
 
   return (
     <>
@@ -84,9 +97,20 @@ function EnrolForm({
                 </option>
               ))}
             </SelectField>
+            {laterTypes.length > 0 && (
+              <SelectField
+                label="What to do"
+                hint={toEnrolled && "For example, to say who attended. Nobody new is enrolled."}
+                value={toEnrolled ? "signal" : "enrol"}
+                onChange={({ target }) => setWantsLaterSignal(target.value === "signal")}
+              >
+                <option value="enrol">Enrol these people</option>
+                <option value="signal">Send a signal to those enrolled</option>
+              </SelectField>
+            )}
             {types.length > 1 && (
               <SelectField
-                label="Entry signal"
+                label={toEnrolled ? "Signal" : "Entry signal"}
                 hint="Each person gets this signal."
                 value={type}
                 onChange={({ target }) => setType(target.value)}
@@ -106,16 +130,7 @@ function EnrolForm({
                 <MutedText>
                   The journey reads these fields, and no column provides them. Fill in any that it needs.
                 </MutedText>
-                <div className={style.fields}>
-                  {unmapped.map((name) => (
-                    <TextField
-                      key={name}
-                      label={name}
-                      value={valueOf(name)}
-                      onChange={({ target }) => setValues({ ...values, [name]: target.value })}
-                    />
-                  ))}
-                </div>
+                <div className={style.fields}>{inputs}</div>
               </div>
             </Panel>
           )}
@@ -130,12 +145,14 @@ function EnrolForm({
                 onChange={({ target }) => setWantsOptOuts(target.checked)}
               />
             )}
-            <Checkbox
-              label="Also enrol people who have already finished this journey"
-              hint="The journey’s re-entry rule still applies."
-              checked={again}
-              onChange={({ target }) => setAgain(target.checked)}
-            />
+            {!toEnrolled && (
+              <Checkbox
+                label="Also enrol people who have already finished this journey"
+                hint="The journey’s re-entry rule still applies."
+                checked={again}
+                onChange={({ target }) => setAgain(target.checked)}
+              />
+            )}
             <div className={style.buttons}>
               <Button look="primary" disabled={!reading.isReady || type === ""} onClick={() => setReviewing(true)}>
                 Review
@@ -144,7 +161,7 @@ function EnrolForm({
             </div>
           </>
         )}
-        <CliEquivalent>{`sojourn customer enrol ${journey === "" ? "JOURNEY" : shellQuote(journey)} people.csv${recordsOptOuts ? " --record-opt-outs" : ""}${reading.flags}`}</CliEquivalent>
+        <CliEquivalent>{`sojourn customer enrol ${journey === "" ? "JOURNEY" : shellQuote(journey)} people.csv${flags.join("")}`}</CliEquivalent>
       </div>
       {reviewing && (
         <EnrolmentRun file={request} campaign={campaign} missing={missing} back={() => setReviewing(false)} />

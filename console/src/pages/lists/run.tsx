@@ -2,7 +2,8 @@
 import { useState } from "react";
 import { Link } from "../../routing";
 import { Button, buttonClass, Notice, Panel, ErrorBox } from "../../components";
-import { formatList, pluralise, formatNumber } from "../../format/numbers";
+import { missingFieldsWarning } from "../../components/signal-data";
+import { pluralise, formatNumber } from "../../format/numbers";
 import type { ApiError } from "../../format/api-error";
 import { refreshAll, toApiError } from "../../api";
 import { EnrolmentStatus } from "../../api/audiences/audiences";
@@ -50,7 +51,7 @@ function useEnrolment(file: FileRequest, campaign: EnrolmentTarget & { workspace
     try {
       const all = (await readAllRows(file, signal)).map((row): EnrolmentRow => ({ row }));
       const members = all.filter(({ row }) => row.member);
-      const checked = all.filter(({ row }) => !row.member);
+      const checked = all.filter(({ row }) => !row.member && !row.combined);
       let done = 0;
       for (const batch of splitIntoBatches(members)) {
         checked.push(...(await submitBatch(campaign, batch, true)));
@@ -100,6 +101,29 @@ function useEnrolment(file: FileRequest, campaign: EnrolmentTarget & { workspace
   return { ...state, optOuts: optOuts.length, checkAgain, enrol, stop };
 }
 
+const ENROLMENT_WORDS = {
+  running: "Enrolling in",
+  finished: "Enrolment finished",
+  stopped: "Enrolment stopped",
+  nobody: "There is nobody new to enrol.",
+  planned: "will be enrolled",
+  done: "enrolled",
+  notContacted: "enrolled but not contacted",
+  remaining: "still to enrol. Continue now or upload the file again later; nobody is enrolled twice.",
+  confirm: "Enrol",
+};
+const SIGNAL_WORDS: typeof ENROLMENT_WORDS = {
+  running: "Sending the signal in",
+  finished: "Signal sent",
+  stopped: "Sending stopped",
+  nobody: "There is nobody to send the signal to.",
+  planned: "will get the signal",
+  done: "got the signal",
+  notContacted: "not contacted",
+  remaining: "still to get the signal. Continue now, or upload the file again.",
+  confirm: "Send the signal to",
+};
+
 interface Props {
   file: FileRequest;
   campaign: EnrolmentTarget & { workspace: string; journey: string };
@@ -112,9 +136,10 @@ export function EnrolmentRun({ file, campaign, missing, back }: Props) {
   const { phase, waiting, settled, total, error, optOuts, checkAgain, enrol, stop } = useEnrolment(file, campaign);
   const titles = useTitles(campaign.workspace);
   const journey = titles.journey(campaign.journey);
+  const words = campaign.toEnrolled ? SIGNAL_WORDS : ENROLMENT_WORDS;
 
   if (phase === "checking" || phase === "enrolling") {
-    const label = phase === "checking" ? "Checking the file" : `Enrolling in ${journey}`;
+    const label = phase === "checking" ? "Checking the file" : `${words.running} ${journey}`;
     const done = total - waiting.length;
     return (
       <Panel title={label}>
@@ -142,6 +167,8 @@ export function EnrolmentRun({ file, campaign, missing, back }: Props) {
   const enrolled = isReview ? waiting : settled.filter(isEnrolled);
   const results = enrolled.flatMap(({ result }) => result ?? []);
   const contacted = results.filter((result) => result.contacted).length;
+  const unknown = results.filter((result) => result.recipientUnknown).length;
+  const losingItems = countOccurrences(results.flatMap(({ lostItems }) => lostItems.map(({ attribute }) => attribute)));
   const blocked = countOccurrences(results.map(({ reason }) => reason).filter((reason) => reason !== ""));
   const already = settled.filter(hasStatus(EnrolmentStatus.ALREADY_ENROLLED));
   const rejected = settled
@@ -149,19 +176,20 @@ export function EnrolmentRun({ file, campaign, missing, back }: Props) {
     .toSorted((a, b) => Number(a.row.line - b.row.line));
   return (
     <>
-      <Panel title={isReview ? "Review" : phase === "finished" ? "Enrolment finished" : "Enrolment stopped"}>
+      <Panel title={isReview ? "Review" : phase === "finished" ? words.finished : words.stopped}>
         <div className={style.stack}>
           <p className={style.headline} role="status">
             {isReview && enrolled.length === 0
-              ? "There is nobody new to enrol."
-              : `${formatPeopleCount(enrolled.length)} ${isReview ? "will be enrolled" : "enrolled"} in ${journey}. `}
+              ? words.nobody
+              : `${formatPeopleCount(enrolled.length)} ${isReview ? words.planned : words.done} in ${journey}. `}
             {enrolled.length > 0 && `${contacted === 0 ? "Nobody" : formatPeopleCount(contacted)} will be contacted.`}
           </p>
           <ul className={style.details}>
             {contacted > 0 && <li>The journey’s conditions, frequency caps and quiet hours still apply.</li>}
+            {unknown > 0 && <li>This includes {formatPeopleCount(unknown)} whose address is not known yet.</li>}
             {blocked.map(([reason, count]) => (
               <li key={reason}>
-                {formatPeopleCount(count)} enrolled but not contacted: {reason}.
+                {formatPeopleCount(count)} {words.notContacted}: {reason}.
               </li>
             ))}
             {countOccurrences(already.map(({ result }) => result?.reason ?? "")).map(([reason, count]) => (
@@ -169,6 +197,9 @@ export function EnrolmentRun({ file, campaign, missing, back }: Props) {
                 {formatPeopleCount(count)} skipped: {reason}.
               </li>
             ))}
+            {already.length > 0 && (file.tags?.length ?? 0) > 0 && (
+              <li>People who are skipped get no tag. To tag them too, import the file.</li>
+            )}
             {optOuts > 0 && (
               <li>
                 {pluralise(optOuts, "opt-out")} {phase === "finished" ? "recorded" : "will be recorded"}.
@@ -181,17 +212,19 @@ export function EnrolmentRun({ file, campaign, missing, back }: Props) {
               This may also start or advance {titles.journey(other)} for {formatPeopleCount(count)}.
             </Notice>
           ))}
-          {isReview && enrolled.length > 0 && missing.length > 0 && (
-            <Notice tone="warn">
-              The journey reads {formatList(missing.map((name) => `“${name}”`))}, which you have not provided. Messages
-              and waits that need a missing field will not work.
+          {losingItems.map(([attribute, count]) => (
+            <Notice key={attribute} tone="warn">
+              {formatPeopleCount(count)} {isReview ? "will lose" : "lost"} items of “{attribute}”, which the file
+              replaces.
             </Notice>
+          ))}
+          {isReview && (enrolled.length > 0 || campaign.toEnrolled) && missing.length > 0 && (
+            <Notice tone="warn">{missingFieldsWarning(missing)}</Notice>
           )}
           {error && <ErrorBox error={error} />}
           {phase === "stopped" && (
             <Notice tone="warn">
-              {formatPeopleCount(waiting.length)} still to enrol. Continue now or upload the file again later; nobody is
-              enrolled twice.
+              {formatPeopleCount(waiting.length)} {words.remaining}
             </Notice>
           )}
           <div className={style.buttons}>
@@ -201,7 +234,7 @@ export function EnrolmentRun({ file, campaign, missing, back }: Props) {
                 {!isReview
                   ? "Continue"
                   : waiting.length > 0
-                    ? `Enrol ${formatPeopleCount(waiting.length)}`
+                    ? `${words.confirm} ${formatPeopleCount(waiting.length)}`
                     : "Record opt-outs"}
               </Button>
             ) : (

@@ -71,6 +71,7 @@ export async function prepareDefinition(workspace: string, { titles, definitionT
 /** Sends one batch and adds its results to `totals`. Signals have IDs, so repeating them is safe. */
 export async function sendBatch(workspace: string, batch: Uint8Array, totals: ImportTotals): Promise<ImportTotals> {
   const { signals, optOuts, suppressions } = fromBinary(ConvertEventLogResponseSchema, batch);
+  for (const signal of signals) signal.unlessErased = true;
   const listed = suppressions.length > 0 ? await sendSuppressions(workspace, suppressions) : undefined;
   const { reason } = await sendSignals(workspace, optOuts, { imported: 0, duplicates: 0, refused: 0 });
   return sendSignals(workspace, signals, {
@@ -106,7 +107,10 @@ async function sendSignals(workspace: string, signals: Signal[], totals: ImportT
           // On a retry, count a duplicate as imported: an earlier attempt may have succeeded and lost its response.
           sum[result.value.duplicate && attempt === 1 ? "duplicates" : "imported"] += 1;
           if (!result.value.duplicate || attempt > 1) countIfEdited(sum, signal, result.value.notes);
-        } else if (result?.case === "error" && result.value.code === Code.InvalidArgument) {
+        } else if (
+          result?.case === "error" &&
+          (result.value.code === Code.InvalidArgument || result.value.cause === "erased")
+        ) {
           sum.refused += 1;
           sum.reason ??= result.value.message;
         } else {

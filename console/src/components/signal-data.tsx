@@ -1,0 +1,39 @@
+// The data that an enrolment gives everyone's signal, whether the people come from a file or an audience.
+import { useState } from "react";
+import { formatList } from "../format/numbers";
+import { parseLocalTime, zoneName } from "../format/times";
+import { TextField } from "./field";
+
+/** A typed value as JSON. Numbers, `true` and `false` keep their type unless they are in quotes. */
+function toJsonValue(text: string): string {
+  const isLiteral = /^(true|false|-?(0|[1-9]\d{0,14})(\.\d+)?)$/.test(text);
+  return isLiteral ? text : JSON.stringify(/^"(.*)"$/.exec(text)?.[1] ?? text);
+}
+
+/** An input for each of the fields in `names`, and their values as a JSON object that omits the empty ones. */
+export function useSignalData(names: readonly string[] = [], timeNames: readonly string[] = []) {
+  const [typed, setTyped] = useState<ReadonlyMap<string, string>>(new Map());
+  const valueOf = (name: string) => {
+    const text = typed.get(name)?.trim() ?? "";
+    return timeNames.includes(name) ? (parseLocalTime(text)?.toISOString() ?? "") : text;
+  };
+  const given = names.filter((name) => valueOf(name) !== "");
+
+  return {
+    json: `{${given.map((name) => `${JSON.stringify(name)}:${toJsonValue(valueOf(name))}`).join(",")}}`,
+    missing: names.filter((name) => !given.includes(name)),
+    inputs: names.map((name) => (
+      <TextField
+        key={name}
+        label={name}
+        type={timeNames.includes(name) ? "datetime-local" : "text"}
+        hint={timeNames.includes(name) && `In ${zoneName()}`}
+        value={typed.get(name) ?? ""}
+        onChange={({ target }) => setTyped(new Map(typed).set(name, target.value))}
+      />
+    )),
+  };
+}
+
+export const missingFieldsWarning = (missing: readonly string[]) =>
+  `The journey reads ${formatList(missing.map((name) => `“${name}”`))}, which you have not provided. Messages and waits that need a missing field will not work.`;
