@@ -432,7 +432,7 @@ test(
         .toSorted()
         .join(" ");
     for (const [name, operator, label, value, expected] of [
-      ["postcode", "is not", "Value", "10115", "bob cy di"],
+      ["postcode", "is not", "Value", "10115", "bob cy di eve"],
       ["renews", "is in the last", "Period", "30", "ann"],
       ["renews", "is more than … ago", "Period", "30", "bob"],
       ["renews", "is in the next", "Period", "30", "cy"],
@@ -440,8 +440,8 @@ test(
       ["renews", "is on", "Value", day(-50), "bob"],
       ["renews", "is on or after", "Value", day(5), "cy di"],
       ["renews", "is before", "Value", day(5), "ann bob"],
-      ["tags", "has no items", "", "", "cy"],
-      ["tags", "does not include", "Value", "vip", "bob cy"],
+      ["tags", "has no items", "", "", "cy eve"],
+      ["tags", "does not include", "Value", "VIP", "bob cy eve"],
       ["tags", "includes", "Value", "vip", "ann di"],
     ] as const) {
       await enter(page, "Field", name);

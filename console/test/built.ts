@@ -23,7 +23,7 @@ export function builtResponse(path: string) {
 }
 
 /** The paths that the server handles, and `/auth`, which belongs to the test login provider. */
-const notOfTheConsole = /^\/(sojourn\.|v1\/|hooks\/|mail\/|auth\b)/;
+const notOfTheConsole = /^\/(sojourn\.|v1\/|hooks\/|forms\/|mail\/|auth\b)/;
 
 /** Playwright cannot intercept the target of a redirect. The server then serves its own page, which needs its own assets. */
 const isEmbeddedAsset = (path: string) =>

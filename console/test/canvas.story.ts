@@ -459,7 +459,9 @@ stages:
   await choose(second, "Operator", "is true");
   await expect
     .poll(async () => (await api.journeys.getDraft({ workspace, journey: "shop" })).draft?.text)
-    .toBe(text.replace("'pro'", `'pro' && (customer.country in ["US", "CA"] || customer.vip == true)`));
+    .toBe(
+      text.replace("'pro'", `'pro' && (string(customer.country).matches("(?i)^(US|CA)$") || customer.vip == true)`),
+    );
   expect(await user.barriers()).toEqual([]);
 
   await choose(panel, "Trigger", "Time delay");

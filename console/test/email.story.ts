@@ -357,7 +357,8 @@ test("support unsubscribes and resubscribes a customer, and the timeline says wh
   await user.page.getByLabel("The customer has asked").check();
   expect(await user.barriers()).toEqual([]);
   await user.click(user.button("Resubscribe customer"));
-  await consent.getByText("Resubscribed").waitFor();
+  await consent.getByText("Subscribed", { exact: true }).waitFor();
+  await consent.getByText("Entered manually").waitFor();
   await sendIssue(workspace, "ann@example.com", 3);
   await expectSubjects(workspace).toEqual(["Issue 3", "Issue 1"]);
 

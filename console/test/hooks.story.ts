@@ -67,14 +67,19 @@ test("a document is previewed, saved, and replays the event that it could not ma
 test("a sign-up form's HTML takes a visitor to the thank-you page", async () => {
   const thanks = `${inject("server")}/health`;
   const user = await User.with(browser, inject("console"));
-  await user.open(`/w/form-${runId}/hooks`);
+  await user.open(`/w/form-${runId}/forms`);
   await user.click(user.button("New sign-up form…"));
   await user.type("signup");
+  await user.page.getByLabel("Send a confirmation email").uncheck();
+  await user.page.getByLabel("Host a sign-up page").uncheck();
   await user.page.getByLabel("Thank-you page").fill(thanks);
-  await user.page.getByLabel("Fields besides email").fill("first_name");
   expect(await user.barriers()).toEqual([]);
-  await user.click(user.button(/^Create$/));
-  await user.sees(/no journey starts with newsletter.requested/);
+  await user.click(user.button("Create form"));
+  await user.sees(/no journey starts with signup.submitted/i);
+
+  // A link to the hook leads to the form's page.
+  await user.open(`/w/form-${runId}/hooks#at=signup`);
+  await user.sees("People who sign up here stay unconfirmed");
 
   const page = await browser.newPage();
   onTestFinished(() => page.close());

@@ -27,6 +27,7 @@ const pages = {
   "Export history": `${basePath}/records/export`,
   "Ada Lovelace": `${basePath}/customers#email=ada@example.com`,
   Customers: `${basePath}/customers`,
+  "Sign-up forms": `${basePath}/forms`,
   "Email templates": `${basePath}/templates`,
   welcome: `${basePath}/templates/welcome`,
   Inbox: `${basePath}/inbox`,

@@ -1,5 +1,6 @@
 // Starts real servers, and provides clients for their public API.
 import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -85,6 +86,15 @@ const waitForExit = (child: ChildProcess) =>
 /** Starts `sojourn dev` on free ports of this machine, and waits until it answers. */
 export const startSojourn = (...flags: string[]) => start(["dev", ...flags]);
 
+/** Like `startSojourn`, but links in emails lead to the server. */
+export async function startSojournWithPublicUrl(...flags: string[]) {
+  const placeholder = createServer().listen(0, "127.0.0.1");
+  await once(placeholder, "listening");
+  const http = `127.0.0.1:${(placeholder.address() as AddressInfo).port}`;
+  await once(placeholder.close(), "close");
+  return start(["dev", ...flags], { SOJOURN_LISTEN__PUBLIC_URL: `http://${http}` }, http);
+}
+
 /** Starts `sojourn demo`, and waits until its sample data is loaded. */
 export const startDemo = (customers: number) => start(["demo", "--customers", String(customers), "--shards", "2"]);
 
@@ -92,8 +102,12 @@ export const startDemo = (customers: number) => start(["demo", "--customers", St
 export const startServing = (folder: string, env: Record<string, string>, ...flags: string[]) =>
   start(["serve", "--data", folder, "--peer", "127.0.0.1:0", ...flags], env);
 
-async function start(command: string[], env: Record<string, string> = {}): Promise<Sojourn> {
-  const child = spawn(binary(), [...command, "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"], {
+async function start(
+  command: string[],
+  env: Record<string, string> = {},
+  httpAddress = "127.0.0.1:0",
+): Promise<Sojourn> {
+  const child = spawn(binary(), [...command, "--listen", "127.0.0.1:0", "--http", httpAddress], {
     env: { ...process.env, ...env },
     stdio: ["ignore", "pipe", "pipe"],
   });

@@ -1,6 +1,6 @@
 // The buttons that save a table as a file.
 import { Button } from "./button";
-import { type Cell, formatCsv, downloadBlob, saveCsv } from "./csv";
+import { asTextFormula, type Cell, formatCsv, downloadBlob, saveCsv } from "./csv";
 import { ErrorBox } from "./panel";
 import style from "./table.module.css";
 import { useWrite } from "./write";
@@ -12,12 +12,14 @@ interface SaveTableProps {
   file: string;
   /** The headings and every row, including those that are not on the page. Rejects with `OperationError`. */
   cells: () => CellRows | Promise<CellRows>;
+  /** Escapes a value such as +15550100 in the way that an import undoes. */
+  importable?: boolean;
 }
 
-export function SaveTable({ file, cells }: SaveTableProps) {
+export function SaveTable({ file, cells, importable }: SaveTableProps) {
   const { run, busy, error } = useWrite(async (format: "csv" | "xlsx") => {
     const all = await cells();
-    if (format === "csv") saveCsv(file, formatCsv(all));
+    if (format === "csv") saveCsv(file, formatCsv(all, importable ? asTextFormula : undefined));
     else downloadBlob(`${file}.xlsx`, await (await import("./workbook")).createWorkbook(all));
   });
   return (

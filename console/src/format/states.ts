@@ -16,11 +16,19 @@ export const toSentence = (text: string) =>
 export function journeyTitle({ name, title = "" }: { name: string; title?: string }): string {
   const broadcast = broadcastOfJourney(name);
   if (broadcast !== undefined) return `Broadcast “${broadcastTitle(broadcast)}”`;
+  const form = formOfJourney(name);
+  if (form !== undefined) return `Sign-up form “${humaniseId(form)}”`;
   return title === "" || title === name ? humaniseId(name) : title;
 }
 
 /** The broadcast that a journey was generated for, if any. */
 export const broadcastOfJourney = (journey: string) => /^broadcast\.(.+)/.exec(journey)?.[1];
+
+/** The sign-up form whose confirmation email a journey sends, if any. */
+export const formOfJourney = (journey: string) => /^form\.(.+)/.exec(journey)?.[1];
+
+export const isGeneratedJourney = (journey: string) =>
+  (broadcastOfJourney(journey) ?? formOfJourney(journey)) !== undefined;
 
 /** `spring_sale-2027-03-01`, as the console names broadcasts, becomes "Spring sale, 2027-03-01". */
 export function broadcastTitle(name: string): string {

@@ -48,7 +48,7 @@ const searchablePages: readonly (readonly [words: string, to: Route, icon: IconN
   ["My tasks", { page: "tasks", mine: true }, "tasks"],
   ["Unmatched signals", { page: "signals" }, "signals"],
   ["Incoming webhooks", { page: "hooks" }, "signals"],
-  ["Sign-up forms", { page: "hooks" }, "signals"],
+  ["Sign-up forms", { page: "forms" }, "form"],
   ["Cluster", { page: "cluster" }, "cluster"],
   ["Linked identifiers and conflicts", { page: "settings", part: "identity" }, "settings"],
   ["Integrations", { page: "integrations" }, "plug"],

@@ -34,6 +34,7 @@ const navigationGroups: Record<string, NavigationEntry[]> = {
       also: ["customer", "customer-import", "enrol"],
     },
     { to: { page: "audiences" }, label: "Audiences", icon: "audience", also: ["audience", "audience-editor"] },
+    { to: { page: "forms" }, label: "Sign-up forms", icon: "form" },
     {
       to: { page: "executions", filter: {}, order: "started", newest: true },
       label: "Records",

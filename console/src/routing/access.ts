@@ -44,6 +44,7 @@ const pagePermissions: Partial<Record<Route["page"], string>> = {
   signals: "signals.read",
   integrations: "endpoints.read",
   hooks: "signals.read",
+  forms: "signals.read",
   cluster: "cluster.read",
 };
 
@@ -57,5 +58,9 @@ const settingsPermissions: Partial<Record<SettingsPart, string>> = {
 };
 
 /** The permission that opening a page needs. */
-export const requiredPermission = (route: Route) =>
-  route.page === "settings" ? settingsPermissions[route.part] : pagePermissions[route.page];
+export function requiredPermission(route: Route): string | undefined {
+  if (route.page === "settings") return settingsPermissions[route.part];
+  // A form's own page shows what visitors have submitted.
+  if (route.page === "forms" && route.name !== undefined) return "signals.define";
+  return pagePermissions[route.page];
+}

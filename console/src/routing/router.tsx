@@ -72,11 +72,11 @@ export function Link({ to, onClick, children, ...others }: LinkProps) {
 }
 
 /** Renders an untrusted URL as a link if it is http(s), and otherwise as text. */
-export function ExternalLink({ url }: { url: string }) {
+export function ExternalLink({ url, children = url }: { url: string; children?: ReactNode }) {
   const safe = /^https?:\/\//i.test(url) && URL.canParse(url);
   return safe ? (
     <a href={url} target="_blank" rel="noreferrer">
-      {url}
+      {children}
     </a>
   ) : (
     <span>{url}</span>

@@ -1,6 +1,6 @@
 // Entries, exits and emails by day in the user's time zone. The server keeps these counts, so reading them scans nothing.
 import { pluralise } from "../../format/numbers";
-import { broadcastOfJourney } from "../../format/states";
+import { isGeneratedJourney } from "../../format/states";
 import { formatDateTime, zoneName } from "../../format/times";
 import type { DailyCounts, DailyPeriod, GetDailyCountsResponse } from "../generated/sojourn/v1/days_pb";
 import { Journeys } from "../generated/sojourn/v1/journeys_pb";
@@ -15,7 +15,7 @@ export const useDailyCounts = (workspace: string, days: number, when = true) =>
 
 /** The sum of a measure over all journeys, without broadcasts. */
 export const journeyTotal = <M extends string>(counts: Record<string, Record<M, bigint>>, measure: M): bigint =>
-  Object.entries(counts).reduce((sum, [name, one]) => (broadcastOfJourney(name) ? sum : sum + one[measure]), 0n);
+  Object.entries(counts).reduce((sum, [name, one]) => (isGeneratedJourney(name) ? sum : sum + one[measure]), 0n);
 
 /** One journey's count, or the total. Only the totals of emails include broadcasts. */
 export function periodCount(period: DailyPeriod | undefined, measure: DailyMeasure, journey?: string): bigint {

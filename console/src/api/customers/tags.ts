@@ -3,7 +3,7 @@ import { useMemo } from "react";
 import { TAGS_FEATURE_LEVEL } from "../../document/feature-levels";
 import { OperationError, localRefusal } from "../../format/api-error";
 import { pluralise } from "../../format/numbers";
-import type { Identifier } from "../../routing";
+import { type Identifier, usePermissions } from "../../routing";
 import { clusterFeatureLevel } from "../access/session";
 import { call, callWrite } from "../core/client";
 import { collectPages } from "../core/pages";
@@ -15,6 +15,11 @@ const MAX_FAILURES_SHOWN = 10;
 const CHANGE_TIMEOUT_MS = 60_000;
 
 export const supportsTags = () => clusterFeatureLevel() >= TAGS_FEATURE_LEVEL;
+
+export function useCanChangeTags(): boolean {
+  const can = usePermissions();
+  return supportsTags() && can("executions.act") && can("signals.send");
+}
 
 /** The tags of as many customers as one request examines. Undefined if the cluster does not support tags yet. */
 export function useTagSuggestions(workspace: string, when = true): string[] | undefined {

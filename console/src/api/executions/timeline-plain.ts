@@ -1,6 +1,6 @@
 // The timeline as support staff read it: one line for each signal, move and message, without the bookkeeping.
 import { ENROLLED_SIGNAL } from "../../format/notices";
-import { broadcastOfJourney } from "../../format/states";
+import { broadcastOfJourney, isGeneratedJourney } from "../../format/states";
 import { subjectOf } from "./actions";
 import type { ExecutionEvents, TimelineEntry } from "../generated/sojourn/v1/executions_pb";
 import type { MessageRecord } from "../generated/sojourn/v1/message_events_pb";
@@ -38,8 +38,8 @@ function indexActions(entries: readonly TimelineEntry[]) {
 
 function isSignificantEvent(event: Event, part: ExecutionEvents, tried: ReadonlySet<string>): boolean {
   const { what, number } = event;
-  // A broadcast's stages say nothing about its email: it ends as "sent" before the first attempt.
-  const isJourney = broadcastOfJourney(part.journey) === undefined;
+  // The stages of a broadcast or form say nothing about its email: they end before the first attempt.
+  const isJourney = !isGeneratedJourney(part.journey);
   switch (what.case) {
     case "fact":
     case "variable":
@@ -82,6 +82,12 @@ function withEmailResult(
   return { ...item, sourceKind: "email", title, effects, routine: false };
 }
 
+const subscriberSignalTitles = new Map([
+  ["customer.confirmation_requested", "Asked to confirm their sign-up"],
+  ["email.subscription.confirmed", "Confirmed their sign-up"],
+  ["customer.tagged", "Tags changed"],
+]);
+
 export function plainTimelineItems(
   entries: readonly TimelineEntry[],
   find: JourneyLookup,
@@ -109,6 +115,8 @@ export function plainTimelineItems(
         const hasEmail = part.events.some(({ what }) => what.case === "action");
         return isSilent && hasEmail ? [] : { ...item, title: "Added to a broadcast" };
       }
+      const title = source === "sojourn" ? subscriberSignalTitles.get(type) : undefined;
+      if (title) return { ...item, title };
       const words = source === "sojourn" ? emailSignals.get(type) : undefined;
       if (!words) return item;
       // The email has a line of its own.

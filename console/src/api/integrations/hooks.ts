@@ -2,9 +2,14 @@
 export {
   type Delivery,
   type DeliveryEvent,
+  type FormConfirmation,
+  FormConfirmationSchema,
+  type FormDetails,
   type GetHookResponse,
   type Hook,
   type HookCount,
   Hooks,
   type PreviewedEvent,
+  type PublicForm,
+  PublicFormSchema,
 } from "../generated/sojourn/v1/hooks_pb";

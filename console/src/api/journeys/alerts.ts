@@ -1,5 +1,6 @@
 // Alerts about live journeys, and the pages that show what each is about.
 import type { Route } from "../../routing";
+import { journeyRoute } from "../../routing/journey-route";
 import { type Alert, AlertKind, Alerts } from "../generated/sojourn/v1/alerts_pb";
 import { useRead } from "../core/read";
 import type { TitleLookup } from "./titles";
@@ -37,6 +38,6 @@ export function alertRoute({ kind, subject }: Alert): Route {
     case AlertKind.CEILING:
     case AlertKind.OVERRIDES:
     case AlertKind.UNSPECIFIED:
-      return { page: "journey", name: subject };
+      return journeyRoute(group);
   }
 }

@@ -1,6 +1,7 @@
 // The suppression list and customers' consent.
 import type { CustomerConsent } from "../generated/sojourn/v1/customers_pb";
 import { SuppressionReason } from "../generated/sojourn/v1/suppressions_pb";
+import { ConsentState } from "../generated/sojourn/v1/types_pb";
 
 export {
   type ImportSuppressionsResponse,
@@ -24,11 +25,21 @@ export const describeReason = (reason: SuppressionReason) =>
 export const describeEntry = ({ reason, topic }: { reason: SuppressionReason; topic: string }) =>
   topic ? `Unsubscribed from ${topic}` : describeReason(reason).label;
 
+/** Labels the states of someone who gets no messages although they have not said no. */
+export function describeMissingConsent(state: ConsentState | undefined) {
+  if (state === ConsentState.PENDING) return { label: "Waiting to confirm", tone: "held", icon: "clock" } as const;
+  if (state === ConsentState.NO_CONSENT) return { label: "No consent given", tone: "warn", icon: "stop" } as const;
+  return undefined;
+}
+
 /** Labels a customer's consent. If the node could not determine it, it is shown as unknown, never as given. */
 export function describeConsent(consent: CustomerConsent | undefined) {
   if (!consent) return { label: "Unknown", tone: "warn", icon: "warning" } as const;
+  const missing = describeMissingConsent(consent.state);
+  if (missing) return missing;
   if (consent.phoneOnly) return { label: "Unsubscribed from texts", tone: "warn", icon: "stop" } as const;
   if (consent.unsubscribedAt !== undefined) return { label: "Unsubscribed", tone: "warn", icon: "stop" } as const;
+  if (consent.state === ConsentState.SUBSCRIBED) return { label: "Subscribed", tone: "good", icon: "check" } as const;
   const label = consent.resubscribedAt === undefined ? "No opt-out" : "Resubscribed";
   return { label, tone: "good", icon: "check" } as const;
 }

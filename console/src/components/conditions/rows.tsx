@@ -14,6 +14,7 @@ import {
   parseCondition,
   parseMembership,
 } from "../../document/condition";
+import { negatedOperators } from "../../document/caseless-tests";
 import { blankHistory, blankRow, isAmbiguous, printCondition } from "../../document/condition-edit";
 import { isDateOperator, isDay } from "../../document/date-tests";
 import { type FieldType, editRow, operatorFitsType } from "../../document/field-types";
@@ -72,8 +73,8 @@ interface RowEditorProps<T> {
 }
 
 const expressionCondition = (source: string): Condition => ({ kind: "expression", source });
-const newSubscriberRow = (call: SubscriberTest["call"], name = "") =>
-  expressionCondition(printSubscriberTest({ call, name, negated: false }));
+const newSubscriberRow = (call: SubscriberTest["call"], name = "", negated = false) =>
+  expressionCondition(printSubscriberTest({ call, name, negated }));
 const isUntouchedRow = (item: Condition) => printCondition(item) === printCondition(blankRow);
 const checkNumber = (value: string) =>
   value === "" || isNumber(value) ? undefined : "Enter a number, such as 1250.5.";
@@ -158,10 +159,11 @@ function RowFields({ item: row, subject, known, change }: RowEditorProps<FieldCo
     change(withDefaultOptions(row, edited, known.typeOf), join);
   };
   // A tag row matches whole tags, whether they are stored as a list or as text.
-  const setField = (field: string) =>
-    known.tags && field === "customer.tags" && row.operator === "is"
-      ? change(newSubscriberRow("has_tag", row.value))
-      : update({ field });
+  const setField = (field: string) => {
+    const testsTag = field === "customer.tags" && ["value", "text"].includes(operandKindOf(row.operator));
+    if (known.tags && testsTag) change(newSubscriberRow("has_tag", row.value, negatedOperators.includes(row.operator)));
+    else update({ field });
+  };
   const options = (fitting: boolean) =>
     allOperators
       .filter((one) => (offered.includes(one) || one === row.operator) && operatorFitsType(one, type) === fitting)

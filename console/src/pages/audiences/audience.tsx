@@ -4,7 +4,7 @@ import { navigate, Link, useCan, type WorkspaceRoute } from "../../routing";
 import { callWrite, refreshAll, useRead } from "../../api";
 import { audienceTitle } from "../../api/audiences/audience-list";
 import { type Audience, Audiences } from "../../api/audiences/audiences";
-import { changeMemberTags, supportsTags, useTagSuggestions } from "../../api/customers/tags";
+import { changeMemberTags, useCanChangeTags, useTagSuggestions } from "../../api/customers/tags";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { useTitles } from "../../api/journeys/titles";
 import {
@@ -121,7 +121,7 @@ function AudienceView({ place }: { place: AudienceRoute }) {
   const close = () => setDialog(undefined);
   const seesCustomers = useCan("executions.read");
   const mayPublish = useCan("journeys.publish");
-  const mayTag = useCan("executions.act") && supportsTags() && audience !== undefined && isReady(audience);
+  const mayTag = useCanChangeTags() && audience !== undefined && isReady(audience);
   const title = audience ? audienceTitle(audience) : humaniseId(name);
   const explain = (customer: string) => navigate({ ...place, customer: customer || undefined }, true);
   return (

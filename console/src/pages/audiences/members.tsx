@@ -20,6 +20,7 @@ import {
 import { startDownload } from "../../api/customers/start-download";
 import { fetchContactList } from "../../api/customers/contact-list";
 import { supportsTags } from "../../api/customers/tags";
+import { describeConsent, describeMissingConsent } from "../../api/messaging/suppressions";
 import type { Cell } from "../../components/csv";
 import { OperationError } from "../../format/api-error";
 import { toDate } from "../../format/times";
@@ -38,7 +39,7 @@ const CustomerLink = ({
 
 export const customerKey = ({ identifiers: [key] }: AudienceCustomer) => `${key?.name}=${key?.value}`;
 
-function consentLabel({ consent }: AudienceCustomer, otherwise = "No opt-out"): string {
+function consentLabel({ consent }: AudienceCustomer, otherwise: string = describeConsent(consent).label): string {
   if (!consent) return "Unknown";
   if (consent.unsubscribedAt !== undefined && !consent.phoneOnly) return "Unsubscribed";
   if (consent.blocks.length > 0) return "Suppressed";
@@ -80,7 +81,7 @@ function MemberExport({ workspace, name }: { workspace: string; name: string }) 
           onChange={({ target }) => setAsContactList(target.checked)}
         />
       )}
-      <SaveTable file={name} cells={() => fetchRows(workspace, name)} />
+      <SaveTable file={name} importable={asContactList} cells={() => fetchRows(workspace, name)} />
     </div>
   );
 }
@@ -110,7 +111,11 @@ export function MembersPanel({ workspace, audience: { name, revision, members },
       title: "Due to leave",
       render: ({ leavesAt }) => leavesAt !== undefined && <Time at={leavesAt} />,
     },
-    { key: "consent", title: "Consent", render: (row) => <MutedText>{consentLabel(row)}</MutedText> },
+    {
+      key: "consent",
+      title: "Consent",
+      render: (row) => <MutedText>{describeMissingConsent(row.consent?.state)?.label ?? consentLabel(row)}</MutedText>,
+    },
     {
       key: "why",
       title: "Explanation",

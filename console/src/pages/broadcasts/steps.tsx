@@ -1,9 +1,9 @@
 // The first three steps of a new broadcast: its audience, message and time.
 import { Link } from "../../routing";
-import { call, Customers, useApiQuery, useRead } from "../../api";
+import { call, Customers, type TagCount, useApiQuery, useRead } from "../../api";
 import { audienceTitle, useAudiences, useAudienceTitles } from "../../api/audiences/audience-list";
 import { Audiences, AudienceState, listMembers } from "../../api/audiences/audiences";
-import { useTagCounts } from "../../api/customers/tags";
+import { supportsTags, useTagCounts } from "../../api/customers/tags";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { Templates } from "../../api/messaging/templates";
 import { useTopics } from "../../api/messaging/topics";
@@ -36,8 +36,7 @@ function recipientsOfOption(option: string): Partial<BroadcastChoices> {
 }
 
 /** The options for the tags in use, and for the chosen tag even if nobody has it. */
-function useTagOptions(workspace: string, chosen: string) {
-  const counts = useTagCounts(workspace).data ?? [];
+function renderTagOptions(counts: readonly TagCount[], chosen: string) {
   const labels = new Map(counts.map(({ tag, customers }) => [tag, `${tag} (${pluralise(customers, "customer")})`]));
   if (chosen !== "" && !labels.has(chosen)) labels.set(chosen, chosen);
   return [...labels].map(([tag, label]) => (
@@ -54,7 +53,8 @@ const useOriginal = (workspace: string, name: string) =>
 export function AudienceStep({ workspace, content, choose }: StepProps) {
   const read = useAudiences(workspace, 5_000);
   const { everyone, tag, resendOf } = content;
-  const tagOptions = useTagOptions(workspace, tag);
+  const tagCounts = useTagCounts(workspace);
+  const tagOptions = renderTagOptions(tagCounts.data ?? [], tag);
   const inherited = (useOriginal(workspace, resendOf).data?.content?.exclude ?? []).filter(
     (name) => name !== content.audience && read.data?.audiences.some((one) => one.name === name),
   );
@@ -90,6 +90,9 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
                 </option>
               ))}
               {tagOptions.length > 0 && <optgroup label="Tags">{tagOptions}</optgroup>}
+              {supportsTags() && !tagCounts.data && (
+                <option disabled>{tagCounts.error ? "The tags could not be loaded" : "Loading tags…"}</option>
+              )}
             </SelectField>
             {others.length > 0 && (
               <SelectField

@@ -1,14 +1,16 @@
 // Adds one customer. It is an import of one row, so it starts no journey and lifts no opt-out.
 import { useState } from "react";
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { navigate } from "../../routing";
+import { type Identifier, navigate } from "../../routing";
 import {
   callWrite,
   Customers,
   ImportedAnswer,
   type ImportedCustomerSchema,
   ImportStatus,
+  getCustomer,
   refreshAll,
+  toApiError,
   useRead,
 } from "../../api";
 import { Audiences } from "../../api/audiences/audiences";
@@ -35,6 +37,18 @@ async function importRow(workspace: string, row: CustomerRow, dryRun: boolean): 
   if (status === ImportStatus.RETRY)
     throw new OperationError({ ...localRefusal("The customer may not have been added", "Try again."), unknown: true });
   return status;
+}
+
+/** An import alone would not notice a customer who has the address under another key. */
+async function isNewCustomer(workspace: string, row: CustomerRow, address: Identifier): Promise<boolean> {
+  try {
+    await getCustomer(workspace, address);
+    return false;
+  } catch (thrown) {
+    const error = toApiError(thrown);
+    if (!error.missing) throw new OperationError(error);
+  }
+  return (await importRow(workspace, row, true)) === ImportStatus.NEW;
 }
 
 export function AddCustomerDialog({ workspace, close }: { workspace: string; close: () => void }) {
@@ -75,7 +89,7 @@ export function AddCustomerDialog({ workspace, close }: { workspace: string; clo
 
   const add = async () => {
     const row = toRow();
-    const isNew = newKey === key.value || (await importRow(workspace, row, true)) === ImportStatus.NEW;
+    const isNew = newKey === key.value || (await isNewCustomer(workspace, row, address));
     if (!isNew)
       throw new OperationError(
         localRefusal("This customer already exists", "Search for them to change their details."),

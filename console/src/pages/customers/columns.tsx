@@ -3,7 +3,8 @@ import { useState } from "react";
 import { Link } from "../../routing";
 import { type Column, MutedText, Tag, Time } from "../../components";
 import { humaniseId } from "../../format/states";
-import type { CustomerSummary } from "../../api";
+import { ConsentState, type CustomerSummary } from "../../api";
+import { describeConsent, describeMissingConsent } from "../../api/messaging/suppressions";
 import style from "./customers.module.css";
 
 export const customerKey = ({ identifiers: [key] }: CustomerSummary) => `${key?.value} ${key?.name}`;
@@ -15,11 +16,15 @@ const tagsColumn: Column<CustomerSummary> = {
 };
 
 function ConsentCell({ customer: { consent, unsubscribed } }: { customer: CustomerSummary }) {
+  const missing = describeMissingConsent(consent?.state);
+  if (missing) return <Tag tone={missing.tone}>{missing.label}</Tag>;
   if (consent?.phoneOnly) return <Tag tone="warn">No texts</Tag>;
   if (unsubscribed || consent?.unsubscribedAt !== undefined) return <Tag tone="warn">Unsubscribed</Tag>;
   if (!consent) return <MutedText>Unknown</MutedText>;
   if (consent.blocks.length > 0) return <Tag tone="bad">Suppressed</Tag>;
-  return consent.resubscribedAt === undefined ? <MutedText>No opt-out</MutedText> : <Tag tone="good">Resubscribed</Tag>;
+  const { label } = describeConsent(consent);
+  const hasConsented = consent.state === ConsentState.SUBSCRIBED || consent.resubscribedAt !== undefined;
+  return hasConsented ? <Tag tone="good">{label}</Tag> : <MutedText>{label}</MutedText>;
 }
 
 interface ColumnOptions {

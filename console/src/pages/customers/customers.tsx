@@ -1,6 +1,6 @@
 // All customers, a page at a time, with a search over identifiers and attributes.
 import { useState } from "react";
-import { navigate, Link, useCan, type WorkspaceRoute } from "../../routing";
+import { navigate, Link, type WorkspaceRoute } from "../../routing";
 import {
   CliEquivalent,
   Button,
@@ -23,7 +23,7 @@ import { humaniseId } from "../../format/states";
 import { call, Customers, type CustomerSummary, useApiQuery, useDebounced } from "../../api";
 import { useTitles } from "../../api/journeys/titles";
 import { fetchContactList } from "../../api/customers/contact-list";
-import { supportsTags } from "../../api/customers/tags";
+import { supportsTags, useCanChangeTags } from "../../api/customers/tags";
 import { AddCustomerDialog } from "./add-customer";
 import { customerColumns, customerKey, useChosenAttributes } from "./columns";
 import style from "./customers.module.css";
@@ -91,7 +91,7 @@ function CustomerList({ place }: { place: CustomersRoute }) {
     .filter((name) => name !== "name" && name !== "tags")
     .toSorted();
 
-  const mayChange = useCan("executions.act") && supportsTags();
+  const mayChange = useCanChangeTags();
   const selection = useCustomerSelection();
   const [isAdding, setAdding] = useState(false);
   return (
@@ -119,7 +119,7 @@ function CustomerList({ place }: { place: CustomersRoute }) {
         />
         <MutedText>By name, identifier or any attribute. To search one field, type city=Paris.</MutedText>
         {supportsTags() && typed === "" && !!current?.customers.length && (
-          <SaveTable file="customers" cells={() => fetchContactList(workspace)} />
+          <SaveTable importable file="customers" cells={() => fetchContactList(workspace)} />
         )}
         {offered.length > 0 && (
           <Menu

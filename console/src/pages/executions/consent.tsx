@@ -3,7 +3,13 @@ import { useState } from "react";
 import { type Identifier, Link } from "../../routing";
 import { Button, Checkbox, ConfirmDialog, Panel, MutedText, Tag, Time, useActorFields } from "../../components";
 import { callWrite, type GetCustomerResponse, refreshAll } from "../../api";
-import { describeConsent, describeReason, Suppressions } from "../../api/messaging/suppressions";
+import {
+  describeMissingConsent,
+  describeConsent,
+  describeReason,
+  Suppressions,
+} from "../../api/messaging/suppressions";
+import { EvidenceList, FoldedEvidence } from "./consent-evidence";
 import style from "./executions.module.css";
 
 interface CustomerRef {
@@ -11,15 +17,18 @@ interface CustomerRef {
   customer: Identifier;
 }
 
+type ConsentVerb = "Subscribe" | "Resubscribe" | "Unsubscribe";
+
 function SetConsentDialog({
   workspace,
   customer,
-  subscribed,
+  verb,
   close,
-}: CustomerRef & { subscribed: boolean; close: () => void }) {
+}: CustomerRef & { verb: ConsentVerb; close: () => void }) {
   const who = useActorFields({ why: false });
   const [confirmed, setConfirmed] = useState(false);
-  const verb = subscribed ? "Resubscribe" : "Unsubscribe";
+  const subscribed = verb !== "Unsubscribe";
+  const again = verb === "Resubscribe" ? " again" : "";
   return (
     <ConfirmDialog
       title={`${verb} ${customer.value}?`}
@@ -37,12 +46,12 @@ function SetConsentDialog({
     >
       <p>
         {subscribed
-          ? "Journeys can contact this customer again. Skipped messages are not resent, and bounces, complaints and manual blocks stay on the suppression list."
+          ? `Journeys can contact this customer${again}. Skipped messages are not resent, and bounces, complaints and manual blocks stay on the suppression list.`
           : "No more messages are sent to this customer, including those already waiting. Required messages, such as receipts, are still sent."}
       </p>
       {subscribed && (
         <Checkbox
-          label="The customer has asked to be contacted again"
+          label={`The customer has asked to be contacted${again}`}
           checked={confirmed}
           onChange={({ target }) => setConfirmed(target.checked)}
         />
@@ -56,17 +65,27 @@ export function CustomerConsent({
   record: { consent, emailCheck },
   ...owner
 }: CustomerRef & { record: GetCustomerResponse }) {
-  const [subscribing, setSubscribing] = useState<boolean>();
+  const [chosenVerb, setChosenVerb] = useState<ConsentVerb>();
   const { label, tone, icon } = describeConsent(consent);
   const unsubscribed = consent?.unsubscribedAt !== undefined && !consent.phoneOnly;
   const since = consent?.unsubscribedAt ?? consent?.resubscribedAt;
+  const isUndecided = describeMissingConsent(consent?.state) !== undefined;
+  const verbs: ConsentVerb[] = isUndecided
+    ? ["Subscribe", "Unsubscribe"]
+    : [unsubscribed ? "Resubscribe" : "Unsubscribe"];
+  const evidence = consent?.evidence;
+  const otherSignUps = consent?.signUps.filter(({ submittedAt }) => submittedAt !== evidence?.submittedAt) ?? [];
   return (
     <Panel
       title="Consent"
       beside={
-        <Button needs="executions.act" small look="quiet" onClick={() => setSubscribing(unsubscribed)}>
-          {unsubscribed ? "Resubscribe…" : "Unsubscribe…"}
-        </Button>
+        <span>
+          {verbs.map((verb) => (
+            <Button key={verb} needs="executions.act" small look="quiet" onClick={() => setChosenVerb(verb)}>
+              {verb}…
+            </Button>
+          ))}
+        </span>
       }
     >
       <ul className={style.known}>
@@ -75,7 +94,7 @@ export function CustomerConsent({
             {label}
           </Tag>{" "}
           {!consent && <MutedText>The server cannot confirm this right now. Opt-outs still apply.</MutedText>}
-          {since !== undefined && (
+          {since !== undefined && (!evidence || consent?.phoneOnly) && (
             <MutedText>
               <Time at={since} />
             </MutedText>
@@ -85,8 +104,18 @@ export function CustomerConsent({
               Their number is on the <Link to={{ page: "suppressions" }}>suppression list</Link>. Email is still sent.
             </div>
           )}
+          {isUndecided && <div>They get no marketing messages until they confirm a sign-up.</div>}
+          {evidence && <EvidenceList evidence={evidence} />}
+          {consent?.earlierConsent && <FoldedEvidence summary="Earlier consent" evidence={consent.earlierConsent} />}
+          {otherSignUps.map((signUp) => (
+            <FoldedEvidence
+              key={`${signUp.form} ${signUp.submittedAt}`}
+              summary="Unconfirmed sign-up"
+              evidence={signUp}
+            />
+          ))}
         </li>
-        {emailCheck && !["", "unsubscribed", "suppressed"].includes(emailCheck.code) && (
+        {emailCheck && !isUndecided && !["", "unsubscribed", "suppressed"].includes(emailCheck.code) && (
           <li>Cannot be emailed: {emailCheck.reason}.</li>
         )}
         {emailCheck?.delayedUntil !== undefined && (
@@ -108,9 +137,7 @@ export function CustomerConsent({
           </li>
         ))}
       </ul>
-      {subscribing !== undefined && (
-        <SetConsentDialog {...owner} subscribed={subscribing} close={() => setSubscribing(undefined)} />
-      )}
+      {chosenVerb && <SetConsentDialog {...owner} verb={chosenVerb} close={() => setChosenVerb(undefined)} />}
     </Panel>
   );
 }

@@ -4,7 +4,7 @@ import { navigate, type Identifier, Link, type WorkspaceRoute } from "../../rout
 import { EmptyState, Page, Panel, MutedText, Time, ErrorBox, LoadingSkeleton } from "../../components";
 import { pluralise } from "../../format/numbers";
 import { shellQuote } from "../../format/shell";
-import { broadcastOfJourney, journeyTitle, humaniseId } from "../../format/states";
+import { broadcastOfJourney, formOfJourney, isGeneratedJourney, journeyTitle, humaniseId } from "../../format/states";
 import { type CustomerRun, getCustomer, refreshAll, toStatusKeyword, useApiQuery, useWatch } from "../../api";
 import { useJourneys } from "../../api/journeys/journey";
 import { identifierText } from "../../api/customers/linking";
@@ -34,6 +34,7 @@ const sortExecutions = (runs: readonly CustomerRun[]) =>
 
 function describeRunState({ journey, endedAt, outcome, status }: CustomerRun): string {
   if (endedAt === undefined) return "In progress";
+  if (formOfJourney(journey) !== undefined) return "Submitted";
   // A broadcast's record ends as "sent" even if its email is then skipped.
   return broadcastOfJourney(journey) === undefined
     ? humaniseId(outcome || toStatusKeyword(status))
@@ -63,7 +64,7 @@ function CustomerDetails({
     known && { workspace, customer: { name: key.name, value: key.value } },
     useCallback(() => void refreshAll(), []),
   );
-  const journeys = executions.filter(({ journey }) => broadcastOfJourney(journey) === undefined);
+  const journeys = executions.filter(({ journey }) => !isGeneratedJourney(journey));
   const inside = journeys.filter((execution) => execution.endedAt === undefined);
   // If all journeys have ended, the latest is shown.
   const full = inside.length > 0 ? inside.slice(0, MAX_EXPANDED_EXECUTIONS) : journeys.slice(0, 1);

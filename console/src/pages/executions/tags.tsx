@@ -1,9 +1,9 @@
 // A customer's tags.
 import { useState } from "react";
-import { type Identifier, useCan } from "../../routing";
+import type { Identifier } from "../../routing";
 import { Button, MutedText, Panel } from "../../components";
 import { ChangeTagsDialog, TagChips, type TagOperation } from "../../components/tags";
-import { changeCustomerTags, useTagSuggestions } from "../../api/customers/tags";
+import { changeCustomerTags, useCanChangeTags, useTagSuggestions } from "../../api/customers/tags";
 
 interface TagsPanelProps {
   workspace: string;
@@ -15,15 +15,17 @@ export function TagsPanel({ workspace, customer, tags }: TagsPanelProps) {
   const [dialog, setDialog] = useState<{ operation: TagOperation; initialTag?: string }>();
   const isAdding = dialog?.operation === "add";
   const suggestions = useTagSuggestions(workspace, isAdding);
-  const mayChange = useCan("executions.act");
+  const mayChange = useCanChangeTags();
   const remove = (initialTag: string) => setDialog({ operation: "remove", initialTag });
   return (
     <Panel
       title="Tags"
       beside={
-        <Button needs="executions.act" small look="quiet" onClick={() => setDialog({ operation: "add" })}>
-          Add tag…
-        </Button>
+        mayChange && (
+          <Button small look="quiet" onClick={() => setDialog({ operation: "add" })}>
+            Add tag…
+          </Button>
+        )
       }
     >
       {tags.length > 0 ? (

@@ -2,8 +2,9 @@
 import { useState } from "react";
 import type { Identifier } from "../../routing";
 import { Button, Checkbox, ConfirmDialog, Panel, MutedText, Tag, Time, useActorFields } from "../../components";
-import { callWrite, type GetCustomerResponse, refreshAll, useRead } from "../../api";
-import { Suppressions, type TopicChoice } from "../../api/messaging/suppressions";
+import { callWrite, ConsentState, type GetCustomerResponse, refreshAll, useRead } from "../../api";
+import { describeMissingConsent, Suppressions, type TopicChoice } from "../../api/messaging/suppressions";
+import { FoldedEvidence } from "./consent-evidence";
 import style from "./executions.module.css";
 
 interface CustomerRef {
@@ -62,12 +63,36 @@ function ChangeTopicsDialog({
   );
 }
 
+function TopicState({ choice, hasEffect }: { choice: TopicChoice; hasEffect: boolean }) {
+  const { state, subscribed, unsubscribedAt } = choice;
+  const missing = describeMissingConsent(state);
+  if (missing) return <Tag tone={missing.tone}>{missing.label}</Tag>;
+  if (unsubscribedAt !== undefined) {
+    return (
+      <>
+        <Tag tone="warn">Unsubscribed</Tag>{" "}
+        <MutedText>
+          <Time at={unsubscribedAt} />
+        </MutedText>
+      </>
+    );
+  }
+  return (
+    <>
+      <Tag tone={subscribed && hasEffect ? "good" : "quiet"}>{subscribed ? "Subscribed" : "Not subscribed"}</Tag>{" "}
+      {state === ConsentState.NOT_ASKED && <MutedText>by default</MutedText>}
+    </>
+  );
+}
+
 export function TopicsPanel({ record: { consent }, ...owner }: CustomerRef & { record: GetCustomerResponse }) {
   const read = useRead(Suppressions.method.getTopics, owner, { every: 15_000 });
   const [changing, setChanging] = useState(false);
   const topics = read.data?.topics.filter(({ title }) => title !== "") ?? [];
   if (topics.length === 0) return null;
   const isUnsubscribed = consent?.unsubscribedAt !== undefined && !consent.phoneOnly;
+  const isUndecided = describeMissingConsent(consent?.state) !== undefined;
+  const hasEffect = !isUnsubscribed && !isUndecided;
   return (
     <Panel
       title="Topics"
@@ -78,26 +103,18 @@ export function TopicsPanel({ record: { consent }, ...owner }: CustomerRef & { r
       }
     >
       <ul className={style.known}>
-        {isUnsubscribed && (
+        {!hasEffect && (
           <li>
-            <MutedText>Topics have no effect while the customer is unsubscribed from everything.</MutedText>
+            <MutedText>
+              Topics have no effect{" "}
+              {isUndecided ? "until the customer gives consent" : "while the customer is unsubscribed from everything"}.
+            </MutedText>
           </li>
         )}
-        {topics.map(({ topic, title, subscribed, unsubscribedAt }) => (
-          <li key={topic}>
-            {title}{" "}
-            {unsubscribedAt === undefined ? (
-              <Tag tone={subscribed && !isUnsubscribed ? "good" : "quiet"}>
-                {subscribed ? "Subscribed" : "Not subscribed"}
-              </Tag>
-            ) : (
-              <>
-                <Tag tone="warn">Unsubscribed</Tag>{" "}
-                <MutedText>
-                  <Time at={unsubscribedAt} />
-                </MutedText>
-              </>
-            )}
+        {topics.map((choice) => (
+          <li key={choice.topic}>
+            {choice.title} <TopicState choice={choice} hasEffect={hasEffect} />
+            {choice.evidence && <FoldedEvidence summary="Evidence" evidence={choice.evidence} />}
           </li>
         ))}
       </ul>

@@ -3,7 +3,7 @@ import type { ReactNode } from "react";
 import { type Filter, Link, type Route } from "../../routing";
 import { ScreenReaderText } from "../../components";
 import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
-import { broadcastOfJourney } from "../../format/states";
+import { isGeneratedJourney } from "../../format/states";
 import type { JourneyInfo } from "../../api";
 import style from "./home.module.css";
 
@@ -26,7 +26,7 @@ export function journeyFilterForCount(
 ): string[] {
   if (journey !== undefined) return [journey];
   const all = new Set(periods.flatMap((period) => Object.keys(period?.journeys ?? {})));
-  const journeys = [...all].filter((name) => !broadcastOfJourney(name));
+  const journeys = [...all].filter((name) => !isGeneratedJourney(name));
   return journeys.length < all.size ? journeys : [];
 }
 

@@ -8,7 +8,7 @@ import style from "./hooks.module.css";
 import { describeOutcome } from "./outcomes";
 
 /** Parses `email=ann@example.org`. */
-function parseCustomer(text: string): Identifier | undefined {
+export function parseCustomer(text: string): Identifier | undefined {
   const cut = text.indexOf("=");
   return cut > 0 ? { name: text.slice(0, cut), value: text.slice(cut + 1) } : undefined;
 }
@@ -78,6 +78,19 @@ function DeliveryOutcome({ delivery: { said, counts, events } }: { delivery: Del
   );
 }
 
+export const payloadColumn: Column<Delivery> = {
+  key: "body",
+  title: "Payload",
+  silent: true,
+  render: ({ body }) =>
+    body.length > 0 && (
+      <details className={style.body}>
+        <summary className={style.line}>Payload</summary>
+        <pre>{formatJsonBytes(body)}</pre>
+      </details>
+    ),
+};
+
 const columns: Column<Delivery>[] = [
   {
     key: "at",
@@ -106,18 +119,7 @@ const columns: Column<Delivery>[] = [
       return customer && <Link to={{ page: "customer", customer }}>{customer.value}</Link>;
     },
   },
-  {
-    key: "body",
-    title: "Payload",
-    silent: true,
-    render: ({ body }) =>
-      body.length > 0 && (
-        <details className={style.body}>
-          <summary className={style.line}>Payload</summary>
-          <pre>{formatJsonBytes(body)}</pre>
-        </details>
-      ),
-  },
+  payloadColumn,
 ];
 
 const deliveryFilters = [

@@ -22,7 +22,7 @@ export const NameField = ({ name, set, taken }: NameFieldProps) => (
   <TextField
     label="Name"
     hint="Lowercase letters, digits, underscores"
-    error={taken.includes(name.trim()) ? "A webhook or write key with this name already exists." : undefined}
+    error={taken.includes(name.trim()) ? "A webhook, form or write key with this name already exists." : undefined}
     data-first
     {...bindInput(name, set)}
   />

@@ -21,7 +21,6 @@ import { KeptEvents } from "./kept";
 import { verifiesSignature } from "./outcomes";
 import { PutHookDialog } from "./put";
 import { PutDocumentDialog } from "./put-document";
-import { formHtml, PutFormDialog } from "./put-form";
 import { PutKeyDialog } from "./put-key";
 import { TestPayloadDialog } from "./test-payload";
 
@@ -32,7 +31,7 @@ interface HookDialogProps {
   close: () => void;
 }
 
-function RenewDialog({ workspace, name, isKey, close }: HookDialogProps) {
+export function RenewDialog({ workspace, name, isKey, close }: HookDialogProps) {
   const noun = isKey ? "key" : "URL";
   const who = useActorFields({ why: false });
   const [now, setNow] = useState(false);
@@ -87,7 +86,6 @@ function DeleteDialog({ workspace, name, isKey, close }: HookDialogProps) {
 
 function HookAddress({ hook }: { hook: GetHookResponse }) {
   const isKey = hook.writeKey !== "";
-  const form = hook.hook?.form;
   return (
     <div className={style.address}>
       {hook.warnings.map((warning) => (
@@ -95,18 +93,8 @@ function HookAddress({ hook }: { hook: GetHookResponse }) {
           {warning}
         </Notice>
       ))}
-      <h3 className={style.legend}>{isKey ? "Host" : form ? "Form URL" : "Webhook URL"}</h3>
+      <h3 className={style.legend}>{isKey ? "Host" : "Webhook URL"}</h3>
       <CopyableCommand what={isKey ? "the host" : "the URL"}>{hook.address}</CopyableCommand>
-      {form && (
-        <>
-          <h3 className={style.legend}>HTML for your website</h3>
-          <CopyableCommand what="the HTML">{formHtml(hook.address, form.fields)}</CopyableCommand>
-          <MutedText>
-            To subscribe people to a topic, have your journey email them a link to <code>subscribe:</code> followed by
-            the topic’s ID, such as <code>subscribe:newsletter</code>.
-          </MutedText>
-        </>
-      )}
       {isKey && <h3 className={style.legend}>Write key</h3>}
       {isKey && <CopyableCommand what="the write key">{hook.writeKey}</CopyableCommand>}
       {hook.oldUntil !== undefined && (
@@ -133,7 +121,6 @@ function HookAddress({ hook }: { hook: GetHookResponse }) {
 }
 
 function EditDialog(props: { workspace: string; hook: Hook; last: string; close: () => void }) {
-  if (props.hook.form) return <PutFormDialog {...props} />;
   if (props.hook.writeKey) return <PutKeyDialog {...props} />;
   return props.hook.document === "" ? <PutHookDialog {...props} /> : <PutDocumentDialog {...props} />;
 }
@@ -146,6 +133,8 @@ export function HookDetails({ workspace, name }: { workspace: string; name: stri
   const latest = read.data?.deliveries.find(({ body }) => body.length > 0);
   const last = latest ? formatJsonBytes(latest.body) : "";
   const named = { workspace, name, isKey: hook?.writeKey !== undefined, close };
+  // The list is about to redirect to the form's page.
+  if (hook?.form) return null;
   return (
     <>
       <Panel
@@ -156,7 +145,7 @@ export function HookDetails({ workspace, name }: { workspace: string; name: stri
               <Button small onClick={() => setOpen({ hook, last })}>
                 Edit…{" "}
               </Button>
-              {!hook.check && !hook.form && !named.isKey && !verifiesSignature(hook.document) && (
+              {!hook.check && !named.isKey && !verifiesSignature(hook.document) && (
                 <Button small onClick={() => setOpen("test")}>
                   Send test payload…
                 </Button>

@@ -1,6 +1,6 @@
 // Incoming webhooks: the URLs at which other applications’ events become signals.
-import { useState } from "react";
-import { Link, type WorkspaceRoute } from "../../routing";
+import { useEffect, useState } from "react";
+import { Link, navigate, type WorkspaceRoute } from "../../routing";
 import {
   CliEquivalent,
   Button,
@@ -23,7 +23,6 @@ import { HookDetails } from "./hook";
 import { describeAuthentication } from "./outcomes";
 import { PutHookDialog } from "./put";
 import { PutDocumentDialog } from "./put-document";
-import { PutFormDialog } from "./put-form";
 import { PutKeyDialog } from "./put-key";
 
 /** Links to the hook only for users with `signals.define`, because its page shows its secret URL. */
@@ -49,8 +48,7 @@ function HookSignalType({ workspace, hook }: { workspace: string; hook: Hook }) 
   );
 }
 
-function hookIdentifiers({ customer, document, writeKey, form }: Hook) {
-  if (form) return "email";
+function hookIdentifiers({ customer, document, writeKey }: Hook) {
   if (document !== "") return <MutedText>from its document</MutedText>;
   if (writeKey) return `${writeKey.userId || "user_id"}, ${writeKey.anonymousId || "anonymous_id"}`;
   return customer.map(({ name, value }) => `${name} from ${value}`).join(", ");
@@ -71,14 +69,22 @@ const hookColumns = (workspace: string): Column<Hook>[] => [
 export default function HooksPage({ place }: { place: Extract<WorkspaceRoute, { page: "hooks" }> }) {
   const { workspace, at } = place;
   const read = useRead(Hooks.method.list, { workspace, activity: true });
-  const [open, setOpen] = useState<"fields" | "document" | "key" | "form">();
-  const hooks = read.data?.hooks ?? [];
+  const [open, setOpen] = useState<"fields" | "document" | "key">();
+  const all = read.data?.hooks ?? [];
+  const hooks = all.filter(({ form }) => !form);
+
+  // A form is a hook, so a link to a hook may name one.
+  const isForm = all.some(({ name, form }) => form && name === at);
+  useEffect(() => {
+    if (isForm) navigate({ page: "forms", name: at }, true);
+  }, [isForm, at]);
+
   const lastDelivery: Column<Hook> = {
     key: "last",
     title: "Last delivery",
     render: ({ name }) => <LastDelivery activity={read.data?.activity[name]} />,
   };
-  const dialog = { workspace, taken: hooks.map(({ name }) => name), close: () => setOpen(undefined) };
+  const dialog = { workspace, taken: all.map(({ name }) => name), close: () => setOpen(undefined) };
   return (
     <Page
       title="Incoming webhooks"
@@ -91,12 +97,10 @@ export default function HooksPage({ place }: { place: Extract<WorkspaceRoute, { 
             items={[
               { label: "New Segment key…", needs: "signals.define", run: () => setOpen("key") },
               { label: "New from document…", needs: "signals.define", run: () => setOpen("document") },
+              { label: "Sign-up forms", to: { page: "forms" } },
               { label: "Outgoing endpoints", to: { page: "settings", part: "endpoints" } },
             ]}
           />
-          <Button needs="signals.define" onClick={() => setOpen("form")}>
-            New sign-up form…
-          </Button>
           <Button
             needs="signals.define"
             look={hooks.length > 0 ? "primary" : undefined}
@@ -138,7 +142,6 @@ export default function HooksPage({ place }: { place: Extract<WorkspaceRoute, { 
       <CliEquivalent>{at === undefined ? "sojourn hook list" : `sojourn hook show ${at}`}</CliEquivalent>
       {open === "fields" && <PutHookDialog {...dialog} last="" />}
       {open === "document" && <PutDocumentDialog {...dialog} last="" />}
-      {open === "form" && <PutFormDialog {...dialog} />}
       {open === "key" && <PutKeyDialog {...dialog} />}
     </Page>
   );

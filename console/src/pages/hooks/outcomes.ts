@@ -27,8 +27,7 @@ export function describeOutcome(outcome: string): { words: string; tone: Tone } 
 /** Whether the hook's document has a signature check. */
 export const verifiesSignature = (document: string) => /(?:^|[{,]\s*)["']?verify["']?\s*:/m.test(document);
 
-export function describeAuthentication({ check, document, writeKey, form }: Hook): string {
-  if (form) return "Public form";
+export function describeAuthentication({ check, document, writeKey }: Hook): string {
   if (writeKey) return writeKey.browser ? "Browser key" : "Server key";
   if (document !== "") return verifiesSignature(document) ? "Verified by its document" : "None (secret URL)";
   if (check === undefined) return "None (secret URL)";

@@ -4,7 +4,8 @@ import { Link } from "../../routing";
 import { fillWithSamples } from "../../document/samples";
 import { Time } from "../../components";
 import { showEmail } from "../../components/email/inert";
-import { broadcastOfJourney, journeyTitle, humaniseId } from "../../format/states";
+import { journeyRoute } from "../../routing/journey-route";
+import { journeyTitle, humaniseId } from "../../format/states";
 import { call, useApiQuery, useRead } from "../../api";
 import { Audiences } from "../../api/audiences/audiences";
 import { type Template, Templates } from "../../api/messaging/templates";
@@ -58,13 +59,7 @@ export const TemplateUsage = ({ senders }: { senders: ReturnType<typeof useSende
   senders.map(({ journey: name, title }, at) => (
     <Fragment key={name}>
       {at > 0 && ", "}
-      <Link
-        to={
-          broadcastOfJourney(name) ? { page: "broadcasts", name: broadcastOfJourney(name) } : { page: "journey", name }
-        }
-      >
-        {journeyTitle({ name, title })}
-      </Link>
+      <Link to={journeyRoute(name)}>{journeyTitle({ name, title })}</Link>
     </Fragment>
   ));
 

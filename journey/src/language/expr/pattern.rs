@@ -25,6 +25,8 @@ pub(super) struct Pattern {
     /// Whether the pattern compiles only after translation from RE2, so that earlier releases would
     /// reject it.
     pub needs_translation: bool,
+    /// The pattern's first run of ordinary characters.
+    first_literal: String,
 }
 
 impl Pattern {
@@ -38,12 +40,30 @@ impl Pattern {
             _ => build_regex(&translated, MAX_NESTING + ADDED_NESTING)?
                 .map_err(|error| explain_pattern_error(pattern, &error))?,
         };
-        Ok(Pattern { regex, needs_translation })
+        Ok(Pattern { regex, needs_translation, first_literal: first_literal(pattern) })
+    }
+
+    /// A text that matches, if the pattern is as simple as those that the console writes.
+    pub fn example(&self) -> Option<&str> {
+        Some(self.first_literal.as_str()).filter(|text| self.is_match(text))
     }
 
     pub fn is_match(&self, text: &str) -> bool {
         self.regex.is_match(text)
     }
+}
+
+fn first_literal(pattern: &str) -> String {
+    let mut characters = pattern.trim_start_matches("(?i)").trim_start_matches(['^', '(']).chars();
+    let mut literal = String::new();
+    while let Some(character) = characters.next() {
+        match character {
+            '|' | ')' | '$' => break,
+            '\\' => literal.extend(characters.next()),
+            _ => literal.push(character),
+        }
+    }
+    literal
 }
 
 fn explain_pattern_error(pattern: &str, error: &BuildError) -> String {

@@ -29,6 +29,18 @@ fn collect_satisfying(node: &Node, into: &mut SatisfyingValues) {
                 add_value(list, Value::List(vec![tag.clone()]), into);
             }
         }
+        Node::Matches(..) => {
+            if let Some((Node::Path(path), text)) = matching_text(node) {
+                add_value(path, text, into);
+            }
+        }
+        Node::Macro(each) => {
+            if let (Node::Path(list), Some((Node::Local, item))) =
+                (&each.range, matching_text(&each.body))
+            {
+                add_value(list, Value::List(vec![item]), into);
+            }
+        }
         Node::Has(operand) => collect_satisfying(operand, into),
         Node::Binary(op, operands) => match operands.as_ref() {
             [Node::Path(path), other] => {
@@ -56,6 +68,13 @@ fn collect_satisfying(node: &Node, into: &mut SatisfyingValues) {
         },
         _ => {}
     }
+}
+
+/// For `string(OPERAND).matches(…)`, the operand and a text that matches.
+fn matching_text(node: &Node) -> Option<(&Node, Value)> {
+    let Node::Matches(text, pattern) = node else { return None };
+    let Node::Call(Function::ToText, operands) = text.as_ref() else { return None };
+    Some((operands.first()?, Value::String(pattern.example()?.to_owned())))
 }
 
 fn constant(node: &Node) -> Option<Value> {

@@ -278,6 +278,9 @@ function QueueField({ path }: ActionBodyProps) {
 
 function TagsField({ path }: ActionBodyProps) {
   const { tags } = useForm().known;
+  const [value] = useValue(path);
+  if (typeof value === "string")
+    return <TextValueField keep path={path} label="Tags" hint="Separate tags with commas." />;
   return <ChipsField keep path={path} label="Tags" suggestions={tags} hint="The customer keeps their other tags." />;
 }
 

@@ -1,0 +1,153 @@
+// The groups of settings in a form's dialog.
+import { useState } from "react";
+import { create } from "@bufbuild/protobuf";
+import { useRead } from "../../../api";
+import { type FormConfirmation, FormConfirmationSchema } from "../../../api/integrations/hooks";
+import { Templates } from "../../../api/messaging/templates";
+import { Checkbox, SelectField, TextArea, TextField } from "../../../components";
+import { bindInput } from "../../../components/submit";
+import { humaniseId } from "../../../format/states";
+import style from "./forms.module.css";
+import type { SettingsProps } from "./settings";
+
+/** The props of an input for a limit, which is blank for zero. */
+export const bindLimit = (value: number, set: (value: number) => void) => ({
+  type: "number",
+  min: 1,
+  max: 1_000_000_000,
+  ...bindInput(String(value || ""), (text) => set(Number(text))),
+});
+
+export function SignUpFields({ form, update }: SettingsProps) {
+  // Ticking the box again brings back the confirmation's settings.
+  const [putAside, setPutAside] = useState({ confirmation: create(FormConfirmationSchema), topics: form.topics });
+  const toggleConfirmation = () => {
+    const { confirmation, topics } = form;
+    if (confirmation) setPutAside({ confirmation, topics });
+    update(confirmation ? { confirmation: undefined, topics: [] } : putAside);
+  };
+  return (
+    <div className={style.columns}>
+      <Checkbox
+        label="Send a confirmation email"
+        hint={
+          form.confirmation
+            ? "People subscribe when they confirm."
+            : "Without it, people stay unconfirmed, and broadcasts skip them."
+        }
+        checked={form.confirmation !== undefined}
+        onChange={toggleConfirmation}
+      />
+      <Checkbox
+        label="Host a sign-up page"
+        hint="You get a link to share, so you need no website."
+        checked={form.hosted}
+        onChange={({ target }) => update({ hosted: target.checked })}
+      />
+      <Checkbox
+        label="Trap bots"
+        hint="Discards sign-ups that fill in a hidden field."
+        checked={form.trap}
+        onChange={({ target }) => update({ trap: target.checked })}
+      />
+      <Checkbox
+        label="Keep IP addresses"
+        hint="Adds them to the evidence of consent."
+        checked={form.recordIp}
+        onChange={({ target }) => update({ recordIp: target.checked })}
+      />
+      <TextField
+        label="Maximum sign-ups per day"
+        placeholder="No limit"
+        hint="Each server counts separately."
+        {...bindLimit(form.perDay, (perDay) => update({ perDay }))}
+      />
+      <TextField
+        label="Days until unconfirmed people are removed"
+        placeholder="Never"
+        hint="People whom you know from elsewhere are kept."
+        {...bindLimit(form.removeAfterDays, (removeAfterDays) => update({ removeAfterDays }))}
+        max={365}
+      />
+    </div>
+  );
+}
+
+export const PageTextFields = ({ form, update }: SettingsProps) => (
+  <>
+    <TextArea
+      label="Introduction"
+      hint="Shown below the title on the sign-up page."
+      rows={2}
+      spellCheck
+      maxLength={1_000}
+      {...bindInput(form.description, (description) => update({ description }))}
+    />
+    <div className={style.columns}>
+      <TextField
+        label="Label of the email field"
+        placeholder="Email"
+        {...bindInput(form.labels["email"] ?? "", (email) => update({ labels: { ...form.labels, email } }))}
+      />
+      <TextField
+        label="Sign-up button"
+        placeholder="Sign up"
+        {...bindInput(form.button, (button) => update({ button }))}
+      />
+    </div>
+  </>
+);
+
+interface ConfirmationFieldsProps {
+  workspace: string;
+  confirmation: FormConfirmation;
+  set: (confirmation: FormConfirmation) => void;
+}
+
+export function ConfirmationFields({ workspace, confirmation, set }: ConfirmationFieldsProps) {
+  const templates = useRead(Templates.method.list, { workspace }, { every: false }).data?.templates ?? [];
+  const names = templates.filter(({ isLayout, language }) => !isLayout && !language).map(({ name }) => name);
+  const bind = (key: "subject" | "text" | "button" | "redirect") =>
+    bindInput(confirmation[key], (text) => set({ ...confirmation, [key]: text }));
+  return (
+    <>
+      <div className={style.columns}>
+        <SelectField
+          label="Confirmation email"
+          hint={confirmation.template && "The template needs a button or link whose address is “subscribe:”."}
+          {...bindInput(confirmation.template, (template) =>
+            set({ ...confirmation, template, subject: "", text: "", button: "" }),
+          )}
+        >
+          {[...new Set(["", ...names, confirmation.template])].map((name) => (
+            <option key={name} value={name}>
+              {name === "" ? "Built-in email" : humaniseId(name)}
+            </option>
+          ))}
+        </SelectField>
+        <TextField
+          label="Page after confirming"
+          placeholder="Built-in page"
+          hint="The address of a page on your website."
+          {...bind("redirect")}
+        />
+      </div>
+      {confirmation.template === "" && (
+        <>
+          <div className={style.columns}>
+            <TextField label="Email subject" placeholder="Standard wording" maxLength={200} {...bind("subject")} />
+            <TextField label="Email button" placeholder="Standard wording" maxLength={200} {...bind("button")} />
+          </div>
+          <TextArea
+            label="Email text"
+            placeholder="Standard wording"
+            rows={2}
+            spellCheck
+            maxLength={1_000}
+            {...bind("text")}
+          />
+        </>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,51 @@
+// A form's settings as the dialog edits them.
+import { create } from "@bufbuild/protobuf";
+import { clusterFeatureLevel } from "../../../api/access/session";
+import { type Hook, type PublicForm, PublicFormSchema } from "../../../api/integrations/hooks";
+import { humaniseId } from "../../../format/states";
+
+const COMPLETE_FORMS_FEATURE_LEVEL = 11;
+
+/** Whether forms can have a hosted page, a confirmation and protection against abuse. */
+export const supportsCompleteForms = () => clusterFeatureLevel() >= COMPLETE_FORMS_FEATURE_LEVEL;
+
+export const formTitle = ({ name, form }: Hook) => form?.title || humaniseId(name);
+
+const completeSignUp = {
+  hosted: true,
+  confirmation: {},
+  trap: true,
+  perDay: 1_000,
+  removeAfterDays: 30,
+  wording: "I agree to receive news and offers by email. I can unsubscribe at any time.",
+};
+
+export const newFormSettings = () =>
+  create(PublicFormSchema, { fields: ["first_name"], ...(supportsCompleteForms() && completeSignUp) });
+
+export interface SettingsProps {
+  form: PublicForm;
+  update: (changes: Partial<PublicForm>) => void;
+}
+
+/** A field besides the email address. */
+export interface FormField {
+  name: string;
+  label: string;
+}
+
+export const fieldsOf = ({ fields, labels }: PublicForm): FormField[] =>
+  fields.map((name) => ({ name, label: new Map(Object.entries(labels)).get(name) ?? humaniseId(name) }));
+
+/** The settings to save. Blank rows and default labels are left out. */
+export function withFields(form: PublicForm, rows: readonly FormField[]): PublicForm {
+  const fields = rows.filter(({ name }) => name !== "");
+  const labelled = [{ name: "email", label: form.labels["email"] ?? "" }, ...fields].filter(
+    ({ name, label }) => label.trim() !== "" && label.trim() !== humaniseId(name),
+  );
+  return {
+    ...form,
+    fields: fields.map(({ name }) => name),
+    labels: Object.fromEntries(labelled.map(({ name, label }) => [name, label.trim()])),
+  };
+}

@@ -1,0 +1,219 @@
+// Subscribers sign up, confirm, are tagged and get a newsletter.
+import { readFile } from "node:fs/promises";
+import { afterEach, expect, inject, onTestFinished, test } from "vitest";
+import { sharedBrowser } from "./browser";
+import { button, choose, enter, field, group } from "./canvas";
+import { fitsPhone, saveScreenshot } from "./screens";
+import { type Api, apiOf, startSojournWithPublicUrl } from "./server";
+import { releaseAllUsers, User } from "./user";
+import { runId, send } from "./world";
+
+const browser = await sharedBrowser();
+afterEach(releaseAllUsers);
+
+const newsletterPolicy = "topics: [{ topic: newsletter, title: Newsletter, default: unsubscribed }]";
+
+async function checkPage(user: User, name: string) {
+  await user.page.emulateMedia({ colorScheme: "light" });
+  await saveScreenshot(user, name);
+  expect(await user.barriers(), name).toEqual([]);
+}
+
+/** The plain text of each email to an address, oldest first. */
+async function emailsTo(api: Api, address: string) {
+  const workspace = "default";
+  const { messages } = await api.templates.listInbox({ workspace, to: address });
+  const opened = await Promise.all(messages.map(({ id }) => api.templates.getInboxMessage({ workspace, id })));
+  return opened.map(({ message }) => message?.email?.text).toReversed();
+}
+
+/** Returns the URL of the form's page. */
+async function createForm(user: User): Promise<string> {
+  const { page } = user;
+  await user.link("Sign-up forms").click();
+  await button(page, "New sign-up form…").click();
+  await enter(page, "Title", "Garden news");
+  await enter(page, "What people agree to", "Send me <b>tips</b> & offers.");
+  await field(page, "Newsletter").check();
+  await saveScreenshot(user, "new-form");
+  await button(page, "Create form").click();
+  return (await user.link("Open the sign-up page").getAttribute("href")) ?? "";
+}
+
+async function publishWelcomeJourney(user: User) {
+  const { page } = user;
+  await button(page, "Create a welcome journey").click();
+  await button(page.getByRole("region", { name: "Palette" }), "Add tag").click();
+  await enter(page, "Tags", "gardener");
+  await user.sees("Add tag: gardener");
+  await saveScreenshot(user, "welcome-journey");
+  await button(page, "Publish…").click();
+  await button(page.getByRole("dialog"), "Publish").click();
+  await user.sees("Version 1 is live");
+}
+
+async function signUp(visitor: User, url: string, address: string, name: string) {
+  await visitor.open(url);
+  await visitor.page.getByLabel("Email").fill(address);
+  await visitor.page.getByLabel("First name").fill(name);
+  await saveScreenshot(visitor, "hosted-page");
+  await visitor.button("Sign up").click();
+  await visitor.sees(/check your/i);
+}
+
+async function sendNewsletterToTag(user: User) {
+  const { page } = user;
+  await user.link("Broadcasts").click();
+  await user.link("Create a broadcast").click();
+  await choose(page, "Audience", "Tagged gardener (1 customer)");
+  await button(page, "Next").click();
+  await choose(page, "Template", "Spring");
+  await choose(page, "Topic", "Newsletter");
+  await user.sees("For ann@example.com");
+  await button(page, "Next").click();
+  await button(page, "Next").click();
+  await user.sees("Customers tagged “gardener”");
+  await button(page, "Send to 1 customer").click();
+}
+
+test("a visitor signs up, confirms, is welcomed by name and tagged, and gets the newsletter for that tag", async () => {
+  const { api, ...server } = await startSojournWithPublicUrl("--shards", "1");
+  onTestFinished(server.stop);
+  const author = { workspace: "default", actor: "Ada" };
+  await api.templates.putContactPolicy({ ...author, text: newsletterPolicy });
+  await api.templates.put({
+    ...author,
+    name: "spring",
+    text: "Subject: Spring\n\nTime to sow.\n\n[Unsubscribe](unsubscribe:)",
+  });
+
+  const user = await User.with(browser, server.page, { width: 1440, height: 900 });
+  await user.open("/");
+  const formUrl = await createForm(user);
+  await publishWelcomeJourney(user);
+
+  // Ann confirms, and Bo does not.
+  const visitor = await User.with(browser, "");
+  await signUp(visitor, formUrl, "bo@example.com", "Bo");
+  await signUp(visitor, formUrl, "ann@example.com", "Ann");
+  await expect.poll(() => emailsTo(api, "ann@example.com")).toHaveLength(1);
+  const [request = ""] = await emailsTo(api, "ann@example.com");
+  await visitor.open(/http:[^\s)]+/.exec(request)?.[0] ?? "");
+  await visitor.page.getByRole("button").click();
+  const welcome = expect.stringContaining("Hi Ann,");
+  await expect.poll(() => emailsTo(api, "ann@example.com")).toEqual([request, welcome]);
+
+  await user.link("Sign-up forms").click();
+  await user.link(/^Garden news/).click();
+  await user.sees(/Confirmed\s*1\s*Waiting to confirm\s*1/);
+  await user.link("Welcome to Garden news").waitFor();
+  await checkPage(user, "form");
+  await fitsPhone(user, "form");
+
+  await user.link("ann@example.com").click();
+  await user.sees(/Subscribed\s*Source\s*Sign-up form.*Confirmed.*Send me <b>tips<\/b> & offers/);
+  await user.button("Remove tag gardener").waitFor();
+  await checkPage(user, "subscriber");
+
+  await sendNewsletterToTag(user);
+  await expect
+    .poll(() => emailsTo(api, "ann@example.com"))
+    .toEqual([request, welcome, expect.stringContaining("Time to sow.")]);
+  expect(await emailsTo(api, "bo@example.com")).toHaveLength(1);
+  expect([...user.errors, ...visitor.errors]).toEqual([]);
+});
+
+async function exportLines({ page }: User) {
+  const [download] = await Promise.all([page.waitForEvent("download"), button(page, "Export CSV").click()]);
+  return (await readFile(await download.path(), "utf8")).trim().split("\r\n");
+}
+
+test(
+  "customers are added and tagged manually, selected by tag and topic, and exported",
+  { tags: ["slow"] },
+  async () => {
+    const api = apiOf(inject("server"));
+    const workspace = `tags-${runId}`;
+    await api.templates.putContactPolicy({ workspace, actor: "Ada", text: newsletterPolicy });
+    const people = { ann: { tags: "non-vip, b2b", city: "ÉVRY" }, bo: { tags: ["VIP"], city: "Lyon" } };
+    await send(
+      api,
+      Object.entries(people).map(([name, attributes]) => ({
+        who: `${name}@example.com`,
+        type: "crm.synced",
+        attributes,
+        ago: 0,
+      })),
+      workspace,
+    );
+    const user = await User.with(browser, inject("console"));
+    const { page } = user;
+
+    await user.open(`/w/${workspace}/customers`);
+    await button(page, "Add customer…").click();
+    await enter(page, "Email", "Ann@example.com");
+    await button(page, "Add customer").click();
+    await user.sees("This customer already exists");
+    await enter(page, "Email", "cy@example.com");
+    await enter(page, "Tags", "vip, typo");
+    await page.getByLabel("They have agreed").check();
+    await field(page, "Newsletter").check();
+    await checkPage(user, "add-customer");
+    await button(page, "Add customer").click();
+    await button(page, "Remove tag typo").click();
+    await button(page, "Remove tag").click();
+    await button(page, "Remove tag typo").waitFor({ state: "detached" });
+
+    await user.link("Customers").click();
+    await button(page, "Add customer…").click();
+    await enter(page, "Email", "di@example.com");
+    await button(page, "Add customer").click();
+    await user.sees("No consent given");
+    await checkPage(user, "no-consent");
+
+    await user.link("Customers").click();
+    await user.sees("4 customers");
+    await field(page, "Select this page").check();
+    await field(page, "Select bo@example.com").uncheck();
+    await checkPage(user, "selection");
+    await button(page, "Add tag…").click();
+    await enter(page, "Tags", "fair");
+    await button(page, "Add tag").click();
+    await user.sees("non-vip, b2b, fair");
+    expect((await exportLines(user)).filter((line) => line.includes("fair"))).toHaveLength(3);
+
+    await user.link("Audiences").click();
+    await user.link("Create an audience").click();
+    await enter(page, "Name", "Readers");
+    const members = async () => {
+      const samples = await page.getByRole("listitem").filter({ hasText: "@example" }).allInnerTexts();
+      return samples.map((text) => text.split("@")[0]).toSorted();
+    };
+    await enter(page, "Field", "city");
+    await enter(page, "Value", "évry");
+    await expect.poll(members).toEqual(["ann"]);
+    await choose(page, "Operator", "is not");
+    await expect.poll(members).toEqual(["bo", "cy", "di"]);
+    await button(page, "Add tag condition").click();
+    await enter(page, "Tag", "vip");
+    await expect.poll(members).toEqual(["bo", "cy"]);
+    await button(page, "Add topic condition").click();
+    await choose(group(page, "Condition 3"), "Topic", "Newsletter");
+    await expect.poll(members).toEqual(["cy"]);
+    await checkPage(user, "tag-rows");
+    await button(page, "Save…").click();
+    await button(page, "Save audience").click();
+
+    await user.button("Why is cy@example.com a member?").click();
+    await user.pick("More actions", "Add tag to members…");
+    await enter(page, "Tags", "reader");
+    await button(page, "Add tag").click();
+    await field(page, "Export with tags and topics").check();
+    await checkPage(user, "audience-export");
+    expect(await exportLines(user)).toEqual([
+      expect.stringContaining("email,tags (list),newsletter (topic),"),
+      expect.stringContaining('cy@example.com,"vip, fair, reader",yes,'),
+    ]);
+    expect(user.errors).toEqual([]);
+  },
+);
