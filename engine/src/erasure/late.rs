@@ -9,25 +9,8 @@ use sojourn_journey::data::signal::Signal;
 
 /// The cause with which a signal from before an erasure is refused.
 pub const ERASED_REFUSAL_CAUSE: &str = "erased";
+pub use sojourn_journey::customers::contact::delivery_report::is_delivery_report;
 pub use sojourn_journey::data::reason::NOT_RECORDED;
-
-/// Words in a signal's type that name a channel or a provider of messages.
-const CHANNEL_WORDS: &str = "email mail sms whatsapp push sendgrid twilio mailgun postmark ses resend mandrill mailchimp \
-    mailjet sparkpost brevo";
-/// Last words of a signal's type that say what became of a message.
-const DELIVERY_RESULT_WORDS: &str = "accepted queued scheduled processed sending send sent deferred delayed delivered delivery \
-    undelivered failed canceled dropped rejected blocked bounce bounced open opened read click clicked spamreport \
-    spamcomplaint complaint complained unsubscribe unsubscribed";
-
-/// Whether a signal type reports on a message that was sent earlier, as `email.opened` and
-/// `sendgrid.bounce` do.
-pub fn is_delivery_report(kind: &str) -> bool {
-    let is_in = |list: &str, word: &str| list.split(' ').any(|w| w.eq_ignore_ascii_case(word));
-    let mut words = kind.rsplit(['.', '_', '-']);
-    // Every new customer's first signal comes here, so the shorter list is searched first.
-    let last = words.next().unwrap_or_default();
-    words.any(|word| is_in(CHANNEL_WORDS, word)) && is_in(DELIVERY_RESULT_WORDS, last)
-}
 
 /// Whether a signal opts out and sets no other attributes, apart from addresses.
 pub fn only_opts_out(signal: &Signal) -> bool {
@@ -56,27 +39,5 @@ pub fn is_customer_erased(reply: &Reply) -> bool {
             (receipt.notes.iter()).any(|note| Reason::of(note) == Reason::NotRecorded)
         }
         _ => false,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_customers_own_activity_is_not_a_delivery_report() {
-        for kind in [
-            "email.opened",
-            "sendgrid.group_unsubscribe",
-            "twilio.message.delivered",
-            "Postmark.Bounce",
-        ] {
-            assert!(is_delivery_report(kind), "{kind}");
-        }
-        for kind in
-            ["shop.opened", "chat.message.sent", "email.subscribed", "twilio.message.received"]
-        {
-            assert!(!is_delivery_report(kind), "{kind}");
-        }
     }
 }

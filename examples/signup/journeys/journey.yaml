@@ -13,7 +13,7 @@ stages:
       - to: subscribed
         on: email.preferences.changed
         where: '"newsletter" in signal.data.subscribed'
-      # Submitting the form again sends another link.
+      # Submitting the form again sends another link, at most once a day.
       - { to: asked, on: newsletter.requested }
       - { to: unconfirmed, after: 30d }
   - stage: subscribed

@@ -3,6 +3,7 @@
 pub mod broken_links;
 pub mod class;
 pub mod consent;
+pub mod delivery_report;
 mod membership;
 pub mod message;
 pub mod queue;

@@ -2,6 +2,7 @@
 //! messages that they may get.
 
 use super::consent::{PREFERENCES_CHANGED_SIGNAL, SUBSCRIBED_SIGNAL};
+use super::delivery_report::may_be_delivery_report;
 use super::statement::{ConsentStatement, StatedSignal};
 use crate::customers::customer::{Attribute, Customer};
 use crate::customers::notice;
@@ -17,9 +18,6 @@ use crate::feature::Feature;
 pub(super) const FORM_ONLY_ATTRIBUTE: &str = "only_from_form";
 /// The sources of the signals that Sojourn sends, on its own or for an operator.
 const OWN_SIGNAL_SOURCES: [&str; 3] = ["sojourn", "batch", "audience"];
-/// Parts of the signal types with which providers report what became of a message.
-const MESSAGE_EVENT_STEMS: &str = "mail message sendgrid postmark sparkpost mandrill brevo send \
-    deliver defer bounce drop reject open click spam complain unsub suppress";
 
 /// The `address_time` that marks a signal from a public form, where anyone can enter someone else's
 /// address.
@@ -82,13 +80,13 @@ fn confirms_sign_up(signal: &Signal) -> bool {
 
 /// Whether a signal, such as an order, would have made a stranger a customer. Having filled in a
 /// form must not leave someone with fewer messages than that stranger.
-fn is_customer_activity(catalog: &dyn Catalog, signal: &Signal) -> bool {
-    let kind = signal.kind.to_ascii_lowercase();
-    let is_message_event = MESSAGE_EVENT_STEMS.split(' ').any(|stem| kind.contains(stem));
+fn is_customer_activity(catalog: &dyn Catalog, customer: &Customer, signal: &Signal) -> bool {
+    let repeats_submission = customer.open_sign_ups().any(|own| own.signal_type == signal.kind);
     let is_used = !catalog.listening(&signal.kind).is_empty()
         || catalog.audiences().uses_signal_type(&signal.kind);
     is_used
-        && !is_message_event
+        && !repeats_submission
+        && !may_be_delivery_report(&signal.kind)
         && !notice::is_internal(&signal.kind)
         && !OWN_SIGNAL_SOURCES.contains(&signal.source.as_str())
 }
@@ -112,7 +110,7 @@ pub(crate) fn form_only_change(
         return None;
     }
 
-    let is_active =
-        Feature::ConsentEvidence.is_available_at(level) && is_customer_activity(catalog, signal);
+    let is_active = Feature::ConsentEvidence.is_available_at(level)
+        && is_customer_activity(catalog, customer, signal);
     (is_active || confirms_sign_up(signal)).then(|| cleared_mark(occurred))
 }
