@@ -8,6 +8,21 @@ use std::collections::BTreeMap;
 
 mod limits;
 
+#[test]
+fn a_simple_pattern_that_ignores_case_gives_an_example_value() {
+    for (source, example) in [
+        (r#"string(customer.city).matches("(?i)^(St\\. Ives|Bath)$")"#, Some(r#""St. Ives""#)),
+        (
+            r#"customer.sports.exists(item, string(item).matches("(?i)^golf$"))"#,
+            Some(r#"["golf"]"#),
+        ),
+        (r#"string(customer.code).matches("^[0-9]+$")"#, None),
+    ] {
+        let found = Expression::parse(source).unwrap().satisfying_values().pop();
+        assert_eq!(found.map(|(_, value)| value), example.map(json), "{source}");
+    }
+}
+
 fn json(text: &str) -> Value {
     Value::from_json(text.as_bytes()).unwrap()
 }
