@@ -87,9 +87,20 @@ impl ConsentReader {
     /// Call after the last row. If no column covers email consent, asks about indirect evidence,
     /// such as a consent date that only some people have.
     pub fn finish_observing(&mut self) {
+        let states_consent = self.columns.iter().any(|column| {
+            column.channel != Channel::Phone
+                && matches!(
+                    column.reading,
+                    Some(
+                        ColumnKind::OptIn
+                            | ColumnKind::Status
+                            | ColumnKind::OptOut(SuppressionReason::Unsubscribed)
+                    )
+                )
+        });
         for column in self.columns.iter_mut().filter(|column| !column.is_topic) {
             if self.answers.column_meaning(&column.name).is_none() {
-                column.partial_reading = PartialReading::detect(column, self.file);
+                column.partial_reading = PartialReading::detect(column, self.file, states_consent);
             }
         }
 
@@ -302,6 +313,18 @@ impl ConsentVerdict {
     /// Whether the row says nothing about consent.
     pub fn has_no_findings(&self) -> bool {
         self.0.is_empty()
+    }
+
+    /// Whether a person's later row has no consent or pending sign-up that their `first` lacks.
+    /// Its opt-outs are recorded in any case.
+    pub fn adds_nothing_to(&self, first: &ConsentVerdict) -> bool {
+        let is_known = |later: &ConsentFinding| {
+            first.0.iter().any(|one| one.column == later.column && one.statement == later.statement)
+        };
+        self.0
+            .iter()
+            .filter(|one| one.is_pending() || one.statement == ConsentStatement::Consent)
+            .all(is_known)
     }
 
     fn findings_for(&self, channel: Channel) -> impl Iterator<Item = &ConsentFinding> {

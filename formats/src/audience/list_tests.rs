@@ -203,6 +203,21 @@ fn a_partly_understood_column_gets_a_note_and_applies_if_it_is_about_a_mailing_l
 }
 
 #[test]
+fn a_cancelled_member_who_accepts_marketing_stays_subscribed() {
+    let file = "Email,Status,Consent\na@x.org,active,yes\nb@x.org,cancelled,yes";
+    let (rows, notes) = read(file, script_options());
+    assert_eq!(rows[1], r#"{"status":"cancelled"}"#);
+    assert!(notes.contains("\"cancelled\" is not read as"), "{notes}");
+}
+
+#[test]
+fn a_later_row_whose_consent_would_be_lost_is_reported() {
+    let file = "Email,Tags,Consent\na@x.org,a,yes\na@x.org,b,\na@x.org,c,pending";
+    let (rows, _) = read(file, console_options());
+    assert!(rows[1] == "combined" && rows[2].starts_with("duplicate"), "{rows:?}");
+}
+
+#[test]
 fn amounts_that_are_not_plain_numbers_stay_text_with_a_note() {
     for cell in ["$1,250.00", "1.250,00 €", "-$5", "CHF 12.50", "15%", "3E+02"] {
         let (rows, notes) = read(&column("Spent", &[cell, "1.2505E+03"]), script_options());

@@ -143,7 +143,8 @@ impl<'a> RowConverter<'a> {
         let opted_out = self.opt_out_lines()?;
         let mut other_rows = self.values_from_other_rows()?;
         let mut first_rows = FirstRows::new(self.file.rows, self.file.is_import());
-        let mut repeated_members: HashMap<u32, v1::AudienceMember> = HashMap::new();
+        let mut repeated_members: HashMap<u32, (v1::AudienceMember, ConsentVerdict)> =
+            HashMap::new();
 
         self.each_positioned_row(|position, row| {
             let verdict = self.consent_verdict(&row);
@@ -157,17 +158,19 @@ impl<'a> RowConverter<'a> {
                 }
 
                 if let Some(first) = first_rows.find_or_insert(&member.identifiers, position) {
-                    let Some(known) = repeated_members.get(&first.number) else {
+                    let Some((known, known_verdict)) = repeated_members.get(&first.number) else {
                         return Err(self.duplicate_error(first));
                     };
                     refused_topics.clear();
-                    combined = adds_no_value(known, &member);
+                    combined =
+                        adds_no_value(known, &member) && verdict.adds_nothing_to(known_verdict);
                     let error = self.duplicate_error(first);
                     return Err(format!("{error}, which gets this row's list items and topics"));
                 }
 
                 let repeated = other_rows.repeated.remove(&position.number);
-                let single_values = repeated.is_some().then(|| member.clone());
+                let single_values =
+                    repeated.is_some().then(|| (member.clone(), self.consent_verdict(&row)));
                 values.absorb(repeated.unwrap_or_default());
                 for given in &member.identifiers {
                     let key = (given.name.clone(), given.value.clone());
@@ -327,6 +330,12 @@ impl<'a> RowConverter<'a> {
         field.parse_identifier(cell).ok().filter(|_| row.error.is_none() && !field.is_empty(cell))
     }
 
+    /// A row's email address, under which a refusal also reaches people who have another key.
+    fn email_identifier(&self, row: &Row) -> Option<v1::Identifier> {
+        let field = self.fields.iter().find(|field| field.column.name == "email")?;
+        field.parse_identifier(row.cell(field.index)).ok().filter(|_| row.error.is_none())
+    }
+
     /// A customer with only a row's opt-outs and refused `topics`, which must be recorded even if
     /// the row is rejected.
     fn refusals_only(
@@ -336,7 +345,8 @@ impl<'a> RowConverter<'a> {
         mut topics: Vec<v1::ImportedTopic>,
     ) -> Option<v1::ImportedCustomer> {
         let key = self.valid_key(row);
-        if key.is_none() {
+        let email = self.email_identifier(row).filter(|_| !topics.is_empty());
+        if key.is_none() && email.is_none() {
             topics.clear();
         }
 
@@ -349,8 +359,12 @@ impl<'a> RowConverter<'a> {
 
         let unsubscribes = opt_outs.iter().any(|opt_out| opt_out.address.is_empty());
         let leaves_topics = !topics.is_empty();
+        let mut identifiers = Vec::from_iter(key.filter(|_| unsubscribes || leaves_topics));
+        identifiers.extend(email);
+        identifiers.dedup();
+
         (leaves_topics || !opt_outs.is_empty()).then(|| v1::ImportedCustomer {
-            identifiers: Vec::from_iter(key.filter(|_| unsubscribes || leaves_topics)),
+            identifiers,
             opt_outs,
             topics,
             only_opt_outs: true,

@@ -55,7 +55,9 @@ pub(super) fn validate_columns(
                 let usage = ListUse::of(column);
                 let earlier = uses_by_name.insert((role == ColumnRole::Data, name.as_str()), usage);
                 if earlier.is_some_and(|earlier| earlier.is_none() || earlier != usage) {
-                    return Err(format!("two columns are both imported as {name:?}"));
+                    return Err(format!(
+                        "two columns are both imported as {name:?}; only lists with the same format can share a name"
+                    ));
                 }
             }
         }

@@ -35,8 +35,9 @@ enum ColumnContent {
 }
 
 impl PartialReading {
-    /// Examines a column whose values have all been observed.
-    pub fn detect(column: &Column, file: FileKind) -> Option<PartialReading> {
+    /// Examines a column whose values have all been observed. If another column `states_consent`,
+    /// a plain "cancelled" is probably about a membership.
+    pub fn detect(column: &Column, file: FileKind, states_consent: bool) -> Option<PartialReading> {
         if !matches!(column.reading, None | Some(ColumnKind::Labels)) {
             return None;
         }
@@ -44,13 +45,15 @@ impl PartialReading {
             Some((reason, is_applied)) => {
                 PartialReading { content: ColumnContent::DeliveryFailures(reason), is_applied }
             }
-            None if file == FileKind::Audience => PartialReading::of_statuses(column)?,
+            None if file == FileKind::Audience => {
+                PartialReading::of_statuses(column, states_consent)?
+            }
             None => return None,
         };
         column.unexplained_values().any(|value| reading.refusal(value).is_some()).then_some(reading)
     }
 
-    fn of_statuses(column: &Column) -> Option<PartialReading> {
+    fn of_statuses(column: &Column, states_consent: bool) -> Option<PartialReading> {
         let has_status = |statuses: &[&str]| {
             column.unexplained_values().any(|value| statuses.contains(&squash(value).as_str()))
         };
@@ -62,7 +65,9 @@ impl PartialReading {
 
         let is_applied = match status_subject(&column.name)? {
             StatusSubject::Subscriber => true,
-            StatusSubject::Person => is_mailing_list || (has_subscribers && has_cancellations),
+            StatusSubject::Person => {
+                is_mailing_list || (has_subscribers && has_cancellations && !states_consent)
+            }
             StatusSubject::Subscription => is_mailing_list,
         };
         let content = ColumnContent::Statuses { has_paid_plans };

@@ -7,6 +7,8 @@ use std::collections::HashSet;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 const MAX_LINES_IN_WARNING: usize = 10;
+/// The rows of one event are close together, so older events can be forgotten.
+const MAX_REMEMBERED_EVENTS: usize = 1_000_000;
 
 #[derive(Default)]
 pub(super) struct EditedRows {
@@ -22,7 +24,7 @@ pub(super) fn event_hash(signal: &Signal) -> Option<u64> {
     let time = signal.wire.time.filter(|_| is_derived_id(&signal.wire.id))?;
     let customer = signal.wire.identifiers.first()?;
     let mut hasher = DefaultHasher::new();
-    (&customer.value, signal.kind(), time).hash(&mut hasher);
+    (&customer.name, &customer.value, signal.kind(), time).hash(&mut hasher);
     Some(hasher.finish())
 }
 
@@ -32,6 +34,9 @@ impl EditedRows {
             return;
         }
         if !receipt.notes.iter().any(|note| note == SAME_TIME_NOTE) {
+            if self.new_events.len() == MAX_REMEMBERED_EVENTS {
+                self.new_events.clear();
+            }
             self.new_events.insert(event);
         } else if !self.new_events.contains(&event) {
             self.count += 1;
