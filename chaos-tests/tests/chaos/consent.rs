@@ -5,6 +5,7 @@ mod forms;
 mod hooks;
 mod opt_outs;
 pub mod restores;
+mod sequences;
 mod sign_up;
 mod suppressions;
 mod topics;

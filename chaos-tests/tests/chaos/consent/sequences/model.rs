@@ -1,0 +1,216 @@
+//! One person's consent, as docs/messages/consent.md and docs/customers/importing.md describe it.
+//! The workspace has one form, which confirms one opt-in topic.
+
+/// A cell in a file's consent column.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum ConsentCell {
+    Yes,
+    No,
+    Pending,
+    Blank,
+}
+
+/// Something that a person does, or that is done to their record.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Step {
+    Submit,
+    /// Presses the button behind the latest request to confirm.
+    Confirm,
+    Import(ConsentCell),
+    /// A row that says yes to the topic, in a file without an overall consent column.
+    ImportTopic,
+    /// An application's signal with attributes.
+    Order,
+    OptOut,
+    Subscribe,
+    LeaveTopic,
+    Block,
+    /// A merge with a new record that has no address.
+    Merge {
+        other_opted_out: bool,
+    },
+    Erase,
+}
+
+impl Step {
+    /// Whether a restore keeps this step even if it is newer than the backup.
+    pub fn outlives_backup(self) -> bool {
+        matches!(
+            self,
+            Step::Confirm | Step::OptOut | Step::Subscribe | Step::LeaveTopic | Step::Block
+        )
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+enum State {
+    #[default]
+    Unknown,
+    NotAsked,
+    NoConsent,
+    PendingFromForm,
+    PendingFromList,
+    Subscribed,
+    OptedOut,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+enum Record {
+    #[default]
+    Absent,
+    Present,
+    Merged,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Link {
+    Valid,
+    Revoked,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Consent {
+    state: State,
+    record: Record,
+    /// Whether they have joined or left the topic, if either.
+    wants_topic: Option<bool>,
+    /// The link in the latest request, until it is used.
+    link: Option<Link>,
+    was_asked_today: bool,
+    is_blocked: bool,
+    /// They were erased and have not come back, so no list may restore them.
+    is_erased: bool,
+    /// How many requests to confirm they should have received.
+    pub requests: usize,
+}
+
+impl Consent {
+    pub fn gets_ordinary_email(&self) -> bool {
+        matches!(self.state, State::NotAsked | State::Subscribed) && !self.is_blocked
+    }
+
+    pub fn gets_topic(&self) -> bool {
+        self.gets_ordinary_email() && self.wants_topic == Some(true)
+    }
+
+    pub fn start_new_day(&mut self) {
+        self.was_asked_today = false;
+    }
+
+    /// Whether the link or record that a step needs exists.
+    pub fn can_take(&self, step: Step) -> bool {
+        match step {
+            Step::Submit | Step::Import(_) | Step::ImportTopic | Step::Order | Step::Block => true,
+            Step::Confirm => self.link.is_some(),
+            Step::Merge { .. } => self.record == Record::Present,
+            Step::OptOut | Step::Subscribe | Step::LeaveTopic | Step::Erase => {
+                self.record != Record::Absent
+            }
+        }
+    }
+
+    pub fn take(&mut self, step: Step) {
+        match step {
+            Step::Submit => self.submit(),
+            Step::Confirm => self.confirm(),
+            Step::Import(cell) => self.import(cell),
+            Step::ImportTopic if self.is_erased => {}
+            Step::ImportTopic => {
+                self.become_customer();
+                self.wants_topic.get_or_insert(true);
+            }
+            Step::Order => self.become_customer(),
+            Step::OptOut => self.opt_out(),
+            Step::Subscribe => self.subscribe(),
+            Step::LeaveTopic => self.wants_topic = Some(false),
+            Step::Block => self.is_blocked = true,
+            Step::Merge { other_opted_out } => {
+                self.become_customer();
+                self.record = Record::Merged;
+                if other_opted_out {
+                    self.opt_out();
+                }
+            }
+            Step::Erase => self.erase(),
+        }
+    }
+
+    fn submit(&mut self) {
+        self.create_record();
+        self.state = match self.state {
+            State::Unknown => State::PendingFromForm,
+            State::NoConsent => State::PendingFromList,
+            unchanged => unchanged,
+        };
+
+        if !self.was_asked_today && !self.is_blocked {
+            self.was_asked_today = true;
+            self.link = Some(Link::Valid);
+            self.requests += 1;
+        }
+    }
+
+    fn confirm(&mut self) {
+        if self.link.take() == Some(Link::Valid) && !self.is_blocked {
+            self.subscribe();
+            self.wants_topic = Some(true);
+        }
+    }
+
+    fn import(&mut self, cell: ConsentCell) {
+        use ConsentCell::{Blank, No, Pending, Yes};
+        use State::{NotAsked, PendingFromForm, Unknown};
+
+        // An opt-out counts even if its row is rejected.
+        if cell == No && self.state != State::OptedOut {
+            self.opt_out();
+        }
+        if self.is_erased {
+            return;
+        }
+
+        self.create_record();
+        self.state = match (cell, self.state) {
+            (Yes, Unknown | NotAsked | PendingFromForm) => State::Subscribed,
+            (Blank, Unknown) => State::NoConsent,
+            (Blank | Pending, Unknown | PendingFromForm) => State::PendingFromList,
+            (_, unchanged) => unchanged,
+        };
+    }
+
+    fn become_customer(&mut self) {
+        self.create_record();
+        self.is_erased = false;
+        if matches!(self.state, State::Unknown | State::PendingFromForm) {
+            self.state = State::NotAsked;
+        }
+    }
+
+    fn subscribe(&mut self) {
+        self.state = State::Subscribed;
+        self.is_erased = false;
+    }
+
+    fn opt_out(&mut self) {
+        self.state = State::OptedOut;
+        self.link = self.link.and(Some(Link::Revoked));
+    }
+
+    fn erase(&mut self) {
+        self.state = match self.state {
+            State::OptedOut | State::NoConsent | State::PendingFromList => State::OptedOut,
+            _ => State::Unknown,
+        };
+        self.record = Record::Absent;
+        self.wants_topic.take_if(|is_subscribed| *is_subscribed);
+        self.link = self.link.and(Some(Link::Revoked));
+        self.was_asked_today = false;
+        self.is_erased = true;
+    }
+
+    fn create_record(&mut self) {
+        if self.record == Record::Absent {
+            self.record = Record::Present;
+        }
+    }
+}
