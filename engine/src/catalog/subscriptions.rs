@@ -2,14 +2,14 @@
 //! the suppression list or a contact policy changes, so this reads the newest state.
 
 use super::consent::CONTACT_POLICY_NAME;
-use super::topics::{REASON_JOINED, Subscriber};
+use super::topics::{REASON_JOINED, REASON_LEFT, Subscriber};
 use super::{Catalog, CatalogState};
 use parking_lot::Mutex;
 use sojourn_journey::customers::audience::{Subscription, SubscriptionSource, Subscriptions};
 use sojourn_journey::customers::contact::ContactPolicy;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::Time;
-use sojourn_proto::v1::{ConsentState, Suppression};
+use sojourn_proto::v1::{ConsentState, Suppression, SuppressionReason};
 use std::sync::{Arc, Weak};
 
 /// The actor of the entries that a list of customers adds to the suppression list.
@@ -76,8 +76,13 @@ impl SubscriptionSource for WorkspaceSubscriptions {
 /// The time of the newest entry that joins or stops a topic, unless an import added it.
 fn choice_time(entries: &[Suppression], topic: &str, is_subscribed: bool) -> Option<Time> {
     let decides = |entry: &&Suppression| {
-        let covers_topic = entry.topic == topic || (entry.topic.is_empty() && !is_subscribed);
-        covers_topic && (entry.reason == REASON_JOINED) == is_subscribed
+        if is_subscribed {
+            return entry.reason == REASON_JOINED && entry.topic == topic;
+        }
+        let is_opt_out =
+            entry.reason == REASON_LEFT || entry.reason() == SuppressionReason::Unsubscribed;
+        is_opt_out
+            && (entry.topic == topic || (entry.topic.is_empty() && entry.address.contains('@')))
     };
     let newest = entries.iter().filter(decides).max_by_key(|entry| entry.at)?;
     (newest.actor != IMPORT_ACTOR).then_some(Time(newest.at))

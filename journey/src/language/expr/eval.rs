@@ -212,9 +212,10 @@ impl<'a> Evaluator<'a> {
             }
             _ => self.eval_arguments(nodes)?,
         };
+        // An edit turns tags from text into a list, which must not make a journey's condition fail.
         if let Function::Contains = function
             && let [list, item] = &args[..]
-            && self.is_lenient
+            && (self.is_lenient || super::tags::tag_attribute(&nodes[0]).is_some())
             && matches!(**list, Value::List(_))
         {
             return self.apply_binary_operator(Op::In, item, list).map(Cow::Owned);

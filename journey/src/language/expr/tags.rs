@@ -57,7 +57,8 @@ impl Expression {
     }
 }
 
-fn tag_attribute(node: &Node) -> Option<&str> {
+/// The customer attribute with tags that a node reads.
+pub(super) fn tag_attribute(node: &Node) -> Option<&str> {
     match node {
         Node::Call(Function::Lower | Function::Upper | Function::ToText, arguments) => {
             tag_attribute(arguments.first()?)

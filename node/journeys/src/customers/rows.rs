@@ -109,15 +109,12 @@ fn list_in_shard(
         }
 
         let customer = &*record.customer;
-        let consent = catalog.describe_consent(space, customer);
-        let mut topics = catalog.customer_topics(space, &policy, customer);
-        topics.retain(|choice| policy.topic(&choice.topic).is_some());
 
         let mut row = CustomerRow {
             customer: Some(identifier_to_proto(&customer.key)),
             ..Default::default()
         };
-        for cell in cells::of_customer(customer, &consent, &topics) {
+        for cell in cells::of_customer(&catalog, space, &policy, customer) {
             add_heading(&mut page, cell.heading.clone(), cell.group as u32);
             row.cells.insert(cell.heading, cell.text);
         }

@@ -1,11 +1,13 @@
 //! The headings and words with which a customer is written to a contact list.
 
-use sojourn_journey::customers::contact::EMAIL_CHANNEL;
+use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::catalog::consent::suppression_applies;
 use sojourn_journey::customers::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED};
+use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::list::{TAGS_ATTRIBUTE, items_of, join_items};
 use sojourn_journey::data::value::Value;
-use sojourn_proto::v1::{ConsentState, CustomerConsent, SuppressionReason, TopicChoice};
+use sojourn_proto::v1::{ConsentState, SuppressionReason};
 
 /// The attributes that the consent column stands for.
 const CONSENT_ATTRIBUTES: [&str; 3] = [UNSUBSCRIBED, RESUBSCRIBED_AT, "only_from_form"];
@@ -32,9 +34,10 @@ fn cell(group: ColumnGroup, heading: impl Into<String>, text: impl Into<String>)
 }
 
 pub(super) fn of_customer(
+    catalog: &CatalogState,
+    workspace: &str,
+    policy: &ContactPolicy,
     customer: &Customer,
-    consent: &CustomerConsent,
-    topics: &[TopicChoice],
 ) -> Vec<Cell> {
     let mut cells = identifier_cells(customer);
     for (name, attribute) in &customer.attributes {
@@ -45,13 +48,16 @@ pub(super) fn of_customer(
         }
     }
 
-    for choice in topics {
+    let topics = catalog.customer_topics(workspace, policy, customer);
+    for choice in topics.iter().filter(|choice| policy.topic(&choice.topic).is_some()) {
         let answer = consent_word(choice.state(), "yes", "no");
         cells.push(cell(ColumnGroup::Topic, format!("{} (topic)", choice.topic), answer));
     }
+
+    let consent = catalog.describe_consent(workspace, customer);
     let overall = consent_word(consent.state(), "subscribed", "unsubscribed");
     cells.push(cell(ColumnGroup::Consent, "Email marketing (consent)", overall));
-    cells.extend(suppression_cells(customer, consent));
+    cells.extend(suppression_cells(catalog, workspace, customer));
     cells
 }
 
@@ -85,19 +91,24 @@ fn consent_word(state: ConsentState, yes: &'static str, no: &'static str) -> &'s
     }
 }
 
-fn suppression_cells(customer: &Customer, consent: &CustomerConsent) -> Vec<Cell> {
-    let mut cells = Vec::new();
-    let email = customer.address(EMAIL_CHANNEL).unwrap_or_default();
-    let email = sojourn_engine::catalog::address::normalize(&email).unwrap_or_default();
-    if let Some(block) = consent.blocks.iter().find(|block| block.address == email) {
-        let reason = match block.reason() {
-            SuppressionReason::HardBounce => "bounced",
-            SuppressionReason::Complaint => "complained",
-            _ => "manual",
-        };
-        cells.push(cell(ColumnGroup::Consent, "Email suppression", reason));
-    }
-    if consent.phone_only || consent.blocks.iter().any(|block| !block.address.contains('@')) {
+fn suppression_cells(catalog: &CatalogState, workspace: &str, customer: &Customer) -> Vec<Cell> {
+    let entries_for = |name: &str| {
+        let address = customer.address(name).unwrap_or_default();
+        catalog
+            .suppressions_of(workspace, &address)
+            .into_iter()
+            .filter(|entry| entry.topic.is_empty())
+    };
+    let block = entries_for(EMAIL_CHANNEL).find_map(|entry| match entry.reason() {
+        SuppressionReason::HardBounce => Some("bounced"),
+        SuppressionReason::Complaint => Some("complained"),
+        SuppressionReason::Manual => Some("manual"),
+        SuppressionReason::Unsubscribed | SuppressionReason::Unspecified => None,
+    });
+
+    let mut cells =
+        Vec::from_iter(block.map(|reason| cell(ColumnGroup::Consent, "Email suppression", reason)));
+    if entries_for("phone").any(|entry| suppression_applies(&entry, customer)) {
         cells.push(cell(ColumnGroup::Consent, "SMS suppression", "unsubscribed"));
     }
     cells
