@@ -119,7 +119,8 @@ impl Publisher {
         client.set_history_retention(8, &code, "test").await?;
 
         until("the history has expired", HEALTHY_TIMEOUT, async || {
-            Ok((client.preview_history_retention(8).await?.customers == 0).then_some(()))
+            let counts = client.preview_history_retention(8).await?.counts.unwrap_or_default();
+            Ok((counts.history.unwrap_or_default().signals == 0).then_some(()))
         })
         .await
     }
