@@ -1,6 +1,9 @@
 // Getting data in and seeing it: the signal catalogue, the live feed, the customer list and enrolment from a file.
 import { readFile } from "node:fs/promises";
+import { createClient } from "@connectrpc/connect";
+import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { afterEach, beforeAll, expect, inject, test } from "vitest";
+import { Audiences } from "../src/api/audiences/audiences";
 import { sharedBrowser } from "./browser";
 import { type Api, apiOf } from "./server";
 import { releaseAllUsers, User } from "./user";
@@ -204,7 +207,8 @@ stages:
   - { stage: came, end: converted }
   - { stage: missed, end: lost }`;
   await publish(api, talk, "Kim", workspace);
-  await api.audiences.put({ workspace, text: "audience: all\nwhen: has(customer.email)", actor: "Kim" });
+  const audiences = createClient(Audiences, createGrpcWebTransport({ baseUrl: inject("server") }));
+  await audiences.put({ workspace, text: "audience: all\nwhen: has(customer.email)", actor: "Kim" });
   const customers = ["ann", "bo"].map((name) => ({ identifiers: [{ name: "email", value: `${name}@example.com` }] }));
   await api.customers.import({ workspace, customers });
 
