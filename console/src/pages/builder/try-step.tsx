@@ -24,7 +24,7 @@ import { PairRows, parseValue, formatValue } from "./forms/pairs";
 import { InlineCode } from "../../components/inline-code";
 import type { TrialStep } from "./trial";
 import { parsePlace } from "../../document/place";
-import { decodeActionError, decodeStaleReason } from "../../api/core/legacy";
+import { decodeActionError } from "../../api/core/legacy";
 import style from "./try.module.css";
 
 /** A step's `time` is an offset from the signal's arrival, such as `-2h`, or else a time. */
@@ -153,10 +153,13 @@ function stepResultLines(tried: TriedStep, journey: Journey, signalTitle: (type:
       }),
     ];
   });
+
+  const allEvents = tried.entries.flatMap(({ parts }) => parts.flatMap(({ events }) => events));
   for (const { fate } of tried.parts) {
     if (fate?.fate.case !== "refused") continue;
     const { reason } = fate.fate.value;
-    if (!decodeStaleReason(reason) && !results.some(({ text }) => text.includes(reason)))
+    const isInTimeline = allEvents.some(({ what }) => what.case === "refused" && what.value.reason === reason);
+    if (!isInTimeline && !results.some(({ text }) => text.includes(reason)))
       results.push({ at: tried.at, icon: "blocked", text: `Entry refused: ${reason}`, tone: "warn" });
   }
   if (results.length === 0) {
