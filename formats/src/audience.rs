@@ -10,6 +10,7 @@ mod list_tests;
 mod lists_and_topics;
 mod members;
 mod opt_outs;
+mod own_export;
 mod profile;
 mod propose;
 mod repeated_people;
@@ -174,8 +175,7 @@ impl AudienceFile {
         };
         table.strips_apostrophes = options.purpose == ListPurpose::Import;
 
-        let mut consent =
-            ConsentReader::new(FileKind::Audience, &table.headings, &[], &options.consent);
+        let mut consent = consent_reader(&table, &options);
         let mut profiles = Vec::from_iter(table.headings.iter().map(|_| ColumnProfile::default()));
         let rows = table.each_row(|_, row| {
             if !row.is_shifted {
@@ -247,9 +247,7 @@ impl AudienceFile {
             return Ok(());
         }
 
-        let headings = &self.table.headings;
-        let mut consent =
-            ConsentReader::new(FileKind::Audience, headings, &[], &self.options.consent);
+        let mut consent = consent_reader(&self.table, &self.options);
         consent.limit_to_topics(&topic_indexes(columns));
         self.table.each_row(|_, row| {
             if !row.is_shifted {
@@ -278,6 +276,7 @@ impl AudienceFile {
     pub fn notes(&self, columns: &[AudienceColumn], hints: &ColumnHints) -> Vec<String> {
         let mut notes = self.table.notes();
         notes.extend(self.consent.notes());
+        notes.extend(own_export::notes(&self.table.headings));
         notes.extend(
             self.consent.phone_note().filter(|_| self.options.purpose != ListPurpose::Unspecified),
         );
@@ -393,6 +392,11 @@ impl AudienceFile {
     fn uses_decimal_comma(&self, column: usize) -> Option<bool> {
         self.options.decimal_comma.or(self.profiles[column].decimal_comma).or(self.decimal_comma)
     }
+}
+
+fn consent_reader(table: &Table, options: &ListOptions) -> ConsentReader {
+    let unrelated = own_export::attribute_indexes(&table.headings);
+    ConsentReader::new(FileKind::Audience, &table.headings, &unrelated, &options.consent)
 }
 
 fn topic_indexes(columns: &[AudienceColumn]) -> Vec<usize> {

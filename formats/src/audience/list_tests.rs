@@ -148,6 +148,9 @@ fn an_export_of_customers_needs_no_options_but_other_files_keep_such_headings() 
         format!("{header}\na@x.org,\"a, b\",not asked,not asked,\nb@x.org,,no,subscribed,manual");
     assert_eq!(read(&file, script_options()).0, ["tags+a+b", "beta=No Manual"]);
     assert_eq!(read(&format!("{header}\na@x.org,,,,"), script_options()).0, ["beta=Blank Blank"]);
+    let stale =
+        "email,firstName,newsletter,Email marketing (consent)\na@x.org,Ann,false,subscribed";
+    assert_eq!(read(stale, console_options()).0, [r#"{"firstName":"Ann","newsletter":false}"#]);
     assert_eq!(read(&column("Price (list)", &["5"]), script_options()).0, [r#"{"price_list":5}"#]);
     assert!(read_with(&column("Consent", &["not asked"]), script_options(), |_| {}).is_err());
 }

@@ -1,9 +1,9 @@
 //! Proposes a role, name and format for each column, from its heading and values.
 
 use super::list_cell::starts_like_text_array;
-use super::{AudienceFile, ColumnHints};
+use super::{AudienceFile, ColumnHints, own_export};
 use crate::addresses::EMAIL_COLUMNS;
-use crate::consent::{EXPORTED_CONSENT_HEADING, heading_is_about_topic, suggests_consent};
+use crate::consent::{heading_is_about_topic, suggests_consent};
 use crate::number_columns::{is_code_heading, is_measure_heading};
 use crate::values::{excerpt_for_error, fold, squash};
 use sojourn_journey::data::list::TAGS_ATTRIBUTE;
@@ -116,7 +116,7 @@ pub(super) fn columns(file: &AudienceFile, hints: &ColumnHints) -> Vec<AudienceC
     }
 
     propose_lists_and_topics(file, hints, &mut columns);
-    follow_export_headings(&table.headings, &mut columns);
+    own_export::follow_headings(&table.headings, &mut columns);
 
     let mut attributes =
         Vec::from_iter(columns.iter_mut().filter(|column| column.role() == ColumnRole::Attribute));
@@ -126,28 +126,6 @@ pub(super) fn columns(file: &AudienceFile, hints: &ColumnHints) -> Vec<AudienceC
     }
 
     columns
-}
-
-/// In Sojourn's own export of customers, headings such as `tags (list)` state a column's use.
-/// Elsewhere, `Price (list)` means something else.
-fn follow_export_headings(headings: &[String], columns: &mut [AudienceColumn]) {
-    if !headings.iter().any(|heading| heading == EXPORTED_CONSENT_HEADING) {
-        return;
-    }
-    for (heading, column) in headings.iter().zip(columns) {
-        let (name, role, format) = match heading.rsplit_once(' ') {
-            Some((name, "(list)")) => (name, ColumnRole::Attribute, ColumnFormat::List),
-            Some((name, "(topic)")) => (name, ColumnRole::Topic, ColumnFormat::Unspecified),
-            Some((_, "(consent)") | ("Email" | "SMS", "suppression")) => {
-                column.set_role(ColumnRole::Unspecified);
-                continue;
-            }
-            _ => continue,
-        };
-        name.clone_into(&mut column.name);
-        column.set_role(role);
-        column.set_format(format);
-    }
 }
 
 /// Changes proposed columns to lists and topics, as far as the options ask for that.
@@ -177,7 +155,11 @@ fn propose_lists_and_topics(
 fn suggested_topic(file: &AudienceFile, index: usize, column: &AudienceColumn) -> Option<String> {
     let samples = &file.profiles[index].samples;
     let is_free = matches!(column.role(), ColumnRole::Attribute | ColumnRole::Unspecified);
-    if !file.is_import() || !is_free || samples.is_empty() {
+    if !file.is_import()
+        || !is_free
+        || samples.is_empty()
+        || own_export::is_own_export(&file.table.headings)
+    {
         return None;
     }
     let is_about = |name: &str| heading_is_about_topic(&file.table.headings[index], name, samples);

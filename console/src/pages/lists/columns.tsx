@@ -166,7 +166,13 @@ function optOutLabel({ address, reason, onlyIfNew, pending }: ImportedOptOut) {
 }
 
 const ListItems = ({ items }: { items: readonly unknown[] }) =>
-  items.length === 0 ? "none" : items.map(String).map((item) => <Tag key={item}>{item}</Tag>);
+  items.length === 0
+    ? "none"
+    : items.map(String).map((item) => (
+        <Tag key={item} tone="quiet">
+          {item}
+        </Tag>
+      ));
 
 function RowValues({ row: { member, customer, error, combined } }: { row: AudienceRow }) {
   const person = member ?? customer;

@@ -1,0 +1,57 @@
+//! Reads Sojourn's own export of customers, whose headings state each column's use. In other files,
+//! a heading such as `Price (list)` means something else.
+
+use crate::consent::{EXPORTED_CONSENT_HEADING, suggests_consent};
+use sojourn_proto::v1::{AudienceColumn, ColumnFormat, ColumnRole};
+
+pub(super) fn is_own_export(headings: &[String]) -> bool {
+    headings.iter().any(|heading| heading == EXPORTED_CONSENT_HEADING)
+}
+
+/// The columns with stored attributes. One such as `accepts_marketing` may be older than the
+/// customer's consent, so it is not read as consent. A heading such as `Do not email` has been added
+/// to the file.
+pub(super) fn attribute_indexes(headings: &[String]) -> Vec<usize> {
+    if !is_own_export(headings) {
+        return Vec::new();
+    }
+    let is_attribute = |heading: &str| {
+        heading.ends_with(" (list)")
+            || (heading.starts_with(char::is_lowercase) && !heading.contains(' '))
+    };
+    (0..headings.len()).filter(|index| is_attribute(&headings[*index])).collect()
+}
+
+/// Points out the attributes that would be read as consent in another file.
+pub(super) fn notes(headings: &[String]) -> impl Iterator<Item = String> {
+    let attributes = attribute_indexes(headings).into_iter().map(|index| &headings[index]);
+    attributes.filter(|heading| suggests_consent(heading)).map(|heading| {
+        format!(
+            "consent comes from column {EXPORTED_CONSENT_HEADING:?}; column {heading:?} counts only if you name it in --consent"
+        )
+    })
+}
+
+/// Gives proposed columns the names and uses that their headings state.
+pub(super) fn follow_headings(headings: &[String], columns: &mut [AudienceColumn]) {
+    if !is_own_export(headings) {
+        return;
+    }
+    for (heading, column) in headings.iter().zip(columns) {
+        let (name, role, format) = match heading.rsplit_once(' ') {
+            Some((name, "(list)")) => (name, ColumnRole::Attribute, ColumnFormat::List),
+            Some((name, "(topic)")) => (name, ColumnRole::Topic, ColumnFormat::Unspecified),
+            Some((_, "(consent)") | ("Email" | "SMS", "suppression")) => {
+                column.set_role(ColumnRole::Unspecified);
+                continue;
+            }
+            None if column.role() == ColumnRole::Attribute => {
+                (heading.as_str(), ColumnRole::Attribute, column.format())
+            }
+            _ => continue,
+        };
+        name.clone_into(&mut column.name);
+        column.set_role(role);
+        column.set_format(format);
+    }
+}
