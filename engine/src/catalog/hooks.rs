@@ -59,6 +59,15 @@ impl Hooks {
         })
     }
 
+    /// The name of a form that subscribes people to this topic.
+    pub fn form_offering(&self, workspace: &str, topic: &str) -> Option<&str> {
+        self.public_forms().find_map(|(hook, form)| {
+            let offers_it =
+                hook.workspace == workspace && form.topics.iter().any(|name| name == topic);
+            offers_it.then_some(hook.name.as_str())
+        })
+    }
+
     /// The name of a form whose confirmation email is this template.
     pub fn form_sending(&self, workspace: &str, template: &str) -> Option<&str> {
         self.public_forms().find_map(|(hook, form)| {

@@ -67,13 +67,15 @@ pub(crate) fn removal_request(
     }
 
     let id = record.id();
+    let asked_at = record.customer.consent_record().last_request.as_ref().map(|request| request.at);
     let mut deadline = None;
     let mut has_other_use = false;
     each_decision(replica, id.hash, record, |decision| {
         match HistoryEntry::classify(&decision.cause, days_to_confirm) {
             HistoryEntry::Submission(days) => {
                 let period = Span::from_seconds(i64::from(days) * SECONDS_PER_DAY);
-                deadline = deadline.max(Some(decision.at.plus(period)));
+                let start = asked_at.map_or(decision.at, |asked_at| asked_at.max(decision.at));
+                deadline = deadline.max(Some(start.plus(period)));
             }
             HistoryEntry::Consequence => {}
             HistoryEntry::OtherUse => has_other_use = true,
@@ -90,10 +92,12 @@ pub(crate) fn removal_request(
     }))
 }
 
-/// A form's own journey does not count, because it keeps a bounced email as an incident.
+/// A form's own journey counts only while its email waits, because it keeps a bounce as an incident.
 fn is_needed_by_journey(record: &CustomerState) -> bool {
     !record.customer.waiting.is_empty()
-        || record.executions.iter().any(|execution| form_of_journey(&execution.journey).is_none())
+        || record.executions.iter().any(|execution| {
+            form_of_journey(&execution.journey).is_none() || !execution.owed.is_empty()
+        })
 }
 
 /// Keeps refusing exactly the signals that an earlier erasure of the record refuses.

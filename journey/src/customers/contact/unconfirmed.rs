@@ -15,7 +15,7 @@ use crate::feature::Feature;
 
 /// The attribute that is true from when a form creates a customer until a signal
 /// [confirms](confirms_sign_up) them.
-pub(super) const FORM_ONLY_ATTRIBUTE: &str = "only_from_form";
+pub const FORM_ONLY_ATTRIBUTE: &str = "only_from_form";
 /// The sources of the signals that Sojourn sends, on its own or for an operator.
 const OWN_SIGNAL_SOURCES: [&str; 3] = ["sojourn", "batch", "audience"];
 

@@ -49,14 +49,10 @@ pub(super) fn routes(api: HooksService) -> Router {
 }
 
 /// Visitors reach forms where they reach the links in emails.
-fn public_base_url(api: &ApiContext) -> String {
+pub(super) fn form_url(api: &ApiContext, token: &str) -> String {
     let relay = api.actions.relays.real();
     let for_links = relay.as_ref().and_then(|relay| relay.public_url());
-    for_links.unwrap_or(&api.public_url).to_owned()
-}
-
-pub(super) fn form_url(api: &ApiContext, token: &str) -> String {
-    format!("{}/forms/{token}", public_base_url(api))
+    format!("{}/forms/{token}", for_links.unwrap_or(&api.public_url))
 }
 
 fn text_or<'a>(setting: &'a str, default: &'a str) -> &'a str {

@@ -44,7 +44,9 @@ pub(super) async fn page(
         Some(offer.preview().await.unwrap_or(SubscriptionState::Unconfirmed))
     };
 
-    let mut response = render(Page::new(&visit, &headers), &offer, state);
+    let mut page = Page::new(&visit, &headers);
+    page.depth += if path.contains_key("topic") { 2 } else { 1 };
+    let mut response = render(page, &offer, state);
     let next_page = offer.form.confirmation.as_ref().map(|settings| settings.redirect.as_str());
     if let Some(next_page) = next_page.filter(|address| !address.is_empty()) {
         if state == Some(SubscriptionState::Subscribed) {

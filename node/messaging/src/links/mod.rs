@@ -1,5 +1,6 @@
 //! `/mail/o/…` and `/mail/c/…`: opens and clicks become signals of the customer who got the email.
 
+mod branding;
 mod broadcast;
 mod confirm;
 mod origin;
@@ -12,6 +13,7 @@ mod unsubscribe;
 mod visit;
 mod wording;
 
+pub use branding::Branding;
 pub(crate) use register::register;
 
 use axum::extract::{Path, State};

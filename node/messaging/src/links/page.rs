@@ -1,6 +1,7 @@
 //! Renders the preference page in the sender's brand and the reader's language. It has no scripts.
 
 use super::RESPONSE_HEADERS;
+use super::branding::{Branding, PREFERENCE_PAGE_DEPTH};
 use super::visit::LinkVisit;
 use super::wording::{Wording, accepted_languages};
 use axum::http::{HeaderMap, StatusCode, header};
@@ -11,7 +12,6 @@ use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::language::template::{escape_html, language};
 
 const STYLE: &str = include_str!("page.css");
-const DEFAULT_COLOUR: &str = "#2563eb";
 
 /// A page that is being put together.
 pub(super) struct Page<'a> {
@@ -21,6 +21,8 @@ pub(super) struct Page<'a> {
     pub words: &'static Wording,
     /// Whether the page ends by saying that essential messages are still sent.
     pub has_footnote: bool,
+    /// How many directories below the public URL the page is.
+    pub depth: usize,
     introduction: String,
     forms: String,
 }
@@ -37,6 +39,7 @@ impl<'a> Page<'a> {
             words: Wording::choose(&tags),
             language: tags.into_iter().next().unwrap_or_default(),
             has_footnote: true,
+            depth: PREFERENCE_PAGE_DEPTH,
             introduction: String::new(),
             forms: String::new(),
         }
@@ -94,18 +97,13 @@ impl<'a> Page<'a> {
     }
 
     pub fn respond(self, status: StatusCode, heading: &str) -> Response {
-        let actions = &self.visit.api.actions;
         let link = &self.visit.link;
         let language = Some(self.language.as_str()).filter(|tag| !tag.is_empty());
-        let brand =
-            actions.templates(&link.workspace).brand(&link.about_text("template"), language);
-        let name = brand.name.or_else(|| actions.relay_for(&link.workspace)?.from().name.clone());
-        let name = escape_html(&name.unwrap_or_default());
-        let sender = match &brand.logo {
-            Some(url) => format!("<img src=\"{}\" alt=\"{name}\">", escape_html(url)),
-            None => name,
-        };
-        let colour = brand.colour.as_deref().unwrap_or(DEFAULT_COLOUR);
+        let template = link.about_text("template");
+        let branding = Branding::new(&self.visit.api, &link.workspace, &template, language);
+        let sender = branding.sender_html(self.depth);
+        let colour = &branding.colour;
+
         let Wording { language, direction, required, .. } = self.words;
         let footnote =
             if self.has_footnote { format!("<small>{required}</small>") } else { String::new() };

@@ -385,6 +385,10 @@ pub(crate) fn check_policy(
     let mut warnings = Vec::new();
     for removed in old.topics().iter().filter(|topic| new.topic(&topic.topic).is_none()) {
         let name = removed.topic.as_str();
+        warnings.extend(api.catalog.state().hooks.form_offering(space, name).map(|form| {
+            format!("form {form} offers the topic `{name}`, which nobody can confirm any more; change the form")
+        }));
+
         let Some(user) = journey_using(api, space, &old, name) else {
             continue;
         };

@@ -67,6 +67,14 @@ impl TemplatesService {
         Ok(liquid)
     }
 
+    fn missing_confirmation_link_warning(&self, saved: &CatalogDraft) -> Option<String> {
+        let state = self.api.catalog.state();
+        let form = state.hooks.form_sending(&saved.workspace, split_name(&saved.journey).0)?;
+        subscribe_links(&saved.text).is_empty().then(|| {
+            format!("nobody can confirm form {form} with this template; add [Confirm](subscribe:)")
+        })
+    }
+
     /// The catalog's owner may run an earlier version, which would not name the missing feature.
     pub(super) async fn check(
         &self,
@@ -128,6 +136,7 @@ impl TemplatesService {
 
             warnings.extend(template.warnings.iter().chain(&template.journey_warnings).cloned());
             warnings.extend(visitor_warnings::for_template(&self.api, space, &name));
+            warnings.extend(self.missing_confirmation_link_warning(stored));
             let policy = crate::suppressions::topics::policy(&self.api, space);
             let topics = subscribe_topics(&request.text).into_iter();
             warnings.extend(topics.filter_map(|topic| policy.require_topic(topic).err()));

@@ -1,15 +1,18 @@
 //! Renders a form's pages in the sender's brand. They have no scripts.
 
 use super::markup::{escape_lines, form_element};
-use super::{public_base_url, text_or};
+use super::text_or;
 use crate::hooks::deliver::{HookIntake, Refusal};
 use axum::http::{HeaderName, StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
 use sojourn_journey::language::template::escape_html;
+use sojourn_node_messaging::links::Branding;
 use sojourn_proto::v1::PublicForm;
 
 const STYLE: &str = include_str!("page.css");
-const DEFAULT_COLOUR: &str = "#2563eb";
+/// How many directories below the public URL each page is.
+const FORM_PAGE_DEPTH: usize = 1;
+const THANKS_PAGE_DEPTH: usize = 2;
 /// The policy has no `form-action`, which would block the redirect to another site, and any site
 /// may show the page in a frame.
 const RESPONSE_HEADERS: [(HeaderName, &str); 3] = [
@@ -23,30 +26,14 @@ const RESPONSE_HEADERS: [(HeaderName, &str); 3] = [
 
 pub(super) struct FormPage<'a> {
     form: &'a PublicForm,
-    /// The sender's logo or name, as HTML.
-    sender: String,
-    colour: String,
+    branding: Branding,
 }
 
 impl<'a> FormPage<'a> {
     pub fn new(intake: &HookIntake, form: &'a PublicForm) -> FormPage<'a> {
-        let actions = &intake.api.actions;
-        let workspace = &intake.hook.workspace;
         let template = form.confirmation.as_ref().map_or("", |email| email.template.as_str());
-        let brand = actions.templates(workspace).brand(template, None);
-
-        let name = brand.name.or_else(|| actions.relay_for(workspace)?.from().name.clone());
-        let name = escape_html(&name.unwrap_or_default());
-        // An uploaded logo's URL is relative to the preference page.
-        let logo = brand.logo.map(|url| match url.strip_prefix("../..") {
-            Some(path) => public_base_url(&intake.api) + path,
-            None => url,
-        });
-        let sender = match logo {
-            Some(url) => format!(r#"<img src="{}" alt="{name}">"#, escape_html(&url)),
-            None => name,
-        };
-        FormPage { form, sender, colour: brand.colour.unwrap_or_else(|| DEFAULT_COLOUR.to_owned()) }
+        let branding = Branding::new(&intake.api, &intake.hook.workspace, template, None);
+        FormPage { form, branding }
     }
 
     pub fn blank(&self) -> Response {
@@ -64,25 +51,25 @@ impl<'a> FormPage<'a> {
 
     /// The page is the same whether or not an email was sent.
     pub fn thanks(&self) -> Response {
-        if self.form.confirmation.is_none() {
-            return self.respond(
-                StatusCode::OK,
-                "Thank you",
-                "<p>We have received your details.</p>",
-            );
-        }
-        let next_step = "<p>To finish signing up, open our email and confirm your subscription.</p>\
-            <p><small>If you can’t find it, look in your spam folder. We send at most one such email a day.</small></p>";
-        self.respond(StatusCode::OK, "Check your inbox", next_step)
+        let (heading, content) = match self.form.confirmation {
+            None => ("Thank you", "<p>We have received your details.</p>"),
+            Some(_) => (
+                "Check your inbox",
+                "<p>To finish signing up, open our email and confirm your subscription.</p>\
+                 <p><small>If you can’t find it, look in your spam folder. We send at most one such email a day.</small></p>",
+            ),
+        };
+        self.respond(StatusCode::OK, THANKS_PAGE_DEPTH, heading, content)
     }
 
     fn with_form(&self, status: StatusCode, introduction: &str) -> Response {
         let content = format!("{introduction}\n{}", form_element(self.form, None));
-        self.respond(status, text_or(&self.form.title, "Sign up"), &content)
+        self.respond(status, FORM_PAGE_DEPTH, text_or(&self.form.title, "Sign up"), &content)
     }
 
-    fn respond(&self, status: StatusCode, heading: &str, content: &str) -> Response {
-        let FormPage { sender, colour, .. } = self;
+    fn respond(&self, status: StatusCode, depth: usize, heading: &str, content: &str) -> Response {
+        let sender = self.branding.sender_html(depth);
+        let colour = &self.branding.colour;
         let heading = escape_html(heading);
         let html = format!(
             "<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">\

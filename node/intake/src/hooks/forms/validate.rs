@@ -4,8 +4,12 @@ use super::journey::journey_text;
 use crate::hooks::validate::ensure;
 use sojourn_engine::actions::email::template::is_layout;
 use sojourn_formats::hook::public_form::{EMAIL, TRAP_FIELD};
+use sojourn_journey::customers::address::ADDRESS_NAMES;
+use sojourn_journey::customers::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED};
 use sojourn_journey::customers::contact::message::has_subscribe_link;
+use sojourn_journey::customers::contact::unconfirmed::FORM_ONLY_ATTRIBUTE;
 use sojourn_journey::data::identifier::is_name;
+use sojourn_journey::data::list::TAGS_ATTRIBUTE;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::language::template::Syntax;
@@ -139,13 +143,30 @@ fn check_confirmation(hook: &Hook, confirmation: &FormConfirmation) -> Result<()
     })
 }
 
-/// Checks that the workspace has the form's topics and template, or returns the field and why not.
+/// Whether an attribute holds consent, tags or an application's ID, which a visitor must not choose.
+fn is_protected_attribute(api: &ApiContext, workspace: &str, name: &str) -> bool {
+    let reserved = [UNSUBSCRIBED, RESUBSCRIBED_AT, FORM_ONLY_ATTRIBUTE, TAGS_ATTRIBUTE];
+    let view = api.catalog.newest_view();
+    let is_linked = view.identity(workspace).is_some_and(|identity| identity.rank(name).is_some());
+    reserved.iter().any(|one| one.eq_ignore_ascii_case(name))
+        || (is_linked && !ADDRESS_NAMES.contains(&name))
+}
+
+/// Checks the form's fields, topics and template against the workspace. The error has the setting
+/// and the reason.
 pub fn check_references(
     api: &ApiContext,
     workspace: &str,
     form: &PublicForm,
 ) -> Result<(), (&'static str, String)> {
     let Some(confirmation) = &form.confirmation else { return Ok(()) };
+    if let Some(name) = form.fields.iter().find(|name| is_protected_attribute(api, workspace, name))
+    {
+        let why =
+            format!("confirming would let visitors set the attribute `{name}`; rename the field");
+        return Err(("hook.form.fields", why));
+    }
+
     let policy = api.actions.contacts.policy(&api.actions, workspace).unwrap_or_default();
     for topic in &form.topics {
         policy.require_topic(topic).map_err(|why| ("hook.form.topics", why))?;
