@@ -8,6 +8,13 @@ pub(super) fn is_own_export(headings: &[String]) -> bool {
     headings.iter().any(|heading| heading == EXPORTED_CONSENT_HEADING)
 }
 
+/// Whether a column such as `email (current)` has the address that replaced a customer's key. It is
+/// an attribute with the key's name.
+pub(super) fn is_current_address(column: &AudienceColumn) -> bool {
+    column.role() == ColumnRole::Attribute
+        && column.heading.strip_suffix(" (current)") == Some(column.name.as_str())
+}
+
 /// The columns with stored attributes. One such as `accepts_marketing` may be older than the
 /// customer's consent, so it is not read as consent. A heading such as `Do not email` has been added
 /// to the file.
@@ -40,6 +47,7 @@ pub(super) fn follow_headings(headings: &[String], columns: &mut [AudienceColumn
     for (heading, column) in headings.iter().zip(columns) {
         let (name, role, format) = match heading.rsplit_once(' ') {
             Some((name, "(list)")) => (name, ColumnRole::Attribute, ColumnFormat::List),
+            Some((name, "(current)")) => (name, ColumnRole::Attribute, ColumnFormat::Unspecified),
             Some((name, "(topic)")) => (name, ColumnRole::Topic, ColumnFormat::Unspecified),
             Some((_, "(consent)") | ("Email" | "SMS", "suppression")) => {
                 column.set_role(ColumnRole::Unspecified);

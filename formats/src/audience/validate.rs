@@ -49,6 +49,7 @@ pub(super) fn validate_columns(
                      digits or underscores"
                 ));
             }
+            _ if super::own_export::is_current_address(column) => {}
             role => {
                 // Identifiers and attributes share the `customer` namespace, while signal data has
                 // its own. Only a list can come from several columns.

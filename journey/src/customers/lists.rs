@@ -5,8 +5,9 @@
 
 use crate::customers::address::ADDRESS_NAMES;
 use crate::customers::contact::consent::is_consent_attribute;
-use crate::customers::customer::{Attribute, Customer};
+use crate::customers::customer::{Attribute, Customer, CustomerChange};
 use crate::data::list::{ListEdit, TAGS_ATTRIBUTE, has_item, item_key, items_of, split_items};
+use crate::data::signal::{IMPORT_SOURCE, Signal};
 use crate::data::time::Time;
 use crate::data::value::Value;
 use crate::executions::event::Action;
@@ -126,9 +127,55 @@ impl Customer {
         times
             .record(list_hash(name), self.list_replaced_at(name).max(other.list_replaced_at(name)));
 
-        let value = distinct_list(self.list_elements(name), other.list_elements(name));
+        let value = distinct_list(
+            self.elements_not_removed_by(other, name),
+            other.elements_not_removed_by(self, name),
+        );
         let occurred = self.attribute_time(name).max(other.attribute_time(name));
         Some(ListUpdate { attribute: Some(Attribute { value, occurred }), times })
+    }
+
+    /// A list without the items that were removed from `other` after this customer got them.
+    fn elements_not_removed_by(&self, other: &Customer, name: &str) -> Vec<Value> {
+        let theirs = BTreeSet::from_iter(
+            other.list_elements(name).iter().map(|one| item_key(&one.to_text())),
+        );
+        let replaced_at = self.list_replaced_at(name);
+
+        let mut elements = self.list_elements(name);
+        elements.retain(|element| {
+            let item = element.to_text();
+            let added_at = self.list_times.0.get(&item_hash(name, &item)).copied().unwrap_or(NEVER);
+            theirs.contains(&item_key(&item))
+                || !other.list_times.is_edited_after(name, &item, added_at.max(replaced_at))
+        });
+        elements
+    }
+
+    /// A receipt's remarks on the items that were added one by one, and that a whole value from an
+    /// application replaces. People who replace a list have seen what it holds.
+    pub(crate) fn lost_item_remarks(
+        &self,
+        signal: &Signal,
+        change: &CustomerChange,
+    ) -> Vec<String> {
+        if change.list_times.is_empty()
+            || [IMPORT_SOURCE, "console"].contains(&signal.source.as_str())
+        {
+            return Vec::new();
+        }
+        let replaced =
+            signal.attributes.iter().filter(|(_, value)| ListEdit::from_value(value).is_none());
+        let remarks = replaced.filter_map(|(name, _)| {
+            let kept = items_of(&change.attributes.get(name)?.value);
+            let kept = BTreeSet::from_iter(kept.iter().map(|item| item_key(item)));
+            let mut lost = items_of(&self.attributes.get(name)?.value);
+            lost.retain(|item| self.list_times.is_edited_after(name, item, NEVER) && !kept.contains(&item_key(item)));
+
+            let lost = shorten(&lost.join(", "));
+            (!lost.is_empty()).then(|| format!("`{name}` was replaced and lost {lost}; to keep other items, send `$add` and `$remove`"))
+        });
+        remarks.collect()
     }
 
     /// The list after an edit; `None` if there is no list and nothing to add.

@@ -212,6 +212,10 @@ fn prepare_signal(
         ))
         .chain(linking_notes)
         .collect();
+    if let Some(before) = &record {
+        let lost = before.lost_item_remarks(signal, &changes.change);
+        changes.notes.extend(lost);
+    }
 
     let mut turn = Turn::new(TurnPurpose::Signal, changes, plan.parts);
     turn.touched = plan.touched.into_iter();

@@ -81,6 +81,7 @@ fn a_merge_unites_edited_lists_and_takes_the_newer_of_two_plain_ones() {
         (r#"{"$add": ["a", "b"]}"#, r#"{"$add": ["B", "c"]}"#, "a b c"),
         (r#"{"$add": ["a"]}"#, r#""b, c""#, "a b c"),
         (r#"["a"]"#, r#"{"$add": ["b"]}"#, "a b"),
+        (r#"["a", "b"]"#, r#"{"$add": ["c"], "$remove": ["a"]}"#, "b c"),
         (r#"["a"]"#, r#"["b"]"#, "b"),
     ] {
         let identifier = Identifier::new("id", "c2").expect("an identifier");

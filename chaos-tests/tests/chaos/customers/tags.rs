@@ -79,7 +79,12 @@ async fn a_tag_starts_a_journey_whose_own_tag_selects_a_broadcasts_recipients() 
 
     run(&cli, "customer tag --audience chosen --remove vip --yes").await?;
     until_members(&cli, "chosen", &[]).await?;
-    run(&cli, "customer set email=cy@x.org tags=non-vip").await?;
+
+    run(&cli, "customer add id=di --tag fair").await?;
+    let notes = shop
+        .send_with_attributes("crm.synced", "di", serde_json::json!({ "tags": "non-vip" }))
+        .await?;
+    ensure_contains(&notes, "`tags` was replaced and lost fair")?;
     let by_substring = "audience: old\nwhen: customer.tags.contains('vip')";
     ensure_contains(
         &run_with_file(&shop, "audience preview", "old.yaml", by_substring).await?,
@@ -114,12 +119,12 @@ async fn an_audience_follows_topics_but_only_a_persons_choice_starts_a_journey()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_imported_export_gives_the_same_tags_topics_and_consent() -> Result<()> {
-    const FILE: &str = r#"email,name,tags (list),news (topic),offers (topic),Email marketing (consent),Email suppression
-ann@x.org,"=""=1+1""","VIP, trade",yes,no,subscribed,
-bo@x.org,Bo,"[""Paris, France""]",not asked,not asked,not asked,bounced
-cy@x.org,Cy,,not asked,not asked,unsubscribed,
-di@x.org,Di,007,not asked,not asked,,
-ed@x.org,Ed,,pending,not asked,pending,
+    const FILE: &str = r#"email,email (current),name,tags (list),news (topic),offers (topic),Email marketing (consent),Email suppression
+ann@x.org,,"=""=1+1""","VIP, trade",yes,no,subscribed,
+bo@x.org,bo@new.org,Bo,"[""Paris, France""]",not asked,not asked,not asked,bounced
+cy@x.org,,Cy,,not asked,not asked,unsubscribed,
+di@x.org,,Di,007,not asked,not asked,,
+ed@x.org,,Ed,,pending,not asked,pending,
 "#;
     let shop = Shop::open(Setup::default()).await?;
     run_with_file(&shop, "contact put", "contact.yaml", POLICY).await?;

@@ -2,6 +2,7 @@
 
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::consent::suppression_applies;
+use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::customers::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED};
 use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL};
 use sojourn_journey::customers::customer::Customer;
@@ -61,15 +62,20 @@ pub(super) fn of_customer(
     cells
 }
 
-/// The current value of each identifier, so that a row has the address that messages go to.
+/// The key, and the current value of each identifier. A key stays as it is when its address changes,
+/// because an import would otherwise create a second customer.
 fn identifier_cells(customer: &Customer) -> Vec<Cell> {
-    let cells = customer.identifiers.iter().map(|identifier| {
-        let name = identifier.name.as_str();
-        let group =
-            if name == customer.key.name { ColumnGroup::Key } else { ColumnGroup::Identifier };
-        cell(group, name, customer.field(name).map(|value| value.to_text()).unwrap_or_default())
-    });
-    cells.collect()
+    let key = &customer.key;
+    let mut cells = vec![cell(ColumnGroup::Key, &key.name, &key.value)];
+    for name in customer.identifiers.iter().map(|identifier| identifier.name.as_str()) {
+        let current = customer.field(name).map(|value| value.to_text()).unwrap_or_default();
+        if name != key.name {
+            cells.push(cell(ColumnGroup::Identifier, name, current));
+        } else if ADDRESS_NAMES.contains(&name) && !current.eq_ignore_ascii_case(&key.value) {
+            cells.push(cell(ColumnGroup::Identifier, format!("{name} (current)"), current));
+        }
+    }
+    cells
 }
 
 fn attribute_cell(name: &str, value: &Value) -> Cell {
