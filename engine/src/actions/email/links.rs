@@ -24,6 +24,7 @@ pub const PREFERENCES_QUERY: &str = "view=preferences";
 const SENT_AT_KEY: &str = "sent_at";
 /// The keys in [`MailLink::about`] that hold a [`LinkedSignUp`].
 const FORM_KEY: &str = "form";
+const FORM_TOPICS_KEY: &str = "form_topics";
 const SUBMITTED_AT_KEY: &str = "submitted_at";
 /// The bytes charged to the rendering budget for each link's token, in addition to its destination.
 /// Previews have no tokens but are charged too, so that they fail whenever sending would.
@@ -66,6 +67,8 @@ pub struct ReaderProvenance {
 pub struct LinkedSignUp {
     pub form: String,
     pub submitted_at: Time,
+    /// The topics that the form had when it was submitted.
+    pub topics: Vec<String>,
 }
 
 /// The data in a link.
@@ -155,11 +158,14 @@ impl MailLink {
     /// The sign-up that the email asked to confirm, if it did.
     pub fn sign_up(&self) -> Option<LinkedSignUp> {
         let submitted_at = Time(self.about_text(SUBMITTED_AT_KEY).parse().ok()?);
-        Some(LinkedSignUp { form: self.about_text(FORM_KEY), submitted_at })
+        let topics =
+            self.about_text(FORM_TOPICS_KEY).split_whitespace().map(String::from).collect();
+        Some(LinkedSignUp { form: self.about_text(FORM_KEY), submitted_at, topics })
     }
 
     pub(super) fn with_sign_up(mut self, sign_up: Option<&LinkedSignUp>) -> MailLink {
-        if let Some(LinkedSignUp { form, submitted_at }) = sign_up {
+        if let Some(LinkedSignUp { form, submitted_at, topics }) = sign_up {
+            self.about.insert(FORM_TOPICS_KEY.to_owned(), Value::String(topics.join(" ")));
             self.about.insert(FORM_KEY.to_owned(), Value::String(form.clone()));
             self.about.insert(SUBMITTED_AT_KEY.to_owned(), Value::Int(submitted_at.0));
         }

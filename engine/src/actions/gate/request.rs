@@ -9,8 +9,9 @@ use crate::convert::value::identifier_to_proto;
 use crate::messages::OWN_SIGNAL_SOURCE;
 use crate::request::CustomerInput;
 use sojourn_journey::customers::contact::ContactVerdict;
-use sojourn_journey::customers::contact::request::ConfirmationRequest;
+use sojourn_journey::customers::contact::request::{ConfirmationRequest, NO_LINK_REASON};
 use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::customers::form::form_of_journey;
 use sojourn_journey::data::signal::CONFIRMATION_REQUESTED;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::decide::AttemptResult;
@@ -43,14 +44,19 @@ impl<'a> RequestAttempt<'a> {
         let known = attempt.snapshot().filter(|k| k.customer.open_sign_ups().next().is_some())?;
         let screened = screen_snapshot(context, attempt, &known)?;
         let request = screened.request?;
-        let form = known.customer.open_sign_up(request.submitted_at)?.form.clone();
+        let open = known.customer.open_sign_up(request.submitted_at)?;
+        let sign_up = LinkedSignUp {
+            form: open.form.clone(),
+            submitted_at: open.submitted_at,
+            topics: if open.double_opt_in { open.topics.clone() } else { Vec::new() },
+        };
         Some(RequestAttempt {
             context,
             attempt,
             customer: known.customer,
             audience: screened.audience,
             now: attempt.shard.as_ref()?.env.clock.now(),
-            sign_up: LinkedSignUp { form, submitted_at: request.submitted_at },
+            sign_up,
             request,
         })
     }
@@ -77,6 +83,10 @@ impl<'a> RequestAttempt<'a> {
 
     /// A condition or a translation has left out the link, so the email passes no opt-out.
     async fn check_as_ordinary_message(&self) -> Result<(), AttemptResult> {
+        if form_of_journey(&self.attempt.key.journey).is_some() {
+            return Err(AttemptResult::Skipped { reason: NO_LINK_REASON.to_owned() });
+        }
+
         let audience = RecipientKind::Customer;
         let inquiry = consent_inquiry(self.context, self.attempt, &self.customer, audience)?;
         let workspace = &*self.attempt.customer.workspace;

@@ -9,6 +9,7 @@ use super::sign_up::SignUp;
 use super::state::ConsentRecord;
 use super::{ContactVerdict, EMAIL_CHANNEL};
 use crate::customers::customer::Customer;
+use crate::customers::form::form_of_journey;
 use crate::data::time::{Span, Time};
 use crate::data::value::Value;
 use crate::executions::event;
@@ -19,6 +20,9 @@ use crate::language::compiled::{Action, CompiledJourney};
 const MIN_REQUEST_INTERVAL: Span = Span::from_seconds(86_400);
 /// How long after a submission its first request can pass an opt-out.
 const MAX_FIRST_REQUEST_DELAY: Span = Span::from_seconds(7 * 86_400);
+
+/// Why a form's own email is not sent if it is not a request.
+pub const NO_LINK_REASON: &str = "the email has no `subscribe:` link that confirms a sign-up";
 
 /// Gives the text of the template with a name, in all of its languages.
 pub type TemplateText<'a> = &'a dyn Fn(&str) -> String;
@@ -63,7 +67,7 @@ impl RequestCandidate<'_> {
     /// The request that the message makes; `None` for any other message.
     ///
     /// # Errors
-    /// The message has a link to confirm a sign-up, but none is open.
+    /// The message exists only to confirm a sign-up, but cannot.
     pub fn request(
         &self,
         template_text: TemplateText<'_>,
@@ -74,21 +78,22 @@ impl RequestCandidate<'_> {
             && defined.kind.goes_to(Destination::Relay)
             && defined.options.topic.is_none()
             && is_current_address(to, customer);
-        if !may_ask {
-            return Ok(None);
-        }
+        let text = if may_ask { email_text(&owed.action, template_text) } else { String::new() };
 
-        let text = email_text(&owed.action, template_text);
+        let own_form = form_of_journey(&execution.journey);
         let mut topics = subscribe_links(&text);
         if topics.is_empty() {
-            return Ok(None);
+            return own_form.map_or(Ok(None), |_| Err(NO_LINK_REASON));
         }
-        let needs_sign_up = topics.remove("");
+        let needs_sign_up = topics.remove("") || own_form.is_some();
 
+        let is_own = |sign_up: &&SignUp| {
+            version.starts_on(&sign_up.signal_type) && own_form.is_none_or(|f| f == sign_up.form)
+        };
+        let own = Vec::from_iter(customer.open_sign_ups().filter(is_own));
         // A submission that arrived while the email waited may be someone else's.
-        let own = || customer.open_sign_ups().filter(|s| version.starts_on(&s.signal_type));
-        let cause = own().rfind(|s| owed.decided.is_none_or(|decided| s.submitted_at <= decided));
-        match cause.or_else(|| own().next()) {
+        let cause = own.iter().rfind(|sign_up| sign_up.submitted_at <= execution.visit.began.at);
+        match cause.or(own.first()) {
             Some(sign_up) => Ok(Some(ConfirmationRequest {
                 submitted_at: sign_up.submitted_at,
                 message: format!(

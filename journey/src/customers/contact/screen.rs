@@ -7,6 +7,7 @@ use super::request::{ConfirmationRequest, RequestCandidate, TemplateText};
 use super::{EMAIL_CHANNEL, consent, unconfirmed};
 use crate::customers::address::{ADDRESS_NAMES, is_blank};
 use crate::customers::customer::Customer;
+use crate::customers::form::form_of_journey;
 use crate::customers::plan::Catalog;
 use crate::data::time::Time;
 use crate::data::value::Value;
@@ -155,7 +156,7 @@ impl SendScreen<'_> {
             _ if defined.options.required => RecipientKind::Required,
             Some(sign_up) => RecipientKind::SignUp {
                 submitted_at: sign_up.submitted_at,
-                is_forms_own: sign_up.double_opt_in,
+                is_forms_own: form_of_journey(&execution.journey).is_some(),
             },
             None => RecipientKind::Customer,
         };

@@ -56,10 +56,12 @@ impl<'a> SubscriptionOffer<'a> {
         let linked = visit.link.sign_up();
         let sign_up = linked.as_ref().and_then(|l| visit.customer()?.open_sign_up(l.submitted_at));
         let hooks = visit.api.catalog.hooks();
-        let form = linked.and_then(|linked| hooks.public_form(&visit.link.workspace, &linked.form));
+        let form = linked
+            .as_ref()
+            .and_then(|linked| hooks.public_form(&visit.link.workspace, &linked.form));
         let form = form.unwrap_or_default();
 
-        let of_form = sign_up.filter(|s| s.double_opt_in).map_or(&form.topics, |s| &s.topics);
+        let of_form = linked.map(|linked| linked.topics).unwrap_or_default();
         let names = Vec::from_iter(of_form.iter().map(String::as_str).chain(named_topic));
         let all_topics = visit.policy.topics().iter();
         let topics = Vec::from_iter(all_topics.filter(|t| names.contains(&t.topic.as_str())));
