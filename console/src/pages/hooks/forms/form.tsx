@@ -122,7 +122,10 @@ function DeleteFormDialog({ workspace, hook, close }: FormProps & { close: () =>
       act={act}
       done={`${title} deleted`}
     >
-      <p>Its page and the copies on your website stop working. People who have confirmed stay subscribed.</p>
+      <p>
+        Its page and the copies on your website stop working. People who have confirmed stay subscribed. Unsent
+        confirmation emails are withdrawn, and people who are still waiting will not be removed.
+      </p>
       {who.fields}
     </ConfirmDialog>
   );

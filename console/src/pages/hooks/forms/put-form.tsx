@@ -1,6 +1,6 @@
 // Creates or edits a sign-up form.
 import { useState } from "react";
-import { navigate } from "../../../routing";
+import { navigate, useCan } from "../../../routing";
 import { ConfirmDialog, MoreOptions, Notice, TextArea, TextField, useActorFields } from "../../../components";
 import { bindInput } from "../../../components/submit";
 import { TopicCheckboxes } from "../../../components/topic-checkboxes";
@@ -24,6 +24,7 @@ interface PutFormDialogProps {
 export function PutFormDialog({ workspace, hook, taken = [], close }: PutFormDialogProps) {
   const who = useActorFields({ why: false });
   const topics = useTopics(workspace);
+  const mayPublish = useCan("journeys.publish");
   const [form, setForm] = useState(() => hook?.form ?? newFormSettings());
   const [rows, setRows] = useState(() => fieldsOf(form));
   const [type, setType] = useState(hook?.type ?? "");
@@ -59,6 +60,9 @@ export function PutFormDialog({ workspace, hook, taken = [], close }: PutFormDia
       done="Form saved"
     >
       {who.fields}
+      {form.confirmation && !mayPublish && (
+        <Notice tone="warn">To add or change a confirmation email, you need the permission to publish journeys.</Notice>
+      )}
       {!isComplete && (
         <Notice tone="warn">
           Hosted pages and confirmation emails are available once the cluster’s upgrade is finished.

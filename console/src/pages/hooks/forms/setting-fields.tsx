@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { create } from "@bufbuild/protobuf";
 import { useRead } from "../../../api";
-import { type FormConfirmation, FormConfirmationSchema } from "../../../api/integrations/hooks";
+import { type FormConfirmation, FormConfirmationSchema, type PublicForm } from "../../../api/integrations/hooks";
 import { Templates } from "../../../api/messaging/templates";
 import { Checkbox, SelectField, TextArea, TextField } from "../../../components";
 import { bindInput } from "../../../components/submit";
@@ -19,12 +19,12 @@ export const bindLimit = (value: number, set: (value: number) => void) => ({
 });
 
 export function SignUpFields({ form, update }: SettingsProps) {
-  // Ticking the box again brings back the confirmation's settings.
-  const [putAside, setPutAside] = useState({ confirmation: create(FormConfirmationSchema), topics: form.topics });
+  // Without a confirmation email, removal would delete everyone who signs up. Ticking the box again restores all three.
+  const [putAside, setPutAside] = useState<Partial<PublicForm>>({ confirmation: create(FormConfirmationSchema) });
   const toggleConfirmation = () => {
-    const { confirmation, topics } = form;
-    if (confirmation) setPutAside({ confirmation, topics });
-    update(confirmation ? { confirmation: undefined, topics: [] } : putAside);
+    const { confirmation, topics, removeAfterDays } = form;
+    if (confirmation) setPutAside({ confirmation, topics, removeAfterDays });
+    update(confirmation ? { confirmation: undefined, topics: [], removeAfterDays: 0 } : putAside);
   };
   return (
     <div className={style.columns}>
@@ -107,7 +107,7 @@ interface ConfirmationFieldsProps {
 export function ConfirmationFields({ workspace, confirmation, set }: ConfirmationFieldsProps) {
   const templates = useRead(Templates.method.list, { workspace }, { every: false }).data?.templates ?? [];
   const names = templates.filter(({ isLayout, language }) => !isLayout && !language).map(({ name }) => name);
-  const bind = (key: "subject" | "text" | "button" | "redirect") =>
+  const bind = (key: "subject" | "text" | "button") =>
     bindInput(confirmation[key], (text) => set({ ...confirmation, [key]: text }));
   return (
     <>
@@ -129,7 +129,7 @@ export function ConfirmationFields({ workspace, confirmation, set }: Confirmatio
           label="Page after confirming"
           placeholder="Built-in page"
           hint="The address of a page on your website."
-          {...bind("redirect")}
+          {...bindInput(confirmation.redirect, (url) => set({ ...confirmation, redirect: url.trim() }))}
         />
       </div>
       {confirmation.template === "" && (

@@ -25,11 +25,13 @@ interface WelcomeProps {
   details: FormDetails;
 }
 
-function welcomeEmail(fields: readonly string[]) {
+function welcomeEmail({ form }: Hook) {
+  const { fields = [], topics = [] } = form ?? {};
   const nameField =
     fields.find((name) => FIRST_NAME_PATTERN.test(name) || FULL_NAME_PATTERN.test(name)) ?? "first_name";
   return {
     to: "{{ customer.email }}",
+    topic: topics[0],
     subject: "Welcome",
     text: `Hi {{ customer.${nameField} | default: "there" }},\n\nThanks for signing up.\n\nUnsubscribe (unsubscribe:)`,
   };
@@ -44,7 +46,7 @@ async function createWelcomeDraft({ workspace, hook, details }: WelcomeProps): P
     title,
     zone: await zoneForNewJourney(workspace),
     entry: [{ on: details.confirmedType, where: details.confirmedWhere || undefined }],
-    stages: [{ stage: "welcomed", enter: [{ email: welcomeEmail(hook.form?.fields ?? []) }], end: "welcomed" }],
+    stages: [{ stage: "welcomed", enter: [{ email: welcomeEmail(hook) }], end: "welcomed" }],
   };
   return createUnderFreeId(workspace, slugify(title, "journey"), async (journey) => {
     const text = prepareNewJourney(stringify({ journey, ...definition }, { lineWidth: 0 }), clusterFeatureLevel());
