@@ -98,7 +98,7 @@ impl CatalogState {
         policy: &ContactPolicy,
         who: &Subscriber,
     ) -> Vec<TopicChoice> {
-        let entries = self.entries_about(workspace, who);
+        let mut entries = self.entries_about(workspace, who);
 
         // The last entry of a topic decides, and an opt-out overrides a subscription.
         entries.retain(|entry| !entry.topic.is_empty());
