@@ -76,7 +76,7 @@ pub(super) fn resolve_urls(
 }
 
 /// The attributes that keep a picture within the email, unless its author has styled it.
-fn size_attributes(tag: &Tag, picture: &[u8]) -> String {
+fn size_attributes(tag: &Tag<'_>, picture: &[u8]) -> String {
     if tag.name != "img" || tag.attribute("style").is_some() {
         return String::new();
     }

@@ -3,6 +3,7 @@
 use super::model::{ConsentCell, Step};
 use crate::cluster::handovers::wait_until_all_settled;
 use crate::consent::restores::{backup, wait_until_consent_logged};
+use crate::privacy::growth::keep_history;
 use crate::support::mailing::{Shop, with_relay};
 use crate::support::senders::{FORM, put_hook, request};
 use crate::support::{send, signal};
@@ -115,8 +116,7 @@ impl Publisher {
     pub async fn expire_history(&self) -> Result<()> {
         let client = &self.shop.client;
         self.skip_days(10)?;
-        let code = client.preview_history_retention(8).await?.confirmation;
-        client.set_history_retention(8, &code, "test").await?;
+        keep_history(client, 8).await?;
 
         until("the history has expired", HEALTHY_TIMEOUT, async || {
             let counts = client.preview_history_retention(8).await?.counts.unwrap_or_default();
