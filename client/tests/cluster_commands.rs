@@ -68,10 +68,10 @@ async fn the_status_nodes_and_shards_commands_name_the_reporting_node() {
     );
 
     for (line, expected) in [("nodes", "127.0.0.1:7410"), ("shards", "without owner")] {
-        let (exit, data, talk) = run(&server, line).await;
+        let (exit, data, stderr) = run(&server, line).await;
         assert_eq!(exit, Exit::Done);
         assert!(data.contains(expected), "{line}: {data}");
-        assert_eq!(talk.trim_end(), view, "{line}");
+        assert_eq!(stderr.trim_end(), view, "{line}");
     }
 
     let (_, data, _) = run(&server, "status --json").await;
@@ -100,7 +100,7 @@ async fn cluster_commands_send_their_arguments_to_the_server() {
     ];
 
     for (line, expected) in cases {
-        let (exit, _, talk) = run(&server, line).await;
+        let (exit, _, stderr) = run(&server, line).await;
         let asked = world.state().admin.asked.pop();
         assert_eq!(asked.as_deref(), Some(expected), "{line}");
         let shown = match line.split(' ').next() {
@@ -109,16 +109,16 @@ async fn cluster_commands_send_their_arguments_to_the_server() {
             Some("plan") => "",
             _ => "nothing to do",
         };
-        assert!(talk.contains(shown), "{line}: {talk}");
+        assert!(stderr.contains(shown), "{line}: {stderr}");
         let no = line.starts_with("verify");
-        assert_eq!(exit == Exit::No, no, "{line}: {talk}");
+        assert_eq!(exit == Exit::No, no, "{line}: {stderr}");
     }
 
     world.state().admin.changes = [change(v1::ChangeState::Paused, 1)].into();
     for (word, kind) in [("pause", "PAUSE"), ("resume", "RESUME"), ("cancel", "CANCEL")] {
-        let (exit, _, talk) = run(&server, &format!("{word} ch-1 --actor ada")).await;
+        let (exit, _, stderr) = run(&server, &format!("{word} ch-1 --actor ada")).await;
         assert_eq!(exit, Exit::Done);
-        assert!(talk.contains("change ch-1 (rebalance) is paused, 1 of 4 moves"));
+        assert!(stderr.contains("change ch-1 (rebalance) is paused, 1 of 4 moves"));
         let asked = world.state().admin.asked.pop();
         assert_eq!(asked, Some(format!("CONTROL_KIND_{kind} ch-1 by ada")));
     }
@@ -132,14 +132,14 @@ async fn waiting_follows_a_layout_change_until_it_ends() {
         world.state().admin.changes =
             [change(S::Running, 0), change(S::Running, 3), change(last, 4)].into();
         let server = Server::start(&world);
-        let (ended, data, talk) = run(&server, "drain 2 --wait").await;
-        assert_eq!((ended, data.as_str()), (exit, "ch-1\n"), "{talk}");
-        let lines: Vec<&str> = talk.lines().collect();
+        let (ended, data, stderr) = run(&server, "drain 2 --wait").await;
+        assert_eq!((ended, data.as_str()), (exit, "ch-1\n"), "{stderr}");
+        let lines: Vec<&str> = stderr.lines().collect();
         let word = if exit == Exit::Done { "done" } else { "cancelled" };
         assert_eq!(
             lines[lines.len() - 2..],
             ["running: 3 of 4 moves done", &format!("{word}: 4 of 4 moves done")],
-            "{talk}"
+            "{stderr}"
         );
     }
 }
@@ -157,9 +157,9 @@ async fn waiting_for_a_superseded_change_reports_an_unknown_outcome() {
     let server = Server::start(&world);
     world.get_status();
     world.state().admin.changes.push_front(change(v1::ChangeState::Running, 0));
-    let (exit, _, talk) = run(&server, "apply --wait").await;
-    assert_eq!(exit, Exit::Unknown, "{talk}");
-    assert!(talk.contains("ch-2 started after it"), "{talk}");
+    let (exit, _, stderr) = run(&server, "apply --wait").await;
+    assert_eq!(exit, Exit::Unknown, "{stderr}");
+    assert!(stderr.contains("ch-2 started after it"), "{stderr}");
 }
 
 #[tokio::test]
@@ -174,9 +174,9 @@ async fn a_refusal_exits_with_code_1_and_an_unknown_outcome_with_code_3() {
     for (refusal, expected) in refusals {
         let text = refusal.message().to_owned();
         world.state().admin.refusal = Some(refusal);
-        let (exit, _, talk) = run(&server, "remove 2").await;
-        assert_eq!(exit, expected, "{talk}");
-        assert!(talk.contains(&text), "{talk}");
+        let (exit, _, stderr) = run(&server, "remove 2").await;
+        assert_eq!(exit, expected, "{stderr}");
+        assert!(stderr.contains(&text), "{stderr}");
         let asked = world.state().admin.asked.len();
         assert_eq!(asked, 1, "a change in doubt is not begun again");
         world.state().admin.asked.clear();

@@ -149,10 +149,13 @@ async fn an_unreachable_server_gives_advice_and_exit_code_4() {
         format!("execution list --server http://127.0.1.2:{port}"),
     ];
     for line in lines {
-        let (exit, data, talk) = run_line(&line).await;
-        assert_eq!((exit, data.as_str()), (Exit::Unreachable, ""), "{line}: {talk}");
-        assert!(talk.contains(&format!("no server answers at http://127.0.1.2:{port}")), "{talk}");
-        assert!(talk.contains("sojourn dev"), "{talk}");
+        let (exit, data, stderr) = run_line(&line).await;
+        assert_eq!((exit, data.as_str()), (Exit::Unreachable, ""), "{line}: {stderr}");
+        assert!(
+            stderr.contains(&format!("no server answers at http://127.0.1.2:{port}")),
+            "{stderr}"
+        );
+        assert!(stderr.contains("sojourn dev"), "{stderr}");
     }
 }
 
@@ -174,9 +177,9 @@ async fn bad_settings_are_usage_errors() {
         ),
     ];
     for (line, expected) in lines {
-        let (exit, _, talk) = run_line(line).await;
-        assert_eq!(exit, Exit::Usage, "{line}: {talk}");
-        assert!(talk.contains(expected), "{line}: {talk}");
+        let (exit, _, stderr) = run_line(line).await;
+        assert_eq!(exit, Exit::Usage, "{line}: {stderr}");
+        assert!(stderr.contains(expected), "{line}: {stderr}");
     }
 }
 

@@ -94,9 +94,9 @@ async fn an_import_counts_every_row_and_a_repeat_finds_only_duplicates() {
     let server = Server::start(&world);
     let folder = Folder::new();
     let file = folder.file("a.csv", csv(3_000, 100));
-    let (exit, data, talk) = import(&server.url(), &file, &[]).await;
+    let (exit, data, stderr) = import(&server.url(), &file, &[]).await;
     let report = json(&data);
-    assert_eq!(exit, Exit::Done, "{talk}");
+    assert_eq!(exit, Exit::Done, "{stderr}");
     assert_eq!(report["rows"], 3_000);
     assert_eq!(report["fates"]["started"], 100);
     assert_eq!(report["fates"]["moved"], 2_900);
@@ -130,31 +130,31 @@ async fn an_import_exits_with_code_4_when_the_server_dies_and_resumes_later() {
         tokio::time::sleep(std::time::Duration::from_millis(1)).await;
     }
     drop(server);
-    let (exit, data, talk) = importing.await.expect("it ends");
-    assert_eq!(exit, Exit::Unreachable, "{talk}");
-    assert!(talk.contains("run the same command to continue from there"), "{talk}");
+    let (exit, data, stderr) = importing.await.expect("it ends");
+    assert_eq!(exit, Exit::Unreachable, "{stderr}");
+    assert!(stderr.contains("run the same command to continue from there"), "{stderr}");
     let first = json(&data)["rows"].as_u64().expect("a number");
     assert!(first < 30_000);
     assert_eq!(folder.names(), ["a.csv", "a.csv.sojourn-import"]);
 
     // The import must not resume with a different mapping.
-    let (exit, _, talk) = import(&url, &file, &["--type-prefix", "x."]).await;
-    assert_eq!(exit, Exit::Unreachable, "no server is there yet: {talk}");
+    let (exit, _, stderr) = import(&url, &file, &["--type-prefix", "x."]).await;
+    assert_eq!(exit, Exit::Unreachable, "no server is there yet: {stderr}");
     let _again = Server::start_at(&world, address);
-    let (exit, _, talk) = import(&url, &file, &["--type-prefix", "x."]).await;
+    let (exit, _, stderr) = import(&url, &file, &["--type-prefix", "x."]).await;
     assert_eq!(exit, Exit::No);
-    assert!(talk.contains("belongs to another mapping"), "{talk}");
+    assert!(stderr.contains("belongs to another mapping"), "{stderr}");
 
     // The import must not resume into a different cluster, which lacks the earlier rows.
     world.state().admin.status.cluster = "another".to_owned();
-    let (exit, _, talk) = import(&url, &file, &[]).await;
+    let (exit, _, stderr) = import(&url, &file, &[]).await;
     assert_eq!(exit, Exit::No);
-    assert!(talk.contains("into another cluster"), "{talk}");
+    assert!(stderr.contains("into another cluster"), "{stderr}");
     world.state().admin.status.cluster = "one".to_owned();
 
-    let (exit, data, talk) = import(&url, &file, &[]).await;
-    assert_eq!(exit, Exit::Done, "{talk}");
-    assert!(talk.contains("resuming after row") || first == 0, "{talk}");
+    let (exit, data, stderr) = import(&url, &file, &[]).await;
+    assert_eq!(exit, Exit::Done, "{stderr}");
+    assert!(stderr.contains("resuming after row") || first == 0, "{stderr}");
     let report = json(&data);
     assert_eq!(report["rows"], 30_000);
     assert_eq!(report["first_fates"]["started"], 1_000);
@@ -185,8 +185,8 @@ async fn an_interrupted_import_keeps_each_customers_signals_in_order() {
         importing.abort();
         assert!(importing.await.is_err(), "it was not broken off");
     }
-    let (exit, _, talk) = import(&server.url(), &file, &[]).await;
-    assert_eq!(exit, Exit::Done, "{talk}");
+    let (exit, _, stderr) = import(&server.url(), &file, &[]).await;
+    assert_eq!(exit, Exit::Done, "{stderr}");
     assert_eq!(world.state().applied, expected_order(20_000, 50));
 }
 
@@ -214,9 +214,9 @@ async fn an_import_reports_invalid_rows_and_continues_unless_strict() {
     assert_eq!(report["failures"][1]["column"], "id");
     assert_eq!(world.state().applied["c1"], ["e1", "e4"]);
 
-    let (exit, data, talk) = import(&server.url(), &file, &["--strict", "--no-resume"]).await;
+    let (exit, data, stderr) = import(&server.url(), &file, &["--strict", "--no-resume"]).await;
     assert_eq!(exit, Exit::No);
-    assert!(talk.contains("row 2 (line 3)"), "{talk}");
+    assert!(stderr.contains("row 2 (line 3)"), "{stderr}");
     assert_eq!(json(&data)["rows"], 1);
 }
 
@@ -235,15 +235,15 @@ async fn importing_gzipped_cloudevents_prints_a_readable_summary() {
     }
     let file = folder.file("events.jsonl.gz", gz.finish().expect("memory can be written"));
     let path = file.display().to_string();
-    let (exit, data, talk) = run(&["signal", "import", &path, "--server", &server.url()]).await;
-    assert_eq!(exit, Exit::Done, "{talk}");
+    let (exit, data, stderr) = run(&["signal", "import", &path, "--server", &server.url()]).await;
+    assert_eq!(exit, Exit::Done, "{stderr}");
     assert_eq!(
         data,
         "fate       rows\nstarted       1\nmoved         2\nrecorded      0\nexited        0\nunmatched     0\n\
          ended         0\nheld          0\nrefused       0\nno_match      0\nduplicate     0\nfailed        0\n\
          rows          3\n"
     );
-    assert!(talk.starts_with("events.jsonl.gz: 3 rows in "), "{talk}");
+    assert!(stderr.starts_with("events.jsonl.gz: 3 rows in "), "{stderr}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -276,22 +276,22 @@ async fn one_signal_is_sent_and_its_receipt_shown() {
     let receipt = json(&data);
     assert_eq!((&receipt["fate"], &receipt["parts"][0]["to"]), (&"moved".into(), &"there".into()));
 
-    let (exit, data, talk) = send("bad", &[]).await;
+    let (exit, data, stderr) = send("bad", &[]).await;
     assert_eq!((exit, data.as_str()), (Exit::No, ""));
-    assert!(talk.contains("signal.type: not taken here"), "{talk}");
+    assert!(stderr.contains("signal.type: not taken here"), "{stderr}");
 
-    let (exit, _, talk) = send("lost", &["--deadline", "3s"]).await;
+    let (exit, _, stderr) = send("lost", &["--deadline", "3s"]).await;
     assert_eq!(exit, Exit::Unknown);
-    assert!(talk.contains("send it again with --id lost"), "{talk}");
+    assert!(stderr.contains("send it again with --id lost"), "{stderr}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn journeys_are_listed_in_a_table_and_as_json() {
     let world = MockCluster::faultless();
     let server = Server::start(&world);
-    let (exit, data, talk) = run(&["journey", "list", "--server", &server.url()]).await;
+    let (exit, data, stderr) = run(&["journey", "list", "--server", &server.url()]).await;
     assert_eq!((exit, data.as_str()), (Exit::Done, ""));
-    assert!(talk.contains("sojourn journey publish FILE"), "{talk}");
+    assert!(stderr.contains("sojourn journey publish FILE"), "{stderr}");
     world.state().published.insert("loan".into(), "journey: loan\n".into());
     let (_, data, _) = run(&["journey", "list", "--server", &server.url()]).await;
     assert_eq!(
@@ -300,8 +300,8 @@ async fn journeys_are_listed_in_a_table_and_as_json() {
     );
     let (_, data, _) = run(&["journey", "list", "--json", "--server", &server.url()]).await;
     assert_eq!(json(&data)[0]["state"], "active");
-    let (exit, _, talk) = run(&["journey", "show", "nope", "--server", &server.url()]).await;
-    assert_eq!((exit, talk.as_str()), (Exit::No, "error: no journey is named \"nope\"\n"));
+    let (exit, _, stderr) = run(&["journey", "show", "nope", "--server", &server.url()]).await;
+    assert_eq!((exit, stderr.as_str()), (Exit::No, "error: no journey is named \"nope\"\n"));
 }
 
 const JOURNEY: &str = "\
@@ -323,14 +323,14 @@ stages:
 async fn journeys_are_linted_tested_and_graphed_offline() {
     let folder = Folder::new();
     let good = folder.file("tiny.yaml", JOURNEY).display().to_string();
-    let (exit, _, talk) = run(&["journey", "lint", &good]).await;
-    assert_eq!(exit, Exit::Done, "{talk}");
-    assert!(talk.contains("journey tiny can be published: 3 stages"), "{talk}");
+    let (exit, _, stderr) = run(&["journey", "lint", &good]).await;
+    assert_eq!(exit, Exit::Done, "{stderr}");
+    assert!(stderr.contains("journey tiny can be published: 3 stages"), "{stderr}");
 
     let bad =
         folder.file("bad.yaml", JOURNEY.replace("to: done", "to: dune")).display().to_string();
-    let (exit, data, talk) = run(&["journey", "lint", &good, &bad]).await;
-    assert_eq!(exit, Exit::No, "{talk}");
+    let (exit, data, stderr) = run(&["journey", "lint", &good, &bad]).await;
+    assert_eq!(exit, Exit::No, "{stderr}");
     assert!(data.starts_with(&format!("{bad}:7:")), "{data}");
     assert!(data.contains("error: stages[0].transitions[0].to"), "{data}");
     let (_, data, _) = run(&["journey", "lint", &bad, "--json"]).await;
@@ -345,20 +345,24 @@ async fn journeys_are_linted_tested_and_graphed_offline() {
     let steps = "tests:\n  - test: a paper comes\n    customer: { id: a }\n    steps:\n      - signal: form.sent\n        \
                  expect: { receipt: started, stage: waiting }\n      - signal: paper.came\n        expect: { stage: STAGE }\n";
     let test = folder.file("tiny.test.yaml", steps.replace("STAGE", "done")).display().to_string();
-    let (exit, data, talk) = run(&["journey", "test", &test]).await;
-    assert_eq!((exit, data.as_str()), (Exit::Done, "passed  a paper comes (2 steps)\n"), "{talk}");
+    let (exit, data, stderr) = run(&["journey", "test", &test]).await;
+    assert_eq!(
+        (exit, data.as_str()),
+        (Exit::Done, "passed  a paper comes (2 steps)\n"),
+        "{stderr}"
+    );
     folder.file("tiny.test.yaml", steps.replace("STAGE", "lost"));
-    let (exit, data, talk) = run(&["journey", "test", &test]).await;
+    let (exit, data, stderr) = run(&["journey", "test", &test]).await;
     assert_eq!(exit, Exit::No);
     assert!(
         data.starts_with("FAILED  a paper comes") && data.contains("tiny.test.yaml:7: step 2:"),
         "{data}"
     );
-    assert!(talk.contains("0 passed, 1 failed"), "{talk}");
+    assert!(stderr.contains("0 passed, 1 failed"), "{stderr}");
     let lonely = folder.file("lonely.test.yaml", steps).display().to_string();
-    let (exit, _, talk) = run(&["journey", "test", &lonely]).await;
+    let (exit, _, stderr) = run(&["journey", "test", &lonely]).await;
     assert_eq!(exit, Exit::Usage);
-    assert!(talk.contains("specify one with --journey FILE"), "{talk}");
+    assert!(stderr.contains("specify one with --journey FILE"), "{stderr}");
 }
 
 #[tokio::test]
@@ -390,9 +394,9 @@ async fn a_simulation_gives_the_same_report_each_time() {
         "--json",
     ];
 
-    let (exit, data, talk) = run(&words).await;
+    let (exit, data, stderr) = run(&words).await;
     let report = json(&data);
-    assert_eq!(exit, Exit::No, "a row is bad: {talk}");
+    assert_eq!(exit, Exit::No, "a row is bad: {stderr}");
     assert_eq!(report["rows"], 6);
     for (fate, count) in [("started", 2), ("moved", 1), ("duplicate", 1), ("no_match", 1)] {
         assert_eq!(report["fates"][fate], count, "{fate}: {report}");
@@ -411,8 +415,8 @@ async fn a_simulation_gives_the_same_report_each_time() {
 
     later.pop();
     later.push("2025-01-01T00:00:00Z");
-    let (exit, _, talk) = run(&later).await;
-    assert_eq!(exit, Exit::Usage, "{talk}");
+    let (exit, _, stderr) = run(&later).await;
+    assert_eq!(exit, Exit::Usage, "{stderr}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -443,8 +447,8 @@ async fn a_bench_measures_calls_and_streams_in_closed_and_open_loop() {
         ];
         words.extend(more.iter().copied());
 
-        let (exit, data, talk) = run(&words).await;
-        assert_eq!(exit, Exit::Done, "{more:?}: {talk}");
+        let (exit, data, stderr) = run(&words).await;
+        assert_eq!(exit, Exit::Done, "{more:?}: {stderr}");
 
         let report = json(&data);
         for run in report["runs"].as_array().expect("a list") {
@@ -461,7 +465,7 @@ async fn a_bench_measures_calls_and_streams_in_closed_and_open_loop() {
     }
     assert!(world.state().published.contains_key("bench"));
 
-    let (exit, data, talk) = run(&[
+    let (exit, data, stderr) = run(&[
         "bench",
         "executions",
         "--server",
@@ -473,7 +477,7 @@ async fn a_bench_measures_calls_and_streams_in_closed_and_open_loop() {
         "--json",
     ])
     .await;
-    assert_eq!(exit, Exit::Done, "{talk}");
+    assert_eq!(exit, Exit::Done, "{stderr}");
     assert_eq!(json(&data)["started"], 2_000);
 }
 
@@ -490,8 +494,8 @@ async fn a_cluster_benchmark_sends_to_each_shard_owner() {
         words.extend(["--in-flight", "1,5", "--customers", "400", "--seconds", "1"]);
         words.extend(["--rounds", "1", "--no-echo", "--json", "--connections", "3"]);
         words.extend(more.iter().copied());
-        let (exit, data, talk) = run(&words).await;
-        assert_eq!(exit, Exit::Done, "{more:?}: {talk}");
+        let (exit, data, stderr) = run(&words).await;
+        assert_eq!(exit, Exit::Done, "{more:?}: {stderr}");
         for run in json(&data)["runs"].as_array().expect("a list") {
             assert!(run["server"]["answers"].as_u64() > Some(50), "{more:?}: {run}");
         }

@@ -216,6 +216,6 @@ async fn the_futures_of_queries_and_commands_can_be_spawned() {
         let exit = sojourn_client::cli::Standalone::run(words, &mut output).await;
         (exit.is_ok(), captured.talk())
     });
-    let (ran, talk) = command.await.expect("it ends");
-    assert!(ran && talk.starts_with("no journeys"), "{talk}");
+    let (ran, stderr) = command.await.expect("it ends");
+    assert!(ran && stderr.starts_with("no journeys"), "{stderr}");
 }

@@ -33,14 +33,14 @@ struct TimeSetting {
     /// The node's time minus the steady clock.
     offset: i64,
     is_confirmed: bool,
-    leased_at: Option<Span>,
+    lease_started_at: Option<Span>,
 }
 
 impl TimeSetting {
     /// The time of the last comparison with peers, if that was more than [`STEADY_CLOCK_LEASE`]
     /// ago. The node's time stays frozen there until the next comparison.
     fn frozen_time(self, now: ClockReading) -> Option<Time> {
-        let at = self.leased_at.filter(|at| now.steady.0 - at.0 > STEADY_CLOCK_LEASE.0)?;
+        let at = self.lease_started_at.filter(|at| now.steady.0 - at.0 > STEADY_CLOCK_LEASE.0)?;
         Some(Time(self.offset).plus(at))
     }
 }
@@ -50,7 +50,7 @@ static CLOCKS: LazyLock<Clocks> = LazyLock::new(|| {
         origin: Instant::now(),
         base: AtomicI64::new(0),
         checked: AtomicI64::new(0),
-        setting: RwLock::new(TimeSetting { offset: 0, is_confirmed: true, leased_at: None }),
+        setting: RwLock::new(TimeSetting { offset: 0, is_confirmed: true, lease_started_at: None }),
     };
     clocks.add_suspended_time();
     clocks.setting.write().offset = clocks.read().offset();
@@ -156,7 +156,7 @@ impl ClockControl {
         *setting = TimeSetting {
             offset: if is_alone || trust.is_confirmed() { trust.offset() } else { setting.offset },
             is_confirmed: trust.is_confirmed() || !is_alone,
-            leased_at: trust.leased_at().filter(|_| is_alone),
+            lease_started_at: trust.lease_started_at().filter(|_| is_alone),
         };
     }
 }
@@ -164,7 +164,7 @@ impl ClockControl {
 impl Drop for ClockControl {
     fn drop(&mut self) {
         NODE_COUNT.fetch_sub(1, SeqCst);
-        CLOCKS.setting.write().leased_at = None;
+        CLOCKS.setting.write().lease_started_at = None;
     }
 }
 
@@ -191,7 +191,7 @@ impl Clock {
     pub fn has_lapsed(&self) -> bool {
         let setting = current_time_setting();
         matches!(self, Clock::Wall)
-            && setting.leased_at.is_some()
+            && setting.lease_started_at.is_some()
             && setting.frozen_time(read()).is_some()
     }
 

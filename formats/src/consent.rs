@@ -13,7 +13,7 @@ mod value;
 
 pub use answers::ConsentAnswers;
 pub(crate) use heading::{address_channel, suggests_consent};
-pub use signals::SignalConsent;
+pub use signals::ImportConsentReader;
 pub(crate) use signals::{FileConsent, OptOutMark};
 pub(crate) use topics::heading_is_about_topic;
 pub(crate) use value::parse_latest_possible_time;

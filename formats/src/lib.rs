@@ -52,7 +52,7 @@ pub mod write;
 pub use addresses::{AddressList, SuppressionBatch, SuppressionFile, SuppressionOptions};
 pub use audience::{AudienceChannels, AudienceFile, ColumnHints, ListOptions, read_identifiers};
 pub use cloudevents::is_text_media_type;
-pub use consent::{ConsentAnswers, SignalConsent};
+pub use consent::{ConsentAnswers, ImportConsentReader};
 pub use course::Course;
 pub use hook::hook_signal;
 pub use import_definition::import_definition;
@@ -131,7 +131,7 @@ pub struct Reader {
     notes: notes::Notes,
     placeholders: placeholders::PlaceholderIdFilter,
     text_dates: days::TextDateDetector,
-    consent: Option<SignalConsent>,
+    consent: Option<ImportConsentReader>,
 }
 
 enum FormatReader {
@@ -334,7 +334,7 @@ impl Reader {
     }
 
     /// The opt-outs of the import that this file belongs to, if its consent columns are read.
-    pub fn consent(&self) -> Option<&SignalConsent> {
+    pub fn consent(&self) -> Option<&ImportConsentReader> {
         self.consent.as_ref()
     }
 

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 /// Headings with one of these words hold codes, even if all values look like numbers.
 #[rustfmt::skip]
-const CODE_WORDS: [&str; 27] = [
+const IDENTIFIER_HEADING_WORDS: [&str; 27] = [
     "id", "ids", "code", "zip", "postal", "plz", "cep", "postleitzahl", "mobile", "tel", "fax", "msisdn", "whatsapp",
     "number", "no", "nr", "sku", "ean", "upc", "gtin", "isbn", "ref", "reference", "version", "release", "pin", "ip",
 ];
@@ -32,7 +32,7 @@ const MEASURE_WORDS: [&str; 54] = [
 pub(crate) fn is_code_heading(name: &str) -> bool {
     let is_code_word = |word: &str| {
         let has_ending = CODE_ENDINGS.iter().any(|ending| word.ends_with(ending));
-        CODE_WORDS.contains(&word) || (has_ending && word != "conversion")
+        IDENTIFIER_HEADING_WORDS.contains(&word) || (has_ending && word != "conversion")
     };
     // `reference_price` is an amount, but `revenue_code` and `phone_value` are not.
     match name.rsplit('_').next() {

@@ -6,7 +6,7 @@ use super::number_columns::{DetectionCache, NumberColumns};
 use super::open::{self, OpenedFile};
 use super::records::{self, JsonRecordReader};
 use super::unpack::{self, UnpackOptions};
-use super::{FormatReader, OpenError, Reader, SignalConsent};
+use super::{FormatReader, ImportConsentReader, OpenError, Reader};
 use bytes::Bytes;
 use sha2::Digest as _;
 use sojourn_types::internal::no_break_space;
@@ -58,7 +58,7 @@ pub struct ReadSettings {
     pub text_columns: Vec<String>,
     pub(crate) detected: DetectionCache,
     /// Set by [`ReadSettings::read_consent`]. Without it, consent columns are ordinary data.
-    pub(crate) consent: Option<SignalConsent>,
+    pub(crate) consent: Option<ImportConsentReader>,
     /// The path of the file being read, since files in different folders can have the same name.
     pub(crate) path: Option<String>,
     /// Whether to parse only each row's activity, skipping its customer, time and data. Used for
@@ -314,8 +314,9 @@ impl ReadSettings {
     /// # Errors
     /// A column looks like consent but is not understood, or one of the `consent_answers` is not
     /// valid.
-    pub fn read_consent(&mut self, files: &[PathBuf]) -> Result<SignalConsent, OpenError> {
-        let consent = SignalConsent::new(&self.consent_answers).map_err(OpenError::Mapping)?;
+    pub fn read_consent(&mut self, files: &[PathBuf]) -> Result<ImportConsentReader, OpenError> {
+        let consent =
+            ImportConsentReader::new(&self.consent_answers).map_err(OpenError::Mapping)?;
         consent.survey(self, files)?;
         Ok(self.consent.insert(consent).clone())
     }

@@ -6,7 +6,7 @@ mod propose;
 
 use super::mapping::{DateOrder, Format, Mapping, MappingFile, format_by_extension};
 use super::unpack::{self, ExpansionLimit, SeekableSource, UnpackOptions};
-use super::{FormatReader, ReadSettings, Reader, SignalConsent, TypeNames, open};
+use super::{FormatReader, ImportConsentReader, ReadSettings, Reader, TypeNames, open};
 use bytes::Bytes;
 use columns::Layout;
 use sojourn_proto::v1::{EventLogColumn, EventLogMapping, EventLogPreview};
@@ -93,7 +93,7 @@ impl LogUpload {
         let activities = settings.activities_in(open(&settings.for_survey()).into_iter());
         settings.type_names.assign_all(activities);
 
-        let consent = SignalConsent::new(&mapping.consent)?;
+        let consent = ImportConsentReader::new(&mapping.consent)?;
         let surveyed = consent.survey_file(&settings, &self.name, &open);
         preview.consent_columns = consent.columns();
         surveyed.map_err(|error| error.to_string())?;

@@ -230,7 +230,7 @@ async fn plan_and_rehearse(
             objects = drift::keep_server_versions(&found, &objects, &remote, &mut unrecorded);
             plan = plan::plan_changes(&objects, &remote, steps, args.prune);
             plan.rehearse(client, &remote).await?;
-            drift::check_kept_emails(client, &found, &mut plan).await?;
+            drift::check_emails_after_keeping_drift(client, &found, &mut plan).await?;
         }
         plan.problems.extend(drift::to_problems(&found, on_drift));
         plan.drift = found;

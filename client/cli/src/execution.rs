@@ -28,11 +28,11 @@ pub enum ExecutionCommand {
     /// Count entries, exits, conversions and deadlines by week
     Weekly(weekly::WeeklyArgs),
     /// Show an execution
-    Show(RefArgs),
+    Show(ExecutionSelector),
     /// Show the history of an execution or, with only --customer, of a customer
     Timeline(TimelineArgs),
     /// Explain what an execution is waiting for
-    Why(RefArgs),
+    Why(ExecutionSelector),
     /// Move an execution to a stage manually
     Override(OverrideArgs),
     /// Move one execution to another version of its journey
@@ -56,7 +56,7 @@ pub enum ExecutionCommand {
 
 /// Selects an execution.
 #[derive(Debug, clap::Args)]
-pub struct RefArgs {
+pub struct ExecutionSelector {
     /// Execution ID
     #[arg(required_unless_present = "customer", conflicts_with_all = ["customer", "journey", "instance"])]
     id: Option<String>,
@@ -71,7 +71,7 @@ pub struct RefArgs {
     instance: Option<String>,
 }
 
-impl RefArgs {
+impl ExecutionSelector {
     fn reference(&self) -> Result<ExecutionRef, CliError> {
         match (&self.id, &self.customer, &self.journey) {
             (Some(id), _, _) => Ok(ExecutionRef::Id(id.clone())),
@@ -109,7 +109,8 @@ impl TimelineArgs {
         match (self.customer, self.journey) {
             (Some(customer), None) => Ok(ExecutionRef::Customer(customer)),
             (customer, journey) => {
-                RefArgs { id: self.id, customer, journey, instance: self.instance }.reference()
+                ExecutionSelector { id: self.id, customer, journey, instance: self.instance }
+                    .reference()
             }
         }
     }
@@ -155,7 +156,7 @@ pub enum OrderArg {
 #[derive(Debug, clap::Args)]
 pub struct CommandArgs {
     #[command(flatten)]
-    execution: RefArgs,
+    execution: ExecutionSelector,
     #[command(flatten)]
     by: ByArgs,
 }
@@ -192,7 +193,7 @@ impl ByArgs {
 #[derive(Debug, clap::Args)]
 pub struct OverrideArgs {
     #[command(flatten)]
-    execution: RefArgs,
+    execution: ExecutionSelector,
     /// Stage to move to
     #[arg(long, value_name = "STAGE")]
     to: String,
@@ -207,7 +208,7 @@ pub struct OverrideArgs {
 #[derive(Debug, clap::Args)]
 pub struct MigrateArgs {
     #[command(flatten)]
-    execution: RefArgs,
+    execution: ExecutionSelector,
     #[command(flatten)]
     versions: crate::migration::VersionArgs,
     #[command(flatten)]
@@ -218,7 +219,7 @@ pub struct MigrateArgs {
 #[derive(Debug, clap::Args)]
 pub struct StopArgs {
     #[command(flatten)]
-    execution: RefArgs,
+    execution: ExecutionSelector,
     /// Outcome to record
     #[arg(long)]
     outcome: Option<String>,
@@ -231,7 +232,7 @@ pub struct StopArgs {
 #[command(allow_missing_positional = true)]
 pub struct RetryArgs {
     #[command(flatten)]
-    execution: RefArgs,
+    execution: ExecutionSelector,
     /// Number of the action, as shown by `execution show`
     action: u64,
     /// Use a new idempotency key, in case the receiver has recorded the old one as processed
@@ -246,7 +247,7 @@ pub struct RetryArgs {
 #[command(allow_missing_positional = true)]
 pub struct SkipArgs {
     #[command(flatten)]
-    execution: RefArgs,
+    execution: ExecutionSelector,
     /// Number of the action, as shown by `execution show`
     action: u64,
     #[command(flatten)]

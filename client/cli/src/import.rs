@@ -31,7 +31,7 @@ use plan::{FileBatch, RowOrder, plan_batches};
 use progress::Progress;
 use resume::ResumeFile;
 use rows::RowSender;
-use sojourn_formats::{ReadSettings, SignalConsent};
+use sojourn_formats::{ImportConsentReader, ReadSettings};
 use sojourn_journey::feature::Feature;
 use sojourn_sdk::{Client, DEADLINE_MAX};
 use source::RowSource;
@@ -151,7 +151,7 @@ async fn import_files(
     args: &ImportArgs,
     client: Client,
     mut mapping: ReadSettings,
-    consent: &SignalConsent,
+    consent: &ImportConsentReader,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let consent_notes = consent.notes();

@@ -1,7 +1,9 @@
 //! The mapping flags that `signal import` and `simulate` share.
 
 use super::exit::CliError;
-use sojourn_formats::{ConsentAnswers, DateOrder, Format, Mapping, ReadSettings, SignalConsent};
+use sojourn_formats::{
+    ConsentAnswers, DateOrder, Format, ImportConsentReader, Mapping, ReadSettings,
+};
 use std::path::PathBuf;
 
 const HELP_HEADING: &str = "Mapping options";
@@ -29,7 +31,7 @@ impl ConsentArgs {
         &self,
         settings: &mut ReadSettings,
         files: &[PathBuf],
-    ) -> Result<SignalConsent, CliError> {
+    ) -> Result<ImportConsentReader, CliError> {
         settings.consent_answers.extend_from_slice(&self.consent);
         Ok(settings.read_consent(files)?)
     }

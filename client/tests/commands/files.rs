@@ -31,18 +31,18 @@ async fn rows_in_reverse_order_are_sorted_by_time_unless_an_order_is_given() {
     let folder = Folder::new();
     let newest_first = table(&[("d", 9), ("c", 8), ("b", 8), ("a", 1)]);
     let file = folder.file("a.csv", &newest_first);
-    for (more, expected, talk_of) in [
+    for (more, expected, expected_stderr) in [
         (&[][..], ["a", "b", "c", "d"], "2 rows are earlier than the same customer's previous row"),
         (&["--order", "time"][..], ["a", "b", "c", "d"], ""),
         (&["--order", "file"][..], ["d", "c", "b", "a"], ""),
     ] {
         let world = MockCluster::faultless();
         let server = Server::start(&world);
-        let (exit, data, talk) =
+        let (exit, data, stderr) =
             import(&server, &[&file], &[&ID_AND_TIME_FLAGS[..], more].concat()).await;
-        assert_eq!(exit, Exit::Done, "{talk}");
+        assert_eq!(exit, Exit::Done, "{stderr}");
         assert_eq!(world.state().applied["c1"], expected, "{more:?}");
-        assert!(talk.contains(talk_of), "{talk}");
+        assert!(stderr.contains(expected_stderr), "{stderr}");
         assert_eq!(json(&data)["rows"], 4);
         assert_eq!(folder.names(), ["a.csv"]);
     }
@@ -56,15 +56,15 @@ async fn files_are_imported_in_time_order_and_interleaved_if_they_overlap() {
     let late = folder.file("late.csv", table(&[("x", 11), ("y", 40)]));
     let world = MockCluster::faultless();
     let server = Server::start(&world);
-    let (exit, _, talk) = import(&server, &[&april, &march], &ID_AND_TIME_FLAGS).await;
+    let (exit, _, stderr) = import(&server, &[&april, &march], &ID_AND_TIME_FLAGS).await;
     assert_eq!((exit, world.state().applied["c1"].join("")), (Exit::Done, "abcd".into()));
-    assert!(!talk.contains("warning"), "{talk}");
+    assert!(!stderr.contains("warning"), "{stderr}");
 
     let world = MockCluster::faultless();
     let server = Server::start(&world);
-    let (exit, data, talk) = import(&server, &[&april, &march, &late], &ID_AND_TIME_FLAGS).await;
+    let (exit, data, stderr) = import(&server, &[&april, &march, &late], &ID_AND_TIME_FLAGS).await;
     assert_eq!((exit, world.state().applied["c1"].join("")), (Exit::Done, "abxcdy".into()));
-    assert!(talk.contains("the files overlap in time"), "{talk}");
+    assert!(stderr.contains("the files overlap in time"), "{stderr}");
     let report = json(&data);
     let rows: Vec<_> = (0..3_usize)
         .map(|n| (&report["files"][n]["rows"], &report["files"][n]["complete"]))
@@ -84,9 +84,9 @@ async fn identical_rows_without_ids_are_separate_events_but_are_not_reimported()
     let tuesday = folder.file("tuesday.csv", format!("time,card,what\n{}{1}{1}", row(3), row(2)));
     for file in [&monday, &tuesday] {
         let time = ["--time", "time", "--time-zone", "UTC", "--no-resume"];
-        let (exit, _, talk) = import(&server, &[file], &time).await;
-        assert_eq!(exit, Exit::Done, "{talk}");
-        assert!(!talk.contains("--id"), "{talk}");
+        let (exit, _, stderr) = import(&server, &[file], &time).await;
+        assert_eq!(exit, Exit::Done, "{stderr}");
+        assert!(!stderr.contains("--id"), "{stderr}");
     }
     assert_eq!(world.applied_count(), 3);
 
@@ -94,9 +94,9 @@ async fn identical_rows_without_ids_are_separate_events_but_are_not_reimported()
     let names = ["wednesday.csv", "thursday.csv", "wednesday.csv"];
     for (name, expected) in names.into_iter().zip([4, 5, 5]) {
         let file = folder.file(name, "card,what\nc1,stamp.given\n");
-        let (exit, _, talk) = import(&server, &[&file], &[]).await;
-        assert_eq!(exit, Exit::Done, "{talk}");
-        assert!(talk.contains("name it with --id"), "{talk}");
+        let (exit, _, stderr) = import(&server, &[&file], &[]).await;
+        assert_eq!(exit, Exit::Done, "{stderr}");
+        assert!(stderr.contains("name it with --id"), "{stderr}");
         assert_eq!(world.applied_count(), expected, "{name}");
     }
 }
@@ -118,11 +118,11 @@ async fn an_import_warns_only_about_incidents_in_executions_that_its_signals_aff
     world.state().executions = vec![execution("0-0-1"), execution("5-5-1")];
     let server = Server::start(&world);
     let file = folder.file("a.csv", table(&[("a", 1)]));
-    let (exit, data, talk) = import(&server, &[&file], &ID_AND_TIME_FLAGS).await;
+    let (exit, data, stderr) = import(&server, &[&file], &ID_AND_TIME_FLAGS).await;
     assert_eq!(exit, Exit::Done);
     assert!(
-        talk.ends_with("warning: 1 incident:\n  1 × bench: stages[0]: broken in 0-0-1\n"),
-        "{talk}"
+        stderr.ends_with("warning: 1 incident:\n  1 × bench: stages[0]: broken in 0-0-1\n"),
+        "{stderr}"
     );
     assert_eq!(json(&data)["incidents"][0]["count"], 1);
 }
@@ -157,9 +157,9 @@ async fn a_simulation_reports_an_incident_unless_the_amount_column_is_typed_as_a
                  1;2026-03-05T09:00:00Z;c1;5\n\
                  2;2026-03-05T10:00:00Z;c1;250,50\n";
     let file = folder.file("gifts.csv", gifts);
-    let (exit, data, talk) = simulate(&folder, &[&file], &["--data", "amount"]).await;
+    let (exit, data, stderr) = simulate(&folder, &[&file], &["--data", "amount"]).await;
     assert_eq!(exit, Exit::Done);
-    assert!(talk.contains("warning: 1 incident:\n  1 × patron: "), "{talk}");
+    assert!(stderr.contains("warning: 1 incident:\n  1 × patron: "), "{stderr}");
     let report = json(&data);
     assert_eq!(report["reports"][0]["incidents"], 1);
     assert!(
@@ -167,9 +167,9 @@ async fn a_simulation_reports_an_incident_unless_the_amount_column_is_typed_as_a
         "{report}"
     );
     let numbers = ["--data", "amount:number", "--decimal-comma"];
-    let (exit, data, talk) = simulate(&folder, &[&file], &numbers).await;
+    let (exit, data, stderr) = simulate(&folder, &[&file], &numbers).await;
     assert_eq!(exit, Exit::Done);
-    assert!(!talk.contains("incident"), "{talk}");
+    assert!(!stderr.contains("incident"), "{stderr}");
     assert_eq!(json(&data)["reports"][0]["outcomes"][0]["outcome"], "patron");
 }
 
@@ -217,9 +217,9 @@ stages:
     let input = folder.file("gifts.csv", gifts).display().to_string();
     let mut words = vec!["simulate", &journey, "--json", "--input", &input];
     words.extend("--customer card=card --type-const gift.given --id id --time time".split(' '));
-    let (_, data, talk) = run(&words).await;
+    let (_, data, stderr) = run(&words).await;
     let result = json(&data);
-    assert_eq!(result["fates"]["refused"], 3, "{result} {talk}");
+    assert_eq!(result["fates"]["refused"], 3, "{result} {stderr}");
     let report = &result["reports"][0];
     assert_eq!(report["started"], 2);
     assert_eq!(report["active"], 0);

@@ -22,13 +22,13 @@ async fn a_journey_test_loads_audiences_from_nearby_files_or_the_command_line() 
     let tests = "tests: [{ test: t, customer: { id: a }, steps: [{ signal: app.login }, \
                  { after: 15d, expect: { audiences: [dormant], outcome: asked } }] }]";
     let test = file(&folder, "win_back.test.yaml", tests);
-    let (exit, _, talk) = run(&["journey", "test", &test]).await;
-    assert!(exit == Exit::No && talk.contains("--audience FILE"), "{talk}");
-    let (exit, data, talk) = run(&["journey", "test", &test, "--audience", &audience]).await;
-    assert_eq!(exit, Exit::Done, "{data}{talk}");
+    let (exit, _, stderr) = run(&["journey", "test", &test]).await;
+    assert!(exit == Exit::No && stderr.contains("--audience FILE"), "{stderr}");
+    let (exit, data, stderr) = run(&["journey", "test", &test, "--audience", &audience]).await;
+    assert_eq!(exit, Exit::Done, "{data}{stderr}");
     file(&folder, "win_back.test.yaml", &format!("audiences: [dormant.yaml]\n{tests}"));
-    let (exit, data, talk) = run(&["journey", "test", &test]).await;
-    assert_eq!(exit, Exit::Done, "{data}{talk}");
+    let (exit, data, stderr) = run(&["journey", "test", &test]).await;
+    assert_eq!(exit, Exit::Done, "{data}{stderr}");
 }
 
 #[tokio::test]
@@ -41,18 +41,18 @@ async fn a_simulation_counts_members_and_applies_the_daily_cap_across_customers(
     let mut words = vec!["simulate", &journey, "--input", &input, "--json"];
     words.extend(["--id", "id", "--time", "time", "--customer", "user=user"]);
     words.extend(["--type-const", "app.login"]);
-    let (exit, _, talk) = run(&words).await;
-    assert!(exit == Exit::Usage && talk.contains("the audience `dormant`"), "{talk}");
+    let (exit, _, stderr) = run(&words).await;
+    assert!(exit == Exit::Usage && stderr.contains("the audience `dormant`"), "{stderr}");
 
     let audience = file(&folder, "dormant.yaml", DORMANT_AUDIENCE);
     words.extend(["--audience", &audience]);
-    let (exit, data, talk) = run(&words).await;
-    assert_eq!(exit, Exit::Done, "{talk}");
+    let (exit, data, stderr) = run(&words).await;
+    assert_eq!(exit, Exit::Done, "{stderr}");
     let report = json(&data);
     assert_eq!(report["audiences"]["dormant"]["members"], 4);
     assert_eq!(report["reports"][0]["started"], 3, "{data}");
 
     file(&folder, "dormant.yaml", "audience: dormant\nwhen: plan == 1\n");
-    let (exit, _, talk) = run(&words).await;
-    assert!(exit == Exit::No && talk.contains("dormant.yaml:2:7: error"), "{talk}");
+    let (exit, _, stderr) = run(&words).await;
+    assert!(exit == Exit::No && stderr.contains("dormant.yaml:2:7: error"), "{stderr}");
 }

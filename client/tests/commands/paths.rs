@@ -67,8 +67,8 @@ async fn check_public_log(name: &str, log: &str) {
     let (config, expected) = expected_report(&folder, name);
     let config = config.display().to_string();
     let log = folder.join(log).display().to_string();
-    let (exit, data, talk) = run(&["path", "report", &log, "--config", &config]).await;
-    assert_eq!(exit, Exit::Done, "{talk}");
+    let (exit, data, stderr) = run(&["path", "report", &log, "--config", &config]).await;
+    assert_eq!(exit, Exit::Done, "{stderr}");
     let found = json(&data);
     let no_reports = ["log", "config", "crosscheck", "reference"];
     for (report, expected) in expected.as_object().expect("reports by name") {
@@ -112,19 +112,19 @@ async fn a_spreadsheet_export_is_analysed_and_its_skipped_events_are_reported() 
     let config = r#"{"columns": {"case": "order", "activity": "step", "timestamp": ["day", "clock"]}, "goals": "paied"}"#;
     let config = folder.file("config.json", config).display().to_string();
     let words = ["path", "report", &log, "--config", &config];
-    let (exit, data, talk) = run(&words).await;
-    assert_eq!(exit, Exit::Done, "{talk}");
+    let (exit, data, stderr) = run(&words).await;
+    assert_eq!(exit, Exit::Done, "{stderr}");
     let found = json(&data);
     assert_eq!(found["summary"]["cases"], 2);
     assert_eq!(found["summary"]["last_event"], "2026-03-05T10:00:00.000000Z");
     assert_eq!(found["dfg"][0]["sum"], 3600.0);
     assert_eq!(found["left_out"][0]["events"], 1);
-    assert!(talk.contains("1 event is left out, the first on line 6"), "{talk}");
-    assert!(talk.contains("the log has no activity called \"paied\""), "{talk}");
+    assert!(stderr.contains("1 event is left out, the first on line 6"), "{stderr}");
+    assert!(stderr.contains("the log has no activity called \"paied\""), "{stderr}");
 
     let words = [&["path", "overview", &log][..], &COLUMN_FLAGS[..]].concat();
-    let (exit, data, talk) = run(&words).await;
-    assert_eq!(exit, Exit::Done, "{talk}");
+    let (exit, data, stderr) = run(&words).await;
+    assert_eq!(exit, Exit::Done, "{stderr}");
     assert!(data.starts_with("2 cases with 3 events of 2 activities"), "{data}");
     assert!(data.contains("placed → paid"), "{data}");
 
@@ -143,13 +143,13 @@ async fn a_missing_or_unknown_report_setting_is_named_in_a_usage_error() {
     let folder = Folder::new();
     let log = "case:concept:name,concept:name,time:timestamp\n1,a,2026-03-05T09:00:00Z\n";
     let log = folder.file("log.csv", log).display().to_string();
-    let (exit, _, talk) = run(&["path", "report", &log, "--report", "funnel"]).await;
+    let (exit, _, stderr) = run(&["path", "report", &log, "--report", "funnel"]).await;
     assert_eq!(exit, Exit::Usage);
-    assert!(talk.contains("`funnel`, with its steps"), "{talk}");
+    assert!(stderr.contains("`funnel`, with its steps"), "{stderr}");
     let wrong = folder.file("wrong.json", r#"{"goal": ["a"]}"#).display().to_string();
-    let (exit, _, talk) = run(&["path", "report", &log, "--config", &wrong]).await;
+    let (exit, _, stderr) = run(&["path", "report", &log, "--config", &wrong]).await;
     assert_eq!(exit, Exit::Usage);
-    assert!(talk.contains("unknown field `goal`, expected one of"), "{talk}");
+    assert!(stderr.contains("unknown field `goal`, expected one of"), "{stderr}");
 }
 
 #[tokio::test]
@@ -157,12 +157,12 @@ async fn attribution_divides_conversions_between_channels() {
     let folder = Folder::new();
     let table = "path,total_conversions\nmail > ads,10\nads,10\nmail >> ads,1\n";
     let table = folder.file("paths.csv", table).display().to_string();
-    let (exit, data, talk) = run(&["path", "attribution", &table]).await;
-    assert_eq!(exit, Exit::Done, "{talk}");
+    let (exit, data, stderr) = run(&["path", "attribution", &table]).await;
+    assert_eq!(exit, Exit::Done, "{stderr}");
     let models = &json(&data)["models"];
     assert_eq!(models["first_touch"]["mail"], 10.0);
     assert_eq!(models["last_touch"]["ads"], 20.0);
-    assert!(talk.contains("has an empty channel"), "{talk}");
+    assert!(stderr.contains("has an empty channel"), "{stderr}");
 }
 
 #[tokio::test]
@@ -170,8 +170,8 @@ async fn attribution_divides_conversion_value_between_channels() {
     let folder = Folder::new();
     let table = "path,total_conversions,total_conversion_value\nmail > ads,2,100\nads,1,12.5\n";
     let table = folder.file("paths.csv", table).display().to_string();
-    let (exit, data, talk) = run(&["path", "attribution", &table]).await;
-    assert_eq!(exit, Exit::Done, "{talk}");
+    let (exit, data, stderr) = run(&["path", "attribution", &table]).await;
+    assert_eq!(exit, Exit::Done, "{stderr}");
     let found = json(&data);
     assert_eq!(found["models"]["linear"]["ads"], 2.0);
     assert_eq!(found["value"]["total"], 112.5);
@@ -192,16 +192,19 @@ async fn a_journey_drafted_from_a_log_reproduces_its_customers_paths() {
     let config = folder.file("goals.json", r#"{"goals": "pay"}"#).display().to_string();
     let flags = ["--customer", "case=case", "--type", "what", "--time", "when"];
     let words = [&["path", "draft", &log, "--config", &config][..], &flags[..]].concat();
-    let (exit, text, talk) = run(&words).await;
-    assert_eq!(exit, Exit::Done, "{talk}");
+    let (exit, text, stderr) = run(&words).await;
+    assert_eq!(exit, Exit::Done, "{stderr}");
     assert!(text.contains("which 4 of 4 customers took (100 %)"), "{text}");
     assert!(text.contains("{ stage: pay, end: converted }"), "{text}");
     assert!(text.contains("\nreorder_within: 3d\n"), "{text}");
-    assert!(talk.contains("4 of 4 customers who took these paths take the same route"), "{talk}");
+    assert!(
+        stderr.contains("4 of 4 customers who took these paths take the same route"),
+        "{stderr}"
+    );
     let draft = folder.file("draft.yaml", text).display().to_string();
     let words = [&["simulate", &draft, "--json", "--input", &log][..], &flags[..]].concat();
-    let (exit, data, talk) = run(&words).await;
-    assert_eq!(exit, Exit::Done, "{talk}");
+    let (exit, data, stderr) = run(&words).await;
+    assert_eq!(exit, Exit::Done, "{stderr}");
     let report = &json(&data)["reports"][0];
     let flows: Vec<String> = report["flows"]
         .as_array()
@@ -226,11 +229,11 @@ async fn an_exported_log_gives_the_same_report_as_the_original() {
         ("ocel-xml", "log.xmlocel"),
     ] {
         let words = [&["path", "export", &log, "--to", format][..], &COLUMN_FLAGS[..]].concat();
-        let (exit, data, talk) = run(&words).await;
-        assert_eq!(exit, Exit::Done, "{talk}");
+        let (exit, data, stderr) = run(&words).await;
+        assert_eq!(exit, Exit::Done, "{stderr}");
         let written = folder.file(name, data).display().to_string();
-        let (exit, data, talk) = run(&["path", "report", &written]).await;
-        assert_eq!(exit, Exit::Done, "{format}: {talk}");
+        let (exit, data, stderr) = run(&["path", "report", &written]).await;
+        assert_eq!(exit, Exit::Done, "{format}: {stderr}");
         let mut expected = json(&expected);
         expected.as_object_mut().expect("reports").remove("left_out");
         assert_eq!(json(&data), expected, "{format}");
@@ -248,8 +251,8 @@ async fn a_draft_writes_stalled_after_in_a_unit_that_fits_the_observed_wait() {
             time(seconds)
         );
         let log = folder.file("log.csv", log).display().to_string();
-        let (exit, text, talk) = run(&["path", "draft", &log]).await;
-        assert_eq!(exit, Exit::Done, "{talk}");
+        let (exit, text, stderr) = run(&["path", "draft", &log]).await;
+        assert_eq!(exit, Exit::Done, "{stderr}");
         assert!(text.contains(&format!("stalled_after: {wait} ")), "{text}");
     }
 }
@@ -280,19 +283,19 @@ async fn comparing_two_groups_reports_differences_in_activities_and_duration() {
     let folder = Folder::new();
     let log = folder.file("log.csv", phone_call_log()).display().to_string();
     let compare = ["path", "compare", &log, "--group"];
-    let (exit, data, talk) = run(&[&compare[..], &[r#"{"has": "desk.called"}"#]].concat()).await;
-    assert_eq!(exit, Exit::Done, "{talk}");
+    let (exit, data, stderr) = run(&[&compare[..], &[r#"{"has": "desk.called"}"#]].concat()).await;
+    assert_eq!(exit, Exit::Done, "{stderr}");
     assert!(data.starts_with("50 customers in the first group, 50 others"), "{data}");
     for row in ["100 %", "20 %", "have shop.paid", "of shop.seen are the last"] {
         assert!(data.contains(row), "{row}: {data}");
     }
     let few = [&compare[..], &[r#"{"begun": {"from": "2027-01-01"}}"#]].concat();
-    let (exit, _, talk) = run(&few).await;
+    let (exit, _, stderr) = run(&few).await;
     assert_eq!(exit, Exit::Done);
-    assert!(talk.contains("too few customers for a significant result"), "{talk}");
-    let (exit, _, talk) = run(&[&compare[..], &["has: it"]].concat()).await;
+    assert!(stderr.contains("too few customers for a significant result"), "{stderr}");
+    let (exit, _, stderr) = run(&[&compare[..], &["has: it"]].concat()).await;
     assert_eq!(exit, Exit::Usage);
-    assert!(talk.contains("--group has: it: expected a condition"), "{talk}");
+    assert!(stderr.contains("--group has: it: expected a condition"), "{stderr}");
 }
 
 #[tokio::test]
@@ -309,8 +312,8 @@ stages:
 ";
     let journey = folder.file("shop.yaml", text).display().to_string();
     let words = ["path", "conformance", &log, "--model", &journey];
-    let (exit, data, talk) = run(&words).await;
-    assert_eq!(exit, Exit::Done, "{talk}");
+    let (exit, data, stderr) = run(&words).await;
+    assert_eq!(exit, Exit::Done, "{stderr}");
     assert!(data.starts_with("90 of 100 customers (90 %) followed the model"), "{data}");
     assert!(data.contains("10  shop.seen → shop.paid"), "{data}");
     // Signal types that the journey does not use are not counted as deviations.

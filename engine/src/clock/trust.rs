@@ -118,7 +118,7 @@ pub struct ClockTrust {
     previous: Option<i64>,
     jump: Option<Jump>,
     /// The steady clock at the last comparison, unless the node may rely on its own clocks.
-    leased_at: Option<Span>,
+    lease_started_at: Option<Span>,
 }
 
 impl ClockTrust {
@@ -131,7 +131,7 @@ impl ClockTrust {
             is_suspicious: false,
             previous: None,
             jump: None,
-            leased_at: None,
+            lease_started_at: None,
         };
         let Some(LastConfirmedTime { time, steady }) = remembered else {
             return trust;
@@ -159,8 +159,8 @@ impl ClockTrust {
     }
 
     /// The steady clock from which the [`STEADY_CLOCK_LEASE`] is counted, if one applies.
-    pub fn leased_at(&self) -> Option<Span> {
-        self.leased_at
+    pub fn lease_started_at(&self) -> Option<Span> {
+        self.lease_started_at
     }
 
     /// Whether the node's time is reliable enough to make decisions and delete data by age.
@@ -180,7 +180,7 @@ impl ClockTrust {
                 && now.steady.0 - peer.asked.0 <= JUMP_SETTLE_TIME.0
         };
         let peers: Vec<PeerClockSample> = peers.iter().filter(is_timely).copied().collect();
-        let gap = self.leased_at.map_or(0, |at| now.steady.0 - at.0);
+        let gap = self.lease_started_at.map_or(0, |at| now.steady.0 - at.0);
         if gap > STEADY_CLOCK_LEASE.0 {
             // The lease has ended, so as after a reboot, the node knows only a lower bound on the
             // time.
@@ -189,7 +189,7 @@ impl ClockTrust {
             self.is_continuous = false;
             self.jump = None;
         }
-        self.leased_at = (quorum.start > 1).then_some(now.steady);
+        self.lease_started_at = (quorum.start > 1).then_some(now.steady);
         if self.has_started {
             self.follow_majority(now, &peers, quorum.change);
         } else {

@@ -30,7 +30,7 @@ const MAX_UPLOAD_OPT_OUTS: usize = 500_000;
 /// The consent found in the files of one signal import. See [`ReadSettings::read_consent`]. Clones
 /// share their state.
 #[derive(Clone, Debug)]
-pub struct SignalConsent(Arc<Mutex<ImportState>>);
+pub struct ImportConsentReader(Arc<Mutex<ImportState>>);
 
 #[derive(Debug, Default)]
 struct ImportState {
@@ -73,9 +73,9 @@ struct FileState {
     unlisted: Option<(u64, u64)>,
 }
 
-/// The part of a [`SignalConsent`] that one file's reader uses.
+/// The part of a [`ImportConsentReader`] that one file's reader uses.
 pub(crate) struct FileConsent {
-    shared: SignalConsent,
+    shared: ImportConsentReader,
     file: usize,
 }
 
@@ -89,11 +89,11 @@ pub(crate) enum OptOutMark {
     NotOptedOut,
 }
 
-impl SignalConsent {
-    pub(crate) fn new(answers: &[String]) -> Result<SignalConsent, String> {
+impl ImportConsentReader {
+    pub(crate) fn new(answers: &[String]) -> Result<ImportConsentReader, String> {
         let state =
             ImportState { answers: ConsentAnswers::parse(answers)?, ..ImportState::default() };
-        Ok(SignalConsent(Arc::new(Mutex::new(state))))
+        Ok(ImportConsentReader(Arc::new(Mutex::new(state))))
     }
 
     fn state(&self) -> MutexGuard<'_, ImportState> {

@@ -233,7 +233,7 @@ impl Observations {
                 self.incidents.push(format!("{place}: {message}"))
             }
             EventKind::GoalReached { within, .. } => {
-                let key = happened.before.map_or_else(|| happened.key.clone(), Key::at_start);
+                let key = happened.before.map_or_else(|| happened.key.clone(), Key::before_merges);
                 self.goals.insert(key, *within);
             }
             EventKind::Credited { split, group, .. } => {

@@ -89,7 +89,7 @@ impl<'s> World<'s> {
         let shared = log.clone();
         simulation.watch(move |happened| {
             let log = &mut *shared.borrow_mut();
-            let key = happened.before.map_or_else(|| happened.key.clone(), Key::at_start);
+            let key = happened.before.map_or_else(|| happened.key.clone(), Key::before_merges);
             log.tally.count(WORKSPACE, happened.before, std::slice::from_ref(happened.event));
             log.events.push((key, happened.event.clone()));
         });

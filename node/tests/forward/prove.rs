@@ -331,12 +331,12 @@ async fn the_cli_drafts_plans_publishes_and_replays_a_journey() {
     let tests = file("line.test.yaml", TESTS);
     let two = file("two.yaml", &JOURNEY.replacen("on: t.end", "on: t.stop", 1));
 
-    let (exit, data, talk) = run(&["draft", "put", &one, "--actor", "ann"], &server).await;
-    assert_eq!(exit, Exit::Done, "{talk}");
+    let (exit, data, stderr) = run(&["draft", "put", &one, "--actor", "ann"], &server).await;
+    assert_eq!(exit, Exit::Done, "{stderr}");
     assert!(data.contains("saved by ann"), "{data}");
-    let (exit, _, talk) = run(&["draft", "put", &two, "--actor", "bob"], &server).await;
+    let (exit, _, stderr) = run(&["draft", "put", &two, "--actor", "bob"], &server).await;
     assert_eq!(exit, Exit::No);
-    assert!(talk.contains("not saved") && talk.contains("--revision"), "{talk}");
+    assert!(stderr.contains("not saved") && stderr.contains("--revision"), "{stderr}");
     let (_, data, _) = run(&["draft", "show", "line"], &server).await;
     assert_eq!(data.trim_end(), JOURNEY.trim_end());
     let (_, data, _) = run(&["draft", "list", "--json"], &server).await;
@@ -345,8 +345,8 @@ async fn the_cli_drafts_plans_publishes_and_replays_a_journey() {
     assert_eq!(exit, Exit::Done);
 
     let words = ["publish", &one, "--expected-live", "0", "--note", "first", "--tests", &tests];
-    let (exit, _, talk) = run(&words, &server).await;
-    assert_eq!(exit, Exit::Done, "{talk}");
+    let (exit, _, stderr) = run(&words, &server).await;
+    assert_eq!(exit, Exit::Done, "{stderr}");
     let (_, data, _) = run(&["show", "line", "--tests"], &server).await;
     assert_eq!(data.trim(), TESTS.trim());
     let (_, data, _) = run(&["show", "line", "--json"], &server).await;
@@ -354,20 +354,20 @@ async fn the_cli_drafts_plans_publishes_and_replays_a_journey() {
 
     send(&members[0], signal("c1", "1", "t.start")).await;
     send(&members[0], signal("c1", "2", "t.end")).await;
-    let (exit, data, talk) = run(&["plan", &two], &server).await;
-    assert_eq!(exit, Exit::Done, "{talk}");
+    let (exit, data, stderr) = run(&["plan", &two], &server).await;
+    assert_eq!(exit, Exit::Done, "{stderr}");
     assert!(
         data.starts_with("line: this definition would become version 2; version 1 is live"),
         "{data}"
     );
-    assert!(talk.contains("no customers are in the journey"), "{talk}");
+    assert!(stderr.contains("no customers are in the journey"), "{stderr}");
 
-    let (exit, _, talk) = run(&["publish", &two, "--expected-live", "0"], &server).await;
+    let (exit, _, stderr) = run(&["publish", &two, "--expected-live", "0"], &server).await;
     assert_eq!(exit, Exit::No);
-    assert!(talk.contains("version 1 of journey line is live"), "{talk}");
+    assert!(stderr.contains("version 1 of journey line is live"), "{stderr}");
 
-    let (exit, data, talk) = run(&["replay", &two], &server).await;
-    assert_eq!(exit, Exit::Done, "{talk}");
+    let (exit, data, stderr) = run(&["replay", &two], &server).await;
+    assert_eq!(exit, Exit::Done, "{stderr}");
     assert!(data.contains("id=c1: done (completed as converted) -> even (active)"), "{data}");
     stop(members).await;
 }

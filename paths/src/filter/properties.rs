@@ -71,8 +71,11 @@ impl Filter {
 
     /// The conditions that can be evaluated on a single event: `vars`, `where`, and an `any` or
     /// `not` made up only of those.
-    pub(crate) fn event_tests(&self, log: &Log) -> Result<Vec<EventPredicate>, ReportError> {
-        let all = |filter: &Filter| filter.event_tests(log).map(EventPredicate::All);
+    pub(crate) fn single_event_predicates(
+        &self,
+        log: &Log,
+    ) -> Result<Vec<EventPredicate>, ReportError> {
+        let all = |filter: &Filter| filter.single_event_predicates(log).map(EventPredicate::All);
         let mut tests = self.property_tests(log, Counts::Events)?;
         if !self.any.is_empty() && self.any.iter().all(Filter::tests_only_properties) {
             tests.push(EventPredicate::Any(self.any.iter().map(all).collect::<Result<_, _>>()?));
@@ -83,7 +86,7 @@ impl Filter {
         Ok(tests)
     }
 
-    /// A copy of this filter without the conditions that [`Self::event_tests`] covers.
+    /// A copy of this filter without the conditions that [`Self::single_event_predicates`] covers.
     pub(crate) fn without_event_tests(&self) -> Filter {
         let mut rest = Filter { vars: BTreeMap::new(), where_: Where::default(), ..self.clone() };
         if rest.any.iter().all(Filter::tests_only_properties) {

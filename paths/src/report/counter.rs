@@ -66,7 +66,7 @@ impl EventCounter {
         let mut tests = EventPredicate::for_query(scope, counting.counts);
         if counting.counts == Counts::Events {
             for filter in &query.filter {
-                tests.extend(filter.event_tests(log)?);
+                tests.extend(filter.single_event_predicates(log)?);
             }
         }
         Ok(EventCounter {

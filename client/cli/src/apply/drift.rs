@@ -231,7 +231,7 @@ pub(super) fn keep_server_versions(
 
 /// Checks that `--on-drift keep` breaks no emails. Keeping the server's journey while applying the
 /// directory's template, or the reverse, can leave the template without values that it needs.
-pub(super) async fn check_kept_emails(
+pub(super) async fn check_emails_after_keeping_drift(
     client: &Client,
     kept: &[Drift],
     plan: &mut Plan,

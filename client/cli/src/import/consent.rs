@@ -3,7 +3,7 @@
 use super::wake::ExecutionsToWake;
 use crate::Output;
 use crate::exit::CliError;
-use sojourn_formats::SignalConsent;
+use sojourn_formats::ImportConsentReader;
 use sojourn_sdk::{Client, History, Outcome};
 
 /// The most entries or signals that are sent at once.
@@ -11,7 +11,7 @@ const MAX_OPT_OUTS_PER_BATCH: usize = 1_000;
 const IMPORT_ACTOR_NAME: &str = "import";
 
 pub(super) struct OptOutRecorder {
-    pub consent: SignalConsent,
+    pub consent: ImportConsentReader,
     pub client: Client,
     pub history: bool,
     /// The number of opt-outs that the server rejected as invalid.

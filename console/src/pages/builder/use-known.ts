@@ -43,7 +43,7 @@ const builtInFields = ["execution.visits", "signal.source"];
 const sortedUnique = (names: readonly string[]) => [...new Set(names)].toSorted();
 
 /** The fields in which awaited actions leave their results, each with its possible values. */
-function resultFields(value: Value): [string, string[]][] {
+function actionResultFields(value: Value): [string, string[]][] {
   return allActionPaths(value).flatMap((path) => {
     const kind = actionKindOf(valueAt(value, path));
     const awaited = kind && valueAt(value, [...path, kind, "await"]);
@@ -93,7 +93,7 @@ export function useWorkspaceVocabulary(
     const variables = isMap(declared) ? Object.keys(declared) : [];
     const mentioned = JSON.stringify(value).match(/\b(?:customer|signal\.data)(?:\.[A-Za-z_]\w*\b(?!\())+/g) ?? [];
     const named = journey ? listTriggerSignals(journey) : [];
-    const values = new Map([...received.examples, ...resultFields(value)]);
+    const values = new Map([...received.examples, ...actionResultFields(value)]);
     return {
       featureLevel: clusterFeatureLevel(),
       stages,

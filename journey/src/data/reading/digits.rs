@@ -33,7 +33,7 @@ const MIN_EARLY_MILLISECONDS: f64 = 1e11;
 const MIN_STORED_SECONDS: u64 = 100_000;
 /// Stored Unix times below this are in seconds, which covers the years 1811 to 2128. Larger ones
 /// are in milliseconds.
-const MAX_STORED_SECONDS: u64 = 5_000_000_000;
+const MILLISECOND_TIMESTAMP_THRESHOLD: u64 = 5_000_000_000;
 /// The end of the year 9999 in Unix seconds, in any zone.
 const LAST_UNIX_SECOND: u64 = 253_402_400_000;
 /// The day that some systems write for "never".
@@ -118,8 +118,10 @@ pub(super) fn parse_stored_number(number: i64) -> Option<NumericTime> {
     }
     let (instant, unit) = match number.unsigned_abs() {
         size if size < MIN_STORED_SECONDS => return None,
-        size if size < MAX_STORED_SECONDS => (Timestamp::from_second(number), "seconds"),
-        size if size < MAX_STORED_SECONDS * 1_000 => {
+        size if size < MILLISECOND_TIMESTAMP_THRESHOLD => {
+            (Timestamp::from_second(number), "seconds")
+        }
+        size if size < MILLISECOND_TIMESTAMP_THRESHOLD * 1_000 => {
             (Timestamp::from_millisecond(number), "milliseconds")
         }
         _ => return None,
@@ -135,7 +137,7 @@ pub(super) fn is_implausible_unix_time(number: i64) -> bool {
         _ if is_compact_day(number) => false,
         0..MIN_STORED_SECONDS => true,
         MIN_STORED_SECONDS..100_000_000 => number % 900 != 0,
-        MAX_STORED_SECONDS..LAST_UNIX_SECOND => number % 900_000 != 0,
+        MILLISECOND_TIMESTAMP_THRESHOLD..LAST_UNIX_SECOND => number % 900_000 != 0,
         _ => false,
     }
 }

@@ -42,7 +42,7 @@ impl HabitLinter<'_> {
         for path in expression.builtins().iter().chain(expression.mentioned_facts()) {
             self.check_prefix(path, place, problems);
             self.check_length(path, place, problems);
-            check_status(expression, path, place, problems);
+            warn_of_impossible_action_status(expression, path, place, problems);
         }
 
         let times = self.compiled.variables.iter().filter(|v| v.kind == VariableKind::Time);
@@ -110,7 +110,7 @@ impl HabitLinter<'_> {
 }
 
 /// Warns if `path` is an action's status, and is compared with a value that it never has.
-fn check_status(
+fn warn_of_impossible_action_status(
     expression: &Expression,
     path: &FactPath,
     place: &Location,

@@ -247,7 +247,7 @@ impl Simulation<'_> {
                 resumed: None,
             };
             for owed in ready_actions(execution).filter(|owed| self.is_for_outbox(&owed.action)) {
-                let id = (Key::at_start(execution), owed.number);
+                let id = (Key::before_merges(execution), owed.number);
                 if outbox.unanswered.contains(&id) {
                     continue;
                 }

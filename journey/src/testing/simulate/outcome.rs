@@ -29,7 +29,7 @@ impl Key {
     }
 
     /// The key that an execution had when it started, before any merge.
-    pub fn at_start(state: &Execution) -> Key {
+    pub fn before_merges(state: &Execution) -> Key {
         let mut key = Key::of(state);
         if let Some(origin) = &state.origin {
             key.customer = origin.key.clone();

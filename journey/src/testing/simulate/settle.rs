@@ -62,7 +62,7 @@ impl Simulation<'_> {
             }
 
             if let Some(timelines) = &mut self.timelines {
-                let timeline = timelines.entry(Key::at_start(after)).or_default();
+                let timeline = timelines.entry(Key::before_merges(after)).or_default();
                 timeline.push((cause.cloned(), part.events));
             }
         }

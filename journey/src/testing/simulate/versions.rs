@@ -62,7 +62,8 @@ impl Simulation<'_> {
             .ok_or_else(|| Refusal::new("there is no such version"))?;
         let mut filled = BackfilledValues::default();
         if let Some(mut backfill) = Backfill::new(migration, (old, &compiled), state, customer) {
-            let timeline = self.timelines.as_ref().and_then(|all| all.get(&Key::at_start(state)));
+            let timeline =
+                self.timelines.as_ref().and_then(|all| all.get(&Key::before_merges(state)));
             for (cause, events) in timeline.into_iter().flatten() {
                 backfill.record(cause.as_ref(), events);
             }

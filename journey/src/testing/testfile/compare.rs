@@ -206,7 +206,7 @@ impl TestRun<'_> {
             ));
         }
         let goals = &self.observations.borrow().goals;
-        let found = match state.and_then(|s| goals.get(&Key::at_start(s))) {
+        let found = match state.and_then(|s| goals.get(&Key::before_merges(s))) {
             Some(true) => "in_time",
             Some(false) => "late",
             None => "none",

@@ -78,7 +78,7 @@ impl TestRun<'_> {
         });
         if reached || expected.is_some_and(|e| e.goal.is_some()) {
             let goals = &self.observations.borrow().goals;
-            let goal = match state.and_then(|s| goals.get(&Key::at_start(s))) {
+            let goal = match state.and_then(|s| goals.get(&Key::before_merges(s))) {
                 Some(true) => "in_time",
                 Some(false) => "late",
                 None => "none",

@@ -11,7 +11,8 @@ use futures::stream::BoxStream;
 use prost::Message as _;
 use sojourn_engine::request::CustomerInput;
 use sojourn_formats::{
-    LogUpload, Reader, Row, SignalConsent, Spool, Spooled, TypeNames, import_definition, read_until,
+    ImportConsentReader, LogUpload, Reader, Row, Spool, Spooled, TypeNames, import_definition,
+    read_until,
 };
 use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_runtime::errors;
@@ -115,7 +116,10 @@ impl EventLogsService {
 impl ConversionJob {
     /// Reads the whole file, and puts its valid rows in `spool`. A file that takes too long is
     /// reported as a problem.
-    fn read(&self, spool: Option<&mut Spool>) -> (v1::EventLogPreview, Option<SignalConsent>) {
+    fn read(
+        &self,
+        spool: Option<&mut Spool>,
+    ) -> (v1::EventLogPreview, Option<ImportConsentReader>) {
         read_until(self.until, || self.read_file(spool)).unwrap_or_else(|timeout| {
             let preview = v1::EventLogPreview {
                 problem: timeout.to_string(),
@@ -126,7 +130,10 @@ impl ConversionJob {
         })
     }
 
-    fn read_file(&self, spool: Option<&mut Spool>) -> (v1::EventLogPreview, Option<SignalConsent>) {
+    fn read_file(
+        &self,
+        spool: Option<&mut Spool>,
+    ) -> (v1::EventLogPreview, Option<ImportConsentReader>) {
         let request = &self.request;
         let mut preview = v1::EventLogPreview::default();
         let upload = LogUpload::new(&request.file_name, request.file.clone());

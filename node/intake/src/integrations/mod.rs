@@ -128,7 +128,7 @@ impl IntegrationsService {
 
     /// Deletes an integration's hook, its endpoint or both. The endpoint goes first, because it may
     /// be in use.
-    async fn delete_parts(
+    async fn delete_hook_and_endpoint(
         &self,
         call: &CallContext,
         (space, name): (&str, &str),
@@ -256,7 +256,7 @@ impl IntegrationsService {
         else {
             return Ok(v1::DeleteIntegrationResponse { deleted: false });
         };
-        self.delete_parts(call, key, by, (record.incoming, record.outgoing)).await?;
+        self.delete_hook_and_endpoint(call, key, by, (record.incoming, record.outgoing)).await?;
         self.save_or_delete_record(call, key, by, None).await?;
         Ok(v1::DeleteIntegrationResponse { deleted: true })
     }

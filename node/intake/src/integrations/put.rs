@@ -307,7 +307,7 @@ impl IntegrationsService {
         }
 
         let dropped = (before.incoming && !record.incoming, before.outgoing && !record.outgoing);
-        self.delete_parts(call, (space, name), by, dropped).await?;
+        self.delete_hook_and_endpoint(call, (space, name), by, dropped).await?;
         let is_new = before.preset.is_empty();
         if (before.incoming, before.outgoing) != (record.incoming, record.outgoing) {
             let claim = IntegrationRecord {

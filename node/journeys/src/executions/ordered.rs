@@ -107,7 +107,7 @@ pub(crate) async fn list_ordered(
         let best = best.clone();
         run_blocking_read(move || {
             let cutoff = best.lock().get(page - 1).copied();
-            let first = first_in_shard(&shard, &filter, order, (after, cutoff), page, until)?;
+            let first = top_ranked_in_shard(&shard, &filter, order, (after, cutoff), page, until)?;
             let mut best = best.lock();
             best.extend(first.keys());
             best.sort();
@@ -198,7 +198,7 @@ fn rank_of_proto(order: SortOrder, e: &v1::Execution) -> Result<Rank, Status> {
 
 /// A shard's first executions after a rank, up to a limit. It may omit those that rank after the
 /// cutoff.
-fn first_in_shard(
+fn top_ranked_in_shard(
     shard: &Arc<Shard>,
     filter: &Filter,
     order: SortOrder,

@@ -183,7 +183,7 @@ const withoutUnset = <T extends object>(keys: T) =>
   Object.fromEntries(Object.entries(keys).filter(([, value]) => isSet(value))) as T;
 
 /** The keys of a term that its metric uses. */
-export const pickMetricKeys = (term: MeasureTerm): MeasureTerm =>
+export const omitUnusedMetricOptions = (term: MeasureTerm): MeasureTerm =>
   withoutUnset({
     metric: term.metric,
     activities: term.activities,
@@ -202,11 +202,11 @@ function pickTypeKeys(card: Card): Partial<Card> {
         terms: Object.fromEntries(
           Object.entries(terms).map(([name, term]) => [
             name,
-            withoutUnset({ ...pickMetricKeys(term), where: term.where }),
+            withoutUnset({ ...omitUnusedMetricOptions(term), where: term.where }),
           ]),
         ),
       }
-    : pickMetricKeys(card);
+    : omitUnusedMetricOptions(card);
   switch (card.type) {
     case "number":
       return measured;

@@ -3,7 +3,7 @@ import { useState } from "react";
 import { type Card, type Metric, MAX_FORMULA_TERMS, type MeasureTerm } from "../../../api/analytics/dashboards";
 import { Button, IconButton, SelectField, TextField } from "../../../components";
 import style from "./analytics.module.css";
-import { isMeasured, pickMetricKeys, metricOptionsFor } from "./cards";
+import { isMeasured, omitUnusedMetricOptions, metricOptionsFor } from "./cards";
 import { ActivitiesField, AmountField, type FormProps, toOptions } from "./fields";
 import { WhereFields } from "./where-fields";
 
@@ -160,7 +160,7 @@ function FormulaFields(props: FormProps) {
 export function MeasureFields(props: FormProps) {
   const { card, known, change } = props;
   if (card.terms) return <FormulaFields {...props} />;
-  const term = pickMetricKeys(card);
+  const term = omitUnusedMetricOptions(card);
   const toFormula = () => change({ formula: "a / b", terms: { a: term, b: {} } });
   return <TermFields card={card} known={known} term={term} set={change} toFormula={toFormula} />;
 }
