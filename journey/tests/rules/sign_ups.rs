@@ -66,6 +66,11 @@ impl History {
             "pending" => self.import(Pending),
             "no" => self.import(OptedOut),
             "yes" => self.import(Subscribed),
+            "pending_topic" => {
+                let topics = [("news".to_owned(), Pending)].into();
+                let answers = ConsentAnswers { topics, ..Default::default() };
+                self.send("customer.imported", Some(&ConsentStatement::Answers(answers)));
+            }
             "wait" => self.now = self.now.plus(parse_span("3d")),
             signal_type => self.send(signal_type, None),
         }
@@ -133,6 +138,7 @@ fn each_history_leads_to_the_documented_state_and_emails() {
         ("submit pending shop.ordered", Pending, "Confirm"),
         ("submit blank confirm", Subscribed, "Confirm Welcome"),
         ("blank yes shop.ordered", NoConsent, ""),
+        ("submit pending_topic", Pending, "Confirm"),
         ("blank no", OptedOut, ""),
         ("blank submit", Pending, "Confirm"),
         ("yes blank", Subscribed, ""),

@@ -57,9 +57,17 @@ pub struct ConsentAnswers {
 }
 
 impl ConsentStatement {
-    /// Whether a list says that the person's consent is blank or pending.
+    /// Whether a list says that the person's consent is blank or pending. Its topics answer for it
+    /// if it has no overall answer.
     pub(super) fn is_undecided(&self) -> bool {
-        matches!(self, ConsentStatement::Answers(answers) if answers.overall.is_undecided())
+        let ConsentStatement::Answers(ConsentAnswers { overall, topics, .. }) = self else {
+            return false;
+        };
+        let joins_topic = topics.values().any(|state| *state == ConsentState::Subscribed);
+        match overall {
+            ConsentState::NotAsked => !topics.is_empty() && !joins_topic,
+            answer => answer.is_undecided(),
+        }
     }
 }
 
