@@ -235,7 +235,8 @@ pub fn plan_capped(
 
 /// Whether journeys are told of the joins that stop waiting for a confirmation because of a signal.
 fn cause_of_released_joins(signal: &Signal, occurred: Time, now: Time) -> ChangeCause {
-    let is_live = !signal.history && signal.kind != IMPORTED && is_recent(occurred, now);
+    let is_from_list = signal.kind == IMPORTED || signal.source == unconfirmed::ENROLMENT_SOURCE;
+    let is_live = !signal.history && !is_from_list && is_recent(occurred, now);
     let abandons_sign_up = consent::opts_out(signal) || unconfirmed::is_submission(signal);
     if is_live && !abandons_sign_up { ChangeCause::Live } else { ChangeCause::Past }
 }

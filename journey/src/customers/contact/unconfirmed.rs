@@ -1,7 +1,7 @@
 //! Customers who exist only because someone typed their address into a public form, and the
 //! messages that they may get.
 
-use super::consent::{PREFERENCES_CHANGED_SIGNAL, SUBSCRIBED_SIGNAL};
+use super::consent::{PREFERENCES_CHANGED_SIGNAL, SUBSCRIBED_SIGNAL, opts_out};
 use super::delivery_report::may_be_delivery_report;
 use super::statement::{ConsentStatement, StatedSignal};
 use crate::customers::customer::{Attribute, Customer};
@@ -16,8 +16,10 @@ use crate::feature::Feature;
 /// The attribute that is true from when a form creates a customer until a signal
 /// [confirms](confirms_sign_up) them.
 pub const FORM_ONLY_ATTRIBUTE: &str = "only_from_form";
+/// The source of the signals that enrol the people in a file.
+pub(crate) const ENROLMENT_SOURCE: &str = "audience";
 /// The sources of the signals that Sojourn sends, on its own or for an operator.
-const OWN_SIGNAL_SOURCES: [&str; 3] = ["sojourn", "batch", "audience"];
+const OWN_SIGNAL_SOURCES: [&str; 3] = ["sojourn", "batch", ENROLMENT_SOURCE];
 
 /// The `address_time` that marks a signal from a public form, where anyone can enter someone else's
 /// address.
@@ -106,7 +108,11 @@ pub(crate) fn form_only_change(
         let creates = !exists && !confirms_sign_up(signal);
         return creates.then(|| (FORM_ONLY_ATTRIBUTE.to_owned(), mark));
     }
-    if marked_at(customer).is_none() || statement.is_some_and(ConsentStatement::is_undecided) {
+    // An opt-out may be the stranger's answer to the request, so it shows no relationship.
+    if marked_at(customer).is_none()
+        || (opts_out(signal) && signal.attributes.len() <= 1)
+        || statement.is_some_and(ConsentStatement::is_undecided)
+    {
         return None;
     }
 
