@@ -45,6 +45,7 @@ async function createWelcomeDraft({ workspace, hook, details }: WelcomeProps): P
   const definition = {
     title,
     zone: await zoneForNewJourney(workspace),
+    reentry: { mode: "never" },
     entry: [{ on: details.confirmedType, where: details.confirmedWhere || undefined }],
     stages: [{ stage: "welcomed", enter: [{ email: welcomeEmail(hook) }], end: "welcomed" }],
   };
