@@ -90,7 +90,7 @@ fn confirm_admission(admissible: u64, output: &mut Output) -> Result<bool, CliEr
         customer_count_text(admissible)
     );
     output.confirm(&question).ok_or_else(|| {
-        CliError::failure("--ask needs a terminal; use --dry-run to count the stale entries")
+        CliError::usage("--ask needs a terminal; use --dry-run to count the stale entries")
     })
 }
 

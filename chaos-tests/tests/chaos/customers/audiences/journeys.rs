@@ -108,7 +108,7 @@ async fn stale_entries_are_counted_and_admitted_on_request_and_their_runs_follow
     .await?;
 
     // Without a terminal nobody can answer, so the entries keep waiting.
-    cli.expect_exit(1, &words("journey activate strict --ask")).await?;
+    cli.expect_exit(2, &words("journey activate strict --ask")).await?;
     for (arguments, admitted) in [("strict", 0), ("greeting --admit-stale", 1)] {
         let activated = cli.json(&words(&format!("journey activate {arguments}"))).await?;
         ensure!(activated["stale"] == 2 && activated["admitted"] == admitted, "{activated}");
