@@ -4,7 +4,7 @@ use super::extract_email_address;
 use crate::consent::{Channel, ConsentFinding, ConsentVerdict, parse_latest_possible_time};
 use crate::table::list::Row;
 use sojourn_journey::data::phone::Phone;
-use sojourn_proto::v1::ImportedOptOut;
+use sojourn_proto::v1::{ImportedOptOut, SuppressionReason};
 
 /// `addresses` are the columns with the person's own addresses, and `has_key` is whether the row
 /// identifies a customer.
@@ -41,7 +41,9 @@ pub(super) fn from_row(
     };
 
     for refusal in verdict.refusals(Channel::Email) {
-        if has_key && !refusal.is_email_bounce() {
+        let blocks_only_address =
+            refusal.is_email_bounce() || refusal.reason() == SuppressionReason::Manual;
+        if has_key && !blocks_only_address {
             add(String::new(), refusal, Channel::Email);
         }
         // Suppressing the address also protects a person who is known under another key. For

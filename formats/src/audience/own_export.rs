@@ -2,6 +2,7 @@
 //! a heading such as `Price (list)` means something else.
 
 use crate::consent::{EXPORTED_CONSENT_HEADING, suggests_consent};
+use sojourn_journey::data::signal::Identifier;
 use sojourn_proto::v1::{AudienceColumn, ColumnFormat, ColumnRole};
 
 pub(super) fn is_own_export(headings: &[String]) -> bool {
@@ -15,6 +16,11 @@ pub(super) fn is_current_address(column: &AudienceColumn) -> bool {
         && column.heading.strip_suffix(" (current)") == Some(column.name.as_str())
 }
 
+/// An export starts with the customer key.
+pub(super) fn key_column(headings: &[String]) -> Option<usize> {
+    (is_own_export(headings) && Identifier::new(&headings[0], "x").is_ok()).then_some(0)
+}
+
 /// The columns with stored attributes. One such as `accepts_marketing` may be older than the
 /// customer's consent, so it is not read as consent. A heading such as `Do not email` has been added
 /// to the file.
@@ -24,19 +30,30 @@ pub(super) fn attribute_indexes(headings: &[String]) -> Vec<usize> {
     }
     let is_attribute = |heading: &str| {
         heading.ends_with(" (list)")
+            || heading.ends_with(" (json)")
             || (heading.starts_with(char::is_lowercase) && !heading.contains(' '))
     };
     (0..headings.len()).filter(|index| is_attribute(&headings[*index])).collect()
 }
 
-/// Points out the attributes that would be read as consent in another file.
-pub(super) fn notes(headings: &[String]) -> impl Iterator<Item = String> {
-    let attributes = attribute_indexes(headings).into_iter().map(|index| &headings[index]);
-    attributes.filter(|heading| suggests_consent(heading)).map(|heading| {
-        format!(
+/// Points out the columns that have less effect than their headings suggest.
+pub(super) fn notes(headings: &[String]) -> Vec<String> {
+    if !is_own_export(headings) {
+        return Vec::new();
+    }
+    let attributes = attribute_indexes(headings);
+    let notes = headings.iter().enumerate().filter_map(|(index, heading)| match heading.rsplit_once(' ') {
+        Some((_, "(json)")) => Some(format!("column {heading:?} has nested values, which an import cannot store")),
+        Some((name, "(current)")) => Some(format!(
+            "a new customer gets the old address in column {name:?}; before importing into another workspace, copy the \
+             values of {heading:?} over it"
+        )),
+        _ if attributes.contains(&index) && suggests_consent(heading) => Some(format!(
             "consent comes from column {EXPORTED_CONSENT_HEADING:?}; column {heading:?} counts only if you name it in --consent"
-        )
-    })
+        )),
+        _ => None,
+    });
+    notes.collect()
 }
 
 /// Gives proposed columns the names and uses that their headings state.
@@ -49,7 +66,7 @@ pub(super) fn follow_headings(headings: &[String], columns: &mut [AudienceColumn
             Some((name, "(list)")) => (name, ColumnRole::Attribute, ColumnFormat::List),
             Some((name, "(current)")) => (name, ColumnRole::Attribute, ColumnFormat::Unspecified),
             Some((name, "(topic)")) => (name, ColumnRole::Topic, ColumnFormat::Unspecified),
-            Some((_, "(consent)") | ("Email" | "SMS", "suppression")) => {
+            Some((_, "(consent)" | "(current)" | "(json)") | ("Email" | "SMS", "suppression")) => {
                 column.set_role(ColumnRole::Unspecified);
                 continue;
             }

@@ -61,6 +61,7 @@ pub(super) fn columns(file: &AudienceFile, hints: &ColumnHints) -> Vec<AudienceC
         .keys
         .iter()
         .find_map(|name| column_for(name))
+        .or_else(|| own_export::key_column(&table.headings))
         .or(email)
         .or_else(|| ID_COLUMNS.into_iter().find_map(column_for));
 
