@@ -8,6 +8,10 @@ const DELIVERY_RESULT_WORDS: &str = "accepted queued scheduled processed sending
     undelivered failed canceled dropped rejected blocked bounce bounced open opened read click clicked spamreport \
     spamcomplaint complaint complained unsubscribe unsubscribed";
 
+/// The results that suggest a message even without a channel, unlike the one in `payment.failed`.
+const TYPICAL_RESULT_WORDS: &str = "deferred delivered delivery undelivered dropped bounce bounced open opened click \
+    clicked spam spamreport spamcomplaint complaint complained unsubscribe unsubscribed";
+
 /// Whether a signal type reports on a message that was sent earlier, as `email.opened` and
 /// `sendgrid.bounce` do.
 pub fn is_delivery_report(kind: &str) -> bool {
@@ -19,8 +23,9 @@ pub fn is_delivery_report(kind: &str) -> bool {
 
 /// Like [`is_delivery_report`], but also true for an unknown provider or an unknown result.
 pub(super) fn may_be_delivery_report(kind: &str) -> bool {
-    let mut words = kind.split(['.', '_', '-']);
-    words.any(|word| is_in(CHANNEL_WORDS, word) || is_in(DELIVERY_RESULT_WORDS, word))
+    let words = || kind.rsplit(['.', '_', '-']);
+    words().any(|word| is_in(CHANNEL_WORDS, word))
+        || words().next().is_some_and(|last| is_in(TYPICAL_RESULT_WORDS, last))
 }
 
 fn is_in(list: &str, word: &str) -> bool {
