@@ -59,8 +59,8 @@ const COMPLAINT_WINDOW: Span = Span::from_seconds(90 * 86_400);
 const CLOCK_MARGIN: Span = Span::from_seconds(2);
 /// How long after the relay accepted an email that may be recorded.
 const RECORDING_MARGIN: Span = Span::from_seconds(60);
-/// How long a relay may hold an email before the provider accepts it.
-const FORWARDING_MARGIN: Span = Span::from_seconds(600);
+/// How long a relay may queue an email, such as a large broadcast's, before the provider accepts it.
+const FORWARDING_MARGIN: Span = Span::from_seconds(6 * 3_600);
 
 /// Emails that are this close together belong to one mailing.
 const SAME_MAILING_WINDOW: Span = Span::from_seconds(3_600);
@@ -262,7 +262,13 @@ impl FeedbackReport {
         };
         let is_timely = message.created_at <= self.time + CLOCK_MARGIN.0
             && message.sent_at.is_none_or(|at| period.contains(&at));
-        (self.quotes_message_id(&message.id) || (is_timely && !self.opt_out.has_message_id))
+
+        // Only a failure of one message needs its subject, which the record may have shortened.
+        let fits_subject = self.opt_out.reason.suppresses()
+            || self.opt_out.subject.iter().all(|stated| stated.starts_with(message.subject.trim()));
+        let is_likely = is_timely && fits_subject && !self.opt_out.has_message_id;
+
+        (self.quotes_message_id(&message.id) || is_likely)
             && normalize(&message.address).is_ok_and(|address| address == self.address)
     }
 
