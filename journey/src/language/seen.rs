@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub const MAX_FIELD_DEPTH: usize = 4;
 
 /// The signal types that Sojourn sends itself.
-const BUILT_IN_TYPES: [&str; 11] = [
+const BUILT_IN_TYPES: [&str; 12] = [
     "action.failed",
     "console.attribute.edited",
     "email.bounced",
@@ -17,6 +17,7 @@ const BUILT_IN_TYPES: [&str; 11] = [
     "email.preferences.changed",
     "email.sent",
     "email.subscribed",
+    "email.subscription.confirmed",
     "email.unsubscribed",
     "import.opted_out",
 ];
@@ -55,6 +56,7 @@ pub(crate) fn built_in_fields() -> impl Iterator<Item = (&'static str, Vec<&'sta
             "email.clicked" => &[EMAIL, TRACKING, &["url"]],
             "email.complained" | "email.sent" | "email.unsubscribed" => &[EMAIL, &["to"]],
             "email.opened" => &[EMAIL, TRACKING],
+            "email.subscription.confirmed" => &[&["form", "topics"]],
             "email.preferences.changed" => &[&["actor", "subscribed", "unsubscribed"]],
             _ => &[],
         };

@@ -38,6 +38,7 @@ const emailSignals = [
   "email.complained",
   "email.unsubscribed",
   "email.preferences.changed",
+  "email.subscription.confirmed",
 ];
 const builtInFields = ["execution.visits", "signal.source"];
 const sortedUnique = (names: readonly string[]) => [...new Set(names)].toSorted();
