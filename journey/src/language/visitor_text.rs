@@ -4,7 +4,8 @@
 use crate::customers::contact::consent::{
     CONFIRMED_SIGNAL, PREFERENCES_CHANGED_SIGNAL, SUBSCRIBED_SIGNAL,
 };
-use crate::language::action_kind::Destination;
+use crate::data::list::TAGS_ATTRIBUTE;
+use crate::language::action_kind::{ActionKind, Destination};
 use crate::language::compiled::{
     Action, Body, CompiledJourney, FactPath, Stage, Transition, Trigger, VariableKind,
 };
@@ -92,6 +93,14 @@ impl VisitorText {
     fn add_sent_signal(&mut self, action: &Action, paths: &VisitorPaths) {
         let Body::Map(keys) = &action.body else { return };
         self.attributes.extend(paths.keys_with_text(keys.get("attributes")));
+
+        let tags = keys.get("tags").filter(|_| action.kind == ActionKind::AddTags);
+        if tags.is_some_and(|tags| paths.printed_by_body(tags).is_some()) {
+            self.attributes.insert(match keys.get("attribute") {
+                Some(Body::Plain(name)) => name.to_text(),
+                _ => TAGS_ATTRIBUTE.to_owned(),
+            });
+        }
 
         let fields = paths.keys_with_text(keys.get("data"));
         if let Some(Body::Plain(kind)) = keys.get("type")

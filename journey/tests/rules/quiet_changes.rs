@@ -137,10 +137,12 @@ fn a_timer_waits_for_a_settling_change_and_fires_only_if_that_is_undone() {
 }
 
 #[test]
-fn a_timer_does_not_wait_for_a_change_that_only_acts_and_stays() {
-    let mut world = started(&trial("{ joins: paying, do: [{ log: joined }] }"));
-    world.step("3d23h59m30s", LATE_UPGRADE);
-    assert_eq!(result(&mut world, "4d"), "lost upgrade");
+fn a_timer_does_not_wait_for_a_change_that_would_not_move_the_run() {
+    for rule in ["do: [{ log: joined }]", "to: won, when: customer.plan == 'team'"] {
+        let mut world = started(&trial(&format!("{{ joins: paying, {rule} }}")));
+        world.step("3d23h59m30s", LATE_UPGRADE);
+        assert_eq!(result(&mut world, "4d"), "lost upgrade", "{rule}");
+    }
 }
 
 #[test]

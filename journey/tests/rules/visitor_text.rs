@@ -69,4 +69,8 @@ stages: [{ stage: saved, enter: [{ email: { MAIL '{{ signal.data.who }} {{ custo
     assert_eq!(exposed_values(&[reader]), "");
     assert_eq!(exposed_values(&[reader, &sender.replace("KEY", "data")]), "signal.data.who");
     assert_eq!(exposed_values(&[reader, &sender.replace("KEY", "attributes")]), "customer.who");
+
+    let tagger = "entry: [{ on: web.guide.asked }]
+stages: [{ stage: asked, enter: [{ add_tags: ['{{ signal.data.name }}'] }] }]";
+    assert_eq!(exposed_values(&[&reader.replace("who", "tags"), tagger]), "customer.tags");
 }

@@ -101,9 +101,13 @@ impl QuietChange {
 
         let scope = Scope { signal: Some(&notice), customer, execution: Some(execution), now };
         let nearby = next_stages(stage).map(|next| &version.stages[next]).chain([stage]);
-        let mut ways = nearby.flat_map(|stage| &stage.transitions);
-        version.exit_on_notice(&scope).is_some()
-            || ways.any(|way| way.to.is_some() && way.trigger.firing_types().contains(&notice.kind))
+        let mut ways = nearby.flat_map(|stage| &stage.transitions).filter(|way| way.to.is_some());
+        let has_transition = ways.any(|way| {
+            let mut conditions = way.where_.iter().chain(&way.when);
+            way.trigger.firing_types().contains(&notice.kind)
+                && conditions.all(|condition| condition.holds(&version.base, &scope) == Ok(true))
+        });
+        has_transition || version.exit_on_notice(&scope).is_some()
     }
 
     /// The notice that an execution has missed. Returns `None` if the change does not affect the
