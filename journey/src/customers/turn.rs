@@ -31,6 +31,7 @@ use crate::customers::audience::{Audiences, Memberships};
 use crate::customers::customer::Customer;
 use crate::customers::plan::{Catalog, Enrolment, EnrolmentObstacle, PlanPart, late, plan_capped};
 use crate::customers::waiting::EntryChange;
+use crate::data::list::{ListEdit, check_item};
 use crate::data::signal::{AWAITS_WAKE, FEEDBACK, IMPORTED, Signal, TAGGED};
 use crate::executions::decide::Moment;
 use crate::executions::event::EventKind;
@@ -130,10 +131,20 @@ fn customer_not_found(context: &TurnContext<'_>) -> TurnOutcome {
 }
 
 /// Why a [`TAGGED`] signal fails. Unlike other signals, it has no use if its change is left out.
-fn tagging_failure(context: &TurnContext<'_>, left_out: &[String]) -> Option<TurnOutcome> {
+fn tagging_failure(
+    context: &TurnContext<'_>,
+    signal: &Signal,
+    left_out: &[String],
+) -> Option<TurnOutcome> {
     if context.unerased_record().is_none() {
         return Some(customer_not_found(context));
     }
+
+    let edits = signal.attributes.values().filter_map(ListEdit::from_value);
+    if let Some(why) = edits.flat_map(|edit| edit.add).find_map(|tag| check_item(&tag).err()) {
+        return Some(TurnOutcome::Refused(why));
+    }
+
     let name = left_out.first()?;
     Some(TurnOutcome::Refused(format!(
         "the customer's record has no room for more in `{name}`; remove some tags or attributes"
@@ -160,7 +171,7 @@ fn prepare_signal(
     let stated = (signal, delivery.consent);
     let mut plan = plan_capped(catalog, record.as_ref(), exists, key, stated, moment, &is_full);
     if signal.kind == TAGGED
-        && let Some(failure) = tagging_failure(context, &plan.change.left_out)
+        && let Some(failure) = tagging_failure(context, signal, &plan.change.left_out)
     {
         return Ok(PreparedTurn::Done(failure));
     }

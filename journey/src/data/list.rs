@@ -100,7 +100,7 @@ pub fn has_item(value: &Value, item: &str) -> bool {
     items_of(value).iter().any(|item| item_key(item) == wanted)
 }
 
-/// Splits a JSON array, or text whose items are separated by commas, semicolons, `|` or line
+/// Splits an array, or text whose items are separated by commas, semicolons, `|` or line
 /// breaks. An item in double quotes may contain those.
 pub fn split_items(text: &str) -> Vec<String> {
     if text.trim_start().starts_with('[')
@@ -108,7 +108,18 @@ pub fn split_items(text: &str) -> Vec<String> {
     {
         return items_of(&list);
     }
-    split_items_at(text, is_separator, &['"'])
+    match inside_array_literal(text.trim()) {
+        Some(items) => split_items_at(items, |c| c == ',', &['"', '\'']),
+        None => split_items_at(text, is_separator, &['"']),
+    }
+}
+
+/// The items of an array as Python or SQL writes it: `['a', 'b']` or `{a,b}`.
+fn inside_array_literal(text: &str) -> Option<&str> {
+    if text.starts_with("['") {
+        return text.strip_prefix('[')?.strip_suffix(']');
+    }
+    text.strip_prefix('{')?.strip_suffix('}').filter(|items| !items.contains('}'))
 }
 
 /// Splits text at the characters that `ends_item` accepts, except inside an item that is wholly in
@@ -178,6 +189,8 @@ mod tests {
         for (text, items) in [
             ("vip, Former VIP,", ["vip", "Former VIP"]),
             ("vip;trade", ["vip", "trade"]),
+            ("['vip', 'trade']", ["vip", "trade"]),
+            ("{vip,trade}", ["vip", "trade"]),
             ("vip | trade", ["vip", "trade"]),
             (r#""VIP","Paris, France""#, ["VIP", "Paris, France"]),
             (r#""7"" single", 12" album"#, ["7\" single", "12\" album"]),

@@ -112,8 +112,10 @@ fn has_tag_finds_whole_tags_in_any_case_and_is_false_for_the_untagged() {
 }
 
 #[test]
-fn a_journeys_contains_still_finds_a_tag_after_text_becomes_a_list() {
-    let condition = Expression::parse(r#"customer.tags.contains("vip")"#).expect("a condition");
+fn conditions_on_text_still_find_a_tag_after_it_becomes_a_list() {
+    let source = r#"customer.tags.contains("vip") && customer.tags.lowerAscii().contains("vip")
+        && "trade" in customer.tags.split(", ") && customer.tags.matches("^vip")"#;
+    let condition = Expression::parse(source).expect("a condition");
     let customer = customer_after(&[("1s", r#""vip, trade""#), ("2s", r#"{"$add": ["fair"]}"#)]);
     let scope = Scope::of_customer(&customer, at("1d"));
     assert_eq!(condition.holds(&EvalSettings::default(), &scope), Ok(true));

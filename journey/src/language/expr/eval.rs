@@ -210,6 +210,13 @@ impl<'a> Evaluator<'a> {
                 args.extend(self.eval_arguments(rest)?);
                 args
             }
+            (_, [node, rest @ ..])
+                if function.needs_text() && super::tags::tag_attribute(node).is_some() =>
+            {
+                let mut args = vec![self.eval_text_operand(node)?];
+                args.extend(self.eval_arguments(rest)?);
+                args
+            }
             _ => self.eval_arguments(nodes)?,
         };
         // An edit turns tags from text into a list, which must not make a journey's condition fail.
@@ -275,7 +282,7 @@ impl<'a> Evaluator<'a> {
             Node::Map(entries) => self.eval_map(entries),
             Node::Call(function, args) => self.eval_call(*function, args),
             Node::Matches(text, regex) => {
-                let text = self.eval(text)?;
+                let text = self.eval_text_operand(text)?;
                 match text.as_ref() {
                     Value::String(text) => {
                         self.charge(1 + text.len() / 8)?;

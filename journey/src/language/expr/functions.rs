@@ -36,6 +36,24 @@ pub(super) enum Function {
     Decode(&'static Decoder),
 }
 
+impl Function {
+    /// Whether the first argument can only be text.
+    pub(super) fn needs_text(self) -> bool {
+        matches!(
+            self,
+            Self::StartsWith
+                | Self::EndsWith
+                | Self::Lower
+                | Self::Upper
+                | Self::Trim
+                | Self::Replace
+                | Self::Split
+                | Self::Substring
+                | Self::IndexOf
+        )
+    }
+}
+
 /// A component of a timestamp or duration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum TimePart {

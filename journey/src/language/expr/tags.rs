@@ -5,11 +5,22 @@ use super::eval::{EvalResult, Evaluator, bool_value, budgeted_size};
 use super::functions::Function;
 use super::tree::{Node, Op, Root};
 use super::{EvalFailure, Expression};
-use crate::data::list::{TAGS_ATTRIBUTE, has_item, is_named_like_tags};
+use crate::data::list::{TAGS_ATTRIBUTE, has_item, is_named_like_tags, items_of};
 use crate::data::value::Value;
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 impl<'a> Evaluator<'a> {
+    /// Evaluates the operand of a function on text. An edit turns tags from text into a list, which
+    /// such a function then reads as `vip, trade`.
+    pub(super) fn eval_text_operand(&mut self, node: &'a Node) -> EvalResult<'a> {
+        let value = self.eval(node)?;
+        if matches!(*value, Value::List(_)) && tag_attribute(node).is_some() {
+            return Ok(Cow::Owned(Value::String(items_of(&value).join(", "))));
+        }
+        Ok(value)
+    }
+
     /// A missing list has no tags, so that `!has_tag("vip")` includes the untagged.
     pub(super) fn eval_has_tag(&mut self, tag: &'a Node, list: &'a Node) -> EvalResult<'a> {
         let tag = self.eval(tag)?;

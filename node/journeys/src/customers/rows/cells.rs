@@ -82,6 +82,8 @@ fn attribute_cell(name: &str, value: &Value) -> Cell {
     let is_text = |item: &Value| matches!(item, Value::String(_));
     if name == TAGS_ATTRIBUTE || matches!(value, Value::List(items) if items.iter().all(is_text)) {
         cell(ColumnGroup::List, format!("{name} (list)"), join_items(&items_of(value)))
+    } else if matches!(value, Value::List(_) | Value::Map(_)) {
+        cell(ColumnGroup::Attribute, format!("{name} (json)"), value.to_json())
     } else {
         cell(ColumnGroup::Attribute, name, value.to_text())
     }
