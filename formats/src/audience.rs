@@ -301,6 +301,7 @@ impl AudienceFile {
             notes.extend(propose::non_date_values_warning(self, index).filter(|_| is_value));
             notes.extend(propose::list_or_topic_suggestion(self, hints, index, column));
             if ListUse::of(column).is_some() {
+                notes.extend(propose::list_attribute_note(hints, column));
                 notes.extend(self.profiles[index].separators.ambiguity_note(&column.heading));
             }
             if is_value && column.format() == ColumnFormat::Unspecified {

@@ -59,8 +59,8 @@ impl SeparatorEvidence {
 /// The items of a cell, trimmed and without empty ones.
 pub(super) fn parse_items(cell: &str, separator: char) -> Result<Vec<String>, String> {
     let cell = cell.trim();
-    // NA is also a region.
-    if is_missing(cell) && cell != "NA" {
+    // These placeholders are also plausible tags.
+    if is_missing(cell) && !matches!(cell, "NA" | "none") {
         return Ok(Vec::new());
     }
 

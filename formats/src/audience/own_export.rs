@@ -44,10 +44,6 @@ pub(super) fn notes(headings: &[String]) -> Vec<String> {
     let attributes = attribute_indexes(headings);
     let notes = headings.iter().enumerate().filter_map(|(index, heading)| match heading.rsplit_once(' ') {
         Some((_, "(json)")) => Some(format!("column {heading:?} has nested values, which an import cannot store")),
-        Some((name, "(current)")) => Some(format!(
-            "a new customer gets the old address in column {name:?}; before importing into another workspace, copy the \
-             values of {heading:?} over it"
-        )),
         _ if attributes.contains(&index) && suggests_consent(heading) => Some(format!(
             "consent comes from column {EXPORTED_CONSENT_HEADING:?}; column {heading:?} counts only if you name it in --consent"
         )),
@@ -66,7 +62,7 @@ pub(super) fn follow_headings(headings: &[String], columns: &mut [AudienceColumn
             Some((name, "(list)")) => (name, ColumnRole::Attribute, ColumnFormat::List),
             Some((name, "(current)")) => (name, ColumnRole::Attribute, ColumnFormat::Unspecified),
             Some((name, "(topic)")) => (name, ColumnRole::Topic, ColumnFormat::Unspecified),
-            Some((_, "(consent)" | "(current)" | "(json)") | ("Email" | "SMS", "suppression")) => {
+            Some((_, "(consent)" | "(json)") | ("Email" | "SMS", "suppression")) => {
                 column.set_role(ColumnRole::Unspecified);
                 continue;
             }

@@ -194,6 +194,24 @@ fn suggested_list(
     is_list.then(|| column.name.clone())
 }
 
+/// Warns if conditions may not read a list attribute as the user expects.
+pub(super) fn list_attribute_note(hints: &ColumnHints, column: &AudienceColumn) -> Option<String> {
+    let name = column.name.as_str();
+    if column.role() != ColumnRole::Attribute {
+        None
+    } else if name != TAGS_ATTRIBUTE && TAG_WORDS.contains(&name.to_lowercase().as_str()) {
+        Some(format!(
+            "the list `{name}` is separate from customers' tags; to import tags, name it `{TAGS_ATTRIBUTE}`"
+        ))
+    } else if hints.attributes.get(name).is_some_and(|kind| kind == "text") {
+        Some(format!(
+            "`{name}` has been text so far, and becomes a list; check any conditions and templates that read it as text"
+        ))
+    } else {
+        None
+    }
+}
+
 /// Suggests reading a column as a list or a topic, unless the user has turned that proposal down.
 pub(super) fn list_or_topic_suggestion(
     file: &AudienceFile,

@@ -2,9 +2,9 @@
 import { type Column, Panel, MutedText, Table, Tag } from "../../components";
 import { formatNumber } from "../../format/numbers";
 import { toSentence } from "../../format/states";
-import { type ImportedOptOut, readJson, formatPlainValue } from "../../api";
+import { ImportedAnswer, type ImportedOptOut, readJson, formatPlainValue } from "../../api";
 import { type AudienceColumn, type AudienceRow, ColumnFormat, ColumnRole } from "../../api/audiences/audiences";
-import { ImportedAnswer } from "../../api/generated/sojourn/v1/customers_pb";
+import { supportsTags } from "../../api/customers/tags";
 import { SuppressionReason } from "../../api/messaging/suppressions";
 import style from "./lists.module.css";
 
@@ -24,6 +24,9 @@ const columnFormats = [
   [ColumnFormat.DATE, "Date"],
   [ColumnFormat.TIME_DAY_FIRST, "Date, day first"],
   [ColumnFormat.TIME_MONTH_FIRST, "Date, month first"],
+] as const;
+
+const listFormats = [
   [ColumnFormat.LIST, "List, add items"],
   [ColumnFormat.LIST_REPLACE, "List, replace items"],
 ] as const;
@@ -96,7 +99,9 @@ function ColumnName({ column: { heading, role, name }, topics, set }: ColumnName
 }
 
 export function ColumnMapping({ columns, set, hasData, consent, topics }: ColumnMappingProps) {
-  const hasTopics = Object.keys(topics).length > 0 || columns.some(({ role }) => role === ColumnRole.TOPIC);
+  const formats: SelectProps<ColumnFormat>["options"] = [...columnFormats, ...(supportsTags() ? listFormats : [])];
+  const hasTopics =
+    (supportsTags() && Object.keys(topics).length > 0) || columns.some(({ role }) => role === ColumnRole.TOPIC);
   const offered = (heading: string) =>
     columnRoles
       .filter(([role]) => (hasData || role !== ColumnRole.DATA) && (hasTopics || role !== ColumnRole.TOPIC))
@@ -144,7 +149,7 @@ export function ColumnMapping({ columns, set, hasData, consent, topics }: Column
         (role === ColumnRole.ATTRIBUTE || role === ColumnRole.DATA) && (
           <Select
             label={`Format of ${heading}`}
-            options={columnFormats}
+            options={formats}
             value={format}
             set={(to) => change(index, { format: to })}
           />
@@ -160,6 +165,7 @@ const rowLocation = ({ file, line }: AudienceRow) => (file === "" ? String(line)
 function optOutLabel({ address, reason, onlyIfNew, pending }: ImportedOptOut) {
   if (reason === SuppressionReason.HARD_BOUNCE) return "Bounced";
   if (reason === SuppressionReason.COMPLAINT) return "Reported spam";
+  if (reason === SuppressionReason.MANUAL) return "Blocked";
   if (address !== "" && !address.includes("@")) return onlyIfNew ? "No SMS if new" : "No SMS";
   if (!onlyIfNew) return "Unsubscribed";
   return pending ? "Pending if new" : "No consent if new";

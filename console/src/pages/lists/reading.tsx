@@ -2,6 +2,7 @@
 import { type ReactNode, useState } from "react";
 import { ErrorBox, Notice, Panel, MutedText, TextField, LoadingSkeleton } from "../../components";
 import { ConsentColumns, hasQuestions } from "../../components/consent-columns";
+import { splitTags } from "../../components/tags";
 import { fieldErrors } from "../../format/api-error";
 import { newIdempotencyId } from "../../format/ids";
 import { formatBytes, pluralise, formatNumber } from "../../format/numbers";
@@ -10,6 +11,7 @@ import { toSentence } from "../../format/states";
 import { zoneName } from "../../format/times";
 import { call, useApiQuery, useDebounced } from "../../api";
 import { type AudienceColumn, Audiences, ColumnFormat, ColumnRole, ListPurpose } from "../../api/audiences/audiences";
+import { supportsTags } from "../../api/customers/tags";
 import { TIMEOUT_MS } from "./batches";
 import { ColumnMapping, PreviewTable } from "./columns";
 
@@ -60,7 +62,7 @@ export function useParsedFile(workspace: string, purpose: ListPurpose, journey =
   const consent = answered.upload === upload?.id ? answered.consent : [];
   const [tagged, setTagged] = useState<{ upload?: string; tag: string }>({ tag: "" });
   const tag = tagged.upload === upload?.id ? tagged.tag : "";
-  const tags = tag.trim() === "" ? [] : [tag.trim()];
+  const tags = splitTags(tag);
 
   const wanted = JSON.stringify([source, chosen, consent, purpose, tags]);
   const isSettled = useDebounced(wanted, 300) === wanted || (chosen === undefined && tag === "");
@@ -165,15 +167,17 @@ export function ParsedFileView({
               <ConsentColumns columns={file.consentColumns} answers={request.consent} set={setConsent} />
             </Panel>
           )}
-          <Panel title="Tag">
-            <TextField
-              label="Tag everyone in this file"
-              hint="Optional. A tag such as “spring-fair” lets you find and email these people afterwards."
-              autoComplete="off"
-              value={reading.tag}
-              onChange={({ target }) => reading.setTag(target.value)}
-            />
-          </Panel>
+          {supportsTags() && (
+            <Panel title="Tag">
+              <TextField
+                label="Tag everyone in this file"
+                hint="Optional. A tag such as “spring-fair” lets you find and email these people afterwards."
+                autoComplete="off"
+                value={reading.tag}
+                onChange={({ target }) => reading.setTag(target.value)}
+              />
+            </Panel>
+          )}
           {children}
           {file.problem === "" ? (
             <Panel

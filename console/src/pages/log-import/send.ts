@@ -9,6 +9,7 @@ import {
   type EventLogRequestSchema,
   EventLogs,
 } from "../../api/signals/event-logs";
+import { repeatsTypeAndTime } from "../../api/core/legacy";
 import { Paths } from "../../api/generated/sojourn/v1/paths_pb";
 import { type Suppression, Suppressions } from "../../api/messaging/suppressions";
 
@@ -32,13 +33,11 @@ export interface ImportTotals {
 
 export const TIMEOUT_MS = 60_000;
 const MAX_ATTEMPTS = 5;
-/** `SAME_TIME_NOTE` in journey/src/data/signal.rs. */
-const SAME_TIME_NOTE = "the customer already has a signal of this type and time";
 
 function countIfEdited(totals: ImportTotals, { identifiers, type, time }: Signal, notes: readonly string[]) {
   const event = `${type} ${time} ${identifiers[0]?.value}`;
   totals.newEvents ??= new Set();
-  if (!notes.includes(SAME_TIME_NOTE)) totals.newEvents.add(event);
+  if (!repeatsTypeAndTime(notes)) totals.newEvents.add(event);
   else if (!totals.newEvents.has(event)) totals.possiblyEdited = (totals.possiblyEdited ?? 0) + 1;
 }
 
