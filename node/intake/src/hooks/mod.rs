@@ -160,15 +160,16 @@ impl HooksService {
         if let Some(form) = request.hook.as_ref().and_then(|hook| hook.form.as_ref()) {
             self.api.require_feature(forms::validate::required_feature(form))?;
         }
-        self.authorize_confirmation_email(&call, &request)?;
+        self.authorize_form_effects(&call, &request)?;
         self.authorize_merges(&call, &request).await?;
         let here = || self.save(&call, &request);
         let needs = Some(Feature::Hooks);
         at_catalog_owner(&self.api, &call, rpc::hooks::Put, needs, &request, here).await
     }
 
-    /// Adding or changing a form's email needs the same permission as a journey that sends it.
-    fn authorize_confirmation_email(
+    /// A form's email and its removal of sign-ups act on customers, so adding or changing either
+    /// needs the same permission as publishing a journey.
+    fn authorize_form_effects(
         &self,
         call: &CallContext,
         request: &v1::PutHookRequest,
@@ -179,7 +180,9 @@ impl HooksService {
         let stored = state.hooks.get(space, &hook.name).map(|stored| hook_settings(stored));
 
         let journey = forms::journey::journey_text(hook);
-        if journey.is_some() && journey != stored.as_ref().and_then(forms::journey::journey_text) {
+        let sets_email =
+            journey.is_some() && journey != stored.as_ref().and_then(forms::journey::journey_text);
+        if sets_email || forms::validate::sets_removal(stored.as_ref(), hook) {
             call.caller.require(&state.access, Permission::JourneysPublish, space)?;
         }
         Ok(())
@@ -300,6 +303,7 @@ impl HooksService {
                 hook.name
             ));
         }
+        warnings.extend(forms::validate::removal_warning(before.as_ref(), &hook));
         if let Some(key) = &hook.write_key {
             let view = self.api.catalog.newest_view();
             warnings.extend(validate::identity_warning(key, view.identity(space)));

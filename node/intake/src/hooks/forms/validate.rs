@@ -40,6 +40,25 @@ pub fn required_feature(form: &PublicForm) -> Feature {
     if *form == basic { Feature::SignUps } else { Feature::CompleteForms }
 }
 
+/// Whether an update turns on the removal of unconfirmed sign-ups, or changes its period.
+pub fn sets_removal(before: Option<&Hook>, after: &Hook) -> bool {
+    let days = |hook: &Hook| hook.form.as_ref().map_or(0, |form| form.remove_after_days);
+    days(after) > 0 && before.map(days) != Some(days(after))
+}
+
+/// A warning if an update makes a form remove people whom it may never have asked to confirm.
+pub fn removal_warning(before: Option<&Hook>, after: &Hook) -> Option<String> {
+    let asks = |hook: &Hook| hook.form.as_ref().is_some_and(|form| form.confirmation.is_some());
+    let days = after.form.as_ref()?.remove_after_days;
+    let has_always_asked = asks(after) && before.is_none_or(asks);
+    (days > 0 && !has_always_asked).then(|| {
+        format!(
+            "people whom only this form knows are removed {days} days after signing up unless they confirm, \
+             including those who got no confirmation email from it"
+        )
+    })
+}
+
 /// Checks everything that does not depend on the workspace. Blocks.
 pub fn check_settings(hook: &Hook, form: &PublicForm) -> Result<(), Status> {
     check_fields(form)?;
@@ -145,7 +164,8 @@ fn check_confirmation(hook: &Hook, confirmation: &FormConfirmation) -> Result<()
 
 /// Whether an attribute holds consent, tags or an application's ID, which a visitor must not choose.
 fn is_protected_attribute(api: &ApiContext, workspace: &str, name: &str) -> bool {
-    let reserved = [UNSUBSCRIBED, RESUBSCRIBED_AT, FORM_ONLY_ATTRIBUTE, TAGS_ATTRIBUTE];
+    let reserved =
+        [UNSUBSCRIBED, RESUBSCRIBED_AT, FORM_ONLY_ATTRIBUTE, TAGS_ATTRIBUTE, "email_bounced"];
     let view = api.catalog.newest_view();
     let is_linked = view.identity(workspace).is_some_and(|identity| identity.rank(name).is_some());
     reserved.iter().any(|one| one.eq_ignore_ascii_case(name))
