@@ -60,8 +60,11 @@ export function PutFormDialog({ workspace, hook, taken = [], close }: PutFormDia
       done="Form saved"
     >
       {who.fields}
-      {form.confirmation && !mayPublish && (
-        <Notice tone="warn">To add or change a confirmation email, you need the permission to publish journeys.</Notice>
+      {isComplete && !mayPublish && (
+        <Notice tone="warn">
+          To set up a confirmation email or the removal of unconfirmed people, you need the permission to publish
+          journeys.
+        </Notice>
       )}
       {!isComplete && (
         <Notice tone="warn">

@@ -65,7 +65,7 @@ export function SignUpFields({ form, update }: SettingsProps) {
       <TextField
         label="Days until unconfirmed people are removed"
         placeholder="Never"
-        hint="People whom you know from elsewhere are kept."
+        hint="Applies to earlier sign-ups too. People whom you know from elsewhere are kept."
         {...bindLimit(form.removeAfterDays, (removeAfterDays) => update({ removeAfterDays }))}
         max={365}
       />
