@@ -1,7 +1,7 @@
 // The data that an enrolment gives everyone's signal, whether the people come from a file or an audience.
 import { useState } from "react";
 import { formatList } from "../format/numbers";
-import { parseLocalTime, zoneName } from "../format/times";
+import { formatLocalTime, parseLocalTime, zoneName } from "../format/times";
 import { TextField } from "./field";
 
 /** A typed value as JSON. Numbers, `true` and `false` keep their type unless they are in quotes. */
@@ -10,12 +10,21 @@ function toJsonValue(text: string): string {
   return isLiteral ? text : JSON.stringify(/^"(.*)"$/.exec(text)?.[1] ?? text);
 }
 
+/** A typed time with its UTC offset, so that a message which prints it shows the same hour. Empty if it is invalid. */
+function withUtcOffset(text: string): string {
+  const time = parseLocalTime(text);
+  if (!time) return "";
+  const local = formatLocalTime(time);
+  const offset = Date.parse(`${local}Z`) - time.getTime();
+  return `${local}:00${offset < 0 ? "-" : "+"}${new Date(Math.abs(offset)).toISOString().slice(11, 16)}`;
+}
+
 /** An input for each of the fields in `names`, and their values as a JSON object that omits the empty ones. */
 export function useSignalData(names: readonly string[] = [], timeNames: readonly string[] = []) {
   const [typed, setTyped] = useState<ReadonlyMap<string, string>>(new Map());
   const valueOf = (name: string) => {
     const text = typed.get(name)?.trim() ?? "";
-    return timeNames.includes(name) ? (parseLocalTime(text)?.toISOString() ?? "") : text;
+    return timeNames.includes(name) ? withUtcOffset(text) : text;
   };
   const given = names.filter((name) => valueOf(name) !== "");
 

@@ -212,3 +212,32 @@ async fn an_enrolments_review_counts_the_subscriptions_in_its_own_file() -> Resu
     ensure!(shop.relay.received().len() == 1 && shop.subjects("ann@x.org") == ["Hello"]);
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_list_neither_confirms_a_pending_sign_up_nor_lifts_an_opt_out() -> Result<()> {
+    let shop = Shop::open(Setup::default()).await?;
+    let server = &shop.server;
+    shop.client.put_contact_policy(TOPICS_POLICY, "test").await?;
+    publish(&shop.client, INVITE_JOURNEY).await?;
+    expect_exit(server, 0, "hook put signup --form --type news.requested --redirect https://x.org")
+        .await?;
+    let form = shop.client.hook("signup").await?.address;
+    request("POST", &form, &[FORM], b"email=ann@x.org").await?.with_status(303)?;
+
+    for (command, name) in [("import", "An"), ("import", "Ann"), ("enrol invite", "Ann")] {
+        let line = format!("customer {command} --column offers=topic:offers --yes");
+        let out =
+            run_on_file(server, &line, &format!("email,name,offers\nann@x.org,{name},pending"))
+                .await?;
+        ensure!(out["changed"] == 1 || (out["enrolled"] == 1 && out["contacted"] == 0), "{out}");
+    }
+
+    publish(&shop.client, &INVITE_JOURNEY.replace("club.invited", "email.subscribed")).await?;
+    expect_exit(server, 0, "suppression add bo@x.org --reason unsubscribed").await?;
+    let out = run_on_file(server, "customer enrol invite --yes", "bo@x.org\ncy@x.org").await?;
+    ensure!(out["enrolled"] == 1 && out["rejected"][0]["key"] == "bo@x.org", "{out}");
+
+    wait_until_all_settled(&shop.client).await?;
+    ensure!(shop.relay.received().iter().all(|mail| mail.to == "cy@x.org"));
+    Ok(())
+}

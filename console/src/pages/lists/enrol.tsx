@@ -47,7 +47,9 @@ function EnrolForm({
   const definition = useJourneys(workspace, [version])(version);
   const [wantsLaterSignal, setWantsLaterSignal] = useState(false);
   const laterTypes =
-    definition && level >= LATER_SIGNAL_FEATURE_LEVEL ? listTriggerSignals({ ...definition, entry: [] }) : [];
+    definition && level >= LATER_SIGNAL_FEATURE_LEVEL
+      ? listTriggerSignals({ ...definition, entry: [] }).filter((one) => !one.startsWith("email."))
+      : [];
   const toEnrolled = wantsLaterSignal && laterTypes.length > 0;
   const types = toEnrolled ? laterTypes : [...new Set(definition?.entry.flatMap(({ signals }) => signals))];
   const [chosenType, setType] = useState("");
@@ -68,7 +70,14 @@ function EnrolForm({
   const isMapped = (field: string) => columns.some(({ role, name }) => role === ColumnRole.DATA && name === field);
   const unmapped = file?.journeyFields.filter((field) => !isMapped(field)) ?? [];
   const { json, missing, inputs } = useSignalData(unmapped, file?.timeFields);
-  const campaign = { workspace, journey, type, again, toEnrolled, data: new TextEncoder().encode(json) };
+  const campaign = {
+    workspace,
+    journey,
+    type,
+    again: again && !toEnrolled,
+    toEnrolled,
+    data: new TextEncoder().encode(json),
+  };
   const flags = [
     (toEnrolled || types.length > 1) && ` --${toEnrolled ? "signal" : "type"} ${shellQuote(type)}`,
     json !== "{}" && ` --data ${shellQuote(json)}`,
@@ -85,7 +94,7 @@ function EnrolForm({
             <SelectField
               label="Journey"
               value={journey}
-              hint={types.length === 1 && `Each person gets the signal ${type}.`}
+              hint={!toEnrolled && types.length === 1 && `Each person gets the signal ${type}.`}
               onChange={({ target }) => navigate({ ...place, journey: target.value }, true)}
             >
               <option value="" disabled>
@@ -108,7 +117,7 @@ function EnrolForm({
                 <option value="signal">Send a signal to those enrolled</option>
               </SelectField>
             )}
-            {types.length > 1 && (
+            {(toEnrolled || types.length > 1) && (
               <SelectField
                 label={toEnrolled ? "Signal" : "Entry signal"}
                 hint="Each person gets this signal."

@@ -185,6 +185,7 @@ export function EnrolmentRun({ file, campaign, missing, back }: Props) {
             {enrolled.length > 0 && `${contacted === 0 ? "Nobody" : formatPeopleCount(contacted)} will be contacted.`}
           </p>
           <ul className={style.details}>
+            {campaign.toEnrolled && <li>The signal is {campaign.type}.</li>}
             {contacted > 0 && <li>The journey’s conditions, frequency caps and quiet hours still apply.</li>}
             {unknown > 0 && <li>This includes {formatPeopleCount(unknown)} whose address is not known yet.</li>}
             {blocked.map(([reason, count]) => (

@@ -17,7 +17,7 @@ use crate::feature::Feature;
 /// [confirms](confirms_sign_up) them.
 pub const FORM_ONLY_ATTRIBUTE: &str = "only_from_form";
 /// The source of the signals that enrol the people in a file.
-pub(crate) const ENROLMENT_SOURCE: &str = "audience";
+pub const ENROLMENT_SOURCE: &str = "audience";
 /// The sources of the signals that Sojourn sends, on its own or for an operator.
 const OWN_SIGNAL_SOURCES: [&str; 3] = ["sojourn", "batch", ENROLMENT_SOURCE];
 

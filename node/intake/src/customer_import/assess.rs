@@ -50,7 +50,7 @@ fn overall_answer(row: &v1::ImportedCustomer) -> ConsentState {
     } else if row.subscribed {
         ConsentState::Subscribed
     } else {
-        ConsentState::Unspecified
+        topics::implied_overall_answer(&row.topics)
     }
 }
 

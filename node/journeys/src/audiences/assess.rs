@@ -4,8 +4,8 @@ use crate::executions::read_error_status;
 use crate::lists::keys::RowKey;
 use crate::lists::record::ListedRecord;
 use crate::lists::review::{ContactOutlook, predicted_incident};
-use crate::lists::topics;
 use crate::lists::values::{add_list_items, lost_items, parse_json_object};
+use crate::lists::{evidence, topics};
 use sha2::{Digest, Sha256};
 use sojourn_engine::actions::gate::Forecast;
 use sojourn_engine::catalog::WorkspaceView;
@@ -17,6 +17,10 @@ use sojourn_engine::owner::Shard;
 use sojourn_engine::past::with_backfilled_activity;
 use sojourn_engine::request::CustomerKey;
 use sojourn_engine::shard::queries::read::{self, ReadError};
+use sojourn_journey::customers::contact::consent::{RESUBSCRIBED_AT, SUBSCRIBED_SIGNAL};
+use sojourn_journey::customers::contact::statement::ConsentStatement;
+use sojourn_journey::customers::contact::unconfirmed::ENROLMENT_SOURCE;
+use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::{self, Catalog, Plan, PlanPart};
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::time::Time;
@@ -31,9 +35,6 @@ use sojourn_proto::v1;
 use sojourn_proto::v1::EnrolmentStatus::{AlreadyEnrolled, Enrolled, Rejected};
 use std::collections::{BTreeMap, BTreeSet};
 use tonic::{Code, Status};
-
-/// The source of enrolment signals.
-pub(super) const SIGNAL_SOURCE: &str = "audience";
 
 pub(super) const IN_PROGRESS_REASON: &str = "already in this journey";
 pub(super) const LEFT_REASON: &str = "has left this journey";
@@ -61,6 +62,7 @@ pub(super) struct Candidate {
     pub customer: CustomerKey,
     pub sent: v1::Signal,
     pub signal: Signal,
+    pub statement: Option<Box<ConsentStatement>>,
     pub topics: Vec<v1::ImportedTopic>,
 }
 
@@ -83,7 +85,7 @@ impl EnrolmentSettings {
         let data = Value::Map(data).to_json();
         let mut sent = v1::Signal {
             id: self.signal_id(&data),
-            source: SIGNAL_SOURCE.to_owned(),
+            source: ENROLMENT_SOURCE.to_owned(),
             r#type: self.kind.clone(),
             identifiers: member.identifiers.clone(),
             data: data.into(),
@@ -92,6 +94,8 @@ impl EnrolmentSettings {
             ..v1::Signal::default()
         };
         add_list_items(&mut sent, &member.lists)?;
+        let overall = topics::implied_overall_answer(&member.topics);
+        evidence::attach_answers(&mut sent, "", overall, Vec::new());
 
         let checked = validate_signal(sent).map_err(|violations| {
             let reasons = violations.iter().map(|violation| {
@@ -106,6 +110,7 @@ impl EnrolmentSettings {
             topics: member.topics.clone(),
             sent: checked.sent,
             signal: checked.signal,
+            statement: checked.consent,
         })
     }
 
@@ -178,7 +183,8 @@ impl EnrolmentSettings {
             })
             .transpose()?;
 
-        let plan = plan::plan(space, known.as_ref(), key, signal, now);
+        let stated = (signal, candidate.statement.as_deref());
+        let plan = plan::plan_stated(space, known.as_ref(), key, stated, now);
         let obstacle = if self.to_enrolled {
             self.delivery_obstacle(&plan)
         } else {
@@ -187,8 +193,13 @@ impl EnrolmentSettings {
         if let Some(obstacle) = obstacle {
             return Ok(obstacle);
         }
+        if self.would_lift_opt_out(api, known.as_deref(), &plan) {
+            let reason =
+                "has opted out, which a list cannot undo; use `sojourn customer subscribe`";
+            return Ok(enrolment_result(Rejected, reason));
+        }
         if self.is_guarded_only_by_id() && known.is_some() {
-            let id = id_hash(*hash, SIGNAL_SOURCE, &candidate.sent.id);
+            let id = id_hash(*hash, ENROLMENT_SOURCE, &candidate.sent.id);
             if read::original_decision(shard, *hash, id)?.is_some() {
                 return Ok(self.repeated_result());
             }
@@ -241,6 +252,19 @@ impl EnrolmentSettings {
             topics,
             ..accepted_result(ContactOutlook::of_messages(messages))
         })
+    }
+
+    /// Whether the signal states explicit consent for someone who has refused messages.
+    fn would_lift_opt_out(&self, api: &ApiContext, known: Option<&Customer>, plan: &Plan) -> bool {
+        if self.kind != SUBSCRIBED_SIGNAL {
+            return false;
+        }
+
+        let mut newcomer = Customer::clone(&plan.customer);
+        newcomer.attributes.remove(RESUBSCRIBED_AT);
+        let consent =
+            api.catalog.state().describe_consent(&self.workspace, known.unwrap_or(&newcomer));
+        consent.state() == v1::ConsentState::OptedOut
     }
 
     /// The result for someone whose execution would fail, or would have no use for the signal.

@@ -1,6 +1,6 @@
 //! `Audiences.Enrol`, which sends a journey's signal for each person in a list.
 
-use super::assess::{self, Candidate, EnrolmentSettings, SIGNAL_SOURCE, enrolment_result};
+use super::assess::{self, Candidate, EnrolmentSettings, enrolment_result};
 use super::{AudiencesService, live_version};
 use crate::executions::run_blocking_read;
 use crate::limits;
@@ -12,7 +12,10 @@ use prost::Message;
 use sojourn_engine::clock;
 use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::owner::Shard;
-use sojourn_journey::customers::contact::consent::SUBSCRIBED_SIGNAL;
+use sojourn_journey::customers::contact::consent::{
+    CONFIRMED_SIGNAL, PREFERENCES_CHANGED_SIGNAL, SUBSCRIBED_SIGNAL,
+};
+use sojourn_journey::customers::contact::unconfirmed::ENROLMENT_SOURCE;
 use sojourn_journey::customers::notice::is_internal;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compiled::CompiledJourney;
@@ -112,13 +115,13 @@ impl AudiencesService {
     ) -> Result<(), Status> {
         let workspace = &campaign.workspace;
         let uploader = evidence::uploader_name(&self.api, &call);
-        if assessed.iter().any(|(_, result)| result.topics.is_some()) {
+        if !topic_writer.is_empty() || assessed.iter().any(|(one, _)| !one.topics.is_empty()) {
             call = evidence::authorize_signals(
                 &self.api,
                 &call,
                 rpc::audiences::Enrol::PATH,
                 workspace,
-                SIGNAL_SOURCE,
+                ENROLMENT_SOURCE,
             )?;
         }
 
@@ -136,12 +139,8 @@ impl AudiencesService {
             }
             if result.status() == Enrolled {
                 let answers = topics::effective_answers(&candidate.topics, result.topics.as_ref());
-                evidence::attach_answers(
-                    &mut signal,
-                    &uploader,
-                    v1::ConsentState::Unspecified,
-                    answers,
-                );
+                let overall = topics::implied_overall_answer(&candidate.topics);
+                evidence::attach_answers(&mut signal, &uploader, overall, answers);
                 signals.push(signal);
                 predicted.push(result);
             }
@@ -256,10 +255,11 @@ fn entry_signal_type(journey: &CompiledJourney, wanted: &str) -> Result<String, 
     }
 }
 
-/// Checks the type of a signal for people who are in the journey. A list cannot state explicit
-/// consent, because that would lift opt-outs.
+/// Checks the type of a signal for people who are in the journey. A list cannot stand in for
+/// their own confirmation.
 fn later_signal_type(journey: &CompiledJourney, wanted: &str) -> Result<String, Status> {
-    let is_allowed = |kind: &str| !is_internal(kind) && kind != SUBSCRIBED_SIGNAL;
+    let confirmations = [CONFIRMED_SIGNAL, PREFERENCES_CHANGED_SIGNAL, SUBSCRIBED_SIGNAL];
+    let is_allowed = |kind: &str| !is_internal(kind) && !confirmations.contains(&kind);
     if is_allowed(wanted) && journey.uses_signal_type(wanted) {
         return Ok(wanted.to_owned());
     }

@@ -70,6 +70,16 @@ pub fn predict_changes(
     Some(changes)
 }
 
+/// The overall answer of a row that has only topics. Without a yes among them, the row must not
+/// confirm a sign-up, even if it changes no topic.
+pub fn implied_overall_answer(given: &[ImportedTopic]) -> ConsentState {
+    if given.is_empty() || given.iter().any(|one| one.answer() == ImportedAnswer::Yes) {
+        ConsentState::Unspecified
+    } else {
+        ConsentState::Pending
+    }
+}
+
 /// The changes that still apply if their row is rejected or skipped.
 pub fn only_refusals(changes: ImportedTopicChanges) -> ImportedTopicChanges {
     ImportedTopicChanges { unsubscribed: changes.unsubscribed, ..ImportedTopicChanges::default() }
@@ -154,6 +164,10 @@ impl<'a> TopicWriter<'a> {
         let unsubscribed = refused.map(|one| one.topic.clone()).collect();
         let changes = ImportedTopicChanges { unsubscribed, ..ImportedTopicChanges::default() };
         self.add_row(key, &member.identifiers, &member.attributes, &changes);
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.entries.is_empty()
     }
 
     fn add_entry(&mut self, address: &str, reason: i32, topic: &str) {
