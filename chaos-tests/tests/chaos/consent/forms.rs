@@ -141,6 +141,7 @@ async fn a_form_alerts_on_its_daily_limit_an_untrusted_proxy_and_a_flood() -> Re
 async fn removal_deletes_only_unconfirmed_records_that_nothing_else_touched() -> Result<()> {
     let site = Site::open(Setup::default().with_faults(), "--remove-after-days 2").await?;
     let client = &site.shop.client;
+    site.run("identity put crm email").await?;
     for who in ["known", "erased"] {
         let profile = serde_json::json!({ "plan": "pro" });
         send(client, signal("crm.synced", &key(who), who).attributes(&profile)?).await?;
@@ -176,7 +177,12 @@ async fn removal_deletes_only_unconfirmed_records_that_nothing_else_touched() ->
     std::fs::write(&list, "email,name\nstranger@example.org,Sam\nerased@example.org,Eve\n")?;
     let rejection = site.run(&format!("customer import {} --yes", list.display())).await;
     ensure!(site.knows("stranger").await? && !site.knows("erased").await?, "{rejection:?}");
-    Ok(())
+
+    // The old link cannot subscribe the new record, but can still stop its emails.
+    site.confirm(&old_link).await?.with_status(409)?;
+    let unsubscribe = old_link.trim_end_matches("/subscribe");
+    site.browse("POST", unsubscribe, "List-Unsubscribe=One-Click").await?.with_status(200)?;
+    ensure_contains(&site.run("customer show email=stranger@example.org").await?, "unsubscribed")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

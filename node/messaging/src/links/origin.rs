@@ -7,6 +7,7 @@ use sojourn_journey::customers::contact::message::action_at;
 use sojourn_journey::customers::contact::reader::{EmailReader, is_own_address};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::Catalog;
+use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::data::time::Time;
 use sojourn_node_journeys::executions::ExecutionsService;
 use sojourn_node_runtime::context::ApiContext;
@@ -28,6 +29,18 @@ impl EmailOrigin {
         let customer = resolve_customer(api, &link.workspace, &link.customer);
         let (customer, sender) = tokio::try_join!(customer, sending_execution(api, link))?;
         Ok(EmailOrigin { customer, sender })
+    }
+
+    /// Whether the email's record has been removed as an unconfirmed sign-up. The catalog does not
+    /// list removals, but the tombstone passes on the run numbers that the record had used.
+    pub fn was_removed(&self, link: &MailLink) -> bool {
+        let customer = &self.customer;
+        let id = execution_of(link).id.parse::<ExecutionId>();
+        let is_forgotten = self.sender.is_none() && id.is_ok_and(|id| id.run <= customer.forgotten);
+
+        // A full record also forgets its oldest runs, whose other links must keep working.
+        let is_blank = customer.runs.is_empty() && customer.attributes.is_empty();
+        is_forgotten && (is_blank || link.sign_up().is_some())
     }
 
     /// A time no later than the sending of the email.

@@ -37,7 +37,7 @@ pub(super) struct Recipient {
     pub key: Identifier,
     /// The time from which an erasure of the key is theirs.
     pub known_since: Time,
-    /// `None` if they have been erased, because the key may now be someone else's.
+    /// `None` if they have been erased or removed, because the key may now be someone else's.
     pub customer: Option<Arc<Customer>>,
 }
 
@@ -84,7 +84,7 @@ impl LinkVisit {
         let Some((key, known_since)) = self.receiving_customer(&origin) else {
             return Ok(());
         };
-        let customer = if self.was_erased(&key, known_since) {
+        let customer = if self.was_erased(&key, known_since) || origin.was_removed(&self.link) {
             None
         } else if key == self.link.customer {
             Some(origin.customer)
