@@ -1,6 +1,9 @@
 // Subscribers sign up, confirm, are tagged and get a newsletter.
 import { readFile } from "node:fs/promises";
+import { createClient } from "@connectrpc/connect";
+import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { afterEach, expect, inject, onTestFinished, test } from "vitest";
+import { Hooks } from "../src/api/integrations/hooks";
 import { sharedBrowser } from "./browser";
 import { button, choose, enter, field, group } from "./canvas";
 import { fitsPhone, saveScreenshot } from "./screens";
@@ -103,7 +106,7 @@ test("a visitor signs up, confirms, is welcomed by name and tagged, and gets the
   const welcome = expect.stringContaining("Hi Ann,");
   await expect.poll(() => emailsTo(api, "ann@example.com")).toEqual([request, welcome]);
 
-  await user.link("Sign-up forms").click();
+  await user.open("/w/default/forms");
   await user.link(/^Garden news/).click();
   await user.sees(/Confirmed\s*1\s*Waiting to confirm\s*1/);
   await user.link("Welcome to Garden news").waitFor();
@@ -113,6 +116,7 @@ test("a visitor signs up, confirms, is welcomed by name and tagged, and gets the
   await user.link("ann@example.com").click();
   await user.sees(/Subscribed\s*Source\s*Sign-up form.*Confirmed.*Send me <b>tips<\/b> & offers/);
   await user.button("Remove tag gardener").waitFor();
+  await user.sees("Added “gardener” to tags");
   await checkPage(user, "subscriber");
 
   await sendNewsletterToTag(user);
@@ -121,6 +125,48 @@ test("a visitor signs up, confirms, is welcomed by name and tagged, and gets the
     .toEqual([request, welcome, expect.stringContaining("Time to sow.")]);
   expect(await emailsTo(api, "bo@example.com")).toHaveLength(1);
   expect([...user.errors, ...visitor.errors]).toEqual([]);
+});
+
+test("a basic form keeps its settings when it is completed, and shows why it refuses", { tags: ["slow"] }, async () => {
+  const hooks = createClient(Hooks, createGrpcWebTransport({ baseUrl: inject("server") }));
+  const workspace = `basic-form-${runId}`;
+  const form = { fields: ["first_name"], redirect: "https://example.org/thanks", perSource: 7 };
+  const hook = { name: "signup", type: "news.requested", form };
+  const { address } = await hooks.put({ workspace, hook, actor: "Ada" });
+  const user = await User.with(browser, inject("console"));
+  const { page } = user;
+
+  await user.open(`/w/${workspace}/forms/signup`);
+  await button(page, "Edit…").click();
+  await enter(page, "Label", "Vorname");
+  await button(page, "Add field").click();
+  await enter(group(page, "Field 2"), "Label", "Straße");
+  await page.getByLabel("Send a confirmation email").check();
+  await enter(page, "Maximum sign-ups per day", "1");
+  await page.getByText("More options").click();
+  await enter(page, "Email subject", "Bitte bestätigen");
+  await checkPage(user, "edit-form");
+  await button(page, "Save form").click();
+  await button(page, "Create a welcome journey").waitFor();
+  const changes = {
+    fields: ["first_name", "strasse"],
+    labels: { first_name: "Vorname" },
+    confirmation: { subject: "Bitte bestätigen" },
+  };
+  expect(await hooks.get({ workspace, name: "signup" })).toMatchObject({
+    address,
+    hook: { ...hook, form: { ...form, ...changes } },
+  });
+
+  for (const email of ["nobody", "ann@example.com", "bo@example.com"])
+    await fetch(address, { method: "POST", body: new URLSearchParams({ email }), redirect: "manual" });
+  await button(page, "Refused").click();
+  await page.getByRole("row", { name: /over the rate limit.*(day|daily)/i }).waitFor();
+  await checkPage(user, "refusals");
+  await user.pick("More actions", "Delete…");
+  await button(page, "Delete form").click();
+  await user.sees("No sign-up forms yet");
+  expect(user.errors).toEqual([]);
 });
 
 async function exportLines({ page }: User) {

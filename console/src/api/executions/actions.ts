@@ -36,6 +36,10 @@ export function describeAction({ kind, to, body }: Pick<Action, "kind" | "to" | 
       return { ...labels(`task${target("for")}`, "create", "task completed"), manual: true };
     case "call":
       return labels(`call${target("to")}`, "make", "call completed");
+    case "add_tags":
+      return labels("tags", "add", "tags added");
+    case "remove_tags":
+      return labels("tags", "remove", "tags removed");
     case "log":
       return labels("log entry", "write", "log entry written");
     default:

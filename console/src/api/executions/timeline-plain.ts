@@ -6,6 +6,7 @@ import type { ExecutionEvents, TimelineEntry } from "../generated/sojourn/v1/exe
 import type { MessageRecord } from "../generated/sojourn/v1/message_events_pb";
 import { type Action, type Event, Status } from "../generated/sojourn/v1/types_pb";
 import { isImportSkip } from "../core/legacy";
+import { readJson } from "../core/values";
 import { type JourneyLookup, type TimelineItem, timelineItems } from "./timeline";
 
 /** Sojourn's signals about an email. */
@@ -16,6 +17,9 @@ const emailSignals = new Map<string, (email: string) => string>([
   ["email.complained", (email) => `Reported ${email} as spam`],
   ["email.unsubscribed", () => "Unsubscribed"],
   ["email.opted_out", (email) => `Used the unsubscribe link in ${email}`],
+  ["email.preferences.changed", () => "Topics changed"],
+  ["customer.confirmation_requested", () => "Asked to confirm their sign-up"],
+  ["email.subscription.confirmed", () => "Confirmed their sign-up"],
   ["email.sent", (email) => `Was sent ${email}`],
 ]);
 
@@ -82,11 +86,17 @@ function withEmailResult(
   return { ...item, sourceKind: "email", title, effects, routine: false };
 }
 
-const subscriberSignalTitles = new Map([
-  ["customer.confirmation_requested", "Asked to confirm their sign-up"],
-  ["email.subscription.confirmed", "Confirmed their sign-up"],
-  ["customer.tagged", "Tags changed"],
-]);
+/** "Added “vip” to tags", from the attributes of a `customer.tagged` signal. */
+function describeTagging(attributes: Uint8Array): string {
+  const edits = (readJson(attributes) ?? {}) as Record<string, { $add?: unknown; $remove?: unknown } | null>;
+  const quoted = (items: unknown) => (Array.isArray(items) ? items.map((item) => `“${item}”`).join(", ") : "");
+  const changes = Object.entries(edits).flatMap(([list, edit]) => {
+    const added = quoted(edit?.$add);
+    const removed = quoted(edit?.$remove);
+    return [added && `Added ${added} to ${list}`, removed && `Removed ${removed} from ${list}`];
+  });
+  return changes.filter(Boolean).join(". ") || "Tags changed";
+}
 
 export function plainTimelineItems(
   entries: readonly TimelineEntry[],
@@ -115,8 +125,7 @@ export function plainTimelineItems(
         const hasEmail = part.events.some(({ what }) => what.case === "action");
         return isSilent && hasEmail ? [] : { ...item, title: "Added to a broadcast" };
       }
-      const title = source === "sojourn" ? subscriberSignalTitles.get(type) : undefined;
-      if (title) return { ...item, title };
+      if (type === "customer.tagged") return { ...item, title: describeTagging(cause.value.attributes) };
       const words = source === "sojourn" ? emailSignals.get(type) : undefined;
       if (!words) return item;
       // The email has a line of its own.

@@ -93,6 +93,8 @@ function CustomerList({ place }: { place: CustomersRoute }) {
 
   const mayChange = useCanChangeTags();
   const selection = useCustomerSelection();
+  // The export has all customers, so it is not offered beside a search or a selection.
+  const isUnfiltered = typed === "" && selection.customers.length === 0;
   const [isAdding, setAdding] = useState(false);
   return (
     <Page
@@ -118,7 +120,7 @@ function CustomerList({ place }: { place: CustomersRoute }) {
           set={(next) => navigate({ ...place, search: next || undefined }, true)}
         />
         <MutedText>By name, identifier or any attribute. To search one field, type city=Paris.</MutedText>
-        {supportsTags() && typed === "" && !!current?.customers.length && (
+        {supportsTags() && isUnfiltered && !!current?.customers.length && (
           <SaveTable importable file="customers" cells={() => fetchContactList(workspace)} />
         )}
         {offered.length > 0 && (

@@ -7,6 +7,7 @@ import {
   IconButton,
   Panel,
   MutedText,
+  Notice,
   SelectField,
   TextField,
   useBatch,
@@ -18,6 +19,7 @@ import { formatRelativeTime } from "../../format/times";
 import {
   ATTRIBUTE_EDIT_SIGNAL,
   callWrite,
+  ConsentState,
   type FactInfo,
   type GetCustomerResponse,
   refreshAll,
@@ -40,7 +42,8 @@ const valueTypeLabels = {
 type ValueType = keyof typeof valueTypeLabels;
 
 /** These attributes change through unsubscribing and resubscribing, not by editing. */
-const isConsentAttribute = (name: string) => name.toLowerCase() === "unsubscribed" || name === "resubscribed_at";
+const isConsentAttribute = (name: string) =>
+  name.toLowerCase() === "unsubscribed" || name === "resubscribed_at" || name === "only_from_form";
 
 function valueTypeOf(value: Value | undefined): ValueType {
   const kind = value?.kind.case;
@@ -77,8 +80,9 @@ function EditAttributeDialog({
   workspace,
   customer,
   close,
+  isUnconfirmed,
   ...initial
-}: CustomerRef & EditedAttribute & { close: () => void }) {
+}: CustomerRef & EditedAttribute & { isUnconfirmed: boolean; close: () => void }) {
   const [name, setName] = useState(initial.name ?? "");
   const [type, setType] = useState(valueTypeOf(initial.value));
   const [text, setText] = useState(
@@ -144,6 +148,12 @@ function EditAttributeDialog({
           onChange={({ target }) => setText(target.value)}
         />
       )}
+      {isUnconfirmed && (
+        <Notice tone="warn">
+          This person has not confirmed their sign-up. Saving an attribute makes them a known customer, who can get your
+          broadcasts. Adding a tag does not.
+        </Notice>
+      )}
       <MutedText>Journeys see the new value immediately. A later signal with this attribute overwrites it.</MutedText>
     </ConfirmDialog>
   );
@@ -169,9 +179,10 @@ interface Props extends CustomerRef {
   entries: readonly TimelineEntry[];
 }
 
-export function AttributesPanel({ record: { identifiers, attributes }, entries, ...owner }: Props) {
+export function AttributesPanel({ record: { identifiers, attributes, consent }, entries, ...owner }: Props) {
   const [editing, setEditing] = useState<EditedAttribute>();
   const [showsAll, setShowsAll] = useState(false);
+  const isUnconfirmed = consent?.state === ConsentState.PENDING && consent.unsubscribedAt === undefined;
   const hasOwnPanel = (name: string, value: Value | undefined) =>
     isConsentAttribute(name) || (name === "tags" && value?.kind.case === "list" && supportsTags());
   const rows = Object.entries(attributes)
@@ -224,7 +235,14 @@ export function AttributesPanel({ record: { identifiers, attributes }, entries, 
           Show all {rows.length} attributes
         </Button>
       )}
-      {editing && <EditAttributeDialog {...owner} {...editing} close={() => setEditing(undefined)} />}
+      {editing && (
+        <EditAttributeDialog
+          {...owner}
+          {...editing}
+          isUnconfirmed={isUnconfirmed}
+          close={() => setEditing(undefined)}
+        />
+      )}
     </Panel>
   );
 }

@@ -79,7 +79,7 @@ export function CustomerConsent({
     <Panel
       title="Consent"
       beside={
-        <span>
+        <span className={style.verbs}>
           {verbs.map((verb) => (
             <Button key={verb} needs="executions.act" small look="quiet" onClick={() => setChosenVerb(verb)}>
               {verb}…

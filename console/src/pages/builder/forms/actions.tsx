@@ -281,7 +281,18 @@ function TagsField({ path }: ActionBodyProps) {
   const [value] = useValue(path);
   if (typeof value === "string")
     return <TextValueField keep path={path} label="Tags" hint="Separate tags with commas." />;
-  return <ChipsField keep path={path} label="Tags" suggestions={tags} hint="The customer keeps their other tags." />;
+  return (
+    <ChipsField
+      keep
+      path={path}
+      label="Tags"
+      suggestions={tags}
+      validate={(tag) =>
+        tag.includes(",") && !tag.includes("{{") && !tags?.includes(tag) ? "Enter one tag at a time." : undefined
+      }
+      hint="Other tags are kept. To avoid waiting for an email, move this action above it."
+    />
+  );
 }
 
 const TagActionFields = ({ path, kind }: ActionBodyProps & { kind: ActionKind }) => (

@@ -8,14 +8,14 @@ import { type FormField, supportsCompleteForms } from "./settings";
 interface FieldRowsProps {
   rows: readonly FormField[];
   set: (rows: FormField[]) => void;
-  /** The names that websites may already be sending, which must not follow their labels. */
-  savedNames: readonly string[];
+  /** The names that websites and emails rely on, which must not follow their labels. */
+  fixedNames: readonly string[];
 }
 
-export function FieldRows({ rows, set, savedNames }: FieldRowsProps) {
+export function FieldRows({ rows, set, fixedNames }: FieldRowsProps) {
   const relabel = (row: FormField, label: string): FormField => {
-    const follows = row.name === "" || (!savedNames.includes(row.name) && isDerivedId(row.name, row.label, "field"));
-    const taken = ["email", ...savedNames, ...rows.filter((other) => other !== row).map(({ name }) => name)];
+    const follows = row.name === "" || (!fixedNames.includes(row.name) && isDerivedId(row.name, row.label, "field"));
+    const taken = ["email", ...rows.filter((other) => other !== row).map(({ name }) => name)];
     return { label, name: follows ? label && firstUnusedId(slugify(label, "field"), taken) : row.name };
   };
   return (

@@ -81,7 +81,7 @@ export function PutFormDialog({ workspace, hook, taken = [], close }: PutFormDia
           {...bindInput(form.title, (title) => update({ title }))}
         />
       )}
-      <FieldRows rows={rows} set={setRows} savedNames={hook?.form?.fields ?? []} />
+      <FieldRows rows={rows} set={setRows} fixedNames={form.fields} />
       {isComplete && (
         <TextArea
           label="What people agree to"
@@ -100,6 +100,10 @@ export function PutFormDialog({ workspace, hook, taken = [], close }: PutFormDia
           set={(chosen) => update({ topics: chosen })}
         />
       )}
+      {form.confirmation && topics.length > 0 && form.topics.length === 0 && (
+        <Notice tone="warn">Unless you tick a topic, people get only the topics that everyone gets by default.</Notice>
+      )}
+      {isComplete && <h3 className={style.heading}>Confirmation and protection</h3>}
       {isComplete && <SignUpFields form={form} update={update} />}
       <MoreOptions needed={lacksRedirect}>
         <div className={style.stack}>
