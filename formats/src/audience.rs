@@ -177,7 +177,13 @@ impl AudienceFile {
 
         let mut consent = consent_reader(&table, &options);
         let mut profiles = Vec::from_iter(table.headings.iter().map(|_| ColumnProfile::default()));
+        let mut first_error: Option<String> = None;
+        let mut has_aligned_row = false;
         let rows = table.each_row(|_, row| {
+            has_aligned_row |= !row.is_shifted;
+            if first_error.is_none() {
+                first_error.clone_from(&row.error);
+            }
             if !row.is_shifted {
                 consent.observe(row.line, |column| row.cell(column));
                 for ((profile, heading), cell) in
@@ -191,6 +197,9 @@ impl AudienceFile {
             Ok(())
         })?;
         consent.finish_observing();
+        if let Some(error) = first_error.filter(|_| !has_aligned_row) {
+            table.add_note(&format!("no row fits the header: {error}"));
+        }
 
         let amounts = profiles.iter().zip(&table.headings).filter(|(profile, heading)| {
             profile.is_mostly_numbers() && !is_code_heading(&snake_case(heading))

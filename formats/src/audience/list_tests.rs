@@ -221,6 +221,13 @@ fn a_later_row_whose_consent_would_be_lost_is_reported() {
 }
 
 #[test]
+fn a_file_whose_lists_are_all_unquoted_says_to_quote_them() {
+    let file = AudienceFile::from_upload("Email,Tags\na@x.org,a,b".into(), script_options());
+    let notes = file.unwrap().notes(&[], &ColumnHints::default()).join("\n");
+    assert!(notes.contains("must be quoted"), "{notes}");
+}
+
+#[test]
 fn amounts_that_are_not_plain_numbers_stay_text_with_a_note() {
     for cell in ["$1,250.00", "1.250,00 €", "-$5", "CHF 12.50", "15%", "3E+02"] {
         let (rows, notes) = read(&column("Spent", &[cell, "1.2505E+03"]), script_options());

@@ -301,6 +301,10 @@ impl Table {
         &self.parts[number].name
     }
 
+    pub fn add_note(&self, note: &str) {
+        self.notes.add(note);
+    }
+
     /// How the rows so far were read.
     pub fn notes(&self) -> Vec<String> {
         self.notes.all()

@@ -12,7 +12,7 @@ const columnRoles = [
   [ColumnRole.KEY, "Primary identifier"],
   [ColumnRole.IDENTIFIER, "Other identifier"],
   [ColumnRole.ATTRIBUTE, "Attribute"],
-  [ColumnRole.TOPIC, "Topic subscription"],
+  [ColumnRole.TOPIC, "Topic"],
   [ColumnRole.DATA, "Signal data"],
   [ColumnRole.UNSPECIFIED, "Don’t import"],
 ] as const;
@@ -175,9 +175,9 @@ const ListItems = ({ items }: { items: readonly unknown[] }) =>
   items.length === 0
     ? "none"
     : items.map(String).map((item) => (
-        <Tag key={item} tone="quiet">
-          {item}
-        </Tag>
+        <span key={item}>
+          <Tag tone="quiet">{item}</Tag>{" "}
+        </span>
       ));
 
 function RowValues({ row: { member, customer, error, combined } }: { row: AudienceRow }) {
