@@ -68,7 +68,7 @@ async fn a_tag_starts_a_journey_whose_own_tag_selects_a_broadcasts_recipients() 
     }
 
     let tag = ["customer", "tag", "email=ann@x.org", "email=typo@x.org", "--add", "Vip"];
-    ensure_contains(&cli.expect_exit(1, &tag).await?, "no customer email=typo@x.org")?;
+    ensure_contains(&cli.expect_exit(1, &tag).await?, "email=typo@x.org: no customer")?;
     until_members(&cli, "others", &["bo", "cy"]).await?;
     let ann = cli.json(&["customer", "show", "email=ann@x.org"]).await?;
     ensure!(ann["tags"] == serde_json::json!(["non-vip", "trade", "Vip", "welcomed"]), "{ann}");
