@@ -315,6 +315,11 @@ impl ConsentVerdict {
         self.0.is_empty()
     }
 
+    /// Whether the row's cell in this column says that a sign-up has not been confirmed.
+    pub fn is_pending_in(&self, column: usize) -> bool {
+        self.0.iter().any(|finding| finding.column == column && finding.is_pending())
+    }
+
     /// Whether a person's later row has no consent or pending sign-up that their `first` lacks.
     /// Its opt-outs are recorded in any case.
     pub fn adds_nothing_to(&self, first: &ConsentVerdict) -> bool {

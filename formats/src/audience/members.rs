@@ -473,7 +473,12 @@ impl<'a> RowConverter<'a> {
                     identifiers.push(field.parse_identifier(cell).map_err(wrong)?);
                 }
                 ColumnRole::Attribute | ColumnRole::Data | ColumnRole::Unspecified => {
-                    let Some(value) = field.to_json(cell).map_err(wrong)? else {
+                    let value = match field.to_json(cell) {
+                        // An earlier file with only yes and no has made the attribute a boolean.
+                        Err(_) if verdict.is_pending_in(field.index) => Some("null".to_owned()),
+                        converted => converted.map_err(wrong)?,
+                    };
+                    let Some(value) = value else {
                         continue;
                     };
                     let entry = format!("{}:{value}", json_string(&field.column.name));

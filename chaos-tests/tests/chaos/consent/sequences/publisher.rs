@@ -138,7 +138,13 @@ impl Publisher {
         let a_minute_later = self.shop.server.faults()?.now()? + 60_000_000;
         server.faults()?.skip_to(a_minute_later)?;
         let data = server.data().display().to_string();
-        server.commands().json(&["restore", &self.path("backups"), "--data", &data]).await?;
+        // With the real clock, the restore would distrust the newest consent as future-dated.
+        let backups = self.path("backups");
+        let mut restore = server.cli(["restore", backups.as_str(), "--data", data.as_str()])?;
+        server.faults()?.preload(&mut restore);
+        let restored = tokio::task::spawn_blocking(move || restore.output()).await??;
+        ensure!(restored.status.success(), "{restored:?}");
+
         server.launch()?;
         server.wait_until_listening().await?;
 
