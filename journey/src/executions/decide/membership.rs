@@ -14,6 +14,7 @@ use crate::executions::event::{Cause, EventKind};
 use crate::executions::execution::{Execution, PendingAction, Status};
 use crate::executions::migration::stage_named;
 use crate::executions::notes;
+use crate::executions::owed::first_overdue;
 use crate::executions::split::CONVERTED_OUTCOME;
 use crate::executions::withdrawal::Withdrawal;
 use crate::feature::Feature;
@@ -93,10 +94,15 @@ impl<'a> DecisionBuilder<'a> {
     }
 
     /// Whether a change has settled, and no signal from before it is still queued for the
-    /// execution.
+    /// execution. Behind an overdue timer, only a signal that can move it counts: the late signal
+    /// that caused the change must not let that timer go first.
     fn is_due(&self, change: &QuietChange) -> bool {
         let state = &self.state;
-        let is_behind_hold = state.waiting.iter().any(|signal| signal.time <= Some(change.at));
+        let ahead_of_timer = first_overdue(state).map_or(usize::MAX, |timer| timer.behind as usize);
+        let is_behind_hold = state.waiting.iter().enumerate().any(|(index, signal)| {
+            signal.time <= Some(change.at)
+                && (index < ahead_of_timer || self.compiled.moves_on(&signal.kind))
+        });
         let is_behind_pause = self.customer.waiting_for(&state.journey).any(|queued| {
             queued.at <= change.at
                 && queued.is_new_to(state)
