@@ -160,6 +160,7 @@ function RowFields({ item: row, subject, known, change }: RowEditorProps<FieldCo
   };
   // A tag row matches whole tags, whether they are stored as a list or as text.
   const setField = (field: string) => {
+    if (field === row.field) return;
     const testsTag = field === "customer.tags" && ["value", "text"].includes(operandKindOf(row.operator));
     if (known.tags && testsTag) change(newSubscriberRow("has_tag", row.value, negatedOperators.includes(row.operator)));
     else update({ field });

@@ -20,6 +20,7 @@ import {
 } from "../../../components";
 import { formatNumber, pluralise } from "../../../format/numbers";
 import { humaniseId, toSentence } from "../../../format/states";
+import { formatClockTime, toMicros } from "../../../format/times";
 import { RenewDialog } from "../hook";
 import { KeptEvents } from "../kept";
 import style from "./forms.module.css";
@@ -60,7 +61,11 @@ function PeoplePanel({ workspace, hook: { name, form } }: FormProps) {
                 <dd>{formatCount(counts?.waiting)}</dd>
               </div>
             </dl>
-            {counts?.waiting === undefined && <MutedText>The server could not count them.</MutedText>}
+            <MutedText>
+              {counts?.waiting === undefined
+                ? "The server could not count them."
+                : `Counted at ${formatClockTime(toMicros(read.at))}.`}
+            </MutedText>
             {!!form?.removeAfterDays && (
               <MutedText>
                 New people who don’t confirm are removed after {pluralise(form.removeAfterDays, "day")}.
