@@ -13,7 +13,7 @@ use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Command, EraseOptions, Identifier};
-use std::time::Duration;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tempfile::TempDir;
 
 pub const ORDINARY_SUBJECT: &str = "Offer";
@@ -137,6 +137,8 @@ impl Publisher {
         let mut server = Server::new(with_relay(setup(), &self.shop.relay.url()))?;
         let a_minute_later = self.shop.server.faults()?.now()? + 60_000_000;
         server.faults()?.skip_to(a_minute_later)?;
+        self.date_logs(UNIX_EPOCH + Duration::from_micros(a_minute_later.unsigned_abs()))?;
+
         let data = server.data().display().to_string();
         // With the real clock, the restore would distrust the newest consent as future-dated.
         let backups = self.path("backups");
@@ -152,6 +154,16 @@ impl Publisher {
         self.shop.server = server;
         self.run("cluster begin-restored").await?;
         self.shop.server.wait_until_ready().await
+    }
+
+    /// The file system's clock skips no days, so the logs would seem older than the backup.
+    fn date_logs(&self, time: SystemTime) -> Result<()> {
+        for folder in ["backups/consent", "backups/stops"] {
+            for entry in std::fs::read_dir(self.path(folder))? {
+                std::fs::File::open(entry?.path())?.set_modified(time)?;
+            }
+        }
+        Ok(())
     }
 
     async fn submit(&self, address: &str, round: usize) -> Result<()> {
