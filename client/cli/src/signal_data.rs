@@ -18,8 +18,8 @@ pub(crate) fn report_missing_fields(
     fields.retain(|field| data.is_none_or(|data| data.get(field).is_none()));
     for field in &fields {
         output.talk(format_args!(
-            "note: the journey reads the field {field:?}, which is missing; messages and waits that need it will not work \
-             unless you give it with --data"
+            "note: the journey reads the field {field:?}, which is missing; give it with --data, unless \
+             another signal provides it before a message or wait needs it"
         ));
     }
     fields

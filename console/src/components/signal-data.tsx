@@ -45,4 +45,4 @@ export function useSignalData(names: readonly string[] = [], timeNames: readonly
 }
 
 export const missingFieldsWarning = (missing: readonly string[]) =>
-  `The journey reads ${formatList(missing.map((name) => `“${name}”`))}, which you have not provided. Messages and waits that need a missing field will not work.`;
+  `The journey reads ${formatList(missing.map((name) => `“${name}”`))}, which you have not provided. Messages and waits that need a missing field will not work, unless another signal provides it.`;

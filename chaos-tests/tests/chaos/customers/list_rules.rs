@@ -1,6 +1,7 @@
 //! The rules that imports, enrolments from a file and enrolments from an audience share.
 
 use crate::cluster::handovers::wait_until_all_settled;
+use crate::privacy::growth::keep_history;
 use crate::support::mailing::{Shop, eventually};
 use crate::support::senders::{FORM, request};
 use crate::support::{ensure_contains, publish, send};
@@ -8,7 +9,9 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cluster::Cluster;
 use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::wait::until;
 use sojourn_client::Signal;
+use std::time::Duration;
 
 const WEBINAR_JOURNEY: &str = r#"
 journey: webinar
@@ -240,4 +243,24 @@ async fn a_list_neither_confirms_a_pending_sign_up_nor_lifts_an_opt_out() -> Res
     wait_until_all_settled(&shop.client).await?;
     ensure!(shop.relay.received().iter().all(|mail| mail.to == "cy@x.org"));
     Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn a_batchs_results_name_nobody_once_history_has_expired() -> Result<()> {
+    let shop = Shop::open(Setup::default().with_faults()).await?;
+    let server = &shop.server;
+    publish(&shop.client, INVITE_JOURNEY).await?;
+    shop.client.put_audience("audience: all\nwhen: has(customer.email)", None, "test").await?;
+    run_on_file(server, "customer import --yes", "ann@x.org").await?;
+    run(server, "audience enrol all invite --at-most 1 --wait").await?;
+    keep_history(&shop.client, 8).await?;
+    ensure_contains(&expect_exit(server, 0, "batch results 1").await?, "ann@x.org")?;
+
+    server.faults()?.skip(Duration::from_hours(24 * 10))?;
+    until("the result is anonymous", Duration::from_secs(60), async || {
+        let results = expect_exit(server, 0, "batch results 1").await?;
+        Ok((results.contains("done") && !results.contains("ann@x.org")).then_some(()))
+    })
+    .await
 }
