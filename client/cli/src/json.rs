@@ -340,7 +340,10 @@ fn event_to_json(e: &v1::Event) -> Value {
             "skipped",
             json!({ "action": s.action, "by": s.by.as_ref().map(actor_and_reason_json) }),
         ),
-        Some(W::Refused(r)) => ("refused", json!({ "reason": r.reason })),
+        Some(W::Refused(r)) => (
+            "refused",
+            json!({ "reason": r.reason, "stale": r.stale, "later_stage": r.later_stage }),
+        ),
         Some(W::Held(b)) => ("held", actor_and_reason_json(b)),
         Some(W::Resumed(b)) => ("resumed", actor_and_reason_json(b)),
         Some(W::SignalWaits(s)) => ("signal_waits", json!({ "signal": signal_to_json(s) })),
