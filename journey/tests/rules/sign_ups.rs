@@ -193,6 +193,19 @@ fn a_merge_keeps_the_stricter_state_unless_the_address_has_confirmed() {
 }
 
 #[test]
+fn a_merge_with_a_record_that_has_not_opted_out_keeps_a_sign_up_open() {
+    let mut synced = History::of(&[ASK], "wait");
+    synced.send(r#"crm.synced attributes={"unsubscribed":false}"#, None);
+    let cause = LinkCause::Backfill;
+    let link = Link { identifier: ann(), into: ann(), revision: 0, at: at("9d"), cause };
+
+    let mut merged = History::of(&[ASK], "no submit").customer();
+    merged.absorb(&synced.customer(), link);
+    assert_eq!(merged.consent_state(), OptedOut);
+    assert_eq!(merged.open_sign_ups().count(), 1);
+}
+
+#[test]
 fn logged_evidence_has_no_ip_address_but_completes_a_restored_sign_up() {
     let confirmed = History::of(&[ASK], "submit confirm").customer();
     let logged = confirmed.consent_record().without_personal_data();

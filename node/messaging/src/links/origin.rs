@@ -40,7 +40,10 @@ impl EmailOrigin {
 
         // A full record also forgets its oldest runs, whose other links must keep working.
         let is_blank = customer.runs.is_empty() && customer.attributes.is_empty();
-        is_forgotten && (is_blank || link.sign_up().is_some())
+        let lacks_sign_up = link
+            .sign_up()
+            .is_some_and(|linked| customer.open_sign_up(linked.submitted_at).is_none());
+        is_forgotten && (is_blank || lacks_sign_up)
     }
 
     /// A time no later than the sending of the email.

@@ -55,8 +55,13 @@ impl Customer {
             .max_by_key(|side| (side.opted_out_at(), unsubscribed_at(side)));
 
         if let Some(since) = unsubscribed_at(ours).max(unsubscribed_at(theirs)) {
-            let newest = self.attributes.get(UNSUBSCRIBED);
-            let occurred = newest.map_or(since, |newest| newest.occurred.max(since));
+            // Dating the opt-out by the other side's `unsubscribed: false` would end a sign-up.
+            let newest = if sides.iter().any(|side| side.open_sign_ups().next().is_some()) {
+                resubscribed_at(self)
+            } else {
+                self.attributes.get(UNSUBSCRIBED).map(|flag| flag.occurred)
+            };
+            let occurred = newest.map_or(since, |newest| newest.max(since));
             let value = Value::Bool(strictest.is_some());
             self.attributes.insert(UNSUBSCRIBED.to_owned(), Attribute { value, occurred });
         }
