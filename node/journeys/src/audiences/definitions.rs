@@ -6,6 +6,7 @@ use crate::position;
 use sojourn_engine::catalog::{CatalogState, View};
 use sojourn_engine::convert::api::problem_to_proto;
 use sojourn_journey::customers::audience::Audience;
+use sojourn_journey::data::reading::is_compact_local_time;
 use sojourn_journey::data::time::Span;
 use sojourn_journey::language::expr::tags_as_text_warning;
 use sojourn_journey::language::seen::{SeenNames, is_built_in};
@@ -52,6 +53,8 @@ pub(super) struct UnseenNames {
     attributes: Vec<(String, String)>,
     /// The same for tags that are stored as text, and for topics that the policy lacks.
     tags_and_topics: Vec<(String, String)>,
+    /// The same for attributes that `timestamp()` would misread.
+    misread_times: Vec<(String, String)>,
     discarded: Option<(String, String)>,
     expired: Option<(String, String)>,
 }
@@ -81,6 +84,7 @@ impl UnseenNames {
                     .any(|measure| measure.still_counts(kind, at, sojourn_engine::clock::wall()))
             }),
             tags_and_topics: tag_and_topic_warnings(api, space, audience, &names),
+            misread_times: misread_time_warnings(api, space, audience),
             attributes: names.unset_attributes([&audience.when]),
         }
     }
@@ -105,11 +109,36 @@ impl UnseenNames {
         types
             .chain(self.attributes.iter().cloned())
             .chain(self.tags_and_topics.iter().cloned())
+            .chain(self.misread_times.iter().cloned())
             .chain(self.discarded.clone())
             .chain(self.expired.clone())
             .map(warning)
             .collect()
     }
+}
+
+/// Quotes no value, because the author may not be allowed to read customers' data.
+fn misread_time_warnings(
+    api: &ApiContext,
+    space: &str,
+    audience: &Audience,
+) -> Vec<(String, String)> {
+    if !audience.when.source.contains("timestamp") {
+        return Vec::new();
+    }
+
+    let types = api.shards.signal_types.types(space).types;
+    let mut warnings = Vec::new();
+    for name in audience.attributes() {
+        let mut fields = types.iter().flat_map(|seen| &seen.attributes);
+        if fields.any(|field| field.path == *name && is_compact_local_time(&field.example)) {
+            let message = format!(
+                "`customer.{name}` has values like 202703050930, which `timestamp()` does not read as a date and time"
+            );
+            warnings.push((message, "store them as 2027-03-05T09:30".to_owned()));
+        }
+    }
+    warnings
 }
 
 fn tag_and_topic_warnings(
