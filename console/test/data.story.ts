@@ -125,7 +125,7 @@ test("customers are browsed page by page, found by name, and corrected", async (
   await user.click(user.button("Save attribute"));
   await user.sees("name saved");
   await user.open(`/w/${workspace}/customers#_search=city%3Dlyon`);
-  await row(user, /^z@example.com Lyon .* City Lyon$/).waitFor();
+  await row(user, /^Select z@example.com z@example.com Lyon .* City Lyon$/).waitFor();
   expect(user.errors).toEqual([]);
 });
 
