@@ -91,7 +91,8 @@ async fn consent_is_unknown_on_a_node_that_has_lost_the_catalog() {
         let request = v1::GetCustomerRequest { customer: Some(key("ann")), ..Default::default() };
         member.customers().get(request).await.unwrap().into_inner().consent
     };
-    assert_eq!(consent().await, Some(v1::CustomerConsent::default()));
+    let state = v1::ConsentState::NotAsked.into();
+    assert_eq!(consent().await, Some(v1::CustomerConsent { state, ..Default::default() }));
 
     member.node.api.catalog.group().close().await;
     poll_until("consent is unknown", async || consent().await.is_none().then_some(())).await;
