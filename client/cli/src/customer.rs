@@ -1,7 +1,7 @@
 //! `customer`: finding customers, and their attributes and consent.
 
-mod add;
 mod columns;
+mod create;
 mod downloads;
 mod enrol;
 mod evidence;
@@ -37,7 +37,8 @@ pub enum CustomerCommand {
     /// Add one customer, or update them if they exist
     ///
     /// Like an import, it lifts no opt-out and starts no journey.
-    Add(add::AddArgs),
+    #[command(visible_alias = "add")]
+    Create(create::CreateArgs),
     /// Add or remove tags for some customers, or for an audience's members
     ///
     /// This can start journeys, through the audiences that test the tags. It is safe to run again.
@@ -151,7 +152,7 @@ pub(super) async fn run(
         CustomerCommand::Messages(args) => {
             crate::messages::list_for_customer(&client, args, output).await?
         }
-        CustomerCommand::Add(args) => add::run(&client, args, output).await?,
+        CustomerCommand::Create(args) => create::run(&client, args, output).await?,
         CustomerCommand::Tag(args) => tags::change(&client, &args, output).await?,
         CustomerCommand::Tags(args) => tags::list(&client, &args, output).await?,
         CustomerCommand::Set(args) => set::run(&client, args, output).await?,

@@ -6,11 +6,13 @@
 use crate::customers::address::ADDRESS_NAMES;
 use crate::customers::contact::consent::is_consent_attribute;
 use crate::customers::customer::{Attribute, Customer, CustomerChange};
+use crate::customers::notice::is_internal;
 use crate::data::list::{ListEdit, TAGS_ATTRIBUTE, has_item, item_key, items_of, split_items};
 use crate::data::signal::{IMPORT_SOURCE, Signal};
 use crate::data::time::Time;
 use crate::data::value::Value;
 use crate::executions::event::Action;
+use crate::feature::Feature;
 use crate::limits::MAX_LIST_ITEM_TIMES_PER_CUSTOMER;
 use crate::problem::shorten;
 use std::collections::{BTreeMap, BTreeSet};
@@ -223,13 +225,35 @@ impl Customer {
     }
 }
 
+/// Until an upgrade is finished, an application's edit is stored as a map, as an older node would
+/// store it. Sojourn sends its own edits only afterwards, even if this node has yet to learn that.
+pub(crate) fn applies_list_edits(signal: &Signal, level: u32) -> bool {
+    Feature::Tags.is_available_at(level) || is_internal(&signal.kind)
+}
+
+/// A receipt's remarks on the edits that were stored as maps.
+pub(crate) fn unapplied_edit_remarks(signal: &Signal, level: u32) -> Vec<String> {
+    if signal.attributes.is_empty() || applies_list_edits(signal, level) {
+        return Vec::new();
+    }
+    let edits = signal.attributes.iter().filter(|(_, value)| ListEdit::from_value(value).is_some());
+    let remarks = edits.map(|(name, _)| {
+        format!("`{name}` was read as a whole value: `$add` and `$remove` edit a list only once the cluster's upgrade is finished")
+    });
+    remarks.collect()
+}
+
 /// Like [`items_of`], but elements that are not text keep their types.
 fn elements_of(value: &Value) -> Vec<Value> {
     match value {
         Value::Null => Vec::new(),
         Value::List(elements) => elements.clone(),
         Value::String(text) => split_items(text).into_iter().map(Value::String).collect(),
-        other => vec![other.clone()],
+        // An edit that was stored before the upgrade stands for the items that it adds.
+        other => match ListEdit::from_value(other) {
+            Some(stored) => stored.add.into_iter().map(Value::String).collect(),
+            None => vec![other.clone()],
+        },
     }
 }
 

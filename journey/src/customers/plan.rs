@@ -149,7 +149,7 @@ pub fn plan_capped(
     let is_new = customer.is_none();
     let mut customer = customer.cloned().unwrap_or_else(|| Arc::new(Customer::new(key.clone())));
 
-    let mut change = customer.compute_change(signal, at);
+    let mut change = customer.compute_change_at_level(signal, at, level);
     let time = signal.time.map_or(at, |time| time.min(at));
     if Feature::ConsentEvidence.is_available_at(level) {
         record_consent(&customer, stated, time, &mut change);

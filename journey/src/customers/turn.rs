@@ -221,6 +221,7 @@ fn prepare_signal(
             signal,
             moment.occurred,
         ))
+        .chain(crate::customers::lists::unapplied_edit_remarks(signal, moment.level))
         .chain(linking_notes)
         .collect();
     if let Some(before) = &record {

@@ -6,6 +6,7 @@ use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::expr::{EvalSettings, Expression, Scope};
 use sojourn_journey::linking::{Link, LinkCause};
+use sojourn_journey::testing::simulate::Simulation;
 use sojourn_journey::testing::testfile;
 
 fn signal_with_tags(time: &str, value: &str) -> Signal {
@@ -62,6 +63,18 @@ fn edits_and_replacements_give_the_same_tags_in_any_order_and_when_repeated() {
             tags.sort();
             assert_eq!(tags, ["back", "kept", "vip"], "{arrivals:?}");
         }
+    }
+}
+
+#[test]
+fn an_edit_is_stored_as_a_map_until_the_upgrade_is_finished() {
+    let mut simulation = Simulation::new([], "default");
+    for (level, tag, stored) in [(10, "a", r#"{"$add":["a"]}"#), (11, "b", r#"["a","b"]"#)] {
+        simulation.set_level(level);
+        let edit = signal_with_tags("1s", &format!(r#"{{"$add": ["{tag}"]}}"#));
+        simulation.signal(&Signal { id: tag.to_owned(), ..edit });
+        let customer = simulation.customer(&key()).expect("a customer");
+        assert_eq!(customer.attributes["tags"].value.to_json(), stored);
     }
 }
 

@@ -14,7 +14,6 @@ use sojourn_engine::request::{
     CustomerInput, CustomerKey, InFlightCounter, RejectedRequest, Reply, Responder,
 };
 use sojourn_journey::customers::contact::consent::opts_out;
-use sojourn_journey::data::list::ListEdit;
 use sojourn_journey::data::signal::{FEEDBACK, IMPORTED, TAGGED};
 use sojourn_journey::feature::Feature;
 use sojourn_proto::rpc::{Rpc, signals};
@@ -46,18 +45,10 @@ pub fn validate_and_authorize(
         api.require_feature(Feature::CustomerImport)?;
     } else if signal.r#type == FEEDBACK {
         api.require_feature(Feature::MessageRecords)?;
-    }
-
-    let (customer, input) =
-        CustomerInput::signal(space, signal).map_err(|wrong| invalid_fields(&wrong))?;
-    // An earlier release would replace the list with the edit itself.
-    if let CustomerInput::Signal { signal, .. } = &input
-        && (signal.kind == TAGGED
-            || signal.attributes.values().any(|value| ListEdit::from_value(value).is_some()))
-    {
+    } else if signal.r#type == TAGGED {
         api.require_feature(Feature::Tags)?;
     }
-    Ok((customer, input))
+    CustomerInput::signal(space, signal).map_err(|wrong| invalid_fields(&wrong))
 }
 
 /// Sends a signal on the node's own behalf, and returns whether it has a receipt.

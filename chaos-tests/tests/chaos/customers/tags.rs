@@ -64,7 +64,7 @@ async fn a_tag_starts_a_journey_whose_own_tag_selects_a_broadcasts_recipients() 
     put_audience(&shop.client, "others", r#"!has_tag("welcomed")"#).await?;
     publish(&shop.client, WELCOME_JOURNEY).await?;
     for customer in ["ann@x.org tags=non-vip,trade", "bo@x.org --tag VIP", "cy@x.org"] {
-        run(&cli, &format!("customer add email={customer}")).await?;
+        run(&cli, &format!("customer create email={customer}")).await?;
     }
 
     let tag = ["customer", "tag", "email=ann@x.org", "email=typo@x.org", "--add", "Vip"];
@@ -80,7 +80,7 @@ async fn a_tag_starts_a_journey_whose_own_tag_selects_a_broadcasts_recipients() 
     run(&cli, "customer tag --audience chosen --remove vip --yes").await?;
     until_members(&cli, "chosen", &[]).await?;
 
-    run(&cli, "customer add id=di --tag fair").await?;
+    run(&cli, "customer create id=di --tag fair").await?;
     let notes = shop
         .send_with_attributes("crm.synced", "di", serde_json::json!({ "tags": "non-vip" }))
         .await?;
@@ -98,7 +98,7 @@ async fn an_audience_follows_topics_but_only_a_persons_choice_starts_a_journey()
     let cli = shop.server.commands();
     run_with_file(&shop, "contact put", "contact.yaml", POLICY).await?;
     for name in ["ann", "bo", "cy", "di"] {
-        run(&cli, &format!("customer add email={name}@x.org")).await?;
+        run(&cli, &format!("customer create email={name}@x.org")).await?;
     }
     run(&cli, "customer subscribe email=ann@x.org --topic news").await?;
     put_audience(&shop.client, "chosen", "subscribed(news)").await?;
@@ -106,7 +106,7 @@ async fn an_audience_follows_topics_but_only_a_persons_choice_starts_a_journey()
     publish(&shop.client, WELCOME_JOURNEY).await?;
     until_members(&cli, "chosen", &["ann"]).await?;
 
-    run(&cli, "customer add email=bo@x.org --topic news").await?;
+    run(&cli, "customer create email=bo@x.org --topic news").await?;
     run(&cli, "suppression put ann@x.org --reason unsubscribed --topic news").await?;
     run(&cli, "customer unsubscribe email=di@x.org --topic news").await?;
     until_members(&cli, "chosen", &["bo"]).await?;
@@ -142,7 +142,7 @@ async fn tags_are_changed_counted_and_exported_across_nodes() -> Result<()> {
     let cli = cluster.commands();
     put_audience(&cluster.client()?, "fair", r#"has_tag("fair")"#).await?;
     for number in 0..12 {
-        run(&cli, &format!("customer add id={number} --tag fair")).await?;
+        run(&cli, &format!("customer create id={number} --tag fair")).await?;
         cli.expect_exit(1, &["customer", "tag", &format!("id=x{number}"), "--add", "fair"]).await?;
     }
     ensure!(run(&cli, "audience export fair").await?.lines().count() == 13);

@@ -1,4 +1,4 @@
-//! `customer add`: imports one customer, with the same checks as a file.
+//! `customer create`: imports one customer, with the same checks as a file.
 
 use super::set::parse_attribute;
 use crate::Output;
@@ -9,9 +9,9 @@ use sojourn_journey::feature::Feature;
 use sojourn_proto::v1::{self, ImportStatus};
 use sojourn_sdk::{Client, Identifier};
 
-/// `sojourn customer add`.
+/// `sojourn customer create`.
 #[derive(Debug, clap::Args)]
-pub struct AddArgs {
+pub struct CreateArgs {
     /// The customer's key, such as email=ada@example.org
     #[arg(value_name = "NAME=VALUE")]
     customer: Identifier,
@@ -26,7 +26,7 @@ pub struct AddArgs {
     topic: Vec<String>,
 }
 
-fn to_row(args: AddArgs) -> v1::ImportedCustomer {
+fn to_row(args: CreateArgs) -> v1::ImportedCustomer {
     let items = Vec::from_iter(args.tag.iter().flat_map(|text| split_items(text)));
     let tags = (!items.is_empty())
         .then(|| v1::ImportedListItems { attribute: TAGS_ATTRIBUTE.to_owned(), items });
@@ -43,7 +43,7 @@ fn to_row(args: AddArgs) -> v1::ImportedCustomer {
 
 pub(super) async fn run(
     client: &Client,
-    args: AddArgs,
+    args: CreateArgs,
     output: &mut Output,
 ) -> Result<(), CliError> {
     if !args.tag.is_empty() || !args.topic.is_empty() {
