@@ -96,7 +96,7 @@ impl Customer {
         value: &Value,
         occurred: Time,
     ) -> Option<ListUpdate> {
-        let edit = ListEdit::from_value(value);
+        let edit = ListEdit::from_value(value).filter(|_| !ADDRESS_NAMES.contains(&name));
         if edit.is_none() && !self.list_times.has_list(name) {
             return None;
         }
