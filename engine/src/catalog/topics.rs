@@ -100,9 +100,12 @@ impl CatalogState {
     ) -> Vec<TopicChoice> {
         let mut entries = self.entries_about(workspace, who);
 
-        // The last entry of a topic decides, and an opt-out overrides a subscription.
+        // The last entry of a topic decides, and an opt-out overrides a subscription. Of an entry
+        // and the copy that an erasure makes, only the first has an actor.
         entries.retain(|entry| !entry.topic.is_empty());
-        entries.sort_by_key(|entry| (entry.reason != REASON_JOINED, entry.at));
+        entries.sort_by_key(|entry| {
+            (entry.reason != REASON_JOINED, entry.at, !entry.actor.is_empty())
+        });
         let mut deciding: BTreeMap<&str, &Suppression> =
             entries.iter().map(|entry| (entry.topic.as_str(), entry)).collect();
 
