@@ -132,10 +132,10 @@ impl HooksService {
         let token = hooks.url_token(hook, generation);
         let base = &self.api.public_url;
         let settings = hook_settings(hook);
-        match settings.write_key {
-            Some(_) => (base.clone(), token),
-            None if settings.form.is_some() => (forms::form_url(&self.api, &token), String::new()),
-            None => (format!("{base}/hooks/{token}"), String::new()),
+        match (&settings.write_key, &settings.form) {
+            (Some(_), _) => (base.clone(), token),
+            (None, Some(form)) => (forms::form_url(&self.api, form, &token), String::new()),
+            (None, None) => (format!("{base}/hooks/{token}"), String::new()),
         }
     }
 
