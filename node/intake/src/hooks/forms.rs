@@ -48,11 +48,15 @@ pub(super) fn routes(api: HooksService) -> Router {
         .with_state(api)
 }
 
-/// Visitors reach a form's pages where they reach the links in emails. A form without pages has the
-/// same base URL as any other hook.
+/// The URL that the API reports. A form without pages has the same base URL as any other hook.
 pub(super) fn form_url(api: &ApiContext, form: &PublicForm, token: &str) -> String {
     let has_pages = form.hosted || form.confirmation.is_some();
-    let relay = api.actions.relays.real().filter(|_| has_pages);
+    if has_pages { visitor_url(api, token) } else { format!("{}/forms/{token}", api.public_url) }
+}
+
+/// Visitors reach a form where they reach the links in emails.
+fn visitor_url(api: &ApiContext, token: &str) -> String {
+    let relay = api.actions.relays.real();
     let for_links = relay.as_ref().and_then(|relay| relay.public_url());
     format!("{}/forms/{token}", for_links.unwrap_or(&api.public_url))
 }
@@ -118,7 +122,7 @@ async fn receive(
     let submission = Submission { intake: &intake, form: &form, source, headers: &headers };
     let response = match submission.process(body).await {
         Ok(()) if wants_json => {
-            let page = next_page(&form, &form_url(&api, &form, &token));
+            let page = next_page(&form, &visitor_url(&api, &token));
             answer::respond(StatusCode::OK, None, json!({ "redirect": page }))
         }
         // A relative URL keeps the host and the path prefix that the visitor used.

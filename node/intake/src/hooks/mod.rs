@@ -346,7 +346,7 @@ impl HooksService {
             .map(|one| self.credentials(&all, one, one.generation))
             .unwrap_or_default();
         warnings.extend(forms::report::setup_warnings(&self.api, space, &hook));
-        let form = forms::report::details(&hook, &address);
+        let form = forms::report::details(&self.api, &hook, &address);
         Ok(v1::PutHookResponse { hook: Some(hook), address, warnings, write_key, form })
     }
 
@@ -496,7 +496,7 @@ impl HooksService {
         let old = hook.generation.checked_sub(1).filter(|_| hook.old_until > clock::wall().0);
         let (address, write_key) = self.credentials(&all, &hook, hook.generation);
 
-        let mut form = forms::report::details(&definition, &address);
+        let mut form = forms::report::details(&self.api, &definition, &address);
         if let Some(form) = form.as_mut().filter(|_| request.count_people && !call.forwarded) {
             // The settings and deliveries are useful even without the counts.
             let counts = forms::report::count_people(&self.api, &call, space, &request).await;

@@ -23,9 +23,13 @@ use std::time::Instant;
 use tonic::Status;
 
 /// The details of the form at `url`, without the counts; `None` for any other hook.
-pub fn details(hook: &Hook, url: &str) -> Option<FormDetails> {
+pub fn details(api: &ApiContext, hook: &Hook, url: &str) -> Option<FormDetails> {
     let form = hook.form.as_ref()?;
-    let mut details = FormDetails { snippet: form_element(form, Some(url)), ..Default::default() };
+    let (_, token) = url.rsplit_once('/')?;
+    let action = super::visitor_url(api, token);
+
+    let mut details =
+        FormDetails { snippet: form_element(form, Some(&action)), ..Default::default() };
     if form.confirmation.is_some() {
         details.confirmed_type = CONFIRMED_SIGNAL.to_owned();
         details.confirmed_where = format!("signal.data.form == {:?}", hook.name);
