@@ -168,6 +168,7 @@ async fn check_descriptions_and_required_fields(api: &Api, document: &Value) -> 
     // These operations reject an empty request, because they need one of several optional fields or
     // some existing data.
     const EXCEPTIONS: &[&str] = &[
+        "customers/change-tags",
         "customers/list-messages",
         "dashboards/run",
         "paths/draft",
