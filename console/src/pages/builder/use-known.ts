@@ -39,7 +39,6 @@ const emailSignals = [
   "email.unsubscribed",
   "email.preferences.changed",
   "email.subscription.confirmed",
-  "email.subscription.confirmed",
 ];
 const builtInFields = ["execution.visits", "signal.source"];
 const sortedUnique = (names: readonly string[]) => [...new Set(names)].toSorted();
