@@ -108,14 +108,17 @@ class Server:
             }
             for event in events
         ]
-        # If a signal was refused or its outcome is unknown, the batch is sent again and the others are duplicates.
-        for _ in range(10):
-            results = self.call("signals/send-batch", {"signals": signals})["results"]
-            errors = [result["error"] for result in results if "receipt" not in result]
-            if not errors:
-                return [result["receipt"] for result in results]
+        # Only signals without a receipt are sent again, because duplicates would fill a busy customer's queue too.
+        results: dict[int, Json] = {}
+        unsent = list(range(len(signals)))
+        for _ in range(60):
+            response = self.call("signals/send-batch", {"signals": [signals[index] for index in unsent]})
+            results.update(zip(unsent, response["results"], strict=True))
+            unsent = [index for index in unsent if "receipt" not in results[index]]
+            if not unsent:
+                return [result["receipt"] for result in results.values()]
             time.sleep(1)
-        raise RuntimeError(f"{len(errors)} signals were not recorded: {errors[0]}")
+        raise RuntimeError(f"{len(unsent)} signals were not recorded: {results[unsent[0]]['error']}")
 
     def erase(self, user: str, *flags: str) -> str:
         """Erases a customer, and returns the ID of the receipt."""
