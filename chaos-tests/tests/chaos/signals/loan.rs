@@ -54,10 +54,25 @@ async fn check_import(file: &Path, expected: &ExpectedResults) -> Result<()> {
 
 /// Runs `sojourn simulate` in file order or time order, and checks its results.
 async fn check_simulation(file: &Path, file_order: bool, expected: &ExpectedResults) -> Result<()> {
-    // In time order, the example's `reorder_within` must change nothing.
     let without_key = loan::write_journey()?;
-    let journey =
-        if file_order { without_key.path() } else { Path::new("examples/loan/journey.yaml") };
+    let simulated = simulate_journey(without_key.path(), file, file_order).await?;
+    check_fates(&simulated, "fates", expected)?;
+    check_report(&simulated["reports"][0], expected)?;
+    if file_order {
+        return Ok(());
+    }
+
+    // In time order, `reorder_within` changes no move. It records more signals, so the receipts
+    // report more duplicates.
+    let with_key = simulate_journey(Path::new("examples/loan/journey.yaml"), file, false).await?;
+    check_report(&with_key["reports"][0], expected)
+}
+
+async fn simulate_journey(
+    journey: &Path,
+    file: &Path,
+    file_order: bool,
+) -> Result<serde_json::Value> {
     let mut command = Command::new(binary::sojourn()?);
     command
         .current_dir(binary::workspace())
@@ -66,9 +81,7 @@ async fn check_simulation(file: &Path, file_order: bool, expected: &ExpectedResu
         .args(["--map", MAPPING_FILE, "--input"])
         .arg(file)
         .args(file_order.then_some("--file-order"));
-    let simulated = json(&output(command).await?)?;
-    check_fates(&simulated, "fates", expected)?;
-    check_report(&simulated["reports"][0], expected)
+    json(&output(command).await?)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
