@@ -5,7 +5,7 @@ use crate::customers::contact::consent::{
     CONFIRMED_SIGNAL, PREFERENCES_CHANGED_SIGNAL, SUBSCRIBED_SIGNAL,
 };
 use crate::data::list::TAGS_ATTRIBUTE;
-use crate::language::action_kind::{ActionKind, Destination};
+use crate::language::action_kind::Destination;
 use crate::language::compiled::{
     Action, Body, CompiledJourney, FactPath, Stage, Transition, Trigger, VariableKind,
 };
@@ -94,7 +94,7 @@ impl VisitorText {
         let Body::Map(keys) = &action.body else { return };
         self.attributes.extend(paths.keys_with_text(keys.get("attributes")));
 
-        let tags = keys.get("tags").filter(|_| action.kind == ActionKind::AddTags);
+        let tags = keys.get("tags").filter(|_| action.kind.changes_tags());
         if tags.is_some_and(|tags| paths.printed_by_body(tags).is_some()) {
             self.attributes.insert(match keys.get("attribute") {
                 Some(Body::Plain(name)) => name.to_text(),
