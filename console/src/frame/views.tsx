@@ -7,7 +7,7 @@ import { viewAddress, viewRoute, useViews } from "../api/workspaces/views";
 import style from "./frame.module.css";
 
 /** The rows that fit below the pages in a window 900 px high. */
-const MAX_VISIBLE_ROWS = 4;
+const MAX_VISIBLE_ROWS = 3;
 
 export function SavedViews({ close }: { close: () => void }) {
   const place = useRoute();
