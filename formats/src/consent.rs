@@ -87,20 +87,10 @@ impl ConsentReader {
     /// Call after the last row. If no column covers email consent, asks about indirect evidence,
     /// such as a consent date that only some people have.
     pub fn finish_observing(&mut self) {
-        let states_consent = self.columns.iter().any(|column| {
-            column.channel != Channel::Phone
-                && matches!(
-                    column.reading,
-                    Some(
-                        ColumnKind::OptIn
-                            | ColumnKind::Status
-                            | ColumnKind::OptOut(SuppressionReason::Unsubscribed)
-                    )
-                )
-        });
+        let is_from_kit = partly_understood::is_kit_export(&self.columns);
         for column in self.columns.iter_mut().filter(|column| !column.is_topic) {
             if self.answers.column_meaning(&column.name).is_none() {
-                column.partial_reading = PartialReading::detect(column, self.file, states_consent);
+                column.partial_reading = PartialReading::detect(column, self.file, is_from_kit);
             }
         }
 

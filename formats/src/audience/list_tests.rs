@@ -187,7 +187,7 @@ fn a_partly_understood_column_gets_a_note_and_applies_if_it_is_about_a_mailing_l
         ("Last hard bounce", ["", "2026-01-05"], "HardBounce"),
         ("subscriber_type", ["regular", "unactivated"], "Pending"),
         ("type", ["regular", "unactivated"], "Pending"),
-        ("Status", ["active", "cancelled"], "Unsubscribed"),
+        ("Status", ["active", "cancelled"], ""),
         ("Passed spam check", ["no", "yes"], ""),
         ("Cheque bounced", ["no", "yes"], ""),
         ("Subscription status", ["active", "cancelled"], ""),
@@ -202,6 +202,19 @@ fn a_partly_understood_column_gets_a_note_and_applies_if_it_is_about_a_mailing_l
         let consent = ConsentAnswers::parse(&[format!("{heading}=ignore")]).unwrap();
         let answered = read_with(&file, ListOptions { consent, ..script_options() }, ignore);
         assert_eq!(answered, Ok((vec![String::new(); 2], String::new())), "{heading}");
+    }
+}
+
+#[test]
+fn cancelled_means_unsubscribed_in_a_list_from_kit() {
+    for file in [
+        "first_name,email,created_at,status,tags\nA,a@x.org,,active,\nB,b@x.org,,cancelled,",
+        "Email,First name,Status,Created at\na@x.org,A,active,\nb@x.org,B,cancelled,",
+        "id,first_name,email_address,state,created_at\n1,A,a@x.org,active,\n2,B,b@x.org,cancelled,",
+    ] {
+        let (rows, notes) = read(file, script_options());
+        assert!(!rows[0].contains("Unsubscribed") && rows[1].contains("Unsubscribed"), "{rows:?}");
+        assert!(notes.contains("\"cancelled\" is read as a lack of consent"), "{notes}");
     }
 }
 

@@ -17,7 +17,22 @@ const UNCONFIRMED_STATUSES: [&str; 6] = [
 ];
 /// The statuses that mailing lists give their subscribers.
 const SUBSCRIBER_STATUSES: [&str; 3] = ["active", "regular", "subscribed"];
+/// The columns with which Kit's export and its API's list start, in any order.
+const KIT_HEADINGS: [&[&str]; 2] = [
+    &["firstname", "email", "createdat", "status"],
+    &["id", "firstname", "emailaddress", "state", "createdat"],
+];
 const MAX_VALUES_IN_NOTE: usize = 5;
+
+/// Whether the file comes from Kit, where "cancelled" means unsubscribed. In other files, it may
+/// well describe a paid plan.
+pub(super) fn is_kit_export(columns: &[Column]) -> bool {
+    KIT_HEADINGS.iter().any(|expected| {
+        let leading = columns.iter().take(expected.len());
+        let headings = Vec::from_iter(leading.map(|column| squash(&fold(&column.name))));
+        expected.iter().all(|name| headings.iter().any(|heading| heading == name))
+    })
+}
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct PartialReading {
@@ -35,9 +50,8 @@ enum ColumnContent {
 }
 
 impl PartialReading {
-    /// Examines a column whose values have all been observed. If another column `states_consent`,
-    /// a plain "cancelled" is probably about a membership.
-    pub fn detect(column: &Column, file: FileKind, states_consent: bool) -> Option<PartialReading> {
+    /// Examines a column whose values have all been observed.
+    pub fn detect(column: &Column, file: FileKind, is_from_kit: bool) -> Option<PartialReading> {
         if !matches!(column.reading, None | Some(ColumnKind::Labels)) {
             return None;
         }
@@ -45,15 +59,13 @@ impl PartialReading {
             Some((reason, is_applied)) => {
                 PartialReading { content: ColumnContent::DeliveryFailures(reason), is_applied }
             }
-            None if file == FileKind::Audience => {
-                PartialReading::of_statuses(column, states_consent)?
-            }
+            None if file == FileKind::Audience => PartialReading::of_statuses(column, is_from_kit)?,
             None => return None,
         };
         column.unexplained_values().any(|value| reading.refusal(value).is_some()).then_some(reading)
     }
 
-    fn of_statuses(column: &Column, states_consent: bool) -> Option<PartialReading> {
+    fn of_statuses(column: &Column, is_from_kit: bool) -> Option<PartialReading> {
         let has_status = |statuses: &[&str]| {
             column.unexplained_values().any(|value| statuses.contains(&squash(value).as_str()))
         };
@@ -65,9 +77,7 @@ impl PartialReading {
 
         let is_applied = match status_subject(&column.name)? {
             StatusSubject::Subscriber => true,
-            StatusSubject::Person => {
-                is_mailing_list || (has_subscribers && has_cancellations && !states_consent)
-            }
+            StatusSubject::Person => is_mailing_list || (is_from_kit && has_cancellations),
             StatusSubject::Subscription => is_mailing_list,
         };
         let content = ColumnContent::Statuses { has_paid_plans };
