@@ -11,6 +11,8 @@ const licensedSoftware: readonly LicensedSoftware[] = [
   ["React Flow", "MIT", "https://github.com/xyflow/xyflow"],
   ["Base UI", "MIT", "https://github.com/mui/base-ui"],
   ["CodeMirror", "MIT", "https://github.com/codemirror/dev"],
+  ["Tiptap", "MIT", "https://github.com/ueberdosis/tiptap"],
+  ["ProseMirror", "MIT", "https://github.com/ProseMirror/prosemirror"],
   ["yaml", "ISC", "https://github.com/eemeli/yaml"],
   ["TanStack Query and Virtual", "MIT", "https://github.com/TanStack"],
   ["Connect for ECMAScript", "Apache-2.0", "https://github.com/connectrpc/connect-es"],
