@@ -11,6 +11,7 @@ use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::binary::workspace;
 use sojourn_chaos_tests::process::Setup;
 use sojourn_client::Identifier;
+use std::time::Duration;
 
 const PUBLIC_URL: &str = "http://sojourn.test";
 const CONFIRM: &str = "action=confirm";
@@ -21,7 +22,11 @@ async fn run(shop: &Shop, code: i32, line: &str) -> Result<String> {
 
 /// Starts a server with the example, and returns the form's URL.
 async fn open() -> Result<(Shop, String)> {
-    let shop = Shop::open(Setup::default().env("SOJOURN_LISTEN__PUBLIC_URL", PUBLIC_URL)).await?;
+    open_with(Setup::default()).await
+}
+
+async fn open_with(setup: Setup) -> Result<(Shop, String)> {
+    let shop = Shop::open(setup.env("SOJOURN_LISTEN__PUBLIC_URL", PUBLIC_URL)).await?;
     let example = workspace().join("examples/signup").display().to_string();
     shop.run(&["apply", &example]).await?;
     let url = shop.client.hook("signup").await?.address;
@@ -211,21 +216,23 @@ async fn an_audience_journey_skips_only_the_customers_that_a_form_created() -> R
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_sign_up_journey_can_request_confirmation_after_a_pause_and_a_migration() -> Result<()> {
-    let (shop, url) = &open().await?;
+    let (shop, url) = &open_with(Setup::default().with_faults()).await?;
     let ann = "ann@example.org";
     run(shop, 0, "journey deactivate signup --mode pause").await?;
     browse(shop, "POST", url, &format!("email={ann}")).await?.with_status(303)?;
     run(shop, 0, "journey activate signup").await?;
     eventually("the first link", || shop.subjects(ann).len() == 1).await?;
 
-    // An address gets one request a day, so the migrated run sends an email without a link.
+    // An address gets one request a day.
+    wait_until_all_settled(&shop.client).await?;
+    shop.server.faults()?.skip(Duration::from_hours(25))?;
+
     let text = std::fs::read_to_string(workspace().join("examples/signup/journeys/journey.yaml"))?;
-    publish(&shop.client, &text.replace("template: signup_confirm", "subject: Reminder, text: x"))
-        .await?;
+    publish(&shop.client, &text.replace("30d", "20d")).await?;
     let migrate = "execution migrate --journey signup --from 1 --to 2 --reason test";
     run(shop, 0, &format!("{migrate} --customer email={ann}")).await?;
     browse(shop, "POST", url, &format!("email={ann}&page=blog")).await?.with_status(303)?;
-    eventually("the reminder", || shop.subjects(ann).len() == 2).await
+    eventually("the second link", || shop.subjects(ann).len() == 2).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
