@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 /// The maximum number of rejected rows in text output. `--json` lists all.
 const MAX_REJECTED_ROWS_SHOWN: usize = 20;
 
-/// The results of one pass over the rows.
+/// Counts what an enrolment, or its review, does with the rows of a file.
 #[derive(Default)]
 pub(super) struct EnrolmentSummary {
     pub enrolled: u64,
