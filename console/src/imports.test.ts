@@ -13,7 +13,8 @@ const allowedImports: Record<string, string[]> = {
   api: ["format", "routing", "document"],
   document: [],
   components: ["styles", "format", "routing", "document"],
-  pages: ["styles", "format", "routing", "api", "components", "document"],
+  email: ["styles", "format", "routing", "api", "components", "document"],
+  pages: ["styles", "format", "routing", "api", "components", "document", "email"],
   frame: ["styles", "format", "routing", "api", "components", "pages"],
 };
 

@@ -10,7 +10,7 @@ import { call, useApiQuery, useRead } from "../../api";
 import { Audiences } from "../../api/audiences/audiences";
 import { type Template, Templates } from "../../api/messaging/templates";
 import style from "./card.module.css";
-import { languageName, templateTitle, variantsOf } from "./language";
+import { languageName, templateTitle, variantsOf } from "../../email/language";
 
 const sampleAttributes = JSON.stringify({ name: "Alex", first_name: "Alex" });
 

@@ -7,8 +7,8 @@ import { ConfirmDialog, TextField, useActorFields } from "../../components";
 import { slugify } from "../../document/ids";
 import { OperationError, localRefusal } from "../../format/api-error";
 import { humaniseId } from "../../format/states";
-import { draftNames } from "./draft";
-import { splitVariantName } from "./language";
+import { draftNames } from "../../email/draft";
+import { splitVariantName } from "../../email/language";
 
 const idTakenError = (name: string) =>
   new OperationError(localRefusal(`The ID ${name} is taken`, "Choose another name."));

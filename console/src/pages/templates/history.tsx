@@ -5,8 +5,8 @@ import { OperationError, localRefusal } from "../../format/api-error";
 import { callWrite, refreshAll, useRead } from "../../api";
 import { type Template, Templates } from "../../api/messaging/templates";
 import { useCan } from "../../api/access/can";
-import { loadDraft } from "./draft";
-import { templateTitle } from "./language";
+import { loadDraft } from "../../email/draft";
+import { templateTitle } from "../../email/language";
 import style from "./templates.module.css";
 
 /** A revision's text, with the lines marked that the current one lacks. */

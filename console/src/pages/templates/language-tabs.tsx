@@ -4,8 +4,8 @@ import { navigate } from "../../routing";
 import { Button, ChoiceGroup, Dialog, DialogForm, TextField } from "../../components";
 import { useRead } from "../../api";
 import { type Template, Templates } from "../../api/messaging/templates";
-import { draftNames, loadDraft, parseTemplate, storeDraft } from "./draft";
-import { commonLanguages, languageName, splitVariantName, languageTagOf, translateFooter } from "./language";
+import { draftNames, loadDraft, parseTemplate, storeDraft } from "../../email/draft";
+import { commonLanguages, languageName, splitVariantName, languageTagOf, translateFooter } from "../../email/language";
 import style from "./templates.module.css";
 
 interface AddLanguageDialogProps {

@@ -23,9 +23,9 @@ import { pluralise } from "../../format/numbers";
 import { useRead } from "../../api";
 import { type Template, Templates } from "../../api/messaging/templates";
 import { TemplateGallery } from "./card";
-import { isLayout, loadDraft, storeDraft } from "./draft";
-import { splitVariantName, templateTitle } from "./language";
-import { newLayout, newTemplate, loadStarterContext } from "./starter";
+import { isLayout, loadDraft, storeDraft } from "../../email/draft";
+import { splitVariantName, templateTitle } from "../../email/language";
+import { newLayout, newTemplate, loadStarterContext } from "../../email/starter";
 
 type TemplateKind = "template" | "layout";
 

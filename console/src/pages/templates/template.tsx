@@ -34,14 +34,14 @@ import {
   storeDraft,
   useDraft,
   withBodyLine,
-} from "./draft";
+} from "../../email/draft";
 import { DuplicateDialog } from "./duplicate";
-import { LayoutFields, TemplateFields } from "./fields";
+import { LayoutFields, TemplateFields } from "../../email/fields";
 import { HistoryDialog } from "./history";
-import { splitVariantName, templateTitle } from "./language";
+import { splitVariantName, templateTitle } from "../../email/language";
 import { LanguageTabs } from "./language-tabs";
-import { TemplatePreview } from "./preview";
-import { newTemplate, loadStarterContext, type StarterContext } from "./starter";
+import { TemplatePreview } from "../../email/preview";
+import { newTemplate, loadStarterContext, type StarterContext } from "../../email/starter";
 import style from "./templates.module.css";
 import { UseInJourneyDialog } from "./use-in-journey";
 

@@ -1,9 +1,9 @@
 // The first text of a new template or layout, from the workspace's attributes and company details.
-import { call } from "../../api";
-import { SignalCatalogue } from "../../api/signals/catalogue";
-import { type Template, Templates } from "../../api/messaging/templates";
-import { Workspaces } from "../../api/workspaces/workspaces";
-import { FIRST_NAME_PATTERN, FULL_NAME_PATTERN } from "../../format/person";
+import { call } from "../api";
+import { SignalCatalogue } from "../api/signals/catalogue";
+import { type Template, Templates } from "../api/messaging/templates";
+import { Workspaces } from "../api/workspaces/workspaces";
+import { FIRST_NAME_PATTERN, FULL_NAME_PATTERN } from "../format/person";
 import { DEFAULT_COLOUR, type Draft, joinLayout } from "./draft";
 
 export interface StarterContext {

@@ -1,13 +1,13 @@
 // The server's rendering of a template for a chosen customer, and test sends.
 import { type MessageInitShape } from "@bufbuild/protobuf";
 import { useId, useState } from "react";
-import { type Identifier, Link } from "../../routing";
-import { Button, ConfirmDialog, Notice, Panel, MutedText, ReadResult, TextField, ErrorBox } from "../../components";
-import { EmailView } from "../../components/email/email";
-import { emailWithSamples } from "../../document/samples";
-import { formatList } from "../../format/numbers";
-import { toSentence } from "../../format/states";
-import { OperationError, fieldErrors } from "../../format/api-error";
+import { type Identifier, Link } from "../routing";
+import { Button, ConfirmDialog, Notice, Panel, MutedText, ReadResult, TextField, ErrorBox } from "../components";
+import { EmailView } from "../components/email/email";
+import { emailWithSamples } from "../document/samples";
+import { formatList } from "../format/numbers";
+import { toSentence } from "../format/states";
+import { OperationError, fieldErrors } from "../format/api-error";
 import {
   call,
   callWrite,
@@ -23,15 +23,11 @@ import {
   useApiQuery,
   useCustomerSearch,
   useDebounced,
-} from "../../api";
-import {
-  type PreviewTemplateRequestSchema,
-  type SendTestEmailResponse,
-  Templates,
-} from "../../api/messaging/templates";
+} from "../api";
+import { type PreviewTemplateRequestSchema, type SendTestEmailResponse, Templates } from "../api/messaging/templates";
 import { withBodyLine } from "./draft";
 import { splitVariantName } from "./language";
-import style from "./templates.module.css";
+import style from "./email.module.css";
 import { useJourneys } from "./use-journeys";
 
 type PreviewRequest = MessageInitShape<typeof PreviewTemplateRequestSchema>;

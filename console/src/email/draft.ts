@@ -41,7 +41,9 @@ export function parseTemplate(text: string): TemplateParts {
 }
 
 export function printTemplate(parts: TemplateParts): string {
-  const lines = headerKeys.flatMap((key) => (parts[key]?.trim() ? `${headers[key]}: ${parts[key].trim()}\n` : []));
+  // Without its subject line, even an empty one, a template would read as a layout.
+  const stated = headerKeys.filter((key) => (key === "subject" ? !isLayout(parts) : parts[key]?.trim()));
+  const lines = stated.map((key) => `${headers[key]}: ${parts[key]?.trim()}\n`);
   return lines.length === 0 ? parts.body : `${lines.join("")}\n${parts.body}`;
 }
 
@@ -49,14 +51,18 @@ export const isLayout = ({ subject }: TemplateParts) => subject === undefined;
 
 export const joinLayout = (header: string, footer: string) => `${header}\n\n{{ content }}\n\n${footer}`;
 
-/** Whether a text is a whole HTML document. Comments and Liquid tags may come first. */
-export const isDocument = (body: string) =>
-  /^\s*<(?:!doctype|html|head|body)\b/i.test(body.replace(/<!--.*?-->|<\?.*?>|\{%.*?%\}/gs, ""));
+/** Comments and Liquid tags may come before the element that decides a text's kind. */
+const withoutPreamble = (body: string) => body.replace(/<!--.*?-->|<\?.*?>|\{%.*?%\}/gs, "");
 
-/** The Markdown above and below a layout's content. Undefined if the layout is an HTML document. */
+/** Whether a text is a whole HTML document. */
+export const isDocument = (body: string) => /^\s*<(?:!doctype|html|head|body)\b/i.test(withoutPreamble(body));
+
+export const isMjml = (body: string) => /^\s*<mjml\b/.test(withoutPreamble(body));
+
+/** The Markdown above and below a layout's content. Undefined if the layout is an HTML or MJML document. */
 export function splitLayout(body: string): [header: string, footer: string] | undefined {
   const slot = /\n{0,2}\{\{\s*content\s*\}\}\n{0,2}/.exec(body);
-  if (!slot || isDocument(body)) return undefined;
+  if (!slot || isDocument(body) || isMjml(body)) return undefined;
   return [body.slice(0, slot.index), body.slice(slot.index + slot[0].length)];
 }
 

@@ -1,7 +1,7 @@
 // The fields that a template can show: the customer's, and the variables of each journey.
-import type { FieldGroup } from "../../components/field-picker";
-import { useCatalogue } from "../../api/signals/catalogue";
-import { customerFields } from "../../api/customers/customer-fields";
+import type { FieldGroup } from "../components/field-picker";
+import { useCatalogue } from "../api/signals/catalogue";
+import { customerFields } from "../api/customers/customer-fields";
 import { useJourneys } from "./use-journeys";
 
 export function useFields(workspace: string): FieldGroup[] {

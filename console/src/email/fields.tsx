@@ -1,14 +1,14 @@
 // The fields of a template and of a layout.
 import { useRef } from "react";
-import { Link } from "../../routing";
-import { SelectField, TextField } from "../../components";
-import { type FieldGroup, FieldPicker } from "../../components/field-picker";
-import { humaniseId } from "../../format/states";
-import { useRead } from "../../api";
-import { Part, Templates } from "../../api/messaging/templates";
+import { Link } from "../routing";
+import { SelectField, TextField } from "../components";
+import { type FieldGroup, FieldPicker } from "../components/field-picker";
+import { humaniseId } from "../format/states";
+import { useRead } from "../api";
+import { Part, Templates } from "../api/messaging/templates";
 import { DEFAULT_COLOUR, type TemplateParts, isDocument, joinLayout, splitLayout } from "./draft";
 import { MarkdownField } from "./markdown-field";
-import style from "./templates.module.css";
+import style from "./email.module.css";
 import { useFields } from "./use-fields";
 
 interface FieldsProps {

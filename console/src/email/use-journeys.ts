@@ -1,9 +1,9 @@
 // The live journeys, as far as they matter to a template: their variables, and the templates that they send.
-import { allActionPaths } from "../../document/actions";
-import type { Value } from "../../document/nodes";
-import { isMap, textOf, valueAt } from "../../document/values";
-import { journeyTitle } from "../../format/states";
-import { Journeys, call, useApiQuery } from "../../api";
+import { allActionPaths } from "../document/actions";
+import type { Value } from "../document/nodes";
+import { isMap, textOf, valueAt } from "../document/values";
+import { journeyTitle } from "../format/states";
+import { Journeys, call, useApiQuery } from "../api";
 
 /** Each journey takes a call, so only this many are read. */
 const MAX_JOURNEYS = 50;

@@ -2,9 +2,9 @@
 import type { EditorView } from "@codemirror/view";
 import { type KeyboardEvent, type ReactNode, useMemo, useRef, useState } from "react";
 import { createPortal, flushSync } from "react-dom";
-import { Button, Dialog, DialogForm, Icon, TextField } from "../../components";
-import { TemplateEditor } from "../../components/editor/template-editor";
-import { type FieldGroup, FieldPicker, FieldSelect, fieldPlaceholder } from "../../components/field-picker";
+import { Button, Dialog, DialogForm, Icon, TextField } from "../components";
+import { TemplateEditor } from "../components/editor/template-editor";
+import { type FieldGroup, FieldPicker, FieldSelect, fieldPlaceholder } from "../components/field-picker";
 import { isDocument } from "./draft";
 import { unsubscribeLabel } from "./language";
 import {
@@ -19,7 +19,7 @@ import {
   insertLoop,
 } from "./markdown";
 import { PictureChooser } from "./pictures";
-import style from "./templates.module.css";
+import style from "./email.module.css";
 
 const toggleBold = toggleEmphasis(2, "bold text");
 const toggleItalic = toggleEmphasis(1, "italic text");

@@ -1,14 +1,14 @@
 // Uploads a picture, or chooses one of the workspace's.
 import { useState } from "react";
-import { call, callWrite, refreshAll, useRead } from "../../api";
-import { useCan } from "../../api/access/can";
-import { Pictures } from "../../api/messaging/pictures";
-import { Button, ErrorBox, Notice, TextField, useWrite } from "../../components";
-import { slugify } from "../../document/ids";
-import { OperationError, fieldErrors, localRefusal } from "../../format/api-error";
-import { currentUserName } from "../../format/me";
-import { formatDecimal } from "../../format/numbers";
-import style from "./templates.module.css";
+import { call, callWrite, refreshAll, useRead } from "../api";
+import { useCan } from "../api/access/can";
+import { Pictures } from "../api/messaging/pictures";
+import { Button, ErrorBox, Notice, TextField, useWrite } from "../components";
+import { slugify } from "../document/ids";
+import { OperationError, fieldErrors, localRefusal } from "../format/api-error";
+import { currentUserName } from "../format/me";
+import { formatDecimal } from "../format/numbers";
+import style from "./email.module.css";
 
 const PICTURE_URL_SCHEME = "picture:";
 const EXTENSIONS_BY_MEDIA_TYPE: Record<string, string> = {

@@ -1,6 +1,6 @@
 // Language variants: `welcome.de` is the German variant of `welcome`.
-import type { Template } from "../../api/messaging/templates";
-import { humaniseId } from "../../format/states";
+import type { Template } from "../api/messaging/templates";
+import { humaniseId } from "../format/states";
 
 /** The name of the default, and the variant's language, which is empty for the default itself. */
 export function splitVariantName(name: string): [base: string, language: string] {
