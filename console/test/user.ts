@@ -16,6 +16,8 @@ interface Options {
   width?: number;
   height?: number;
   dark?: boolean;
+  /** Whether developer mode is on. */
+  developer?: boolean;
 }
 
 /** The rules of axe for each theme. The themes differ in colours only. */
@@ -31,13 +33,14 @@ export async function releaseAllUsers({ task }: TestContext) {
   await Promise.all([...activeUsers].map((user) => (task.result?.state === "pass" ? user.handOver() : user.leave())));
 }
 
-/** Runs in each page before its scripts: a new user finds nothing stored but their name. */
-function resetStorage({ id, name }: { id: string; name: string }) {
+/** Runs in each page before its scripts: a new user finds nothing stored but their name and preference. */
+function resetStorage({ id, name, developer }: { id: string; name: string; developer: boolean }) {
   if (location.protocol !== "http:" || localStorage.getItem("test-user") === id) return;
   sessionStorage.clear();
   localStorage.clear();
   localStorage.setItem("test-user", id);
   if (name !== "") localStorage.setItem("name", name);
+  if (developer) localStorage.setItem("developer-mode", "on");
 }
 
 export class User {
@@ -51,11 +54,11 @@ export class User {
   ) {}
 
   static async with(browser: Browser, base: string, options: Options = {}) {
-    const { name = "Kim", width = 1280, height = 800, dark = false } = options;
+    const { name = "Kim", width = 1280, height = 800, dark = false, developer = false } = options;
     const page = await takeTab(browser);
     await page.setViewportSize({ width, height });
     await page.emulateMedia({ colorScheme: dark ? "dark" : "light" });
-    const user = new User(page, await page.addInitScript(resetStorage, { id: randomUUID(), name }), base);
+    const user = new User(page, await page.addInitScript(resetStorage, { id: randomUUID(), name, developer }), base);
     activeUsers.add(user);
     page.on("console", (message) => {
       if (message.type() === "error" || message.type() === "warning") user.errors.push(message.text());
@@ -77,6 +80,13 @@ export class User {
   async click(target: Locator) {
     this.clicks += 1;
     await target.click();
+  }
+
+  /** Clicks an entry of the navigation, and then any entries under it. */
+  async go(...entries: string[]) {
+    const navigation = this.page.getByRole("navigation", { name: "Pages" });
+    for (const entry of entries)
+      await this.click(navigation.getByRole("link", { name: new RegExp(`^${entry}( ?,|$)`) }));
   }
 
   /** A key that does something counts as a click. */

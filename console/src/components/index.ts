@@ -2,6 +2,7 @@ export * from "./announce";
 export * from "./batch";
 export * from "./button";
 export * from "./chip";
+export * from "./developer-mode";
 export * from "./dialog";
 export * from "./field";
 export * from "./icon";

@@ -1,9 +1,11 @@
 import { type ReactNode, useState } from "react";
+import { useDeveloperMode } from "./developer-mode";
 import style from "./panel.module.css";
 import { CopyableCommand } from "./text";
 
-/** A collapsed section with the equivalent CLI command. */
+/** A collapsed section with the equivalent CLI command, in developer mode. */
 export function CliEquivalent({ children }: { children: string }) {
+  if (!useDeveloperMode()) return null;
   return (
     <details className={style.more}>
       <summary>Command line</summary>

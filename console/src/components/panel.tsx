@@ -2,6 +2,7 @@
 import { type ReactNode, useId } from "react";
 import type { ApiError } from "../format/api-error";
 import { Button } from "./button";
+import { DeveloperOnly } from "./developer-mode";
 import { Icon, type IconName } from "./icon";
 import style from "./panel.module.css";
 import { CopyableCommand, LoadingSkeleton } from "./text";
@@ -60,7 +61,7 @@ export function ErrorBox({ error, again, children }: { error: ApiError; again?: 
   );
 }
 
-/** An empty state: a short explanation, optionally with a button and a CLI command. */
+/** An empty state: a short explanation, optionally with a button and, in developer mode, a CLI command. */
 export function EmptyState({
   title,
   icon,
@@ -80,7 +81,11 @@ export function EmptyState({
       <p className={style.what}>{title}</p>
       {children && <p>{children}</p>}
       {action}
-      {command && <CopyableCommand>{command}</CopyableCommand>}
+      {command && (
+        <DeveloperOnly>
+          <CopyableCommand>{command}</CopyableCommand>
+        </DeveloperOnly>
+      )}
     </div>
   );
 }

@@ -25,6 +25,19 @@ test("the first search result is the most likely match", () => {
   expect(firstResult("  ")).toBeUndefined();
 });
 
+test.each([
+  ["segment", "Audiences"],
+  ["Campaigns", "Broadcasts"],
+  ["newsletter", "Broadcasts"],
+  ["drip campaign", "Journeys"],
+  ["contacts", "Customers"],
+  ["import orders", "Import an event log"],
+  ["api key", "Applications"],
+  ["quotas", "Limits"],
+])("a search for %s finds the page %s first", (text, title) => {
+  expect(searchConsole(text, searchIndex)[0]?.words).toBe(title);
+});
+
 test("a word that matches no page is offered as a customer", () => {
   expect(searchConsole("ada", searchIndex).at(-1)?.to).toEqual({
     page: "customer",

@@ -3,6 +3,7 @@ import type { Identifier, Route } from "../routing";
 import type { IconName } from "../components";
 import { pluralise } from "../format/numbers";
 import { journeyTitle } from "../format/states";
+import { findPages } from "./searchable-pages";
 
 export interface SearchResult {
   to: Route;
@@ -23,47 +24,6 @@ export interface SearchIndex {
   /** Whether the server could not search all customers, for example just after a restart. */
   incomplete?: boolean;
 }
-
-const searchablePages: readonly (readonly [words: string, to: Route, icon: IconName])[] = [
-  ["Home", { page: "home" }, "home"],
-  ["Alerts", { page: "alerts" }, "bell"],
-  ["Path Finder", { page: "paths" }, "paths"],
-  ["Path definitions", { page: "definitions" }, "paths"],
-  ["Analytics", { page: "analytics" }, "figures"],
-  ["Explore", { page: "paths", view: "figures" }, "figures"],
-  ["Saved reports", { page: "dashboard" }, "figures"],
-  ["Journeys", { page: "journeys" }, "journeys"],
-  ["Audiences", { page: "audiences" }, "audience"],
-  ["Broadcasts", { page: "broadcasts" }, "send"],
-  ["Email templates", { page: "templates" }, "email"],
-  ["Inbox", { page: "inbox" }, "inbox"],
-  ["Suppression list", { page: "suppressions" }, "blocked"],
-  ["Frequency caps and quiet hours", { page: "settings", part: "messaging" }, "settings"],
-  ["Records", { page: "executions", filter: {} }, "executions"],
-  ["Records in paths", { page: "records" }, "executions"],
-  ["Export history", { page: "export" }, "executions"],
-  ["Incidents", { page: "executions", filter: { incident: ["yes"] } }, "warning"],
-  ["Batches", { page: "batches" }, "executions"],
-  ["Tasks", { page: "tasks" }, "tasks"],
-  ["My tasks", { page: "tasks", mine: true }, "tasks"],
-  ["Unmatched signals", { page: "signals" }, "signals"],
-  ["Incoming webhooks", { page: "hooks" }, "signals"],
-  ["Sign-up forms", { page: "forms" }, "form"],
-  ["Cluster", { page: "cluster" }, "cluster"],
-  ["Linked identifiers and conflicts", { page: "settings", part: "identity" }, "settings"],
-  ["Integrations", { page: "integrations" }, "plug"],
-  ["Endpoints", { page: "settings", part: "endpoints" }, "settings"],
-  ["Event streams", { page: "settings", part: "streams" }, "settings"],
-  ["Secrets", { page: "settings", part: "secrets" }, "settings"],
-  ["Settings", { page: "settings", part: "me" }, "settings"],
-  ["Company details", { page: "settings", part: "company" }, "settings"],
-  ["Quotas and usage", { page: "settings", part: "quotas" }, "settings"],
-  ["Restrictions", { page: "settings", part: "restrictions" }, "settings"],
-  ["People and invitations", { page: "settings", part: "people" }, "settings"],
-  ["Email sending (SMTP)", { page: "settings", part: "sending" }, "settings"],
-  ["Login providers", { page: "settings", part: "providers" }, "settings"],
-  ["Licences", { page: "settings", part: "licences" }, "settings"],
-];
 
 /** The identifiers that a search may mean: an explicit "name=value", or a bare value under each plausible name. */
 export function candidateIdentifiers(text: string, names: readonly string[]): Identifier[] {
@@ -125,7 +85,7 @@ export function searchConsole(typed: string, known: SearchIndex): SearchResult[]
         icon: "flag",
       });
   }
-  for (const [words, to, icon] of searchablePages) if (has(words)) found.push({ to, words, kind: "page", icon });
+  for (const [words, to, icon] of findPages(text)) found.push({ to, words, kind: "page", icon });
   if (!surely) found.push(...customers);
   const everyone: SearchResult = {
     to: { page: "customers", search: text },

@@ -43,7 +43,7 @@ export function WorkspaceStatus({ children }: { children: ReactNode }) {
                 : `${formatPercent(used, limit)} of quota used.`;
               return `${known?.title ?? quota}: ${state} `;
             })}
-            <Link to={{ page: "settings", part: "quotas" }}>View usage</Link>
+            <Link to={{ page: "settings", part: "limits" }}>View usage</Link>
           </Notice>
         </div>
       )}

@@ -53,7 +53,12 @@ const settingsPermissions: Partial<Record<SettingsPart, string>> = {
   messaging: "journeys.read",
   identity: "signals.read",
   endpoints: "endpoints.read",
+  streams: "endpoints.read",
+  secrets: "endpoints.read",
+  audit: "audit.read",
   people: "members.read",
+  applications: "members.read",
+  profiles: "members.read",
   providers: "cluster.read",
 };
 

@@ -18,8 +18,7 @@ export const settingsParts = [
   "me",
   "security",
   "company",
-  "quotas",
-  "restrictions",
+  "limits",
   "people",
   "applications",
   "profiles",
@@ -29,13 +28,19 @@ export const settingsParts = [
   "streams",
   "secrets",
   "audit",
-  "erasures",
   "protection",
   "sending",
   "providers",
   "licences",
 ] as const;
 export type SettingsPart = (typeof settingsParts)[number];
+
+/** Where the URLs of earlier releases lead. */
+const movedSettings = new Map<string, SettingsPart>([
+  ["quotas", "limits"],
+  ["restrictions", "limits"],
+  ["erasures", "protection"],
+]);
 
 export const broadcastSteps = ["audience", "message", "time", "review"] as const;
 export type BroadcastStep = (typeof broadcastSteps)[number];
@@ -534,7 +539,8 @@ function matchRoute(path: string[], taker: ParamReader): Route | undefined {
   if (first === "integrations" && second === undefined) return { page: "integrations", at: taker.text("at") };
   if (first === "hooks" && second === undefined) return { page: "hooks", at: taker.text("at") };
   if (first === "settings") {
-    const part = settingsParts.find((part) => part === (second ?? "me"));
+    const name = second ?? "me";
+    const part = movedSettings.get(name) ?? settingsParts.find((part) => part === name);
     return part && { page: "settings", part, at: taker.text("at") };
   }
   return undefined;

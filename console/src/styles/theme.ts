@@ -2,7 +2,7 @@
 export type Theme = "system" | "light" | "dark";
 export type Density = "normal" | "dense";
 
-function readSetting(key: string): string | null {
+export function readSetting(key: string): string | null {
   try {
     return localStorage.getItem(key);
   } catch {
@@ -10,7 +10,7 @@ function readSetting(key: string): string | null {
   }
 }
 
-function storeSetting(key: string, value: string) {
+export function storeSetting(key: string, value: string) {
   try {
     localStorage.setItem(key, value);
   } catch {

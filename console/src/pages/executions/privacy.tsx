@@ -92,7 +92,7 @@ function EraseDialog({ workspace, customer, linked, close }: Props & { close: ()
       searchToken: search.data?.searchToken,
     };
     const receipt = await callWrite(Privacy.method.erase, { ...request, actor: who.actor(), reason: who.reason });
-    navigate({ workspace, page: "settings", part: "erasures", at: receipt.id }, true);
+    navigate({ workspace, page: "settings", part: "protection", at: receipt.id }, true);
     void refreshAll();
   };
   return (

@@ -5,13 +5,16 @@ import { People } from "../../api/access/people";
 import { refreshSession, useSession } from "../../api/access/session";
 import {
   Button,
+  Checkbox,
   ChoiceGroup,
   ErrorBox,
   Notice,
   Panel,
   MutedText,
   SelectField,
+  setDeveloperMode,
   TextField,
+  useDeveloperMode,
   useWrite,
 } from "../../components";
 import { bindInput } from "../../components/submit";
@@ -104,6 +107,7 @@ function ProfileDetails() {
 function AppearancePanel() {
   const [look, setLook] = useState(currentTheme);
   const [rows, setRows] = useState(currentDensity);
+  const isDeveloper = useDeveloperMode();
   return (
     <Panel title="Appearance">
       <div className={style.form}>
@@ -131,6 +135,12 @@ function AppearancePanel() {
             }}
           />
         </div>
+        <Checkbox
+          label="Developer mode"
+          hint="Shows commands, YAML editors, IDs and technical report fields in this browser."
+          checked={isDeveloper}
+          onChange={({ target }) => setDeveloperMode(target.checked)}
+        />
       </div>
     </Panel>
   );

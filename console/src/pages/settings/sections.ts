@@ -8,14 +8,13 @@ export interface SectionProps {
   workspace: string;
 }
 
-export const SECTION_GROUPS = ["Account", "Workspace", "System"] as const;
-
 export interface Section {
   id: SettingsPart;
   title: string;
-  group: (typeof SECTION_GROUPS)[number];
-  /** The permission that it needs, in this workspace or, for `cluster.*`, on the cluster. */
-  needs?: string;
+  /** The menu entry that has this section as a tab. Without one, the section is an entry itself. */
+  group?: "Account" | "Access" | "Connections" | "Privacy";
+  /** Any one of these permissions opens it, in this workspace or, for `cluster.*`, on the cluster. */
+  needs?: string[];
   /** Whether it is only for people who are logged in. */
   personal?: boolean;
   page: ComponentType<SectionProps>;
@@ -30,97 +29,80 @@ export const SECTIONS: Section[] = [
     personal: true,
     page: lazy(() => import("./security")),
   },
-  { id: "company", title: "Company", group: "Workspace", page: lazy(() => import("./company")) },
-  { id: "quotas", title: "Quotas", group: "Workspace", page: lazy(() => import("./quotas")) },
-  { id: "restrictions", title: "Restrictions", group: "Workspace", page: lazy(() => import("./restrictions")) },
-  { id: "people", title: "People", group: "Workspace", needs: "members.read", page: lazy(() => import("./people")) },
+  { id: "company", title: "Company", page: lazy(() => import("./company")) },
+  { id: "messaging", title: "Messaging", needs: ["journeys.read"], page: lazy(() => import("./messaging")) },
+  { id: "sending", title: "Email sending", needs: ["cluster.access"], page: lazy(() => import("./sending")) },
+  { id: "people", title: "People", group: "Access", needs: ["members.read"], page: lazy(() => import("./people")) },
   {
     id: "applications",
     title: "Applications",
-    group: "Workspace",
-    needs: "members.read",
+    group: "Access",
+    needs: ["members.read"],
     page: lazy(() => import("./applications")),
   },
   {
     id: "profiles",
     title: "Permission profiles",
-    group: "Workspace",
-    needs: "members.read",
+    group: "Access",
+    needs: ["members.read"],
     page: lazy(() => import("./profiles")),
   },
   {
-    id: "messaging",
-    title: "Messaging",
-    group: "Workspace",
-    needs: "journeys.read",
-    page: lazy(() => import("./messaging")),
-  },
-  {
-    id: "identity",
-    title: "Identity",
-    group: "Workspace",
-    needs: "signals.read",
-    page: lazy(async () => ({ default: (await import("./identity")).IdentitySection })),
+    id: "providers",
+    title: "Login providers",
+    group: "Access",
+    needs: ["cluster.read"],
+    page: lazy(() => import("./providers")),
   },
   {
     id: "endpoints",
     title: "Endpoints",
-    group: "Workspace",
-    needs: "endpoints.read",
+    group: "Connections",
+    needs: ["endpoints.read"],
     page: lazy(async () => ({ default: (await import("./endpoints")).EndpointsSection })),
   },
   {
     id: "streams",
     title: "Event streams",
-    group: "Workspace",
-    needs: "endpoints.read",
+    group: "Connections",
+    needs: ["endpoints.read"],
     page: lazy(() => import("./streams")),
   },
   {
     id: "secrets",
     title: "Secrets",
-    group: "Workspace",
-    needs: "endpoints.read",
+    group: "Connections",
+    needs: ["endpoints.read"],
     page: lazy(() => import("./secrets")),
   },
-  { id: "audit", title: "Audit trail", group: "Workspace", needs: "audit.read", page: lazy(() => import("./audit")) },
   {
-    id: "erasures",
-    title: "Erasures",
-    group: "Workspace",
-    needs: "customers.erase",
-    page: lazy(() => import("./erasures")),
+    id: "identity",
+    title: "Identity",
+    group: "Connections",
+    needs: ["signals.read"],
+    page: lazy(async () => ({ default: (await import("./identity")).IdentitySection })),
   },
   {
     id: "protection",
     title: "Data protection",
-    group: "Workspace",
-    needs: "workspace.write",
-    page: lazy(() => import("./data-protection")),
+    group: "Privacy",
+    needs: ["customers.erase", "workspace.write"],
+    page: lazy(() => import("./privacy")),
   },
-  {
-    id: "sending",
-    title: "Email sending",
-    group: "System",
-    needs: "cluster.access",
-    page: lazy(() => import("./sending")),
-  },
-  {
-    id: "providers",
-    title: "Login providers",
-    group: "System",
-    needs: "cluster.read",
-    page: lazy(() => import("./providers")),
-  },
+  { id: "audit", title: "Audit trail", group: "Privacy", needs: ["audit.read"], page: lazy(() => import("./audit")) },
+  { id: "limits", title: "Limits", page: lazy(() => import("./limits")) },
   {
     id: "licences",
     title: "Licences",
-    group: "System",
     page: lazy(async () => ({ default: (await import("./licences")).LicencesSection })),
   },
 ];
 
+export const menuEntryOf = ({ group, title }: Section) => group ?? title;
+
 export function isAvailable({ needs, personal }: Section, session: Session, workspace: string): boolean {
   if (personal && !session.person) return false;
-  return needs === undefined || session.can(needs, needs.startsWith("cluster.") ? "*" : workspace);
+  return (
+    needs?.some((permission) => session.can(permission, permission.startsWith("cluster.") ? "*" : workspace)) ?? true
+  );
 }
