@@ -294,6 +294,8 @@ pub enum Feature {
     DeliveryFailures,
     /// Adding and removing list items, `has_tag`, broadcasts to a tag, and exports of customers.
     Tags,
+    /// Templates and layouts in MJML, which level 10 would send as Markdown.
+    Mjml,
     /// `subscribed` in an audience, and the subscriptions that records store for it.
     TopicAudiences,
     /// A form's hosted page, confirmation email, trap and daily limit, its alerts, and the removal
@@ -461,6 +463,7 @@ impl Feature {
             Feature::QuietChanges => (11, "following quiet changes of membership"),
             Feature::StaleEntries => (11, "counting and admitting stale entries"),
             Feature::Tags => (11, "tags"),
+            Feature::Mjml => (11, "MJML templates and layouts"),
             Feature::TopicAudiences => (11, "`subscribed` in an audience"),
             Feature::ListOptions => (11, "this option of an import or enrolment"),
             Feature::ProtectedAddresses => (11, "`protect_addresses` in a hook document"),

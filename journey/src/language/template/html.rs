@@ -58,6 +58,11 @@ impl<'a> Tag<'a> {
         found.map(|attribute| attribute.value)
     }
 
+    /// The attributes, in the order in which they are written.
+    pub fn attributes(&self) -> &[Attribute<'a>] {
+        &self.attributes
+    }
+
     /// The tag's source, with each attribute replaced by the text that `edit` returns for it. An
     /// empty text removes it.
     pub fn rewrite(&self, mut edit: impl FnMut(&Attribute<'a>) -> Option<String>) -> String {

@@ -20,6 +20,7 @@ mod values;
 
 pub(super) use evaluate::Fragment;
 pub use filters::amount;
+pub(super) use lex::markup_ranges;
 pub(super) use operand::{is_liquid_path, quoted_name_error};
 pub(super) use parse::{parse, relay_tag, resembles_tag_name, starts_with_tag_name};
 pub(super) use tree::Program;

@@ -3,6 +3,7 @@
 use super::placeholder::Placeholder;
 use super::{Content, Piece, Template, find_closing_braces, foreign, liquid};
 use crate::language::expr::{Expression, ExpressionError};
+use std::ops::Range;
 
 /// The syntax of a template. Stored templates keep the syntax that they were saved with.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -122,6 +123,19 @@ impl Template {
             return None;
         }
         Template::read(source, Syntax::Placeholders, &[]).ok()
+    }
+
+    /// The byte ranges of the tags and outputs in the source. A `raw` or `comment` block is one
+    /// range.
+    pub fn liquid_ranges(&self) -> Vec<Range<usize>> {
+        if self.needs_liquid {
+            return liquid::markup_ranges(&self.source);
+        }
+        let outputs = spans(&self.source).filter_map(|span| {
+            let start = span.at + span.text.len();
+            Some(start..start + span.braces?.len() + "{{}}".len())
+        });
+        outputs.collect()
     }
 
     /// A warning and a hint, if the template has a merge tag that only some SMTP relays fill in.

@@ -5,6 +5,7 @@ use super::values::is_space;
 use super::{MAX_TAGS, ParseError, scan};
 use crate::language::template::find_closing_braces;
 use crate::problem::shorten;
+use std::ops::Range;
 
 /// The name of the synthetic tag that marks the end of a `{% liquid %}` block. No real tag can have
 /// this name.
@@ -104,6 +105,21 @@ pub(super) fn tokens(source: &str, whitespace_control: bool) -> Result<Vec<Token
         }
         None => Ok(lexer.tokens),
     }
+}
+
+/// The byte ranges of the tags and outputs, up to the first that is not valid.
+pub(in crate::language::template) fn markup_ranges(source: &str) -> Vec<Range<usize>> {
+    let mut lexer = Lexer { source, at: 0, trims_next: false, tokens: Vec::new() };
+    let ranges = std::iter::from_fn(|| {
+        let start = lexer.next_opening()?;
+        if source[start..].starts_with("{{") {
+            lexer.lex_output(start, false).ok()?;
+        } else {
+            lexer.lex_tag(start).ok()?;
+        }
+        Some(start..lexer.at)
+    });
+    ranges.collect()
 }
 
 impl<'s> Lexer<'s> {
