@@ -34,8 +34,10 @@ pub enum Ending {
     Unknown,
     /// It has not ended.
     InProgress,
-    /// It ended without converting.
+    /// It ended in any way but those below.
     DroppedOff,
+    /// It ended with the outcome `neutral`, so it has neither converted nor dropped off.
+    Neutral,
     /// It ended with the outcome `converted`.
     Converted,
     /// A customer merge ended the execution in favour of another. It is excluded from conversion
@@ -130,6 +132,11 @@ impl Case<'_> {
     /// Whether the case is an execution that a customer merge ended.
     pub(crate) fn is_merged(&self) -> bool {
         self.id.ending == Ending::Merged
+    }
+
+    /// Whether the case counts as a loss if it reaches no goal.
+    pub(crate) fn can_drop_off(&self) -> bool {
+        !matches!(self.id.ending, Ending::Merged | Ending::Neutral)
     }
 
     /// A property at one of the events.

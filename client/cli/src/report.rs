@@ -5,7 +5,7 @@ mod messages;
 use super::show;
 use super::table::{Align, Table};
 use serde_json::{Value, json};
-use sojourn_journey::executions::split::CONVERTED_OUTCOME;
+use sojourn_journey::executions::split::{CONVERTED_OUTCOME, NEUTRAL_OUTCOME};
 use sojourn_journey::linking::MERGED_OUTCOME;
 use sojourn_journey::reports::tally::{Durations, JourneyTally, StageTally};
 use sojourn_proto::v1;
@@ -275,17 +275,27 @@ impl Report {
     /// Sums up the outcomes in the terms of docs/measure/analytics.md.
     fn conversion_summary(&self) -> String {
         let mut converted = 0;
+        let mut neutral = 0;
         let mut dropped = 0;
         for ended in &self.outcomes {
             match (ended.status.as_str(), ended.outcome.as_str()) {
                 (_, CONVERTED_OUTCOME) => converted += ended.count,
+                (_, NEUTRAL_OUTCOME) => neutral += ended.count,
                 ("stopped", MERGED_OUTCOME) => {}
                 _ => dropped += ended.count,
             }
         }
+
+        let all = converted + neutral + dropped + self.active;
         let [all, converted, dropped, active] =
-            [converted + dropped + self.active, converted, dropped, self.active].map(show::count);
-        format!("{converted} of {all} converted, {dropped} dropped off, {active} in progress")
+            [all, converted, dropped, self.active].map(show::count);
+        let finished = match neutral {
+            0 => String::new(),
+            count => format!(", {} finished", show::count(count)),
+        };
+        format!(
+            "{converted} of {all} converted{finished}, {dropped} dropped off, {active} in progress"
+        )
     }
 
     /// The human-readable form.
@@ -428,5 +438,21 @@ mod tests {
              2,115 of 2,116 converted, 0 dropped off, 1 in progress"
         );
         assert_eq!(report.json()["stages"][1]["mean_seconds"], Value::Null);
+    }
+
+    #[test]
+    fn a_neutral_end_counts_as_finished_and_other_outcomes_as_drop_offs() {
+        let counts = [("converted", 1), ("neutral", 2), ("lost", 3), ("done", 4)];
+        let outcomes = counts.map(|(outcome, count)| v1::OutcomeReport {
+            status: v1::Status::Completed.into(),
+            outcome: outcome.into(),
+            stage: outcome.into(),
+            count,
+        });
+        let answer = v1::ReportResponse { outcomes: outcomes.into(), ..Default::default() };
+        assert_eq!(
+            Report::from_proto(answer, 0).conversion_summary(),
+            "1 of 10 converted, 2 finished, 7 dropped off, 0 in progress"
+        );
     }
 }

@@ -15,7 +15,7 @@ use crate::wire::{Field, field, fields};
 use sojourn_journey::data::identifier::{ExecutionId, slot_hash};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::notes::NoteKey;
-use sojourn_journey::executions::split::{CONVERTED_OUTCOME, measurement_start};
+use sojourn_journey::executions::split::{CONVERTED_OUTCOME, NEUTRAL_OUTCOME, measurement_start};
 use sojourn_journey::linking::MERGED_OUTCOME;
 use sojourn_paths::Ending;
 use sojourn_proto::stored::{self, event_moves::What};
@@ -480,6 +480,7 @@ fn input_without_values(time: i64) -> Row<'static> {
 fn to_ending(ended: &v1::event::Ended) -> Ending {
     match ended.outcome.as_deref() {
         Some(CONVERTED_OUTCOME) => Ending::Converted,
+        Some(NEUTRAL_OUTCOME) => Ending::Neutral,
         Some(MERGED_OUTCOME) if ended.status() == v1::Status::Stopped => Ending::Merged,
         _ => Ending::DroppedOff,
     }

@@ -24,9 +24,12 @@ pub const AFTER_SPLIT_COLUMN: usize = 1_002;
 /// caught up on.
 pub const REPEATED_SIGNAL_COLUMN: usize = 1_003;
 /// The values of the column [`ENDING_COLUMN`].
-pub const ENDINGS: [(&str, Ending); 4] = [
+///
+/// A node that does not know a value goes by the names of the end stages instead.
+pub const ENDINGS: [(&str, Ending); 5] = [
     ("p", Ending::InProgress),
     ("d", Ending::DroppedOff),
+    ("n", Ending::Neutral),
     ("c", Ending::Converted),
     ("m", Ending::Merged),
 ];

@@ -134,6 +134,8 @@ pub struct GroupAssignment {
 
 /// The outcome that counts as a success in a journey without a goal.
 pub const CONVERTED_OUTCOME: &str = "converted";
+/// The outcome that counts as neither a conversion nor a drop-off.
+pub const NEUTRAL_OUTCOME: &str = "neutral";
 
 /// The earliest event time that counts towards an experiment's goal and metrics. The split's time
 /// is rounded down to the second, because many senders do the same, and a signal just after the

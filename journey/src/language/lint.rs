@@ -9,6 +9,7 @@ mod audience;
 mod branches;
 pub(crate) mod dates;
 pub(crate) mod email;
+mod emails_at_once;
 mod engagement;
 pub(crate) mod flow;
 mod habits;
@@ -43,6 +44,7 @@ pub(crate) fn lint(
     names::lint(definition, compiled, seen, problems);
     happened::lint(definition, compiled, problems);
     engagement::lint(definition, compiled, problems);
+    emails_at_once::lint(definition, compiled, problems);
     audience::lint(definition, compiled, problems);
     stranded::lint(definition, compiled, problems);
     signal::lint(definition, compiled, problems);

@@ -44,6 +44,42 @@ fn branches_without_a_fallback_for_a_missing_value_get_a_warning() {
 }
 
 #[test]
+fn ordinary_emails_without_a_wait_between_them_get_a_warning() {
+    let email = |keys: &str| format!("{{ email: {{ template: hello, {keys} }} }}");
+    let count_warnings = |stage: &str| {
+        let text = format!(
+            "{}  - {{ stage: branch, transitions: [{{ to: mail, when: customer.vip }}, {{ to: end, otherwise: true }}] }}\n  \
+             - {{ stage: mail, enter: [EMAIL], end: neutral }}\n",
+            journey(stage)
+        )
+        .replace("EMAIL", &email("to: '{{ customer.email }}'"))
+        .replace("NAMED", &email("to: 'You <{{customer.email}}>'"))
+        .replace("RECEIPT", &email("to: '{{ customer.email }}', required: true"))
+        .replace("PARTNER", &email("to: '{{ customer.partner_email }}'"))
+        .replace("STAFF", &email("to: sales@example.com"));
+        let checked = Journey::compile(&text, &CompileContext::default()).expect(stage);
+        checked.warnings.iter().filter(|warning| warning.message.contains("same moment")).count()
+    };
+
+    for (stage, expected) in [
+        ("enter: [EMAIL, EMAIL, NAMED]", 2),
+        ("enter: [EMAIL, RECEIPT, PARTNER, STAFF, STAFF]", 0),
+        ("enter: [EMAIL], transitions: [{ to: mail, after: 2d }]", 0),
+        ("enter: [EMAIL], transitions: [{ to: mail, when: customer.vip }]", 0),
+        ("enter: [EMAIL], transitions: [{ to: mail, otherwise: true }]", 1),
+        ("enter: [EMAIL], transitions: [{ to: branch, otherwise: true }]", 1),
+        ("enter: [EMAIL], repeat: [{ every: 1d, do: [EMAIL] }]", 0),
+        ("repeat: [{ every: 1d, do: [EMAIL, EMAIL] }]", 1),
+        ("transitions: [{ to: mail, on: a.b, do: [EMAIL] }]", 1),
+        ("leave: [EMAIL], transitions: [{ to: mail, on: a.b }]", 1),
+        ("leave: [EMAIL], transitions: [{ on: a.b, do: [EMAIL] }]", 0),
+        ("deadline: { after: 1d, escalate: [EMAIL], move: mail }", 1),
+    ] {
+        assert_eq!(count_warnings(stage), expected, "{stage}");
+    }
+}
+
+#[test]
 fn a_fixed_date_in_the_past_gets_a_warning() {
     let wait = |year: u32, keys: &str| {
         format!("transitions: [{{ to: end, at: 'timestamp(\"{year}-01-01T00:00:00Z\")'{keys} }}]")

@@ -36,7 +36,7 @@ pub(super) fn dropoff(scope: QueryScope<'_>) -> BTreeMap<String, Dropoff> {
             last.ends += 1;
             let converted = goals.is_some_and(|goals| goals.conversion_index(case).is_some());
             let is_open = exits.as_ref().is_some_and(|exits| exits.is_open(case));
-            last.lost += u64::from(!converted && !case.is_merged());
+            last.lost += u64::from(!converted && case.can_drop_off());
             last.in_progress += u64::from(is_open);
             last.dropped += u64::from(has_dropped(case));
         }

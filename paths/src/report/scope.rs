@@ -78,12 +78,12 @@ impl<'a> QueryScope<'a> {
     }
 
     /// Tests whether a case has dropped off: it has ended without converting, and not through a
-    /// merge. If nothing says when paths end, each ends at its last event.
+    /// merge or at a neutral end. If nothing says when paths end, each ends at its last event.
     pub fn drop_off_condition(self) -> Condition {
         let goals = self.goals();
         let exits = self.explicit_exit_rules();
         Box::new(move |case| {
-            !case.is_merged()
+            case.can_drop_off()
                 && goals.as_ref().is_none_or(|goals| goals.conversion_index(case).is_none())
                 && exits.as_ref().is_none_or(|exits| !exits.is_open(case))
         })

@@ -58,11 +58,14 @@ fn attribute_required_by_all_branches(compiled: &CompiledJourney, stage: &Stage)
 /// Whether a transition waits for a signal or a delay in a stage that `otherwise` always leaves on
 /// arrival.
 fn is_preempted(stage: &Stage, way: &Transition) -> bool {
+    branches_on_arrival(stage) && !matches!(way.trigger, Trigger::Condition | Trigger::ByHand)
+}
+
+/// Whether a stage has an `otherwise` that nothing delays, so that nobody waits there.
+pub(super) fn branches_on_arrival(stage: &Stage) -> bool {
     let delays = |way: &Transition| {
         matches!(way.trigger, Trigger::At(_))
             || way.when.iter().any(|when| when.reads_builtin("action"))
     };
-    stage.transitions.iter().any(|way| way.otherwise)
-        && !stage.transitions.iter().any(delays)
-        && !matches!(way.trigger, Trigger::Condition | Trigger::ByHand)
+    stage.transitions.iter().any(|way| way.otherwise) && !stage.transitions.iter().any(delays)
 }
