@@ -103,7 +103,7 @@ proptest! {
     }
 
     #[test]
-    fn an_expression_of_any_tokens_is_refused_or_has_an_answer(tokens in prop::collection::vec(0..TOKENS.len(), 1..12)) {
+    fn an_expression_of_random_tokens_is_refused_or_evaluated_without_a_panic(tokens in prop::collection::vec(0..TOKENS.len(), 1..12)) {
         let source: Vec<&str> = tokens.iter().map(|t| TOKENS[*t]).collect();
         for source in [source.join(" "), source.concat()] {
             match Expression::parse(&source) {

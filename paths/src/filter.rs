@@ -12,7 +12,7 @@ use crate::report::values::EventPredicate;
 use crate::report::{QueryScope, ReportError, flows, matching_activity_mask, named_activity_mask};
 use crate::span::Span;
 pub(crate) use cells::ContributionFinder;
-pub use cells::{Cell, CohortCell, Depth, Metric, Selector, Took};
+pub use cells::{Cell, CohortCell, Depth, DurationBin, Metric, Selector};
 pub use credited::Credited;
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Deserializer};

@@ -286,7 +286,7 @@ fn compute_report(name: &str, scope: QueryScope<'_>) -> Result<Option<Value>, Re
         REWORK => Some(counts::rework(log)),
         BOTTLENECKS => Some(edges::bottlenecks(log)),
         EVENTUALLY_FOLLOWS_CASES => counts::eventually_follows(log),
-        COHORTS => Some(cohorts::CohortTable::new(scope)?.rows(cohorts::shows_progress(scope))),
+        COHORTS => Some(cohorts::CohortTable::new(scope)?.rows(cohorts::reports_unfinished_paths(scope))),
         RETENTION => Some(cohorts::CohortTable::new(scope)?.retention()),
         INCOMPLETE => Some(warnings::incomplete_report(scope)?),
         STAGES => query.stages.as_ref().map(|rules| stages::report(log, rules)).transpose()?,

@@ -1,19 +1,19 @@
 //! Writers for CSV, XES (IEEE 1849) and OCEL 2.0.
 //!
-//! Some formats declare their columns, types or objects before the first event. An [`Outline`]
+//! Some formats declare their columns, types or objects before the first event. An [`LogSchema`]
 //! collects them in a first pass, which XES does not need.
 //!
 //! ```
 //! use sojourn_paths::read::{Attribute, Case, Event, Kind};
-//! use sojourn_paths::write::{Format, Outline, Writer};
+//! use sojourn_paths::write::{Format, LogSchema, Writer};
 //! use std::sync::Arc;
 //!
 //! let case = Arc::new(Case::new("173"));
 //! let event = Event::new(case, "A_SENT", "2011-10-01T00:38:44Z")
 //!     .with(Attribute::new("amount", Kind::Int, "20000"));
-//! let mut outline = Outline::new(Format::Csv);
-//! outline.declare_event(&event);
-//! let mut log = Writer::new(Vec::new(), outline)?;
+//! let mut schema = LogSchema::new(Format::Csv);
+//! schema.declare_event(&event);
+//! let mut log = Writer::new(Vec::new(), schema)?;
 //! log.write(&event)?;
 //! assert_eq!(
 //!     String::from_utf8(log.finish()?)?,
@@ -26,12 +26,12 @@ mod csv;
 mod event_merger;
 mod ocel_json;
 mod ocel_xml;
-mod outline;
 mod plain;
+mod schema;
 mod xes;
 
 pub use csv::text_cell;
-pub use outline::Outline;
+pub use schema::LogSchema;
 
 use crate::read::Event;
 use std::io::{self, Write};
@@ -66,12 +66,12 @@ impl<W: Write> Writer<W> {
     ///
     /// # Errors
     /// When `out` cannot be written.
-    pub fn new(out: W, outline: Outline) -> io::Result<Writer<W>> {
-        Ok(Writer(match outline.format() {
-            Format::Csv => FormatWriter::Csv(csv::Csv::new(out, outline)?),
+    pub fn new(out: W, schema: LogSchema) -> io::Result<Writer<W>> {
+        Ok(Writer(match schema.format() {
+            Format::Csv => FormatWriter::Csv(csv::Csv::new(out, schema)?),
             Format::Xes => FormatWriter::Xes(xes::Xes::new(out)?),
-            Format::OcelJson => FormatWriter::OcelJson(ocel_json::OcelJson::new(out, outline)?),
-            Format::OcelXml => FormatWriter::OcelXml(ocel_xml::OcelXml::new(out, outline)?),
+            Format::OcelJson => FormatWriter::OcelJson(ocel_json::OcelJson::new(out, schema)?),
+            Format::OcelXml => FormatWriter::OcelXml(ocel_xml::OcelXml::new(out, schema)?),
         }))
     }
 
@@ -79,7 +79,7 @@ impl<W: Write> Writer<W> {
     ///
     /// # Errors
     /// When `out` cannot be written, or when the event has a column, type or object that the
-    /// outline has not seen.
+    /// schema has not seen.
     pub fn write(&mut self, event: &Event) -> io::Result<()> {
         match &mut self.0 {
             FormatWriter::Csv(log) => log.write(event),

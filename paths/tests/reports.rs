@@ -183,7 +183,7 @@ proptest! {
     }
 
     #[test]
-    fn a_funnel_picks_the_earliest_of_the_deepest_attempts(
+    fn a_funnel_counts_the_earliest_attempt_among_those_that_got_furthest(
         rows in rows(),
         steps in vec(vec(0..NAMES.len(), 1..3), 1..4),
         window in 0..8_i64,

@@ -27,7 +27,7 @@ use sojourn_journey::language::expr::{ConditionResult, EvalSettings, Expression,
 use sojourn_journey::language::template::{Syntax, Template};
 use sojourn_journey::testing::simulate::Simulation;
 use sojourn_paths::read::{Event, ObjectTypeError, Objects, Ocel, Xes};
-use sojourn_paths::write::{Format as LogFormat, Outline, Writer};
+use sojourn_paths::write::{Format as LogFormat, LogSchema, Writer};
 use sojourn_proto::{cluster as wire, v1};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -235,11 +235,11 @@ fn events(xes: bool, log: &[u8]) -> Vec<Event> {
 }
 
 fn encode_events(format: LogFormat, events: &[Event]) -> Vec<u8> {
-    let mut outline = Outline::new(format);
-    events.iter().for_each(|event| outline.declare_event(event));
-    let mut log = Writer::new(Vec::new(), outline).expect("memory can be written");
+    let mut schema = LogSchema::new(format);
+    events.iter().for_each(|event| schema.declare_event(event));
+    let mut log = Writer::new(Vec::new(), schema).expect("memory can be written");
     for event in events {
-        log.write(event).expect("the outline has seen it");
+        log.write(event).expect("the schema has seen it");
     }
     log.finish().expect("memory can be written")
 }

@@ -155,7 +155,7 @@ pub(super) fn execution_flags(execution: &v1::Execution) -> String {
     flags.join(" ")
 }
 
-pub(super) fn describe_fate(fate: Option<v1::Fate>) -> String {
+pub(super) fn describe_signal_effect(fate: Option<v1::Fate>) -> String {
     Fate::of_wire(fate).map_or_else(|| "other".to_owned(), |f| f.to_string())
 }
 

@@ -336,7 +336,7 @@ mod tests {
     }
 
     #[test]
-    fn done_entries_are_found_on_any_page() {
+    fn finished_entries_of_a_batch_list_are_found_on_any_page() {
         let mut lists = BatchLists::default();
         for page in pages(1, 1, 9_000) {
             apply(&mut lists, page);

@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_discard_and_a_resume_exclude_each_other() {
+    fn discarding_messages_and_resuming_sending_cannot_overlap() {
         let mut pauses = SendingPauses::default();
         let pause = Step::Pause(String::new());
         let discard = Step::Discard(String::new());

@@ -61,7 +61,7 @@ pub fn tally_to_proto(tally: &Tally) -> Vec<stored::JourneyCounters> {
                         .map(|(place, n)| stored::WayCounter {
                             place: place.clone(),
                             count: *n,
-                            agreed: agreed_count(c, (from, to), place),
+                            agreed: transition_count_agreed_by_replicas(c, (from, to), place),
                         })
                         .collect(),
                 })
@@ -131,7 +131,11 @@ pub fn tally_from_proto(list: Vec<stored::JourneyCounters>) -> Result<Tally, Unr
     Ok(Tally(all))
 }
 
-fn agreed_count(counts: &JourneyTally, (from, to): (&String, &String), place: &str) -> u64 {
+fn transition_count_agreed_by_replicas(
+    counts: &JourneyTally,
+    (from, to): (&String, &String),
+    place: &str,
+) -> u64 {
     let ways = counts.agreed_ways.get(&(from.clone(), to.clone()));
     ways.and_then(|ways| ways.get(place)).copied().unwrap_or(0)
 }

@@ -12,7 +12,7 @@ use sojourn_journey::executions::event::EventKind;
 use std::collections::BTreeSet;
 
 #[test]
-fn catching_up_strands_nobody() {
+fn after_catching_up_no_unused_signal_would_move_the_execution() {
     check_cases(model::generate);
 }
 
@@ -24,7 +24,7 @@ fn a_linear_journey_completes_in_any_order_of_arrival() {
 /// Holds, merges and imports are left out, because they give an execution signals after they
 /// occurred.
 #[test]
-fn the_key_changes_nothing_if_signals_arrive_as_they_occur() {
+fn reorder_within_changes_nothing_if_signals_arrive_as_they_occur() {
     let generate = |random: &mut Random| {
         let mut steps = script::journeys(random);
         let mut ids = BTreeSet::new();

@@ -95,7 +95,7 @@ fn a_column_with_two_separators_is_split_at_the_commoner_with_a_note() {
 }
 
 #[test]
-fn a_script_keeps_its_column_types_and_is_told_about_lists_and_topics() {
+fn a_scripted_import_keeps_its_column_types_and_gets_notes_about_lists_and_topics() {
     let (rows, notes) = read("Email,Tags,Newsletter\na@x.org,\"a, b\",no", script_options());
     assert_eq!(rows, [r#"{"tags":"a, b","newsletter":false} Unsubscribed"#]);
     assert!(notes.contains("'Tags=attribute:tags:list'"), "{notes}");
@@ -118,7 +118,7 @@ fn a_blank_cell_empties_only_a_replaced_list_and_everyone_gets_the_files_tag() {
 }
 
 #[test]
-fn a_persons_rows_and_columns_add_up_and_a_refusal_wins() {
+fn a_persons_tags_from_several_rows_and_columns_are_combined_and_an_opt_out_wins() {
     let file = "Email,Name,Tag 1,Tag 2,Newsletter\n\
                 a@x.org,Ann,a,b,yes\nA@x.org,Ann,c,,no\na@x.org,Anna,d,a,\n\
                 b@x.org,,,,yes\nb@x.org,,['e,,no";

@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_long_path_is_not_copied_for_every_field() {
+    fn flattening_a_record_does_not_copy_a_long_key_path_for_every_field() {
         let record = |length| serde_json::json!({ "k".repeat(length): { "a": 1, "b": 2 } });
         assert_eq!(flatten_record(&record(MAX_PATH_BYTES)).len(), 2);
         assert_eq!(flatten_record(&record(MAX_PATH_BYTES + 1)).len(), 1);

@@ -119,7 +119,7 @@ fn twilio_reports_undelivered_and_failed_messages() {
 }
 
 #[test]
-fn a_soft_bounce_raises_no_common_signal() {
+fn a_soft_bounce_raises_no_vendor_neutral_signal() {
     let document = "type: body.kind\ncustomer: { email: body.to }\ndelivery: { failure: body.kind }\ncommon_signals: true";
     let body = json!({ "kind": "soft_bounce", "to": EMAIL }).to_string();
     let request = Request { body: body.into_bytes(), ..Request::default() };

@@ -59,14 +59,14 @@ fn a_valid_rank_is_added_to_a_whole_second_and_an_invalid_one_gets_a_note() {
 }
 
 #[test]
-fn a_document_with_a_rank_needs_a_time_and_its_feature() {
+fn a_hook_that_ranks_events_needs_an_event_time_and_the_feature_level() {
     assert_eq!(Definition::parse(DOCUMENT).unwrap().features, [Feature::HookRanks]);
     let undated = DOCUMENT.replace("time: body.time\n", "");
     assert!(Definition::parse(&undated).unwrap_err().contains("needs `time`"));
 }
 
 #[test]
-fn stripe_events_of_one_second_follow_the_life_of_their_record() {
+fn stripe_events_within_one_second_are_ordered_by_their_objects_life_cycle() {
     let event = |kind: &str, status: &str| {
         let status = Some(status).filter(|status| !status.is_empty());
         let object = kind.rsplit('.').nth(1);
@@ -101,7 +101,7 @@ fn stripe_events_of_one_second_follow_the_life_of_their_record() {
 }
 
 #[test]
-fn the_other_presets_with_whole_seconds_order_their_events() {
+fn presets_other_than_stripe_order_their_events_within_one_second() {
     let invoices = ["draft", "sent", "partially_paid", "paid", "void"].map(|status| {
         json!({ "invoice": { "status": status, "customer_id": "1", "last_modified_time": SECOND } })
     });

@@ -332,9 +332,9 @@ fn special_characters_survive_writing_and_reading_a_csv_log() {
         }
     }
 
-    let mut outline = write::Outline::new(write::Format::Csv);
-    events.iter().for_each(|event| outline.declare_event(event));
-    let mut log = write::Writer::new(Vec::new(), outline).expect("memory can be written");
+    let mut schema = write::LogSchema::new(write::Format::Csv);
+    events.iter().for_each(|event| schema.declare_event(event));
+    let mut log = write::Writer::new(Vec::new(), schema).expect("memory can be written");
     for event in &events {
         log.write(event).expect("it was seen");
     }

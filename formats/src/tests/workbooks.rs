@@ -99,7 +99,7 @@ fn a_formula_without_a_result_fails_its_row_if_the_column_is_read() {
 }
 
 #[test]
-fn a_list_gets_no_errors_or_formulas_as_attributes() {
+fn a_contact_list_imports_no_error_cells_or_formulas_as_attributes() {
     let table =
         "email,plan / a@example.org,pro / b@example.org / c@example.org,=#N/A / d@example.org,=";
     let file = AudienceFile::from_bytes(workbook(table, &[(1, 1, 2, 1)]), "").unwrap();

@@ -65,7 +65,7 @@ fn is_skipped(simulation: &Simulation<'_>, signal: &Signal, now: Moment) -> Resu
 }
 
 #[test]
-fn skipping_gives_the_same_events_as_deciding() {
+fn skipping_an_irrelevant_signal_gives_the_same_events_as_deciding_it() {
     let mut signals = Vec::from(KINDS.map(|kind| signal(kind, "{}", "{}")));
     signals.extend([
         signal("web.viewed", r#"{"n": 1}"#, "{}"),

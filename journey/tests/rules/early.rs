@@ -140,7 +140,7 @@ fn why_names_a_fact_that_came_too_early() {
 }
 
 #[test]
-fn a_journey_looks_back_a_day_at_most() {
+fn a_lookback_of_over_a_day_is_rejected() {
     for (text, message) in [
         ("25h", "expected a duration of up to 24 hours"),
         ("-1m", "expected a duration of up to 24 hours"),

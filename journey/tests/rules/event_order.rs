@@ -47,7 +47,7 @@ stages:
 }
 
 #[test]
-fn the_period_must_be_positive_and_at_most_seven_days() {
+fn reorder_within_must_be_positive_and_at_most_seven_days() {
     for (period, is_valid) in [("1s", true), ("7d", true), ("169h", false), ("0s", false)] {
         let found = problems(&journey(ORDER).replace("3d", period));
         assert_eq!(found.is_empty(), is_valid, "{period}: {found}");
@@ -79,7 +79,7 @@ fn the_late_signals_receipt_covers_the_moves_of_catching_up() {
 }
 
 #[test]
-fn a_journey_without_the_key_takes_signals_as_they_arrive() {
+fn a_journey_without_reorder_within_takes_signals_as_they_arrive() {
     check_paths(
         &without_key(&journey(ORDER)),
         &[
@@ -95,7 +95,7 @@ fn a_journey_without_the_key_takes_signals_as_they_arrive() {
 }
 
 #[test]
-fn the_period_counts_from_the_early_signals_arrival() {
+fn reorder_within_counts_from_the_early_signals_arrival() {
     check_paths(
         &journey(ORDER),
         &[
@@ -152,13 +152,13 @@ fn a_visit_starts_at_the_latest_of_its_triggering_signals() {
 }
 
 #[test]
-fn the_actions_of_an_all_read_the_signal_that_occurred_last() {
+fn the_actions_of_an_all_trigger_read_the_signal_that_occurred_last() {
     let journey = with_trigger("all: [$a, $b], do: [{ email: { MAIL '{{ signal.data.n }}' } }]");
     assert_eq!(run(&journey, "go0 a4 b2").sent_subjects(), "4");
 }
 
 #[test]
-fn a_late_value_or_start_of_an_absence_also_catches_up() {
+fn a_late_signal_that_sets_a_value_or_starts_an_absent_trigger_causes_catching_up() {
     check_paths(
         &with_trigger("on: $a, when: vars.approved"),
         &[("go0 a2 approved1", "one two"), ("go0 a1 approved2", "one")],
@@ -233,7 +233,7 @@ stages:
 }
 
 #[test]
-fn a_repeated_offer_keeps_a_variable_that_was_copied_from_the_customer() {
+fn offering_a_signal_again_keeps_a_variable_that_was_copied_from_the_customer() {
     let by_plan = with_trigger("on: $a")
         .replace("signal.data.n > 0", "customer.plan == 'pro'")
         .replace("on: shop.order.next", "when: vars.approved");

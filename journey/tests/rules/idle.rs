@@ -43,7 +43,7 @@ fn stage(world: &World) -> &str {
 }
 
 #[test]
-fn every_matching_signal_restarts_the_period() {
+fn every_matching_signal_restarts_the_idle_period() {
     let text = journey("{ to: end, idle: [a.login, a.order], for: 14d, where: signal.data.n > 0 }");
     let mut world = check(
         &text,
@@ -75,7 +75,7 @@ fn a_late_signal_counts_from_its_own_time_and_never_shortens_the_wait() {
 }
 
 #[test]
-fn the_period_can_be_business_time() {
+fn an_idle_period_can_be_measured_in_business_time() {
     // The clock starts on a Monday at 08:00.
     let text = journey("{ to: end, idle: a.login, for: { business: 8h } }");
     let mut world = world(&text, &[("4d", "a.start")]);

@@ -63,7 +63,7 @@ fn moves_and_actions(run: &Run) -> Vec<String> {
 
 proptest! {
     #[test]
-    fn inserting_parts_changes_nothing_for_the_customer(steps in steps(), every in 1..6usize, recompute: bool) {
+    fn migrating_to_a_version_with_inserted_rules_changes_nothing_for_the_customer(steps in steps(), every in 1..6usize, recompute: bool) {
         let mut stays = Run::start(&version(false), "");
         let mut moves = stays.clone();
         let mut minutes = 0;

@@ -95,7 +95,7 @@ proptest! {
     /// Variables and facts have the newest value, regardless of arrival order. Ties go to the last
     /// to arrive.
     #[test]
-    fn the_order_of_arrival_does_not_matter(values in prop::collection::vec((0..20i64, 0..4i64), 1..12)) {
+    fn variables_end_with_the_same_values_in_any_order_of_arrival(values in prop::collection::vec((0..20i64, 0..4i64), 1..12)) {
         let journey = DESK.replace("instance_key: signal.data.order\n", "");
         let journey = journey.replace("on: a.end", "on: a.end, when: a.n.state == 99");
         let mut world = World::new(&[&journey]);

@@ -346,7 +346,7 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_pause_changes_no_ending(
+    fn pausing_a_journey_does_not_change_how_its_runs_end(
         steps in prop::collection::vec((1..100_u32, 0..6_usize), 1..9),
         settings in 0..3_usize,
         from in 0..3_usize,

@@ -255,7 +255,7 @@ proptest! {
 
     /// `evolve` accepts any event in any state, even one that the rules would never produce there.
     #[test]
-    fn evolve_is_total(one in steps(), other in steps()) {
+    fn applying_any_event_to_any_state_never_panics(one in steps(), other in steps()) {
         let (one, other) = (run(&one), run(&other));
         let mut state = one.execution().clone();
         for (_, event) in other.events().iter().rev() {

@@ -9,7 +9,7 @@ use sojourn_journey::executions::withdrawal::Withdrawal;
 use sojourn_journey::language::place::{Item, Part, Place};
 
 #[test]
-fn places_are_read_and_printed_as_released() {
+fn rule_locations_keep_the_text_format_of_earlier_releases() {
     let action = Some(Item::Action(1));
     for (text, part, item) in [
         ("entry/0", Part::Entry(0), None),
@@ -87,7 +87,7 @@ fn execution_notes_keep_the_stored_format_of_earlier_releases() {
 }
 
 #[test]
-fn released_reasons_are_decoded() {
+fn reason_texts_stored_by_earlier_releases_are_decoded() {
     assert!(is_not_linked("id:7 was not linked: it is shared"));
     for (text, reason) in [
         ("history import", Reason::HistoryImport),

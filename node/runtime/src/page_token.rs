@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_last_field_may_contain_the_separator() {
+    fn only_a_page_tokens_last_field_may_contain_the_separator() {
         let token = |after| Text { filter: Hex(0xab), after, name: "a.b".into() };
         assert_round_trip(token(Some(Hex(0xc))), "00000000000000ab.c.a.b");
         assert_round_trip(token(None), "00000000000000ab..a.b");

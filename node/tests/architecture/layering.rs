@@ -122,7 +122,7 @@ fn server_sources() -> Vec<PathBuf> {
 /// A feature that only tests turn on would make `cargo test` compile a library again after
 /// `cargo run` has built it, along with everything that uses it.
 #[test]
-fn the_tests_reuse_the_build_of_the_demo() {
+fn cargo_test_reuses_the_dependencies_compiled_for_the_demo() {
     let tree = |edges| {
         let format = ["--prefix", "none", "--format", "{p} {f}"];
         cargo(&[&["tree", "--workspace", "--edges", edges], &format[..]].concat())
@@ -276,7 +276,7 @@ fn only_the_servers_own_commands_use_the_cli() {
 /// A comparison would silently exclude a new kind, where a property or an exhaustive match forces a
 /// decision.
 #[test]
-fn action_kinds_are_never_compared() {
+fn source_code_asks_an_action_kind_for_its_properties_instead_of_comparing_it() {
     let mut found = Vec::new();
     for folder in ["journey/src", "engine/src", "node", "client/cli/src"] {
         let files = crate::files(&root().join(folder), &[".rs"]).into_iter();

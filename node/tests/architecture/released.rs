@@ -93,7 +93,7 @@ fn public_api_lines() -> BTreeSet<String> {
 }
 
 #[test]
-fn the_released_api_is_still_there() {
+fn every_released_rpc_and_field_is_still_in_the_api() {
     let now = public_api_lines();
     for (release, rpcs) in RELEASES {
         let then = read_release_file(release, "api.txt");

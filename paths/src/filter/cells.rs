@@ -115,13 +115,13 @@ pub struct Depth {
     pub split_at: SplitAt,
     /// The time from the first step to the one that the condition names.
     #[serde(default)]
-    pub took: Option<Took>,
+    pub took: Option<DurationBin>,
 }
 
 /// A bin of a funnel's histogram.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub struct Took {
+pub struct DurationBin {
     /// At least this many seconds.
     pub from_s: Option<f64>,
     /// Fewer than this many seconds.
@@ -365,7 +365,7 @@ impl Depth {
         let axes = axis_matchers(scope, &self.at, &scope.query.zone(), Counts::Events)?;
         let split_at = self.split_at;
         let step = depths.start().saturating_sub(1);
-        let took = self.took.map(|Took { from_s, to_s }| {
+        let took = self.took.map(|DurationBin { from_s, to_s }| {
             from_s.map_or(i64::MIN, seconds_to_micros)..to_s.map_or(i64::MAX, seconds_to_micros)
         });
 

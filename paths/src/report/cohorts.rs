@@ -105,7 +105,7 @@ pub(super) struct CohortTable<'a> {
 
 /// Whether rows say which periods are complete. Queries without these options omit those fields,
 /// for backward compatibility.
-pub(super) fn shows_progress(scope: QueryScope<'_>) -> bool {
+pub(super) fn reports_unfinished_paths(scope: QueryScope<'_>) -> bool {
     scope.query.cohorts.is_some() || scope.query.as_of.is_some()
 }
 

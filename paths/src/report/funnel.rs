@@ -70,7 +70,7 @@ pub(super) fn report(
 
 /// Whether the report includes `in_progress`. Queries without these options omit it, for backward
 /// compatibility.
-pub(super) fn shows_progress(scope: QueryScope<'_>, options: &Funnel) -> bool {
+pub(super) fn reports_unfinished_paths(scope: QueryScope<'_>, options: &Funnel) -> bool {
     let is_split = options.by.is_some() || options.over.is_some();
     scope.query.as_of.is_some()
         || scope.query.ends.is_some()
@@ -134,7 +134,7 @@ fn compute_for_mode(
         axes.map(|by| by.map(|by| Axis::new(scope, &by, &zone, query::Counts::Events)));
 
     let with_progress = match mode {
-        FunnelMode::Window => shows_progress(scope, options),
+        FunnelMode::Window => reports_unfinished_paths(scope, options),
         FunnelMode::Loose | FunnelMode::Strict => scope.query.ends.is_some(),
     };
     let empty = StepCounts::new(options.steps.len(), with_progress);

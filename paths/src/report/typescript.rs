@@ -121,7 +121,7 @@ fn the_generated_typescript_types_are_up_to_date() {
 }
 
 #[test]
-fn every_report_has_a_type() {
+fn every_report_has_a_generated_typescript_type() {
     let schema = schema();
     let typed: Vec<&str> = entries(&schema["properties"]).map(|(name, _)| name.as_str()).collect();
     let mut names: Vec<&str> = NAMES.into_iter().filter(|name| *name != "all").collect();

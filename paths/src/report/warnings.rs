@@ -89,7 +89,7 @@ pub(super) fn report(
     let is_named = |name: &str| !all && names.contains(&name);
     let timed = query.funnel.as_ref().filter(|options| options.has_window());
     if let Some(options) = timed.filter(|options| {
-        is_named("funnel") && !funnel::shows_progress(parts.unfiltered(), options)
+        is_named("funnel") && !funnel::reports_unfinished_paths(parts.unfiltered(), options)
     }) {
         let count: u64 =
             funnel::in_progress_per_step(parts.scope("funnel")?, options)?.iter().sum();
@@ -102,7 +102,7 @@ pub(super) fn report(
         }
     }
 
-    if is_named("cohorts") && !cohorts::shows_progress(parts.unfiltered()) {
+    if is_named("cohorts") && !cohorts::reports_unfinished_paths(parts.unfiltered()) {
         let incomplete = cohorts::CohortTable::new(parts.scope("cohorts")?)?.incomplete_cohorts();
         if let Some(first) = incomplete.keys().next() {
             let message = format!(

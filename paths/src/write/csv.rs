@@ -1,8 +1,8 @@
 //! Writes CSV. Text that a spreadsheet would run as a formula is written as a formula that returns
 //! the text.
 
-use super::outline::{Outline, undeclared_error};
 use super::plain::canonical_value;
+use super::schema::{LogSchema, undeclared_error};
 use crate::read::{Event, Kind, Value, key};
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -14,10 +14,10 @@ pub(super) struct Csv<W> {
 }
 
 impl<W: Write> Csv<W> {
-    pub fn new(mut out: W, outline: Outline) -> io::Result<Csv<W>> {
-        let names = outline.column_names().into_iter().map(|name| format_cell(Kind::Text, name));
+    pub fn new(mut out: W, schema: LogSchema) -> io::Result<Csv<W>> {
+        let names = schema.column_names().into_iter().map(|name| format_cell(Kind::Text, name));
         write_row(&mut out, names)?;
-        let columns = outline.columns;
+        let columns = schema.columns;
         Ok(Csv { out, columns })
     }
 

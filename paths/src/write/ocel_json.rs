@@ -1,8 +1,8 @@
 //! Writes OCEL 2.0 as JSON.
 
 use super::event_merger::{EventMerger, MultiCaseEvent};
-use super::outline::{AttributeKinds, Outline, activity, custom_attributes, kind_name};
 use super::plain::canonical_value;
+use super::schema::{AttributeKinds, LogSchema, activity, custom_attributes, kind_name};
 use crate::read::{Attribute, Event, Kind, Value, key};
 use serde_json::{Map, Value as Json, json};
 use std::io::{self, Write};
@@ -12,27 +12,27 @@ pub(super) const STATIC_ATTRIBUTE_TIME: &str = "1970-01-01T00:00:00Z";
 
 pub(super) struct OcelJson<W> {
     out: W,
-    outline: Outline,
+    schema: LogSchema,
     merger: EventMerger,
     /// The separator to write before the next event.
     separator: &'static str,
 }
 
 impl<W: Write> OcelJson<W> {
-    pub fn new(mut out: W, outline: Outline) -> io::Result<OcelJson<W>> {
+    pub fn new(mut out: W, schema: LogSchema) -> io::Result<OcelJson<W>> {
         let declared = |name: &str, kinds: &AttributeKinds| {
             let kinds =
                 kinds.iter().map(|(name, kind)| json!({ "name": name, "type": kind_name(*kind) }));
             json!({ "name": name, "attributes": kinds.collect::<Vec<_>>() })
         };
-        let objects = declared(&outline.object_type, &outline.case_attributes);
+        let objects = declared(&schema.object_type, &schema.case_attributes);
         write!(out, "{{\"objectTypes\":[{objects}],\n\"eventTypes\":[")?;
         write_array(
             &mut out,
-            outline.attributes_by_event_type.iter().map(|(name, kinds)| declared(name, kinds)),
+            schema.attributes_by_event_type.iter().map(|(name, kinds)| declared(name, kinds)),
         )?;
         write!(out, "],\n\"objects\":[")?;
-        let objects = outline.cases.iter().map(|case| {
+        let objects = schema.cases.iter().map(|case| {
             let attributes: Vec<Json> = case
                 .attributes
                 .iter()
@@ -42,15 +42,15 @@ impl<W: Write> OcelJson<W> {
                     Some(Json::Object(object))
                 })
                 .collect();
-            json!({ "id": case.name.text, "type": outline.object_type, "attributes": attributes })
+            json!({ "id": case.name.text, "type": schema.object_type, "attributes": attributes })
         });
         write_array(&mut out, objects)?;
         write!(out, "],\n\"events\":[")?;
-        Ok(OcelJson { out, outline, merger: EventMerger::default(), separator: "\n" })
+        Ok(OcelJson { out, schema, merger: EventMerger::default(), separator: "\n" })
     }
 
     pub fn write(&mut self, event: &Event) -> io::Result<()> {
-        self.outline.check_declared(event)?;
+        self.schema.check_declared(event)?;
         match self.merger.add(event) {
             Some(shared) => self.write_event(&shared),
             None => Ok(()),

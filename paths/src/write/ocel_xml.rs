@@ -3,8 +3,8 @@
 
 use super::event_merger::{EventMerger, MultiCaseEvent};
 use super::ocel_json::STATIC_ATTRIBUTE_TIME;
-use super::outline::{AttributeKinds, Outline, activity, custom_attributes, kind_name};
 use super::plain::{canonical_value, sanitize_for_xml};
+use super::schema::{AttributeKinds, LogSchema, activity, custom_attributes, kind_name};
 use crate::read::{Attribute, Event, Kind, key};
 use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesEnd, BytesStart, BytesText, Event as Xml};
@@ -12,7 +12,7 @@ use std::io::{self, Write};
 
 pub(super) struct OcelXml<W: Write> {
     out: ElementWriter<W>,
-    outline: Outline,
+    schema: LogSchema,
     merger: EventMerger,
 }
 
@@ -71,21 +71,21 @@ fn element<'a>(name: &'a str, values: &[(&str, &str)]) -> BytesStart<'a> {
 }
 
 impl<W: Write> OcelXml<W> {
-    pub fn new(out: W, outline: Outline) -> io::Result<OcelXml<W>> {
+    pub fn new(out: W, schema: LogSchema) -> io::Result<OcelXml<W>> {
         let mut out = ElementWriter(Writer::new_with_indent(out, b' ', 1));
         out.0.write_event(Xml::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
         out.open("log", &[])?;
         out.open("object-types", &[])?;
-        out.declare_type("object-type", &outline.object_type, &outline.case_attributes)?;
+        out.declare_type("object-type", &schema.object_type, &schema.case_attributes)?;
         out.close("object-types")?;
         out.open("event-types", &[])?;
-        for (name, kinds) in &outline.attributes_by_event_type {
+        for (name, kinds) in &schema.attributes_by_event_type {
             out.declare_type("event-type", name, kinds)?;
         }
         out.close("event-types")?;
         out.open("objects", &[])?;
-        for case in &outline.cases {
-            out.open("object", &[("id", &case.name.text), ("type", &outline.object_type)])?;
+        for case in &schema.cases {
+            out.open("object", &[("id", &case.name.text), ("type", &schema.object_type)])?;
             out.open("attributes", &[])?;
             for attribute in &case.attributes {
                 out.write_attribute(attribute, true)?;
@@ -95,11 +95,11 @@ impl<W: Write> OcelXml<W> {
         }
         out.close("objects")?;
         out.open("events", &[])?;
-        Ok(OcelXml { out, outline, merger: EventMerger::default() })
+        Ok(OcelXml { out, schema, merger: EventMerger::default() })
     }
 
     pub fn write(&mut self, event: &Event) -> io::Result<()> {
-        self.outline.check_declared(event)?;
+        self.schema.check_declared(event)?;
         match self.merger.add(event) {
             Some(shared) => self.write_event(&shared),
             None => Ok(()),

@@ -1,16 +1,16 @@
 //! Tests that written logs read back as the same events, and have the structure that other tools
 //! require.
 
-use super::{Format, Outline, Writer};
+use super::{Format, LogSchema, Writer};
 use crate::read::{Attribute, Case, Event, Kind, Objects, Ocel, Xes, key};
 use proptest::collection::{btree_map, vec};
 use proptest::prelude::*;
 use std::sync::Arc;
 
-fn write_to_string(events: &[Event], outline: Outline) -> String {
-    let mut outline = outline;
-    events.iter().for_each(|event| outline.declare_event(event));
-    let mut log = Writer::new(Vec::new(), outline).expect("memory can be written");
+fn write_to_string(events: &[Event], schema: LogSchema) -> String {
+    let mut schema = schema;
+    events.iter().for_each(|event| schema.declare_event(event));
+    let mut log = Writer::new(Vec::new(), schema).expect("memory can be written");
     for event in events {
         log.write(event).expect("it was seen");
     }
@@ -94,7 +94,7 @@ fn read_ocel(log: &str) -> Vec<Event> {
 proptest! {
     #[test]
     fn events_round_trip_through_xes(events in events()) {
-        let text = write_to_string(&events, Outline::new(Format::Xes));
+        let text = write_to_string(&events, LogSchema::new(Format::Xes));
         let mut log = Xes::new(text.as_bytes());
         let next = || log.next_event().expect("it is XES").map(normalize_event);
         let found: Vec<Event> = std::iter::from_fn(next).collect();
@@ -109,7 +109,7 @@ proptest! {
             event
         }).collect();
         for format in [Format::OcelJson, Format::OcelXml] {
-            let text = write_to_string(&events, Outline::new(format));
+            let text = write_to_string(&events, LogSchema::new(format));
             prop_assert_eq!(&read_ocel(&text), &expected, "{}", text);
         }
     }
@@ -132,7 +132,7 @@ fn values_invalid_for_their_type_are_written_as_text() {
     for (kind, text, expected) in odd {
         let event = Event::new(Arc::new(Case::new("1")), "A", "2026-01-01T00:00:00Z")
             .with(Attribute::new("k", kind, text));
-        let log = write_to_string(&[event], Outline::new(Format::Xes));
+        let log = write_to_string(&[event], LogSchema::new(Format::Xes));
         assert!(log.contains(expected), "{log}\n{expected}");
     }
 }
@@ -145,7 +145,7 @@ fn an_event_of_several_objects_is_written_once() {
     };
     let events = [event("a"), event("b")];
     for format in [Format::OcelJson, Format::OcelXml] {
-        let text = write_to_string(&events, Outline::new(format).object_type("order"));
+        let text = write_to_string(&events, LogSchema::new(format).object_type("order"));
         assert_eq!(text.matches("e1").count(), 1, "{text}");
         assert_eq!(text.matches("order").count(), 3, "one type, two objects: {text}");
         assert_eq!(read_ocel(&text), events);
@@ -158,9 +158,9 @@ fn writing_an_event_that_the_first_pass_did_not_declare_fails() {
     let event = Event::new(case, "A", "2026-01-01T00:00:00Z");
     let more = event.clone().with(Attribute::new("amount", Kind::Int, "7"));
     for format in [Format::Csv, Format::OcelJson, Format::OcelXml] {
-        let mut outline = Outline::new(format);
-        outline.declare_event(&event);
-        let mut log = Writer::new(Vec::new(), outline).expect("memory can be written");
+        let mut schema = LogSchema::new(format);
+        schema.declare_event(&event);
+        let mut log = Writer::new(Vec::new(), schema).expect("memory can be written");
         log.write(&event).expect("it was seen");
         let error = log.write(&more).expect_err("it was not seen");
         assert_eq!(error.kind(), std::io::ErrorKind::InvalidInput);
@@ -181,7 +181,7 @@ fn csv_output_escapes_spreadsheet_formulas() {
     ];
     for (text, expected) in cells {
         let event = Event::new(Arc::new(Case::new("1")), text, "2026-01-01T00:00:00Z");
-        let log = write_to_string(&[event], Outline::new(Format::Csv));
+        let log = write_to_string(&[event], LogSchema::new(Format::Csv));
         let row = log.lines().nth(1).unwrap_or_default();
         assert_eq!(row, format!("1,{expected},2026-01-01T00:00:00Z"));
     }

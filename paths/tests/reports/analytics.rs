@@ -360,7 +360,7 @@ proptest! {
     }
 
     #[test]
-    fn cohorts_follow_the_calendar(paths in paths(), zone in select(&ZONES[..]), unit in select(vec!["week", "month"])) {
+    fn cohorts_are_grouped_by_calendar_periods(paths in paths(), zone in select(&ZONES[..]), unit in select(vec!["week", "month"])) {
         check_cohorts(paths, zone, unit);
     }
 

@@ -155,7 +155,7 @@ fn only_a_path_that_ended_without_converting_has_dropped_off() {
 }
 
 #[test]
-fn a_markov_value_is_a_share_of_every_attributed_purchase() {
+fn markov_attribution_divides_the_value_of_all_attributed_purchases_between_channels() {
     // Each channel brings half of the attributed conversions, although the order from ads was free.
     let log = log("
         ann paid 01-01 amount=0 source=ads

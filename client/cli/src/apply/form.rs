@@ -113,7 +113,7 @@ mod tests {
     use crate::apply::yaml;
 
     #[test]
-    fn a_form_is_written_as_it_was_read() {
+    fn a_form_definition_round_trips_through_yaml() {
         for text in [
             "confirmation: true\n",
             "hosted: true\ntitle: News\nlabels:\n  email: Adresse\nconfirmation:\n  subject: Hallo\n\

@@ -49,7 +49,7 @@ pub struct ListTagsArgs {
 }
 
 /// One change of tags, and its results so far.
-struct Tagging<'a> {
+struct TagChange<'a> {
     client: &'a Client,
     /// The request without its customers.
     change: v1::ChangeTagsRequest,
@@ -70,7 +70,7 @@ pub(super) async fn change(
         actor: args.actor.name().to_owned(),
         ..Default::default()
     };
-    let mut tagging = Tagging { client, change, done: 0, failures: Vec::new() };
+    let mut tagging = TagChange { client, change, done: 0, failures: Vec::new() };
 
     if let Some(audience) = &args.audience {
         if !args.yes {
@@ -102,7 +102,7 @@ async fn confirm_audience(
     }
 }
 
-impl Tagging<'_> {
+impl TagChange<'_> {
     async fn send(
         &self,
         customers: Vec<v1::Identifier>,

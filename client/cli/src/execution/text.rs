@@ -22,7 +22,7 @@ pub(super) fn entry_text(entry: &v1::TimelineEntry, named: bool, is_late: bool) 
             text.push_str(&format!("\n    {} {}", part.journey, part.execution));
         }
         if part.events.is_empty() {
-            text.push_str(&format!("\n    {}", show::describe_fate(part.fate.clone())));
+            text.push_str(&format!("\n    {}", show::describe_signal_effect(part.fate.clone())));
         }
         for event in part.events.iter().filter(|event| !is_internal_event(event)) {
             text.push_str(&format!("\n    {:>4}  {}", event.number, show::describe_event(event)));

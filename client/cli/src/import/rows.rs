@@ -5,7 +5,7 @@ use super::linked::to_sdk_identifier;
 use super::progress::Progress;
 use super::resume::ResumeFile;
 use super::source::{PositionedRow, RowSource};
-use super::summary::{Failed, Summary};
+use super::summary::{FailedRow, Summary};
 use super::{ImportArgs, ImportOutcome, ImportState};
 use crate::Output;
 use crate::exit::{CliError, Exit};
@@ -238,7 +238,7 @@ impl RowSender<'_> {
 
     /// Waits for a row's result and counts it.
     async fn await_result(&mut self, row: PendingRow) -> Result<(), CliError> {
-        let failed = |error: RowError| Failed {
+        let failed = |error: RowError| FailedRow {
             row: row.number,
             line: row.line,
             column: error.column,

@@ -39,12 +39,12 @@ pub(crate) struct Summary {
     /// Rows that got no receipt.
     failed: u64,
     /// The first few failed rows.
-    failures: Vec<Failed>,
+    failures: Vec<FailedRow>,
 }
 
 /// A row that got no receipt.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub(crate) struct Failed {
+pub(crate) struct FailedRow {
     pub row: u64,
     pub line: u64,
     pub column: String,
@@ -80,7 +80,7 @@ impl Summary {
     }
 
     /// Counts a row that got no receipt.
-    pub fn count_failure(&mut self, failed: Failed) {
+    pub fn count_failure(&mut self, failed: FailedRow) {
         self.failed += 1;
         // Keep the failures that come first in the file, regardless of sending order.
         let at = self.failures.partition_point(|f| f.row <= failed.row);
@@ -226,7 +226,7 @@ mod tests {
         summary.count_receipt("started", "started");
         summary.count_receipt("duplicate", "moved");
         for row in 3..15 {
-            summary.count_failure(Failed {
+            summary.count_failure(FailedRow {
                 row,
                 line: row + 1,
                 column: "time".into(),

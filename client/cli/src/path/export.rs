@@ -10,7 +10,7 @@ use serde_json::{Map, Value};
 use sojourn_formats::{Reader, RowError, Spool, Spooled};
 use sojourn_paths::Query;
 use sojourn_paths::read::{Attribute, Case, Event, Kind, key};
-use sojourn_paths::write::{Format, Outline, Writer};
+use sojourn_paths::write::{Format, LogSchema, Writer};
 use sojourn_sdk::Signal;
 use std::collections::HashMap;
 use std::io::{self, BufWriter, IsTerminal as _};
@@ -69,7 +69,7 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
     let mapping = read::settings_with_all_data(&args.log, &Query::default(), &args.mapping)?;
     let to_error =
         |e: &dyn std::fmt::Display| CliError::failure(format!("{}: {e}", args.log.display()));
-    let mut outline = Outline::new(args.to.into());
+    let mut schema = LogSchema::new(args.to.into());
     let mut events = EventConverter {
         reader: mapping.open(&args.log)?,
         listed_times: mapping
@@ -79,7 +79,7 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
             .filter_map(|name| name.strip_suffix(":time"))
             .map(str::to_owned)
             .collect(),
-        cases: (outline.format() != Format::Csv).then(HashMap::new),
+        cases: (schema.format() != Format::Csv).then(HashMap::new),
     };
 
     let mut left_out = read::SkippedEvents::default();
@@ -97,7 +97,7 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
             .and_then(|signal| events.signal_to_event(signal))
         {
             Ok(event) => {
-                outline.declare_event(&event);
+                schema.declare_event(&event);
                 spool.push(0, &row).map_err(|e| to_error(&e))?;
             }
             Err(wrong) => left_out.add(wrong, row.line),
@@ -113,8 +113,8 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
     let mut rows = spool.rows().map_err(|e| to_error(&e))?;
     let next = || events.next_event(&mut rows);
     let written = match args.to {
-        ExportFormat::Xlsx => workbook::write(next, &outline, output),
-        _ => write_event_log(next, outline, output),
+        ExportFormat::Xlsx => workbook::write(next, &schema, output),
+        _ => write_event_log(next, schema, output),
     };
     match written {
         // A closed pipe (`| head`) is not an error.
@@ -125,10 +125,10 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
 
 fn write_event_log(
     mut next: impl FnMut() -> io::Result<Option<Event>>,
-    outline: Outline,
+    schema: LogSchema,
     output: &mut Output,
 ) -> io::Result<()> {
-    let mut log = Writer::new(BufWriter::new(output.stream()), outline)?;
+    let mut log = Writer::new(BufWriter::new(output.stream()), schema)?;
     while let Some(event) = next()? {
         log.write(&event)?;
     }

@@ -204,7 +204,7 @@ fn print_recent_signal(recent: v1::RecentSignal, output: &mut Output) {
         let parts = receipt
             .parts
             .into_iter()
-            .map(|part| format!("{} {}", part.journey, show::describe_fate(part.fate)));
+            .map(|part| format!("{} {}", part.journey, show::describe_signal_effect(part.fate)));
         Vec::from_iter(parts).join("; ")
     };
     let line = format!(

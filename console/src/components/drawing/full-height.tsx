@@ -1,7 +1,7 @@
 // A box that reaches to the bottom of the window, wherever on the page it starts.
 import { type ReactNode, useLayoutEffect, useRef } from "react";
 
-const MIN_HEIGHT = 420;
+const MIN_DRAWING_HEIGHT_PX = 420;
 const BOTTOM_MARGIN = 24;
 
 export function FullHeightContainer({ className, children }: { className?: string; children: ReactNode }) {
@@ -12,7 +12,7 @@ export function FullHeightContainer({ className, children }: { className?: strin
     let frame = 0;
     const resize = () => {
       const above = Math.round(element.getBoundingClientRect().top + window.scrollY);
-      element.style.height = `max(${MIN_HEIGHT}px, 100dvh - ${above + BOTTOM_MARGIN}px)`;
+      element.style.height = `max(${MIN_DRAWING_HEIGHT_PX}px, 100dvh - ${above + BOTTOM_MARGIN}px)`;
     };
     resize();
     // Content above may load later. Resizing within the observer's callback would be reported as a loop.

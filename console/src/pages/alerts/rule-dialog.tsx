@@ -58,7 +58,7 @@ export const labelsByKind = new Map<AlertKind, AlertKindLabels>([
   [AlertKind.LATE, { name: "Late audience changes", all: "All audiences and dates", subject: "" }],
 ]);
 
-function useSubjects({ workspace, current }: SettingsProps, kind: AlertKind): string[] {
+function useAlertTargetNames({ workspace, current }: SettingsProps, kind: AlertKind): string[] {
   const journeys = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys ?? [];
   const endpoints = useRead(Journeys.method.listEndpoints, { workspace }, { every: false }).data?.endpoints ?? [];
   if (kind === AlertKind.SILENCE) return current.signals.map(({ type }) => type);
@@ -73,7 +73,7 @@ export function RuleDialog({ given, close, ...props }: SettingsProps & { given?:
   const [enabled, setEnabled] = useState(!saved?.disabled);
   const [threshold, setThreshold] = useState(saved?.threshold ? String(saved.threshold) : "");
   const [period, setPeriod] = useState(toDurationDraft(Number(saved?.periodSeconds) || undefined));
-  const subjects = useSubjects(props, kind);
+  const subjects = useAlertTargetNames(props, kind);
   const list = useId();
   const words = labelsByKind.get(kind);
   const inherited = subject === "" ? "Leave empty for the default" : "Leave empty to follow the general rule";

@@ -100,7 +100,7 @@ async fn the_next_attempt_becomes_the_breakers_trial_if_one_is_aborted() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn dropping_a_ticket_unblocks_the_next() {
+async fn an_attempt_that_leaves_the_queue_unblocks_the_next() {
     let limiter: Arc<EndpointLimiter> = Arc::default();
     let running = turn(limiter.enqueue(Normal), &endpoint(1)).await.expect("a turn");
     let mut gone = Box::pin(turn(limiter.enqueue(Normal), &endpoint(1)));

@@ -288,7 +288,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_shard_has_one_turn_at_a_time() {
+    async fn a_shard_fires_one_batch_of_timers_at_a_time() {
         let [mut first, mut second] = two_shards(2);
         assert!(!first.is_waiting());
         let _undecided = fire(&mut first);

@@ -85,7 +85,7 @@ fn a_customer_with_a_second_signal_during_a_flood_stays_awake() {
 }
 
 #[test]
-fn customers_that_the_shard_wakes_itself_keep_no_actors() {
+fn customers_woken_by_the_shards_background_work_do_not_stay_awake() {
     let mut shard = Shard::default();
     shard.send(0..50, &CustomerInput::Audiences, true);
     assert_eq!((shard.awake.len(), shard.count_with_actors()), (50, 0));

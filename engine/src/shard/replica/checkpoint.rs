@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_metadata_is_restored() {
+    fn restoring_a_checkpoint_uses_its_last_metadata() {
         for last in [0, 9] {
             let mut restoring = CheckpointLoader::default();
             for catalog in [Some(7), None, Some(last), None] {
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lazy_chunk_has_every_stored_field() {
+    fn a_lazily_decoded_checkpoint_chunk_has_every_stored_field() {
         let chunk = stored::Chunk {
             customers: vec![Bytes::from_static(b"ada")],
             gone: vec![1],

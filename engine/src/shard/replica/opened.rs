@@ -55,7 +55,7 @@ mod tests {
     use sojourn_journey::data::signal::Identifier;
 
     #[test]
-    fn a_bucket_is_reused_only_for_the_same_bytes() {
+    fn a_cached_bucket_is_reused_only_if_its_stored_bytes_are_unchanged() {
         let bucket = |first_index| {
             let customer = Customer::new(Identifier::new("id", "ann").unwrap());
             Arc::new(vec![CustomerState::new("shop".into(), customer, first_index)])

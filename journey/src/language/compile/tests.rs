@@ -57,7 +57,7 @@ fn a_compiled_journey_is_shared_between_threads() {
 }
 
 #[test]
-fn the_loan_compiles_without_a_warning() {
+fn the_loan_example_compiles_without_a_warning() {
     let CheckedJourney { compiled, warnings } = compile_valid(LOAN_EXAMPLE);
     assert!(warnings.is_empty(), "{}", format_problems(&warnings));
     assert_eq!(compiled.stages.len(), 9);

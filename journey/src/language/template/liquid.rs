@@ -39,7 +39,7 @@ const MAX_STEPS: u64 = 1_000_000;
 /// The number of bytes that count as one step when they are read or copied.
 pub(super) const BYTES_PER_STEP: usize = 32;
 /// A filter may briefly need this many times the size of its input, before its result is checked.
-const FILTER_GROWTH: usize = 16;
+const MAX_FILTER_GROWTH_FACTOR: usize = 16;
 
 /// A syntax error: its byte offset, and a message that completes the sentence "the text …".
 pub(super) type ParseError = (usize, String);

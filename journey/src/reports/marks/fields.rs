@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_plain_path_is_a_field() {
+    fn only_a_plain_dotted_path_is_treated_as_a_signal_field() {
         assert_eq!(field_of("signal.data.item.sku"), Some("item.sku"));
         assert_eq!(field_of("event.Order total"), Some("Order total"));
         for computed in ["signal.data.a + 1", "signal.data.a.size()", "signal.type"] {

@@ -64,7 +64,7 @@ fn an_entry_that_waited_for_a_paused_journey_catches_up() {
 }
 
 #[test]
-fn time_on_hold_does_not_count_towards_the_period() {
+fn time_on_hold_does_not_count_towards_reorder_within() {
     check_paths(
         &journey(ORDER),
         &[
@@ -101,7 +101,7 @@ fn imported_history_is_not_offered_and_does_not_catch_up() {
 }
 
 #[test]
-fn a_migration_that_adds_the_key_catches_up_but_publishing_does_not() {
+fn adding_reorder_within_catches_up_on_migration_but_not_on_publishing() {
     let new = journey(ORDER);
     for (script, expected) in [
         ("placed1 shipped3 paid2", "placed paid shipped"),
@@ -118,7 +118,7 @@ fn a_migration_that_adds_the_key_catches_up_but_publishing_does_not() {
 }
 
 #[test]
-fn a_migration_that_lengthens_the_period_catches_up() {
+fn a_migration_that_lengthens_reorder_within_catches_up() {
     let stuck = run(&journey(ORDER), "placed1 shipped3 +4d paid2");
     assert_eq!(stuck.path(), "placed paid");
     let longer = journey(ORDER).replace("3d", "7d");

@@ -76,7 +76,7 @@ fn a_signal_cannot_return_the_customer_to_a_stage_that_a_later_signal_left() {
 }
 
 #[test]
-fn a_return_is_stale_even_if_a_condition_would_end_it_at_once() {
+fn an_old_signal_that_returns_to_a_stage_is_stale_even_if_a_condition_would_leave_it_at_once() {
     let by_status = SUBSCRIPTION.replace("on: $paid", "when: $status == 'paid'");
     let paid = run(&journey(&by_status), "opened0 failed1 paid3 failed2");
     assert_eq!(paid.path(), "active dunning active");

@@ -21,8 +21,8 @@ use sojourn_proto::v1::{self, LoginProvider};
 use tonic::{Code, Status};
 use url::Url;
 
-const RULES_PER_PROVIDER: usize = 200;
-const SCOPES_PER_PROVIDER: usize = 20;
+const MAX_RULES_PER_PROVIDER: usize = 200;
+const MAX_SCOPES_PER_PROVIDER: usize = 20;
 const AUDIENCES_PER_PROVIDER: usize = 50;
 /// The longest URL, path, client ID, audience or claim.
 const MAX_FIELD_BYTES: usize = 1_024;
@@ -83,11 +83,14 @@ fn validate(api: &ApiContext, given: &LoginProvider) -> Result<LoginProvider, St
     if !given.secret_env.is_empty() && !given.secret_file.is_empty() {
         return Err(invalid("secret_file", "name an environment variable or a file, but not both"));
     }
-    if given.rules.len() > RULES_PER_PROVIDER {
-        return Err(invalid("rules", &format!("expected at most {RULES_PER_PROVIDER} rules")));
+    if given.rules.len() > MAX_RULES_PER_PROVIDER {
+        return Err(invalid("rules", &format!("expected at most {MAX_RULES_PER_PROVIDER} rules")));
     }
-    if given.scopes.len() > SCOPES_PER_PROVIDER {
-        return Err(invalid("scopes", &format!("expected at most {SCOPES_PER_PROVIDER} scopes")));
+    if given.scopes.len() > MAX_SCOPES_PER_PROVIDER {
+        return Err(invalid(
+            "scopes",
+            &format!("expected at most {MAX_SCOPES_PER_PROVIDER} scopes"),
+        ));
     }
     if given.trusted_audiences.len() > AUDIENCES_PER_PROVIDER {
         return Err(invalid(

@@ -16,9 +16,9 @@ use std::sync::atomic::Ordering;
 use tonic::{Request, Response, Status};
 
 #[derive(Clone, Copy)]
-struct Ask;
+struct AskPeerRpc;
 
-impl Rpc for Ask {
+impl Rpc for AskPeerRpc {
     const PATH: &'static str = "/sojourn.cluster.v1.Erasures/Ask";
     type Shape = Unary;
     type Request = ErasureRequest;
@@ -59,7 +59,7 @@ pub(super) async fn run_step(
                 let noted = coordinator::note_purge(api, purged).await;
                 noted.map(|()| ErasureAnswer::default())
             };
-            return api.owners.at_catalog_owner(call, &request, here, Ask).await;
+            return api.owners.at_catalog_owner(call, &request, here, AskPeerRpc).await;
         }
         Step::Status(_) => {
             answer.problem = api.privacy.problem.lock().clone();
@@ -73,7 +73,7 @@ pub(super) async fn run_step(
     };
 
     let here = |replica, _| run_step_on_owner(api, call, replica, workspace, &step);
-    api.owners.read(call, number, &request, None, here, Ask).await
+    api.owners.read(call, number, &request, None, here, AskPeerRpc).await
 }
 
 async fn run_step_on_owner(
@@ -127,7 +127,7 @@ pub(crate) async fn run_step_on_node(
         return Err(Status::unavailable("the node is not responding"));
     }
     let request = ErasureRequest { workspace: String::new(), step: Some(step) };
-    api.owners.forward(node, call, &request, Ask).await
+    api.owners.forward(node, call, &request, AskPeerRpc).await
 }
 
 /// Returns the Erasures service, for the peer port.

@@ -103,12 +103,12 @@ pub(super) fn measured_property(name: &str) -> Property {
 )]
 pub(crate) enum Step {
     Named(ActivityNames),
-    Matching(Matching),
+    Matching(StepMatcher),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Matching {
+pub(crate) struct StepMatcher {
     /// The default is any activity.
     #[serde(skip_serializing_if = "Option::is_none")]
     is: Option<ActivityNames>,
@@ -133,7 +133,7 @@ impl Step {
 
     /// Whether it names neither an activity nor a condition, or has an empty list of activities.
     pub fn is_empty(&self) -> bool {
-        let is_any = matches!(self, Step::Matching(Matching { is: None, .. }));
+        let is_any = matches!(self, Step::Matching(StepMatcher { is: None, .. }));
         self.activities().is_empty() && !(is_any && self.conditions().is_some())
     }
 }

@@ -116,7 +116,7 @@ fn plan_shard(
         if execution.journey == *journey && checked.migration.selects(workspace, execution) {
             summary.count_selected(&execution.visit.stage);
             if Instant::now() < try_until {
-                let trial = Trial { shard, checked, workspace, moment };
+                let trial = MigrationDryRun { shard, checked, workspace, moment };
                 result = trial.run(hash, execution, &mut summary);
             }
         }
@@ -126,14 +126,14 @@ fn plan_shard(
     Ok(summary.finish(stopped.is_some()))
 }
 
-struct Trial<'a> {
+struct MigrationDryRun<'a> {
     shard: &'a Shard,
     checked: &'a CheckedMigration,
     workspace: &'a str,
     moment: Moment,
 }
 
-impl Trial<'_> {
+impl MigrationDryRun<'_> {
     fn run(
         &self,
         hash: u64,

@@ -112,7 +112,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_metric_appears_under_its_own_name_and_in_its_old_family() {
+    fn a_renamed_metric_is_exported_under_both_its_new_and_its_deprecated_name() {
         let mut scrape = Scrape::default();
         let done = ("sojourn_webhook_attempts_done_total", "x", 7);
         let breaker = ("sojourn_webhook_breaker", "x", 2);

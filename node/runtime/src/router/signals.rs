@@ -42,7 +42,7 @@ struct PendingSignal {
 }
 
 #[derive(Default)]
-struct Lanes {
+struct CustomerLanes {
     /// The signals behind the one that is being routed, by the hash of their first identifier.
     waiting: HashMap<u64, VecDeque<PendingSignal>>,
     /// The number and size of the signals that are waiting or being routed.
@@ -61,7 +61,7 @@ pub struct SignalRouter {
     api: OnceLock<Weak<ApiContext>>,
     timelines: OnceLock<ReadTimeline>,
     catalog: Arc<Catalog>,
-    lanes: Mutex<Lanes>,
+    lanes: Mutex<CustomerLanes>,
 }
 
 fn identity_settings<'a>(view: &'a View, workspace: &str) -> Option<&'a Settings> {

@@ -4,15 +4,15 @@ use crate::Output;
 use jiff::Timestamp;
 use sojourn_formats::write::{Cell, Column, ColumnType, TableFormat, TableWriter};
 use sojourn_paths::read::{Event, Kind, Value};
-use sojourn_paths::write::Outline;
+use sojourn_paths::write::LogSchema;
 use std::io;
 
 pub(super) fn write(
     mut next: impl FnMut() -> io::Result<Option<Event>>,
-    outline: &Outline,
+    schema: &LogSchema,
     output: &mut Output,
 ) -> io::Result<()> {
-    let names = outline.column_names();
+    let names = schema.column_names();
     // In a workbook, each cell has a type of its own.
     let columns = names.iter().map(|name| Column::new(*name, ColumnType::Text));
     let mut file = Vec::new();

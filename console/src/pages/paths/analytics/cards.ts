@@ -113,18 +113,18 @@ export function sourceKeysOf(card: Card): Partial<Card> {
   return hasEmails(card) ? { messages: true } : { paths, stages_of, signals_of };
 }
 
-export interface StepParts {
+export interface FunnelStepFields {
   is: readonly string[];
   where?: PropertyConditions;
 }
 
-export function stepPartsOf(step: EventStep = []): StepParts {
+export function stepPartsOf(step: EventStep = []): FunnelStepFields {
   if (typeof step === "string" || "length" in step) return { is: [step].flat() };
   return { is: [step.is ?? []].flat(), where: step.where };
 }
 
 /** The shortest way to write a step. It is an empty list if it matches every event. */
-export function toShortestStep({ is, where }: StepParts): EventStep {
+export function toShortestStep({ is, where }: FunnelStepFields): EventStep {
   const [first] = is;
   const names = first !== undefined && is.length === 1 ? first : is;
   return isSet(where) ? { ...(is.length > 0 && { is: names }), where } : names;

@@ -46,13 +46,13 @@ export interface CellNumberProps {
   term?: number;
 }
 
-export function selectCell({ row, at, isEarlier, term }: CellNumberProps): CardCell | undefined {
+export function toCardCell({ row, at, isEarlier, term }: CellNumberProps): CardCell | undefined {
   const cell = isEarlier ? row.cells[at]?.previous : row.cells[at];
   return term === undefined ? cell : cell?.terms[term];
 }
 
 /** Where the records of a number are listed. */
-export function recordsRouteOf(number: CellNumberProps, records = selectCell(number)?.records): Route | undefined {
+export function recordsRouteOf(number: CellNumberProps, records = toCardCell(number)?.records): Route | undefined {
   const { of, row, at, isEarlier } = number;
   const { card, result } = of;
   const term = result.terms[number.term ?? -1];
@@ -82,7 +82,7 @@ const OptionalLink = ({ to, title, children }: { to: Route | undefined; title: s
 
 /** A number, linked to its records. With `withBase`, a share is followed by the numbers that it comes from. */
 export function LinkedValue({ withBase, ...props }: CellNumberProps & { withBase?: boolean }) {
-  const cell = selectCell(props);
+  const cell = toCardCell(props);
   if (cell?.value === undefined) return null;
   const { records, base } = cell;
   const { terms, columns } = props.of.result;
@@ -111,7 +111,7 @@ export function LinkedValue({ withBase, ...props }: CellNumberProps & { withBase
 
 /** The change since the earlier period, and the value then. Whether more is better depends on the card, so it has no colour. */
 export function PeriodChange(props: CellNumberProps) {
-  const cell = selectCell(props);
+  const cell = toCardCell(props);
   if (cell?.previous?.value === undefined) return null;
   const change = formatChange(cell, props.of.result.columns[props.at]?.format);
   return (
@@ -127,8 +127,8 @@ export const FormulaTerms = (props: CellNumberProps) => (
     {[...props.of.result.terms.entries()].map(([term, { name, metric }]) => (
       <li key={name}>
         <span title={metric}>{name}</span>:{" "}
-        {selectCell({ ...props, term })?.value === undefined ? "–" : <LinkedValue {...props} term={term} />}
-        {selectCell({ ...props, term, isEarlier: true })?.value !== undefined && (
+        {toCardCell({ ...props, term })?.value === undefined ? "–" : <LinkedValue {...props} term={term} />}
+        {toCardCell({ ...props, term, isEarlier: true })?.value !== undefined && (
           <>
             , was <LinkedValue {...props} term={term} isEarlier />
           </>
@@ -140,7 +140,7 @@ export const FormulaTerms = (props: CellNumberProps) => (
 
 /** A cell's value and change. A formula's value unfolds to show its terms. */
 export function CellMetric({ withBase, ...props }: CellNumberProps & { withBase?: boolean }) {
-  const cell = selectCell(props);
+  const cell = toCardCell(props);
   const hasTerms = [cell, cell?.previous].some((one) => one?.terms.some(({ records }) => records));
   const shown = (
     <>

@@ -9,7 +9,7 @@ import {
   attributionModels,
   stepPartsOf,
   toShortestStep,
-  type StepParts,
+  type FunnelStepFields,
 } from "./cards";
 import { PropertySelect, Select } from "./choosers";
 import { ActivitiesField, AmountField, axisOptions, type FormProps, toOptions, TimeWindowField } from "./fields";
@@ -65,7 +65,7 @@ interface EventFieldsProps extends FormProps {
 
 function EventFields({ card, known, change, label, step }: EventFieldsProps) {
   const parts = stepPartsOf(card[step]);
-  const set = (next: Partial<StepParts>) => change({ [step]: toShortestStep({ ...parts, ...next }) });
+  const set = (next: Partial<FunnelStepFields>) => change({ [step]: toShortestStep({ ...parts, ...next }) });
   return (
     <fieldset className={`${style.event} ${style.fields}`} aria-label={label}>
       <ActivitiesField label={label} none="Any event" known={known} value={parts.is} set={(is) => set({ is })} />

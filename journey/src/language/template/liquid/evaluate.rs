@@ -4,7 +4,7 @@
 use super::filters::{self, Arguments};
 use super::render::Renderer;
 use super::tree::{Call, Operand, Path, PathStep, Pipeline};
-use super::{BYTES_PER_STEP, FILTER_GROWTH, MAX_ITERATIONS, values};
+use super::{BYTES_PER_STEP, MAX_FILTER_GROWTH_FACTOR, MAX_ITERATIONS, values};
 use crate::data::reading::{self, DateError};
 use crate::data::value::{MAX_JSON_DEPTH, Value};
 use crate::language::expr::EvalFailure;
@@ -151,7 +151,7 @@ impl Renderer<'_> {
         let parts: usize = datum.fragments.iter().flatten().map(Fragment::overhead).sum();
         self.budget.spend(values::overhead_bytes(&datum.value) + parts)?;
         let bytes = weight * BYTES_PER_STEP + parts;
-        Ok(self.budget.require(bytes * FILTER_GROWTH)?)
+        Ok(self.budget.require(bytes * MAX_FILTER_GROWTH_FACTOR)?)
     }
 
     pub fn eval_pipeline(&mut self, pipeline: &Pipeline) -> Result<TrackedValue, String> {

@@ -174,7 +174,7 @@ mod tests {
     use jiff::civil::date;
 
     #[test]
-    fn a_key_that_may_be_in_the_remainder_is_unknown_rather_than_zero() {
+    fn a_group_that_may_be_hidden_in_the_others_row_is_unknown_rather_than_zero() {
         let value = |name: &str| AxisKey::Value(name.to_owned());
         let others = |name: &str| AxisKey::Others(BTreeSet::from([name.to_owned()]));
         let day = |day: i8| AxisKey::Period(Grain::Day, date(2026, 3, day));

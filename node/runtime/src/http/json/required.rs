@@ -196,7 +196,7 @@ mod tests {
     use prost_reflect::DescriptorPool;
 
     #[test]
-    fn every_required_field_exists() {
+    fn every_field_listed_as_required_exists_in_the_api_schema() {
         let pool = DescriptorPool::decode(sojourn_proto::DESCRIPTORS).unwrap();
         for (name, fields) in REQUIRED_FIELDS {
             let message = pool.get_message_by_name(&format!("sojourn.v1.{name}"));

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 /// Collects a log's columns, types and objects in a first pass. It stores cases only for OCEL, and
 /// never stores events.
-pub struct Outline {
+pub struct LogSchema {
     format: Format,
     /// The index of each CSV column.
     pub(super) columns: HashMap<String, usize>,
@@ -29,10 +29,10 @@ pub(super) type AttributeKinds = BTreeMap<String, Kind>;
 /// The first columns of every CSV file.
 const LEADING_COLUMNS: [&str; 3] = [key::CASE, key::ACTIVITY, key::TIME];
 
-impl Outline {
-    pub fn new(format: Format) -> Outline {
+impl LogSchema {
+    pub fn new(format: Format) -> LogSchema {
         let columns = (0..).zip(LEADING_COLUMNS);
-        Outline {
+        LogSchema {
             format,
             columns: columns.map(|(at, name)| (name.to_owned(), at)).collect(),
             object_type: "case".to_owned(),
@@ -45,7 +45,7 @@ impl Outline {
 
     /// Sets the OCEL object type. The default is `case`.
     #[must_use]
-    pub fn object_type(mut self, name: impl Into<String>) -> Outline {
+    pub fn object_type(mut self, name: impl Into<String>) -> LogSchema {
         self.object_type = name.into();
         self
     }
