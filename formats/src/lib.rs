@@ -333,6 +333,17 @@ impl Reader {
         types.titles()
     }
 
+    /// Includes an activity that no column names in the titles and notes.
+    fn declare_activity(&mut self, activity: &str) {
+        let types = match &mut self.rows {
+            FormatReader::Csv(rows) => &mut rows.types,
+            FormatReader::CloudEvents(rows) => &mut rows.types,
+            FormatReader::Records(rows) => &mut rows.types,
+            FormatReader::Log(rows) => &mut rows.types,
+        };
+        types.signal_type(activity.to_owned());
+    }
+
     /// The opt-outs of the import that this file belongs to, if its consent columns are read.
     pub fn consent(&self) -> Option<&ImportConsentReader> {
         self.consent.as_ref()

@@ -50,6 +50,11 @@ impl TypeNames {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// The activity's signal type, which is assigned if it has none yet.
+    pub(crate) fn type_of(&self, activity: &str) -> String {
+        self.lock().assign(activity)
+    }
+
     /// Assigns types to activities in advance. If several compete for one type, as `Pro` and `Pro+`
     /// do, the activity that is already the type's title wins, then the one spelled exactly like
     /// the type, then the first in the list.
@@ -136,7 +141,7 @@ impl ActivityNameConverter {
         if let Some(kind) = self.seen.get(&activity) {
             return kind.clone();
         }
-        let kind = self.names.lock().assign(&activity);
+        let kind = self.names.type_of(&activity);
         if kind != activity {
             let example = format!("{activity:?} is {kind}");
             match to_plain_signal_type(&activity).filter(|plain| *plain != kind) {

@@ -1,6 +1,7 @@
 //! Event logs that are uploaded to a server: lists their columns, proposes a mapping, and reads
 //! them with it.
 
+mod activity;
 mod columns;
 mod propose;
 
@@ -85,9 +86,11 @@ impl LogUpload {
         }
 
         if propose {
-            propose::fill_in_mapping(&layout, &stages, mapping);
+            propose::fill_in_mapping(&self.name, &layout, &stages, mapping);
         }
         let mut settings = build_read_settings(mapping, &layout)?;
+        let constant = constant_activity(mapping, &layout);
+        settings.mapping.constant = constant.map(|activity| type_names.type_of(activity));
         settings.type_names = type_names;
         let open = |settings: &ReadSettings| settings.open_bytes(&self.name, self.bytes.clone());
         let activities = settings.activities_in(open(&settings.for_survey()).into_iter());
@@ -102,7 +105,10 @@ impl LogUpload {
         settings.detect_numbers = true;
         settings.text_columns.clone_from(&mapping.text_columns);
         settings.consent = Some(consent);
-        let reader = open(&settings).map_err(|error| error.to_string())?;
+        let mut reader = open(&settings).map_err(|error| error.to_string())?;
+        if let Some(activity) = constant {
+            reader.declare_activity(activity);
+        }
 
         if let FormatReader::Csv(rows) = &reader.rows {
             for column in &mut preview.columns {
@@ -144,13 +150,21 @@ fn base_settings(mapping: &EventLogMapping, mut file: MappingFile) -> Result<Rea
     Ok(settings)
 }
 
+/// The activity of every row, unless the file itself names the activities.
+fn constant_activity<'a>(mapping: &'a EventLogMapping, layout: &Layout) -> Option<&'a str> {
+    let is_named_in_file =
+        layout.is_cloud_events || !mapping.activity.is_empty() || !mapping.stage_columns.is_empty();
+    Some(mapping.constant_activity.trim()).filter(|name| !is_named_in_file && !name.is_empty())
+}
+
 fn build_read_settings(mapping: &EventLogMapping, layout: &Layout) -> Result<ReadSettings, String> {
     let mut file = MappingFile { format: Some(layout.format), ..MappingFile::default() };
     let has_stages = !mapping.stage_columns.is_empty();
     let needs_columns = !has_stages && !layout.is_cloud_events;
+    let has_activity = !mapping.activity.is_empty() || constant_activity(mapping, layout).is_some();
     for (chosen, what) in [
         (!mapping.customer.is_empty(), "identifies the customer"),
-        (!needs_columns || !mapping.activity.is_empty(), "names the activity"),
+        (!needs_columns || has_activity, "names the activity, or name one activity for all rows"),
         (!needs_columns || !mapping.time.is_empty(), "holds the time"),
     ] {
         if !chosen {

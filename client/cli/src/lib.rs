@@ -67,6 +67,7 @@ mod show;
 mod signal;
 mod signal_data;
 mod simulate;
+mod skipped_events;
 mod stream;
 mod suppression;
 pub mod table;

@@ -1,6 +1,7 @@
 //! Proposes which columns hold the customer, the activity and the time, from their headings and
 //! values.
 
+use super::activity;
 use super::columns::{Column, Layout};
 use crate::audience::snake_case;
 use crate::mapping::{DateOrder, Format};
@@ -48,8 +49,8 @@ const ACTIVITY_HEADINGS: [&str; 10] = [
     "stage",
     "tostage",
 ];
-/// Headings that may name the activity, unless the table has a date column per stage.
-const POSSIBLE_ACTIVITY_HEADINGS: [&str; 5] = ["newvalue", "status", "state", "type", "what"];
+/// Words in the heading of the column that says who placed an order.
+const BUYER_WORDS: [&str; 4] = ["email", "customer", "client", "buyer"];
 const TIME_HEADINGS: [&str; 10] = [
     "timetimestamp",
     "timestamp",
@@ -94,11 +95,12 @@ pub(super) fn stage_column_entries(layout: &Layout) -> Vec<Option<String>> {
 
 /// Whether the heading names an ID. Such columns are never dates, although ten-digit IDs would
 /// parse as Unix times.
-fn is_identifier(column: &Column) -> bool {
+pub(super) fn is_identifier(column: &Column) -> bool {
     snake_case(&column.name).rsplit('_').next() == Some("id")
 }
 
 pub(super) fn fill_in_mapping(
+    file_name: &str,
     layout: &Layout,
     stages: &[Option<String>],
     mapping: &mut EventLogMapping,
@@ -118,7 +120,6 @@ pub(super) fn fill_in_mapping(
     let customer =
         find_by_heading(&free, &CUSTOMER_HEADINGS).or_else(by_name).or(free.first().copied());
     mapping.customer = name(customer);
-    mapping.identifier = identifier_name_for(&mapping.customer);
     mapping.id = name(id);
 
     let is_stage =
@@ -133,22 +134,10 @@ pub(super) fn fill_in_mapping(
         && customer.is_some_and(|column| count_distinct(column) == column.values.len());
     (mapping.activity, mapping.time, mapping.time_of_day) = Default::default();
     mapping.stage_columns.clear();
-    if is_wide && (activity.is_none() || stages.len() > 2) {
+    let has_constant = !mapping.constant_activity.is_empty();
+    if is_wide && !has_constant && (activity.is_none() || stages.len() > 2) {
         mapping.stage_columns = stages;
     } else {
-        let rest: Vec<&Column> = free
-            .iter()
-            .copied()
-            .filter(|c| c.name != mapping.customer && !is_time_of_day(c))
-            .collect();
-        let by_values = || {
-            rest.iter().copied().filter(|c| count_distinct(c) > 1).min_by_key(|c| count_distinct(c))
-        };
-        mapping.activity = name(
-            activity
-                .or_else(|| find_by_heading(&rest, &POSSIBLE_ACTIVITY_HEADINGS))
-                .or_else(by_values),
-        );
         let time = find_by_heading(&dates, &TIME_HEADINGS)
             .or(dates.first().copied())
             .or_else(|| find_by_heading(&columns, &TIME_HEADINGS));
@@ -160,7 +149,25 @@ pub(super) fn fill_in_mapping(
             mapping.time_of_day =
                 name(others.iter().copied().find(|column| is_time_of_day(column)));
         }
+
+        let orders = time.and_then(|time| activity::listed_orders(&free, time));
+        let rest: Vec<&Column> = free
+            .iter()
+            .copied()
+            .filter(|c| c.name != mapping.customer && !is_time_of_day(c))
+            .collect();
+        let guess = || activity::guess_column(&rest, customer, orders.is_some());
+        if !has_constant {
+            match activity.or_else(guess) {
+                Some(column) => mapping.activity.clone_from(&column.name),
+                None => mapping.constant_activity = activity::name_from_file(file_name),
+            }
+        }
+        if let Some(orders) = orders.filter(|_| mapping.activity.is_empty()) {
+            mapping.customer = name(buyer_column(&free, orders).or(customer));
+        }
     }
+    mapping.identifier = identifier_name_for(&mapping.customer);
 
     // An order is proposed only if some date rules the other one out.
     let times = |order| dates.iter().map(|column| column.count_times(Some(order))).sum::<usize>();
@@ -172,8 +179,22 @@ pub(super) fn fill_in_mapping(
     order.clone_into(&mut mapping.date_order);
 }
 
+/// In a list of orders, a path follows the buyer, because each order has only one event.
+fn buyer_column<'a>(columns: &[&'a Column], orders: &Column) -> Option<&'a Column> {
+    let others =
+        Vec::from_iter(columns.iter().copied().filter(|column| column.name != orders.name));
+    let with_word =
+        |word: &str| others.iter().copied().find(|column| has_heading_word(column, &[word]));
+    find_by_heading(&others, &CUSTOMER_HEADINGS)
+        .or_else(|| BUYER_WORDS.into_iter().find_map(with_word))
+}
+
+pub(super) fn has_heading_word(column: &Column, words: &[&str]) -> bool {
+    snake_case(&column.name).split('_').any(|word| words.contains(&word))
+}
+
 /// The column with the first of these headings. Of a JSON path, only the last part counts.
-fn find_by_heading<'a>(columns: &[&'a Column], headings: &[&str]) -> Option<&'a Column> {
+pub(super) fn find_by_heading<'a>(columns: &[&'a Column], headings: &[&str]) -> Option<&'a Column> {
     let heading =
         |column: &Column| squash(&fold(column.name.rsplit('.').next().unwrap_or_default()));
     headings.iter().find_map(|wanted| {
@@ -185,7 +206,7 @@ fn find_by_heading<'a>(columns: &[&'a Column], headings: &[&str]) -> Option<&'a 
     })
 }
 
-fn count_distinct(column: &Column) -> usize {
+pub(super) fn count_distinct(column: &Column) -> usize {
     column.values.iter().collect::<HashSet<_>>().len()
 }
 

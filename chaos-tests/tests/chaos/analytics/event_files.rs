@@ -262,6 +262,38 @@ async fn a_later_export_of_deals_adds_only_the_stages_reached_since() -> Result<
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_import_for_paths_without_valid_rows_says_why_they_failed() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let cli = server.commands();
+    let dir = TempDir::new()?;
+    let file = write(&dir, "orders.csv", "user,time\nann,02/03/2026 09:15\n")?;
+    let import = [
+        "signal",
+        "import",
+        file.as_str(),
+        "--paths",
+        "shop",
+        "--customer",
+        "user=user",
+        "--time",
+        "time",
+    ];
+
+    for (flags, reason) in [
+        ("--type-const paid --time-zone UTC", "--date-order"),
+        ("--type-const paid --date-order day", "--time-zone"),
+        (
+            "--type-const paid! --date-order day --time-zone UTC --history",
+            "not a valid signal type",
+        ),
+    ] {
+        let command = Vec::from_iter(import.into_iter().chain(flags.split(' ')));
+        ensure_contains(&cli.expect_exit(1, &command).await?, reason)?;
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn missing_values_are_reported_by_cause_and_can_be_named() -> Result<()> {
     let cli = Cli::new("http://127.0.0.1:1");
     let dir = TempDir::new()?;

@@ -1,8 +1,9 @@
 //! `signal import --paths`: keeps imported signals for path reports even if no journey uses them.
 
 use crate::exit::CliError;
+use crate::skipped_events::SkippedEvents;
 use crate::{Output, show};
-use sojourn_formats::{ReadSettings, import_definition};
+use sojourn_formats::{ReadSettings, Reader, RowError, import_definition};
 use sojourn_journey::data::identifier::is_name;
 use sojourn_sdk::{Client, Code};
 use std::collections::BTreeSet;
@@ -17,7 +18,7 @@ pub(super) async fn publish_definition(
     mapping: &ReadSettings,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let types = signal_types_in(files, mapping)?;
+    let types = signal_types_in(files, mapping, output)?;
     let known = match client.path_definition(name).await {
         Ok(known) => Some(known),
         Err(error) if error.code() == Code::NotFound => None,
@@ -48,31 +49,62 @@ pub(super) async fn publish_definition(
     Ok(())
 }
 
+/// The types of the valid rows. If there are none, nothing will be sent, so the reasons are printed
+/// here instead of in the import's summary.
 fn signal_types_in(
     files: &[PathBuf],
     mapping: &ReadSettings,
+    output: &mut Output,
 ) -> Result<BTreeSet<String>, CliError> {
     let mut types = BTreeSet::new();
+    let mut scans = Vec::new();
     for path in files {
         if !path.is_file() {
             let text = "--paths reads the files twice, so it cannot be used with stdin";
             return Err(CliError::usage(text));
         }
-        let mut reader = mapping.open(path)?;
-        while let Ok(Some(row)) = reader.next_row() {
-            // A row with an invalid type fails when it is sent, without affecting the others.
-            if let Ok(signal) = row.signal
-                && is_name(signal.kind())
-                && !types.contains(signal.kind())
-            {
+        let mut skipped = SkippedEvents::default();
+        let outcome = collect_types(mapping.open(path)?, &mut types, &mut skipped);
+        scans.push((path, skipped, outcome));
+    }
+    if !types.is_empty() {
+        return Ok(types);
+    }
+
+    for (path, skipped, outcome) in scans {
+        let problem = match &outcome {
+            Err(error) => error.as_str(),
+            Ok(()) if skipped.is_empty() => "it has no rows",
+            Ok(()) => "none of its rows can be imported",
+        };
+        output.talk(format_args!("{}: {problem}", path.display()));
+        skipped.print_warnings("row", output);
+    }
+    Err(CliError::failure("the files contain no valid signals"))
+}
+
+fn collect_types(
+    mut reader: Reader,
+    types: &mut BTreeSet<String>,
+    skipped: &mut SkippedEvents,
+) -> Result<(), String> {
+    while let Some(row) = reader.next_row()? {
+        match row.signal {
+            Ok(signal) if types.contains(signal.kind()) => {}
+            Ok(signal) if is_name(signal.kind()) => {
                 types.insert(signal.kind().to_owned());
             }
+            Ok(signal) => {
+                let message = format!(
+                    "{:?} is not a valid signal type; use a name such as order.placed",
+                    signal.kind()
+                );
+                skipped.add(RowError { column: String::new(), message }, row.line);
+            }
+            Err(error) => skipped.add(error, row.line),
         }
     }
-    if types.is_empty() {
-        return Err(CliError::failure("the files contain no valid signals"));
-    }
-    Ok(types)
+    Ok(())
 }
 
 /// Explains how to keep the signals that the server dropped because nothing uses them, if there are

@@ -1,9 +1,9 @@
 //! `path attribution`: attributes conversions to channels, from a table of paths.
 
-use super::read::SkippedEvents;
 use crate::Output;
 use crate::exit::{CliError, Exit};
 use crate::mapping::MappingArgs;
+use crate::skipped_events::SkippedEvents;
 use serde_json::{Map, Value};
 use sojourn_formats::{Format, OpenError, Reader, RowError};
 use sojourn_paths::attribution::{PathError, TouchPaths};

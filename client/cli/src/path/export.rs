@@ -6,6 +6,7 @@ use super::read;
 use crate::Output;
 use crate::exit::CliError;
 use crate::mapping::MappingArgs;
+use crate::skipped_events::SkippedEvents;
 use serde_json::{Map, Value};
 use sojourn_formats::{Reader, RowError, Spool, Spooled};
 use sojourn_paths::Query;
@@ -82,7 +83,7 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
         cases: (schema.format() != Format::Csv).then(HashMap::new),
     };
 
-    let mut left_out = read::SkippedEvents::default();
+    let mut left_out = SkippedEvents::default();
     let mut spool = Spool::new(true).with_stage_columns(&mapping.stage_columns).by_customer();
     let mut repeated = 0;
     while let Some(row) = events.reader.next_row().map_err(|e| to_error(&e))? {

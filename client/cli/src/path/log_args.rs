@@ -1,11 +1,12 @@
 //! Selects the events that a path command analyses, and fetches reports on them from a file or a
 //! server.
 
-use super::read::{self, ActivityNaming, SkippedEvents};
+use super::read::{self, ActivityNaming};
 use super::report_set::{ReportSet, is_one_report};
 use crate::exit::{CliError, Exit};
 use crate::mapping::MappingArgs;
 use crate::period::TimeArg;
+use crate::skipped_events::SkippedEvents;
 use crate::{GlobalOpts, Output};
 use serde_json::{Map, Value, json};
 use sojourn_journey::language::compile::Journey;

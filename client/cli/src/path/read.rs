@@ -6,9 +6,10 @@ use crate::Output;
 use crate::exit::CliError;
 use crate::mapping::MappingArgs;
 use crate::simulate::convert_unvalidated;
+use crate::skipped_events::SkippedEvents;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 use sha2::{Digest as _, Sha256};
 use sojourn_formats::{Course, Format, ReadSettings, Reader, Row, RowError, Spool, TypeNames};
 use sojourn_journey::reports::marks::{Conditions, VariableSources};
@@ -23,81 +24,6 @@ const CASE_COLUMN: &str = "case:concept:name";
 const ACTIVITY_COLUMN: &str = "concept:name";
 const TIME_COLUMN: &str = "time:timestamp";
 const LIFECYCLE_COLUMN: &str = "lifecycle:transition";
-
-/// The skipped events, grouped by reason.
-#[derive(Default)]
-pub(super) struct SkippedEvents(Vec<SkipReason>);
-
-struct SkipReason {
-    column: String,
-    /// The message without the values that it quotes.
-    cause: String,
-    example: String,
-    line: u64,
-    events: u64,
-}
-
-impl SkippedEvents {
-    pub fn add(&mut self, error: RowError, line: u64) {
-        let cause = generalize_message(&error.message);
-        let is_same = |r: &&mut SkipReason| r.column == error.column && r.cause == cause;
-        match self.0.iter_mut().find(is_same) {
-            Some(reason) => reason.events += 1,
-            None => self.0.push(SkipReason {
-                example: error.to_string(),
-                column: error.column,
-                cause,
-                line,
-                events: 1,
-            }),
-        }
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
-    pub fn json(&self) -> Value {
-        self.0
-            .iter()
-            .map(|r| json!({ "events": r.events, "why": r.example, "first_line": r.line }))
-            .collect()
-    }
-
-    /// Prints one warning per reason. `what` is the noun for the skipped items, such as `row`.
-    pub fn print_warnings(&self, what: &str, output: &mut Output) {
-        for reason in &self.0 {
-            output.talk(format_args!(
-                "warning: {} left out, the first on line {}: {}",
-                match reason.events {
-                    1 => format!("1 {what} is"),
-                    n => format!("{n} {what}s are"),
-                },
-                reason.line,
-                reason.example
-            ));
-        }
-    }
-}
-
-/// The first words of a message, without the value that it quotes and without numbers, so that rows
-/// which fail for the same reason have the same cause.
-fn generalize_message(message: &str) -> String {
-    const MAX_CAUSE_WORDS: usize = 6;
-    let mut rest = String::new();
-    let mut quoted = false;
-    let mut escaped = false;
-    for c in message.chars() {
-        match c {
-            _ if escaped => escaped = false,
-            '\\' if quoted => escaped = true,
-            '"' => quoted = !quoted,
-            _ if !quoted && !c.is_ascii_digit() => rest.push(c),
-            _ => {}
-        }
-    }
-    rest.split_whitespace().take(MAX_CAUSE_WORDS).collect::<Vec<_>>().join(" ")
-}
 
 /// The signal data that a definition needs.
 pub(super) struct StageConditions<'a> {

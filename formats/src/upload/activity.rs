@@ -1,0 +1,57 @@
+//! Tells a log, in which a column names each row's activity, from a plain list such as one of
+//! orders, in which every row has the same activity.
+
+use super::columns::Column;
+use super::propose::{count_distinct, find_by_heading, has_heading_word, is_identifier};
+use crate::order_items::order_column;
+use std::collections::HashSet;
+
+/// Headings that name the activity in a log, but only describe an order in a list of orders.
+const STATE_HEADINGS: [&str; 3] = ["newvalue", "status", "state"];
+const KIND_HEADINGS: [&str; 2] = ["type", "what"];
+/// Words in the headings of a list of sales.
+const SALES_WORDS: [&str; 6] = ["amount", "total", "price", "revenue", "sales", "quantity"];
+
+/// The column that numbers the orders, if all rows of each order have the same time.
+pub(super) fn listed_orders<'a>(columns: &[&'a Column], time: &Column) -> Option<&'a Column> {
+    let headings = Vec::from_iter(columns.iter().map(|column| column.name.clone()));
+    let orders = columns[order_column(&headings, |_| true)?];
+    let moments: HashSet<_> = orders.values.iter().zip(&time.values).collect();
+    (moments.len() <= count_distinct(orders)).then_some(orders)
+}
+
+/// The column that seems to name the activity, in a file without a heading such as `Activity`.
+pub(super) fn guess_column<'a>(
+    candidates: &[&'a Column],
+    customer: Option<&Column>,
+    is_order_list: bool,
+) -> Option<&'a Column> {
+    let state = find_by_heading(candidates, &STATE_HEADINGS).filter(|_| !is_order_list);
+    let by_heading = state.or_else(|| find_by_heading(candidates, &KIND_HEADINGS));
+
+    let has_sales = candidates.iter().any(|column| has_heading_word(column, &SALES_WORDS));
+    let customers_repeat =
+        customer.is_some_and(|column| count_distinct(column) < column.values.len());
+    if by_heading.is_some() || is_order_list || has_sales || !customers_repeat {
+        return by_heading;
+    }
+
+    candidates
+        .iter()
+        .copied()
+        .filter(|column| holds_names(column))
+        .min_by_key(|column| count_distinct(column))
+}
+
+fn holds_names(column: &Column) -> bool {
+    let has_letters = column.values.iter().any(|value| value.contains(char::is_alphabetic));
+    has_letters && !is_identifier(column) && count_distinct(column) > 1
+}
+
+/// An activity for the rows of a list. It has no digits, so that each month's export gets the same.
+pub(super) fn name_from_file(file_name: &str) -> String {
+    let stem = file_name.split('.').next().unwrap_or_default();
+    let words = stem.split(|c: char| c.is_ascii() && !c.is_ascii_alphabetic());
+    let name = Vec::from_iter(words.filter(|word| !word.is_empty())).join(" ");
+    if name.is_empty() { "Event".to_owned() } else { name }
+}
