@@ -301,6 +301,8 @@ pub enum Feature {
     /// A form's hosted page, confirmation email, trap and daily limit, its alerts, and the removal
     /// of unconfirmed sign-ups.
     CompleteForms,
+    /// A workspace's brand, and the layout `@brand`.
+    Brand,
 }
 
 impl Feature {
@@ -471,6 +473,7 @@ impl Feature {
             Feature::HookRanks => (11, "`rank` in a hook document"),
             Feature::ConsentEvidence => (11, "a `subscribe:` link without a topic"),
             Feature::CompleteForms => (11, "this form setting"),
+            Feature::Brand => (11, "the workspace's brand"),
         }
     }
 }

@@ -3,7 +3,7 @@
 //! A setting has a field of the same name in two messages: [`Workspace`] stores its value, and
 //! [`WorkspaceSettings`] requests a change.
 
-use crate::v1::{Company, Origins, Workspace, WorkspaceSettings};
+use crate::v1::{Brand, Company, Origins, Workspace, WorkspaceSettings};
 
 /// Where a setting is managed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,6 +23,7 @@ pub enum Field<'a> {
     Flag(&'a mut Option<bool>),
     Text(&'a mut Option<String>),
     Company(&'a mut Option<Company>),
+    Brand(&'a mut Option<Brand>),
     Origins(&'a mut Option<Origins>),
 }
 
@@ -106,6 +107,7 @@ settings! {
     RecordEverything: record_everything, Flag, FileWithEditor;
     Company: company, Company, FileWithEditor;
     AllowedOrigins: allowed_origins, Origins, FileWithEditor;
+    Brand: brand, Brand, File;
     AuditReads: audit_reads, Flag, Api;
 }
 
@@ -139,6 +141,24 @@ impl StoredAs<Option<Company>> for Company {
 
     fn to_stored(&self) -> Option<Company> {
         Some(self.clone())
+    }
+}
+
+/// An empty brand is not stored, so that earlier releases have the same record.
+impl StoredAs<Option<Brand>> for Brand {
+    fn load(stored: &Option<Brand>) -> Brand {
+        stored.clone().unwrap_or_default()
+    }
+
+    fn to_stored(&self) -> Option<Brand> {
+        (*self != Brand::default()).then(|| self.clone())
+    }
+}
+
+impl WorkspaceSettings {
+    /// Whether the settings have a brand that is not empty.
+    pub fn sets_brand(&self) -> bool {
+        self.brand.as_ref().is_some_and(|brand| *brand != Brand::default())
     }
 }
 

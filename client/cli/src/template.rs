@@ -110,6 +110,8 @@ impl RenderArgs {
             attributes: json(self.attributes),
             vars: json(self.vars),
             language: self.language.unwrap_or_default(),
+            brand: None,
+            company: None,
         })
     }
 }

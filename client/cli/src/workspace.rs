@@ -1,5 +1,6 @@
 //! `workspace`: manages workspaces and their quotas.
 
+pub(crate) mod brand;
 mod print;
 mod restrict;
 
@@ -17,7 +18,7 @@ pub enum WorkspaceCommand {
     Show(NameArgs),
     /// Create a workspace
     Create(CreateArgs),
-    /// Change a workspace's settings and company details
+    /// Change a workspace's settings, company details and brand
     Update(UpdateArgs),
     /// Close a workspace now, and erase its customers after 30 days
     Delete(DeleteArgs),
@@ -108,6 +109,8 @@ struct SettingsArgs {
     /// Company's website
     #[arg(long, value_name = "URL")]
     website: Option<String>,
+    #[command(flatten)]
+    brand: brand::BrandArgs,
     /// Accept events from the pages of this website, such as `https://shop.example`; can be
     /// repeated
     #[arg(long, value_name = "URL")]
@@ -144,6 +147,7 @@ impl SettingsArgs {
             time_zone: self.time_zone,
             locale: self.locale,
             company: company_changed.then_some(company),
+            brand: self.brand.applied_to(current.brand.unwrap_or_default()),
             allowed_origins,
             audit_reads: self.audit_reads,
             record_everything: self.record_everything,
@@ -223,16 +227,21 @@ pub(super) async fn run(
                 sandbox: args.sandbox.then_some(true),
                 ..args.settings.into_settings_update(Workspace::default())
             };
-            let created = client.create_workspace(&args.name, settings, args.actor.name());
+            let sets_brand = settings.sets_brand();
+            let created = client.create_workspace(&args.name, settings, args.actor.name()).await?;
+            if sets_brand {
+                brand::check_saved(&client, &created, output).await?;
+            }
+
             let result = if args.sandbox {
                 "created as a sandbox: `sojourn inbox list` shows what it would have sent"
             } else {
                 "created"
             };
-            print::change_result(&created.await?, result, output);
+            print::change_result(&created, result, output);
         }
         WorkspaceCommand::Update(args) => {
-            let updated = update(&client, args, global).await?;
+            let updated = update(&client, args, global, output).await?;
             print::change_result(&updated, "updated", output);
         }
         WorkspaceCommand::Delete(args) => delete(&client, &args, output).await?,
@@ -272,6 +281,7 @@ async fn update(
     client: &Client,
     args: UpdateArgs,
     global: &GlobalOpts,
+    output: &mut Output,
 ) -> Result<Workspace, CliError> {
     let name = args.name.or_current(global);
     let mut current = client
@@ -302,7 +312,12 @@ async fn update(
         ));
     }
 
-    Ok(client.update_workspace(name, settings, args.actor.name()).await?)
+    let sets_brand = settings.sets_brand();
+    let updated = client.update_workspace(name, settings, args.actor.name()).await?;
+    if sets_brand {
+        brand::check_saved(client, &updated, output).await?;
+    }
+    Ok(updated)
 }
 
 async fn delete(client: &Client, args: &DeleteArgs, output: &mut Output) -> Result<(), CliError> {

@@ -81,7 +81,15 @@ impl ActionContext {
     pub fn templates(&self, workspace: &str) -> Library {
         let texts = self.endpoints.texts(TextKind::Template);
         let pictures = self.endpoints.texts(TextKind::Picture);
-        Library::new(workspace, texts, pictures, self.parsed_templates.clone())
+        let state = self.endpoints.catalog_state();
+        let record = state.workspaces.get(workspace);
+        let relay = self.relay_for(workspace);
+        let brand = template::brand::BrandSettings {
+            company: record.and_then(|record| record.company.clone()).unwrap_or_default(),
+            brand: record.and_then(|record| record.brand.clone()).unwrap_or_default(),
+            can_load_pictures: pictures::base_url(relay.as_deref()).is_some(),
+        };
+        Library::new(workspace, texts, pictures, brand, self.parsed_templates.clone())
     }
 }
 

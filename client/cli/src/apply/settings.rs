@@ -11,8 +11,9 @@ use sojourn_proto::v1::{self, AlertKind};
 use sojourn_proto::workspace_settings::{Field, Setting};
 use std::collections::BTreeMap;
 
-/// Stands for a company detail that the file leaves out, until [`complete_workspace`] replaces it.
+/// Stands for a company or brand detail that the file leaves out, until [`complete_workspace`] replaces it.
 const OMITTED_PLACEHOLDER: &str = "\0";
+const OMITTED_LOGO_WIDTH: u32 = u32::MAX;
 const SECOND_MICROS: i64 = 1_000_000;
 const ALERT_KIND_PREFIX: &str = "ALERT_KIND_";
 
@@ -37,6 +38,7 @@ pub(super) fn read_workspace(node: Node) -> Parsed<v1::WorkspaceSettings> {
                 Field::Flag(value) => *value = fields.optional(key, parse_boolean)?,
                 Field::Text(value) => *value = fields.optional(key, parse_text)?,
                 Field::Company(value) => *value = fields.optional(key, read_company)?,
+                Field::Brand(value) => *value = fields.optional(key, read_brand)?,
                 Field::Origins(value) => *value = fields.optional(key, read_origins)?,
             }
         }
@@ -60,6 +62,31 @@ fn read_company(node: Node) -> Parsed<v1::Company> {
     })
 }
 
+fn read_brand(node: Node) -> Parsed<v1::Brand> {
+    let pixels = |node| {
+        parse_text_with(node, |text| {
+            text.parse::<u16>().map_err(|_| format!("{text:?} is not a number of pixels"))
+        })
+    };
+    Fields::read(node, |fields| {
+        let logo_width = fields.optional("logo_width", pixels)?;
+        let mut line = |key: &'static str| -> Parsed<String> {
+            let given = fields.optional(key, parse_text)?;
+            Ok(given.unwrap_or_else(|| OMITTED_PLACEHOLDER.to_owned()))
+        };
+        Ok(v1::Brand {
+            logo: line("logo")?,
+            logo_width: logo_width.map_or(OMITTED_LOGO_WIDTH, u32::from),
+            colour: line("colour")?,
+            background: line("background")?,
+            font: line("font")?,
+            sender_name: line("sender_name")?,
+            sender_address: line("sender_address")?,
+            reply_to: line("reply_to")?,
+        })
+    })
+}
+
 fn read_origins(node: Node) -> Parsed<v1::Origins> {
     Ok(v1::Origins { origins: parse_text_list(node)? })
 }
@@ -77,13 +104,32 @@ pub(super) fn complete_workspace(
 
     let old = current.company.clone().unwrap_or_default();
     let new = given.company.get_or_insert_with(|| old.clone());
-    for (new, old) in [
+    keep_omitted([
         (&mut new.name, old.name),
         (&mut new.address, old.address),
         (&mut new.email, old.email),
         (&mut new.phone, old.phone),
         (&mut new.website, old.website),
-    ] {
+    ]);
+
+    let old = current.brand.clone().unwrap_or_default();
+    let new = given.brand.get_or_insert_with(|| old.clone());
+    if new.logo_width == OMITTED_LOGO_WIDTH {
+        new.logo_width = old.logo_width;
+    }
+    keep_omitted([
+        (&mut new.logo, old.logo),
+        (&mut new.colour, old.colour),
+        (&mut new.background, old.background),
+        (&mut new.font, old.font),
+        (&mut new.sender_name, old.sender_name),
+        (&mut new.sender_address, old.sender_address),
+        (&mut new.reply_to, old.reply_to),
+    ]);
+}
+
+fn keep_omitted<'a>(details: impl IntoIterator<Item = (&'a mut String, String)>) {
+    for (new, old) in details {
         if new.as_str() == OMITTED_PLACEHOLDER {
             *new = old;
         }
@@ -108,6 +154,7 @@ pub(super) fn write_workspace(settings: &v1::WorkspaceSettings) -> Yaml {
             Field::Flag(value) => file.with_unless_default(key, value.unwrap_or_default()),
             Field::Text(value) => file.with_some(key, value.as_ref()),
             Field::Company(value) => file.with_some(key, value.as_ref().map(write_company)),
+            Field::Brand(value) => file.with_some(key, value.as_ref().and_then(write_brand)),
             Field::Origins(value) => file.with_some(key, value.as_ref().map(|list| &list.origins)),
         };
     }
@@ -121,6 +168,21 @@ fn write_company(company: &v1::Company) -> Yaml {
         .with_some("email", Some(&company.email))
         .with_some("phone", Some(&company.phone))
         .with_some("website", Some(&company.website))
+}
+
+/// An empty brand is left out, so that earlier releases can read the file.
+fn write_brand(brand: &v1::Brand) -> Option<Yaml> {
+    (*brand != v1::Brand::default()).then(|| {
+        Yaml::map()
+            .with_some("logo", Some(&brand.logo))
+            .with_some("logo_width", Some(Yaml::Plain(brand.logo_width.to_string())))
+            .with_some("colour", Some(&brand.colour))
+            .with_some("background", Some(&brand.background))
+            .with_some("font", Some(&brand.font))
+            .with_some("sender_name", Some(&brand.sender_name))
+            .with_some("sender_address", Some(&brand.sender_address))
+            .with_some("reply_to", Some(&brand.reply_to))
+    })
 }
 
 pub(super) fn read_identity(node: Node) -> Parsed<v1::IdentitySettings> {

@@ -121,14 +121,7 @@ impl StepBuilder<'_> {
             Content::Text(text) => self.save_text(object, text, state),
             Content::Picture(data) => self.save_picture(&object.name, data),
             Content::Map(titles) => self.save_titles(titles),
-            Content::Workspace(settings) => step(
-                rpc::workspaces::Update,
-                request!(self, UpdateWorkspaceRequest { settings: Some(*settings) }),
-                |saved| {
-                    let settings = settings::workspace_settings(saved);
-                    Reply::saved(Some(Content::Workspace(settings.into())), Vec::new())
-                },
-            ),
+            Content::Workspace(settings) => self.save_workspace(*settings),
             Content::Identity(settings) => step(
                 rpc::linking::PutSettings,
                 request!(self, PutIdentitySettingsRequest { settings: Some(settings) }),
@@ -182,6 +175,19 @@ impl StepBuilder<'_> {
         };
         let sample = Some(put(data.slice(..data.len().min(PICTURE_SAMPLE_BYTES))).request);
         Step { sample, ..put(data) }
+    }
+
+    fn save_workspace(&self, settings: v1::WorkspaceSettings) -> Step {
+        let sets_brand = settings.sets_brand();
+        let request = request!(self, UpdateWorkspaceRequest { settings: Some(settings) });
+        step(rpc::workspaces::Update, request, move |saved| {
+            if sets_brand && saved.brand.is_none() {
+                let problem = error_at(0, 0, crate::workspace::brand::IGNORED_BRAND_ERROR);
+                return Reply::from_problems(vec![problem]);
+            }
+            let settings = settings::workspace_settings(saved);
+            Reply::saved(Some(Content::Workspace(settings.into())), Vec::new())
+        })
     }
 
     pub fn save_hook(&self, hook: v1::Hook) -> Step {

@@ -51,6 +51,8 @@ pub(super) fn details(mut found: GetWorkspaceResponse, output: &mut Output) {
     }
 
     let company = workspace.company.clone().unwrap_or_default();
+    let brand = workspace.brand.clone().unwrap_or_default();
+    let logo_width = (brand.logo_width > 0).then(|| format!("{} pixels", brand.logo_width));
     let time = |at: Option<i64>| at.map(|at| show::time(Some(at))).unwrap_or_default();
     let recorded = if workspace.record_everything {
         "every signal"
@@ -70,6 +72,14 @@ pub(super) fn details(mut found: GetWorkspaceResponse, output: &mut Output) {
         ("email", company.email),
         ("phone", company.phone),
         ("website", company.website),
+        ("logo", brand.logo),
+        ("logo width", logo_width.unwrap_or_default()),
+        ("brand colour", brand.colour),
+        ("background", brand.background),
+        ("font", brand.font),
+        ("sender name", brand.sender_name),
+        ("sender address", brand.sender_address),
+        ("reply to", brand.reply_to),
         ("allowed origins", workspace.allowed_origins.join(", ")),
         ("allowed senders", restricted(workspace.allowed_senders.as_ref())),
         ("allowed destinations", restricted(workspace.allowed_destinations.as_ref())),
@@ -165,6 +175,7 @@ fn usage_json(found: &GetWorkspaceResponse) -> Value {
 
 fn to_json(workspace: &Workspace) -> Value {
     let company = workspace.company.clone().unwrap_or_default();
+    let brand = workspace.brand.clone().unwrap_or_default();
     let quotas = workspace.quotas.unwrap_or_default();
 
     serde_json::json!({
@@ -180,6 +191,16 @@ fn to_json(workspace: &Workspace) -> Value {
             "email": company.email,
             "phone": company.phone,
             "website": company.website,
+        },
+        "brand": {
+            "logo": brand.logo,
+            "logo_width": brand.logo_width,
+            "colour": brand.colour,
+            "background": brand.background,
+            "font": brand.font,
+            "sender_name": brand.sender_name,
+            "sender_address": brand.sender_address,
+            "reply_to": brand.reply_to,
         },
         "allowed_origins": workspace.allowed_origins,
         "allowed_senders": allow_list_entries(workspace.allowed_senders.as_ref()),

@@ -250,8 +250,7 @@ impl RenderedContent {
         templates: &Library,
         relay: Option<&Relay>,
     ) -> Result<(), String> {
-        let stays_here = relay.is_none_or(|relay| relay.inbox().is_some());
-        let base = relay.and_then(Relay::public_url).or(stays_here.then_some(""));
+        let base = super::pictures::base_url(relay);
         let link = |html: &mut String| super::pictures::resolve_urls(html, templates, base);
         self.html.as_mut().map_or(Ok(()), link)
     }

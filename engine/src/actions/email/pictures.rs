@@ -2,6 +2,7 @@
 //! rendered. Templates therefore work in any workspace that has their pictures, and under any
 //! public URL.
 
+use super::relay::Relay;
 use super::template::Library;
 use sha2::{Digest as _, Sha256};
 use sojourn_journey::language::template::escape_html;
@@ -13,7 +14,7 @@ use sojourn_proto::stored::CatalogDraft;
 pub const SCHEME: &str = "picture:";
 const NO_PUBLIC_URL_ERROR: &str = "readers cannot load uploaded pictures without a public URL: add one to the sending settings, or set `listen.public_url`";
 /// The width of the text in a layout.
-const COLUMN_WIDTH_PIXELS: usize = 536;
+pub(super) const COLUMN_WIDTH_PIXELS: usize = 536;
 
 /// The unguessable segment of a new picture's URL: a hash of its content.
 pub fn content_token(data: &[u8]) -> String {
@@ -27,6 +28,12 @@ pub fn path(picture: &CatalogDraft) -> String {
     let token = &picture.text;
     let name = &picture.journey;
     format!("/mail/i/{workspace}/{token}/{name}?v={}", picture.revision)
+}
+
+/// The start of the URL of every picture in this relay's emails; `None` if readers cannot load them.
+pub(super) fn base_url(relay: Option<&Relay>) -> Option<&str> {
+    let stays_here = relay.is_none_or(|relay| relay.inbox().is_some());
+    relay.and_then(Relay::public_url).or(stays_here.then_some(""))
 }
 
 /// Replaces the names of pictures with their URLs under `base`.

@@ -4,6 +4,7 @@
 //!
 //! Layouts are stored like templates and share their names. A text without a subject is a layout.
 
+pub mod brand;
 mod button;
 mod colour;
 mod document;
@@ -28,7 +29,7 @@ mod tests;
 
 pub use language::{normalise_template_name, parse_language_tag, split_name};
 pub use layout::Layout;
-pub use library::{Brand, Library, TemplateCache};
+pub use library::{Library, PageBrand, TemplateCache};
 pub use recipient::Recipient;
 pub use source::{Source, is_layout, layout_name, outdated_syntax_warning, subject};
 

@@ -137,6 +137,9 @@ impl WorkspacesService {
         if settings.is_some_and(v1::WorkspaceSettings::record_everything) {
             self.api.require_feature(Feature::Recording)?;
         }
+        if settings.is_some_and(v1::WorkspaceSettings::sets_brand) {
+            self.api.require_feature(Feature::Brand)?;
+        }
         Ok(())
     }
 

@@ -2,6 +2,8 @@
 
 use crate::limits;
 use jiff::tz::TimeZone;
+use sojourn_engine::actions::email::template::brand;
+use sojourn_engine::actions::restrictions::AllowedSenders;
 use sojourn_node_runtime::errors::invalid_field;
 use sojourn_proto::v1;
 use sojourn_proto::workspace_settings::Setting;
@@ -39,6 +41,10 @@ fn normalise(
         Setting::TimeZone => new.time_zone = Some(validate_time_zone(new.time_zone())?),
         Setting::Locale => new.locale = Some(validate_locale(new.locale().trim())?),
         Setting::Company => new.company = new.company.as_ref().map(validate_company).transpose()?,
+        Setting::Brand => {
+            new.brand =
+                new.brand.as_ref().map(|given| validate_brand(given, current)).transpose()?;
+        }
         Setting::AllowedOrigins => {
             let list = new.allowed_origins.get_or_insert_default();
             list.origins = validate_origins(&list.origins)?;
@@ -139,6 +145,25 @@ fn validate_company(details: &v1::Company) -> Result<v1::Company, Status> {
         return Err(invalid_field("settings.company.website", expected));
     }
     Ok(company)
+}
+
+fn validate_brand(given: &v1::Brand, current: &v1::Workspace) -> Result<v1::Brand, Status> {
+    let valid = brand::validate(given).map_err(|invalid| {
+        invalid_field(&format!("settings.brand.{}", invalid.field), invalid.why)
+    })?;
+
+    let sender = &valid.sender_address;
+    let is_changed = current.brand.as_ref().is_none_or(|old| old.sender_address != *sender);
+    if is_changed
+        && !sender.is_empty()
+        && AllowedSenders::for_workspace(current).check(sender).is_err()
+    {
+        let why = format!(
+            "the workspace may not send email from {sender}; ask a cluster administrator to allow it"
+        );
+        return Err(invalid_field("settings.brand.sender_address", why));
+    }
+    Ok(valid)
 }
 
 fn parse_web_url(text: &str) -> Option<Url> {

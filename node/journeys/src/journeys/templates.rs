@@ -3,6 +3,7 @@
 
 use super::drafts;
 use crate::limits;
+use sojourn_engine::actions::email::template::brand::BRAND_LAYOUT;
 use sojourn_engine::actions::email::template::{
     Library, is_layout, layout_name, missing_layout_error, normalise_template_name, split_name,
 };
@@ -121,7 +122,7 @@ fn check_kinds(all: &SavedTexts, new: &CatalogDraft) -> Result<(), String> {
             "`{name}` is a {old}: give the {new} another name, or delete the {old} first"
         ));
     }
-    let Some(layout) = layout_name(new) else {
+    let Some(layout) = layout_name(new).filter(|name| *name != BRAND_LAYOUT) else {
         return Ok(());
     };
     match all.get(&new.workspace, layout) {

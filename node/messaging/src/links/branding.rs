@@ -1,32 +1,40 @@
-//! The sender's logo, name and colour on the pages that the public sees.
+//! The sender's logo, name, colours and font on the pages that the public sees.
 
 use sojourn_journey::language::template::escape_html;
 use sojourn_node_runtime::context::ApiContext;
 
 const DEFAULT_COLOUR: &str = "#2563eb";
+const DEFAULT_BACKGROUND: &str = "#f3f4f6";
+const DEFAULT_FONT: &str = "system-ui, sans-serif";
 /// How deep the preference page is, to which the URL of an uploaded logo is relative.
 pub(super) const PREFERENCE_PAGE_DEPTH: usize = 2;
 
 pub struct Branding {
     name: String,
     logo: Option<String>,
-    pub colour: String,
+    /// A CSS rule that sets the variables of a page's style sheet.
+    pub variables: String,
 }
 
 impl Branding {
-    /// The branding of a template, or else of the workspace's only layout.
+    /// The branding of a template, or else of the workspace.
     pub fn new(
         api: &ApiContext,
         workspace: &str,
         template: &str,
         language: Option<&str>,
     ) -> Branding {
-        let brand = api.actions.templates(workspace).brand(template, language);
+        let brand = api.actions.templates(workspace).page_brand(template, language);
+        let colour = brand.colour.as_deref().unwrap_or(DEFAULT_COLOUR);
+        let background = brand.background.as_deref().unwrap_or(DEFAULT_BACKGROUND);
+        let font = brand.font.as_deref().unwrap_or(DEFAULT_FONT);
         let name = brand.name.or_else(|| api.actions.relay_for(workspace)?.from().name.clone());
         Branding {
             name: name.unwrap_or_default(),
             logo: brand.logo,
-            colour: brand.colour.unwrap_or_else(|| DEFAULT_COLOUR.to_owned()),
+            variables: format!(
+                ":root {{ --background: {background}; --font: {font}; --brand: {colour} }}"
+            ),
         }
     }
 

@@ -102,7 +102,7 @@ impl<'a> Page<'a> {
         let template = link.about_text("template");
         let branding = Branding::new(&self.visit.api, &link.workspace, &template, language);
         let sender = branding.sender_html(self.depth);
-        let colour = &branding.colour;
+        let variables = &branding.variables;
 
         let Wording { language, direction, required, .. } = self.words;
         let footnote =
@@ -113,7 +113,7 @@ impl<'a> Page<'a> {
         let html = format!(
             "<!DOCTYPE html>\n<html lang=\"{language}\" dir=\"{direction}\"><head><meta charset=\"utf-8\">\
              <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\"><meta name=\"robots\" content=\"noindex\">\
-             <title>{heading}</title><style>:root {{ --brand: {colour} }}\n{STYLE}</style></head>\n\
+             <title>{heading}</title><style>{variables}\n{STYLE}</style></head>\n\
              <body><main><header>{sender}</header><h1>{heading}</h1>\n{introduction}{forms}{footnote}</main></body></html>\n"
         );
         (status, RESPONSE_HEADERS, Html(html)).into_response()

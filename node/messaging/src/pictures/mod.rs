@@ -146,6 +146,10 @@ impl PicturesService {
             }
 
             let state = catalog.state();
+            let brand = state.workspaces.get(space).and_then(|record| record.brand.as_ref());
+            if brand.is_some_and(|brand| brand.logo == name) {
+                return Err(format!("{name} is the brand's logo; change the logo first"));
+            }
             for journey in
                 state.journeys.values().filter(|one| one.workspace == space && !one.deleted)
             {

@@ -6,7 +6,7 @@ use crate::limits;
 use sojourn_engine::access::Permission;
 use sojourn_engine::actions::email::preview;
 use sojourn_engine::actions::email::template::{
-    Library, Recipient, Source, parse_language_tag, split_name,
+    Library, Recipient, Source, brand, parse_language_tag, split_name,
 };
 use sojourn_engine::catalog::workspaces::with_defaults;
 use sojourn_engine::clock;
@@ -33,6 +33,8 @@ use sojourn_proto::{rpc, v1};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tonic::{Code, Status};
+
+const MAX_UNSAVED_COMPANY_BYTES: usize = 8_192;
 
 /// A validated request.
 struct Preview {
@@ -63,7 +65,7 @@ pub(super) async fn render(
         call.caller.require(&access, Permission::ExecutionsRead, space)?;
     }
 
-    let templates = api.actions.templates(space);
+    let templates = library_for(api, space, request)?;
     let text = unsaved_text(&templates, request)?;
     let mut attributes = parse_json_object("attributes", &request.attributes)?;
     let mut name = match text {
@@ -245,6 +247,31 @@ impl Preview {
         let settings = stored.unwrap_or_else(|| with_defaults(&self.workspace));
         EvalSettings::default().in_workspace(&settings.time_zone, &settings.locale)
     }
+}
+
+/// The workspace's templates, in the request's brand if it has one.
+fn library_for(
+    api: &ApiContext,
+    space: &str,
+    request: &v1::PreviewTemplateRequest,
+) -> Result<Library, Status> {
+    let unsaved = request.brand.as_ref().map(brand::validate).transpose();
+    let unsaved = unsaved.map_err(|invalid| {
+        errors::invalid_field(&format!("brand.{}", invalid.field), invalid.why)
+    })?;
+
+    if let Some(v1::Company { name, address, website, .. }) = &request.company
+        && name.len() + address.len() + website.len() > MAX_UNSAVED_COMPANY_BYTES
+    {
+        return Err(errors::invalid_field(
+            "company",
+            format!("expected at most {MAX_UNSAVED_COMPANY_BYTES} bytes"),
+        ));
+    }
+    if unsaved.is_some() || request.company.is_some() {
+        api.require_feature(sojourn_journey::feature::Feature::Brand)?;
+    }
+    Ok(api.actions.templates(space).with_unsaved_brand(request.company.clone(), unsaved))
 }
 
 /// The request's text, or `None` if it names a saved template.

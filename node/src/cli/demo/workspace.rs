@@ -46,9 +46,8 @@ const OWN_FILES: &[(&str, &str)] = own_files![
     "templates/win_back_offer.md",
     "titles.yaml",
     "views.yaml",
+    "workspace.yaml",
 ];
-
-const SETTINGS: &[(&str, &str)] = &[("workspace.yaml", "record_everything: true\n")];
 
 const LAYOUTS: &[(&str, &str)] = &[
     ("templates/brand.md", example!("brand.md")),
@@ -78,7 +77,7 @@ const TOPICS: [(&str, &str); 2] = [("abandoned_cart", "offers"), ("webinar", "we
 
 /// Saves every definition.
 pub(super) async fn install(client: &Client) -> Result<(), Error> {
-    let files = [SETTINGS, OWN_FILES, LAYOUTS, EXAMPLES]
+    let files = [OWN_FILES, LAYOUTS, EXAMPLES]
         .concat()
         .into_iter()
         .map(|(path, text)| (path.to_owned(), with_topic(text)));

@@ -17,6 +17,8 @@ impl Default for Colour {
 impl Colour {
     const WHITE: Colour = Colour([0xff; 3]);
     const BLACK: Colour = Colour([0; 3]);
+    const DARK_GREY: Colour = Colour([0x4b, 0x55, 0x63]);
+    pub const LIGHT_GREY: Colour = Colour([0xf3, 0xf4, 0xf6]);
 
     /// Parses `#rgb` or `#rrggbb`.
     pub fn parse(text: &str) -> Result<Colour, String> {
@@ -35,6 +37,12 @@ impl Colour {
     /// The text colour, white or black, that is readable on this background.
     pub fn text_colour(self) -> Colour {
         if self.contrast_with_white() >= MIN_CONTRAST_RATIO { Colour::WHITE } else { Colour::BLACK }
+    }
+
+    /// The colour of small print on this background: grey, if that is readable.
+    pub fn small_print_colour(self) -> Colour {
+        let contrast = Colour::DARK_GREY.contrast_with_white() / self.contrast_with_white();
+        if contrast >= MIN_CONTRAST_RATIO { Colour::DARK_GREY } else { self.text_colour() }
     }
 
     /// This colour, darkened as far as is needed to read it on white.

@@ -1,5 +1,6 @@
 //! A workspace's saved templates and layouts. Each revision is parsed once on each node.
 
+use super::brand::{BRAND_LAYOUT, BrandCache, BrandSettings, BrandTexts, CONFIRMATION_TEMPLATE};
 use super::language::{
     are_siblings, fallback_tags, normalise_template_name, primary_subtag, split_name,
 };
@@ -15,12 +16,16 @@ use sojourn_journey::language::expr::allowance;
 use sojourn_journey::language::template::html::{self, Token};
 use sojourn_journey::language::template::{Budget, Syntax};
 use sojourn_proto::stored::CatalogDraft;
+use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock, Weak};
 
 /// A cache of parsed templates and layouts, by workspace and name. Clones share the same cache.
 #[derive(Clone, Default)]
-pub struct TemplateCache(Arc<Mutex<BTreeMap<(String, String), CachedTemplate>>>);
+pub struct TemplateCache {
+    parsed: Arc<Mutex<BTreeMap<(String, String), CachedTemplate>>>,
+    brands: BrandCache,
+}
 
 struct CachedTemplate {
     /// The revision that was parsed. Once the catalog drops that revision, this entry can be
@@ -35,18 +40,23 @@ pub struct Library {
     workspace: String,
     texts: SavedTexts,
     pictures: SavedTexts,
+    built_in: Arc<BrandTexts>,
     cache: TemplateCache,
 }
 
 /// The branding of an email, which its unsubscribe and preference pages reuse.
 #[derive(Clone, Debug, Default)]
-pub struct Brand {
+pub struct PageBrand {
     /// The sender's name.
     pub name: Option<String>,
     /// `#rrggbb`, dark enough for white text.
     pub colour: Option<String>,
     /// The URL of the first image in the layout's header.
     pub logo: Option<String>,
+    /// `#rrggbb`.
+    pub background: Option<String>,
+    /// A CSS `font-family`.
+    pub font: Option<String>,
 }
 
 impl Library {
@@ -54,9 +64,30 @@ impl Library {
         workspace: &str,
         texts: SavedTexts,
         pictures: SavedTexts,
+        brand: BrandSettings,
         cache: TemplateCache,
     ) -> Library {
-        Library { workspace: workspace.to_owned(), texts, pictures, cache }
+        let built_in = cache.brands.texts(workspace, brand, &pictures);
+        Library { workspace: workspace.to_owned(), texts, pictures, built_in, cache }
+    }
+
+    /// This library as it would be once the given settings were saved.
+    #[must_use]
+    pub fn with_unsaved_brand(
+        self,
+        company: Option<v1::Company>,
+        brand: Option<v1::Brand>,
+    ) -> Library {
+        if company.is_none() && brand.is_none() {
+            return self;
+        }
+        let saved = self.built_in.settings.clone();
+        let settings = BrandSettings {
+            company: company.unwrap_or(saved.company),
+            brand: brand.unwrap_or(saved.brand),
+            can_load_pictures: saved.can_load_pictures,
+        };
+        Library::new(&self.workspace, self.texts, self.pictures, settings, TemplateCache::default())
     }
 
     /// The uploaded picture with this name.
@@ -64,14 +95,18 @@ impl Library {
         self.pictures.get(&self.workspace, name)
     }
 
-    /// All templates and layouts, sorted by name.
+    /// All saved templates and layouts, sorted by name.
     pub fn all(&self) -> impl Iterator<Item = &Arc<CatalogDraft>> {
         self.texts.in_workspace(&self.workspace)
     }
 
     /// Finds a template or layout by name.
     pub fn get(&self, name: &str) -> Option<&Arc<CatalogDraft>> {
-        self.texts.get(&self.workspace, &normalise_template_name(name))
+        self.saved_or_built_in(&normalise_template_name(name))
+    }
+
+    fn saved_or_built_in(&self, name: &str) -> Option<&Arc<CatalogDraft>> {
+        self.texts.get(&self.workspace, name).or_else(|| self.built_in.get(name))
     }
 
     /// The template's variant for `language`, or else its default. A name that already includes a
@@ -84,7 +119,7 @@ impl Library {
         let variant = language
             .into_iter()
             .flat_map(fallback_tags)
-            .find_map(|tag| self.texts.get(&self.workspace, &format!("{name}.{tag}")));
+            .find_map(|tag| self.saved_or_built_in(&format!("{name}.{tag}")));
         variant.or_else(|| self.get(name))
     }
 
@@ -134,6 +169,7 @@ impl Library {
     ) -> impl Iterator<Item = &'a Arc<CatalogDraft>> {
         self.all()
             .filter(move |saved| saved.journey == name || split_name(&saved.journey).0 == name)
+            .chain(self.built_in.get(name))
     }
 
     /// The syntax that `text` gets if it is saved as `name`. New text is Liquid. Text that equals a
@@ -154,7 +190,7 @@ impl Library {
     /// As [`Source::read`].
     pub fn parsed(&self, saved: &Arc<CatalogDraft>) -> Result<Source, String> {
         let key = (saved.workspace.clone(), saved.journey.clone());
-        let mut entries = self.cache.0.lock();
+        let mut entries = self.cache.parsed.lock();
         let parsed = entries
             .get(&key)
             .filter(|entry| entry.saved.as_ptr() == Arc::as_ptr(saved))
@@ -210,7 +246,11 @@ impl Library {
             let closest = split_name(name).1.and_then(|_| self.closest_variant(layout, wanted, to));
             self.layout(closest.map_or(layout, |saved| &saved.journey), wanted)
         });
-        template.fill(layout.transpose()?.as_deref(), &language, to, budget)
+        let mut content = template.fill(layout.transpose()?.as_deref(), &language, to, budget)?;
+        if template.layout.as_deref() == Some(BRAND_LAYOUT) {
+            content.advice.extend(self.built_in.warnings());
+        }
+        Ok(content)
     }
 
     /// The language that a template is written in.
@@ -254,27 +294,48 @@ impl Library {
         })
     }
 
-    /// The branding of a template and its layout. If the template does not exist and the workspace
-    /// has exactly one layout, that layout is used.
-    pub fn brand(&self, name: &str, language: Option<&str>) -> Brand {
-        let template =
-            match self.variant_for_language(name, language).map(|saved| self.parsed(saved)) {
-                Some(Ok(Source::Template(template))) => Some(template),
-                _ => None,
-            };
-        let layout = template
-            .as_ref()
-            .map_or_else(|| self.only_layout(), |t| t.layout.as_deref())
-            .and_then(|name| self.layout(name, language).ok());
+    /// The branding of a template and its layout. Without a layout, it is the workspace's brand. If
+    /// the template is not saved either and no brand is set, the workspace's only layout is used.
+    pub fn page_brand(&self, name: &str, language: Option<&str>) -> PageBrand {
+        let saved =
+            self.variant_for_language(name, language).filter(|_| name != CONFIRMATION_TEMPLATE);
+        let template = match saved.map(|saved| self.parsed(saved)) {
+            Some(Ok(Source::Template(template))) => Some(template),
+            _ => None,
+        };
         let template = template.as_deref();
-        let layout = layout.as_deref();
-        let name = layout.and_then(|layout| layout.addresses.fixed_name());
-        let colour = template.and_then(|t| t.colour).or_else(|| layout?.colour);
-        Brand {
-            name: name.or_else(|| template?.addresses.fixed_name()),
-            colour: colour.map(|colour| colour.readable_on_white().to_string()),
-            logo: layout.and_then(|layout| first_image(self, &layout.unfilled_halves()[0])),
+        let own_name = template.and_then(|template| template.addresses.fixed_name());
+        let own_colour = template.and_then(|template| template.colour);
+
+        let settings = &self.built_in.settings;
+        let layout = match template {
+            Some(template) => template.layout.as_deref().filter(|name| *name != BRAND_LAYOUT),
+            None => self.only_layout().filter(|_| settings.brand == v1::Brand::default()),
+        };
+        match layout.and_then(|name| self.layout(name, language).ok()) {
+            Some(layout) => PageBrand {
+                name: layout.addresses.fixed_name().or(own_name),
+                colour: own_colour
+                    .or(layout.colour)
+                    .map(|colour| colour.readable_on_white().to_string()),
+                logo: first_image(self, &layout.unfilled_halves()[0]),
+                ..PageBrand::default()
+            },
+            None => PageBrand {
+                name: own_name.or_else(|| settings.name().map(str::to_owned)),
+                colour: Some(
+                    own_colour.unwrap_or_else(|| settings.colour()).readable_on_white().to_string(),
+                ),
+                logo: self.picture_url_on_page(&settings.brand.logo),
+                background: Some(settings.background().to_string()),
+                font: settings.font_family(),
+            },
         }
+    }
+
+    /// The URL is relative to the unsubscribe page, which is at `/mail/u/TOKEN`.
+    fn picture_url_on_page(&self, name: &str) -> Option<String> {
+        self.picture(name).map(|picture| format!("../..{}", pictures::path(picture)))
     }
 
     fn only_layout(&self) -> Option<&str> {
@@ -291,8 +352,7 @@ fn first_image(library: &Library, html: &str) -> Option<String> {
         _ => None,
     })?;
     if let Some(name) = url.strip_prefix(pictures::SCHEME) {
-        // The URL is relative to the unsubscribe page, which is at `/mail/u/TOKEN`.
-        return library.picture(name).map(|picture| format!("../..{}", pictures::path(picture)));
+        return library.picture_url_on_page(name);
     }
     let has_value = url.contains('{') || url.contains("%7B");
     (!has_value && (url.starts_with("https://") || url.starts_with("data:image/"))).then_some(url)

@@ -58,6 +58,11 @@ impl Source {
         if expressions.any(sojourn_journey::language::expr::Expression::calls_has_tag) {
             return Some(Feature::Tags);
         }
+        if let Source::Template(template) = self
+            && template.layout.as_deref() == Some(super::brand::BRAND_LAYOUT)
+        {
+            return Some(Feature::Brand);
+        }
 
         let t = match self {
             Source::Template(t) => t,

@@ -1,11 +1,10 @@
 //! Generates the journey that sends a form's confirmation email, so that the email is as durable
 //! as any other and has a message record. It contains nothing that the visitor typed.
 
-use super::markup::escape_lines;
 use super::text_or;
 use serde_json::{Value, json};
+use sojourn_engine::actions::email::template::brand::CONFIRMATION_TEMPLATE;
 use sojourn_journey::customers::form::submission_source;
-use sojourn_journey::language::template::escape_html;
 use sojourn_proto::v1::{FormConfirmation, Hook};
 
 const DEFAULT_SUBJECT: &str = "Please confirm your subscription";
@@ -39,14 +38,15 @@ fn built_in_email(title: &str, confirmation: &FormConfirmation) -> Value {
     let text = text_or(&confirmation.text, DEFAULT_TEXT).trim();
     let button = text_or(&confirmation.button, DEFAULT_BUTTON);
 
-    let plain = liquid_literal(&format!("{heading}\n\n{text}\n\n{button}"));
-    let html = format!(
-        include_str!("confirmation_email.html"),
-        heading = liquid_literal(&escape_html(heading)),
-        text = liquid_literal(&escape_lines(text)),
-        button = liquid_literal(&escape_html(button)),
-    );
-    json!({ "subject": liquid_literal(subject), "text": format!("{plain} (subscribe:)\n"), "html": html })
+    json!({
+        "template": CONFIRMATION_TEMPLATE,
+        "subject": liquid_literal(subject),
+        "with": {
+            "heading": liquid_literal(heading),
+            "text": liquid_literal(text),
+            "button": liquid_literal(button),
+        },
+    })
 }
 
 /// Liquid that prints exactly `text`.

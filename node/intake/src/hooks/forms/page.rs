@@ -69,12 +69,12 @@ impl<'a> FormPage<'a> {
 
     fn respond(&self, status: StatusCode, depth: usize, heading: &str, content: &str) -> Response {
         let sender = self.branding.sender_html(depth);
-        let colour = &self.branding.colour;
+        let variables = &self.branding.variables;
         let heading = escape_html(heading);
         let html = format!(
             "<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">\
              <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\"><meta name=\"robots\" content=\"noindex\">\
-             <title>{heading}</title><style>:root {{ --brand: {colour} }}\n{STYLE}</style></head>\n\
+             <title>{heading}</title><style>{variables}\n{STYLE}</style></head>\n\
              <body><main><header>{sender}</header><h1 dir=\"auto\">{heading}</h1>\n{content}</main></body></html>\n"
         );
         (status, RESPONSE_HEADERS, Html(html)).into_response()
