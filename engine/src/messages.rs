@@ -12,6 +12,7 @@ mod follow;
 pub(crate) use follow::{MessageTracker, decode_if_relevant, may_have_events, replay};
 
 use crate::catalog::WorkspaceView;
+use crate::catalog::broadcasts::email::template_name;
 use crate::convert::value::identifier_to_proto;
 use crate::limits;
 use crate::linking::{Answer, Records};
@@ -60,7 +61,7 @@ pub(crate) fn type_of(event: &MessageEvent) -> &'static str {
         Kind::Failed => "message.failed",
         Kind::Bounced | Kind::BouncedLater => "message.bounced",
         Kind::Opened => "message.opened",
-        Kind::Clicked => "message.clicked",
+        Kind::Clicked | Kind::LinkFollowed => "message.clicked",
         Kind::Complained => "message.complained",
         Kind::Unsubscribed => "message.unsubscribed",
     }
@@ -101,7 +102,7 @@ pub(crate) fn exclusion_cause(
         class: MessageClass::Broadcast.word().to_owned(),
         channel: EMAIL_CHANNEL.to_owned(),
         to: customer.address(EMAIL_CHANNEL).unwrap_or_default(),
-        template: broadcast.content.clone().unwrap_or_default().template,
+        template: template_name(broadcast),
         reason: why.to_owned(),
         ..MessageEvent::default()
     };
@@ -267,6 +268,13 @@ fn apply(record: &mut MessageRecord, event: MessageEvent) {
         }
         Kind::Opened => first(&mut record.opened_at),
         Kind::Clicked => first(&mut record.clicked_at),
+        Kind::LinkFollowed => {
+            if record.clicked_links.iter().all(|link| link.url != event.url) {
+                let link = v1::ClickedLink { url: event.url, clicked_at: event.time };
+                record.clicked_links.push(link);
+            }
+            return;
+        }
         Kind::Complained => first(&mut record.complained_at),
         Kind::Unsubscribed => first(&mut record.unsubscribed_at),
         Kind::Retried => {
@@ -304,6 +312,7 @@ fn apply(record: &mut MessageRecord, event: MessageEvent) {
             template_revision: event.template_revision,
             language: event.language,
             subject: event.subject,
+            untracked: event.untracked,
             ..std::mem::take(record)
         };
     }

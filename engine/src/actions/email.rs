@@ -16,6 +16,7 @@ mod relay;
 mod reply;
 mod smtp;
 pub mod template;
+pub mod utm;
 
 pub use compose::message_id;
 pub use inbox::Inbox;
@@ -36,6 +37,7 @@ use lettre::Message;
 use links::{LinkBuilder, LinkedSignUp};
 use reply::SmtpFault;
 use smtp::SendError;
+use sojourn_journey::customers::broadcast::broadcast_of_journey;
 use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::customers::contact::reader::EmailReader;
 use sojourn_journey::customers::plan::Catalog;
@@ -245,6 +247,14 @@ fn to_inbox_message(attempt: &Attempt, message: &ComposedEmail) -> InboxMessage 
     }
 }
 
+/// The name of the broadcast that sends an email, if it adds UTM tags.
+fn utm_campaign(attempt: &Attempt) -> Option<String> {
+    let name = broadcast_of_journey(&attempt.key.journey)?;
+    let view = attempt.shard.as_ref()?.view();
+    let broadcast = view.workspace(&attempt.customer.workspace)?.broadcasts.get(name)?;
+    broadcast.content.as_ref()?.utm_tags.then(|| name.to_owned())
+}
+
 fn compose(
     context: &ActionContext,
     attempt: &Attempt,
@@ -299,6 +309,9 @@ fn compose(
         }
     });
 
+    let is_tracking = links.as_ref().is_some_and(|links| links.tracking);
+    let records_tracking = attempt.shard.iter().any(|shard| shard.has(Feature::BroadcastEmails));
+    action.utm_campaign = utm_campaign(attempt);
     action
         .build_message(relay, &templates, to, links.as_ref())
         .and_then(|(email, omitted, rendered)| {
@@ -310,6 +323,7 @@ fn compose(
                     to: attempt.action.to.clone(),
                     class: class.unwrap_or_default().to_owned(),
                     subject: email.subject.clone(),
+                    untracked: records_tracking && !(is_tracking && email.html.is_some()),
                     ..rendered
                 },
                 mime: compose::encode_mime(email.clone(), &id, &relay.from().email)?,
@@ -331,9 +345,10 @@ pub(super) fn dry_run<'a>(
     workspace: &str,
     relay: &Relay,
     action: &Action,
+    templates: Option<&Library>,
     to: impl Fn() -> Recipient<'a>,
 ) -> Result<(), Refusal> {
-    let templates = context.templates(workspace);
+    let templates = templates.cloned().unwrap_or_else(|| context.templates(workspace));
     EmailAction::read(action)
         .and_then(|email| email.build_message(relay, &templates, Some(to()), None))
         .and_then(|(email, ..)| context.senders(workspace).check(&email.from))

@@ -177,6 +177,7 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
         Change::Secret(change) => describe_secret_change(row, state, change),
         Change::Draft(text) => row.describe_text_change("journey draft", text),
         Change::PathsDraft(text) => row.describe_text_change("path draft", text),
+        Change::BroadcastDraft(text) => row.describe_text_change("broadcast draft", text),
         Change::Dashboard(text) => row.describe_text_change("dashboard", text),
         Change::DashboardTypes(new) => row.set_object(&new.workspace, "dashboard", &new.journey),
         Change::DashboardSchedule(text) => row.describe_text_change("dashboard schedule", text),
@@ -286,7 +287,8 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
                 };
                 row.set_object(&new.workspace, "broadcast", &new.name).set_detail(format!(
                     "{state}: template {} to at most {} members of {audience}",
-                    content.template, new.at_most
+                    crate::catalog::broadcasts::email::template_name(new),
+                    new.at_most
                 ))
             }
             None => row,

@@ -12,6 +12,7 @@ mod restrictions;
 
 pub use definitions::keep_undecided;
 
+use crate::catalog::broadcasts::email::without_sent_email;
 use crate::catalog::sending::describe_scope;
 use crate::catalog::view::journey_state_from_proto;
 use crate::catalog::{CatalogParts, CatalogState};
@@ -71,7 +72,7 @@ pub fn snapshot(state: &CatalogState) -> Stops {
         pauses: pauses.chain(deleted).collect(),
         journeys: journeys.collect(),
         event_streams: streams.collect(),
-        broadcasts: state.broadcasts.all().map(|b| CatalogBroadcast::clone(b)).collect(),
+        broadcasts: state.broadcasts.all().map(|b| without_sent_email(b)).collect(),
         hooks,
         access: Some(access::snapshot(&state.access)),
         ..Default::default()

@@ -85,7 +85,8 @@ pub(super) fn fails_follow_up_condition(
     saved.audience.when.negated_texts().into_iter().any(|name| match broadcast_of_journey(name) {
         Some(name) => space.broadcasts.get(name).is_some_and(|one| has_entered(one, customer)),
         None => space.broadcasts.values().any(|one| {
-            one.content.iter().any(|content| content.template == name) && has_entered(one, customer)
+            crate::catalog::broadcasts::email::template_name(one) == name
+                && has_entered(one, customer)
         }),
     })
 }

@@ -184,8 +184,10 @@ impl<'a> Recipients<'a> {
                     .is_some_and(|name| original_broadcast(space, name) == first)
         };
         let has_read = messages.iter().any(was_read);
+        // Tracking may have been turned off while the original was being sent.
         let was_delivered = messages
             .iter()
+            .filter(|one| !one.untracked)
             .any(|one| one.journey == original && one.status() == MessageStatus::Sent);
         RecipientVerdict { is_listed: was_delivered && !has_read, bars_address: has_read }
     }

@@ -7,11 +7,16 @@
 //! `node/journeys/src/broadcasts` starts and ends broadcasts, and
 //! [`sojourn_journey::customers::broadcast`] has their rules.
 
-use super::CatalogState;
+pub mod email;
+
 use super::batches::{self, BatchControl, Batches};
+use super::{CatalogState, SavedTexts};
+use crate::actions::email::template::layout_name;
 use crate::batch::once;
 use crate::batch::recipients::Recipients;
-use sojourn_journey::customers::broadcast::{MAX_SEND_DELAY, Schedule, TOO_LATE, journey_name};
+use sojourn_journey::customers::broadcast::{
+    MAX_SEND_DELAY, Schedule, TOO_LATE, journey_name, own_email_name,
+};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::Execution;
@@ -24,15 +29,24 @@ use std::sync::Arc;
 /// Every broadcast by workspace and name. A record is kept forever, so that a broadcast with the
 /// same name is never sent twice. Cloning is cheap.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Broadcasts(Arc<BTreeMap<(String, String), Arc<CatalogBroadcast>>>);
+pub struct Broadcasts {
+    records: Arc<BTreeMap<(String, String), Arc<CatalogBroadcast>>>,
+    /// Derived from the records. Each stays the same allocation, so that it is parsed only once.
+    own_emails: SavedTexts,
+}
 
 impl Broadcasts {
     pub fn get(&self, workspace: &str, name: &str) -> Option<&Arc<CatalogBroadcast>> {
-        self.0.get(&(workspace.to_owned(), name.to_owned()))
+        self.records.get(&(workspace.to_owned(), name.to_owned()))
     }
 
     pub fn all(&self) -> impl Iterator<Item = &Arc<CatalogBroadcast>> {
-        self.0.values()
+        self.records.values()
+    }
+
+    /// The broadcasts' own emails, under their template names.
+    pub fn own_emails(&self) -> &SavedTexts {
+        &self.own_emails
     }
 
     /// A workspace's broadcasts, by name.
@@ -42,7 +56,7 @@ impl Broadcasts {
     ) -> impl Iterator<Item = &'a CatalogBroadcast> + use<'a> {
         let key = |name: &str| (workspace.to_owned(), name.to_owned());
         // Names are ASCII, so this range covers all of them.
-        let own = self.0.range(key("")..key("\u{80}"));
+        let own = self.records.range(key("")..key("\u{80}"));
         own.map(|(_, broadcast)| &**broadcast)
     }
 
@@ -55,8 +69,17 @@ impl Broadcasts {
     }
 
     fn put(&mut self, broadcast: CatalogBroadcast) {
+        let template = own_email_name(&broadcast.name);
+        if broadcast.email_discarded {
+            self.own_emails.remove(&(broadcast.workspace.clone(), template));
+        } else if self.own_emails.get(&broadcast.workspace, &template).is_none()
+            && let Some(own) = email::own_email(&broadcast)
+        {
+            self.own_emails.put(own);
+        }
+
         let key = (broadcast.workspace.clone(), broadcast.name.clone());
-        Arc::make_mut(&mut self.0).insert(key, Arc::new(broadcast));
+        Arc::make_mut(&mut self.records).insert(key, Arc::new(broadcast));
     }
 
     /// Copies a batch's progress to its broadcast, if it has one.
@@ -74,7 +97,8 @@ impl Broadcasts {
     pub(super) fn apply_workspace_state(&mut self, workspace: &Workspace) {
         match workspace.state() {
             WorkspaceState::Erased => {
-                Arc::make_mut(&mut self.0).retain(|(space, _), _| *space != workspace.name);
+                self.own_emails.remove_workspace(&workspace.name);
+                Arc::make_mut(&mut self.records).retain(|(space, _), _| *space != workspace.name);
             }
             WorkspaceState::Deleted => {
                 let unfinished: Vec<_> = self.unfinished(&workspace.name).cloned().collect();
@@ -110,17 +134,26 @@ impl CatalogState {
         found.map(|broadcast| broadcast.name.as_str())
     }
 
-    /// The name of an unfinished broadcast that sends a template.
+    /// The name of an unfinished broadcast that sends a template, or whose own email has it as its
+    /// layout.
     pub fn broadcast_sending(&self, workspace: &str, template: &str) -> Option<&str> {
-        let mut unfinished = self.broadcasts.unfinished(workspace);
-        let found = unfinished.find(|b| b.content.iter().any(|c| c.template == template));
+        let found = self.broadcasts.unfinished(workspace).find(|b| match email::own_email(b) {
+            Some(own) => layout_name(&own) == Some(template),
+            None => email::template_name(b) == template,
+        });
         found.map(|broadcast| broadcast.name.as_str())
     }
 
-    /// Applies a change to a broadcast and its batch.
+    /// Applies a change to a broadcast and its batch. A broadcast replaces the draft with its name.
     pub fn change_broadcast(&mut self, change: BroadcastChange) {
         if let Some(broadcast) = change.broadcast {
+            let workspace = broadcast.workspace.clone();
+            let has_ended = broadcast.ended_at.is_some();
+            self.broadcast_drafts.remove(&(workspace.clone(), broadcast.name.clone()));
             self.broadcasts.put(broadcast);
+            if has_ended {
+                self.broadcasts.discard_oldest_emails(&workspace);
+            }
         }
         if let Some(batch) = change.batch {
             self.broadcasts.copy_batch_progress(&batch);

@@ -61,6 +61,7 @@ pub struct CatalogState {
     pub titles: Titles,
     pub paths: PathDefinitions,
     pub paths_drafts: SavedTexts,
+    pub broadcast_drafts: SavedTexts,
     pub dashboards: SavedTexts,
     pub dashboard_schedules: SavedTexts,
     /// Email templates.
@@ -122,6 +123,7 @@ impl CatalogState {
         match kind {
             TextKind::JourneyDraft => &self.drafts,
             TextKind::PathsDraft => &self.paths_drafts,
+            TextKind::BroadcastDraft => &self.broadcast_drafts,
             TextKind::Dashboard => &self.dashboards,
             TextKind::DashboardSchedule => &self.dashboard_schedules,
             TextKind::Picture => &self.pictures,

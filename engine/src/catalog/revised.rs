@@ -33,6 +33,7 @@ text_kinds! {
     JourneyDraft,
     /// At most one draft per path definition.
     PathsDraft,
+    BroadcastDraft,
     Dashboard,
     /// The email schedules of dashboards, each under its dashboard's name.
     DashboardSchedule,
@@ -55,6 +56,7 @@ impl TextKind {
         match self {
             TextKind::JourneyDraft => Change::Draft(change),
             TextKind::PathsDraft => Change::PathsDraft(change),
+            TextKind::BroadcastDraft => Change::BroadcastDraft(change),
             TextKind::Dashboard => Change::Dashboard(change),
             TextKind::DashboardSchedule => Change::DashboardSchedule(change),
             TextKind::Picture => Change::Picture(change),

@@ -33,6 +33,9 @@ pub(crate) struct Delivery {
     pub language: String,
     /// Whether an `email.sent` signal has been raised for this email.
     pub signalled: bool,
+    /// Whether the email has no means of reporting opens and clicks.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub untracked: bool,
 }
 
 impl Delivery {
@@ -51,6 +54,7 @@ impl Delivery {
         event.subject = self.subject;
         event.template_revision = self.revision;
         event.language = self.language;
+        event.untracked = self.untracked;
     }
 }
 

@@ -38,6 +38,8 @@ use std::sync::Arc;
 use tokio::runtime::Handle;
 use xxhash_rust::xxh3::xxh3_64;
 
+const CLICKED_SIGNAL: &str = "email.clicked";
+
 /// Derives message events from one customer record's decisions, in order. The default has no shard,
 /// so it ignores webhooks and calls, and cannot look up a message class that was not recorded.
 #[derive(Default)]
@@ -47,8 +49,8 @@ pub(crate) struct MessageTracker<'a> {
     /// Pending and failed messages, by execution and action number.
     unsent: HashMap<(ExecutionId, u64), (Action, MessageEvent)>,
     sent: HashMap<u64, MessageEvent>,
-    /// The reactions seen so far, such as opens and clicks. Each kind counts once per email.
-    reactions: HashSet<(u64, Kind)>,
+    /// The reactions seen so far, such as opens and clicks. Each kind counts once per email and URL.
+    reactions: HashSet<(u64, Kind, String)>,
     /// The emails that have an `email.sent` signal.
     signalled: HashSet<u64>,
     /// The customer after their latest merge.
@@ -302,10 +304,13 @@ impl<'a> MessageTracker<'a> {
         let first = decision.counted.as_ref().and_then(|c| c.engagement.as_deref());
         let is_feedback = signal.r#type == FEEDBACK;
         let is_complaint = data["complaint"] == true;
+        let is_click =
+            signal.r#type == CLICKED_SIGNAL && signal.history() == v1::History::Unspecified;
 
         for (kind, applies) in [
             (Kind::Opened, first.is_some_and(|first| first.opened)),
             (Kind::Clicked, first.is_some_and(|first| first.clicked)),
+            (Kind::LinkFollowed, is_click),
             (
                 Kind::Unsubscribed,
                 signal.r#type == UNSUBSCRIBED_SIGNAL || first.is_some_and(|first| first.opted_out),
@@ -313,7 +318,8 @@ impl<'a> MessageTracker<'a> {
             (Kind::BouncedLater, is_feedback && !is_complaint),
             (Kind::Complained, is_feedback && is_complaint),
         ] {
-            if !applies || !self.reactions.insert((email, kind)) {
+            let url = if kind == Kind::LinkFollowed { text("url") } else { String::new() };
+            if !applies || !self.reactions.insert((email, kind, url.clone())) {
                 continue;
             }
             // After a merge, the email may be in another record's history. In that case, describe
@@ -339,6 +345,7 @@ impl<'a> MessageTracker<'a> {
                 kind: kind.into(),
                 time: decision.occurred.0,
                 reason: text("error"),
+                url,
                 ..message
             });
         }
@@ -374,6 +381,9 @@ pub(crate) fn replay(
         if !indexes.contains(&record.index) {
             return Ok(true);
         }
+
+        // Streams and exports report one click for each email.
+        events.retain(|event| event.kind() != Kind::LinkFollowed);
 
         // Tracking links carry no address. If another record sent the email before a merge, look up
         // the address in that record's history.
@@ -438,7 +448,7 @@ pub(crate) fn decode_if_relevant(decision: &[u8]) -> Result<Option<Decision>, Un
         || exists(&LEFT_OUT_FIELD_PATH)?
         || exists(&EXPIRY_FIELD_PATH)?
         || any_field_at(decision, &SIGNAL_TYPE_FIELD_PATH, &|kind| {
-            Ok(kind == UNSUBSCRIBED_SIGNAL.as_bytes() || kind == FEEDBACK.as_bytes())
+            Ok([UNSUBSCRIBED_SIGNAL, FEEDBACK, CLICKED_SIGNAL].map(str::as_bytes).contains(&kind))
         })?;
     is_needed.then(|| Decision::decode(&Bytes::copy_from_slice(decision))).transpose()
 }

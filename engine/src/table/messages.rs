@@ -48,7 +48,7 @@ impl EmailEventCollector {
         for event in self.follower.add(&decision)? {
             // Skip emails from before feature level 8. Their opens were not counted, so including
             // them would understate the open rate.
-            if decision.counted.is_some()
+            if (decision.counted.is_some() || event.kind() == Kind::LinkFollowed)
                 && event.channel == EMAIL_CHANNEL
                 && !matches!(event.kind(), Kind::Waiting | Kind::Skipped)
             {
@@ -61,6 +61,8 @@ impl EmailEventCollector {
                     place: event.place,
                     template: event.template,
                     class: event.class,
+                    untracked: event.untracked,
+                    url: event.url,
                     ..MessageEvent::default()
                 });
             }

@@ -26,7 +26,7 @@ pub fn send(engine: &mut Engine, name: &str) {
         content: Some(BroadcastContent { audience: "readers".to_owned(), ..Default::default() }),
         rate: 1_000,
         starts_at: now.0,
-        journey_text: journey_text(name, "readers", "news", "", false),
+        journey_text: journey_text(name, "readers", "news", "", "", false),
         state: BroadcastState::Sending.into(),
         ..Default::default()
     };

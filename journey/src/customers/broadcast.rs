@@ -56,12 +56,19 @@ pub fn broadcast_of_journey(journey: &str) -> Option<&str> {
     journey.strip_prefix(JOURNEY_NAME_PREFIX)
 }
 
+/// The template name under which a broadcast sends its own email. No saved template can have it.
+pub fn own_email_name(broadcast: &str) -> String {
+    format!("broadcast:{broadcast}")
+}
+
 /// The text of a broadcast's journey. It has a placeholder name, because [`journey_name`] cannot be
-/// written in a journey. `audience` is empty for a broadcast to everyone.
+/// written in a journey. `audience` is empty for a broadcast to everyone, and `subject` to keep the
+/// template's.
 pub fn journey_text(
     name: &str,
     audience: &str,
     template: &str,
+    subject: &str,
     topic: &str,
     is_local: bool,
 ) -> String {
@@ -88,9 +95,13 @@ pub fn journey_text(
             "  - {{ stage: waiting, transitions: [{{ to: {SENDING_STAGE}, at: vars.send_at }}] }}"
         ));
     }
+    let subject = match subject {
+        "" => String::new(),
+        text => format!(", subject: {}", quoted(text)),
+    };
     lines.push(format!(
         "  - stage: {SENDING_STAGE}\n    end: {SENDING_STAGE}\n    enter:\n      \
-         - email: {{ to: \"{{{{ customer.email }}}}\", template: {} }}\n",
+         - email: {{ to: \"{{{{ customer.email }}}}\", template: {}{subject} }}\n",
         quoted(template)
     ));
 

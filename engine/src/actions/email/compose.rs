@@ -37,6 +37,8 @@ pub(super) struct EmailAction {
     round: Option<u32>,
     /// The stage change that triggered the email, if it comes from `on_move`.
     moved: Option<Value>,
+    /// The broadcast whose UTM tags the links get.
+    pub utm_campaign: Option<String>,
 }
 
 /// A rendered message, before its unsubscribe and tracking links are filled in.
@@ -118,6 +120,7 @@ impl EmailAction {
             template: text("template")?,
             round: body.get(ROUND).and_then(|round| round.to_text().parse().ok()),
             moved: body.remove(MOVE_KEY),
+            utm_campaign: None,
             with: match body.remove("with") {
                 None | Some(Value::Null) => BTreeMap::new(),
                 Some(Value::Map(with)) => with,
@@ -224,6 +227,9 @@ impl EmailAction {
     ) -> Result<(v1::Email, Vec<String>, Delivery), String> {
         let budget = &Budget::default();
         let mut content = self.render_content(templates, to, budget)?;
+        if let Some(broadcast) = &self.utm_campaign {
+            super::utm::tag_links(&mut content, broadcast);
+        }
         content.link_pictures(templates, Some(relay))?;
         let header = AddressHeaders {
             from: Some(relay.from().clone()),

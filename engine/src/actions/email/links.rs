@@ -172,6 +172,15 @@ impl MailLink {
         self
     }
 
+    /// The destination without a broadcast's UTM tags, so that conditions and reports see the same
+    /// link in every email.
+    pub fn written_url(&self) -> String {
+        let destination = self.destination();
+        let journey = self.about_text("journey");
+        let broadcast = sojourn_journey::customers::broadcast::broadcast_of_journey(&journey);
+        broadcast.and_then(|name| super::utm::untagged(&destination, name)).unwrap_or(destination)
+    }
+
     /// The destination as the author meant it. Earlier versions left some character references in
     /// it.
     pub fn destination(&self) -> String {

@@ -95,6 +95,8 @@ pub struct Forecast<'a> {
     pub deadline: Option<Time>,
     /// The changes that a list's row makes to the customer's topics first.
     pub topic_changes: Option<&'a ImportedTopicChanges>,
+    /// The templates to use instead of the saved ones.
+    pub templates: Option<&'a email::template::Library>,
 }
 
 /// The normalised address to which a customer's email goes, if it is valid.
@@ -214,7 +216,8 @@ impl Forecast<'_> {
         let Ok(at) = &departure else { return Ok(departure) };
         let Some(relay) = relay else { return Ok(departure) };
         let to = || Recipient::new(self.customer, execution, &journey.base, *at);
-        Ok(email::dry_run(self.context, self.workspace, &relay, action, to).map(|()| *at))
+        Ok(email::dry_run(self.context, self.workspace, &relay, action, self.templates, to)
+            .map(|()| *at))
     }
 
     /// Renders a later message as if it were due now; `None` if that does not reveal its recipient.

@@ -39,6 +39,7 @@ pub(super) fn from_catalog(state: &CatalogState) -> FingerprintsByKind {
         // These are texts, all kinds of which are covered below.
         drafts: _,
         paths_drafts: _,
+        broadcast_drafts: _,
         dashboards: _,
         dashboard_schedules: _,
         templates: _,
@@ -256,6 +257,7 @@ fn kind_name(kind: TextKind) -> &'static str {
     match kind {
         TextKind::JourneyDraft => "journey draft",
         TextKind::PathsDraft => "path draft",
+        TextKind::BroadcastDraft => "broadcast draft",
         TextKind::Dashboard => "dashboard",
         TextKind::DashboardSchedule => "dashboard schedule",
         TextKind::Template => "template",
@@ -271,6 +273,7 @@ fn fingerprint_text(kind: TextKind, saved: &CatalogDraft) -> Option<Fingerprint>
     let of = |parts: &[&[u8]]| fingerprint(&saved.workspace, &saved.journey, parts);
     Some(match kind {
         TextKind::PrivacySetting if saved.journey == LATEST_RUN_SETTING => return None,
+        TextKind::BroadcastDraft => of(&[saved.text.as_bytes(), &saved.data[..]]),
         // Pictures are too large to hash whenever the catalog changes.
         TextKind::Picture => of(&[&saved.revision.to_le_bytes()]),
         TextKind::DashboardSchedule => of(&[schedule_without_progress(&saved.text).as_bytes()]),

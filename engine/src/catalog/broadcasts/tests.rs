@@ -83,6 +83,27 @@ fn emails_miss_their_deadline_a_day_after_the_due_time_or_last_resume() {
 }
 
 #[test]
+fn only_the_oldest_finished_broadcast_loses_its_email_when_the_emails_exceed_the_limit() {
+    let mut state = CatalogState::default();
+    let email = "x".repeat(email::MAX_SENT_EMAIL_BYTES_PER_WORKSPACE / 2);
+    for (name, ended_at) in [("due", None), ("jan", Some(1)), ("feb", Some(2)), ("mar", Some(3))] {
+        let broadcast = CatalogBroadcast {
+            workspace: "shop".into(),
+            name: name.into(),
+            content: Some(BroadcastContent { email: email.clone(), ..Default::default() }),
+            ended_at,
+            ..Default::default()
+        };
+        state.change_broadcast(BroadcastChange { broadcast: Some(broadcast), batch: None });
+    }
+
+    let kept = Vec::from_iter(state.broadcasts.own_emails().all().map(|own| own.journey.as_str()));
+    assert_eq!(kept, ["broadcast:due", "broadcast:feb", "broadcast:mar"]);
+    assert!(state.broadcasts.get("shop", "jan").unwrap().email_discarded);
+    assert!(Broadcasts::from_stored(state.broadcasts.to_stored()) == state.broadcasts);
+}
+
+#[test]
 fn a_restore_does_not_reopen_a_broadcast_that_had_ended() {
     let mut state = catalog_with_broadcast();
     apply_step(&mut state, BroadcastStep::Start, 1);

@@ -78,6 +78,9 @@ impl CatalogState {
             Change::Draft(c) => {
                 self.drafts.apply_change(index, at, actor, c.into()).map(|_| Keep)?
             }
+            Change::BroadcastDraft(c) => {
+                self.broadcast_drafts.apply_change(index, at, actor, c.into()).map(|_| Keep)?
+            }
             Change::PathsDraft(c) => {
                 self.paths_drafts.apply_change(index, at, actor, c.into()).map(|_| Keep)?
             }
@@ -412,6 +415,7 @@ impl CatalogState {
                 self.event_streams.remove_workspace(&workspace.name);
                 self.secrets.remove_workspace(&workspace.name);
                 self.pictures.remove_workspace(&workspace.name);
+                self.broadcast_drafts.remove_workspace(&workspace.name);
                 self.applied.remove_workspace(&workspace.name);
             }
         }

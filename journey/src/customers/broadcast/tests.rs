@@ -66,8 +66,9 @@ fn a_local_time_broadcast_is_due_in_each_customers_time_zone() {
 
 #[test]
 fn the_generated_journey_compiles() {
-    for (topic, is_local) in [("", false), ("news", true)] {
-        let text = journey_text("may-2027", "pro", "offer", topic, is_local);
+    let quoted_subject = "\"50%\": {{ customer.name | default: \"you\" }}, #1";
+    for (subject, topic, is_local) in [("", "", false), (quoted_subject, "news", true)] {
+        let text = journey_text("may-2027", "pro", "offer", subject, topic, is_local);
         let compiled = Journey::compile(&text, &CompileContext::default()).unwrap().compiled;
         let emails: Vec<_> = compiled.actions().collect();
         assert_eq!(emails.len(), 1);

@@ -214,6 +214,8 @@ async fn prepare(
                 .clone()
                 .filter(|read| read.conditions().next().is_some()),
             includes_emails: request.messages,
+            splits_clicks_by_link: request.messages
+                && columns(&query, None).iter().any(|(name, _)| name == "event.url"),
         }),
     };
 

@@ -229,6 +229,7 @@ impl EnrolmentSettings {
             record.counts_as_new(),
         );
         let forecast = Forecast {
+            templates: None,
             context: &api.actions,
             shard: &shard.context,
             workspace: &self.workspace,

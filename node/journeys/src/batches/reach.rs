@@ -12,6 +12,7 @@ use sojourn_engine::batch::once::{self, is_once_per_address};
 use sojourn_engine::batch::recipients::Recipients;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::batches::enrolment;
+use sojourn_engine::catalog::broadcasts::email::{template_name, without_sent_email};
 use sojourn_engine::owner::Shard;
 use sojourn_journey::customers::broadcast::{SHARED_ADDRESS_REASON, journey_name};
 use sojourn_node_runtime::errors::with_reason;
@@ -64,7 +65,7 @@ pub(crate) fn broadcast_request(
         workspace: broadcast.workspace.clone(),
         audience: broadcast.content.clone().unwrap_or_default().audience,
         revision,
-        broadcast: Some(broadcast.clone()),
+        broadcast: Some(without_sent_email(broadcast)),
         ..CountMembers::default()
     })
 }
@@ -262,7 +263,7 @@ pub(super) async fn count_unsent_emails(
 ) -> Result<BatchAnswer, String> {
     let space = broadcast.workspace.clone();
     let journey = journey_name(&broadcast.name);
-    let template = broadcast.content.clone().unwrap_or_default().template;
+    let template = template_name(broadcast);
     let until = Instant::now() + limits::DEFAULT_REQUEST_DEADLINE / 2;
     let count = move || shard.count_messages(&space, Some(&template), until);
     let status = tokio::task::spawn_blocking(count).await.map_err(|error| error.to_string())?;

@@ -5,6 +5,7 @@ use super::counts::add_to_reason;
 use super::reach::recipients;
 use crate::limits;
 use crate::lists::review::{ContactOutlook, INCIDENT_CODE, predicted_incident};
+use sojourn_engine::actions::email::template::Library;
 use sojourn_engine::actions::gate::{Forecast, Refusal};
 use sojourn_engine::batch::recipients::{RecipientVerdict, Recipients};
 use sojourn_engine::batch::{members, once};
@@ -83,6 +84,7 @@ pub(super) fn review_members(
                 at: clock::wall(),
                 deadline: None,
                 topic_changes: None,
+                templates: broadcast.as_ref().map(|broadcast| &broadcast.templates),
             };
             if let Some(broadcast) = &broadcast {
                 let is_reached = broadcast.review(&member, &mut answer)?;
@@ -173,6 +175,7 @@ struct BroadcastReview<'a> {
     content: BroadcastContent,
     schedule: Schedule,
     journey: Arc<CompiledJourney>,
+    templates: Library,
     /// Whether its template has language variants.
     is_translated: bool,
 }
@@ -180,13 +183,14 @@ struct BroadcastReview<'a> {
 impl<'a> BroadcastReview<'a> {
     fn new(api: &ApiContext, shard: &Shard, record: &'a CatalogBroadcast) -> Result<Self, String> {
         let content = record.content.clone().unwrap_or_default();
-        let templates = api.actions.templates(&record.workspace);
+        let templates = api.actions.templates(&record.workspace).with_email_of(record);
         let is_translated = templates.with_variants(&content.template).count() > 1;
         Ok(BroadcastReview {
             record,
             content,
             schedule: schedule(record),
             journey: shard.view().compile_broadcast(&api.catalog.state(), record)?,
+            templates,
             is_translated,
         })
     }

@@ -53,6 +53,7 @@ fn customer_response(
 
 fn email_check(api: &ApiContext, known: &FoundCustomer) -> Option<v1::EmailCheck> {
     let forecast = Forecast {
+        templates: None,
         context: &api.actions,
         shard: &known.shard.context,
         workspace: &known.workspace,

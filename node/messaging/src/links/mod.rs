@@ -149,7 +149,7 @@ async fn send_tracking_signals(
         // email has been opened.
         let mut implied = data.clone();
         implied.insert(FROM_CLICK.to_owned(), Value::Bool(true));
-        data.insert("url".to_owned(), Value::String(link.destination()));
+        data.insert("url".to_owned(), Value::String(link.written_url()));
         vec![
             signal("email.opened", &visitor, implied),
             signal("email.clicked", &format!("{}{visitor}", link.url), data),

@@ -129,42 +129,52 @@ impl PicturesService {
         let by = validate_actor(&request.actor)?;
         let catalog = &self.api.catalog;
         let name = request.name.as_str();
-        let remove = |all: &SavedTexts, _| {
-            if all.get(space, name).is_none() {
-                return Ok(TextEdit::Unchanged);
-            }
+        let remove =
+            |all: &SavedTexts, _| {
+                if all.get(space, name).is_none() {
+                    return Ok(TextEdit::Unchanged);
+                }
 
-            let reference = format!("{}{name}", pictures::SCHEME);
-            let templates = catalog.texts(TextKind::Template);
-            if let Some(user) =
-                templates.in_workspace(space).find(|one| one.text.contains(&reference))
-            {
-                return Err(format!(
-                    "template `{}` uses {name}; remove the picture from it first",
-                    user.journey
-                ));
-            }
-
-            let state = catalog.state();
-            let brand = state.workspaces.get(space).and_then(|record| record.brand.as_ref());
-            if brand.is_some_and(|brand| brand.logo == name) {
-                return Err(format!("{name} is the brand's logo; change the logo first"));
-            }
-            for journey in
-                state.journeys.values().filter(|one| one.workspace == space && !one.deleted)
-            {
-                let mut versions = journey.versions.iter();
+                let reference = format!("{}{name}", pictures::SCHEME);
+                let templates = catalog.texts(TextKind::Template);
                 if let Some(user) =
-                    versions.find(|one| !one.deleted && one.text.contains(&reference))
+                    templates.in_workspace(space).find(|one| one.text.contains(&reference))
                 {
                     return Err(format!(
-                        "version {} of journey {} uses {name}; delete that version first",
-                        user.version, journey.journey
+                        "template `{}` uses {name}; remove the picture from it first",
+                        user.journey
                     ));
                 }
-            }
-            Ok(TextEdit::Delete)
-        };
+
+                let state = catalog.state();
+                let brand = state.workspaces.get(space).and_then(|record| record.brand.as_ref());
+                if brand.is_some_and(|brand| brand.logo == name) {
+                    return Err(format!("{name} is the brand's logo; change the logo first"));
+                }
+                if let Some(user) = state.broadcasts.unfinished(space).find(|one| {
+                    one.content.iter().any(|content| content.email.contains(&reference))
+                }) {
+                    return Err(format!(
+                        "broadcast {} uses {name}; let it finish, or cancel it",
+                        user.name
+                    ));
+                }
+
+                for journey in
+                    state.journeys.values().filter(|one| one.workspace == space && !one.deleted)
+                {
+                    let mut versions = journey.versions.iter();
+                    if let Some(user) =
+                        versions.find(|one| !one.deleted && one.text.contains(&reference))
+                    {
+                        return Err(format!(
+                            "version {} of journey {} uses {name}; delete that version first",
+                            user.version, journey.journey
+                        ));
+                    }
+                }
+                Ok(TextEdit::Delete)
+            };
 
         let id = TextId { kind: TextKind::Picture, workspace: space, name };
         let outcome = put_revised(&self.api, call, by, id, remove).await?;

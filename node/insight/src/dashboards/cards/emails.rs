@@ -11,6 +11,9 @@ use sojourn_proto::v1::{CardCell, CardResult, CardUnit};
 const NO_OPENS_WARNING: &str =
     "no opens or clicks were recorded; check that `email.tracking` is on";
 
+const UNTRACKED_NOTE: &str = "open and click rates leave out the emails that were not tracked";
+const UNTRACKED_CELL_TEXT: &str = "Not tracked";
+
 /// `tables` has the table of each of the card's
 /// [`column_plans`](crate::dashboards::emails::column_plans), whose plans are `plans`.
 pub(in crate::dashboards) fn emails_table(
@@ -36,6 +39,9 @@ pub(in crate::dashboards) fn emails_table(
         "rates are shares of the emails that were sent, except that the bounce rate also includes those that failed"
             .to_owned(),
     ];
+    if (0..sent.rows.0.len()).any(|row| count_untracked(sent, AxisPosition::At(row)) > 0.0) {
+        notes.push(UNTRACKED_NOTE.to_owned());
+    }
     if let Some(variable) = &card.variable {
         columns.extend([plain_heading("Conversions"), plain_heading("Revenue")]);
         notes.push(format!(
@@ -48,9 +54,11 @@ pub(in crate::dashboards) fn emails_table(
     notes.extend(last.card.notes.iter().cloned());
 
     // The other parts would only repeat these, or report that no email has failed.
-    let mut warnings = sent.card.warnings.clone();
+    // Untracked emails lack the properties of the first two.
+    let of_emails = &tables.get(RATE_COLUMNS.len() - 1).unwrap_or(sent).card.warnings;
+    let mut warnings = of_emails.clone();
     let of_revenue = last.card.warnings.iter();
-    warnings.extend(of_revenue.filter(|one| !sent.card.warnings.contains(one)).cloned());
+    warnings.extend(of_revenue.filter(|one| !of_emails.contains(one)).cloned());
     if places.iter().flatten().any(|at| *at == AxisPosition::Unknown) {
         warnings.push(BLANK_CELLS_WARNING.to_owned());
     }
@@ -78,6 +86,16 @@ pub(in crate::dashboards) fn emails_table(
     })
 }
 
+/// The emails in a row of a rate's table whose outcome is neither 0 nor 1.
+fn count_untracked(table: &Table, row: AxisPosition) -> f64 {
+    let position = table.columns.position_lookup();
+    let count = |column: AxisKey| {
+        table.cell(row, position(&column)).and_then(|cell| cell.value).unwrap_or_default()
+    };
+    let with_outcome = |outcome: &str| count(AxisKey::Value(outcome.to_owned()));
+    count(AxisKey::Total) - with_outcome("0") - with_outcome("1")
+}
+
 /// One row, given its place in each table.
 fn row_cells(tables: &[Table], row: impl Fn(usize) -> AxisPosition) -> Vec<CardCell> {
     let find = |part: usize, column: &AxisKey| {
@@ -100,12 +118,17 @@ fn row_cells(tables: &[Table], row: impl Fn(usize) -> AxisPosition) -> Vec<CardC
         }
 
         let counted = find(part, &AxisKey::Value("1".to_owned()));
-        let rate = counted
-            .value
-            .zip(total.value.filter(|all| *all > 0.0))
-            .map(|(counted, all)| counted / all);
-        cells
-            .push(CardCell { base: total.records, ..cell(rate, CardUnit::Share, counted.records) });
+        let untracked = count_untracked(table, row(part));
+        let tracked = total.value.map(|all| all - untracked).filter(|tracked| *tracked > 0.0);
+        let rate = counted.value.zip(tracked).map(|(counted, tracked)| counted / tracked);
+
+        let mut share = cell(rate, CardUnit::Share, counted.records);
+        if untracked <= 0.0 {
+            share.base = total.records;
+        } else if tracked.is_none() {
+            share.text = UNTRACKED_CELL_TEXT.to_owned();
+        }
+        cells.push(share);
     }
     cells
 }

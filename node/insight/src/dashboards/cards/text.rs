@@ -136,7 +136,10 @@ fn set_text(cell: &mut CardCell, format: Option<&CardFormat>) {
         Some(format) => format_value(value, unit, format),
         None => plain_text(value, unit),
     });
-    cell.text = written.unwrap_or_default();
+    // A cell without a value may say why it has none.
+    if let Some(written) = written {
+        cell.text = written;
+    }
 }
 
 pub(super) fn plain_text(value: f64, unit: CardUnit) -> String {

@@ -1,5 +1,6 @@
 //! Turns what happened to a customer's emails into the events of the `messages` source.
 
+use super::source::SignalSource;
 use sojourn_engine::catalog::WorkspaceView;
 use sojourn_engine::messages::{OTHER_RECIPIENT_CLASS, fill_in_class, fold_into_records};
 use sojourn_journey::customers::broadcast;
@@ -34,7 +35,11 @@ pub(super) fn replaces_signal_type(signal_type: &str) -> bool {
 
 /// Returns one customer's events in order of time, given those of all their records. Emails to
 /// anyone else are left out.
-pub(super) fn rows(mut events: Vec<v1::MessageEvent>, workspace: &WorkspaceView) -> Vec<EmailRow> {
+pub(super) fn rows(
+    mut events: Vec<v1::MessageEvent>,
+    source: &SignalSource,
+    workspace: &WorkspaceView,
+) -> Vec<EmailRow> {
     for event in &mut events {
         fill_in_class(event, workspace);
     }
@@ -43,12 +48,10 @@ pub(super) fn rows(mut events: Vec<v1::MessageEvent>, workspace: &WorkspaceView)
     for email in fold_into_records(events).iter().filter(|email| {
         email.class != MessageClass::Staff.word() && email.class != OTHER_RECIPIENT_CLASS
     }) {
-        let mut add = |activity, time: Option<i64>, outcomes: &[(_, Option<i64>)]| {
+        let mut add = |activity, time: Option<i64>, own_fields: Vec<(&'static str, String)>| {
             let Some(time) = time else { return };
             let mut fields = identifying_fields(email, workspace);
-            fields.extend(
-                outcomes.iter().map(|&(name, at)| (name, u8::from(at.is_some()).to_string())),
-            );
+            fields.extend(own_fields);
             rows.push(EmailRow {
                 activity,
                 // A quick reader can open an email before the relay's reply has been recorded.
@@ -57,17 +60,27 @@ pub(super) fn rows(mut events: Vec<v1::MessageEvent>, workspace: &WorkspaceView)
             });
         };
 
-        let outcomes = [
-            ("opened", email.opened_at),
-            ("clicked", email.clicked_at),
-            ("unsubscribed", email.unsubscribed_at),
-            ("bounced", email.bounced_at),
-            ("complained", email.complained_at),
+        let outcome = |name, at: Option<i64>| (name, u8::from(at.is_some()).to_string());
+        let mut outcomes = vec![
+            outcome("unsubscribed", email.unsubscribed_at),
+            outcome("bounced", email.bounced_at),
+            outcome("complained", email.complained_at),
         ];
-        add(SENT_ACTIVITY, email.sent_at, &outcomes);
-        add(FAILED_ACTIVITY, email.failed_at, &[("bounced", email.bounced_at)]);
-        add(OPENED_ACTIVITY, email.opened_at, &[]);
-        add(CLICKED_ACTIVITY, email.clicked_at, &[]);
+        if !email.untracked {
+            outcomes.push(outcome("opened", email.opened_at));
+            outcomes.push(outcome("clicked", email.clicked_at));
+        }
+        add(SENT_ACTIVITY, email.sent_at, outcomes);
+        add(FAILED_ACTIVITY, email.failed_at, vec![outcome("bounced", email.bounced_at)]);
+        add(OPENED_ACTIVITY, email.opened_at, Vec::new());
+
+        if source.splits_clicks_by_link && !email.clicked_links.is_empty() {
+            for link in &email.clicked_links {
+                add(CLICKED_ACTIVITY, Some(link.clicked_at), vec![("url", link.url.clone())]);
+            }
+        } else {
+            add(CLICKED_ACTIVITY, email.clicked_at, Vec::new());
+        }
     }
 
     rows.sort_by_key(|row| row.time);

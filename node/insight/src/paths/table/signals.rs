@@ -56,7 +56,7 @@ pub(super) fn write_customer_cases(
     for customer in customers.iter() {
         collect_signals(customer, &mut signals);
         let email_rows =
-            if source.includes_emails { emails(customer, workspace) } else { Vec::new() };
+            if source.includes_emails { emails(customer, source, workspace) } else { Vec::new() };
         let mut emails = email_rows.iter().peekable();
 
         writer.start_case();
@@ -78,13 +78,17 @@ pub(super) fn write_customer_cases(
     }
 }
 
-fn emails(customer: Customer<'_, '_>, workspace: &WorkspaceView) -> Vec<messages::EmailRow> {
+fn emails(
+    customer: Customer<'_, '_>,
+    source: &SignalSource,
+    workspace: &WorkspaceView,
+) -> Vec<messages::EmailRow> {
     let rows = customer.records().flat_map(|member| member.rows());
     let events = rows.filter_map(|row| match row {
         Row::Message(bytes) => v1::MessageEvent::decode(bytes).ok(),
         _ => None,
     });
-    messages::rows(events.collect(), workspace)
+    messages::rows(events.collect(), source, workspace)
 }
 
 fn add_email(writer: &mut LogWriter<'_>, email: &messages::EmailRow) {

@@ -109,6 +109,8 @@ pub(in crate::paths) struct SignalSource {
     pub conditional_definition: Option<Arc<Definition>>,
     /// Whether sent emails are events too.
     pub includes_emails: bool,
+    /// Whether an email has a click event for each of its clicked links, rather than one in all.
+    pub splits_clicks_by_link: bool,
 }
 
 /// Which executions become cases.

@@ -1,0 +1,74 @@
+//! The email that a broadcast sends, and how long its record keeps it.
+
+use super::Broadcasts;
+use crate::actions::email::template::is_mjml;
+use prost::Message;
+use sojourn_journey::customers::broadcast::own_email_name;
+use sojourn_proto::stored::{CatalogBroadcast, CatalogDraft};
+use std::cmp::Reverse;
+
+/// The most bytes of finished broadcasts' emails that a workspace keeps. Replicas must agree on
+/// it, so changing it needs a feature level.
+pub(super) const MAX_SENT_EMAIL_BYTES_PER_WORKSPACE: usize = 32 << 20;
+
+/// The template name in a broadcast's journey and message records.
+pub fn template_name(broadcast: &CatalogBroadcast) -> String {
+    match &broadcast.content {
+        Some(content) if !content.template.is_empty() => content.template.clone(),
+        _ => own_email_name(&broadcast.name),
+    }
+}
+
+/// A broadcast's own email, in the form of a saved template.
+pub fn own_email(broadcast: &CatalogBroadcast) -> Option<CatalogDraft> {
+    let text = &broadcast.content.as_ref()?.email;
+    (!text.is_empty()).then(|| CatalogDraft {
+        workspace: broadcast.workspace.clone(),
+        journey: own_email_name(&broadcast.name),
+        text: text.clone(),
+        at: broadcast.created_at,
+        actor: broadcast.actor.clone(),
+        liquid: true,
+        mjml: is_mjml(text),
+        ..CatalogDraft::default()
+    })
+}
+
+/// A record without the texts that sending does not need: the copies of what it sent and, once it
+/// has ended, its own email.
+pub fn without_sent_email(broadcast: &CatalogBroadcast) -> CatalogBroadcast {
+    let mut small =
+        CatalogBroadcast { sent_emails: Vec::new(), copied_texts_hash: 0, ..broadcast.clone() };
+    if let Some(content) = &mut small.content
+        && broadcast.ended_at.is_some()
+        && email_bytes(broadcast) > 0
+    {
+        content.email = String::new();
+        small.email_discarded = true;
+    }
+    small
+}
+
+fn email_bytes(broadcast: &CatalogBroadcast) -> usize {
+    let own = broadcast.content.iter().map(|content| content.email.len());
+    own.chain(broadcast.sent_emails.iter().map(Message::encoded_len)).sum()
+}
+
+impl Broadcasts {
+    /// Discards the emails of a workspace's oldest finished broadcasts, until the rest fit.
+    pub(super) fn discard_oldest_emails(&mut self, workspace: &str) {
+        let all = self.in_workspace(workspace);
+        let mut kept = Vec::from_iter(all.filter(|b| b.ended_at.is_some() && email_bytes(b) > 0));
+        kept.sort_by_key(|broadcast| Reverse(broadcast.ended_at));
+
+        let mut bytes = 0;
+        let excess = kept.into_iter().skip_while(|broadcast| {
+            bytes += email_bytes(broadcast);
+            bytes <= MAX_SENT_EMAIL_BYTES_PER_WORKSPACE
+        });
+        let discarded = Vec::from_iter(excess.map(without_sent_email));
+        for broadcast in discarded {
+            self.put(broadcast);
+        }
+    }
+}
