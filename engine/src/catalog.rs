@@ -16,6 +16,7 @@ pub mod hook_data;
 pub mod hooks;
 pub mod identities;
 pub mod machine;
+pub mod named_relays;
 mod packed;
 mod parts;
 pub mod path_definitions;

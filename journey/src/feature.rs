@@ -301,6 +301,8 @@ pub enum Feature {
     /// A form's hosted page, confirmation email, trap and daily limit, its alerts, and the removal
     /// of unconfirmed sign-ups.
     CompleteForms,
+    /// Email relays that are chosen by workspace and message class.
+    NamedRelays,
     /// A broadcast's own email, subject, UTM tags, draft and copy of what it sent, and the record
     /// that an email was not tracked.
     BroadcastEmails,
@@ -475,6 +477,7 @@ impl Feature {
             Feature::DeliveryFailures => (11, "`delivery` or `suppress_after` in a hook document"),
             Feature::HookRanks => (11, "`rank` in a hook document"),
             Feature::ConsentEvidence => (11, "a `subscribe:` link without a topic"),
+            Feature::NamedRelays => (11, "named relays"),
             Feature::CompleteForms => (11, "this form setting"),
             Feature::BroadcastEmails => (11, "a broadcast's draft, own email, subject or UTM tags"),
             Feature::Brand => (11, "the workspace's brand"),

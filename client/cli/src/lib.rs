@@ -203,10 +203,10 @@ pub enum Command {
     /// a command takes the file of a secret. See docs/admin/secrets.md.
     #[command(subcommand)]
     Secret(secret::SecretCommand),
-    /// Set up the cluster's email relay, sender, public URL and tracking
+    /// Set up the cluster's email relays, sender, public URL and tracking
     ///
-    /// Changes need no restart. A relay in the configuration takes precedence. See
-    /// docs/messages/email.md.
+    /// Changes need no restart. A relay in the configuration overrides every saved one. See
+    /// docs/messages/email.md, and docs/messages/relays.md for named relays.
     #[command(subcommand)]
     Relay(relay::RelayCommand),
     /// Upload and manage pictures for emails

@@ -1,30 +1,39 @@
 //! `relay`: manages the cluster's saved email settings.
 
+mod named;
+
 use super::exit::{CliError, Exit};
 use super::{ActorArgs, GlobalOpts, Output, email, prompt};
 use serde_json::json;
-use sojourn_sdk::DEADLINE_MAX;
-use sojourn_sdk::wire::EmailSetupStatus;
 use sojourn_sdk::wire::email_setup_status::Source;
+use sojourn_sdk::wire::{EmailSettings, EmailSetupStatus, NamedRelay};
+use sojourn_sdk::{Client, DEADLINE_MAX};
 
 /// How much of standard input is read. The server accepts far less.
 const MAX_STDIN_BYTES: u64 = 1 << 20;
 
+/// The flags of `sojourn relay put` that only the default relay has.
+const DEFAULT_RELAY_FLAGS: [&str; 3] = ["from", "public_url", "tracking"];
+
 /// `sojourn relay …`.
 #[derive(Debug, clap::Subcommand)]
 pub enum RelayCommand {
-    /// Show the email settings, and where they come from
+    /// Show the email settings, where they come from, and the named relays
+    #[command(visible_alias = "list")]
     Show,
     /// Change the saved settings; those that you omit stay as they are
     #[command(name = "put", visible_alias = "set")]
-    Set(SetArgs),
+    Set(Box<SetArgs>),
     /// Send a test email
     Test {
         /// Recipient
         #[arg(long, value_name = "ADDRESS")]
         to: String,
+        /// Named relay to test, instead of the default one
+        #[arg(long, value_name = "NAME")]
+        name: Option<String>,
     },
-    /// Delete the saved settings and their password; emails are then skipped
+    /// Delete a saved relay and its password; without a default relay, all emails are skipped
     Delete(DeleteArgs),
 }
 
@@ -49,6 +58,11 @@ pub struct SetArgs {
     /// Whether to track opens and clicks
     #[arg(long, value_name = "BOOL")]
     tracking: Option<bool>,
+    /// Named relay to add or change, instead of the default one
+    #[arg(long, value_name = "NAME", conflicts_with_all = DEFAULT_RELAY_FLAGS)]
+    name: Option<String>,
+    #[command(flatten)]
+    named: named::NamedRelayArgs,
     #[command(flatten)]
     actor: ActorArgs,
 }
@@ -56,6 +70,9 @@ pub struct SetArgs {
 /// `sojourn relay delete`.
 #[derive(Debug, clap::Args)]
 pub struct DeleteArgs {
+    /// Named relay to delete, instead of the default one
+    #[arg(long, value_name = "NAME")]
+    name: Option<String>,
     #[command(flatten)]
     actor: ActorArgs,
 }
@@ -68,33 +85,24 @@ pub(super) async fn run(
     let client = global.client().await?;
     let status = match command {
         RelayCommand::Show => client.email_setup().await.map_err(CliError::from_query)?,
-        RelayCommand::Set(args) => {
-            let status = client.email_setup().await.map_err(CliError::from_query)?;
-            let old = status.settings.unwrap_or_default();
-            let new = sojourn_sdk::wire::EmailSettings {
-                relay: args.relay.unwrap_or_else(|| old.relay.clone()),
-                user: args.user.unwrap_or_else(|| old.user.clone()),
-                from: args.from.unwrap_or(old.from),
-                public_url: args.public_url.unwrap_or(old.public_url),
-                tracking: args.tracking.unwrap_or(old.tracking),
-            };
-
-            let is_kept = status.has_password && new.relay == old.relay && new.user == old.user;
-            let mut password = String::new();
-            if args.password || !(new.user.is_empty() || is_kept) {
-                if status.can_create_key {
-                    let why =
-                        "there is no key to encrypt the password; run `sojourn secret create-key`";
-                    return Err(CliError::failure(why));
-                }
-                password = prompt::multiline_secret("Password", MAX_STDIN_BYTES).await?;
-            }
-            client.put_email_setup(new, &password, args.actor.name()).await?
-        }
-        RelayCommand::Delete(args) => client.delete_email_setup(args.actor.name()).await?,
-        RelayCommand::Test { to } => {
+        RelayCommand::Set(mut args) => match args.name.take() {
+            Some(name) => put_named_relay(&client, name, *args, &global.workspace).await?,
+            None => put_default_relay(&client, *args).await?,
+        },
+        RelayCommand::Delete(args) => match &args.name {
+            Some(name) => client.delete_named_relay(name, args.actor.name()).await?,
+            None => client.delete_email_setup(args.actor.name()).await?,
+        },
+        RelayCommand::Test { to, name } => {
             let patient = client.with_deadline(DEADLINE_MAX);
-            let reply = patient.test_email_setup(&to).await?;
+            let reply = match name {
+                Some(name) => {
+                    let status = patient.email_setup().await.map_err(CliError::from_query)?;
+                    let relay = named::require(&status, &name)?;
+                    patient.test_named_relay(relay, "", &to).await?
+                }
+                None => patient.test_email_setup(&to).await?,
+            };
             if output.json() {
                 output.value(&json!({ "reply": reply }));
             }
@@ -107,21 +115,74 @@ pub(super) async fn run(
     };
 
     let warning = email::replace_control_characters(&status.exposure_warning);
-    print_relay_status(status, output);
+    print_relay_status(&status, output);
     if !warning.is_empty() {
         output.talk(format_args!("warning: {warning}"));
     }
     Ok(Exit::Done)
 }
 
-fn print_relay_status(status: EmailSetupStatus, output: &mut Output) {
+async fn put_default_relay(client: &Client, args: SetArgs) -> Result<EmailSetupStatus, CliError> {
+    let status = client.email_setup().await.map_err(CliError::from_query)?;
+    let old = status.settings.clone().unwrap_or_default();
+    let new = EmailSettings {
+        relay: args.relay.unwrap_or_else(|| old.relay.clone()),
+        user: args.user.unwrap_or_else(|| old.user.clone()),
+        from: args.from.unwrap_or(old.from),
+        public_url: args.public_url.unwrap_or(old.public_url),
+        tracking: args.tracking.unwrap_or(old.tracking),
+    };
+
+    let is_kept = status.has_password && new.relay == old.relay && new.user == old.user;
+    let needs_password = args.password || !(new.user.is_empty() || is_kept);
+    let password = if needs_password { read_password(&status).await? } else { String::new() };
+    Ok(client.put_email_setup(new, &password, args.actor.name()).await?)
+}
+
+async fn put_named_relay(
+    client: &Client,
+    name: String,
+    args: SetArgs,
+    workspace: &str,
+) -> Result<EmailSetupStatus, CliError> {
+    let status = client.email_setup().await.map_err(CliError::from_query)?;
+    let saved = named::find(&status, &name).cloned().unwrap_or_default();
+    let old = saved.relay.unwrap_or_default();
+    if workspace != "default" && old.workspaces.is_empty() && !args.named.has_workspaces() {
+        return Err(CliError::failure(format!(
+            "--workspace does not limit a relay; add `--for-workspace {workspace}`, or `--for-workspace=` for all workspaces"
+        )));
+    }
+
+    let new = NamedRelay {
+        name,
+        url: args.relay.unwrap_or_else(|| old.url.clone()),
+        user: args.user.unwrap_or_else(|| old.user.clone()),
+        ..args.named.apply_to(old.clone())
+    };
+
+    let is_kept = saved.has_password && new.url == old.url && new.user == old.user;
+    let needs_password = args.password || !(new.user.is_empty() || is_kept);
+    let password = if needs_password { read_password(&status).await? } else { String::new() };
+    Ok(client.put_named_relay(new, &password, args.actor.name()).await?)
+}
+
+async fn read_password(status: &EmailSetupStatus) -> Result<String, CliError> {
+    if status.can_create_key {
+        let why = "there is no key to encrypt the password; run `sojourn secret create-key`";
+        return Err(CliError::failure(why));
+    }
+    prompt::multiline_secret("Password", MAX_STDIN_BYTES).await
+}
+
+fn print_relay_status(status: &EmailSetupStatus, output: &mut Output) {
     let source = match status.source() {
         Source::Unspecified => "none",
         Source::Saved => "saved",
         Source::Configuration => "configuration",
         Source::Inbox => "inbox",
     };
-    let settings = status.settings.unwrap_or_default();
+    let settings = status.settings.clone().unwrap_or_default();
     if output.json() {
         return output.value(&json!({
             "source": source,
@@ -130,6 +191,7 @@ fn print_relay_status(status: EmailSetupStatus, output: &mut Output) {
             "user": settings.user,
             "public_url": settings.public_url,
             "tracking": settings.tracking,
+            "named_relays": named::to_json(status),
         }));
     }
 
@@ -141,8 +203,13 @@ fn print_relay_status(status: EmailSetupStatus, output: &mut Output) {
         ("public URL", settings.public_url.as_str()),
         ("tracking", if settings.tracking { "on" } else { "off" }),
     ] {
-        if !value.is_empty() {
-            output.data(format_args!("{name:<12}{value}"));
-        }
+        print_setting(name, value, output);
+    }
+    named::print(status, output);
+}
+
+fn print_setting(name: &str, value: &str, output: &mut Output) {
+    if !value.is_empty() {
+        output.data(format_args!("{name:<12}{value}"));
     }
 }

@@ -17,6 +17,7 @@ use crate::request::{CustomerKey, ExecutionKey};
 use crate::shard::leader::context::{Remote, ShardContext};
 use crate::shard::leader::outlet::{ActionId, SavedResult};
 use futures::future::BoxFuture;
+use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::customers::contact::message::{SendStatus, action_at};
 use sojourn_journey::customers::contact::reader::EmailReader;
 use sojourn_journey::customers::customer::Customer;
@@ -174,8 +175,8 @@ pub trait ActionRunner: Remote {
     /// The endpoint's queue; `None` if the endpoint does not exist.
     fn limiter(&self, workspace: &str, name: &str) -> Option<Arc<EndpointLimiter>>;
 
-    /// The queue of the email relay, if there is one.
-    fn relay_limiter(&self) -> Option<Arc<EndpointLimiter>> {
+    /// The relay that carries a class of a workspace's email, if there is one.
+    fn relay(&self, _workspace: &str, _class: MessageClass) -> Option<Arc<email::Relay>> {
         None
     }
 
@@ -283,8 +284,8 @@ impl ActionRunner for ActionContext {
         self.endpoints.limiter(workspace, name)
     }
 
-    fn relay_limiter(&self) -> Option<Arc<EndpointLimiter>> {
-        self.relays.real().map(|relay| relay.limiter())
+    fn relay(&self, workspace: &str, class: MessageClass) -> Option<Arc<email::Relay>> {
+        self.relay_for_class(workspace, class)
     }
 
     fn screen(
@@ -366,7 +367,10 @@ async fn run_action(
             record::run(context, attempt, ticket).await
         }
         ActionKind::Log => log::run(attempt),
-        ActionKind::Email => email::run(context, attempt, || context.relays.real()).await,
+        ActionKind::Email => {
+            let workspace = &*attempt.customer.workspace;
+            email::run(context, attempt, |class| context.relays.choose(workspace, class)).await
+        }
         ActionKind::Signal | ActionKind::AddTags | ActionKind::RemoveTags => {
             signal::run(context, attempt).await
         }

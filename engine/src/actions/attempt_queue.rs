@@ -1,11 +1,12 @@
 //! A shard's first-in, first-out queues of attempts, one for each workspace, priority, action kind
-//! and endpoint. A queue runs a few attempts and holds more in memory. When it is full, it *parks*
-//! further customers by keeping only their hashes.
+//! and endpoint or relay. A queue runs a few attempts and holds more in memory. When it is full, it
+//! *parks* further customers by keeping only their hashes.
 //!
 //! [`super::endpoint_limiter`] then decides which running attempt is sent next, for all shards
 //! together.
 
 use super::attempt::Attempt;
+use super::email::Relay;
 use super::endpoint_limiter::BacklogGuard;
 use super::priority::Priority;
 use crate::request::CustomerKey;
@@ -20,13 +21,19 @@ pub const MAX_RUNNING_ATTEMPTS: usize = 16;
 /// only the customer's 8-byte hash is queued.
 pub const MAX_WAITING_ATTEMPTS: usize = 1_024;
 
-/// Identifies a queue by priority, workspace and a string of the form `KIND ENDPOINT`.
+/// Identifies a queue by priority, workspace and a string of the form `KIND DESTINATION`.
 pub type QueueKey = (Priority, Arc<str>, String);
 
-pub fn queue_of(who: &CustomerKey, action: &Action, priority: Priority) -> QueueKey {
+pub fn queue_of(
+    who: &CustomerKey,
+    action: &Action,
+    relay: Option<&Relay>,
+    priority: Priority,
+) -> QueueKey {
     // For kinds without an endpoint, such as email, `to` is a recipient. Leave it out so that all
-    // recipients share one queue.
-    let to = if action.kind.has_endpoint() { action.to.as_str() } else { "" };
+    // of a relay's recipients share one queue.
+    let to =
+        if action.kind.has_endpoint() { action.to.as_str() } else { relay.map_or("", Relay::name) };
     let endpoint = format!("{} {to}", action.kind);
     (priority, who.workspace.clone(), endpoint)
 }

@@ -1,4 +1,4 @@
-//! `email`: a message to one person, through the configured relay.
+//! `email`: a message to one person, through the relay for its workspace and class.
 //!
 //! The action's own texts were rendered when it was decided. A template is rendered here, with what
 //! is known about the customer now, so correcting a template fixes every message that has not been
@@ -20,7 +20,10 @@ pub mod utm;
 
 pub use compose::message_id;
 pub use inbox::Inbox;
-pub use relay::{PASSWORD_SECRET, Password, Relay, RelayConfig, Relays, is_host_name};
+pub use relay::{
+    PASSWORD_SECRET, Password, Relay, RelayConfig, Relays, encode_extra_headers, is_host_name,
+    named_password_secret,
+};
 
 use super::attempt::{ActionContext, Attempt, retry_or_give_up};
 use super::backoff::Backoff;
@@ -130,13 +133,17 @@ pub(crate) fn template_of(action: &Action) -> Option<Value> {
 pub(super) async fn run(
     context: &ActionContext,
     attempt: &Attempt,
-    current_relay: impl Fn() -> Option<Arc<Relay>>,
+    relay_for_class: impl Fn(MessageClass) -> Option<Arc<Relay>>,
 ) -> AttemptResult {
+    let class = attempt.with_definition(|defined, customer| {
+        MessageClass::for_relay(&attempt.key.journey, defined, customer)
+    });
+    let current_relay = || relay_for_class(class.unwrap_or_default());
     let skipped =
         || AttemptResult::Skipped { reason: sojourn_journey::reports::tally::NO_RELAY.into() };
-    let Some(relay) = current_relay() else {
+    if current_relay().is_none() {
         return skipped();
-    };
+    }
 
     // An invalid recipient counts as a hard bounce. Any other invalid field, such as `reply_to`, is
     // a mistake in the journey and only fails the action.
@@ -148,15 +155,19 @@ pub(super) async fn run(
         Err(error) => return report_bounce(context, attempt, error, true).await,
     };
 
-    let turn = relay.acquire_permit(&attempt.idempotency_key(), attempt.priority).await;
-    // The settings may have changed while the message waited.
-    let Some(relay) = current_relay() else {
+    let key = attempt.idempotency_key();
+    let Some((relay, turn)) = relay::wait_for_turn(current_relay, &key, attempt.priority).await
+    else {
         return skipped();
     };
 
     match deliver(context, attempt, &relay, action).await {
         Ok(Ok((detail, mut delivery))) => {
             relay.record_success(turn);
+            let detail = match relay.name() {
+                "" => detail,
+                name => format!("{detail}; through the relay `{name}`"),
+            };
             let result = |delivery: Delivery, detail: String| match &attempt.shard {
                 Some(shard) if shard.has(Feature::MessageRecords) => delivery.into_result(detail),
                 _ => AttemptResult::Done { detail },

@@ -11,6 +11,7 @@ use super::attempt::{ActionContext, Attempt};
 use super::email::{self, Relay};
 use super::{gate, record};
 use crate::convert::value::identifier_to_proto;
+use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::executions::decide::AttemptResult;
 use sojourn_journey::language::action_kind::ActionKind;
 use sojourn_journey::language::endpoint::{Definition, Payload, Request};
@@ -25,9 +26,19 @@ impl ActionContext {
         self.endpoints.is_sandbox(workspace)
     }
 
-    /// The relay for a workspace's email. A sandbox's relay collects email instead of sending it.
+    /// A workspace's default relay, whose sender, public URL and tracking apply to all of its email.
+    /// A sandbox's relay collects email instead of sending it.
     pub fn relay_for(&self, workspace: &str) -> Option<Arc<Relay>> {
         if self.is_sandbox(workspace) { Some(self.relays.sandbox()) } else { self.relays.real() }
+    }
+
+    /// The relay that carries one class of a workspace's email.
+    pub fn relay_for_class(&self, workspace: &str, class: MessageClass) -> Option<Arc<Relay>> {
+        if self.is_sandbox(workspace) {
+            Some(self.relays.sandbox())
+        } else {
+            self.relays.choose(workspace, class)
+        }
     }
 
     /// Captures a request that a sandbox would have made outside any execution. `key` identifies
@@ -55,7 +66,7 @@ pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> Option<At
         | ActionKind::AddTags
         | ActionKind::RemoveTags => return None,
         ActionKind::Email => {
-            return Some(email::run(context, attempt, || Some(context.relays.sandbox())).await);
+            return Some(email::run(context, attempt, |_| Some(context.relays.sandbox())).await);
         }
         ActionKind::Webhook => build_endpoint_request(context, attempt, action.body.clone()),
         ActionKind::Update | ActionKind::Create | ActionKind::Convert | ActionKind::Tag => {

@@ -183,6 +183,9 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
         Change::DashboardSchedule(text) => row.describe_text_change("dashboard schedule", text),
         Change::Applied(new) => row.set_object(&new.workspace, "workspace", &new.workspace),
         Change::Picture(picture) => row.describe_text_change("picture", picture),
+        Change::NamedRelay(new) => row
+            .set_object("", "email relay", &new.name)
+            .describe_difference(state.named_relays.get(&new.name), new.save.as_ref()),
         Change::EmailSettings(new) => row
             .set_object("", "email settings", "")
             .describe_difference(state.email_settings.as_ref(), new.settings.as_ref()),

@@ -17,6 +17,7 @@ use super::erasures::Erasures;
 use super::event_streams::EventStreams;
 use super::hook_data::HookData;
 use super::hooks::Hooks;
+use super::named_relays::NamedRelays;
 use super::parts::CatalogParts;
 use super::path_definitions::PathDefinitions;
 use super::revised::{SavedTexts, SavedViews, TextKind};
@@ -72,6 +73,8 @@ pub struct CatalogState {
     pub pictures: SavedTexts,
     /// The saved email settings.
     pub email_settings: Option<sojourn_proto::v1::EmailSettings>,
+    /// The relays that carry some email instead of the one in `email_settings`.
+    pub named_relays: NamedRelays,
     /// Caps and quiet hours.
     pub contact_policies: SavedTexts,
     /// Integrations that were set up from presets.

@@ -8,4 +8,5 @@ credentials:
 setup: >-
   Add a webhook to each message stream, with at least the events Bounce, Spam Complaint and Subscription Change. Enter the
   user name and password as its Basic auth credentials.
-  Postmark requires a broadcast stream for marketing email, so use that stream’s SMTP host and token as your relay.
+  Use a transactional stream as your default relay. Marketing email needs a broadcast stream, so add that as a named relay for
+  broadcasts and journey emails. Never send receipts through a broadcast stream, which drops email to unsubscribed readers.

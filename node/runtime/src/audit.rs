@@ -53,6 +53,7 @@ impl RecordingMode {
                 | "Customers.Import"
                 | "Dashboards.Send"
                 | "EmailSetup.SendTest"
+                | "EmailSetup.TestRelay"
                 | "Endpoints.Try"
                 | "Linking.Backfill"
                 | "Secrets.CreateKey"

@@ -63,19 +63,26 @@ pub(super) fn details_text(status: &v1::ClusterStatus) -> String {
     problems.chain(email_totals_text(status)).chain(backup).chain(level).collect()
 }
 
-/// The email totals of the reachable nodes since they started.
-fn email_totals_text(status: &v1::ClusterStatus) -> Option<String> {
-    let relays: Vec<_> = status
-        .nodes
-        .iter()
-        .filter(|node| node.reachable)
-        .filter_map(|node| node.relay.as_ref())
-        .collect();
+/// A line for each relay, with the totals of the reachable nodes since they started.
+fn email_totals_text(status: &v1::ClusterStatus) -> Vec<String> {
+    let mut by_name = std::collections::BTreeMap::<&str, Vec<&v1::RelayState>>::new();
+    for node in status.nodes.iter().filter(|node| node.reachable) {
+        for relay in node.relay.iter().chain(&node.named_relays) {
+            by_name.entry(&relay.name).or_default().push(relay);
+        }
+    }
+    by_name.values().filter_map(|states| relay_totals_text(states)).collect()
+}
+
+/// Adds up one relay's states on all nodes.
+fn relay_totals_text(states: &[&v1::RelayState]) -> Option<String> {
+    let first = states.first()?;
+    let label = format!("{} {}", first.name, first.url);
     let sum =
-        |count: fn(&v1::RelayState) -> u64| relays.iter().map(|relay| count(relay)).sum::<u64>();
+        |count: fn(&v1::RelayState) -> u64| states.iter().map(|relay| count(relay)).sum::<u64>();
     Some(format!(
         "\nemail relay {}: {} sent, {} bounced, {} waiting",
-        relays.first()?.url.escape_debug(),
+        label.trim_start().escape_debug(),
         sum(|relay| relay.sent),
         sum(|relay| relay.bounced),
         sum(|relay| relay.waiting + relay.sending)

@@ -59,6 +59,7 @@ pub(super) fn node_to_json(node: &v1::NodeStatus) -> Value {
         "unreachable_since": time_or_null(node.unreachable_since), "owns": node.owns, "replicas": node.replicas,
         "clock_offset_us": node.clock_offset_us, "version": text_or_null(&node.program), "disk_free": non_zero_or_null(node.disk_free),
         "disk_short": node.disk_short, "warnings": node.warnings, "relay": node.relay.as_ref().map(relay_to_json),
+        "named_relays": node.named_relays.iter().map(relay_to_json).collect::<Vec<_>>(),
         "ca_certificate_until": time_or_null(node.ca_certificate_until),
         "certificate_until": time_or_null(node.certificate_until), "max_feature_level": non_zero_or_null(node.max_feature_level.into()),
         "slow": node.slow, "lagging": node.lagging,
@@ -90,6 +91,7 @@ fn relay_to_json(relay: &v1::RelayState) -> Value {
     json!({
         "url": relay.url, "sending": relay.sending, "waiting": relay.waiting, "sent": relay.sent, "bounced": relay.bounced,
         "errors": relay.errors, "failing_since": time_or_null(relay.failing_since.unwrap_or(0)), "error": text_or_null(&relay.error),
+        "name": text_or_null(&relay.name),
     })
 }
 

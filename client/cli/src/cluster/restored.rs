@@ -185,7 +185,7 @@ fn relays(status: &v1::ClusterStatus) -> Vec<String> {
     let urls: BTreeSet<String> = status
         .nodes
         .iter()
-        .filter_map(|node| node.relay.as_ref())
+        .flat_map(|node| node.relay.iter().chain(&node.named_relays))
         .map(|relay| relay.url.clone())
         .collect();
     urls.into_iter().collect()

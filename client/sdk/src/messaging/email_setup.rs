@@ -50,4 +50,57 @@ impl Client {
         let request = v1::TestEmailSetupRequest { to: to.to_owned(), ..Default::default() };
         Ok(self.call_once(rpc::emailsetup::SendTest, request).await?.reply)
     }
+
+    /// Adds or replaces a named relay. An empty password keeps the saved one, if the URL and user
+    /// stay the same.
+    ///
+    /// # Errors
+    /// A setting is invalid, the default relay is not a saved one, or another relay already carries
+    /// some of the same email.
+    pub async fn put_named_relay(
+        &self,
+        relay: v1::NamedRelay,
+        password: &str,
+        actor: &str,
+    ) -> Result<v1::EmailSetupStatus, Error> {
+        let request = v1::PutNamedRelayRequest {
+            relay: Some(relay),
+            password: password.to_owned(),
+            actor: actor.to_owned(),
+        };
+        self.call_patiently(rpc::emailsetup::PutRelay, request).await
+    }
+
+    /// Deletes a named relay and its password.
+    ///
+    /// # Errors
+    /// There is no such relay.
+    pub async fn delete_named_relay(
+        &self,
+        name: &str,
+        actor: &str,
+    ) -> Result<v1::EmailSetupStatus, Error> {
+        let request =
+            v1::DeleteNamedRelayRequest { name: name.to_owned(), actor: actor.to_owned() };
+        self.call_patiently(rpc::emailsetup::DeleteRelay, request).await
+    }
+
+    /// Sends a test email through a named relay that need not be saved, and returns its reply. An
+    /// empty password stands for the saved one.
+    ///
+    /// # Errors
+    /// A setting is invalid, or the relay did not accept the email.
+    pub async fn test_named_relay(
+        &self,
+        relay: v1::NamedRelay,
+        password: &str,
+        to: &str,
+    ) -> Result<String, Error> {
+        let request = v1::TestNamedRelayRequest {
+            to: to.to_owned(),
+            relay: Some(relay),
+            password: password.to_owned(),
+        };
+        Ok(self.call_once(rpc::emailsetup::TestRelay, request).await?.reply)
+    }
 }

@@ -153,7 +153,11 @@ impl Client {
         to: &str,
     ) -> Result<v1::SendTestEmailResponse, Error> {
         preview.workspace = self.workspace.to_string();
-        let request = v1::SendTestEmailRequest { preview: Some(preview), to: to.to_owned() };
+        let request = v1::SendTestEmailRequest {
+            preview: Some(preview),
+            to: to.to_owned(),
+            ..Default::default()
+        };
         self.call_once(rpc::templates::SendTest, request).await
     }
 

@@ -1,10 +1,14 @@
-//! The SMTP relay that takes all of this node's email: its settings, its queue, its idle
-//! connections and its health.
+//! An SMTP relay: its settings, its queue, its idle connections and its health. [`Relays`] holds
+//! all of a node's relays.
 
+mod extra_headers;
 mod health;
+mod queue;
 mod setup;
 
-pub use setup::{PASSWORD_SECRET, Password, Relays};
+pub use extra_headers::encode_extra_headers;
+pub(super) use queue::wait_for_turn;
+pub use setup::{PASSWORD_SECRET, Password, Relays, named_password_secret};
 
 use super::compose::parse_mailbox;
 use super::inbox::Inbox;
@@ -12,15 +16,14 @@ use super::reply::SmtpFault;
 use super::smtp::{Connection, SendError, SmtpServer, TlsMode};
 use crate::actions::backoff::Backoff;
 use crate::actions::endpoint_limiter::{AttemptPermit, EndpointLimiter, nonzero_or};
-use crate::actions::priority::Priority;
 use crate::clock;
 use crate::secrets::read_local;
 use health::Health;
-use lettre::Message;
 use lettre::message::Mailbox;
 use lettre::transport::smtp::authentication::Credentials;
 use lettre::transport::smtp::client::TlsParameters;
 use lettre::transport::smtp::extension::ClientId;
+use lettre::{Address, Message};
 use parking_lot::Mutex;
 use reqwest::Url;
 use sojourn_cluster::transport::dial::describe_error_chain;
@@ -78,11 +81,17 @@ pub struct RelayConfig {
     pub tracking: bool,
 }
 
-/// This node's client for the SMTP relay, or for the in-memory inbox that replaces it.
+/// This node's client for an SMTP relay, or for the in-memory inbox that replaces it.
 pub struct Relay {
+    /// Empty for the default relay.
+    name: String,
     config: RelayConfig,
     destination: Destination,
     from: Mailbox,
+    /// The envelope's sender, to which bounces go.
+    return_path: Address,
+    /// The header lines that are added to every message.
+    extra_headers: String,
     tls: OnceLock<TlsParameters>,
     /// Connections that are ready for a message, with the time they were last used.
     idle: Mutex<Vec<(Connection, Time)>>,
@@ -211,8 +220,11 @@ impl Relay {
         };
 
         Relay {
+            name: String::new(),
             config,
             destination,
+            return_path: from.email.clone(),
+            extra_headers: String::new(),
             from,
             tls: OnceLock::new(),
             idle: Mutex::default(),
@@ -221,6 +233,11 @@ impl Relay {
             health: Arc::default(),
             password: None,
         }
+    }
+
+    /// The name of a named relay; empty for the default relay.
+    pub fn name(&self) -> &str {
+        &self.name
     }
 
     /// The inbox, if mail is collected instead of sent.
@@ -254,20 +271,6 @@ impl Relay {
     /// The queue that messages wait in.
     pub fn limiter(&self) -> Arc<EndpointLimiter> {
         self.limiter.clone()
-    }
-
-    /// Waits until the rate, the number of connections and the circuit breaker allow another
-    /// message. `key` is the same for every attempt at one message.
-    pub(super) async fn acquire_permit(&self, key: &str, priority: Priority) -> AttemptPermit {
-        let limits = || Some(self.limits.clone());
-        let mut turn = self
-            .limiter
-            .enqueue(priority)
-            .acquire_permit(limits, std::future::pending::<()>)
-            .await
-            .unwrap_or_else(|| unreachable!("the relay's limits are always there"));
-        turn.set_action_id(xxhash_rust::xxh3::xxh3_64(key.as_bytes()));
-        turn
     }
 
     /// An idle connection, or a new one.
@@ -344,8 +347,8 @@ impl Relay {
             });
         };
 
-        let bytes = message.formatted();
-        let from = &self.from.email;
+        let bytes = [self.extra_headers.as_bytes(), message.formatted().as_slice()].concat();
+        let from = &self.return_path;
         let is_reused = connection.is_reused;
         let within = COMMAND_TIMEOUT.saturating_mul(attempt).min(MAX_COMMAND_TIMEOUT);
         let is_closing =

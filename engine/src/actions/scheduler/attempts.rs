@@ -4,13 +4,17 @@ use super::Scheduler;
 use crate::actions::attempt::Attempt;
 use crate::actions::attempt_queue::{QueueKey, QueuePlacement, queue_of};
 use crate::actions::due_queue::DUE_IMMEDIATELY;
+use crate::actions::email::Relay;
 use crate::actions::endpoint_limiter::EndpointLimiter;
 use crate::actions::priority::Priority;
 use crate::request::{CustomerKey, ExecutionKey};
 use crate::shard::leader::outlet::ActionId;
 use futures::FutureExt;
+use sojourn_journey::customers::contact::class::MessageClass;
+use sojourn_journey::customers::contact::message::action_at;
 use sojourn_journey::customers::contact::screen::channel;
 use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::executions::decide::AttemptResult;
 use sojourn_journey::executions::event::Action;
 use sojourn_journey::executions::execution::{Execution, PendingAction};
@@ -29,7 +33,7 @@ impl Scheduler {
     ) -> bool {
         let key = ExecutionKey::of(execution);
         let priority = if owed.action.kind.is_outgoing() {
-            self.priority_of_earlier_action(who, execution, owed).unwrap_or_else(|| {
+            self.priority_of_earlier_action(who, (customer, execution), owed).unwrap_or_else(|| {
                 Priority::for_action(
                     &self.context.view(),
                     &who.workspace,
@@ -41,9 +45,10 @@ impl Scheduler {
             Priority::Normal
         };
 
-        let queue = queue_of(who, &owed.action, priority);
+        let relay = self.relay(who, (customer, execution), &owed.action);
+        let queue = queue_of(who, &owed.action, relay.as_deref(), priority);
         let limiter = match owed.action.kind.destination() {
-            Destination::Relay => self.runner.relay_limiter(),
+            Destination::Relay => relay.map(|relay| relay.limiter()),
             Destination::Endpoint => self.limiter(who, &owed.action),
             Destination::Person
             | Destination::Worker
@@ -88,17 +93,40 @@ impl Scheduler {
     fn priority_of_earlier_action(
         &self,
         who: &CustomerKey,
-        execution: &Execution,
+        (customer, execution): (&Customer, &Execution),
         owed: &PendingAction,
     ) -> Option<Priority> {
+        let relay_name = |action: &Action| {
+            self.relay(who, (customer, execution), action).map(|relay| relay.name().to_owned())
+        };
         let earlier = execution.owed.iter().filter(|earlier| {
-            earlier.number < owed.number && channel(&earlier.action) == channel(&owed.action)
+            earlier.number < owed.number
+                && channel(&earlier.action) == channel(&owed.action)
+                && relay_name(&earlier.action) == relay_name(&owed.action)
         });
         earlier.rev().find_map(|earlier| {
             let action = (who.clone(), ExecutionKey::of(execution), earlier.number);
             let priority = *self.priorities.get(&action)?;
             (!self.context.outlet.is_running(&action)).then_some(priority)
         })
+    }
+
+    /// The relay that carries an action; `None` if it is not an email, or there is no relay.
+    fn relay(
+        &self,
+        who: &CustomerKey,
+        (customer, execution): (&Customer, &Execution),
+        action: &Action,
+    ) -> Option<Arc<Relay>> {
+        if !action.kind.goes_to(Destination::Relay) {
+            return None;
+        }
+        let view = self.context.view();
+        let journey = &execution.journey;
+        let version = execution.version_of(action);
+        let compiled = Catalog::version(view.workspace(&who.workspace)?, journey, version)?;
+        let defined = action_at(&compiled, &action.place)?;
+        self.runner.relay(&who.workspace, MessageClass::for_relay(journey, defined, customer))
     }
 
     /// The queue of an action's endpoint; `None` if the action uses no endpoint, or the endpoint

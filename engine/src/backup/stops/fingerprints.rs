@@ -35,6 +35,7 @@ pub(super) fn from_catalog(state: &CatalogState) -> FingerprintsByKind {
         titles,
         alerts,
         email_settings,
+        named_relays,
         access,
         // These are texts, all kinds of which are covered below.
         drafts: _,
@@ -106,6 +107,7 @@ pub(super) fn from_catalog(state: &CatalogState) -> FingerprintsByKind {
         .map(Message::encode_to_vec)
         .map(|bytes| fingerprint(ALL_WORKSPACES, "", &[&bytes]));
     add_fingerprints(&mut all, "email settings", email);
+    add_fingerprints(&mut all, "email relay", named_relays.all().map(fingerprint_named_relay));
 
     let titles = state.workspace_names().into_iter().flat_map(|workspace| {
         let each = titles.in_workspace(workspace);
@@ -223,6 +225,10 @@ fn fingerprint_hook(saved: &stored::CatalogHook, secrets: &StoredSecrets) -> Fin
 /// when it is encrypted again.
 fn fingerprint_secret(secret: &stored::CatalogSecret) -> Fingerprint {
     fingerprint(&secret.workspace, &secret.name, &[&secret.at.to_le_bytes()])
+}
+
+fn fingerprint_named_relay(relay: &v1::NamedRelay) -> Fingerprint {
+    fingerprint(ALL_WORKSPACES, &relay.name, &[&relay.encode_to_vec()])
 }
 
 fn fingerprint_workspace(record: &v1::Workspace) -> Fingerprint {

@@ -107,6 +107,7 @@ impl CatalogState {
                 Keep
             }
             Change::EmailSettings(c) => self.change_email_settings(at, actor, c),
+            Change::NamedRelay(c) => self.change_named_relay(at, actor, c),
             Change::View(c) => self.change_view(index, at, actor, c)?,
             Change::Titles(c) => {
                 self.titles.apply_change(c);
@@ -330,6 +331,19 @@ impl CatalogState {
         Keep
     }
 
+    fn change_named_relay(
+        &mut self,
+        at: i64,
+        actor: String,
+        change: stored::NamedRelayChange,
+    ) -> PositionEffect {
+        self.named_relays.save_or_delete(change.name, change.save);
+        if let Some(password) = change.password {
+            self.secrets.apply_change(at, actor, password);
+        }
+        Keep
+    }
+
     fn change_view(
         &mut self,
         index: u64,
@@ -414,6 +428,7 @@ impl CatalogState {
                 }
                 self.event_streams.remove_workspace(&workspace.name);
                 self.secrets.remove_workspace(&workspace.name);
+                self.named_relays.remove_workspace(&workspace.name);
                 self.pictures.remove_workspace(&workspace.name);
                 self.broadcast_drafts.remove_workspace(&workspace.name);
                 self.applied.remove_workspace(&workspace.name);

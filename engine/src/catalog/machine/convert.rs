@@ -2,8 +2,8 @@
 
 use super::{
     AccessState, Alerts, Batches, Broadcasts, CatalogParts, CatalogState, ClusterState, EntryCaps,
-    EventStreams, HookData, Hooks, PathDefinitions, SavedTexts, SavedViews, SendingPauses,
-    StoredSecrets, SuppressionFeed, Titles, Workspaces,
+    EventStreams, HookData, Hooks, NamedRelays, PathDefinitions, SavedTexts, SavedViews,
+    SendingPauses, StoredSecrets, SuppressionFeed, Titles, Workspaces,
 };
 use sojourn_proto::stored;
 use std::sync::Arc;
@@ -50,6 +50,7 @@ impl CatalogState {
             applied: self.applied.to_stored(),
             pictures: self.pictures.to_stored(),
             email_settings: self.email_settings.clone(),
+            named_relays: self.named_relays.all().cloned().collect(),
             templates: self.templates.to_stored(),
             hooks: self.hooks.to_stored(),
             hook_data: self.hook_data.to_stored(),
@@ -120,6 +121,7 @@ impl CatalogState {
             applied: SavedTexts::from_stored(from.applied),
             pictures: SavedTexts::from_stored(from.pictures),
             email_settings: from.email_settings,
+            named_relays: NamedRelays::from_stored(from.named_relays),
             templates: SavedTexts::from_stored(from.templates),
             contact_policies: SavedTexts::from_stored(from.contact_policies),
             privacy_settings: SavedTexts::from_stored(from.privacy_settings),

@@ -1,8 +1,9 @@
-//! The class of an outgoing message, which its record shows and which sets its priority.
+//! The class of an outgoing message, which its record shows and which sets its priority and relay.
 
 use super::message::is_staff_email;
 use crate::customers::broadcast;
 use crate::customers::customer::Customer;
+use crate::customers::form::form_of_journey;
 use crate::language::compiled::Action;
 
 /// Why a message is sent.
@@ -19,6 +20,13 @@ pub enum MessageClass {
 }
 
 impl MessageClass {
+    pub const ALL: [MessageClass; 4] = [
+        MessageClass::Required,
+        MessageClass::Staff,
+        MessageClass::Journey,
+        MessageClass::Broadcast,
+    ];
+
     pub fn of(journey: &str, action: &Action, customer: &Customer) -> MessageClass {
         if broadcast::broadcast_of_journey(journey).is_some() {
             MessageClass::Broadcast
@@ -29,6 +37,24 @@ impl MessageClass {
         } else {
             MessageClass::Journey
         }
+    }
+
+    /// The class whose relay carries an email. A form's confirmation travels with receipts, because
+    /// a marketing relay may drop email to someone who once unsubscribed.
+    pub fn for_relay(journey: &str, action: &Action, customer: &Customer) -> MessageClass {
+        match form_of_journey(journey) {
+            Some(_) => MessageClass::Required,
+            None => MessageClass::of(journey, action, customer),
+        }
+    }
+
+    /// The class with this name in the API.
+    ///
+    /// # Errors
+    /// There is no such class.
+    pub fn parse(word: &str) -> Result<MessageClass, &'static str> {
+        let found = MessageClass::ALL.into_iter().find(|class| class.word() == word);
+        found.ok_or("expected required, staff, journey or broadcast")
     }
 
     /// The name in the API.

@@ -132,8 +132,10 @@ impl ClusterService {
         let membership = &self.api.membership;
         let mut status = sojourn_node_runtime::health::status(membership);
         if !call.caller.may_see_external_content(&self.api.catalog.access(), ALL_WORKSPACES) {
-            for relay in status.nodes.iter_mut().filter_map(|node| node.relay.as_mut()) {
-                remove_quote(&mut relay.error);
+            for node in &mut status.nodes {
+                for relay in node.relay.iter_mut().chain(&mut node.named_relays) {
+                    remove_quote(&mut relay.error);
+                }
             }
             for problem in status.problems.iter_mut().filter(|one| one.kind == "relay_failing") {
                 remove_quote(&mut problem.text);

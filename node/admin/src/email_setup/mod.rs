@@ -1,14 +1,16 @@
-//! The EmailSetup service, which saves the cluster's relay, sender, public URL and tracking in the
+//! The EmailSetup service, which saves the cluster's relays, sender, public URL and tracking in the
 //! catalog.
 
+mod login;
+mod named_relays;
 mod register;
 
 pub(crate) use register::register;
 
-use crate::limits;
-use crate::secrets::{keys, refusal_status};
+use crate::secrets::refusal_status;
+use login::{RelayLogin, password_removal};
 use sojourn_engine::access::ALL_WORKSPACES;
-use sojourn_engine::actions::email::{PASSWORD_SECRET, Password, Relay, preview};
+use sojourn_engine::actions::email::{PASSWORD_SECRET, Relay, preview};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_node_runtime::cluster_key::ensure_cluster_key;
 use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
@@ -17,8 +19,7 @@ use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::listeners::exposure;
 use sojourn_node_runtime::service;
 use sojourn_proto::stored::catalog_change::Change;
-use sojourn_proto::stored::secret_change::Step;
-use sojourn_proto::stored::{EmailSettingsChange, SealedSecret, SecretChange};
+use sojourn_proto::stored::{EmailSettingsChange, SecretChange};
 use sojourn_proto::v1::email_setup_status::Source;
 use sojourn_proto::v1::{self, EmailSettings, EmailSetupStatus};
 use std::sync::Arc;
@@ -27,25 +28,18 @@ use url::Url;
 
 /// The maximum length of each setting.
 const MAX_SETTING_BYTES: usize = 512;
-const PASSWORD_REQUIRED_MESSAGE: &str =
-    "enter the password; a saved one is kept only while the relay and the user stay the same";
 const RELAY_CONFIGURED_MESSAGE: &str = "the configuration has a relay, which takes precedence; change it there, or remove `email.relay`";
 const INBOX_MODE_MESSAGE: &str =
     "`dev` and `demo` collect email in the inbox; to send it, run `sojourn serve`";
 
 service!(EmailSetupService);
 
-fn settings_change(settings: Option<EmailSettings>, password: Option<Step>) -> Change {
-    let password = password
-        .map(|step| SecretChange { workspace: ALL_WORKSPACES.to_owned(), step: Some(step) });
+fn settings_change(settings: Option<EmailSettings>, password: Option<SecretChange>) -> Change {
     Change::EmailSettings(EmailSettingsChange { settings, password })
 }
 
-/// Whether the saved password was entered for this host, port, encryption and user.
-fn keeps_password(state: &CatalogState, new: &EmailSettings) -> bool {
-    let old = state.email_settings.as_ref();
-    old.is_some_and(|old| old.relay == new.relay && old.user == new.user)
-        && state.secrets.get(ALL_WORKSPACES, PASSWORD_SECRET).is_some()
+fn test_not_sent(reason: &str, why: &str) -> Status {
+    with_reason(Code::FailedPrecondition, reason, format!("the test email was not sent: {why}"))
 }
 
 fn validate_line(field: &str, text: &str) -> Result<String, Status> {
@@ -85,6 +79,15 @@ impl EmailSetupService {
         }
     }
 
+    /// Fails if this node ignores saved relays.
+    fn require_saved_settings_apply(&self) -> Result<(), Status> {
+        match self.api.actions.relays.status().source() {
+            Source::Configuration => Err(refusal_status(RELAY_CONFIGURED_MESSAGE.to_owned())),
+            Source::Inbox => Err(refusal_status(INBOX_MODE_MESSAGE.to_owned())),
+            Source::Saved | Source::Unspecified => Ok(()),
+        }
+    }
+
     /// Returns the settings as they are stored, and their relay.
     fn validate(
         &self,
@@ -92,13 +95,7 @@ impl EmailSetupService {
         password: &str,
     ) -> Result<(EmailSettings, Arc<Relay>), Status> {
         let relays = &self.api.actions.relays;
-        match relays.status().source() {
-            Source::Configuration => {
-                return Err(refusal_status(RELAY_CONFIGURED_MESSAGE.to_owned()));
-            }
-            Source::Inbox => return Err(refusal_status(INBOX_MODE_MESSAGE.to_owned())),
-            Source::Saved | Source::Unspecified => {}
-        }
+        self.require_saved_settings_apply()?;
 
         let settings = EmailSettings {
             relay: validate_line("settings.relay", &given.relay)?,
@@ -111,28 +108,17 @@ impl EmailSetupService {
             let why = "expected one address, such as Shop <shop@example.org>";
             return Err(invalid_field("settings.from", why));
         }
-        if password.len() > limits::MAX_SECRET_BYTES {
-            let why = format!("expected at most {} bytes", limits::MAX_SECRET_BYTES);
-            return Err(invalid_field("password", why));
-        }
 
-        let state = self.api.catalog.state();
-        let password = match (settings.user.as_str(), password) {
-            ("", "") => Password::Entered(String::new()),
-            ("", _) => {
-                return Err(invalid_field("settings.user", "a password needs a user name"));
-            }
-            (_, "") if keeps_password(&state, &settings) => relays.stored_password(&state),
-            (_, "") => return Err(invalid_field("password", PASSWORD_REQUIRED_MESSAGE)),
-            (_, password) => Password::Entered(password.to_owned()),
-        };
-
+        let password =
+            RelayLogin::for_default(&settings, password).validate(&self.api, "settings.user")?;
         let relay = relays
             .build(&settings, password)
             .map_err(|why| invalid_field("settings.relay", why))?;
         if settings.tracking && relay.public_url().is_none() {
             return Err(invalid_field("settings.public_url", "tracking needs a public URL"));
         }
+
+        let state = self.api.catalog.state();
         let had_url = relays.real().is_some_and(|old| old.public_url().is_some());
         if had_url && relay.public_url().is_none() && state.pictures.all().next().is_some() {
             let why = "uploaded pictures need a public URL, or the emails that use them fail";
@@ -158,23 +144,14 @@ impl EmailSetupService {
         let given = request.settings.clone().unwrap_or_default();
         let (settings, _) = self.validate(&given, &request.password)?;
 
-        let name = PASSWORD_SECRET.to_owned();
-        let password = if request.password.is_empty() {
-            settings.user.is_empty().then_some(Step::Remove(name))
-        } else {
-            let keyring =
-                keys::load_shared_keyring(&self.api, call, keys::RequiredNodes::Reachable).await?;
-            let sealed = keyring.seal(ALL_WORKSPACES, &name, request.password.as_bytes());
-            Some(Step::Set(SealedSecret { sealed: sealed.map_err(refusal_status)?.into(), name }))
-        };
+        let login = RelayLogin::for_default(&settings, &request.password);
+        let password = login.password_change(&self.api, call).await?;
 
         // This key signs the links in emails.
         ensure_cluster_key(&self.api, call).await?;
-        let prepare = |state: &CatalogState| {
-            if password.is_none() && !keeps_password(state, &settings) {
-                return Err(PASSWORD_REQUIRED_MESSAGE.to_owned());
-            }
-            Ok(Some(settings_change(Some(settings), password)))
+        let prepare = |state: &CatalogState| -> Result<_, String> {
+            login.check_kept_password(state)?;
+            Ok(Some(settings_change(Some(settings.clone()), password)))
         };
         self.api
             .catalog
@@ -191,7 +168,8 @@ impl EmailSetupService {
     ) -> Result<EmailSetupStatus, Status> {
         let by = validate_actor(&request.actor)?;
         let prepare = |state: &CatalogState| {
-            let deletion = settings_change(None, Some(Step::Remove(PASSWORD_SECRET.to_owned())));
+            let deletion =
+                settings_change(None, Some(password_removal(PASSWORD_SECRET.to_owned())));
             Ok(state.email_settings.is_some().then_some(deletion))
         };
         self.api
@@ -207,10 +185,6 @@ impl EmailSetupService {
         call: CallContext,
         request: v1::TestEmailSetupRequest,
     ) -> Result<v1::TestEmailSetupResponse, Status> {
-        let not_sent = |reason: &str, why: &str| {
-            let text = format!("the test email was not sent: {why}");
-            with_reason(Code::FailedPrecondition, reason, text)
-        };
         let to =
             preview::parse_test_recipient(&request.to).map_err(|why| invalid_field("to", why))?;
         let candidate = match &request.settings {
@@ -219,7 +193,18 @@ impl EmailSetupService {
         };
         let relay = candidate
             .filter(|relay| relay.inbox().is_none())
-            .ok_or_else(|| not_sent("no_relay", "there is no relay; set one up first"))?;
+            .ok_or_else(|| test_not_sent("no_relay", "there is no relay; set one up first"))?;
+        let from = relay.from().to_string();
+        self.send_test_through(&call, &relay, from, to).await
+    }
+
+    async fn send_test_through(
+        &self,
+        call: &CallContext,
+        relay: &Relay,
+        from: String,
+        to: String,
+    ) -> Result<v1::TestEmailSetupResponse, Status> {
         self.api.require_sending(ALL_WORKSPACES, "the test email")?;
 
         let mut text = "Sojourn can send email through your provider.\n".to_owned();
@@ -229,17 +214,17 @@ impl EmailSetupService {
             text += &format!("{url}{path}\n");
         }
         let email = v1::Email {
-            from: relay.from().to_string(),
+            from,
             to,
             subject: "Test email from Sojourn".to_owned(),
             text: Some(text),
             ..Default::default()
         };
 
-        let sending = Box::pin(preview::send_test(&relay, "", email));
+        let sending = Box::pin(preview::send_test(relay, "", email));
         match tokio::time::timeout_at(call.until, sending).await {
             Ok(Ok(sent)) => Ok(v1::TestEmailSetupResponse { reply: sent.reply }),
-            Ok(Err(error)) => Err(not_sent("relay_failed", &error)),
+            Ok(Err(error)) => Err(test_not_sent("relay_failed", &error)),
             Err(_) => Err(errors::unknown_outcome(
                 "the relay did not respond in time; check its host, port and encryption",
             )),

@@ -11,5 +11,8 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         Put => EmailSetupService::put, CatalogOwner, ClusterAccess, needs EmailSetup, limit MAX_SMALL_MESSAGE_BYTES;
         Delete => EmailSetupService::delete, CatalogOwner, ClusterAccess, needs EmailSetup, limit MAX_SMALL_MESSAGE_BYTES;
         SendTest => EmailSetupService::send_test, Receiver, ClusterAccess, limit MAX_SMALL_MESSAGE_BYTES;
+        PutRelay => EmailSetupService::put_relay, CatalogOwner, ClusterAccess, needs NamedRelays, limit MAX_SMALL_MESSAGE_BYTES;
+        DeleteRelay => EmailSetupService::delete_relay, CatalogOwner, ClusterAccess, needs NamedRelays, limit MAX_SMALL_MESSAGE_BYTES;
+        TestRelay => EmailSetupService::test_relay, Receiver, ClusterAccess, limit MAX_SMALL_MESSAGE_BYTES;
     });
 }

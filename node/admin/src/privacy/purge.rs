@@ -37,7 +37,7 @@ fn clear_caches(api: &PrivacyService, erasure: &Erasure) {
     api.privacy.caches.clear(workspace);
     api.actions.endpoints.redact_last_errors(workspace);
     let relay = api.actions.relay_for(workspace);
-    if let Some(relay) = &relay {
+    for relay in relay.iter().chain(&api.actions.relays.named()) {
         relay.redact_last_error();
     }
     if let Some(inbox) = relay.as_ref().and_then(|relay| relay.inbox()) {

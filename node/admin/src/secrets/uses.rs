@@ -1,8 +1,8 @@
-//! Finds the endpoints, hooks, login providers and email relay that name stored secrets.
+//! Finds the endpoints, hooks, login providers and email relays that name stored secrets.
 
 use prost::Message as _;
 use sojourn_engine::access::ALL_WORKSPACES;
-use sojourn_engine::actions::email::PASSWORD_SECRET;
+use sojourn_engine::actions::email::{PASSWORD_SECRET, named_password_secret};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::secrets::stored_secret_name;
 use sojourn_proto::v1::{self, SecretUse};
@@ -53,6 +53,9 @@ pub(super) fn by_secret(state: &CatalogState, scope: &str) -> BTreeMap<String, V
     if scope == ALL_WORKSPACES {
         if let Some(email) = state.email_settings.as_ref().filter(|e| !e.user.is_empty()) {
             note("relay", &email.relay, &format!("secret:{PASSWORD_SECRET}"));
+        }
+        for relay in state.named_relays.all().filter(|relay| !relay.user.is_empty()) {
+            note("relay", &relay.name, &format!("secret:{}", named_password_secret(&relay.name)));
         }
         for provider in &state.access.logins.providers {
             note("provider", &provider.name, &provider.secret_file);

@@ -2,6 +2,7 @@
 
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::census::{self, ActionTarget, Finding};
+use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_node_journeys::executions::{read_error_status, run_blocking_read};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::every_shard::every_shard;
@@ -137,8 +138,11 @@ fn destination_health(
             state.map(|s| (s.disabled || s.failing_since.is_some(), s.done))
         }
         ActionTarget::Relay => {
-            let state = api.actions.relays.real().map(|relay| relay.state());
-            state.map(|s| (s.failing_since.is_some(), s.sent))
+            // The census does not know an email's class, so the workspace's relays count as one.
+            let relays =
+                MessageClass::ALL.map(|class| api.actions.relay_for_class(workspace, class));
+            let states = relays.into_iter().flatten().map(|relay| relay.state());
+            states.map(|s| (s.failing_since.is_some(), s.sent)).max()
         }
         ActionTarget::Other(_) => None,
     };

@@ -11,6 +11,7 @@ use sojourn_engine::actions::email::template::{
 use sojourn_engine::catalog::workspaces::with_defaults;
 use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
+use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::customers::contact::consent;
 use sojourn_journey::customers::customer::{Attribute, Customer};
 use sojourn_journey::customers::plan::Catalog;
@@ -138,7 +139,11 @@ pub(super) async fn send_test(
         return Err(errors::invalid_field("preview", "name a template to send"));
     };
     let space = validate_workspace(&wanted.workspace)?;
-    let Some(relay) = api.actions.relay_for(space) else {
+    let class = match request.class.as_str() {
+        "" => MessageClass::Journey,
+        word => MessageClass::parse(word).map_err(|why| errors::invalid_field("class", why))?,
+    };
+    let Some(relay) = api.actions.relay_for_class(space, class) else {
         return Err(not_sent(
             "no_relay",
             "the server has no relay; set up sending in the console, or set `email.relay`",

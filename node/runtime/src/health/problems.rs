@@ -227,6 +227,25 @@ fn check_failures(node: &NodeStatus, problems: &mut Problems) {
     }
 }
 
+fn check_relays(node: &NodeStatus, problems: &mut Problems) {
+    for relay in node.relay.iter().chain(&node.named_relays) {
+        let Some(since) = relay.failing_since else { continue };
+        let text = format!(
+            "{} has failed to send email through {} since {}: {}",
+            format_node_label(node),
+            relay.url,
+            format_date(since),
+            relay.error
+        );
+        let check = match relay.name.as_str() {
+            "" => "check the relay and the `[email]` settings".to_owned(),
+            name => format!("check the relay `{name}` and its settings"),
+        };
+        let advice = format!("{check}; the messages are retried for three days");
+        problems.add(Kind::RelayFailing, Degraded, text, advice);
+    }
+}
+
 fn is_impaired(node: &NodeStatus) -> bool {
     node.cut_off || node.disk_stalled
 }
@@ -259,21 +278,7 @@ fn check_node(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems
     }
 
     check_certificates(node, status.at, problems);
-    if let Some(relay) = &node.relay
-        && let Some(since) = relay.failing_since
-    {
-        problems.add(
-            Kind::RelayFailing,
-            Degraded,
-            format!(
-                "{label} has failed to send email through {} since {}: {}",
-                relay.url,
-                format_date(since),
-                relay.error
-            ),
-            "check the relay and the `[email]` settings; the messages are retried for three days",
-        );
-    }
+    check_relays(node, problems);
 
     for warning in &node.warnings {
         problems.add(

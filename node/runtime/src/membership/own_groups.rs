@@ -92,6 +92,7 @@ pub fn own_node_status(membership: &ClusterContext) -> wire::StatusResponse {
         actor_failures: actor_failures(membership),
         replica_failures: replica_failures(membership),
         relay: membership.actions.relays.real().map(|relay| relay.state()),
+        named_relays: membership.actions.relays.named().iter().map(|relay| relay.state()).collect(),
     }
 }
 

@@ -123,6 +123,7 @@ pub fn cluster_status(membership: &ClusterContext) -> v1::ClusterStatus {
             replicas_rebuilding: reported.map_or(0, |s| s.replicas_rebuilding),
             replicas_rebuilt: reported.map_or(0, |s| s.replicas_rebuilt),
             relay: reported.and_then(|s| s.relay.clone()),
+            named_relays: reported.map(|s| s.named_relays.clone()).unwrap_or_default(),
             info: Some(node_to_proto(node)),
             reachable: node.id == membership.me
                 || heard.is_some_and(|h| h.unreachable_reason.is_none()),

@@ -1,8 +1,9 @@
-//! Metrics for the cluster's status, the email relay and endpoints.
+//! Metrics for the cluster's status, email relays and endpoints.
 
 use super::scrape::Scrape;
 use crate::context::ApiContext;
 use crate::health::problems;
+use sojourn_engine::catalog::named_relays::DEFAULT_RELAY_NAME;
 use sojourn_proto::v1::{Breaker, HealthLevel, NodeStatus};
 
 /// The only notices that `sojourn_problems` counts. Released alert rules take any other kind for a
@@ -47,6 +48,7 @@ pub fn collect(scrape: &mut Scrape, api: &ApiContext) {
     let is_own = |node: &&NodeStatus| node.info.as_ref().is_some_and(|info| info.id == status.node);
     if let Some(own) = status.nodes.iter().find(is_own) {
         collect_node(scrape, own);
+        collect_relays(scrape, api, own);
     }
     let stalled = api.membership.host.disk().stalled_for().unwrap_or_default().as_secs();
     scrape.add(&[], &[("sojourn_disk_stalled_seconds", "How long a stalled write has been running, or 0", stalled)]);
@@ -74,14 +76,30 @@ fn collect_node(scrape: &mut Scrape, own: &NodeStatus) {
         let help = "When the first certificate authority that this node relies on expires";
         scrape.add(&[], &[("sojourn_tls_ca_expiry_timestamp_seconds", help, micros_to_seconds(own.ca_certificate_until))]);
     }
-    if let Some(relay) = &own.relay {
-        scrape.add(&[], &[
-            ("sojourn_email_relay_failing", "1 while the email relay is failing", relay.failing_since.is_some().into()),
-            ("sojourn_email_waiting", "Queued emails", relay.waiting),
-            ("sojourn_email_sending", "Emails being transferred", relay.sending),
-            ("sojourn_email_sent_total", "Emails that the relay accepted", relay.sent),
-            ("sojourn_email_bounced_total", "Emails refused because of their recipient", relay.bounced),
-            ("sojourn_email_relay_errors_total", "Attempts that failed because of the relay", relay.errors),
+}
+
+#[rustfmt::skip]
+fn collect_relays(scrape: &mut Scrape, api: &ApiContext, own: &NodeStatus) {
+    let Some(default) = &own.relay else { return };
+    let total = api.actions.relays.total_state();
+    scrape.add(&[], &[
+        ("sojourn_email_relay_failing", "1 while an email relay is failing", total.failing_since.is_some().into()),
+        ("sojourn_email_waiting", "Queued emails", total.waiting),
+        ("sojourn_email_sending", "Emails being transferred", total.sending),
+        ("sojourn_email_sent_total", "Emails that a relay accepted", total.sent),
+        ("sojourn_email_bounced_total", "Emails refused because of their recipient", total.bounced),
+        ("sojourn_email_relay_errors_total", "Attempts that failed because of a relay", total.errors),
+    ]);
+
+    let named = own.named_relays.iter().map(|relay| (relay.name.as_str(), relay));
+    for (name, relay) in named.chain([(DEFAULT_RELAY_NAME, default)]) {
+        scrape.add(&[("relay", name)], &[
+            ("sojourn_relay_failing", "1 while the relay is failing", relay.failing_since.is_some().into()),
+            ("sojourn_relay_waiting", "Emails queued for the relay", relay.waiting),
+            ("sojourn_relay_sending", "Emails being transferred to the relay", relay.sending),
+            ("sojourn_relay_sent_total", "Emails that the relay accepted", relay.sent),
+            ("sojourn_relay_bounced_total", "Emails that the relay refused because of their recipient", relay.bounced),
+            ("sojourn_relay_errors_total", "Attempts that failed because of the relay", relay.errors),
         ]);
     }
 }

@@ -55,6 +55,7 @@ impl Relay {
         };
 
         v1::RelayState {
+            name: self.name.clone(),
             url: self.limits.url.clone(),
             sending: queue.running,
             waiting: queue.waiting,
@@ -136,11 +137,16 @@ impl Relay {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Priority, RelayConfig};
+    use super::super::RelayConfig;
     use super::*;
+    use crate::actions::priority::Priority;
 
     async fn turn(relay: &Relay) -> AttemptPermit {
-        relay.acquire_permit("key", Priority::Normal).await
+        let ticket = relay.limiter.enqueue(Priority::Normal);
+        let limits = || Some(relay.limits.clone());
+        let mut turn = ticket.acquire_permit(limits, std::future::pending::<()>).await.unwrap();
+        turn.set_action_id(1);
+        turn
     }
 
     fn deferral(fault: SmtpFault) -> SendError {

@@ -1,18 +1,28 @@
-//! Decides which relay a node uses: the one in its configuration, or else the one that is saved in
-//! the catalog.
+//! Decides which relays a node uses: only the one in its configuration, or else those that are
+//! saved in the catalog.
 
-use super::{Destination, Relay, RelayConfig};
+use super::{Destination, Relay, RelayConfig, encode_extra_headers, parse_mailbox};
 use crate::access::ALL_WORKSPACES;
+use crate::catalog::named_relays::NamedRelays;
 use crate::catalog::{Catalog, CatalogState};
 use crate::secrets::SecretReader;
 use parking_lot::{Mutex, MutexGuard};
+use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_proto::stored::CatalogSecret;
 use sojourn_proto::v1::email_setup_status::Source;
-use sojourn_proto::v1::{EmailSettings, EmailSetupStatus};
+use sojourn_proto::v1::{
+    EmailSettings, EmailSetupStatus, NamedRelay, NamedRelayStatus, RelayState,
+};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The name of the cluster's secret that holds the saved relay's password.
+/// The name of the cluster's secret that holds the default relay's password.
 pub const PASSWORD_SECRET: &str = "email_relay_password";
+
+/// The name of the cluster's secret that holds a named relay's password.
+pub fn named_password_secret(relay: &str) -> String {
+    format!("{PASSWORD_SECRET}_{relay}")
+}
 
 /// The password of a relay that is not in the configuration.
 pub enum Password {
@@ -20,20 +30,20 @@ pub enum Password {
     Entered(String),
     /// A stored password. It is read from a snapshot of the secrets, so that an old relay is never
     /// sent its replacement's password.
-    Stored(SecretReader),
+    Stored { secrets: SecretReader, name: String },
 }
 
 impl Password {
     pub(super) fn read(&self) -> Result<String, String> {
         match self {
             Password::Entered(text) => Ok(text.clone()),
-            Password::Stored(secrets) => secrets.decrypt(PASSWORD_SECRET),
+            Password::Stored { secrets, name } => secrets.decrypt(name),
         }
     }
 }
 
-/// A node's real relay, and the inbox relay that sandboxes use. Both are rebuilt when the saved
-/// settings change.
+/// A node's default and named relays, and the inbox relay that sandboxes use. All are rebuilt when
+/// the saved settings change.
 pub struct Relays {
     catalog: Arc<Catalog>,
     config: RelayConfig,
@@ -44,9 +54,14 @@ pub struct Relays {
 
 struct CurrentRelays {
     settings: Option<EmailSettings>,
-    password: Option<CatalogSecret>,
+    named_settings: NamedRelays,
+    passwords: Vec<CatalogSecret>,
     real: Option<Arc<Relay>>,
+    /// Empty unless the default relay is a saved one.
+    named: BTreeMap<String, Arc<Relay>>,
     sandbox: Arc<Relay>,
+    /// The counters of deleted relays, which keep the node's totals from falling.
+    deleted_counters: RelayState,
 }
 
 impl Relays {
@@ -66,16 +81,47 @@ impl Relays {
             is_fixed: fixed.is_some(),
             current: Mutex::new(CurrentRelays {
                 settings: None,
-                password: None,
+                named_settings: NamedRelays::default(),
+                passwords: Vec::new(),
+                named: BTreeMap::new(),
+                deleted_counters: RelayState::default(),
                 sandbox: Arc::new(Relay::for_sandboxes(fixed.as_ref())?),
                 real: fixed.map(Arc::new),
             }),
         })
     }
 
-    /// The relay for everything but sandboxes.
+    /// The default relay of everything but sandboxes.
     pub fn real(&self) -> Option<Arc<Relay>> {
         self.current().real.clone()
+    }
+
+    /// The named relays that this node uses, sorted by name.
+    pub fn named(&self) -> Vec<Arc<Relay>> {
+        self.current().named.values().cloned().collect()
+    }
+
+    /// The relay that carries a class of email for a workspace that is not a sandbox.
+    pub(crate) fn choose(&self, workspace: &str, class: MessageClass) -> Option<Arc<Relay>> {
+        let current = self.current();
+        match current.named_settings.choose(workspace, class) {
+            Some(chosen) => current.named.get(&chosen.name).cloned(),
+            None => current.real.clone(),
+        }
+    }
+
+    /// The queues and counters of all relays together, which count as failing if any relay is.
+    pub fn total_state(&self) -> RelayState {
+        let current = self.current();
+        let mut total = current.deleted_counters.clone();
+        for relay in current.real.iter().chain(current.named.values()) {
+            let state = relay.state();
+            add_counters(&mut total, &state);
+            total.waiting += state.waiting;
+            total.sending += state.sending;
+            total.failing_since = total.failing_since.or(state.failing_since);
+        }
+        total
     }
 
     /// The relay of sandboxes. Its inbox also keeps their other outgoing actions.
@@ -105,17 +151,28 @@ impl Relays {
             }),
             public_url_is_configured: self.config.public_url.is_some(),
             has_password: password.is_some_and(|password| password.read().is_ok()),
+            named_relays: self.named_statuses(),
             ..Default::default()
         }
     }
 
-    /// The password that belongs to the settings in `state`.
-    pub fn stored_password(&self, state: &CatalogState) -> Password {
-        let keys = self.catalog.secret_keys().clone();
-        Password::Stored(SecretReader::new(ALL_WORKSPACES, state.secrets.clone(), keys))
+    fn named_statuses(&self) -> Vec<NamedRelayStatus> {
+        let state = self.catalog.state();
+        let describe = |relay: &NamedRelay| {
+            let password = self.stored_password(&state, &named_password_secret(&relay.name));
+            NamedRelayStatus { relay: Some(relay.clone()), has_password: password.read().is_ok() }
+        };
+        state.named_relays.all().map(describe).collect()
     }
 
-    /// Builds the relay that this node would use with these settings.
+    /// The password that one of the cluster's secrets holds in `state`.
+    pub fn stored_password(&self, state: &CatalogState, secret: &str) -> Password {
+        let keys = self.catalog.secret_keys().clone();
+        let secrets = SecretReader::new(ALL_WORKSPACES, state.secrets.clone(), keys);
+        Password::Stored { secrets, name: secret.to_owned() }
+    }
+
+    /// Builds the default relay that this node would use with these settings.
     ///
     /// # Errors
     /// As for [`Relay::new`].
@@ -141,10 +198,13 @@ impl Relays {
             return current;
         }
         let state = self.catalog.state();
-        let password = state.secrets.get(ALL_WORKSPACES, PASSWORD_SECRET);
-        if current.settings != state.email_settings || current.password.as_ref() != password {
+        let is_unchanged = current.settings == state.email_settings
+            && current.named_settings == state.named_relays
+            && current.passwords.iter().eq(saved_passwords(&state));
+        if !is_unchanged {
             current.settings.clone_from(&state.email_settings);
-            current.password = password.cloned();
+            current.named_settings.clone_from(&state.named_relays);
+            current.passwords = saved_passwords(&state).cloned().collect();
             if let Err(error) = self.replace(&mut current, &state) {
                 tracing::error!(%error, "cannot use the saved email settings");
             }
@@ -153,16 +213,77 @@ impl Relays {
     }
 
     fn replace(&self, current: &mut CurrentRelays, state: &CatalogState) -> Result<(), String> {
-        let build = |settings: &EmailSettings| self.build(settings, self.stored_password(state));
+        let build = |settings: &EmailSettings| {
+            self.build(settings, self.stored_password(state, PASSWORD_SECRET))
+        };
         let real = state.email_settings.as_ref().map(build).transpose()?;
         current.sandbox =
             Relay::for_sandboxes(real.as_ref())?.inherit_state_from(Some(&*current.sandbox));
         current.real = real.map(|real| real.inherit_state_from(current.real.as_deref()));
+        self.replace_named(current, state)
+    }
+
+    fn replace_named(
+        &self,
+        current: &mut CurrentRelays,
+        state: &CatalogState,
+    ) -> Result<(), String> {
+        let mut old = std::mem::take(&mut current.named);
+        if let Some(default) = &current.real {
+            for settings in state.named_relays.all() {
+                let name = &settings.name;
+                let password = self.stored_password(state, &named_password_secret(name));
+                let relay = default.build_named(settings, password)?;
+                current
+                    .named
+                    .insert(name.clone(), relay.inherit_state_from(old.remove(name).as_deref()));
+            }
+        }
+
+        for deleted in old.values() {
+            add_counters(&mut current.deleted_counters, &deleted.state());
+        }
         Ok(())
     }
 }
 
+fn saved_passwords(state: &CatalogState) -> impl Iterator<Item = &CatalogSecret> {
+    let secrets = state.secrets.in_workspace(ALL_WORKSPACES);
+    secrets.filter(|secret| secret.name.starts_with(PASSWORD_SECRET))
+}
+
+fn add_counters(total: &mut RelayState, relay: &RelayState) {
+    total.sent += relay.sent;
+    total.bounced += relay.bounced;
+    total.errors += relay.errors;
+}
+
 impl Relay {
+    /// Builds a named relay with this default relay's sender, public URL and tracking, so that an
+    /// email looks the same whichever relay carries it.
+    ///
+    /// # Errors
+    /// A setting is invalid.
+    pub fn build_named(&self, settings: &NamedRelay, password: Password) -> Result<Relay, String> {
+        let mut relay = Relay::new(RelayConfig {
+            relay: settings.url.clone(),
+            user: settings.user.clone(),
+            password_file: format!("secret:{}", named_password_secret(&settings.name)),
+            rate: settings.rate,
+            connections: settings.connections,
+            ..self.config.clone()
+        })?;
+
+        relay.name.clone_from(&settings.name);
+        relay.limits.name = format!("email relay {}", settings.name);
+        relay.password = Some(password);
+        relay.extra_headers = encode_extra_headers(&settings.headers)?;
+        if !settings.return_path.is_empty() {
+            relay.return_path = parse_mailbox("return_path", &settings.return_path)?.email;
+        }
+        Ok(relay)
+    }
+
     /// Takes over another relay's queue, counters and inbox, but not its connections.
     fn inherit_state_from(mut self, old: Option<&Relay>) -> Arc<Relay> {
         if let Some(old) = old {
