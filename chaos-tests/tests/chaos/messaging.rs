@@ -1,6 +1,7 @@
 //! Email, templates, broadcasts and the checks before sending.
 
 mod addresses;
+mod brand;
 mod broadcasts;
 mod campaign;
 mod email_content;

@@ -8,6 +8,9 @@ pub const MAX_FORWARDED_WATCHES: usize = 8_192;
 pub const MAX_DRAFTS_PER_WORKSPACE: usize = 1_000;
 /// Bytes of all drafts in all workspaces: every node has them in memory.
 pub const MAX_TOTAL_DRAFT_BYTES: usize = 64 << 20;
+/// The unsaved templates that one trial run may bring, and their total size.
+pub const MAX_UNSAVED_TEMPLATES_PER_TRIAL: usize = 20;
+pub const MAX_UNSAVED_TEMPLATE_BYTES_PER_TRIAL: usize = 256 << 10;
 /// Earlier revisions of one template.
 pub const MAX_TEMPLATE_REVISIONS: usize = 50;
 /// Bytes of one template's earlier revisions.

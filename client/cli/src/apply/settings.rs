@@ -69,6 +69,13 @@ fn read_brand(node: Node) -> Parsed<v1::Brand> {
         })
     };
     Fields::read(node, |fields| {
+        if let Some(key) = ["colour", "background"].into_iter().find(|key| fields.is_blank(key)) {
+            let message = format!(
+                "`{key}` has no value; put the colour in quotes, because # starts a comment"
+            );
+            return Err(fields.error(message));
+        }
+
         let logo_width = fields.optional("logo_width", pixels)?;
         let mut line = |key: &'static str| -> Parsed<String> {
             let given = fields.optional(key, parse_text)?;

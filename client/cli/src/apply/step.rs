@@ -361,6 +361,7 @@ impl StepBuilder<'_> {
             workspace: self.workspace.to_owned(),
             text: journey.content.render(),
             tests: tests.text.clone(),
+            ..Default::default()
         };
         step(rpc::journeys::Try, request, test_failures)
     }

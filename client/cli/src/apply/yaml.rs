@@ -169,6 +169,11 @@ impl Fields {
         error_at(self.line, self.column, message)
     }
 
+    /// Whether the key is there without a value, which otherwise counts as leaving it out.
+    pub fn is_blank(&self, key: &str) -> bool {
+        self.entries.iter().any(|(k, node)| k.name == key && matches!(node.kind, NodeKind::Null))
+    }
+
     pub fn optional<T>(
         &mut self,
         key: &'static str,

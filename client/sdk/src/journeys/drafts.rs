@@ -31,6 +31,7 @@ impl Client {
             workspace: self.workspace.to_string(),
             text: text.to_owned(),
             tests: tests.to_owned(),
+            ..Default::default()
         };
         self.call_patiently(rpc::journeys::Try, request).await
     }

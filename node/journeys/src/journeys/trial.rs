@@ -69,7 +69,9 @@ pub(crate) async fn run_test_file(
     let _room = acquire_trial_permit(api, call).await?;
     let until = call.until.into_std();
     let workspace = workspace.to_owned();
-    let templates = api.actions.templates(&workspace);
+    check_unsaved_templates(&request)?;
+    let templates =
+        api.actions.templates(&workspace).with_unsaved_templates(&request.unsaved_templates);
     let audiences = audiences(api, &workspace);
     let run = move || run(&workspace, &known, templates, &audiences, &request, until);
     // A test file can define any number of audiences and versions.
@@ -77,6 +79,18 @@ pub(crate) async fn run_test_file(
         .await
         .map_err(|e| with_reason(Code::Internal, "internal", e.to_string()))?
         .map_err(|why| errors::invalid_field("text", why))
+}
+
+fn check_unsaved_templates(request: &v1::TryRequest) -> Result<(), Status> {
+    let max_count = limits::MAX_UNSAVED_TEMPLATES_PER_TRIAL;
+    let max_bytes = limits::MAX_UNSAVED_TEMPLATE_BYTES_PER_TRIAL;
+    let bytes: usize = request.unsaved_templates.values().map(String::len).sum();
+    if request.unsaved_templates.len() > max_count || bytes > max_bytes {
+        let why =
+            format!("expected at most {max_count} templates, with {max_bytes} bytes in total");
+        return Err(errors::invalid_field("unsaved_templates", why));
+    }
+    Ok(())
 }
 
 /// An email's subject and warnings, or the error with which it fails.

@@ -118,6 +118,7 @@ impl BrandTexts {
                 journey: name.clone(),
                 text,
                 liquid: true,
+                mjml: true,
                 ..CatalogDraft::default()
             };
             (name, Arc::new(built_in))

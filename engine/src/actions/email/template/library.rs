@@ -41,6 +41,8 @@ pub struct Library {
     texts: SavedTexts,
     pictures: SavedTexts,
     built_in: Arc<BrandTexts>,
+    /// The templates of a draft journey that have not been saved yet.
+    unsaved: Vec<Arc<CatalogDraft>>,
     cache: TemplateCache,
 }
 
@@ -68,7 +70,14 @@ impl Library {
         cache: TemplateCache,
     ) -> Library {
         let built_in = cache.brands.texts(workspace, brand, &pictures);
-        Library { workspace: workspace.to_owned(), texts, pictures, built_in, cache }
+        Library {
+            workspace: workspace.to_owned(),
+            texts,
+            pictures,
+            built_in,
+            unsaved: Vec::new(),
+            cache,
+        }
     }
 
     /// This library as it would be once the given settings were saved.
@@ -90,6 +99,22 @@ impl Library {
         Library::new(&self.workspace, self.texts, self.pictures, settings, TemplateCache::default())
     }
 
+    /// This library with further templates, by name. A saved template of the same name wins.
+    #[must_use]
+    pub fn with_unsaved_templates(self, texts: &BTreeMap<String, String>) -> Library {
+        let unsaved = Vec::from_iter(texts.iter().map(|(name, text)| {
+            Arc::new(CatalogDraft {
+                workspace: self.workspace.clone(),
+                journey: name.clone(),
+                text: text.clone(),
+                liquid: true,
+                mjml: super::is_mjml(text),
+                ..CatalogDraft::default()
+            })
+        }));
+        Library { unsaved, ..self }
+    }
+
     /// The uploaded picture with this name.
     pub fn picture(&self, name: &str) -> Option<&Arc<CatalogDraft>> {
         self.pictures.get(&self.workspace, name)
@@ -102,7 +127,8 @@ impl Library {
 
     /// Finds a template or layout by name.
     pub fn get(&self, name: &str) -> Option<&Arc<CatalogDraft>> {
-        self.saved_or_built_in(&normalise_template_name(name))
+        let unsaved = || self.unsaved.iter().find(|template| template.journey == name);
+        self.saved_or_built_in(&normalise_template_name(name)).or_else(unsaved)
     }
 
     fn saved_or_built_in(&self, name: &str) -> Option<&Arc<CatalogDraft>> {
