@@ -44,8 +44,7 @@ pub struct PutArgs {
     /// Name that journeys use for the template; add a language for a variant, as in welcome.de
     #[arg(value_name = "NAME")]
     name: String,
-    /// Template file: header lines such as `Subject: …`, an empty line, then Markdown or an HTML
-    /// document
+    /// Template file: header lines such as `Subject: …`, an empty line, then Markdown, HTML or MJML
     #[arg(value_name = "FILE")]
     file: PathBuf,
     #[command(flatten)]
@@ -165,6 +164,13 @@ pub(super) async fn run(
                 output.talk(format_args!("{kind} {} is saved", template.name));
             }
             email::print_warnings(&saved.warnings, output);
+            email::print_warnings(&template.content_warnings, output);
+            if args.file.extension().is_some_and(|extension| extension == "mjml")
+                && !template.is_mjml
+            {
+                let why = "the file was not saved as MJML, which needs an <mjml> document and a server of version 0.5 or later";
+                email::print_warnings(&[why.to_owned()], output);
+            }
         }
 
         TemplateCommand::List => list_templates(global, output).await?,
@@ -200,10 +206,11 @@ pub(super) async fn run(
                     "reply": sent.reply,
                     "inbox_id": Some(&sent.inbox_id).filter(|id| !id.is_empty()),
                     "warnings": sent.warnings,
+                    "content_warnings": sent.content_warnings,
                 }));
             } else {
                 output.talk(format_args!("sent to {}: {}", args.to, sent.reply));
-                email::print_warnings(&sent.warnings, output);
+                email::print_warnings(&[sent.warnings, sent.content_warnings].concat(), output);
             }
         }
 
@@ -268,11 +275,12 @@ async fn preview(
             "template": Some(&preview.template).filter(|name| !name.is_empty()),
             "missing": preview.missing,
             "warnings": preview.warnings,
+            "content_warnings": preview.content_warnings,
             "execution": Some(&preview.execution).filter(|id| !id.is_empty()),
         }));
     } else if let Some(rendered) = &preview.email {
         email::print(rendered, args.html, output);
-        email::print_warnings(&preview.warnings, output);
+        email::print_warnings(&[preview.warnings, preview.content_warnings].concat(), output);
     }
     match preview.error.as_str() {
         "" => Ok(Exit::Done),
@@ -297,7 +305,9 @@ fn to_json(template: &Template) -> Value {
         "layout": Some(&template.layout).filter(|name| !name.is_empty()),
         "language": Some(&template.language).filter(|tag| !tag.is_empty()),
         "outdated": template.outdated,
+        "is_mjml": template.is_mjml,
         "warnings": template.warnings,
+        "content_warnings": template.content_warnings,
         "journey_warnings": template.journey_warnings,
         "used_by": journeys_using(template),
         "revision": template.revision,

@@ -5,6 +5,7 @@
 //! sent yet.
 
 mod compose;
+pub mod content_checks;
 pub(super) mod entities;
 mod headers;
 mod inbox;

@@ -32,7 +32,7 @@ pub const MAX_RENDERED_BYTES: usize = 64 * 1024;
 /// The maximum total size of the values in a [`TextWithValueMarkers`] text, in bytes.
 const MAX_VALUE_BYTES: usize = 1024 * 1024;
 /// The maximum size of a rendered Liquid template in bytes, excluding its inserted values.
-const MAX_MARKUP_BYTES: usize = 512 * 1024;
+pub const MAX_MARKUP_BYTES: usize = 512 * 1024;
 
 /// A parsed string that may contain expressions and Liquid tags.
 #[derive(Debug)]

@@ -11,7 +11,7 @@ const MAX_FOLDER_DEPTH: usize = 8;
 
 const YAML_EXTENSIONS: [&str; 3] = ["yaml", "yml", "json"];
 const PICTURE_EXTENSIONS: [&str; 4] = ["png", "jpg", "jpeg", "gif"];
-const TEMPLATE_EXTENSIONS: [&str; 4] = ["md", "markdown", "html", "htm"];
+const TEMPLATE_EXTENSIONS: [&str; 5] = ["md", "markdown", "html", "htm", "mjml"];
 
 /// A file's name without its folders and extension, and its extension in lower case.
 pub(super) fn stem_and_extension(path: &str) -> (&str, String) {
@@ -67,7 +67,37 @@ pub(super) fn read_definition_files(
 ) -> Result<Vec<DefinitionFile>, CliError> {
     let mut scan = DirectoryScan { root, files: Vec::new(), problems };
     scan.visit_folder("")?;
-    Ok(scan.files)
+
+    let mut files = scan.files;
+    let skipped = Vec::from_iter(files.iter().filter_map(|file| mjml_source_warning(file, &files)));
+    files.retain(|file| skipped.iter().all(|warning| warning.path != file.path));
+    problems.extend(skipped);
+    Ok(files)
+}
+
+/// A warning if an `.mjml` file is not a template itself, but input for the author's own compiler.
+fn mjml_source_warning(file: &DefinitionFile, all: &[DefinitionFile]) -> Option<Problem> {
+    let (name, extension) = stem_and_extension(&file.path);
+    if extension != "mjml" {
+        return None;
+    }
+
+    let compiled = all.iter().find(|other| {
+        let (other_name, extension) = stem_and_extension(&other.path);
+        other_name == name && extension != "mjml" && kind_of(&other.path) == Some(Kind::Template)
+    });
+    if let Some(compiled) = compiled {
+        return Some(Problem::warning(
+            &file.path,
+            format!("skipped; {} defines this template", compiled.path),
+        ));
+    }
+
+    let compact = file.text.to_lowercase().replace([' ', '-'], "");
+    let has_subject = compact.lines().any(|line| line.starts_with("subject:"));
+    let message = "skipped; a template needs a `Subject:` line above <mjml>, and a layout needs `{{ content }}`";
+    (!has_subject && !compact.contains("{{content}}"))
+        .then(|| Problem::warning(&file.path, message))
 }
 
 impl DirectoryScan<'_> {
@@ -154,7 +184,7 @@ impl DirectoryScan<'_> {
 fn skipped_file_warning(path: &str) -> Option<Problem> {
     let message = match path.split_once('/') {
         Some((folder, _)) if kind_of_folder(folder) == Some(Kind::Template) => {
-            "skipped; a template's name ends with .md or .html"
+            "skipped; a template's name ends with .md, .html or .mjml"
         }
         Some((folder, _)) if kind_of_folder(folder) == Some(Kind::Picture) => {
             "skipped; a picture's name ends with .png, .jpg, .jpeg or .gif"

@@ -53,10 +53,16 @@ fn text_content(text: &str) -> Content {
     Content::Text(normalize_file_text(text))
 }
 
-fn is_html(content: &Content) -> bool {
+fn template_extension(content: &Content) -> &'static str {
     let text = content.render().to_lowercase();
-    let starts = |line: &str| line.starts_with("<!doctype") || line.starts_with("<html");
-    text.lines().any(starts)
+    let starts_html = |line: &str| line.starts_with("<!doctype") || line.starts_with("<html");
+    if text.trim_end().ends_with("</mjml>") {
+        "mjml"
+    } else if text.lines().any(starts_html) {
+        "html"
+    } else {
+        "md"
+    }
 }
 
 impl RemoteWorkspace {
@@ -66,8 +72,7 @@ impl RemoteWorkspace {
             None => format!("{}.yaml", kind.word()),
             Some(folder) if kind == Kind::Picture => format!("{folder}/{name}"),
             Some(folder) if kind != Kind::Template => format!("{folder}/{name}.yaml"),
-            Some(folder) if is_html(&content) => format!("{folder}/{name}.html"),
-            Some(folder) => format!("{folder}/{name}.md"),
+            Some(folder) => format!("{folder}/{name}.{}", template_extension(&content)),
         };
         let object =
             Object { kind, name: name.to_owned(), path, content, tests: Vec::new(), varies: false };

@@ -22,7 +22,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Gmail shows about this many bytes of HTML, and hides the rest behind a link.
-const GMAIL_CLIP_BYTES: usize = 102_000;
+pub(super) const GMAIL_CLIP_BYTES: usize = 102_000;
 
 /// The parsed fields of an `email` action.
 pub(super) struct EmailAction {

@@ -4,6 +4,7 @@
 
 use super::Relay;
 use super::compose::{self, AddressHeaders, EmailAction, RenderedContent, parse_mailbox};
+use super::content_checks::content_warnings;
 use super::inbox;
 use super::links::{LinkBuilder, MailLink, PREVIEW_PATH};
 use super::template::{
@@ -54,7 +55,7 @@ pub fn render(
         Some(saved) => (saved.journey.as_str(), templates.parsed(saved)),
         None => {
             let text = text.unwrap_or_default();
-            match Source::parse(text, templates.syntax_for(name, text)) {
+            match Source::parse(text, templates.dialect_for(name, text)) {
                 Ok(source) => (name, Ok(source)),
                 Err(error) => {
                     return v1::PreviewTemplateResponse {
@@ -86,6 +87,9 @@ pub fn render(
         unsubscribe: public_url.map(|url| format!("{url}{PREVIEW_PATH}")),
     };
 
+    let html = content.html.as_deref().unwrap_or_default();
+    let content_warnings = content_warnings(&[&content.subject, &content.preheader], html);
+
     let pictures = content.link_pictures(templates, relay);
     warnings.extend(pictures.clone().err().filter(|_| !content.missing.is_empty()));
     let error = content.check_no_missing_values().and(pictures).err().unwrap_or_default();
@@ -100,6 +104,7 @@ pub fn render(
         missing,
         email: Some(email),
         warnings,
+        content_warnings,
         template: saved.map(|saved| saved.journey.clone()).unwrap_or_default(),
         ..Default::default()
     }

@@ -1,5 +1,5 @@
-//! Email templates: header lines such as `Subject: …`, an empty line, then Markdown or an HTML
-//! document, with Liquid. The text part is generated from the HTML, so both have the same words and
+//! Email templates: header lines such as `Subject: …`, an empty line, then Markdown, HTML or
+//! MJML, with Liquid. The text part is generated from the HTML, so both have the same words and
 //! links. Values are always text: what a customer typed is neither Markdown nor HTML.
 //!
 //! Layouts are stored like templates and share their names. A text without a subject is a layout.
@@ -20,6 +20,8 @@ mod layout_tests;
 mod library;
 mod markdown;
 mod markdown_cost;
+mod mjml;
+mod pairing;
 mod plain_text;
 mod recipient;
 mod sender;
@@ -30,8 +32,10 @@ mod tests;
 pub use language::{normalise_template_name, parse_language_tag, split_name};
 pub use layout::Layout;
 pub use library::{Library, PageBrand, TemplateCache};
+pub use mjml::is_mjml;
+pub use pairing::check_layout_pairing;
 pub use recipient::Recipient;
-pub use source::{Source, is_layout, layout_name, outdated_syntax_warning, subject};
+pub use source::{Dialect, Source, is_layout, layout_name, outdated_syntax_warning, subject};
 
 use super::compose::{RenderedContent, collapse_to_one_line};
 use super::headers::decode_words_from_source;
@@ -40,6 +44,7 @@ use error::{Part, SyntaxError};
 use header::{HeaderName, Sections};
 use layout::Style;
 use markdown::Format;
+use mjml::MjmlTemplate;
 use sender::Addresses;
 use sojourn_journey::customers::contact::broken_links;
 use sojourn_journey::language::expr::{EvalSettings, Scope};
@@ -56,8 +61,10 @@ pub struct Template {
     layout: Option<String>,
     language: Option<String>,
     colour: Option<Colour>,
+    /// For MJML, the HTML that it compiles to without a layout.
     body: template::Template,
     format: Format,
+    mjml: Option<MjmlTemplate>,
     has_more_headers: bool,
     /// A warning if a line such as `From:` follows the subject, where it is treated as part of the
     /// body.
@@ -76,13 +83,24 @@ pub(super) enum Language {
 }
 
 impl Template {
-    fn parse(subject: &str, sections: &Sections<'_>) -> Result<Template, SyntaxError> {
+    fn parse(
+        subject: &str,
+        sections: &Sections<'_>,
+        is_mjml: bool,
+    ) -> Result<Template, SyntaxError> {
         let subject = sections.parse_line(Part::Subject, "the subject", subject)?;
         let preheader = sections.get(HeaderName::Preheader);
         let language = sections.get(HeaderName::Language).map(parse_language_tag).transpose();
         let body = sections.parse_body(&[], |_| (Part::Unspecified, "the text"))?;
-        let format = Format::of(&body, sections.syntax);
-        if format == Format::Document && sections.get(HeaderName::Layout).is_some() {
+        let (body, format, mjml) = if is_mjml {
+            let (mjml, html) = MjmlTemplate::compile(&body, sections.first_body_line())?;
+            (html, Format::Document, Some(mjml))
+        } else {
+            let format = Format::of(&body, sections.syntax);
+            (body, format, None)
+        };
+
+        if format == Format::Document && !is_mjml && sections.get(HeaderName::Layout).is_some() {
             return Err("a whole HTML document cannot have a layout: remove the layout, or keep only the content of <body>".to_owned().into());
         }
         Ok(Template {
@@ -97,6 +115,7 @@ impl Template {
             colour: sections.colour()?,
             body,
             format,
+            mjml,
             has_more_headers: !sections.has_only_subject(),
             misplaced: sections.misplaced_header_warning(),
         })
@@ -203,6 +222,7 @@ impl Template {
             | (Language::Assumed(tag), Format::Markdown | Format::TaggedMarkdown) => {
                 Some(tag.as_str())
             }
+            (Language::Assumed(tag), _) if self.mjml.is_some() => Some(tag.as_str()),
             _ => None,
         };
         let colour = self.colour.or(layout.and_then(|layout| layout.colour));
@@ -211,13 +231,21 @@ impl Template {
             right_to_left: tag.is_some_and(language::is_right_to_left),
         };
 
-        let marked = values.render_marked(&self.body)?;
+        let pair = self.mjml.as_ref().zip(layout);
+        let pair =
+            pair.map(|(mjml, layout)| mjml.in_layout(layout, style.right_to_left)).transpose()?;
+
+        let marked =
+            values.render_marked(pair.as_ref().map_or(&self.body, |pair| &pair.content))?;
         let content = self.format.render(&marked, &marked.text, style.colour)?;
         values.omitted.extend(content.warnings);
-        let mut html = match layout {
-            Some(layout) => layout.wrap(&content.html, style, values)?,
-            None if self.format == Format::Document => content.html,
-            None => layout::default_document(&content.html, style),
+        let mut html = match (layout, &pair) {
+            (Some(layout), Some(pair)) => {
+                layout.wrap_sections(&pair.frame, &content.html, values)?
+            }
+            (Some(layout), None) => layout.wrap(&content.html, style, values)?,
+            (None, _) if self.format == Format::Document => content.html,
+            (None, _) => layout::default_document(&content.html, style),
         };
 
         if let Some(tag) = tag {

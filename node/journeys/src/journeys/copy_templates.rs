@@ -61,6 +61,7 @@ pub(super) async fn copy(
             journey: name.clone(),
             text: original.text.clone(),
             liquid: original.liquid,
+            mjml: original.mjml,
             actor: by.to_owned(),
             ..Default::default()
         };
@@ -122,7 +123,7 @@ async fn copy_pictures(
 }
 
 fn is_same(one: &CatalogDraft, other: &CatalogDraft) -> bool {
-    one.text == other.text && one.liquid == other.liquid
+    one.text == other.text && one.liquid == other.liquid && one.mjml == other.mjml
 }
 
 /// Layouts come first. A default follows its variants, so that repeating an interrupted copy

@@ -5,7 +5,8 @@ use super::drafts;
 use crate::limits;
 use sojourn_engine::actions::email::template::brand::BRAND_LAYOUT;
 use sojourn_engine::actions::email::template::{
-    Library, is_layout, layout_name, missing_layout_error, normalise_template_name, split_name,
+    Library, check_layout_pairing, is_layout, layout_name, missing_layout_error,
+    normalise_template_name, split_name,
 };
 use sojourn_engine::catalog::{JourneyView, SavedTexts};
 use sojourn_journey::customers::plan::JourneyState;
@@ -122,6 +123,8 @@ fn check_kinds(all: &SavedTexts, new: &CatalogDraft) -> Result<(), String> {
             "`{name}` is a {old}: give the {new} another name, or delete the {old} first"
         ));
     }
+
+    check_layout_pairing(all, new)?;
     let Some(layout) = layout_name(new).filter(|name| *name != BRAND_LAYOUT) else {
         return Ok(());
     };

@@ -162,7 +162,11 @@ pub(super) async fn send_test(
     let email = v1::Email { to, ..email };
     let sending = preview::send_test(&relay, space, email);
     match tokio::time::timeout_at(call.until, Box::pin(sending)).await {
-        Ok(Ok(sent)) => Ok(v1::SendTestEmailResponse { warnings: rendered.warnings, ..sent }),
+        Ok(Ok(sent)) => Ok(v1::SendTestEmailResponse {
+            warnings: rendered.warnings,
+            content_warnings: rendered.content_warnings,
+            ..sent
+        }),
         Ok(Err(error)) => Err(not_sent("relay_failed", &error)),
         Err(_) => Err(errors::unknown_outcome("the relay did not answer in time")),
     }
@@ -232,7 +236,7 @@ impl Preview {
     fn unset_attribute_warnings(&self, variant: &str) -> Vec<String> {
         let templates = &self.templates;
         let source = match &self.text {
-            Some(text) => Source::read(text, templates.syntax_for(&self.name, text)).ok(),
+            Some(text) => Source::read(text, templates.dialect_for(&self.name, text)).ok(),
             None => templates.get(variant).and_then(|saved| templates.parsed(saved).ok()),
         };
         let seen = self.api.shards.signal_types.seen_names(&self.workspace);

@@ -2,8 +2,9 @@
 
 use super::{TemplatesService, usage};
 use crate::{limits, sending};
+use sojourn_engine::actions::email::content_checks::content_warnings;
 use sojourn_engine::actions::email::template::{
-    self, Library, Source, normalise_template_name, split_name,
+    self, Dialect, Library, Source, normalise_template_name, split_name,
 };
 use sojourn_engine::catalog::{SavedTexts, TextKind};
 use sojourn_journey::customers::contact::message::{
@@ -26,9 +27,9 @@ use std::sync::Arc;
 use tonic::{Code, Status};
 
 impl TemplatesService {
-    /// Checks that every node can render a template or layout, and returns whether it is stored as
-    /// Liquid.
-    fn validate(&self, request: &v1::PutTemplateRequest) -> Result<bool, Status> {
+    /// Checks that every node can render a template or layout, and returns the dialect that it is
+    /// stored with.
+    fn validate(&self, request: &v1::PutTemplateRequest) -> Result<Dialect, Status> {
         if let (_, Some(tag)) = split_name(&request.name) {
             template::parse_language_tag(tag).map_err(|why| {
                 errors::invalid_field("name", format!("a dot introduces a language, but {why}"))
@@ -37,14 +38,15 @@ impl TemplatesService {
         }
 
         let library = self.api.actions.templates(validate_workspace(&request.workspace)?);
-        if library.syntax_for(&request.name, &request.text) == Syntax::Placeholders {
-            return Ok(false);
+        let dialect = library.dialect_for(&request.name, &request.text);
+        if dialect.syntax == Syntax::Placeholders {
+            return Ok(dialect);
         }
 
-        let read = |syntax| {
-            Source::read(&request.text, syntax).map_err(|why| errors::invalid_field("text", why))
+        let read = |dialect: Dialect| {
+            Source::read(&request.text, dialect).map_err(|why| errors::invalid_field("text", why))
         };
-        let source = read(Syntax::Liquid)?;
+        let source = read(dialect)?;
         if let Some(feature) = source.required_feature() {
             self.api.require_feature(feature)?;
         }
@@ -58,13 +60,14 @@ impl TemplatesService {
             self.api.require_feature(Feature::ConsentEvidence)?;
         }
 
-        let liquid = self.api.require_feature(Feature::Liquid).is_ok();
-        if !liquid {
-            read(Syntax::Placeholders)?;
-        } else if source.relay_tag_warning().is_some() {
+        if self.api.require_feature(Feature::Liquid).is_err() {
+            let earlier = Dialect::from(Syntax::Placeholders);
+            return read(earlier).map(|_| earlier);
+        }
+        if source.relay_tag_warning().is_some() {
             self.api.require_feature(Feature::RelayTags)?;
         }
-        Ok(liquid)
+        Ok(Dialect { allows_mjml: source.is_mjml(), ..dialect })
     }
 
     fn missing_confirmation_link_warning(&self, saved: &CatalogDraft) -> Option<String> {
@@ -104,7 +107,9 @@ impl TemplatesService {
         };
         drafts::validate(&new, "name")?;
         new.journey = name.clone();
-        new.liquid = self.validate(request)?;
+        let dialect = self.validate(request)?;
+        new.liquid = dialect.syntax == Syntax::Liquid;
+        new.mjml = dialect.allows_mjml;
 
         let with_history = self.api.require_feature(Feature::TemplateHistory).is_ok();
         let id = TextId { kind: TextKind::Template, workspace: space, name: &name };
@@ -291,6 +296,8 @@ fn to_proto(api: &ApiContext, library: &Library, saved: &Arc<CatalogDraft>) -> v
         text: saved.text.clone(),
         subject: template::subject(saved).unwrap_or_default().to_owned(),
         has_unsubscribe_link: has_unsubscribe_link(&html),
+        content_warnings: content_warnings(template::subject(saved).as_slice(), &html),
+        is_mjml: saved.mjml,
         html,
         is_layout: template::is_layout(saved),
         layout: template::layout_name(saved).unwrap_or_default().to_owned(),

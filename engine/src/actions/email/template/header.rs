@@ -116,11 +116,16 @@ impl<'a> Sections<'a> {
         Template::parse_with(&self.body(), self.syntax, names).map_err(|why| {
             let line = why.place.map(|(line, _)| line as usize);
             let (part, name) = part_of(line.unwrap_or(1));
-            let start = self.text.len() - self.body.trim_start_matches(['\r', '\n']).len();
-            let above = self.text[..start].matches('\n').count();
+            let above = self.first_body_line() - 1;
             SyntaxError::new(part, format!("{name} {}", why.message))
                 .at_line(line.map_or(0, |line| above + line))
         })
+    }
+
+    /// The number of the line on which the body starts.
+    pub fn first_body_line(&self) -> usize {
+        let start = self.text.len() - self.body.trim_start_matches(['\r', '\n']).len();
+        self.text[..start].matches('\n').count() + 1
     }
 
     /// A warning if the message starts with a line that was probably meant as a header.

@@ -5,6 +5,7 @@ use super::colour::Colour;
 use super::error::{Part, SyntaxError};
 use super::header::{HeaderName, Sections};
 use super::markdown::Format;
+use super::mjml::MjmlLayout;
 use super::sender::Addresses;
 use sojourn_journey::language::template::html::{self, Token};
 use sojourn_journey::language::template::{
@@ -12,9 +13,9 @@ use sojourn_journey::language::template::{
 };
 
 /// The placeholder that authors write for the message.
-const CONTENT_PLACEHOLDER: &str = "{{ content }}";
+pub(super) const CONTENT_PLACEHOLDER: &str = "{{ content }}";
 /// Stands for the message in a rendered layout. Unicode reserves this character for internal use.
-const CONTENT_MARKER: &str = "\u{FDD2}";
+pub(super) const CONTENT_MARKER: &str = "\u{FDD2}";
 const FONT: &str = "font-family:Arial,Helvetica,sans-serif";
 const PRESENTATION_TABLE_TAG: &str =
     "table role=\"presentation\" cellpadding=\"0\" cellspacing=\"0\" border=\"0\"";
@@ -27,6 +28,8 @@ pub struct Layout {
     pub(super) colour: Option<Colour>,
     body: LayoutBody,
     pub(super) format: Format,
+    /// For MJML, the elements that `body` was compiled from.
+    pub(super) mjml: Option<MjmlLayout>,
 }
 
 #[derive(Debug)]
@@ -39,7 +42,7 @@ enum LayoutBody {
 }
 
 impl Layout {
-    pub(super) fn read(sections: &Sections<'_>) -> Result<Layout, SyntaxError> {
+    pub(super) fn read(sections: &Sections<'_>, is_mjml: bool) -> Result<Layout, SyntaxError> {
         let body = sections.body();
         let Some((before, after)) = split_at_slot(&body) else {
             return Err(format!(
@@ -55,7 +58,13 @@ impl Layout {
             }
         }
 
-        let (format, body) = if sections.syntax == Syntax::Liquid {
+        let mut mjml = None;
+        let (format, body) = if is_mjml {
+            let source = sections.parse_body(&["content"], |_| (Part::Unspecified, "the text"))?;
+            let (elements, html) = MjmlLayout::compile(&source, sections.first_body_line())?;
+            mjml = Some(elements);
+            (Format::Document, LayoutBody::Whole(html))
+        } else if sections.syntax == Syntax::Liquid {
             let header_lines = before.matches('\n').count() + 1;
             let part = |line| {
                 if line > header_lines {
@@ -85,6 +94,14 @@ impl Layout {
             colour: sections.colour()?,
             body,
             format,
+            mjml,
+        })
+    }
+
+    /// The elements that an MJML template is compiled with.
+    pub(super) fn for_mjml_template(&self) -> Result<&MjmlLayout, String> {
+        self.mjml.as_ref().filter(|mjml| mjml.holds_sections()).ok_or_else(|| {
+            format!("an MJML template needs an MJML layout with `{CONTENT_PLACEHOLDER}` directly inside <mj-body> or <mj-wrapper>; give the template such a layout, or none")
         })
     }
 
@@ -131,37 +148,65 @@ impl Layout {
         style: Style,
         values: &mut PartEvaluator<'_>,
     ) -> Result<String, String> {
-        let render = |marked: &TextWithValueMarkers, text: &str| {
-            self.format.render(marked, text, style.colour)
-        };
         let [before, after] = match &self.body {
             LayoutBody::Halves([before, after]) => {
                 [values.render_marked(before)?, values.render_marked(after)?]
-                    .map(|half| render(&half, &half.text))
+                    .map(|half| self.render_half(&half, &half.text, style, values))
             }
-            LayoutBody::Whole(whole) => {
-                let marked = values.render_marked_with(whole, &[("content", CONTENT_MARKER)])?;
-                let halves = marked.text.split_once(CONTENT_MARKER);
-                let Some((before, after)) =
-                    halves.filter(|(_, after)| !after.contains(CONTENT_MARKER))
-                else {
-                    return Err(format!(
-                        "the layout must print `{CONTENT_PLACEHOLDER}` exactly once: check the tags around it"
-                    ));
-                };
-                [before, after].map(|half| render(&marked, half))
-            }
+            LayoutBody::Whole(whole) => self.render_around_slot(whole, style, values)?.map(Ok),
         };
+        Ok(self.assemble(&before?, content, &after?, style))
+    }
 
-        let before = before?;
-        let after = after?;
-        values.omitted.extend(before.warnings);
-        values.omitted.extend(after.warnings);
-        Ok(self.assemble(&before.html, content, &after.html, style))
+    /// The HTML document around an MJML template's sections. `frame` is this layout as it was
+    /// compiled for that template.
+    pub(super) fn wrap_sections(
+        &self,
+        frame: &Template,
+        sections: &str,
+        values: &mut PartEvaluator<'_>,
+    ) -> Result<String, String> {
+        Ok(self.render_around_slot(frame, Style::default(), values)?.join(sections))
+    }
+
+    /// The HTML before and after `{{ content }}`.
+    fn render_around_slot(
+        &self,
+        whole: &Template,
+        style: Style,
+        values: &mut PartEvaluator<'_>,
+    ) -> Result<[String; 2], String> {
+        let marked = values.render_marked_with(whole, &[("content", CONTENT_MARKER)])?;
+        let halves = marked.text.split_once(CONTENT_MARKER);
+        let Some((before, after)) = halves.filter(|(_, after)| !after.contains(CONTENT_MARKER))
+        else {
+            return Err(format!(
+                "the layout must print `{CONTENT_PLACEHOLDER}` exactly once: check the tags around it"
+            ));
+        };
+        Ok([
+            self.render_half(&marked, before, style, values)?,
+            self.render_half(&marked, after, style, values)?,
+        ])
+    }
+
+    fn render_half(
+        &self,
+        marked: &TextWithValueMarkers,
+        text: &str,
+        style: Style,
+        values: &mut PartEvaluator<'_>,
+    ) -> Result<String, String> {
+        let half = self.format.render(marked, text, style.colour)?;
+        values.omitted.extend(half.warnings);
+        Ok(half.html)
     }
 
     fn assemble(&self, before: &str, content: &str, after: &str, style: Style) -> String {
-        if self.format == Format::Document {
+        if self.mjml.is_some() && style.right_to_left {
+            // An `mj-text` sets its own alignment, which `dir` alone would not override.
+            format!("{before}<div dir=\"rtl\" style=\"text-align:right\">\n{content}</div>{after}")
+        } else if self.format == Format::Document {
             [before, &style.wrap_with_direction(content), after].concat()
         } else {
             centred_column_html(before, content, after, style)
@@ -286,7 +331,7 @@ pub(super) fn add_preheader(document: &mut String, preheader: &str) {
 }
 
 /// The text before and after the first `{{ content }}`.
-fn split_at_slot(text: &str) -> Option<(&str, &str)> {
+pub(super) fn split_at_slot(text: &str) -> Option<(&str, &str)> {
     text.match_indices("{{").find_map(|(start, _)| {
         let is_padding = |c: char| c == '-' || c.is_whitespace();
         let rest = text[start + 2..].trim_start_matches(is_padding).strip_prefix("content")?;

@@ -4,7 +4,7 @@ use super::brand::{BRAND_LAYOUT, BrandCache, BrandSettings, BrandTexts, CONFIRMA
 use super::language::{
     are_siblings, fallback_tags, normalise_template_name, primary_subtag, split_name,
 };
-use super::source::{is_layout, layout_name, syntax_of};
+use super::source::{Dialect, is_layout, layout_name};
 use super::{Language, Layout, Recipient, Source, Template, missing_layout_error};
 use crate::actions::email::compose::RenderedContent;
 use crate::actions::email::entities::decode;
@@ -198,16 +198,16 @@ impl Library {
             .chain(self.built_in.get(name))
     }
 
-    /// The syntax that `text` gets if it is saved as `name`. New text is Liquid. Text that equals a
-    /// saved revision keeps that revision's syntax, so saving or restoring it does not change its
+    /// The dialect that `text` gets if it is saved as `name`. New text gets the newest. Text that
+    /// equals a saved revision keeps that revision's, so saving or restoring it does not change its
     /// meaning.
-    pub fn syntax_for(&self, name: &str, text: &str) -> Syntax {
+    pub fn dialect_for(&self, name: &str, text: &str) -> Dialect {
         let same = self
             .get(name)
             .into_iter()
             .flat_map(|now| std::iter::once(&**now).chain(&now.earlier))
             .find(|revision| revision.text == text);
-        same.map_or(Syntax::Liquid, syntax_of)
+        same.map_or(Syntax::Liquid.into(), Dialect::of)
     }
 
     /// The parsed form of a saved text.
@@ -231,7 +231,7 @@ impl Library {
         drop(entries);
         parsed
             .get_or_init(|| {
-                allowance::without_limits(|| Source::read(&saved.text, syntax_of(saved)))
+                allowance::without_limits(|| Source::read(&saved.text, Dialect::of(saved)))
             })
             .clone()
     }

@@ -4,6 +4,7 @@
 use super::error::SyntaxError;
 use super::header::{HeaderName, Sections};
 use super::markdown::{Format, is_only_html};
+use super::mjml::{MjmlLayout, MjmlTemplate, is_mjml};
 use super::sender::Addresses;
 use super::{Layout, Template, button, distinct, document, link_warning, link_warnings};
 use sojourn_journey::executions::execution::ROUND;
@@ -18,6 +19,28 @@ use std::sync::Arc;
 /// hundreds of megabytes to parse.
 const MAX_OUTPUTS: usize = 50_000;
 
+/// The rules by which a text is read. A saved text keeps the rules that it was saved with.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Dialect {
+    pub syntax: Syntax,
+    /// Before feature level 11, an `<mjml>` document was read as Markdown.
+    pub allows_mjml: bool,
+}
+
+impl Dialect {
+    /// The dialect that a text was saved with.
+    pub fn of(saved: &CatalogDraft) -> Dialect {
+        Dialect { syntax: syntax_of(saved), allows_mjml: saved.mjml }
+    }
+}
+
+impl From<Syntax> for Dialect {
+    /// The newest dialect with this syntax.
+    fn from(syntax: Syntax) -> Dialect {
+        Dialect { syntax, allows_mjml: syntax == Syntax::Liquid }
+    }
+}
+
 /// A parsed template or layout. Cloning is cheap.
 #[derive(Clone, Debug)]
 pub enum Source {
@@ -30,30 +53,44 @@ impl Source {
     ///
     /// # Errors
     /// The text is neither, or a header line, tag or expression is not valid.
-    pub fn read(text: &str, syntax: Syntax) -> Result<Source, String> {
-        Source::parse(text, syntax).map_err(|error| error.to_string())
+    pub fn read(text: &str, dialect: impl Into<Dialect>) -> Result<Source, String> {
+        Source::parse(text, dialect.into()).map_err(|error| error.to_string())
     }
 
     /// Like [`Source::read`], but the error includes its position.
-    pub(crate) fn parse(text: &str, syntax: Syntax) -> Result<Source, SyntaxError> {
+    pub(crate) fn parse(text: &str, dialect: Dialect) -> Result<Source, SyntaxError> {
         if text.matches("{{").count() > MAX_OUTPUTS {
             return Err(format!(
                 "the text has more than {MAX_OUTPUTS} outputs: use a loop, or shorten it"
             )
             .into());
         }
-        let sections = Sections::split(text, syntax)?;
+        let sections = Sections::split(text, dialect.syntax)?;
+        let is_mjml = dialect.allows_mjml && is_mjml(text);
         allowance::with_limits(|| -> Result<Source, SyntaxError> {
             Ok(match sections.get(HeaderName::Subject) {
-                Some(subject) => Source::Template(Arc::new(Template::parse(subject, &sections)?)),
-                None => Source::Layout(Arc::new(Layout::read(&sections)?)),
+                Some(subject) => {
+                    Source::Template(Arc::new(Template::parse(subject, &sections, is_mjml)?))
+                }
+                None => Source::Layout(Arc::new(Layout::read(&sections, is_mjml)?)),
             })
         })?
+    }
+
+    /// Whether the text was compiled from MJML.
+    pub fn is_mjml(&self) -> bool {
+        match self {
+            Source::Template(template) => template.mjml.is_some(),
+            Source::Layout(layout) => layout.mjml.is_some(),
+        }
     }
 
     /// The newest cluster feature that this template or layout uses, which every node must support
     /// to render it.
     pub fn required_feature(&self) -> Option<Feature> {
+        if self.is_mjml() {
+            return Some(Feature::Mjml);
+        }
         let mut expressions = self.parts().into_iter().flat_map(|part| part.expressions());
         if expressions.any(sojourn_journey::language::expr::Expression::calls_has_tag) {
             return Some(Feature::Tags);
@@ -157,6 +194,12 @@ impl Source {
         };
         let mut warnings = Vec::from_iter(misplaced);
         warnings.extend(self.relay_tag_warning());
+        match self {
+            Source::Template(t) => warnings.extend(t.mjml.iter().flat_map(MjmlTemplate::warnings)),
+            Source::Layout(layout) => {
+                warnings.extend(layout.mjml.iter().flat_map(MjmlLayout::warnings))
+            }
+        }
 
         let subject = match self {
             Source::Template(t) => Some(&t.subject),
@@ -241,9 +284,14 @@ pub fn layout_name(saved: &CatalogDraft) -> Option<&str> {
     header(saved, HeaderName::Layout)
 }
 
-/// Warns if a template saved before feature level 9 contains Liquid tags or a whole HTML document,
-/// which its older syntax does not support.
+/// Warns if a template contains MJML, Liquid tags or a whole HTML document, but was saved with a
+/// dialect that does not support them.
 pub fn outdated_syntax_warning(saved: &CatalogDraft) -> Option<&'static str> {
+    if !saved.mjml && is_mjml(&saved.text) {
+        return Some(
+            "the MJML is sent without being compiled, because an earlier version of Sojourn saved this template: edit and save it to make it work",
+        );
+    }
     if saved.liquid {
         return None;
     }

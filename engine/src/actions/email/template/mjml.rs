@@ -1,0 +1,106 @@
+//! MJML templates and layouts. Each is compiled once, to an HTML document that still has its Liquid,
+//! so customers' values never reach the MJML compiler.
+//!
+//! `parse` reads the elements and checks them against `grammar`, `cascade` works out their
+//! attributes, `render` has `mrml` generate the HTML, and `nesting` puts a template in a layout.
+
+mod cascade;
+mod grammar;
+mod nesting;
+mod parse;
+mod render;
+#[cfg(test)]
+mod tests;
+
+pub(super) use nesting::{MjmlLayout, MjmlTemplate};
+
+use super::error::SyntaxError;
+use super::header::Sections;
+use sojourn_journey::language::template::Syntax;
+use sojourn_journey::language::template::html::{self, Token};
+use std::collections::BTreeMap;
+
+/// The name of the element that stands for a layout's `{{ content }}` among its sections.
+const SECTIONS_SLOT: &str = "slot";
+
+/// Whether the text of a template or layout is meant as MJML. Markdown and HTML that only quote
+/// MJML are not.
+pub fn is_mjml(text: &str) -> bool {
+    let Ok(sections) = Sections::split(text, Syntax::Liquid) else { return false };
+    let body = sections.body();
+    for token in html::tokens(&body) {
+        match token {
+            Token::Tag(tag) if tag.name == "mjml" || tag.name == "mj-section" => return true,
+            Token::Tag(tag) if ["html", "body", "pre", "code"].contains(&tag.name.as_str()) => {
+                break;
+            }
+            Token::Text(text) if opens_markdown_code(text) => break,
+            _ => {}
+        }
+    }
+    false
+}
+
+fn opens_markdown_code(text: &str) -> bool {
+    let last_line = text.rsplit('\n').next().unwrap_or_default();
+    last_line.contains('`') || text.contains("```") || text.contains("~~~")
+}
+
+type Attributes = BTreeMap<String, String>;
+
+/// The parts of an `<mjml>` element.
+#[derive(Clone, Debug, Default)]
+struct Document {
+    /// The Liquid tags above `<mjml>`.
+    preamble: String,
+    attributes: Attributes,
+    head: Vec<Element>,
+    body: Element,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Element {
+    name: String,
+    /// The line of the start tag in the template's whole text.
+    line: usize,
+    attributes: Attributes,
+    children: Vec<Element>,
+    /// The HTML, CSS or text inside an element such as `mj-text`, as it is written.
+    content: String,
+}
+
+impl Element {
+    fn with_content(name: &str, content: &str) -> Element {
+        Element { name: name.to_owned(), content: content.to_owned(), ..Element::default() }
+    }
+
+    fn with_children(name: &str, children: Vec<Element>) -> Element {
+        Element { name: name.to_owned(), children, ..Element::default() }
+    }
+
+    fn with_attribute(name: &str, attribute: &str, value: &str) -> Element {
+        let attributes = Attributes::from([(attribute.to_owned(), value.to_owned())]);
+        Element { name: name.to_owned(), attributes, ..Element::default() }
+    }
+
+    /// The value of an attribute; empty if it is not set.
+    fn attribute(&self, name: &str) -> &str {
+        self.attributes.get(name).map_or("", String::as_str)
+    }
+
+    /// The elements with this name inside this one, at any depth.
+    fn descendants(&self, name: &str) -> Vec<&Element> {
+        let mut found = Vec::new();
+        for child in &self.children {
+            found.extend((child.name == name).then_some(child));
+            found.extend(child.descendants(name));
+        }
+        found
+    }
+
+    /// An error whose message continues a sentence that starts with this element.
+    fn error(&self, why: &str) -> SyntaxError {
+        let name = sojourn_journey::problem::shorten(&self.name);
+        SyntaxError::from(format!("<{name}> {why}")).at_line(self.line)
+    }
+}

@@ -1,0 +1,146 @@
+//! Generates a document's HTML. `mrml` gets only a skeleton, with numbered stand-ins for the author's
+//! text, because it would alter HTML, Liquid and some characters, and recurse into nested tags.
+
+use super::cascade::Cascade;
+use super::{Document, Element, SyntaxError};
+use mrml::prelude::render::RenderOptions;
+use sojourn_journey::language::template::MAX_MARKUP_BYTES;
+use std::collections::HashMap;
+
+/// Encloses the number of a stand-in. `mrml` never writes this character itself.
+const STAND_IN_QUOTE: char = '`';
+/// A longer value gets a stand-in, so that repeating it cannot inflate the output of `mrml`.
+const MAX_PLAIN_VALUE_BYTES: usize = 64;
+const OUTLOOK_ONLY_START: &str = "<!--[if mso | IE]>";
+const OUTLOOK_ONLY_END: &str = "<![endif]-->";
+
+/// The HTML of a document without its preamble, with Liquid left as it is written.
+pub(super) fn to_html(document: Document) -> Result<String, SyntaxError> {
+    let root = prepare_root(document)?;
+    let mut skeleton = Skeleton::default();
+    skeleton.write_element(&root);
+
+    let failure = |why: String| format!("the MJML cannot be compiled: {why}");
+    let parsed = mrml::parse(&skeleton.mjml).map_err(|why| failure(why.to_string()))?;
+    // The default fonts would make every reader's mail client contact Google.
+    let options = RenderOptions { fonts: HashMap::new(), ..RenderOptions::default() };
+    let html = parsed.element.render(&options).map_err(|why| failure(why.to_string()))?;
+
+    // An unknown language would hide the one that is set when the email is sent.
+    let html = html.replace(" lang=\"und\"", "").replace(" dir=\"auto\"", "");
+    let html = html.replace(&[OUTLOOK_ONLY_END, OUTLOOK_ONLY_START].concat(), "");
+    Ok(skeleton.restore(&html)?)
+}
+
+/// The `<mjml>` element, with its defaults applied.
+fn prepare_root(mut document: Document) -> Result<Element, SyntaxError> {
+    let cascade = Cascade::of(&document.head);
+    cascade.apply(&mut document.body)?;
+
+    let mut head = vec![Element::with_children("mj-attributes", vec![cascade.global_defaults()])];
+    head.extend(document.head.into_iter().filter_map(|element| match element.name.as_str() {
+        "mj-attributes" => None,
+        "mj-font" => Some(font_link(element.attribute("href"))),
+        _ => Some(element),
+    }));
+
+    let children = vec![Element::with_children("mj-head", head), document.body];
+    Ok(Element { attributes: document.attributes, ..Element::with_children("mjml", children) })
+}
+
+/// `mrml` links only the fonts that it sees in use, and it does not see the author's HTML.
+fn font_link(url: &str) -> Element {
+    let link = format!(
+        "<!--[if !mso]><!--><link href=\"{url}\" rel=\"stylesheet\" type=\"text/css\"><!--<![endif]-->"
+    );
+    Element::with_content("mj-raw", &link)
+}
+
+#[derive(Default)]
+struct Skeleton {
+    mjml: String,
+    /// The text that each stand-in replaces.
+    originals: Vec<String>,
+}
+
+impl Skeleton {
+    fn write_element(&mut self, element: &Element) {
+        self.mjml.extend(["<", element.name.as_str()]);
+        for (name, value) in element.attributes.iter().filter(|(name, _)| is_mjml_name(name)) {
+            self.mjml.extend([" ", name.as_str(), "=\""]);
+            if is_plain(value) {
+                self.mjml.push_str(value);
+            } else {
+                self.write_stand_in(value);
+            }
+            self.mjml.push('"');
+        }
+        if element.content.is_empty() && element.children.is_empty() {
+            self.mjml.push_str(" />");
+            return;
+        }
+
+        self.mjml.push('>');
+        if !element.content.is_empty() {
+            self.write_stand_in(&element.content);
+        }
+        for child in &element.children {
+            self.write_child(&element.name, child);
+        }
+        self.mjml.extend(["</", element.name.as_str(), ">"]);
+    }
+
+    fn write_child(&mut self, parent: &str, child: &Element) {
+        match (parent, child.name.as_str()) {
+            // `mrml` writes a wrapper's raw content inside a comment that only Outlook reads.
+            ("mj-wrapper", "mj-raw") => {
+                let visible =
+                    [OUTLOOK_ONLY_END, child.content.as_str(), OUTLOOK_ONLY_START].concat();
+                self.write_element(&Element::with_content("mj-raw", &visible));
+            }
+            // `mrml` allows no raw content here, but keeps a comment, which `restore` unwraps.
+            ("mj-social" | "mj-navbar" | "mj-accordion", "mj-raw") => {
+                self.mjml.push_str("<!--");
+                self.write_stand_in(&child.content);
+                self.mjml.push_str("-->");
+            }
+            _ => self.write_element(child),
+        }
+    }
+
+    fn write_stand_in(&mut self, original: &str) {
+        let number = self.originals.len();
+        self.mjml.push_str(&format!("{STAND_IN_QUOTE}{number}{STAND_IN_QUOTE}"));
+        self.originals.push(original.to_owned());
+    }
+
+    /// Replaces the stand-ins in generated HTML with the author's text.
+    fn restore(&self, html: &str) -> Result<String, String> {
+        let mut restored = String::new();
+        let mut pieces = html.split(STAND_IN_QUOTE);
+        while let Some(generated) = pieces.next() {
+            let number = pieces.next().and_then(|number| number.parse::<usize>().ok());
+            let original = number.and_then(|number| self.originals.get(number));
+            restored.push_str(generated.trim_start_matches("-->").trim_end_matches("<!--"));
+            restored.push_str(original.map_or("", String::as_str));
+
+            if restored.len() > MAX_MARKUP_BYTES {
+                let limit = MAX_MARKUP_BYTES / 1024;
+                return Err(format!(
+                    "the MJML compiles to more than {limit} KiB of HTML: shorten it"
+                ));
+            }
+        }
+        Ok(restored)
+    }
+}
+
+/// Whether MJML could have an attribute of this name. It ignores all others.
+fn is_mjml_name(name: &str) -> bool {
+    !name.starts_with('-') && name.chars().all(|c| c.is_ascii_lowercase() || c == '-')
+}
+
+fn is_plain(value: &str) -> bool {
+    value.len() <= MAX_PLAIN_VALUE_BYTES
+        && value.chars().all(|c| c.is_ascii_alphanumeric() || " #%(),.-_".contains(c))
+}

@@ -1,0 +1,40 @@
+//! Keeps MJML templates out of layouts that cannot hold them, whichever of the two is saved last.
+
+use super::source::{Dialect, is_layout, layout_name};
+use super::{Source, normalise_template_name, split_name};
+use crate::catalog::SavedTexts;
+use sojourn_proto::stored::CatalogDraft;
+
+/// Checks a template against its layout's variants, or a layout against its templates.
+///
+/// # Errors
+/// After saving `new`, an MJML template could not be rendered in its layout.
+pub fn check_layout_pairing(all: &SavedTexts, new: &CatalogDraft) -> Result<(), String> {
+    let mut saved = all.in_workspace(&new.workspace);
+    if is_layout(new) {
+        let template = saved.find(|template| is_mjml_in_layout(template, new));
+        return template.map_or(Ok(()), |template| check_pair(template, new));
+    }
+    saved
+        .filter(|layout| is_mjml_in_layout(new, layout))
+        .try_for_each(|layout| check_pair(new, layout))
+}
+
+fn is_mjml_in_layout(template: &CatalogDraft, layout: &CatalogDraft) -> bool {
+    let is_this_layout = |name: &str| {
+        name == split_name(&layout.journey).0 || normalise_template_name(name) == layout.journey
+    };
+    template.mjml && layout_name(template).is_some_and(is_this_layout)
+}
+
+fn check_pair(template: &CatalogDraft, layout: &CatalogDraft) -> Result<(), String> {
+    let Source::Layout(parsed) = Source::read(&layout.text, Dialect::of(layout))? else {
+        return Ok(());
+    };
+    parsed.for_mjml_template().map(|_| ()).map_err(|why| {
+        format!(
+            "template `{}` would not work in layout `{}`: {why}",
+            template.journey, layout.journey
+        )
+    })
+}
