@@ -51,6 +51,32 @@ test("a log is previewed, corrected, imported once and opened in Path Finder", a
   expect(user.errors).toEqual([]);
 });
 
+test("a plain list of orders is imported under one activity, and a refund with an identical row also counts", async () => {
+  const workspace = `upload-orders-${runId}`;
+  const rows = [
+    "Order ID,Email,Date,Channel,Total",
+    "1,ann@example.com,2026-03-01,web,20.50",
+    "2,ann@example.com,2026-03-09,shop,8.00",
+  ];
+  const user = await upload(workspace, "orders-2026.csv", Buffer.from(rows.join("\n")));
+  await user.sees("2 events · 1 customer · 1 activity");
+  await field(user, "Activity name").fill("Order placed");
+  await user.page.getByRole("row", { name: "ann@example.com Order placed 9 Mar 2026" }).waitFor();
+  await saveScreenshot(user, "log-import-orders");
+  await user.click(user.button("Import 2 events"));
+  await user.sees("2 events imported.");
+
+  await user.click(user.button("Back"));
+  const buffer = Buffer.from(rows.slice(0, 2).join("\n"));
+  await user.page.getByLabel("Event log").setInputFiles({ name: "refunds.csv", mimeType: "text/csv", buffer });
+  await user.click(user.button("Import 1 event"));
+  await user.click(user.button("Import as separate events"));
+  await user.sees(/^1 event imported.$/);
+  const { types } = await apiOf(inject("server")).catalogue.listTypes({ workspace });
+  expect(types.map(({ type }) => type).toSorted()).toEqual(["Order_placed", "refunds"]);
+  expect(user.errors).toEqual([]);
+});
+
 test("a table with a date column per stage is recognised, and an unreadable file is explained", async () => {
   const deals = "Record ID,Score,Date entered New,Date entered Won\n1,1.10,2026-03-01,2026-03-20\n2,2.5,2026-03-02,\n";
   const user = await upload(`upload-deals-${runId}`, "deals.csv", Buffer.from(deals));
@@ -86,7 +112,7 @@ test("an unclear consent column is asked about, and its opt-outs are recorded", 
   expect(await user.barriers()).toEqual([]);
   await user.click(user.button("Import 1 event"));
   await user.sees("1 event imported.");
-  await user.click(user.link("Suppression list"));
+  await user.go("Customers", "Suppression list");
   await user.sees("+15005550006");
   await user.open(`/w/${workspace}/customers`);
   await user.page.getByRole("row", { name: /bo@example.com.*Unsubscribed/ }).waitFor();

@@ -19,10 +19,15 @@ import { formatBytes, pluralise } from "../../format/numbers";
 import { shellQuote } from "../../format/shell";
 import { zoneName } from "../../format/times";
 import { call, useApiQuery, useDebounced } from "../../api";
-import { type EventLogMapping, EventLogMappingSchema, EventLogs } from "../../api/signals/event-logs";
+import {
+  type EventLogMapping,
+  EventLogMappingSchema,
+  type EventLogPreview,
+  EventLogs,
+} from "../../api/signals/event-logs";
 import style from "./log-import.module.css";
 import { MappingForm, type TableShape } from "./mapping";
-import { definitionName, rewordForConsole } from "./messages";
+import { definitionName, refersToCommand, rewordForConsole } from "./messages";
 import { FirstEvents, RejectedRows } from "./preview";
 import { ImportRun } from "./run";
 import { TIMEOUT_MS } from "./send";
@@ -53,7 +58,12 @@ async function readUpload(file: File): Promise<Upload> {
 }
 
 /** The command that does the same, for files that are too large or arrive regularly. */
-function cliCommand(file: string, mapping: EventLogMapping, definition: string, format: string): string {
+function cliCommand(
+  file: string,
+  mapping: EventLogMapping,
+  definition: string,
+  { format, types }: EventLogPreview,
+): string {
   const hasOwnFields = format === "cloudevents";
   const isEvents = mapping.stageColumns.length === 0 && !hasOwnFields;
   const flags = [
@@ -62,6 +72,7 @@ function cliCommand(file: string, mapping: EventLogMapping, definition: string, 
     ["object-type", mapping.objectType],
     ["customer", `${mapping.identifier}=${mapping.customer}`],
     ["type", isEvents ? mapping.activity : ""],
+    ["type-const", isEvents && mapping.activity === "" ? (types[0] ?? mapping.constantActivity) : ""],
     ["time", isEvents ? mapping.time : ""],
     ["time-of-day", isEvents ? mapping.timeOfDay : ""],
     ...mapping.stageColumns.map((stage) => ["stage-column", stage] as const),
@@ -131,7 +142,7 @@ function LogImportForm({
   const shape = choices.shape ?? (mapping.stageColumns.length > 0 ? "stages" : "events");
   const change = (changed: Partial<EventLogMapping>, propose = false) =>
     setChoices({
-      mapping: { ...mapping, ...changed, ...(propose && { consent: [] }) },
+      mapping: { ...mapping, ...changed, ...(propose && { consent: [], constantActivity: "" }) },
       propose,
       shape: propose ? undefined : shape,
     });
@@ -154,6 +165,7 @@ function LogImportForm({
     ...(preview.titles.length > 0 ? ["signals.define"] : []),
     ...(preview.suppressions > 0n ? ["executions.act"] : []),
   ].find((one) => !can(one));
+  const messages = [...preview.notes, ...preview.rejections.map(({ reason }) => reason)];
   const isReady = isCurrent && problem === "" && preview.definitionProblem === "" && preview.events > 0n;
   return (
     <>
@@ -207,7 +219,9 @@ function LogImportForm({
               </div>
             </div>
           </Panel>
-          <CliEquivalent>{cliCommand(upload.name, chosen, definition, preview.format)}</CliEquivalent>
+          <CliEquivalent needed={messages.some(refersToCommand)}>
+            {cliCommand(upload.name, chosen, definition, preview)}
+          </CliEquivalent>
         </>
       ) : (
         !hasQuestions(preview.consentColumns) && (
@@ -233,7 +247,7 @@ export default function LogImportPage({ place }: { place: Extract<WorkspaceRoute
             label="Event log"
             type="file"
             accept={ACCEPTED_EXTENSIONS}
-            hint="CSV, Excel, Parquet, JSON, XES or OCEL, optionally compressed. Up to 15 MiB and 500,000 events."
+            hint="A log of events or a plain list, such as orders. CSV, Excel, Parquet, JSON, XES or OCEL, optionally compressed. Up to 15 MiB and 500,000 events."
             error={upload?.error}
             onChange={({ target }) => {
               const [chosen] = target.files ?? [];

@@ -84,7 +84,16 @@ export function MappingForm({ preview, mapping, shape, setShape, change }: Props
         {columns.length > 0 && column("customer", "Customer")}
         {columns.length > 0 && shape === "events" && !hasOwnFields && (
           <>
-            {column("activity", "Activity")}
+            {column("activity", "Activity", "The same for every row")}
+            {mapping.activity === "" && (
+              <TextField
+                label="Activity name"
+                hint="What each row records, such as Order placed."
+                maxLength={100}
+                value={mapping.constantActivity}
+                onChange={({ target }) => change({ constantActivity: target.value })}
+              />
+            )}
             {column("time", "Time")}
             {isText && column("timeOfDay", "Time of day", "In the time column")}
           </>

@@ -20,6 +20,8 @@ const adviceRewrites: [RegExp, string][] = [
 export const rewordForConsole = (message: string) =>
   toSentence(adviceRewrites.reduce((text, [flag, field]) => text.replace(flag, field), message));
 
+export const refersToCommand = (message: string) => rewordForConsole(message).includes("the command below");
+
 /** A name for the path definition, from the name of the file. */
 export function definitionName(file: string): string {
   const stem = file.replace(/\..*/, "").normalize("NFD").replaceAll(/\p{M}/gu, "").toLowerCase();

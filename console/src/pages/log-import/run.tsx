@@ -8,7 +8,14 @@ import { refreshAll, toApiError } from "../../api";
 import type { EventLogPreview } from "../../api/signals/event-logs";
 import style from "./log-import.module.css";
 import { RejectedRows } from "./preview";
-import { convertToBatches, type LogRequest, prepareDefinition, sendBatch, type ImportTotals } from "./send";
+import {
+  convertToBatches,
+  type LogRequest,
+  prepareDefinition,
+  sendBatch,
+  toSeparateEventBatches,
+  type ImportTotals,
+} from "./send";
 
 interface ImportState {
   phase: "running" | "stopped" | "finished";
@@ -25,12 +32,12 @@ function useImport(request: LogRequest) {
   const [state, setState] = useState(initialState);
   const running = useRef<AbortController>(undefined);
 
-  const run = async () => {
+  const run = async (from = state) => {
     running.current?.abort();
     const controller = new AbortController();
     running.current = controller;
     const { signal } = controller;
-    let { totals, preview, batches } = state;
+    let { totals, preview, batches } = from;
     const update = (phase: ImportState["phase"], error?: ApiError) => {
       if (running.current === controller) setState({ phase, totals, preview, batches, error });
     };
@@ -51,6 +58,12 @@ function useImport(request: LogRequest) {
     void refreshAll();
   };
 
+  const importConflicting = () => {
+    const { conflicting = [], duplicates, ...others } = state.totals;
+    const totals = { ...others, duplicates: duplicates - conflicting.length };
+    void run({ ...state, totals, batches: toSeparateEventBatches(conflicting) });
+  };
+
   const start = useEffectEvent(run);
   useEffect(() => {
     void start();
@@ -62,11 +75,12 @@ function useImport(request: LogRequest) {
     window.addEventListener("beforeunload", (event) => event.preventDefault(), { signal: leaving.signal });
     return () => leaving.abort();
   }, [state.phase]);
-  return { ...state, run, stop: () => running.current?.abort() };
+  return { ...state, run, importConflicting, stop: () => running.current?.abort() };
 }
 
 export function ImportRun({ request, back }: { request: LogRequest; back: () => void }) {
-  const { phase, totals, preview, error, run, stop } = useImport(request);
+  const { phase, totals, preview, error, run, importConflicting, stop } = useImport(request);
+  const conflicts = totals.conflicting?.length ?? 0;
   const total = Number(preview?.events ?? 0);
   const done = totals.imported + totals.duplicates + totals.refused;
 
@@ -100,6 +114,23 @@ export function ImportRun({ request, back }: { request: LogRequest; back: () => 
               The server refused {pluralise(totals.refused, "event")}. The first reason was: {totals.reason}
             </Notice>
           )}
+          {conflicts > 0 &&
+            (request.mapping?.id || preview?.format === "cloudevents" ? (
+              <Notice tone="warn">
+                {pluralise(conflicts, "skipped row has", "skipped rows have")} the ID of an earlier event, but different
+                content. Only the first event with each ID counts.
+              </Notice>
+            ) : (
+              <Notice tone="warn">
+                {pluralise(conflicts, "skipped row was", "skipped rows were")} imported earlier with another activity,
+                time or format. The earlier events stay, so import the rows again only if they record something else.{" "}
+                {phase === "finished" && (
+                  <Button small onClick={importConflicting}>
+                    Import as separate events
+                  </Button>
+                )}
+              </Notice>
+            ))}
           {totals.possiblyEdited !== undefined && (
             <Notice tone="warn">
               {pluralise(totals.possiblyEdited, "row")} repeated the customer, activity and time of an earlier event. A

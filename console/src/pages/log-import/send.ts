@@ -1,5 +1,5 @@
 // Imports a file: the server converts it, and the browser saves the titles, publishes the definition and sends the signals.
-import { fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { currentUserName } from "../../format/me";
 import { call, type Signal, Signals, stream, toApiError } from "../../api";
@@ -11,6 +11,7 @@ import {
 } from "../../api/signals/event-logs";
 import { repeatsTypeAndTime } from "../../api/core/legacy";
 import { Paths } from "../../api/generated/sojourn/v1/paths_pb";
+import { History } from "../../api/generated/sojourn/v1/types_pb";
 import { type Suppression, Suppressions } from "../../api/messaging/suppressions";
 
 export type LogRequest = MessageInitShape<typeof EventLogRequestSchema> & { workspace: string; definition: string };
@@ -19,6 +20,8 @@ export interface ImportTotals {
   imported: number;
   duplicates: number;
   refused: number;
+  /** The duplicates whose content differs from that of the earlier signal with their ID. */
+  conflicting?: Signal[];
   /** The rows that repeat the customer, type and time of a signal from before this import. */
   possiblyEdited?: number;
   /** The events that this import was the first to send. Further rows for one, such as an order's items, are not edits. */
@@ -33,6 +36,7 @@ export interface ImportTotals {
 
 export const TIMEOUT_MS = 60_000;
 const MAX_ATTEMPTS = 5;
+const MAX_BATCH_SIGNALS = 100;
 
 function countIfEdited(totals: ImportTotals, { identifiers, type, time }: Signal, notes: readonly string[]) {
   const event = `${type} ${time} ${identifiers[0]?.value}`;
@@ -57,6 +61,21 @@ export async function convertToBatches(request: LogRequest, signal: AbortSignal)
   if (!preview || count !== Number(preview.events + preview.optOuts + preview.suppressions))
     throw new ConnectError("the server stopped before it had read the whole file", Code.Unavailable);
   return { preview, batches };
+}
+
+/** A row's ID ignores the activity, so the same row in two lists needs another ID to count as a second event. */
+export function toSeparateEventBatches(conflicting: readonly Signal[]): Uint8Array[] {
+  const signals = conflicting.map((signal, at) => {
+    const hasMore = conflicting[at + 1]?.identifiers[0]?.value === signal.identifiers[0]?.value;
+    return { ...signal, id: `${signal.id}-${signal.type}`, history: hasMore ? History.MORE : History.LAST };
+  });
+
+  const batches: Uint8Array[] = [];
+  for (let start = 0; start < signals.length; start += MAX_BATCH_SIGNALS) {
+    const batch = create(ConvertEventLogResponseSchema, { signals: signals.slice(start, start + MAX_BATCH_SIGNALS) });
+    batches.push(toBinary(ConvertEventLogResponseSchema, batch));
+  }
+  return batches;
 }
 
 /** Signals are recorded only for the types of an active definition, so this must come first. */
@@ -93,7 +112,7 @@ async function sendSuppressions(workspace: string, suppressions: Suppression[]) 
 }
 
 async function sendSignals(workspace: string, signals: Signal[], totals: ImportTotals): Promise<ImportTotals> {
-  const sum = { ...totals };
+  const sum = { ...totals, conflicting: [...(totals.conflicting ?? [])] };
   let waiting = signals;
   for (let attempt = 1; waiting.length > 0; attempt += 1) {
     try {
@@ -102,7 +121,10 @@ async function sendSignals(workspace: string, signals: Signal[], totals: ImportT
       let error = new ConnectError("the outcome is unknown", Code.Unavailable);
       for (const [index, signal] of waiting.entries()) {
         const result = results[index]?.result;
-        if (result?.case === "receipt") {
+        if (result?.case === "receipt" && result.value.contentDiffers) {
+          sum.duplicates += 1;
+          sum.conflicting.push(signal);
+        } else if (result?.case === "receipt") {
           // On a retry, count a duplicate as imported: an earlier attempt may have succeeded and lost its response.
           sum[result.value.duplicate && attempt === 1 ? "duplicates" : "imported"] += 1;
           if (!result.value.duplicate || attempt > 1) countIfEdited(sum, signal, result.value.notes);
