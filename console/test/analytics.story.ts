@@ -325,6 +325,7 @@ test("a marketer builds a dashboard, changes its period and order, and emails it
   await user.click(user.button("Add card"));
   await user.type("Revenue");
   await field("Metric").selectOption({ label: "Sum of a property" });
+  await field("Property").selectOption({ label: "More…" });
   await field("Property").selectOption({ label: "amount (latest value)" });
   const total = paths.reduce((sum, { amount = 0 }) => sum + amount, 0).toLocaleString("en");
   await dialog.getByText(total).waitFor();

@@ -92,7 +92,8 @@ test("everyone on the Pro plan who hasn't logged in for 14 days gets an email, a
   const canvas = await blankCanvas(workspace);
   const { user, page, panel } = canvas;
   // The builder hides the navigation once it has loaded.
-  await user.open(`/w/${workspace}/journeys`);
+  await user.open(`/w/${workspace}/settings/me`);
+  await page.getByLabel("Developer mode").check();
   await user.link("Audiences").click();
   await user.link("Create an audience").click();
   await enter(page, "Name", "Dormant Pro");

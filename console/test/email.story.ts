@@ -385,7 +385,7 @@ test("the suppression list is filled, searched, exported and imported again", as
       .setInputFiles({ name: "list.csv", mimeType: "text/csv", buffer: Buffer.from(content) });
     await user.click(user.button(/^Import$/));
   };
-  await user.click(user.link("Suppression list"));
+  await user.go("Customers", "Suppression list");
   await user.sees("No suppressed addresses");
 
   await user.click(user.button("Add addresses…"));

@@ -118,7 +118,7 @@ test("an administrator invites a colleague, who accepts, logs out and logs in ag
   await checkPage(ada, "menu");
   await ada.link("Password and sessions").click();
   await ada.sees("This session");
-  expect(await ada.link("People").count()).toBe(0);
+  expect(await ada.link("Access").count()).toBe(0);
   await checkPage(ada, "security");
   await field(ada, "Current password").fill(password);
   await field(ada, "New password").fill("pickle orbit lantern moss");

@@ -67,11 +67,25 @@ describe("every page", () => {
   });
 });
 
+test("an old settings URL redirects, and commands appear only in developer mode", async () => {
+  const user = await User.with(browser, inject("console"));
+  await user.open(`${basePath}/settings/restrictions`);
+  await user.button("Edit destinations").waitFor();
+  expect(user.page.url()).toMatch(/\/settings\/limits$/);
+  expect(await user.page.getByText("Command line").count()).toBe(0);
+
+  await user.click(user.link("Account"));
+  await user.page.getByLabel("Developer mode").check();
+  await user.open(`${basePath}/settings/limits`);
+  await user.sees("Command line");
+  expect(user.errors).toEqual([]);
+});
+
 test("the navigation fits the window, and menus and pickers work with the keyboard", async () => {
   const user = await User.with(browser, inject("console"), { width: 1440, height: 900 });
   const { page } = user;
   await user.open(`${basePath}/executions`);
-  await page.getByRole("list", { name: "People" }).getByRole("link", { name: "Records" }).waitFor();
+  await page.getByRole("navigation", { name: "Pages" }).getByRole("link", { name: "Records" }).waitFor();
   const overflows = (nav: Element) => [nav, ...nav.children].some((part) => part.scrollHeight > part.clientHeight);
   expect(await page.getByRole("navigation", { name: "Pages" }).evaluate(overflows)).toBe(false);
 
@@ -100,7 +114,7 @@ test("everything is reachable by keyboard, and the focus is always visible", asy
   await user.button("Move…").waitFor();
   const names: string[] = [];
   // Each attribute has a button, and they come before those of the journey.
-  while (names.length < 32 || (names.length < 60 && !names.includes("Stop…"))) {
+  while (names.length < 60 && !["Move…", "Pause…", "Stop…"].every((name) => names.includes(name))) {
     await user.page.keyboard.press("Tab");
     const { name, seen } = await user.page.evaluate(() => {
       const element = document.activeElement as HTMLElement;

@@ -433,7 +433,7 @@ test("every view fits a narrow screen", { tags: ["slow"] }, async () => {
 });
 
 test("a workspace without signals explains how to record paths", async () => {
-  const user = await User.with(browser, inject("console"));
+  const user = await User.with(browser, inject("console"), { developer: true });
   await user.open("/w/nobody/paths");
   await user.sees("No paths yet");
   await user.sees(/sojourn signal import/);

@@ -157,8 +157,17 @@ async function visitAll(user: User, profile: string) {
   return seen;
 }
 
-const navigation = ({ page }: User) =>
-  page.getByRole("navigation", { name: "Pages" }).getByRole("listitem").allInnerTexts();
+/** The entries of the navigation, including those under Journeys and Signals. */
+async function navigation(user: User) {
+  const links = user.page.getByRole("navigation", { name: "Pages" }).getByRole("link");
+  const entries: string[] = [];
+  for (const area of ["Journeys", "Signals"]) {
+    await user.go(area);
+    await links.and(user.page.locator("[aria-current]")).filter({ hasText: area }).waitFor();
+    entries.push(...(await links.allInnerTexts()));
+  }
+  return entries;
+}
 
 test("a Standard user can open every page without an error, and sees no administration", async () => {
   const user = await logIn("standard");

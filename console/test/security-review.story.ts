@@ -242,6 +242,7 @@ test(
     await expect(cli(token, "secret list")).rejects.toThrow("revoked");
     expect(await cli("kim", "alert settings")).not.toContain("ada@example.com");
 
+    await kim.link("Privacy").click();
     await kim.link("Audit trail").click();
     await field(kim, "Who").fill("ada@example.com");
     await kim.page.keyboard.press("Enter");

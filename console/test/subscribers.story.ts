@@ -33,7 +33,7 @@ async function emailsTo(api: Api, address: string) {
 /** Returns the URL of the form's page. */
 async function createForm(user: User): Promise<string> {
   const { page } = user;
-  await user.link("Sign-up forms").click();
+  await user.go("Customers", "Sign-up forms");
   await button(page, "New sign-up form…").click();
   await enter(page, "Title", "Garden news");
   await enter(page, "What people agree to", "Send me <b>tips</b> & offers.");

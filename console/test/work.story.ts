@@ -41,7 +41,7 @@ test("a user claims and completes a task, and the customer moves on", async () =
   await asked("ann", "2020-01-01T00:00:00Z");
   const user = await User.with(browser, inject("console"));
   await user.open(`/w/${space}/`);
-  await user.click(user.link("Tasks"));
+  await user.go("Journeys", "Tasks");
   await user.sees("2 open tasks, 1 overdue");
   const rows = user.page.locator("tbody tr");
   expect(await rows.first().textContent()).toMatch(/Look at ann@example.com.*overdue/);

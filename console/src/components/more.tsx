@@ -3,9 +3,9 @@ import { useDeveloperMode } from "./developer-mode";
 import style from "./panel.module.css";
 import { CopyableCommand } from "./text";
 
-/** A collapsed section with the equivalent CLI command, in developer mode. */
-export function CliEquivalent({ children }: { children: string }) {
-  if (!useDeveloperMode()) return null;
+/** A collapsed section with the equivalent CLI command. It appears in developer mode, or if the page refers to it. */
+export function CliEquivalent({ needed = false, children }: { needed?: boolean; children: string }) {
+  if (!useDeveloperMode() && !needed) return null;
   return (
     <details className={style.more}>
       <summary>Command line</summary>

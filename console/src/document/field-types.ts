@@ -23,6 +23,23 @@ const operatorsByType: Record<FieldType, readonly Operator[]> = {
 export const operatorFitsType = (operator: Operator, type: FieldType | undefined) =>
   !type || operator === "set" || operator === "not_set" || operatorsByType[type].includes(operator);
 
+const untypedOperators = new Set<Operator>([
+  "is",
+  "is_not",
+  "in",
+  "contains",
+  "greater",
+  "less",
+  "in_last",
+  "true",
+  "set",
+  "not_set",
+]);
+
+/** Whether a field's menu lists the operator from the start. */
+export const isCommonOperator = (operator: Operator, type: FieldType | undefined) =>
+  type ? operatorFitsType(operator, type) : untypedOperators.has(operator);
+
 const DATE_PATTERN =
   /^(?:\d{4}([-/])[01]\d\1[0-3]\d|\d\d?\.\d\d?\.\d{4}|(?:Jan|Feb|Ma|Apr|Ju|Aug|Sep|Oct|Nov|Dec)[a-z]* \d\d?, \d{4})(?:$|[T ]\d)/;
 

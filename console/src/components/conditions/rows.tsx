@@ -17,7 +17,7 @@ import {
 import { negatedOperators } from "../../document/caseless-tests";
 import { blankHistory, blankRow, isAmbiguous, printCondition } from "../../document/condition-edit";
 import { isDateOperator, isDay } from "../../document/date-tests";
-import { type FieldType, editRow, operatorFitsType } from "../../document/field-types";
+import { type FieldType, editRow } from "../../document/field-types";
 import {
   type ComparisonOperator,
   type MeasureCondition,
@@ -33,6 +33,7 @@ import { Button, IconButton } from "../button";
 import { Checkbox } from "../field";
 import { Icon } from "../icon";
 import { DurationInput, CommittingInput, SIGNAL_PLACEHOLDER, Select, controlClass } from "./controls";
+import { OperatorSelect } from "./operator-select";
 import style from "./rows.module.css";
 import { SubscriberFields } from "./subscriber-fields";
 
@@ -165,27 +166,15 @@ function RowFields({ item: row, subject, known, change }: RowEditorProps<FieldCo
     if (known.tags && testsTag) change(newSubscriberRow("has_tag", row.value, negatedOperators.includes(row.operator)));
     else update({ field });
   };
-  const options = (fitting: boolean) =>
-    allOperators
-      .filter((one) => (offered.includes(one) || one === row.operator) && operatorFitsType(one, type) === fitting)
-      .map((one) => (
-        <option key={one} value={one}>
-          {operatorLabels[one]}
-        </option>
-      ));
   return (
     <>
       <FieldInput label="Field" item={row.field} subject={subject} known={known} commit={setField} />
-      <select
-        aria-label="Operator"
-        className={controlClass}
-        value={row.operator}
-        onChange={({ target }) => update({ operator: target.value as Operator })}
-      >
-        {options(true)}
-        {/* Other operators stay available: the type is guessed from one value, and a number can be a Unix time. */}
-        {type && <optgroup label="For other kinds of value">{options(false)}</optgroup>}
-      </select>
+      <OperatorSelect
+        operator={row.operator}
+        offered={offered}
+        type={type}
+        choose={(operator) => update({ operator })}
+      />
       <ValueInput row={row} examples={known.values.get(row.field)} commit={(value, join) => update({ value }, join)} />
       <div className={style.options}>
         {(row.ignoresCase || canIgnoreCase(row, type)) && (

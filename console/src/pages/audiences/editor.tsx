@@ -15,12 +15,14 @@ import {
   Panel,
   ReadResult,
   useActorFields,
+  useDeveloperMode,
   LoadingSkeleton,
 } from "../../components";
 import { isMap, parsePlainValue, textOf } from "../../document";
 import { blankRow, printCondition } from "../../document/condition-edit";
 import { isUnfinished } from "../../document/measure";
 import { OperationError, localRefusal } from "../../format/api-error";
+import { broadcastTitle } from "../../format/states";
 import style from "./audiences.module.css";
 import { AudienceForm } from "./form";
 import { describeMembershipChange, previewErrors, AudiencePreview, usePreview } from "./preview";
@@ -98,6 +100,7 @@ function AudienceWorkbench({ workspace, saved, text: initial }: InitialState) {
   const title = audienceTitle({ name: textOf(values?.["audience"]), title: textOf(values?.["title"]).trim() });
   const isUnnamed = !saved && values?.["audience"] === "audience" && textOf(values["title"]).trim() === "";
   const isValid = !isBlank && !isRenamed && !isUnnamed && (!current || previewErrors(current).length === 0);
+  const offersYaml = useDeveloperMode() || !values || view === "yaml";
   const heading = saved ? `Edit ${audienceTitle(saved)}` : "New audience";
   return (
     <Page
@@ -106,7 +109,7 @@ function AudienceWorkbench({ workspace, saved, text: initial }: InitialState) {
       beside={isUnnamed && !isBlank && "Enter a name to save it"}
       actions={
         <>
-          <ChoiceGroup label="Editor" value={view} options={editorViews} choose={setView} />
+          {offersYaml && <ChoiceGroup label="Editor" value={view} options={editorViews} choose={setView} />}
           <Link to={saved ? { page: "audience", name: saved.name } : { page: "audiences" }} className={buttonClass()}>
             Cancel
           </Link>
@@ -119,7 +122,7 @@ function AudienceWorkbench({ workspace, saved, text: initial }: InitialState) {
       {saved?.broadcast && (
         <Notice tone="warn">
           You can’t save changes until the broadcast{" "}
-          <Link to={{ page: "broadcasts", name: saved.broadcast }}>{saved.broadcast}</Link> has ended.
+          <Link to={{ page: "broadcasts", name: saved.broadcast }}>{broadcastTitle(saved.broadcast)}</Link> has ended.
         </Notice>
       )}
       {isRenamed && (

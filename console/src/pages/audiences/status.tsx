@@ -4,6 +4,7 @@ import { type Audience, AudienceState } from "../../api/audiences/audiences";
 import type { TitleLookup } from "../../api/journeys/titles";
 import { Notice, MutedText, Tag } from "../../components";
 import { pluralise } from "../../format/numbers";
+import { broadcastTitle } from "../../format/states";
 import style from "./audiences.module.css";
 
 export const isReady = ({ state }: Audience) => state === AudienceState.READY;
@@ -34,7 +35,9 @@ export function AudienceUsage({
           {titles.journey(name)}
         </Link>
       ))}
-      {broadcast !== "" && <Link to={{ page: "broadcasts", name: broadcast }}>Broadcast {broadcast}</Link>}
+      {broadcast !== "" && (
+        <Link to={{ page: "broadcasts", name: broadcast }}>Broadcast “{broadcastTitle(broadcast)}”</Link>
+      )}
     </span>
   );
 }

@@ -361,7 +361,7 @@ export function TimelineView({ workspace, customer, read, versions, kind, choose
                 </p>
               )
             )}
-            {(technical || more) && <CliEquivalent>{command}</CliEquivalent>}
+            {(technical || more) && <CliEquivalent needed={Boolean(more)}>{command}</CliEquivalent>}
           </div>
         )}
       </ReadResult>

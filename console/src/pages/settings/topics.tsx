@@ -1,5 +1,5 @@
 // The topics of the contact policy, with their translations.
-import { Button, IconButton, Panel, MutedText, SelectField, TextField } from "../../components";
+import { Button, IconButton, Panel, MutedText, SelectField, TextField, useDeveloperMode } from "../../components";
 import type { Topic, TopicText } from "./policy";
 import style from "./settings.module.css";
 
@@ -72,6 +72,7 @@ type EditedTopic = Topic & { isNew?: boolean };
 const blankTopic: EditedTopic = { topic: "", title: "", description: "", optIn: false, translations: [], isNew: true };
 
 export function TopicsPanel({ topics, set }: { topics: EditedTopic[]; set: (topics: EditedTopic[]) => void }) {
+  const isDeveloper = useDeveloperMode();
   return (
     <Panel title="Topics">
       <div className={style.section}>
@@ -82,6 +83,8 @@ export function TopicsPanel({ topics, set }: { topics: EditedTopic[]; set: (topi
         {topics.map((topic, at) => {
           const edit = (part: Partial<Topic>) => set(topics.with(at, { ...topic, ...part }));
           const followsTitle = topic.isNew && topic.topic === topicIdFromTitle(topic.title);
+          const hasUsableId = topic.topic !== "" && topics.findIndex((other) => other.topic === topic.topic) === at;
+          const needsOwnId = topic.isNew && topic.title !== "" && !(followsTitle && hasUsableId);
           return (
             // A new topic's ID changes as its title is typed.
             // oxlint-disable-next-line react/no-array-index-key
@@ -92,13 +95,15 @@ export function TopicsPanel({ topics, set }: { topics: EditedTopic[]; set: (topi
                   edit(followsTitle ? { ...part, topic: topicIdFromTitle(part.title ?? topic.title) } : part)
                 }
               />
-              <TextField
-                label="ID"
-                required
-                readOnly={!topic.isNew}
-                value={topic.topic}
-                onChange={({ target }) => edit({ topic: target.value })}
-              />
+              {(isDeveloper || needsOwnId) && (
+                <TextField
+                  label="ID"
+                  required
+                  readOnly={!topic.isNew}
+                  value={topic.topic}
+                  onChange={({ target }) => edit({ topic: target.value })}
+                />
+              )}
               <SelectField
                 label="By default"
                 value={String(topic.optIn)}

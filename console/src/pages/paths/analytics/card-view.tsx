@@ -23,6 +23,7 @@ import {
   LinkedValue,
 } from "./cells";
 import { formatWithUnit, formatCardValue, formatTick } from "./formats";
+import { cardCaption, useJourneyTitle, withTitledHeadings } from "./titles";
 
 /** The number of series that colours can tell apart. */
 const MAX_SERIES = 5;
@@ -325,7 +326,8 @@ function CardBody({ asTable, ...of }: ComputedCard & { asTable?: boolean }) {
 
 /** The numbers come first, and the method is behind an icon. `bare` omits the caption, for pages whose controls replace it. */
 export function CardView({ bare, ...props }: ComputedCard & { asTable?: boolean; bare?: boolean }) {
-  const { error, warnings, notes, metric, scope, comparison } = props.result;
+  const { error, warnings, notes, comparison } = props.result;
+  const journeyTitle = useJourneyTitle();
   if (error !== "") {
     return (
       <div className={style.padded}>
@@ -333,12 +335,17 @@ export function CardView({ bare, ...props }: ComputedCard & { asTable?: boolean;
       </div>
     );
   }
-  const { card } = props;
+  const { card, result, filters = [] } = props;
+  const { metric, scope } = cardCaption(
+    card,
+    result,
+    filters.some(({ selected }) => selected.length > 0),
+  );
   const hasTerms =
     hasSteps(card) || card.stages_of !== undefined || card.metric === "conversion" || card.metric === "drop_offs";
   return (
     <>
-      <CardBody {...props} />
+      <CardBody {...props} result={withTitledHeadings(card, result, journeyTitle)} untitled={result} />
       <p className={style.note}>
         {!bare && (
           <span>

@@ -136,11 +136,21 @@ export const isMeasured = ({ metric }: MeasureTerm) => metric === "sum" || metri
 /** What a card measures: the terms of its formula, or else its own metric. */
 const measuredTerms = (card: Partial<Card>): MeasureTerm[] => (card.terms ? Object.values(card.terms) : [card]);
 
-/** All conditions of a card, including those of its terms and steps. */
+/** An entry of a card's `filter` that only tests properties, in the form of `where`. */
+export function propertyConditionsOf(filter: unknown): PropertyConditions | undefined {
+  if (Object.keys(filter ?? {}).length !== 1) return undefined;
+  const { where, vars } = filter as { where?: PropertyConditions; vars?: PropertyConditions };
+  if (vars)
+    return Object.fromEntries(Object.entries(vars).map(([name, wanted]) => [measuredProperty(name) ?? name, wanted]));
+  return Array.isArray(where) ? undefined : where;
+}
+
+/** All conditions of a card, including those of its terms, steps and filter. */
 const collectConditions = (card: Partial<Card>) =>
   [
     card,
     ...Object.values(card.terms ?? {}),
+    ...(card.filter ?? []).map((filter) => ({ where: propertyConditionsOf(filter) })),
     ...[...(card.steps ?? []), card.start, card.return].map((step) => stepPartsOf(step)),
   ].flatMap(({ where }) => Object.entries(where ?? {}));
 

@@ -21,6 +21,8 @@ import { recordsRouteForNumber } from "./places";
 export interface ComputedCard {
   card: Card;
   result: CardResult;
+  /** The result with IDs in place of titles, which downloaded files have. */
+  untitled?: CardResult;
   /** The dashboard's filters, which the result already reflects. */
   filters?: readonly DashboardFilter[];
   /** The audience that the result is limited to. */
@@ -180,7 +182,7 @@ export function exportColumns({ columns, terms, comparison }: CardResult, at: nu
 export const shareStyle = (share: number) => ({ "--share": Math.max(0, share) }) as CSSProperties;
 
 export function CardTable(of: ComputedCard) {
-  const { card, result } = of;
+  const { card, result, untitled = result } = of;
   const mark = (heading: CardHeading | undefined, axis?: string) =>
     `${formatHeading(heading, axis)}${heading?.incomplete ? "*" : ""}`;
   const isShaded = (row: CardRow, at: number) =>
@@ -198,7 +200,7 @@ export function CardTable(of: ComputedCard) {
       main: true,
       render: ({ heading }) => <span className={style.heading}>{mark(heading, card.by)}</span>,
       saved: [
-        [result.rowHeading, ({ heading }) => heading?.label],
+        [result.rowHeading, (row) => untitled.rows[result.rows.indexOf(row)]?.heading?.label],
         ...(hasEarlierRows ? [["Compared with", ({ heading }: CardRow) => heading?.previousLabel] as const] : []),
       ],
     },
@@ -214,7 +216,7 @@ export function CardTable(of: ComputedCard) {
           <CellMetric of={of} row={row} at={at} withBase={hasMetric(card)} />
         </span>
       ),
-      saved: exportColumns(result, at),
+      saved: exportColumns(untitled, at),
     })),
   ];
   // An activity at which every path ends has no time until the next one.

@@ -1,8 +1,14 @@
 // Selects for forms and toolbars, including those that also accept typed text.
-import { type ReactNode, useState } from "react";
+import { type ReactNode, useRef, useState } from "react";
 import { Button, Picker, type PickerOption, SelectField, TextField } from "../../../components";
+import { MORE_OPTION, useShortList } from "../../../components/short-list";
 import style from "./analytics.module.css";
 import { propertyLabel, parsePropertyInput } from "./properties";
+
+export interface SelectOption extends PickerOption {
+  /** Whether it is listed only on request. */
+  isRare?: boolean;
+}
 
 export interface SelectProps {
   label: string;
@@ -11,24 +17,38 @@ export interface SelectProps {
   none?: string;
   value: string | undefined;
   set: (value: string | undefined) => void;
-  options: readonly PickerOption[];
+  options: readonly SelectOption[];
   /** Shows a picker beside its label, in place of a form field. */
   inToolbar?: boolean;
 }
 
 export function Select({ label, hint, none, value = "", set, options, inToolbar }: SelectProps) {
-  const all = none === undefined ? options : [{ value: "", label: none }, ...options];
+  const { listed, hasMore, expand } = useShortList(options, value);
+  const toolbarItem = useRef<HTMLSpanElement>(null);
+  const all: PickerOption[] = [
+    ...(none === undefined ? [] : [{ value: "", label: none }]),
+    ...listed,
+    ...(hasMore ? [MORE_OPTION] : []),
+  ];
+  const choose = (next: string, control: HTMLElement | null | undefined) =>
+    next === MORE_OPTION.value ? expand(control) : set(next || undefined);
+
   if (inToolbar) {
     return (
-      <span className={style.labelled}>
+      <span ref={toolbarItem} className={style.labelled}>
         <span aria-hidden="true">{label}</span>
-        <Picker label={label} value={value} options={all} choose={(next) => set(next || undefined)} />
+        <Picker
+          label={label}
+          value={value}
+          options={all}
+          choose={(next) => choose(next, toolbarItem.current?.querySelector("button"))}
+        />
       </span>
     );
   }
   const starts = [...all.keys()].filter((at) => at === 0 || all[at]?.group !== all[at - 1]?.group);
   return (
-    <SelectField label={label} hint={hint} value={value} onChange={({ target }) => set(target.value || undefined)}>
+    <SelectField label={label} hint={hint} value={value} onChange={({ target }) => choose(target.value, target)}>
       {starts.map((start, at) => {
         const run = all.slice(start, starts[at + 1]).map((one) => (
           <option key={one.value} value={one.value}>

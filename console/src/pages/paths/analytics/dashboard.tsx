@@ -203,11 +203,12 @@ export default function AnalyticsPage({ place }: { place: AnalyticsRoute }) {
   useEffect(() => {
     if (hasOnlySaved && name === undefined) navigate({ page: "dashboard" }, true);
   }, [hasOnlySaved, name]);
+  const createButtons = <NewDashboardButtons workspace={workspace} />;
   return (
     <Page
       title="Analytics"
       named={dashboard?.title ?? "Analytics"}
-      actions={<NewDashboardButtons workspace={workspace} />}
+      actions={read.data && (dashboard || name !== undefined) && createButtons}
     >
       <AnalyticsTabs place={place} current={dashboard?.name} />
       <ReadResult read={read} lines={8}>
@@ -217,7 +218,12 @@ export default function AnalyticsPage({ place }: { place: AnalyticsRoute }) {
           ) : (
             <Panel>
               {name === undefined ? (
-                <EmptyState title="No dashboards yet" command="sojourn dashboard put dashboard.yaml">
+                <EmptyState
+                  title="No dashboards yet"
+                  icon="figures"
+                  action={<div className={style.inline}>{createButtons}</div>}
+                  command="sojourn dashboard put dashboard.yaml"
+                >
                   A dashboard puts numbers, charts and funnels on one page, and can be emailed on a schedule.
                 </EmptyState>
               ) : (

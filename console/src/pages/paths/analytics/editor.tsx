@@ -14,6 +14,7 @@ import {
   Chip,
   ChoiceGroup,
   ConfirmDialog,
+  MutedText,
   Panel,
   SelectField,
   ReadResult,
@@ -29,6 +30,7 @@ import {
   normaliseCard,
   hasSteps,
   missingChoices,
+  propertyConditionsOf,
   cardTypes,
   referencedProperties,
   axisVariable,
@@ -37,7 +39,7 @@ import { ActivitiesField, AddActivitySelect, type FormProps, toOptions, useSourc
 import { CompareField, PeriodFields } from "./period";
 import { withRequiredVariables } from "./properties";
 import { TypeFields } from "./type-fields";
-import { WhereFields } from "./where-fields";
+import { WhereFields, WhereRows } from "./where-fields";
 
 const sourceKeys = ["paths", "stages_of", "signals_of"] as const;
 
@@ -78,14 +80,37 @@ function SourceField({ workspace, card, set }: { workspace: string; card: Card; 
   );
 }
 
+/** The entries of `filter` that test properties, as the same rows that `where` has. */
+function PathPropertyRows({ card, known, change }: FormProps) {
+  const { filter = [] } = card;
+  if (!filter.some((one) => propertyConditionsOf(one))) return null;
+  return (
+    <>
+      <MutedText>Only paths where</MutedText>
+      <div className={style.fields}>
+        {[...filter.entries()].map(([at, one]) => (
+          <WhereRows
+            key={at}
+            card={card}
+            known={known}
+            value={propertyConditionsOf(one)}
+            set={(where) => change({ filter: where ? filter.with(at, { where }) : filter.toSpliced(at, 1) })}
+          />
+        ))}
+      </div>
+    </>
+  );
+}
+
 function CardFilters({ card, known, change }: FormProps) {
   const { filter = [] } = card;
+  const others = [...filter.entries()].filter(([, one]) => !propertyConditionsOf(one));
   const add = (condition: object) => change({ filter: [...filter, condition] });
   return (
     <>
-      {filter.length > 0 && (
+      {others.length > 0 && (
         <div className={style.inline}>
-          {[...filter.entries()].map(([at, condition]) => (
+          {others.map(([at, condition]) => (
             <Chip key={at} description={`filter ${at + 1}`} remove={() => change({ filter: filter.toSpliced(at, 1) })}>
               <ConditionDescription text={JSON.stringify(condition)} names={known.names} />
             </Chip>
@@ -212,6 +237,7 @@ export function CardEditor({
           />
         </div>
       )}
+      <PathPropertyRows {...form} />
       <details className={style.more} open={initial.filter !== undefined || undefined}>
         <summary>Filters and more options</summary>
         {card.type !== "emails" && <CardFilters {...form} />}

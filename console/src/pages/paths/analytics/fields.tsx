@@ -2,12 +2,12 @@
 import type { ReactNode } from "react";
 import type { Card } from "../../../api/analytics/dashboards";
 import { usePathReports } from "../../../api/analytics/paths";
-import { Chip, type PickerOption, SelectField } from "../../../components";
+import { Chip, SelectField } from "../../../components";
 import type { ActivityNames } from "../names";
 import { useNames } from "../use-names";
 import style from "./analytics.module.css";
 import { axisGroups, measuredProperty, axisVariable } from "./cards";
-import { PropertySelect, type SelectProps } from "./choosers";
+import { PropertySelect, type SelectOption, type SelectProps } from "./choosers";
 import { cardSourceParams } from "./places";
 import { type PropertyOption, useProperties } from "./properties";
 
@@ -105,10 +105,14 @@ export const AmountField = ({ known, value, set, ...select }: AmountFieldProps) 
   />
 );
 
+const commonAxes = new Set(["day", "week", "month", "begun_week", "activity", "version"]);
+
 /** The axes and properties that `allows` accepts. */
-export const axisOptions = (properties: readonly PropertyOption[], allows: (axis: string) => boolean): PickerOption[] =>
+export const axisOptions = (properties: readonly PropertyOption[], allows: (axis: string) => boolean): SelectOption[] =>
   [
-    ...axisGroups.flatMap(([group, axes]) => axes.map(([value, label]) => ({ value, label, group }))),
+    ...axisGroups.flatMap(([group, axes]) =>
+      axes.map(([value, label]) => ({ value, label, group, isRare: !commonAxes.has(value) })),
+    ),
     ...properties,
   ].filter(({ value }) => allows(value));
 

@@ -10,6 +10,7 @@ import { Button, IconButton, Menu, TextField } from "../../../components";
 import style from "./analytics.module.css";
 import { PropertySelect, CustomValueField } from "./choosers";
 import type { PropertyOption } from "./properties";
+import { useJourneyTitle, valueTitles } from "./titles";
 
 /** The values that an address chooses, written as `Country=NL`. Filters that the dashboard no longer has are left out. */
 export const parseSelections = (filters: readonly Filter[], pairs: readonly string[] = []): FilterSelection[] =>
@@ -23,8 +24,6 @@ export const parseSelections = (filters: readonly Filter[], pairs: readonly stri
 export const formatSelections = (selections: readonly FilterSelection[]) =>
   selections.flatMap(({ title, values }) => values.map((value) => `${title}=${value}`));
 
-const valueLabel = (value: string) => value || "Not set";
-
 interface FilterMenuProps extends FilterSelection {
   /** Absent until the cards have been computed. */
   offered: DashboardFilter | undefined;
@@ -33,6 +32,8 @@ interface FilterMenuProps extends FilterSelection {
 
 function FilterMenu({ title, values, offered, set }: FilterMenuProps) {
   const [isTyping, setTyping] = useState(false);
+  const titleOf = valueTitles(offered?.by, offered?.values ?? [], useJourneyTitle());
+  const valueLabel = (value: string) => titleOf(value) || "Not set";
   const add = (value: string) => set([...new Set([...values, value])]);
   const done = (text: string) => {
     setTyping(false);

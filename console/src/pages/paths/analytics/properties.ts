@@ -4,6 +4,7 @@ import { fieldExpression, type SignalField, useCatalogue } from "../../../api/si
 import type { Card } from "../../../api/analytics/dashboards";
 import { useJourneys } from "../../../api/journeys/journey";
 import { usePathDefinitions } from "../../../api/analytics/paths";
+import { useDeveloperMode } from "../../../components";
 import { firstUnusedId, slugify } from "../../../document/ids";
 import { journeyTitle } from "../../../format/states";
 import { hasEmails, isProperty } from "./cards";
@@ -14,10 +15,19 @@ export interface PropertyOption {
   group: string;
   /** The expression of a variable that a card must declare in order to use it. */
   from?: string;
+  /** Whether menus list it only on request. */
+  isRare?: boolean;
 }
 
 /** The fields that the events of emails have. */
 const emailFields = "journey message broadcast template stage opened clicked unsubscribed bounced".split(" ");
+
+/** The fields with which Sojourn ties a signal about an email to the execution that sent it. */
+const isInternalField = (type: string, path: string) =>
+  type.startsWith("email.") && ["place", "run", "instance"].includes(path);
+
+/** Whether a field seems to differ in almost every event or customer, so that it makes no useful groups. */
+const isIdentifying = (property: string) => /[._ ](id|uuid|to|email|phone|(first|last)_name)$/i.test(property);
 
 /** A catalogue path as it is written in a property: `cart["Due date"]` becomes `cart.Due date`. */
 export const fieldName = (path: string) =>
@@ -34,7 +44,12 @@ export function propertyLabel(property: string): string {
   return kind === "vars" ? name : `${name} (${kind})`;
 }
 
-const toProperty = (group: string, value: string): PropertyOption => ({ value, label: propertyLabel(value), group });
+const toProperty = (group: string, value: string): PropertyOption => ({
+  value,
+  label: propertyLabel(value),
+  group,
+  isRare: isIdentifying(value),
+});
 
 const distinctFieldPaths = (fields: readonly SignalField[]) =>
   [...new Set(fields.filter(({ kind }) => kind !== "object" && kind !== "list").map(({ path }) => path))].toSorted();
@@ -72,7 +87,12 @@ function useJourneyVariables(workspace: string, journey: string | undefined): st
 export function useProperties(workspace: string, cards: readonly Card[]): PropertyOption[] {
   const definitions = usePathDefinitions(workspace).data?.definitions ?? [];
   const catalogue = useCatalogue(workspace).data;
-  const fields = distinctFieldPaths((catalogue?.types ?? []).flatMap(({ data }) => data));
+  const isDeveloper = useDeveloperMode();
+  const fields = distinctFieldPaths(
+    (catalogue?.types ?? []).flatMap(({ type, data }) =>
+      data.filter(({ path }) => isDeveloper || !isInternalField(type, path)),
+    ),
+  );
   const ofJourney = useJourneyVariables(workspace, cards.find(({ stages_of }) => stages_of)?.stages_of);
   const variables = cards.flatMap((card) => [
     ...(definitions.find(({ name }) => name === card.paths)?.variables ?? []),
@@ -94,7 +114,13 @@ export function useProperties(workspace: string, cards: readonly Card[]): Proper
     if (Object.values(declared).includes(from)) continue;
     const name = firstUnusedId(slugify(path, "field"), taken);
     taken.push(name);
-    all.push({ value: `vars.${name}`, label: `${fieldName(path)} (latest value)`, group: "Latest values", from });
+    all.push({
+      value: `vars.${name}`,
+      label: `${fieldName(path)} (latest value)`,
+      group: "Latest values",
+      from,
+      isRare: true,
+    });
   }
   return all.filter((one, at) => all.findIndex(({ value }) => value === one.value) === at);
 }

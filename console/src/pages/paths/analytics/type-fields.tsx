@@ -147,7 +147,7 @@ function AttributionFields(props: FormProps) {
         value={card.model ?? "linear"}
         onChange={({ target }) => change({ model: target.value })}
       >
-        {toOptions(attributionModels)}
+        {toOptions(attributionModels.filter(([model]) => model !== "shapley" || model === card.model))}
       </SelectField>
       <TimeWindowField label="Look back" value={card.window} set={(window) => change({ window })} />
       <AmountField

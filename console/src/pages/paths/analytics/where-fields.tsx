@@ -9,10 +9,11 @@ import {
 } from "../../../api/analytics/dashboards";
 import { Chip, IconButton, SelectField, TextField } from "../../../components";
 import style from "./analytics.module.css";
-import { sourceKeysOf } from "./cards";
+import { hasEmails, sourceKeysOf } from "./cards";
 import { SelectWithCustomValue, PropertySelect } from "./choosers";
 import { type SourceVocabulary, toOptions } from "./fields";
 import { propertyLabel } from "./properties";
+import { useJourneyTitle, valueTitles } from "./titles";
 
 interface WhereProps {
   card: Card;
@@ -46,7 +47,11 @@ interface PropertyValuesFieldProps extends Pick<WhereProps, "card" | "known"> {
 function PropertyValuesField({ card, known, property, values, set }: PropertyValuesFieldProps) {
   // The server offers text, but a file may have the same value as a number or a boolean.
   const chosen = new Set(values.map((one) => (typeof one === "object" ? one : String(one))));
-  const offered = [...useValues(known.workspace, card, property), null].filter((one) => !chosen.has(one));
+  const common = useValues(known.workspace, card, property);
+  const titleOf = valueTitles(property, common, useJourneyTitle());
+  const describe = (one: MatchValue) =>
+    typeof one === "string" && hasEmails(card) ? titleOf(one) : describeMatchValue(one);
+  const offered = [...common, null].filter((one) => !chosen.has(one));
   const add = (value: MatchValue) => set([...new Set([...values, value])]);
   return (
     <div className={style.picked}>
@@ -55,7 +60,7 @@ function PropertyValuesField({ card, known, property, values, set }: PropertyVal
         none={values.length === 0 ? "Choose a value…" : "Add another…"}
         value={undefined}
         set={(json) => json && add(JSON.parse(json) as MatchValue)}
-        options={offered.map((one) => ({ value: JSON.stringify(one), label: describeMatchValue(one) }))}
+        options={offered.map((one) => ({ value: JSON.stringify(one), label: describe(one) }))}
         prompt="Type a value…"
         typed={{ label: "Value", done: add }}
       />
@@ -63,8 +68,8 @@ function PropertyValuesField({ card, known, property, values, set }: PropertyVal
         <ul>
           {[...values.entries()].map(([at, one]) => (
             <li key={at}>
-              <Chip description={describeMatchValue(one)} remove={() => set(values.toSpliced(at, 1))}>
-                {describeMatchValue(one)}
+              <Chip description={describe(one)} remove={() => set(values.toSpliced(at, 1))}>
+                {describe(one)}
               </Chip>
             </li>
           ))}

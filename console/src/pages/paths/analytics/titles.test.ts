@@ -1,0 +1,33 @@
+import { expect, test } from "vitest";
+import { journeyTitle } from "../../../format/states";
+import { emailDashboard } from "./email-dashboard";
+import { cardCaption, valueTitles } from "./titles";
+
+const titles = (property: string, values: string[]) =>
+  values.map(valueTitles(property, values, (name) => journeyTitle({ name, title: "Abandoned cart" })));
+
+test("a message is named by the titles of its journey and template, and a broadcast only once", () => {
+  const values = ["broadcast.january_sale-2027-01-01: january_sale", "carts: first_reminder", "carts: use CODE_10"];
+  expect(titles("event.full_name", values)).toEqual([
+    "Broadcast “January sale, 2027-01-01”",
+    "Abandoned cart: First reminder",
+    "Abandoned cart: use CODE_10",
+  ]);
+});
+
+test("journeys with the same title are told apart by their IDs", () => {
+  expect(titles("event.journey", ["carts", "carts_2"])).toEqual(["Abandoned cart (carts)", "Abandoned cart (carts_2)"]);
+});
+
+test("the values of other properties stay as they are", () => {
+  expect(titles("event.coupon", ["spring_10"])).toEqual(["spring_10"]);
+});
+
+test("a count of opened emails says so, and is called filtered only if a dashboard filter applies", () => {
+  const opened = emailDashboard.cards.filter(({ title }) => title === "Opened");
+  const result = { metric: "Events of type “email.sent”", scope: "all time, filtered" };
+  expect(opened.flatMap((card) => [cardCaption(card, result, false), cardCaption(card, result, true)])).toEqual([
+    { metric: "Emails that were opened", scope: "all time" },
+    { metric: "Emails that were opened", scope: "all time, filtered" },
+  ]);
+});

@@ -1,0 +1,97 @@
+// Puts titles in place of the IDs in a report. The server keeps the IDs, which programs and filters rely on.
+import { useRoute } from "../../../routing";
+import { type Card, type CardHeading, CardHeadingKind, type CardResult } from "../../../api/analytics/dashboards";
+import { useTitles } from "../../../api/journeys/titles";
+import { broadcastTitle, humaniseId, isGeneratedJourney } from "../../../format/states";
+import { hasEmails } from "./cards";
+
+type JourneyTitle = (journey: string) => string;
+
+const isId = (text: string) => /^[a-z][\w.-]*$/.test(text);
+
+/** A message goes by its template's ID, or else by its subject. */
+function messageTitle(message: string): string {
+  const broadcast = /^broadcast:(\S+)$/.exec(message)?.[1];
+  if (broadcast !== undefined) return broadcastTitle(broadcast);
+  return isId(message) ? humaniseId(message) : message;
+}
+
+function emailValueTitle(property: string | undefined, value: string, journeyTitle: JourneyTitle): string {
+  switch (property) {
+    case "event.journey":
+      return isId(value) ? journeyTitle(value) : value;
+    case "event.broadcast":
+      return broadcastTitle(value);
+    case "event.message":
+    case "event.template":
+      return messageTitle(value);
+    case "event.full_name": {
+      const [, journey, message = ""] = /^([\w.-]+): (.*)/s.exec(value) ?? [];
+      if (journey === undefined) return value;
+      return isGeneratedJourney(journey) ? journeyTitle(journey) : `${journeyTitle(journey)}: ${messageTitle(message)}`;
+    }
+    default:
+      return value;
+  }
+}
+
+/** Gives the title of each of a property's values. Values that share a title also show their IDs. */
+export function valueTitles(property: string | undefined, values: readonly string[], journeyTitle: JourneyTitle) {
+  const titleOf = (value: string) => emailValueTitle(property, value, journeyTitle);
+  const titles = [...new Set(values)].map(titleOf);
+  return (value: string) => {
+    const title = titleOf(value);
+    const isShared = titles.indexOf(title) !== titles.lastIndexOf(title);
+    return isShared && title !== value ? `${title} (${value})` : title;
+  };
+}
+
+export const useJourneyTitle = (): JourneyTitle => useTitles(useRoute().workspace).journey;
+
+function rowProperty({ type, by }: Card): string | undefined {
+  if (type !== "emails") return by;
+  if (by === "journey") return "event.journey";
+  return by === undefined || by === "message" ? "event.full_name" : by;
+}
+
+export function withTitledHeadings(card: Card, result: CardResult, journeyTitle: JourneyTitle): CardResult {
+  if (!hasEmails(card)) return result;
+
+  const titler = (property: string | undefined, headings: (CardHeading | undefined)[]) => {
+    const titleOf = valueTitles(
+      property,
+      headings.map((heading) => heading?.label ?? ""),
+      journeyTitle,
+    );
+    return (heading: CardHeading) =>
+      heading.kind === CardHeadingKind.VALUE ? { ...heading, label: titleOf(heading.label) } : heading;
+  };
+  // A funnel's split is in its rows.
+  const isSplitFunnel = card.type === "funnel" && card.split !== undefined;
+  const titleRow = titler(
+    isSplitFunnel ? card.split : rowProperty(card),
+    result.rows.map(({ heading }) => heading),
+  );
+  return {
+    ...result,
+    rows: result.rows.map((row) => ({ ...row, heading: row.heading && titleRow(row.heading) })),
+    columns: isSplitFunnel ? result.columns : result.columns.map(titler(card.split, result.columns)),
+  };
+}
+
+const emailCountCaptions = new Map([
+  ["{}", "Emails sent"],
+  ['{"event.opened":1}', "Emails that were opened"],
+  ['{"event.clicked":1}', "Emails that were clicked"],
+  ['{"event.bounced":1}', "Emails that bounced"],
+  ['{"event.unsubscribed":1}', "Emails that led to an unsubscribe"],
+]);
+
+/** What a card counts, and in which period. `isFiltered` says that a value is chosen in one of the dashboard's filters. */
+export function cardCaption(card: Card, { metric, scope }: Pick<CardResult, "metric" | "scope">, isFiltered: boolean) {
+  const countsEmails = card.metric === "events" && card.activities?.join() === "email.sent";
+  const caption = countsEmails ? emailCountCaptions.get(JSON.stringify(card.where ?? {})) : undefined;
+  if (caption === undefined) return { metric, scope };
+
+  return { metric: caption, scope: isFiltered || card.filter?.length ? scope : scope.replace(/, filtered$/, "") };
+}
