@@ -1,6 +1,6 @@
 journey: abandoned_cart
 title: Abandoned cart
-description: Email shoppers who leave items behind, every three days until they buy. The last reminder has a discount.
+description: Email shoppers who leave items behind, every three days until they buy.
 reentry: { mode: after_exit }
 reorder_within: 3d
 variables:

@@ -10,8 +10,10 @@ use axum::extract::{Path, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use sojourn_engine::actions::email::pictures;
+use sojourn_engine::actions::email::template::brand::tinted_illustration;
 use sojourn_engine::catalog::workspaces::is_closed;
 use sojourn_engine::catalog::{SavedTexts, TextKind};
+use sojourn_journey::feature::Feature;
 use sojourn_node_journeys::journeys::pictures::prepare_save;
 use sojourn_node_journeys::limits::MAX_WORKSPACE_PICTURE_BYTES;
 use sojourn_node_runtime::context::ApiContext;
@@ -98,10 +100,15 @@ impl PicturesService {
         request: v1::ListPicturesRequest,
     ) -> Result<v1::ListPicturesResponse, Status> {
         let all = self.api.catalog.texts(TextKind::Picture);
-        let pictures =
-            all.in_workspace(validate_workspace(&request.workspace)?).map(to_proto).collect();
+        let space = validate_workspace(&request.workspace)?;
+        let mut illustrations = Vec::new();
+        if self.api.require_feature(Feature::Brand).is_ok() {
+            illustrations
+                .extend(self.api.actions.templates(space).illustrations().iter().map(to_proto));
+        }
         Ok(v1::ListPicturesResponse {
-            pictures,
+            pictures: all.in_workspace(space).map(to_proto).collect(),
+            illustrations,
             size_limit: MAX_PICTURE_BYTES as u32,
             workspace_limit: MAX_WORKSPACE_PICTURE_BYTES as u32,
         })
@@ -189,14 +196,16 @@ pub(crate) async fn serve(
     let all = api.catalog.texts(TextKind::Picture);
     let is_deleted =
         matches!(api.catalog.state().workspaces.get(&space), Some(record) if is_closed(record));
-    let Some(picture) = all.get(&space, &name).filter(|one| one.text == token && !is_deleted)
+    let uploaded = all.get(&space, &name).filter(|one| one.text == token && !is_deleted);
+    let Some(data) =
+        uploaded.map(|one| one.data.clone()).or_else(|| tinted_illustration(&token, &name))
     else {
         return (StatusCode::NOT_FOUND, [(header::CACHE_CONTROL, "no-store")]).into_response();
     };
     let headers = [
-        (header::CONTENT_TYPE, media_type(&picture.data).unwrap_or_default()),
+        (header::CONTENT_TYPE, media_type(&data).unwrap_or_default()),
         (header::CACHE_CONTROL, "public, max-age=86400"),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
     ];
-    (headers, picture.data.clone()).into_response()
+    (headers, data).into_response()
 }

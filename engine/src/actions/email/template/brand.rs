@@ -2,11 +2,13 @@
 //! confirmation email of forms. They are never stored, so they always match the settings. No saved
 //! name can start with `@`.
 
+mod illustrations;
 mod markup;
 #[cfg(test)]
 mod tests;
 mod validate;
 
+pub use illustrations::tinted_illustration;
 pub use validate::{InvalidBrand, validate};
 
 use super::colour::Colour;
@@ -95,10 +97,11 @@ impl BrandSettings {
     }
 }
 
-/// One workspace's built-in texts.
+/// One workspace's built-in texts and pictures.
 #[derive(Default)]
 pub(super) struct BrandTexts {
     pub settings: BrandSettings,
+    pub illustrations: Vec<Arc<CatalogDraft>>,
     /// `None` if emails cannot show a logo. They then show the name, so that they are still sent.
     logo_width: Option<usize>,
     by_name: BTreeMap<String, Arc<CatalogDraft>>,
@@ -123,7 +126,8 @@ impl BrandTexts {
             };
             (name, Arc::new(built_in))
         });
-        BrandTexts { settings, logo_width, by_name: texts.collect() }
+        let illustrations = illustrations::as_pictures(workspace, settings.colour());
+        BrandTexts { settings, illustrations, logo_width, by_name: texts.collect() }
     }
 
     pub fn get(&self, name: &str) -> Option<&Arc<CatalogDraft>> {

@@ -115,9 +115,15 @@ impl Library {
         Library { unsaved, ..self }
     }
 
-    /// The uploaded picture with this name.
+    /// The uploaded picture with this name, or else the illustration.
     pub fn picture(&self, name: &str) -> Option<&Arc<CatalogDraft>> {
-        self.pictures.get(&self.workspace, name)
+        let illustration = || self.illustrations().iter().find(|picture| picture.journey == name);
+        self.pictures.get(&self.workspace, name).or_else(illustration)
+    }
+
+    /// The built-in pictures, in the brand's colour.
+    pub fn illustrations(&self) -> &[Arc<CatalogDraft>] {
+        &self.built_in.illustrations
     }
 
     /// All saved templates and layouts, sorted by name.

@@ -1,0 +1,72 @@
+//! The pictures of the ready-made designs. They are grey GIFs, whose palettes are tinted when they
+//! are served. The colour is part of the URL, so an email that has been sent keeps its look.
+
+use super::Colour;
+use bytes::Bytes;
+use sojourn_proto::stored::CatalogDraft;
+use std::ops::Range;
+use std::sync::Arc;
+
+const GREY_PICTURES: [(&str, &[u8]); 5] = [
+    ("banner-gifts.gif", include_bytes!("illustrations/banner-gifts.gif")),
+    ("banner-hills.gif", include_bytes!("illustrations/banner-hills.gif")),
+    ("banner-tiles.gif", include_bytes!("illustrations/banner-tiles.gif")),
+    ("sample-cup.gif", include_bytes!("illustrations/sample-cup.gif")),
+    ("sample-plant.gif", include_bytes!("illustrations/sample-plant.gif")),
+];
+/// Each file has a global palette of 64 colours, which follows its header.
+const PALETTE_BYTES: Range<usize> = 13..13 + 64 * 3;
+/// The grey that becomes the brand's colour. Darker ones blend into black, lighter ones into white.
+const BRAND_GREY: u16 = 96;
+/// Precedes the colour, so that the URL has the same form as an uploaded picture's.
+const TOKEN_PADDING: &str = "00000000000000000000000000";
+
+/// The illustrations, as if a workspace with this colour had uploaded them.
+pub(super) fn as_pictures(workspace: &str, colour: Colour) -> Vec<Arc<CatalogDraft>> {
+    let token = colour.to_string().replace('#', TOKEN_PADDING);
+    Vec::from(GREY_PICTURES.map(|(name, data)| {
+        Arc::new(CatalogDraft {
+            workspace: workspace.to_owned(),
+            journey: name.to_owned(),
+            text: token.clone(),
+            data: Bytes::from_static(data),
+            ..CatalogDraft::default()
+        })
+    }))
+}
+
+/// The GIF whose URL has this token and name, if it is an illustration.
+pub fn tinted_illustration(token: &str, name: &str) -> Option<Bytes> {
+    let (_, grey) = GREY_PICTURES.iter().find(|(own, _)| *own == name)?;
+    let mut channels = [0_u8; 3];
+    hex::decode_to_slice(token.strip_prefix(TOKEN_PADDING)?, &mut channels).ok()?;
+
+    let mut gif = grey.to_vec();
+    for (value, channel) in gif[PALETTE_BYTES].iter_mut().zip(channels.into_iter().cycle()) {
+        *value = tint(u16::from(*value), u16::from(channel));
+    }
+    Some(gif.into())
+}
+
+fn tint(grey: u16, channel: u16) -> u8 {
+    let tinted = match grey.checked_sub(BRAND_GREY) {
+        Some(lightness) => channel + (255 - channel) * lightness / (255 - BRAND_GREY),
+        None => channel * grey / BRAND_GREY,
+    };
+    u8::try_from(tinted).unwrap_or(u8::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_illustration_of_a_red_brand_runs_from_black_through_red_to_white() {
+        for picture in as_pictures("shop", Colour::parse("#f00").expect("red")) {
+            let gif = tinted_illustration(&picture.text, &picture.journey).expect("a picture");
+            let palette = &gif[PALETTE_BYTES];
+            assert!(palette.starts_with(&[0; 3]) && palette.ends_with(&[255; 3]));
+            assert!(palette.chunks(3).any(|colour| matches!(colour, [255, 0..=4, 0..=4])));
+        }
+    }
+}
