@@ -9,6 +9,7 @@ mod email_links;
 mod email_opens;
 mod email_setup;
 mod emails;
+mod mjml;
 mod pausing;
 mod relay_reuse;
 mod rendering;

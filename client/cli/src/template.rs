@@ -165,10 +165,7 @@ pub(super) async fn run(
             }
             email::print_warnings(&saved.warnings, output);
             email::print_warnings(&template.content_warnings, output);
-            if args.file.extension().is_some_and(|extension| extension == "mjml")
-                && !template.is_mjml
-            {
-                let why = "the file was not saved as MJML, which needs an <mjml> document and a server of version 0.5 or later";
+            if let Some(why) = uncompiled_mjml_problem(&args.file, &template) {
                 email::print_warnings(&[why.to_owned()], output);
             }
         }
@@ -286,6 +283,15 @@ async fn preview(
         "" => Ok(Exit::Done),
         error => Err(CliError::failure(format!("sending would fail: {error}"))),
     }
+}
+
+/// Reports an `.mjml` file that the server read as Markdown without saying so, as older ones do.
+pub(crate) fn uncompiled_mjml_problem(file: &Path, saved: &Template) -> Option<&'static str> {
+    let is_mjml_file =
+        file.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("mjml"));
+    (is_mjml_file && saved.text.contains("</mjml>") && !saved.is_mjml && !saved.outdated).then_some(
+        "the server would send this MJML without compiling it: upgrade to 0.5.0 or later",
+    )
 }
 
 fn read_template_file(file: &Path) -> Result<String, CliError> {

@@ -228,6 +228,7 @@ impl StepBuilder<'_> {
     fn save_text(&self, object: &Object, text: String, state: &RemoteState) -> Step {
         let name = object.name.clone();
         let note = self.note.to_owned();
+        let path = std::path::PathBuf::from(&object.path);
         let expected_revision = Some(state.revision);
 
         match object.kind {
@@ -235,10 +236,16 @@ impl StepBuilder<'_> {
             Kind::Template => step(
                 rpc::templates::Put,
                 request!(self, PutTemplateRequest { name, text, expected_revision }),
-                |mut put| {
+                move |mut put| {
+                    let template = put.template.unwrap_or_default();
+                    let uncompiled = crate::template::uncompiled_mjml_problem(&path, &template);
+                    if let Some(why) = uncompiled.filter(|_| put.saved) {
+                        return Reply::from_problems(vec![error_at(0, 0, why)]);
+                    }
+
                     // Drop the warnings about journeys that use this template, since this run may
                     // change them too. `check_templates` repeats the check after all changes.
-                    let early = put.template.unwrap_or_default().journey_warnings;
+                    let early = template.journey_warnings;
                     put.warnings.retain(|warning| !early.contains(warning));
                     Reply::saved_or_conflict(put.saved, put.warnings)
                 },
