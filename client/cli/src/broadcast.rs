@@ -1,6 +1,9 @@
 //! `broadcast`: sends one email to each member of an audience.
 
+mod content;
+mod draft;
 mod print;
+mod sent;
 
 use crate::audience::reach::{self, retry_until_ready};
 use crate::exit::{CliError, Exit};
@@ -12,13 +15,22 @@ use sojourn_sdk::Client;
 #[derive(Debug, clap::Subcommand)]
 pub enum BroadcastCommand {
     /// Count whom an email would reach and, with --at-most, send or schedule it
-    Send(SendArgs),
+    Send(Box<SendArgs>),
+    /// Save, list, show and delete drafts
+    #[command(subcommand)]
+    Draft(draft::DraftCommand),
+    /// Copy a broadcast or draft to a new draft, without its time
+    Duplicate(draft::DuplicateArgs),
     /// List broadcasts, newest first
     List,
     /// Show a broadcast and its results
     Show(ShowArgs),
     /// List a broadcast's recipients and what happened to each email
     Recipients(crate::messages::RecipientsArgs),
+    /// Show the email that a broadcast sent
+    Email(sent::NameArgs),
+    /// Count a broadcast's clicks by link
+    Links(sent::NameArgs),
     /// Change the time of a broadcast that has not started
     Reschedule(RescheduleArgs),
     /// Pause a broadcast, including the emails that are already waiting
@@ -31,40 +43,20 @@ pub enum BroadcastCommand {
 
 /// `sojourn broadcast send`.
 #[derive(Debug, clap::Args)]
+#[command(
+    group = clap::ArgGroup::new("recipients").required(true).multiple(true)
+        .args(["audience", "everyone", "tag", "resend_of", "draft"]),
+    group = clap::ArgGroup::new("message").required(true).multiple(true)
+        .args(["template", "email", "resend_of", "draft"])
+)]
 pub struct SendArgs {
     /// Broadcast name; each name is sent only once
     name: String,
-    /// Audience to send to
-    #[arg(long, value_name = "NAME", required_unless_present_any = ["everyone", "tag", "resend_of"])]
-    audience: Option<String>,
-    /// Send to all customers who have an email address
-    #[arg(long, conflicts_with = "audience")]
-    everyone: bool,
-    /// Send to the customers who have this tag
-    #[arg(long, conflicts_with_all = ["audience", "everyone"], value_parser = clap::builder::NonEmptyStringValueParser::new())]
-    tag: Option<String>,
-    /// Skip the members of this audience; can be repeated
-    #[arg(long, value_name = "AUDIENCE")]
-    exclude: Vec<String>,
-    /// Send only to those who did not open this broadcast, by default with its audiences, template
-    /// and topic
-    #[arg(long, value_name = "BROADCAST", value_parser = clap::builder::NonEmptyStringValueParser::new())]
-    resend_of: Option<String>,
-    /// Email template
-    #[arg(long, value_name = "NAME", required_unless_present = "resend_of")]
-    template: Option<String>,
-    /// Topic of the email; members who are not subscribed to it are skipped
-    #[arg(long, value_name = "NAME")]
-    topic: Option<String>,
-    /// Date and time in the workspace's zone, such as 2027-01-05T09:00 [default: now]
-    #[arg(long, value_name = "TIME")]
-    at: Option<String>,
-    /// Send at that time in each customer's own time zone
-    #[arg(long, requires = "at")]
-    local: bool,
-    /// Send only one email to members who share an address
+    /// Send the draft with this name, changed by any other flags
     #[arg(long)]
-    once_per_address: bool,
+    draft: bool,
+    #[command(flatten)]
+    content: content::ContentArgs,
     /// Send, unless the audience has more than this many members
     #[arg(long, value_name = "N")]
     at_most: Option<u64>,
@@ -132,7 +124,15 @@ pub(super) async fn run(
 ) -> Result<Exit, CliError> {
     let client = global.client().await?;
     let broadcast = match command {
-        BroadcastCommand::Send(args) => return send(&client, args, output).await,
+        BroadcastCommand::Send(args) => return send(&client, *args, output).await,
+        BroadcastCommand::Draft(command) => return draft::run(&client, command, output).await,
+        BroadcastCommand::Duplicate(args) => return draft::duplicate(&client, args, output).await,
+        BroadcastCommand::Email(args) => {
+            return sent::show_email(&client, &args.name, output).await;
+        }
+        BroadcastCommand::Links(args) => {
+            return sent::list_links(&client, &args.name, output).await;
+        }
         BroadcastCommand::Recipients(args) => {
             crate::messages::list_for_broadcast(&client, args, output).await?;
             return Ok(Exit::Done);
@@ -178,18 +178,12 @@ pub(super) async fn run(
 }
 
 async fn send(client: &Client, args: SendArgs, output: &mut Output) -> Result<Exit, CliError> {
-    let content = v1::BroadcastContent {
-        audience: args.audience.unwrap_or_default(),
-        everyone: args.everyone,
-        tag: args.tag.unwrap_or_default(),
-        exclude: args.exclude,
-        resend_of: args.resend_of.unwrap_or_default(),
-        template: args.template.unwrap_or_default(),
-        topic: args.topic.unwrap_or_default(),
-        at: args.at.unwrap_or_default(),
-        local: args.local,
-        once_per_address: args.once_per_address,
+    let saved = if args.draft {
+        draft::content_of(client, &args.name).await?
+    } else {
+        v1::BroadcastContent::default()
     };
+    let content = args.content.apply_to(saved)?;
     let Some(at_most) = args.at_most else {
         return preview(client, content, output).await;
     };
@@ -230,7 +224,9 @@ async fn preview(
         .await
         .map_err(CliError::from_query)?;
     let counts = preview.reach.unwrap_or_default();
-    for warning in &preview.warnings {
+    let sample = preview.sample.unwrap_or_default();
+    let email_warnings = [sample.warnings, sample.content_warnings].concat();
+    for warning in preview.warnings.iter().chain(&email_warnings) {
         output.talk(format_args!("warning: {warning}"));
     }
 
@@ -239,10 +235,15 @@ async fn preview(
         value["starts_at"] = json::time_to_json(Some(preview.starts_at));
         value["time_zone"] = preview.time_zone.into();
         value["warnings"] = preview.warnings.into();
+        value["email"] = sample.email.as_ref().map(sent::email_json).into();
+        value["email_warnings"] = email_warnings.into();
         output.value(&value);
         return Ok(Exit::Done);
     }
 
+    if let Some(email) = &sample.email {
+        output.talk(sent::email_text(email));
+    }
     output.data(reach::reach_table(&counts, "would be contacted"));
     if !content.at.is_empty() {
         output.talk(format_args!("sending would start at {}", show::time(Some(preview.starts_at))));

@@ -136,6 +136,10 @@ fn result_text(message: &MessageRecord) -> String {
 }
 
 fn to_json(message: &MessageRecord) -> serde_json::Value {
+    let links = Vec::from_iter(message.clicked_links.iter().map(|link| {
+        let clicked_at = json::time_to_json(Some(link.clicked_at));
+        serde_json::json!({ "url": link.url, "clicked_at": clicked_at })
+    }));
     serde_json::json!({
         "id": message.id,
         "customer": json::identifier_to_json(message.customer.as_ref()),
@@ -160,6 +164,8 @@ fn to_json(message: &MessageRecord) -> serde_json::Value {
         "bounce_kind": message.bounce_kind,
         "opened_at": json::time_to_json(message.opened_at),
         "clicked_at": json::time_to_json(message.clicked_at),
+        "clicked_links": links,
+        "untracked": message.untracked,
         "complained_at": json::time_to_json(message.complained_at),
         "unsubscribed_at": json::time_to_json(message.unsubscribed_at),
     })

@@ -96,6 +96,7 @@ impl ActionContext {
             can_load_pictures: pictures::base_url(relay.as_deref()).is_some(),
         };
         Library::new(workspace, texts, pictures, brand, self.parsed_templates.clone())
+            .with_broadcasts(&state.broadcasts)
     }
 }
 

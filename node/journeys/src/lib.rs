@@ -16,6 +16,7 @@ pub mod lists;
 mod migrations;
 mod position;
 pub mod tasks;
+mod tracking;
 mod walk;
 mod workers;
 

@@ -48,6 +48,14 @@ pub const MAX_BATCH_RATE_PER_SECOND: u32 = 100_000;
 pub const MAX_BROADCASTS_PER_WORKSPACE: usize = 10_000;
 /// The broadcasts of one workspace that are scheduled, sending or paused.
 pub const MAX_UNFINISHED_BROADCASTS: usize = 100;
+/// The text of a broadcast's own email.
+pub const MAX_BROADCAST_EMAIL_BYTES: usize = 256 << 10;
+/// The rest of a broadcast's draft, including its subject.
+pub const MAX_BROADCAST_SETTINGS_BYTES: usize = 16 << 10;
+/// The subject that replaces an email's own.
+pub const MAX_BROADCAST_SUBJECT_BYTES: usize = 1_000;
+/// The copies that one broadcast keeps of what it sent.
+pub const MAX_BROADCAST_COPIES_BYTES: usize = 1 << 20;
 /// Weeks that one request can count.
 pub const MAX_WEEKS_PER_REQUEST: u32 = 106;
 /// Days that one request can count.

@@ -5,6 +5,7 @@ mod archive;
 mod cards;
 mod choices;
 mod enrolment;
+mod own_email;
 mod pace;
 mod review;
 mod schedules;

@@ -22,14 +22,11 @@ fn recipients_text(content: &v1::BroadcastContent) -> String {
     }
 }
 
-fn to_json(broadcast: &v1::Broadcast) -> Value {
-    let content = broadcast.content.clone().unwrap_or_default();
-    let counts = broadcast.counts.unwrap_or_default();
+/// `own`, which is an object, with the fields of a broadcast's content.
+fn with_content_json(mut own: Value, content: Option<&v1::BroadcastContent>) -> Value {
+    let content = content.cloned().unwrap_or_default();
     let given = |text: String| Some(text).filter(|text| !text.is_empty());
-    json!({
-        "name": broadcast.name,
-        "state": state_name(broadcast),
-        "note": broadcast.note,
+    let fields = json!({
         "audience": content.audience,
         "everyone": content.everyone,
         "tag": given(content.tag),
@@ -40,6 +37,45 @@ fn to_json(broadcast: &v1::Broadcast) -> Value {
         "at": given(content.at),
         "local": content.local,
         "once_per_address": content.once_per_address,
+        "email": given(content.email),
+        "subject": given(content.subject),
+        "utm_tags": content.utm_tags,
+    });
+    if let (Value::Object(own), Value::Object(fields)) = (&mut own, fields) {
+        own.extend(fields);
+    }
+    own
+}
+
+/// The rows of a table that describe a broadcast's email and exclusions. Some are empty.
+fn content_rows(content: &v1::BroadcastContent) -> [(&'static str, String); 7] {
+    let text_if = |is_set: bool, text: &str| if is_set { text.to_owned() } else { String::new() };
+    [
+        ("excluded", content.exclude.join(", ")),
+        ("template", content.template.clone()),
+        ("email", text_if(!content.email.is_empty(), "its own")),
+        ("subject", content.subject.clone()),
+        ("UTM tags", text_if(content.utm_tags, "on")),
+        ("topic", content.topic.clone()),
+        ("shared addresses", text_if(content.once_per_address, "one email each")),
+    ]
+}
+
+/// A number of opens or clicks.
+fn tracked_count(broadcast: &v1::Broadcast, count: u64) -> String {
+    match broadcast.listed {
+        None => String::new(),
+        Some(_) if broadcast.untracked => "not tracked".to_owned(),
+        Some(_) => show::count(count),
+    }
+}
+
+fn to_json(broadcast: &v1::Broadcast) -> Value {
+    let counts = broadcast.counts.unwrap_or_default();
+    let own = json!({
+        "name": broadcast.name,
+        "state": state_name(broadcast),
+        "note": broadcast.note,
         "time_zone": broadcast.time_zone,
         "at_most": broadcast.at_most,
         "journey": broadcast.journey,
@@ -60,7 +96,58 @@ fn to_json(broadcast: &v1::Broadcast) -> Value {
         "bounced_later": counts.bounced_later,
         "complained": counts.complained,
         "missing_shards": broadcast.missing_shards,
-    })
+        "untracked": broadcast.untracked,
+    });
+    with_content_json(own, broadcast.content.as_ref())
+}
+
+fn draft_json(draft: &v1::BroadcastDraft) -> Value {
+    let own = json!({
+        "name": draft.name,
+        "revision": draft.revision,
+        "actor": draft.actor,
+        "saved_at": json::time_to_json(Some(draft.saved_at)),
+    });
+    with_content_json(own, draft.content.as_ref())
+}
+
+pub(super) fn draft(draft: &v1::BroadcastDraft, output: &mut Output) {
+    if output.json() {
+        return output.value(&draft_json(draft));
+    }
+
+    let content = draft.content.clone().unwrap_or_default();
+    let mut rows = vec![("audience", recipients_text(&content))];
+    rows.extend(content_rows(&content));
+    rows.push((if content.local { "local time" } else { "time" }, content.at));
+    rows.push(("saved", format!("{} by {}", show::time(Some(draft.saved_at)), draft.actor)));
+
+    let mut table = Table::new(&[("draft", Align::Left), (&draft.name, Align::Left)]);
+    for (name, value) in rows.into_iter().filter(|(_, value)| !value.is_empty()) {
+        table.row([name.to_owned(), value]);
+    }
+    output.data(table);
+}
+
+pub(super) fn drafts(drafts: &[v1::BroadcastDraft], output: &mut Output) {
+    if output.json() {
+        return output.value(&drafts.iter().map(draft_json).collect());
+    }
+    if drafts.is_empty() {
+        return output.talk("no drafts");
+    }
+
+    let mut table =
+        Table::new(&["draft", "audience", "saved", "by"].map(|name| (name, Align::Left)));
+    for draft in drafts {
+        table.row([
+            draft.name.clone(),
+            draft.content.as_ref().map(recipients_text).unwrap_or_default(),
+            show::time(Some(draft.saved_at)),
+            draft.actor.clone(),
+        ]);
+    }
+    output.data(table);
 }
 
 pub(super) fn broadcast(broadcast: &v1::Broadcast, output: &mut Output) {
@@ -82,11 +169,8 @@ pub(super) fn broadcast(broadcast: &v1::Broadcast, output: &mut Output) {
     row("state", state_name(broadcast));
     row("note", broadcast.note.clone());
     row("audience", format!("{} (at most {ceiling})", recipients_text(&content)));
-    row("excluded", content.exclude.join(", "));
-    row("template", content.template);
-    row("topic", content.topic);
-    if content.once_per_address {
-        row("shared addresses", "one email each".to_owned());
+    for (name, value) in content_rows(&content) {
+        row(name, value);
     }
     if content.local {
         row("local time", format!("{} (by default in {zone})", content.at));
@@ -112,8 +196,8 @@ pub(super) fn broadcast(broadcast: &v1::Broadcast, output: &mut Output) {
         row("sent", show::count(counts.sent));
         row("skipped", skipped);
         row("failed", show::count(counts.failed));
-        row("opened", show::count(counts.opened));
-        row("clicked", show::count(counts.clicked));
+        row("opened", tracked_count(broadcast, counts.opened));
+        row("clicked", tracked_count(broadcast, counts.clicked));
         row("unsubscribed", show::count(counts.unsubscribed));
         row("bounced later", show::count(counts.bounced_later));
         row("complained", show::count(counts.complained));
@@ -156,8 +240,8 @@ pub(super) fn list(broadcasts: &[v1::Broadcast], output: &mut Output) {
             show::time(Some(broadcast.starts_at)),
             broadcast.listed.map(show::count).unwrap_or_default(),
             count(counts.sent),
-            count(counts.opened),
-            count(counts.clicked),
+            tracked_count(broadcast, counts.opened),
+            tracked_count(broadcast, counts.clicked),
             count(counts.unsubscribed),
         ]);
     }

@@ -13,7 +13,7 @@ pub(super) fn message_json(m: &MessageCounts) -> Value {
     json!({
         "place": m.place, "stage": m.stage, "kind": m.kind, "label": m.label,
         "sent": m.sent, "opened": m.opened, "clicked": m.clicked, "skipped": m.skipped, "failed": m.failed,
-        "skipped_no_relay": m.skipped_no_relay,
+        "skipped_no_relay": m.skipped_no_relay, "untracked": m.untracked,
     })
 }
 
@@ -46,7 +46,7 @@ pub(super) fn message_results_table(messages: &[MessageCounts]) -> Option<String
     ]);
     for m in messages {
         let tracked = |count| match m.kind.as_str() {
-            "email" => show::count(count),
+            "email" if !m.untracked => show::count(count),
             _ => "-".to_owned(),
         };
         let label: String =

@@ -37,7 +37,7 @@ impl Client {
         &self,
         content: v1::BroadcastContent,
     ) -> Result<v1::PreviewBroadcastResponse, Error> {
-        self.require_recipient_options(&content).await?;
+        self.require_broadcast_options(&content).await?;
         let request = v1::PreviewBroadcastRequest {
             workspace: self.workspace.to_string(),
             content: Some(content),
@@ -59,14 +59,18 @@ impl Client {
     ) -> Result<v1::SendBroadcastResponse, Error> {
         request.workspace = self.workspace.to_string();
         if let Some(content) = &request.content {
-            self.require_recipient_options(content).await?;
+            self.require_broadcast_options(content).await?;
         }
         self.call_patiently(rpc::audiences::SendBroadcast, request).await
     }
 
-    /// Fails if the broadcast uses recipient options that the cluster does not support. An older
-    /// server would ignore them, and send to the whole audience.
-    async fn require_recipient_options(&self, content: &v1::BroadcastContent) -> Result<(), Error> {
+    /// Fails if the broadcast uses options that the cluster does not support. An older server would
+    /// ignore them, and send another email or to the whole audience.
+    async fn require_broadcast_options(&self, content: &v1::BroadcastContent) -> Result<(), Error> {
+        if content.utm_tags || !content.email.is_empty() || !content.subject.is_empty() {
+            let action = "give a broadcast its own email, subject or UTM tags";
+            self.require_feature(Feature::BroadcastEmails, action).await?;
+        }
         if !content.tag.is_empty() {
             self.require_feature(Feature::Tags, "send to a tag").await?;
         }
@@ -97,8 +101,75 @@ impl Client {
         let request = v1::GetBroadcastRequest {
             workspace: self.workspace.to_string(),
             name: name.to_owned(),
+            sent_emails: false,
         };
         self.call_patiently(rpc::audiences::GetBroadcast, request).await
+    }
+
+    /// Returns the copies that a broadcast has kept of its email, oldest first.
+    ///
+    /// # Errors
+    /// As for [`Client::broadcast`].
+    pub async fn broadcast_emails(&self, name: &str) -> Result<Vec<v1::BroadcastEmailCopy>, Error> {
+        let request = v1::GetBroadcastRequest {
+            workspace: self.workspace.to_string(),
+            name: name.to_owned(),
+            sent_emails: true,
+        };
+        Ok(self.call_patiently(rpc::audiences::GetBroadcast, request).await?.sent_emails)
+    }
+
+    /// Saves the draft of a broadcast, unless its revision differs from `expected_revision`, which
+    /// is 0 for a new draft.
+    ///
+    /// # Errors
+    /// [`crate::Code::Conflict`] if a broadcast has this name.
+    pub async fn put_broadcast_draft(
+        &self,
+        name: &str,
+        content: v1::BroadcastContent,
+        expected_revision: Option<u64>,
+        actor: &str,
+    ) -> Result<v1::PutBroadcastDraftResponse, Error> {
+        let request = v1::PutBroadcastDraftRequest {
+            workspace: self.workspace.to_string(),
+            name: name.to_owned(),
+            content: Some(content),
+            expected_revision,
+            actor: actor.to_owned(),
+        };
+        self.call_patiently(rpc::audiences::PutBroadcastDraft, request).await
+    }
+
+    /// Returns the draft of a broadcast, with its email.
+    ///
+    /// # Errors
+    /// No node responded.
+    pub async fn broadcast_draft(&self, name: &str) -> Result<Option<v1::BroadcastDraft>, Error> {
+        Ok(self.list_broadcast_drafts(name).await?.into_iter().find(|draft| draft.name == name))
+    }
+
+    /// Lists the drafts of broadcasts without their emails, the most recently saved first.
+    ///
+    /// # Errors
+    /// No node responded.
+    pub async fn broadcast_drafts(&self) -> Result<Vec<v1::BroadcastDraft>, Error> {
+        self.list_broadcast_drafts("").await
+    }
+
+    async fn list_broadcast_drafts(&self, name: &str) -> Result<Vec<v1::BroadcastDraft>, Error> {
+        let workspace = self.workspace.to_string();
+        let request = v1::ListBroadcastDraftsRequest { workspace, name: name.to_owned() };
+        Ok(self.call_patiently(rpc::audiences::ListBroadcastDrafts, request).await?.drafts)
+    }
+
+    /// Deletes the draft of a broadcast, and returns whether there was one.
+    ///
+    /// # Errors
+    /// No node responded.
+    pub async fn delete_broadcast_draft(&self, name: &str, actor: &str) -> Result<bool, Error> {
+        let request = self.broadcast_change_request(name, actor);
+        Ok(self.call_patiently(rpc::audiences::DeleteBroadcastDraft, request).await?.deleted)
     }
 
     /// Lists the workspace's broadcasts, newest first.

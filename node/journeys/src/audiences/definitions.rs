@@ -55,6 +55,8 @@ pub(super) struct UnseenNames {
     tags_and_topics: Vec<(String, String)>,
     /// The same for attributes that `timestamp()` would misread.
     misread_times: Vec<(String, String)>,
+    /// The same for opens and clicks that are not tracked.
+    untracked: Vec<(String, String)>,
     discarded: Option<(String, String)>,
     expired: Option<(String, String)>,
 }
@@ -85,6 +87,7 @@ impl UnseenNames {
             }),
             tags_and_topics: tag_and_topic_warnings(api, space, audience, &names),
             misread_times: misread_time_warnings(api, space, audience),
+            untracked: crate::tracking::audience_warnings(api, space, audience),
             attributes: names.unset_attributes([&audience.when]),
         }
     }
@@ -110,6 +113,7 @@ impl UnseenNames {
             .chain(self.attributes.iter().cloned())
             .chain(self.tags_and_topics.iter().cloned())
             .chain(self.misread_times.iter().cloned())
+            .chain(self.untracked.iter().cloned())
             .chain(self.discarded.clone())
             .chain(self.expired.clone())
             .map(warning)

@@ -1,12 +1,12 @@
 //! Previews, sends, reschedules, pauses, resumes and cancels broadcasts, on the catalog's owner.
 
-use super::{find, read, resend};
+use super::{email, find, read, resend};
 use crate::batches::change::{rate_or_default, require_accepting_work};
 use crate::batches::read::committed_catalog;
 use crate::batches::validate::authorize_sending;
 use crate::batches::{BatchesService, reach};
 use crate::journeys::JourneysService;
-use crate::limits;
+use crate::{limits, tracking};
 use sojourn_engine::actions::email::template::is_layout;
 use sojourn_engine::batch::recipients::Recipients;
 use sojourn_engine::catalog::CatalogState;
@@ -14,6 +14,7 @@ use sojourn_engine::catalog::broadcasts::BroadcastStep;
 use sojourn_engine::clock;
 use sojourn_journey::customers::broadcast::{self, MAX_BROADCAST_NAME_BYTES, Schedule};
 use sojourn_journey::feature::Feature;
+use sojourn_journey::problem::Code as ProblemCode;
 use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -24,7 +25,7 @@ use sojourn_proto::v1;
 use tokio::time::Instant;
 use tonic::{Code, Status};
 
-fn check_name(name: &str) -> Result<(), Status> {
+pub(super) fn check_name(name: &str) -> Result<(), Status> {
     if broadcast::is_valid_name(name) {
         return Ok(());
     }
@@ -71,6 +72,8 @@ fn check_references(
     }
 
     let why = match state.templates.get(space, template) {
+        None if !content.email.is_empty() => return Ok(()),
+        None if template.is_empty() => "there is no template or email to send".to_owned(),
         None => format!("there is no template {template:?}"),
         Some(saved) if is_layout(saved) => format!("{template} is a layout, not a template"),
         Some(_) => return Ok(()),
@@ -119,16 +122,28 @@ async fn validate_and_build_record(
     let schedule = Schedule::new(&content.at, content.local, zone, now)
         .map_err(|why| invalid_field("content.at", why))?;
 
-    let v1::BroadcastContent { audience, template, topic, local, .. } = content;
-    let text = broadcast::journey_text(name, audience, template, topic, *local);
+    let v1::BroadcastContent { audience, subject, topic, local, .. } = content;
+    let template = match content.template.as_str() {
+        "" => broadcast::own_email_name(name),
+        saved => saved.to_owned(),
+    };
+    let text = broadcast::journey_text(name, audience, &template, subject, topic, *local);
     let journeys = JourneysService::from(api.api.clone());
     let checked = journeys.compile_text(space, text.clone()).await?.map_err(|problems| {
         let messages: Vec<_> = problems.into_iter().map(|problem| problem.message).collect();
         invalid_field("content", messages.join("; "))
     })?;
 
-    // Only the email is the user's choice.
-    let warnings = checked.warnings.into_iter().filter(|w| w.path.contains(".enter"));
+    // Only the email is the user's choice, and it need not be a saved template.
+    let warnings = checked
+        .warnings
+        .into_iter()
+        .filter(|w| w.path.contains(".enter") && w.code != Some(ProblemCode::MissingTemplate));
+    let mut warnings = Vec::from_iter(warnings.map(|warning| warning.message));
+    warnings.extend(resend_warning);
+    warnings.extend(email::subject_warning(api, space, content));
+    warnings.extend(tracking::recipient_warnings(api, space, content));
+
     let record = CatalogBroadcast {
         workspace: space.to_owned(),
         name: name.to_owned(),
@@ -140,8 +155,26 @@ async fn validate_and_build_record(
         state: v1::BroadcastState::Sending.into(),
         ..CatalogBroadcast::default()
     };
-    let warnings = warnings.map(|warning| warning.message).chain(resend_warning);
-    Ok((record, warnings.collect()))
+    email::validate_own(api, state, &record).await?;
+    Ok((record, warnings))
+}
+
+/// The catalog's owner may run an earlier version, which would ignore the email's options.
+pub(super) async fn check_preview(
+    api: &BatchesService,
+    _: &CallContext,
+    request: &v1::PreviewBroadcastRequest,
+) -> Result<(), Status> {
+    request.content.iter().try_for_each(|content| email::check_options(api, content))
+}
+
+/// See [`check_preview`].
+pub(super) async fn check_send(
+    api: &BatchesService,
+    _: &CallContext,
+    request: &v1::SendBroadcastRequest,
+) -> Result<(), Status> {
+    request.content.iter().try_for_each(|content| email::check_options(api, content))
 }
 
 pub(super) async fn preview(
@@ -156,8 +189,10 @@ pub(super) async fn preview(
         validate_and_build_record(api, call, &state, space, "preview", &content).await?;
     let wanted = reach::broadcast_request(&state, &record)?;
     let starts_at = record.starts_at;
-    let time_zone = record.time_zone;
+    let time_zone = record.time_zone.clone();
+    let sample = Box::pin(email::sample(api.api.clone(), record)).await?;
     Ok(v1::PreviewBroadcastResponse {
+        sample: Some(sample),
         reach: Some(reach::count(api, call, wanted).await?),
         starts_at,
         time_zone,
@@ -180,9 +215,11 @@ pub(super) async fn send(
         state.broadcasts.get(space, name).is_none() && create(api, call, &state, request).await?;
     let state = api.catalog.state();
     let found = find(&state, space, name)?;
-    if found.content
-        != Some(resend::content_with_defaults(&state, space, request.content.as_ref())?)
-    {
+    let mut wanted = resend::content_with_defaults(&state, space, request.content.as_ref())?;
+    if found.email_discarded {
+        wanted.email.clear();
+    }
+    if found.content != Some(wanted) {
         let text = format!(
             "broadcast {name} already exists with another audience, message or time, and a name is sent only once; choose a new name"
         );
@@ -224,6 +261,7 @@ async fn create(
             return Ok(None);
         }
         check_references(state, space, &content).map_err(|(_, why)| why)?;
+        email::check_layout(state, &record)?;
         check_broadcast_limits(state, space)?;
         is_new = true;
         Ok(Some(Change::Broadcast(BroadcastChange {

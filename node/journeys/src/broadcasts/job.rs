@@ -1,12 +1,14 @@
 //! Starts broadcasts when they are due and ends them, while this node owns the catalog. Every step
 //! starts from the catalog, so a new owner simply continues.
 
+use super::email;
 use super::progress::BroadcastProgress;
 use crate::batches::BatchesService;
 use crate::journeys::figures;
 use crate::limits;
 use sojourn_engine::batch::coordinator::ask_each_shard;
 use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::catalog::broadcasts::email::without_sent_email;
 use sojourn_engine::catalog::broadcasts::{BroadcastStep, is_due, is_late, schedule};
 use sojourn_engine::clock;
 use sojourn_journey::customers::broadcast::journey_name;
@@ -14,7 +16,9 @@ use sojourn_journey::data::time::Time;
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::jobs::OwnerLoop;
-use sojourn_proto::stored::{CatalogBroadcast, batch_request, catalog_change::Change};
+use sojourn_proto::stored::{
+    BroadcastChange, CatalogBroadcast, batch_request, catalog_change::Change,
+};
 use sojourn_proto::v1::BroadcastState;
 use std::collections::HashMap;
 use std::time::Duration;
@@ -38,9 +42,8 @@ pub(super) async fn run(api: BatchesService) {
             all.all().filter(|b| b.state() == BroadcastState::Sending).cloned().collect();
         waiting.retain(|batch, _| sending.iter().any(|b| b.batch == *batch));
         for broadcast in sending {
-            if let Some(step) = next_step(&api, &broadcast, &mut waiting).await {
-                commit_step(&api, &broadcast, step).await;
-            }
+            let step = next_step(&api, &broadcast, &mut waiting).await;
+            Box::pin(update_record(&api, &broadcast, step)).await;
         }
     }
 }
@@ -90,25 +93,40 @@ fn has_stalled(waiting: &mut WaitingEmailCounts, batch: u64, count: u64) -> bool
 /// Scans the shards. An erasure removes a pending email without a result, so the counters alone may
 /// never add up.
 async fn has_no_pending_emails(api: &BatchesService, broadcast: &CatalogBroadcast) -> bool {
-    let step = batch_request::Step::Unsent(broadcast.clone());
+    let step = batch_request::Step::Unsent(without_sent_email(broadcast));
     let answers = ask_each_shard(api, 0, step, limits::DEFAULT_REQUEST_DEADLINE).await;
     answers.iter().all(|answer| answer.as_ref().is_ok_and(|answer| answer.total == 0))
 }
 
-/// Takes a step, unless the broadcast has changed since it was read.
-async fn commit_step(api: &BatchesService, read: &CatalogBroadcast, step: BroadcastStep) {
+/// Takes a step, and copies the email if it is new or has been edited. Does nothing if the
+/// broadcast has changed since it was read.
+async fn update_record(api: &BatchesService, read: &CatalogBroadcast, step: Option<BroadcastStep>) {
+    let is_starting = matches!(step, Some(BroadcastStep::Start));
+    let copied = if is_starting || read.batch != 0 {
+        email::with_current_copy(&api.api, read).await
+    } else {
+        None
+    };
+    if step.is_none() && copied.is_none() {
+        return;
+    }
+
     let tracked = api.require_feature(Feature::BroadcastChoices).is_ok()
-        && api.actions.relay_for(&read.workspace).is_some_and(|relay| relay.is_tracking_enabled());
+        && crate::tracking::is_enabled(api, &read.workspace);
     let prepare = |state: &CatalogState| {
         let stored = state.broadcasts.get(&read.workspace, &read.name);
         if stored.is_none_or(|stored| **stored != *read) {
             return Ok(None);
         }
-        let mut broadcast = read.clone();
-        if matches!(step, BroadcastStep::Start) {
+        let mut broadcast = copied.as_ref().unwrap_or(read).clone();
+        if is_starting {
             broadcast.tracked = tracked;
         }
-        Ok(step.apply(&broadcast, &state.batches, clock::wall())?.map(Change::Broadcast))
+        let change = match step {
+            Some(step) => step.apply(&broadcast, &state.batches, clock::wall())?,
+            None => Some(BroadcastChange { broadcast: Some(broadcast), batch: None }),
+        };
+        Ok(change.map(Change::Broadcast))
     };
     if let Err(error) =
         api.catalog.change("sojourn", limits::DEFAULT_REQUEST_DEADLINE, prepare).await

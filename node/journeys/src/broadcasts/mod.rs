@@ -2,6 +2,8 @@
 //! [`sojourn_engine::catalog::broadcasts`] has their states.
 
 mod change;
+mod drafts;
+mod email;
 mod job;
 mod progress;
 mod read;

@@ -28,6 +28,8 @@ async fn to_proto(
         Some(batch) => Some(batches::with_progress(api, call, batch).await),
         None => None,
     };
+    let counts = BroadcastProgress::new(broadcast, batch.as_ref(), tally).counts;
+    let untracked = counts.opened == 0 && crate::tracking::started_untracked(state, broadcast);
     let is_scheduled = broadcast.batch == 0 && broadcast.starts_at > clock::wall().0;
     let (state, note) = match (broadcast.state(), &batch) {
         (BroadcastState::Sending, None) if is_scheduled => {
@@ -50,7 +52,9 @@ async fn to_proto(
         time_zone: broadcast.time_zone.clone(),
         journey: journey_name(&broadcast.name),
         listed: broadcast.listed,
-        counts: Some(BroadcastProgress::new(broadcast, batch.as_ref(), tally).counts),
+        counts: Some(counts),
+        untracked,
+        sent_emails: Vec::new(),
         missing_shards: missing_shards.to_vec(),
     }
 }
@@ -75,7 +79,12 @@ pub(super) async fn get(
 ) -> Result<v1::Broadcast, Status> {
     let space = validate_workspace(&request.workspace)?;
     let state = committed_catalog(api, call).await?;
-    with_counts(api, call, &state, find(&state, space, &request.name)?).await
+    let record = find(&state, space, &request.name)?;
+    let mut shown = with_counts(api, call, &state, record).await?;
+    if request.sent_emails {
+        shown.sent_emails.clone_from(&record.sent_emails);
+    }
+    Ok(shown)
 }
 
 pub(super) async fn list(
@@ -90,7 +99,11 @@ pub(super) async fn list(
     all.sort_by_key(|broadcast| Reverse(broadcast.created_at));
     let mut broadcasts = Vec::with_capacity(all.len());
     for broadcast in all {
-        broadcasts.push(to_proto(api, call, &state, broadcast, (&tally, &missing)).await);
+        let mut shown = to_proto(api, call, &state, broadcast, (&tally, &missing)).await;
+        if let Some(content) = &mut shown.content {
+            content.email = String::new();
+        }
+        broadcasts.push(shown);
     }
     Ok(v1::ListBroadcastsResponse { broadcasts })
 }

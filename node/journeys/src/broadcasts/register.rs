@@ -1,6 +1,6 @@
 //! Registers the RPCs for broadcasts, and the job that starts and ends them.
 
-use super::{change, job, read};
+use super::{change, drafts, job, read};
 use crate::batches::BatchesService;
 use sojourn_node_runtime::jobs::Job;
 use sojourn_node_runtime::registry::Registry;
@@ -8,14 +8,17 @@ use sojourn_node_runtime::rpcs;
 
 pub(crate) fn register(registry: &mut Registry<'_>, service: &BatchesService) {
     rpcs!(registry, service.clone() => audiences {
-        PreviewBroadcast => change::preview, CatalogOwner, ExecutionsRead, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
-        SendBroadcast => change::send, CatalogOwner, ExecutionsAct, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
+        PreviewBroadcast => change::preview, CatalogOwner, ExecutionsRead, needs Audiences, check change::check_preview, limit MAX_SMALL_MESSAGE_BYTES;
+        SendBroadcast => change::send, CatalogOwner, ExecutionsAct, needs Audiences, check change::check_send, limit MAX_SMALL_MESSAGE_BYTES;
         GetBroadcast => read::get, CatalogOwner, JourneysRead, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
         ListBroadcasts => read::list, CatalogOwner, JourneysRead, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
         PauseBroadcast => change::pause, CatalogOwner, ExecutionsAct, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
         ResumeBroadcast => change::resume, CatalogOwner, ExecutionsAct, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
         RescheduleBroadcast => change::reschedule, CatalogOwner, ExecutionsAct, needs BroadcastChoices, limit MAX_SMALL_MESSAGE_BYTES;
         CancelBroadcast => change::cancel, CatalogOwner, ExecutionsAct, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
+        PutBroadcastDraft => drafts::put, CatalogOwner, JourneysDraft, needs BroadcastEmails, limit MAX_SMALL_MESSAGE_BYTES;
+        ListBroadcastDrafts => drafts::list, CatalogOwner, JourneysRead, needs BroadcastEmails, limit MAX_SMALL_MESSAGE_BYTES;
+        DeleteBroadcastDraft => drafts::delete, CatalogOwner, JourneysDraft, needs BroadcastEmails, limit MAX_SMALL_MESSAGE_BYTES;
     });
     registry.add_job(Job::restartable("broadcasts", service, job::run));
 }

@@ -33,8 +33,13 @@ pub(super) fn content_with_defaults(
 
         content.exclude.extend(original.exclude);
         content.once_per_address |= original.once_per_address;
-        if content.template.is_empty() {
+        if content.template.is_empty() && content.email.is_empty() {
             content.template = original.template;
+            content.email = original.email;
+            content.utm_tags |= original.utm_tags;
+            if content.subject.is_empty() {
+                content.subject = original.subject;
+            }
         }
         if content.topic.is_empty() {
             content.topic = original.topic;

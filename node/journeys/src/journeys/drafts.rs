@@ -141,6 +141,7 @@ pub(crate) async fn delete(
 fn has_same_content(now: &stored::CatalogDraft, new: &stored::CatalogDraft) -> bool {
     now.text == new.text
         && now.tests == new.tests
+        && now.data == new.data
         && now.liquid == new.liquid
         && now.signal_types == new.signal_types
         && now.base_version == new.base_version

@@ -3,6 +3,7 @@
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::catalog::entry_caps::EntryCaps;
 use sojourn_journey::customers::contact::message::action_at;
+use sojourn_journey::language::action_kind::Destination;
 use sojourn_journey::language::compiled::{Action, Body, CompiledJourney};
 use sojourn_journey::language::place::Place;
 use sojourn_journey::reports::tally::{MessageTally, Tally};
@@ -14,6 +15,7 @@ struct MessageAction {
     place: String,
     stage: String,
     kind: &'static str,
+    is_email: bool,
     label: String,
 }
 
@@ -33,6 +35,7 @@ impl MessageAction {
             place: action.place.clone(),
             stage: stage.unwrap_or_default().to_owned(),
             kind: action.kind.word(),
+            is_email: action.kind.goes_to(Destination::Relay),
             label: key("template").or_else(|| key("subject")).or_else(to).unwrap_or_default(),
         }
     }
@@ -87,6 +90,7 @@ pub(super) fn message_counts(
     journey: &JourneyView,
     tally: &Tally,
     version: u32,
+    is_tracking: bool,
 ) -> Vec<v1::MessageCounts> {
     let shown = message_actions(journey, version);
     let empty = |message: &MessageAction| (message.clone(), MessageTally::default());
@@ -121,6 +125,7 @@ pub(super) fn message_counts(
         skipped: counts.skipped,
         failed: counts.still_failed(),
         skipped_no_relay: counts.skipped_no_relay,
+        untracked: message.is_email && !is_tracking && counts.opened == 0,
     };
     rows.into_iter().map(to_proto).collect()
 }

@@ -146,6 +146,7 @@ impl JourneysService {
             known.without_unsubscribe = lacking.map(|t| t.journey.clone()).collect();
             let mut checked = Journey::compile(&text, &known)?;
             date_warnings::add(&api, &space, &text, &mut checked);
+            crate::tracking::add_to_journey(&api, &space, &text, &mut checked);
             sender_warnings::add(&api, &space, &text, &templates, &mut checked);
             visitor_warnings::add_to_journey(&api, &space, &text, &mut checked);
             Ok(checked)
@@ -403,7 +404,9 @@ impl JourneysService {
         let total = counters.total(space, &request.journey, request.version);
         let mut report = report(&journey, request.version, &total, positions);
         add_transition_counts(&mut report, &journey, &counters, request.version);
-        report.messages = messages::message_counts(&journey, &counters, request.version);
+        let is_tracking = crate::tracking::is_enabled(&self.api, space);
+        report.messages =
+            messages::message_counts(&journey, &counters, request.version, is_tracking);
         let caps = self.api.catalog.state().entry_caps.clone();
         report.entry_caps = messages::entry_caps(space, &journey, &caps, request.version);
         report.missing_shards = missing;

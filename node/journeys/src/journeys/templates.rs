@@ -108,7 +108,7 @@ pub fn prepare_save(
     drafts::prepare_save(all, new, expected)
 }
 
-fn check_kinds(all: &SavedTexts, new: &CatalogDraft) -> Result<(), String> {
+pub(crate) fn check_kinds(all: &SavedTexts, new: &CatalogDraft) -> Result<(), String> {
     let kind = |text: &CatalogDraft| {
         if is_layout(text) { "layout" } else { "template" }
     };

@@ -288,7 +288,7 @@ async fn emails_get_the_revenue_that_followed(shop: &Shop) -> Result<()> {
         send(client, paid.time(time).data(&json!({ "amount": amount }))?).await?;
     }
     let cards = run(client, EMAILS_DASHBOARD, &[]).await?.cards;
-    let numbers = "3, 0%, 0%, 25%, 0%";
+    let numbers = "3, Not tracked, Not tracked, 25%, 0%";
     assert_eq!(rows(&cards[0])[0], format!("letter: News: {numbers}, 2, 320 EUR"));
     assert_eq!(cards[0].rows[0].cells[0].change_text, "+3");
     assert_eq!(rows(&cards[1])[0], format!("letter: {numbers}"));

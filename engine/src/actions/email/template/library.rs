@@ -10,12 +10,13 @@ use crate::actions::email::compose::RenderedContent;
 use crate::actions::email::entities::decode;
 use crate::actions::email::pictures;
 use crate::catalog::SavedTexts;
+use crate::catalog::broadcasts::{Broadcasts, email::own_email};
 use parking_lot::Mutex;
 use sojourn_journey::customers::contact::message::has_unsubscribe_link;
 use sojourn_journey::language::expr::allowance;
 use sojourn_journey::language::template::html::{self, Token};
 use sojourn_journey::language::template::{Budget, Syntax};
-use sojourn_proto::stored::CatalogDraft;
+use sojourn_proto::stored::{CatalogBroadcast, CatalogDraft};
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock, Weak};
@@ -41,6 +42,7 @@ pub struct Library {
     texts: SavedTexts,
     pictures: SavedTexts,
     built_in: Arc<BrandTexts>,
+    broadcast_emails: SavedTexts,
     /// The templates of a draft journey that have not been saved yet.
     unsaved: Vec<Arc<CatalogDraft>>,
     cache: TemplateCache,
@@ -138,7 +140,11 @@ impl Library {
     }
 
     fn saved_or_built_in(&self, name: &str) -> Option<&Arc<CatalogDraft>> {
-        self.texts.get(&self.workspace, name).or_else(|| self.built_in.get(name))
+        self.texts.get(&self.workspace, name).or_else(|| self.unlisted(name))
+    }
+
+    fn unlisted(&self, name: &str) -> Option<&Arc<CatalogDraft>> {
+        self.built_in.get(name).or_else(|| self.broadcast_emails.get(&self.workspace, name))
     }
 
     /// The template's variant for `language`, or else its default. A name that already includes a
@@ -201,7 +207,7 @@ impl Library {
     ) -> impl Iterator<Item = &'a Arc<CatalogDraft>> {
         self.all()
             .filter(move |saved| saved.journey == name || split_name(&saved.journey).0 == name)
-            .chain(self.built_in.get(name))
+            .chain(self.unlisted(name))
     }
 
     /// The dialect that `text` gets if it is saved as `name`. New text gets the newest. Text that

@@ -62,7 +62,10 @@ pub(in crate::dashboards) fn emails_table(
     if places.iter().flatten().any(|at| *at == AxisPosition::Unknown) {
         warnings.push(BLANK_CELLS_WARNING.to_owned());
     }
-    if all.last().is_some_and(|total| total[1].value == Some(0.0)) {
+    if all
+        .last()
+        .is_some_and(|total| total[1].value == Some(0.0) || total[1].text == UNTRACKED_CELL_TEXT)
+    {
         warnings.push(NO_OPENS_WARNING.to_owned());
     }
 

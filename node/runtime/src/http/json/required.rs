@@ -117,6 +117,7 @@ const REQUIRED_FIELDS: &[(&str, &[&str])] = &[
     ("PutAccountRequest", &["account"]),
     ("PutAlertSettingsRequest", &["settings"]),
     ("PutAudienceRequest", &["text"]),
+    ("PutBroadcastDraftRequest", &["name"]),
     ("PutDashboardRequest", &["text"]),
     ("PutDefinitionDraftRequest", &["name"]),
     ("PutDraftRequest", &["journey"]),

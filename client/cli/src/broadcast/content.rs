@@ -1,0 +1,94 @@
+//! The flags that say what a broadcast sends, to whom and when.
+
+use crate::exit::CliError;
+use clap::builder::NonEmptyStringValueParser;
+use sojourn_proto::v1;
+use std::path::{Path, PathBuf};
+
+#[derive(Debug, clap::Args)]
+#[group(id = "content")]
+#[allow(clippy::struct_excessive_bools)] // each is a flag
+pub(super) struct ContentArgs {
+    /// Audience to send to
+    #[arg(long, value_name = "NAME")]
+    audience: Option<String>,
+    /// Send to all customers who have an email address
+    #[arg(long, conflicts_with = "audience")]
+    everyone: bool,
+    /// Send to the customers who have this tag
+    #[arg(long, conflicts_with_all = ["audience", "everyone"], value_parser = NonEmptyStringValueParser::new())]
+    tag: Option<String>,
+    /// Skip the members of this audience; can be repeated
+    #[arg(long, value_name = "AUDIENCE")]
+    exclude: Vec<String>,
+    /// Send only to those who did not open this broadcast, by default with its audiences, email and
+    /// topic
+    #[arg(long, value_name = "BROADCAST", value_parser = NonEmptyStringValueParser::new())]
+    resend_of: Option<String>,
+    /// Email template
+    #[arg(long, value_name = "NAME")]
+    template: Option<String>,
+    /// File with the broadcast's own email, written like a template
+    #[arg(long, value_name = "FILE", conflicts_with = "template")]
+    email: Option<PathBuf>,
+    /// Subject to use instead of the email's
+    #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
+    subject: Option<String>,
+    /// Add UTM tags to the email's web links
+    #[arg(long)]
+    utm_tags: bool,
+    /// Topic of the email; members who are not subscribed to it are skipped
+    #[arg(long, value_name = "NAME")]
+    topic: Option<String>,
+    /// Date and time in the workspace's zone, such as 2027-01-05T09:00 [default: now]
+    #[arg(long, value_name = "TIME")]
+    at: Option<String>,
+    /// Send at that time in each customer's own time zone
+    #[arg(long, requires = "at")]
+    local: bool,
+    /// Send only one email to members who share an address
+    #[arg(long)]
+    once_per_address: bool,
+}
+
+impl ContentArgs {
+    /// `base` with the choices that these flags make.
+    pub fn apply_to(self, base: v1::BroadcastContent) -> Result<v1::BroadcastContent, CliError> {
+        let mut content = base;
+        if self.everyone || self.audience.is_some() || self.tag.is_some() {
+            content.everyone = self.everyone;
+            content.audience = self.audience.unwrap_or_default();
+            content.tag = self.tag.unwrap_or_default();
+        }
+        if self.template.is_some() || self.email.is_some() {
+            content.template = self.template.unwrap_or_default();
+            content.email = self.email.as_deref().map(read_email).transpose()?.unwrap_or_default();
+            content.subject.clear();
+        }
+        if let Some(at) = self.at {
+            content.at = at;
+            content.local = self.local;
+        }
+
+        content.exclude.extend(self.exclude);
+        content.exclude.sort();
+        content.exclude.dedup();
+        Ok(v1::BroadcastContent {
+            resend_of: self.resend_of.unwrap_or(content.resend_of),
+            subject: self.subject.unwrap_or(content.subject),
+            topic: self.topic.unwrap_or(content.topic),
+            utm_tags: self.utm_tags || content.utm_tags,
+            once_per_address: self.once_per_address || content.once_per_address,
+            ..content
+        })
+    }
+}
+
+fn read_email(file: &Path) -> Result<String, CliError> {
+    let failure = |why: String| CliError::failure(format!("{}: {why}", file.display()));
+    match sojourn_formats::read_text(file) {
+        // A resend would take an empty email to mean the original's.
+        Ok(text) if text.is_empty() => Err(failure("the file is empty".to_owned())),
+        read => read.map_err(|error| failure(error.to_string())),
+    }
+}

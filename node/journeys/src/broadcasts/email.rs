@@ -1,0 +1,185 @@
+//! Checks a broadcast's email, renders a sample of it, and keeps copies of what is sent.
+
+use crate::executions::run_blocking_read;
+use crate::journeys::templates::check_kinds;
+use crate::limits;
+use prost::Message;
+use sojourn_engine::actions::email::preview;
+use sojourn_engine::actions::email::template::{
+    Library, Recipient, Source, is_layout, layout_name, split_name,
+};
+use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::catalog::broadcasts::email::{own_email, template_name};
+use sojourn_engine::catalog::workspaces::with_defaults;
+use sojourn_engine::clock;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::feature::Feature;
+use sojourn_journey::language::expr::EvalSettings;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::invalid_field;
+use sojourn_proto::stored::CatalogBroadcast;
+use sojourn_proto::v1::{self, BroadcastContent, BroadcastEmailCopy};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tonic::Status;
+use xxhash_rust::xxh3::Xxh3;
+
+/// Checks that the cluster supports a broadcast's own email, subject and tags, and that they are
+/// within their limits.
+pub(super) fn check_options(api: &ApiContext, content: &BroadcastContent) -> Result<(), Status> {
+    if content.utm_tags || !content.email.is_empty() || !content.subject.is_empty() {
+        api.require_feature(Feature::BroadcastEmails)?;
+    }
+    if !content.email.is_empty() && !content.template.is_empty() {
+        return Err(invalid_field("content.email", "expected either an email or a template"));
+    }
+    if !content.subject.is_empty() && content.subject.trim().is_empty() {
+        return Err(invalid_field("content.subject", "the subject is blank"));
+    }
+    for (field, text, limit) in [
+        ("content.email", &content.email, limits::MAX_BROADCAST_EMAIL_BYTES),
+        ("content.subject", &content.subject, limits::MAX_BROADCAST_SUBJECT_BYTES),
+    ] {
+        if text.len() > limit {
+            let why = format!("it has {} bytes; the limit is {limit}", text.len());
+            return Err(invalid_field(field, why));
+        }
+    }
+    Ok(())
+}
+
+/// Checks that the layout of a broadcast's own email exists and suits it.
+pub(super) fn check_layout(state: &CatalogState, record: &CatalogBroadcast) -> Result<(), String> {
+    own_email(record).map_or(Ok(()), |own| check_kinds(&state.templates, &own))
+}
+
+/// Checks a broadcast's own email as saving a template would.
+pub(super) async fn validate_own(
+    api: &ApiContext,
+    state: &CatalogState,
+    record: &CatalogBroadcast,
+) -> Result<(), Status> {
+    let Some(own) = own_email(record) else { return Ok(()) };
+    let invalid = |why: String| invalid_field("content.email", why);
+    if is_layout(&own) {
+        return Err(invalid("expected header lines that end with `Subject: …`".to_owned()));
+    }
+    check_layout(state, record).map_err(invalid)?;
+
+    let library = api.actions.templates(&record.workspace);
+    let dialect = library.dialect_for("", &own.text);
+    run_blocking_read(move || Source::read(&own.text, dialect).map(drop).map_err(invalid)).await
+}
+
+/// A warning if one subject replaces those of several languages.
+pub(super) fn subject_warning(
+    api: &ApiContext,
+    space: &str,
+    content: &BroadcastContent,
+) -> Option<String> {
+    let library = api.actions.templates(space);
+    let languages = library.with_variants(&content.template).count();
+    (languages > 1 && !content.subject.is_empty())
+        .then(|| format!("the email has {languages} languages, and all of them get this subject"))
+}
+
+/// A broadcast's email in its default language, for a customer without attributes.
+pub(super) async fn sample(
+    api: Arc<ApiContext>,
+    record: CatalogBroadcast,
+) -> Result<v1::PreviewTemplateResponse, Status> {
+    let library = api.actions.templates(&record.workspace).with_email_of(&record);
+    run_blocking_read(move || Ok(render(&api, &library, &record, &template_name(&record)))).await
+}
+
+fn render(
+    api: &ApiContext,
+    library: &Library,
+    record: &CatalogBroadcast,
+    variant: &str,
+) -> v1::PreviewTemplateResponse {
+    let space = &record.workspace;
+    let stored = api.catalog.state().workspaces.get(space).cloned();
+    let settings = stored.unwrap_or_else(|| with_defaults(space));
+    let base = EvalSettings::default().in_workspace(&settings.time_zone, &settings.locale);
+
+    let now = clock::wall();
+    let customer = Customer::new(Identifier { name: "id".to_owned(), value: "sample".to_owned() });
+    let execution = preview::blank_execution(&customer, now);
+    let to = Recipient::new(&customer, &execution, &base, now);
+    let relay = api.actions.relay_for(space);
+    let mut sample = preview::render(relay.as_deref(), library, variant, None, to, BTreeMap::new());
+
+    if let Some((email, content)) = sample.email.as_mut().zip(record.content.as_ref())
+        && !content.subject.is_empty()
+    {
+        email.subject.clone_from(&content.subject);
+    }
+    sample
+}
+
+/// A hash of a template's variants and their layouts.
+fn hash_texts(library: &Library, template: &str) -> u64 {
+    let mut hasher = Xxh3::new();
+    for variant in library.with_variants(template) {
+        hasher.update(variant.text.as_bytes());
+        for layout in layout_name(variant).into_iter().flat_map(|name| library.with_variants(name))
+        {
+            hasher.update(layout.text.as_bytes());
+        }
+    }
+    hasher.digest()
+}
+
+/// The record with a copy of its email as it is now; `None` if it has one, or cannot store one.
+pub(super) async fn with_current_copy(
+    api: &Arc<ApiContext>,
+    record: &CatalogBroadcast,
+) -> Option<CatalogBroadcast> {
+    api.require_feature(Feature::BroadcastEmails).ok()?;
+    let library = api.actions.templates(&record.workspace);
+    let template = template_name(record);
+    let copied_texts_hash = hash_texts(&library, &template);
+    if copied_texts_hash == record.copied_texts_hash {
+        return None;
+    }
+
+    let api = api.clone();
+    let mut record = CatalogBroadcast { copied_texts_hash, ..record.clone() };
+    let add_copies = move || -> Result<CatalogBroadcast, Status> {
+        // Nothing is sent before the recipients are listed.
+        if record.listed.is_none() {
+            record.sent_emails.clear();
+        }
+        let since = clock::wall().0;
+        let is_own = record.content.iter().any(|content| !content.email.is_empty());
+        for variant in library.with_variants(&template) {
+            let sample = render(&api, &library, &record, &variant.journey);
+            let copy = BroadcastEmailCopy {
+                since,
+                language: split_name(&variant.journey).1.unwrap_or_default().to_owned(),
+                error: if sample.email.is_none() { sample.error } else { String::new() },
+                email: sample.email,
+                text: if is_own { String::new() } else { variant.text.clone() },
+            };
+            add_within_limit(&mut record.sent_emails, copy);
+        }
+        Ok(record)
+    };
+    run_blocking_read(add_copies).await.ok()
+}
+
+/// Adds a copy or, if it does not fit, only its time and language.
+fn add_within_limit(copies: &mut Vec<BroadcastEmailCopy>, mut copy: BroadcastEmailCopy) {
+    let used: usize = copies.iter().map(Message::encoded_len).sum();
+    let room = limits::MAX_BROADCAST_COPIES_BYTES.saturating_sub(used);
+    if copy.encoded_len() > room {
+        copy.email = None;
+        copy.text = String::new();
+        copy.error = "there was no room to keep this version of the email".to_owned();
+    }
+    if room > 0 {
+        copies.push(copy);
+    }
+}

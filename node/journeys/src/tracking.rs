@@ -1,0 +1,157 @@
+//! Warns of conditions that need opens or clicks which nothing reports. Such a condition takes
+//! every email for an unread one.
+
+use sojourn_engine::batch::recipients::Recipients;
+use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::catalog::broadcasts::email::template_name;
+use sojourn_engine::clock;
+use sojourn_journey::customers::audience::Audience;
+use sojourn_journey::customers::broadcast::journey_name;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::language::compile::CheckedJourney;
+use sojourn_journey::problem::{Problem, Severity};
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_proto::stored::CatalogBroadcast;
+use sojourn_proto::v1::BroadcastContent;
+
+/// The signal types that need tracking, each with its noun and participle.
+const TRACKED_SIGNALS: [(&str, &str, &str); 2] =
+    [("email.opened", "opens", "opened"), ("email.clicked", "clicks", "clicked")];
+const ENABLE_ADVICE: &str =
+    "turn on tracking under Settings → Email sending, or with `email.tracking`";
+
+/// Whether the emails that a workspace sends now are tracked.
+pub(crate) fn is_enabled(api: &ApiContext, space: &str) -> bool {
+    api.actions.relay_for(space).is_some_and(|relay| relay.is_tracking_enabled())
+}
+
+/// Whether a broadcast is known to have started without tracking. Records say so only from feature
+/// level 10, which is also when `corrected` was set.
+pub(crate) fn started_untracked(state: &CatalogState, broadcast: &CatalogBroadcast) -> bool {
+    let is_recorded = state.corrected.iter().any(|upgrade| upgrade.at <= broadcast.starts_at);
+    is_recorded && broadcast.batch != 0 && !broadcast.tracked
+}
+
+/// Whether another system, such as the email provider, sends signals of this type.
+fn is_reported_by_others(api: &ApiContext, space: &str, kind: &str) -> bool {
+    let types = api.shards.signal_types.types(space).types;
+    types.iter().any(|one| one.r#type == kind && one.last_seen.is_some() && one.source != "sojourn")
+}
+
+fn quotes(text: &str, name: &str) -> bool {
+    text.split(['"', '\'', '\\']).any(|part| part == name)
+}
+
+/// A message and advice, if `condition` waits in vain for signals of this type. `covers` says
+/// whether it also concerns a broadcast that it does not name.
+fn warning(
+    api: &ApiContext,
+    space: &str,
+    kind: &str,
+    condition: &str,
+    covers: impl Fn(&CatalogBroadcast) -> bool,
+) -> Option<(String, String)> {
+    let (_, noun, participle) = TRACKED_SIGNALS.into_iter().find(|(own, ..)| *own == kind)?;
+    if is_reported_by_others(api, space, kind) {
+        return None;
+    }
+
+    let state = api.catalog.state();
+    let mut named = Vec::new();
+    for broadcast in state.broadcasts.in_workspace(space) {
+        let is_named = quotes(condition, &journey_name(&broadcast.name));
+        if started_untracked(&state, broadcast) && (is_named || covers(broadcast)) {
+            let name = &broadcast.name;
+            return Some((
+                format!(
+                    "{noun} were not tracked for broadcast {name}, so nobody counts as having {participle} it"
+                ),
+                "use only emails that were sent with tracking on".to_owned(),
+            ));
+        }
+        named.extend(is_named.then_some(broadcast));
+    }
+
+    // Emails keep reporting after tracking is turned off.
+    let names_only_tracked = !named.is_empty() && named.iter().all(|broadcast| broadcast.tracked);
+    (!names_only_tracked && !is_enabled(api, space)).then(|| {
+        let message = format!("{noun} are not tracked, so no new email counts as {participle}");
+        (message, ENABLE_ADVICE.to_owned())
+    })
+}
+
+/// A message and advice for each test of an audience that lacks tracking.
+pub(crate) fn audience_warnings(
+    api: &ApiContext,
+    space: &str,
+    audience: &Audience,
+) -> Vec<(String, String)> {
+    let now = clock::wall();
+    let mut warnings = Vec::from_iter(audience.measures().iter().filter_map(|measure| {
+        let kind = &measure.signal_type;
+        let is_about_any_email = !measure.text.contains("signal.");
+        warning(api, space, kind, &measure.text, |broadcast| {
+            measure.still_counts(kind, Time(broadcast.starts_at), now)
+                && (is_about_any_email || quotes(&measure.text, &template_name(broadcast)))
+        })
+    }));
+    warnings.sort();
+    warnings.dedup();
+    warnings
+}
+
+/// The messages about a saved audience, for the things that use it.
+pub(crate) fn saved_audience_warnings(api: &ApiContext, space: &str, name: &str) -> Vec<String> {
+    let view = api.catalog.newest_view();
+    let Some(saved) = view.workspace_or_empty(space).audiences.get(name) else {
+        return Vec::new();
+    };
+    let warnings = audience_warnings(api, space, &saved.audience).into_iter();
+    warnings.map(|(message, _)| format!("audience {name} needs tracking: {message}")).collect()
+}
+
+/// The messages about the audiences that a broadcast includes or excludes.
+pub(crate) fn recipient_warnings(
+    api: &ApiContext,
+    space: &str,
+    content: &BroadcastContent,
+) -> Vec<String> {
+    let audiences = Recipients::from(content).audiences();
+    audiences.flat_map(|name| saved_audience_warnings(api, space, name)).collect()
+}
+
+/// Adds the warnings to a journey that was compiled from `text`.
+pub(crate) fn add_to_journey(
+    api: &ApiContext,
+    space: &str,
+    text: &str,
+    checked: &mut CheckedJourney,
+) {
+    let CheckedJourney { compiled, warnings } = checked;
+    let mut warn = |near: &str, message: String, help: Option<String>| {
+        let is_use = |line: &str| line.contains(near) && !line.trim_start().starts_with('#');
+        let line = (1..).zip(text.lines()).find(|(_, line)| is_use(line));
+        warnings.push(Problem {
+            path: String::new(),
+            line: line.map_or(1, |(number, _)| number),
+            column: 1,
+            message,
+            help,
+            severity: Severity::Warning,
+            code: None,
+        });
+    };
+
+    for (kind, ..) in TRACKED_SIGNALS {
+        if (compiled.listens.contains(kind) || compiled.happened.contains(kind))
+            && let Some((message, help)) = warning(api, space, kind, text, |_| false)
+        {
+            warn(kind, message, Some(help));
+        }
+    }
+    for name in compiled.audiences() {
+        for message in saved_audience_warnings(api, space, name) {
+            warn(name, message, None);
+        }
+    }
+}
