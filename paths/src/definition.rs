@@ -320,7 +320,7 @@ impl Definition {
 
     /// Fills in the goal, ends and variables that a query does not set itself.
     pub fn apply_defaults(&self, mut query: Query) -> Query {
-        query.merges_repeats = self.repeats == Repeats::Merge;
+        query.repeats_of_definition = Some(self.repeats);
         if query.goals.is_empty() {
             query.goals.extend(self.goal.clone());
         }

@@ -11,6 +11,7 @@ pub use funnel::{Funnel, FunnelMode, Histogram, SplitAt};
 pub(crate) use needs::CountingRules;
 pub use pivot::{After, Pivot, Rank};
 
+use crate::definition::Repeats;
 use crate::filter::Filter;
 use crate::property::Property;
 use crate::span::{Moment, Span};
@@ -43,6 +44,11 @@ pub struct Query {
     /// Activities to leave out; `bank.*` matches a prefix.
     #[serde(deserialize_with = "one_or_many")]
     pub hide: Vec<String>,
+    /// Names each event that has this property by its value, instead of by its activity.
+    pub step_name: Option<Property>,
+    /// How to treat consecutive events of the same step. The default is the definition's setting,
+    /// or else to keep them.
+    pub repeats: Option<Repeats>,
     /// The expression of each variable, such as `signal.data.amount`. A value lasts until a signal
     /// changes it.
     pub variables: BTreeMap<String, String>,
@@ -117,10 +123,9 @@ pub struct Query {
     pub deviations_top: Option<usize>,
     /// `conformance` skips alignment if the total length of all variants exceeds this.
     pub align_limit: Option<u64>,
-    /// Set by [`crate::Definition::apply_defaults`]: the shape of a path ignores consecutive
-    /// repeats, even in a log that keeps them.
+    /// Set by [`crate::Definition::apply_defaults`].
     #[serde(skip)]
-    pub merges_repeats: bool,
+    pub repeats_of_definition: Option<Repeats>,
     /// Whether `goals` are the ends of a journey, which count only for executions that converted
     /// there.
     #[serde(skip)]
@@ -137,6 +142,11 @@ pub struct Query {
 }
 
 impl Query {
+    /// Whether the shape of a path ignores consecutive repeats, even in a log that keeps them.
+    pub(crate) fn merges_repeats(&self) -> bool {
+        self.repeats.or(self.repeats_of_definition) == Some(Repeats::Merge)
+    }
+
     /// The time zone of the report.
     pub fn zone(&self) -> TimeZone {
         self.time_zone.clone().unwrap_or(TimeZone::UTC)

@@ -20,6 +20,7 @@ mod drift;
 mod edges;
 pub(crate) mod flows;
 pub(crate) mod funnel;
+mod goal_progress;
 mod goals;
 mod intervals;
 pub mod key;
@@ -31,6 +32,7 @@ mod sessions;
 mod significance;
 mod stages;
 pub(crate) mod statistics;
+pub(crate) mod step_names;
 mod totals;
 pub(crate) mod touches;
 pub mod types;
@@ -54,7 +56,7 @@ use std::borrow::Borrow;
 pub use warnings::{Warning, warnings};
 
 /// The names of all reports, in presentation order.
-pub const NAMES: [&str; 36] = [
+pub const NAMES: [&str; 37] = [
     "summary",
     "totals",
     "activities",
@@ -72,6 +74,7 @@ pub const NAMES: [&str; 36] = [
     "dropoff",
     "in_progress",
     "conversion",
+    "goal_progress",
     "rework",
     "bottlenecks",
     "eventually_follows_cases",
@@ -211,7 +214,8 @@ impl RequestedReports {
         log: &Log,
         query: &Query,
     ) -> Result<Map<String, Value>, ReportError> {
-        let parts = FilteredLogs::new(log, query);
+        let renamed = step_names::apply(log, query);
+        let parts = FilteredLogs::new(renamed.as_ref().unwrap_or(log), query);
         let mut reports = Map::new();
         for name in names {
             let report = if *name == key::WARNINGS.name() {
@@ -240,7 +244,7 @@ impl RequestedReports {
 
 fn is_included_in_all(name: &str, query: &Query) -> bool {
     match name {
-        "cases" | "warnings" | "retention" => false,
+        "cases" | "warnings" | "retention" | "goal_progress" => false,
         "attribution" => query.attribution.is_some(),
         "volume" => query.volume.is_some(),
         "in_progress" => query.ends.is_some(),
@@ -283,6 +287,7 @@ fn compute_report(name: &str, scope: QueryScope<'_>) -> Result<Option<Value>, Re
         DROPOFF => Some(goals::dropoff(scope)),
         IN_PROGRESS => Some(flows::in_progress(scope)),
         CONVERSION => scope.goals().map(|goals| goals::conversion(log, &goals, query)),
+        GOAL_PROGRESS => Some(goal_progress::report(scope)),
         REWORK => Some(counts::rework(log)),
         BOTTLENECKS => Some(edges::bottlenecks(log)),
         EVENTUALLY_FOLLOWS_CASES => counts::eventually_follows(log),

@@ -2,6 +2,8 @@
 
 #[path = "reports/analytics.rs"]
 mod analytics;
+#[path = "reports/drafts.rs"]
+mod drafts;
 #[path = "reports/figures.rs"]
 mod figures;
 #[path = "reports/pitfalls.rs"]

@@ -10,6 +10,7 @@ mod drift;
 mod export;
 mod graph;
 mod log_args;
+mod losses;
 mod overview;
 mod put;
 mod read;
@@ -27,6 +28,8 @@ use sojourn_sdk::wire::DefinitionChange;
 pub enum PathCommand {
     /// Show the most frequent paths, the longest waits and where paths end
     Overview(OverviewArgs),
+    /// Show how many customers reach the goal and where most are lost; without a goal, suggest one
+    Losses(losses::LossesArgs),
     /// List the customers that match a filter, most recently active first
     Customers(CustomersArgs),
     /// Send a signal to the customers that match a filter; without --yes, only count them
@@ -43,6 +46,8 @@ pub enum PathCommand {
     Conformance(conformance::ConformanceArgs),
     /// Generate a starter journey from the most frequent paths
     Draft(draft::DraftArgs),
+    /// Generate a journey that emails the customers who stop at a step, with a holdout group
+    Nudge(draft::NudgeArgs),
     /// Convert an event log to another format
     Export(export::ExportArgs),
     /// Attribute conversions to channels, from a table of paths; for events, use
@@ -169,6 +174,8 @@ pub(super) async fn run(
         PathCommand::Drift(args) => return drift::run(&args, global, output).await,
         PathCommand::Conformance(args) => conformance::run(&args, global, output).await?,
         PathCommand::Draft(args) => draft::run(&args, global, output).await?,
+        PathCommand::Nudge(args) => draft::nudge(&args, global, output).await?,
+        PathCommand::Losses(args) => losses::run(&args, global, output).await?,
         PathCommand::Export(args) => export::run(&args, output)?,
         PathCommand::Attribution(args) => return attribution::run(&args, output),
         PathCommand::Put(args) => put::put_draft(&args, global, output).await?,

@@ -18,6 +18,7 @@ export interface Reports {
   end_activities: Record<string, number>;
   eventually_follows_cases: PairCount[];
   funnel: Funnel[];
+  goal_progress: GoalProgress;
   in_progress: InProgress;
   incomplete: Incomplete;
   interval: Intervals;
@@ -378,6 +379,17 @@ export interface FunnelStep {
   step: string[];
 }
 
+/** Who reaches the goal from each step, and where the others are lost. */
+export interface GoalProgress {
+  cases: number;
+  converted: number;
+  /** The query's goals, or else the first suggestion. */
+  goals: string[];
+  steps: Record<string, StepProgress>;
+  /** The steps that could be the goal, the likeliest first. */
+  suggestions: string[];
+}
+
 /** The paths that have not ended. Each list has their part of the links to `__END__` in the report of the same name. */
 export interface InProgress {
   /** Null, with empty lists, if the query doesn't say when paths end. */
@@ -546,6 +558,15 @@ export interface StepDifference {
   to: string;
   wait_differs: boolean;
   wait_p: number | null;
+}
+
+/** What became of the cases that have a step. */
+export interface StepProgress {
+  cases: number;
+  /** The cases that reached a goal at this step or after it. */
+  converted: number;
+  /** The cases that ended here for good, without reaching a goal. */
+  lost: number;
 }
 
 /** The size and time span of a log. */

@@ -4,6 +4,7 @@
 use crate::customers::audience::Audience;
 use crate::data::signal::{Identifier, Signal};
 use crate::data::time::Time;
+use crate::data::value::Value;
 use crate::executions::decide::AttemptResult;
 use crate::executions::event::EventKind;
 use crate::executions::execution::{Execution, Status};
@@ -163,26 +164,36 @@ impl Replay {
     }
 }
 
-/// The stages that a customer without any data passes through, given signal types and their times
-/// in microseconds.
-pub fn stages(compiled: &Arc<CompiledJourney>, signals: &[(&str, i64)]) -> Vec<String> {
-    let entered: RefCell<Vec<String>> = RefCell::default();
+/// A signal without an ID, a source or a customer.
+pub struct AnonymousSignal<'a> {
+    pub kind: &'a str,
+    /// Its time, in microseconds since 1970.
+    pub micros: i64,
+    pub data: BTreeMap<String, Value>,
+}
+
+/// The stages that one customer enters when they send these signals, and when.
+pub fn stage_visits(
+    compiled: &Arc<CompiledJourney>,
+    signals: Vec<AnonymousSignal<'_>>,
+) -> Vec<(String, Time)> {
+    let entered: RefCell<Vec<(String, Time)>> = RefCell::default();
     let mut simulation = Simulation::new([Arc::clone(compiled)], WORKSPACE);
     simulation.watch(|happened| match &happened.event.what {
         EventKind::Started { stage, .. } | EventKind::Moved { to: stage, .. } => {
-            entered.borrow_mut().push(stage.clone());
+            entered.borrow_mut().push((stage.clone(), happened.event.at));
         }
         _ => {}
     });
     let customer = Identifier { name: "case".to_owned(), value: "1".to_owned() };
-    for (number, (kind, time)) in signals.iter().enumerate() {
+    for (number, AnonymousSignal { kind, micros, data }) in signals.into_iter().enumerate() {
         simulation.signal(&Signal {
             id: number.to_string(),
             source: WORKSPACE.to_owned(),
-            kind: (*kind).to_owned(),
-            time: Some(Time(*time)),
+            kind: kind.to_owned(),
+            time: Some(Time(micros)),
             identifiers: vec![customer.clone()],
-            data: BTreeMap::new(),
+            data,
             attributes: BTreeMap::new(),
             history: false,
             trace: None,

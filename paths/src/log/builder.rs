@@ -255,6 +255,31 @@ impl Log {
         self.select(|_| true, |case, at| kept[case.activities[at] as usize])
     }
 
+    /// Returns a copy with only the first of consecutive events of the same activity.
+    pub(crate) fn with_merged_repeats(&self) -> Log {
+        self.select(|_| true, |case, at| at == 0 || case.activities[at - 1] != case.activities[at])
+    }
+
+    /// Returns a copy in which events have the activities that `rename` gives them. An event that
+    /// gets none, or a reserved one, keeps its own.
+    pub(crate) fn with_renamed_events<'a>(
+        &self,
+        rename: impl Fn(&Case<'_>, usize) -> Option<&'a str>,
+    ) -> Log {
+        let mut activities = self.activities.clone();
+        let mut cases = CaseColumns::with_schema_of(&self.cases);
+        cases.reserve(&[&self.cases]);
+        self.for_each_row(|case, row| {
+            let steps = (0..case.times.len()).map(|at| {
+                let step = row.step(at);
+                let renamed = rename(case, at).and_then(|name| activities.intern(name).ok());
+                Step { activity: renamed.unwrap_or(step.activity), ..step }
+            });
+            cases.push(row.id, row.path, steps, row.cells, Some(row.last_seen));
+        });
+        Log::new(activities, self.variables.clone(), self.values.clone(), Arc::new(cases))
+    }
+
     /// Returns a copy without the matching events and the values that they set. An execution with a
     /// matching event is dropped entirely.
     pub(crate) fn without_events(&self, matches: impl Fn(&Case<'_>, usize) -> bool) -> Log {

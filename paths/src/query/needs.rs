@@ -59,6 +59,7 @@ impl Query {
         let channel = self.attribution.iter().flat_map(|options| &options.channel);
         axes.chain(steps)
             .chain(channel)
+            .chain(&self.step_name)
             .chain(self.where_.properties())
             .cloned()
             .chain(self.measured_property())
@@ -160,6 +161,8 @@ impl Query {
         };
         ViewOptions {
             keeps_repeats: self.counts_repeats(report)
+                || self.repeats.is_some()
+                || self.step_name.is_some()
                 || self.when.is_bounded()
                 || self.where_.tests_events()
                 || self.filter.iter().any(Filter::tests_events),
@@ -179,7 +182,7 @@ impl Query {
 
     /// Whether a table's log has repeats that its waits, durations and next activities must ignore.
     pub(crate) fn has_repeats(&self, counting: CountingRules<'_>) -> bool {
-        self.merges_repeats && self.needs_each_event(counting)
+        self.merges_repeats() && self.needs_each_event(counting)
     }
 
     /// Whether a report counts the consecutive repeats that a definition would merge. A filter that

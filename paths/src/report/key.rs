@@ -97,6 +97,7 @@ keys! {
     DROPOFF = dropoff: BTreeMap<String, Dropoff>;
     IN_PROGRESS = in_progress: InProgress;
     CONVERSION = conversion: Conversion;
+    GOAL_PROGRESS = goal_progress: GoalProgress;
     REWORK = rework: BTreeMap<String, Rework>;
     BOTTLENECKS = bottlenecks: Bottlenecks;
     EVENTUALLY_FOLLOWS_CASES = eventually_follows_cases: Vec<PairCount>;

@@ -68,7 +68,7 @@ impl FilterPlan {
             applies_where: !(query.where_.is_empty() && !query.when.is_bounded()
                 || EVENT_COUNTING_REPORTS.contains(&report)
                 || query.filter.iter().any(Filter::applies_where)),
-            repeats: if !query.merges_repeats || !query.view_options(report).keeps_repeats {
+            repeats: if !query.merges_repeats() || !query.view_options(report).keeps_repeats {
                 RepeatHandling::AsGiven
             } else if query.counts_repeats(report) {
                 RepeatHandling::Counted
@@ -143,9 +143,14 @@ impl FilteredLog {
 /// removes the events outside the query's `during`, and `merges` consecutive repeats.
 fn without_hidden_events(whole: QueryScope<'_>, cuts: bool, merges: bool) -> Option<Log> {
     let QueryScope { log, query, .. } = whole;
-    if !cuts && !merges && query.hide.is_empty() && query.model.is_none() {
-        return None;
+    if !cuts && query.hide.is_empty() && query.model.is_none() {
+        return merges.then(|| log.with_merged_repeats());
     }
+    // A definition merges the repeats among all events, and a query those among the events shown.
+    if merges && query.repeats.is_some() {
+        return without_hidden_events(whole, cuts, false).map(|shown| shown.with_merged_repeats());
+    }
+
     let visible = filter::visible_activities(log, query);
     let times = query.during.to_micros_range(&query.zone());
     let is_shown = |case: &Case<'_>, at: usize| {

@@ -1,27 +1,42 @@
-//! `path draft`: generates a journey from the most frequent paths and tests it on the customers who
-//! took them.
+//! `path draft` and `path nudge`: generate a journey from the paths in a file or on the server.
 
 use super::log_args::{LogArgs, invalid_config};
 use super::read::ActivityNaming;
 use crate::exit::CliError;
-use crate::show::count;
+use crate::show::{count, duration_from_seconds};
 use crate::{GlobalOpts, Output};
-use sojourn_journey::language::compile::{CompileContext, Journey};
-use sojourn_journey::testing::replay;
-use sojourn_paths::draft::{Draft, PathSelection, ReplayResult, SignalOrder};
-use sojourn_paths::report;
-use std::sync::Arc;
+use sojourn_paths::draft::{
+    Draft, DraftError, DraftSource, Nudge, PathSelection, ReplayResult, SignalOrder,
+};
+use sojourn_proto::v1;
+use std::path::Path;
 
 /// `sojourn path draft`.
 #[derive(Debug, clap::Args)]
 pub struct DraftArgs {
     #[command(flatten)]
     log: LogArgs,
-    /// Number of paths to include, taking the most frequent
+    /// Maximum number of paths to include, taking the most frequent
     #[arg(long, default_value = "4", value_name = "COUNT")]
     variants: usize,
     /// Name of the generated journey
     #[arg(long, default_value = "draft", value_name = "NAME")]
+    journey: String,
+}
+
+/// `sojourn path nudge`.
+#[derive(Debug, clap::Args)]
+pub struct NudgeArgs {
+    #[command(flatten)]
+    log: LogArgs,
+    /// The step at which customers stop
+    #[arg(long, value_name = "ACTIVITY")]
+    step: String,
+    /// Template of the email [default: a short text in the journey]
+    #[arg(long, value_name = "NAME")]
+    template: Option<String>,
+    /// Name of the generated journey
+    #[arg(long, default_value = "nudge", value_name = "NAME")]
     journey: String,
 }
 
@@ -30,85 +45,154 @@ pub(super) async fn run(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    if args.log.definition.is_some() || args.log.stages_of.is_some() {
-        let text = "a journey needs signal types, but a path definition has stages instead";
-        return Err(CliError::usage(text));
-    }
-    if args.log.audience.is_some() {
-        return Err(CliError::usage("a draft cannot be limited to an audience"));
-    }
-    if args.log.messages {
-        return Err(CliError::usage("a draft cannot include messages"));
-    }
-
-    let config = args.log.config_with_model(global).await?;
-    let (text, proof) = match &args.log.log {
-        Some(path) => {
-            let opened = args.log.load_paths(path, config, ActivityNaming::Types, output)?;
-            for warning in report::warnings(&opened.log, &opened.query) {
-                output.talk(format_args!("warning: {}", warning.message));
-            }
-
-            let narrowed = report::apply_filters(&opened.log, &opened.query)
-                .map_err(|e| invalid_config(&e))?;
-            let log = narrowed.as_ref().unwrap_or(&opened.log);
-            let along = PathSelection::Top(args.variants);
-            let goals = &opened.query.goals;
-            let draft = Draft::new(log, &args.journey, &along, goals, SignalOrder::EventTime)
-                .ok_or_else(|| CliError::failure("no customers"))?;
-
-            let compiled =
-                Journey::compile(&draft.text, &CompileContext::default()).map_err(|problems| {
-                    let first = problems.first().map(ToString::to_string).unwrap_or_default();
-                    CliError::failure(format!(
-                        "cannot generate a journey from these paths: {first}"
-                    ))
-                })?;
-            let compiled = Arc::new(compiled.compiled);
-            let proof = draft.replay_sample(log, |signals| replay::stages(&compiled, signals));
-            (draft.text, proof)
-        }
-        None => {
-            let client = global.client().await?;
-            let top = u32::try_from(args.variants).unwrap_or(u32::MAX);
-            let config = config.to_string();
-            let response = client
-                .draft_from_paths(&args.journey, &config, top)
-                .await
-                .map_err(CliError::from_query)?;
-            output.warn_missing_shards(&response.missing_shards);
-            let proof = response.proof.unwrap_or_default();
-            let proof = ReplayResult {
-                customers: proof.customers,
-                same: proof.same,
-                stopped: proof.stopped,
-            };
-            (response.text, proof)
-        }
+    check_source(&args.log)?;
+    let (text, warnings, replay) = if let Some(path) = &args.log.log {
+        let along = PathSelection::Top(args.variants);
+        let draft = generate_from_file(&args.log, path, global, output, |source| {
+            Draft::new(source, &args.journey, &along, SignalOrder::EventTime)
+        })
+        .await?;
+        (draft.text, draft.warnings, draft.replay)
+    } else {
+        let top = u32::try_from(args.variants).unwrap_or(u32::MAX);
+        let request =
+            v1::PathDraftRequest { journey: args.journey.clone(), top, ..Default::default() };
+        let response = generate_on_server(&args.log, request, global, output).await?;
+        let proof = response.proof.unwrap_or_default();
+        let replay = ReplayResult {
+            customers: proof.customers,
+            same: proof.same,
+            stopped: proof.stopped,
+            conversions: proof.conversions,
+            kept_conversions: proof.kept_conversions,
+            conversions_without_entry: proof.conversions_without_entry,
+            extra_conversions: proof.extra_conversions,
+        };
+        (response.text, response.warnings, replay)
     };
 
-    output.data(text.trim_end());
-    output.talk(format_args!("{}", ReplaySummary(proof)));
+    print_journey(&text, &warnings, output);
+    output.talk(describe_routes(replay));
+    output.talk(describe_conversions(replay));
     Ok(())
 }
 
-/// Displays how many customers take the same route through the drafted journey as they did in the
-/// log.
-struct ReplaySummary(ReplayResult);
+pub(super) async fn nudge(
+    args: &NudgeArgs,
+    global: &GlobalOpts,
+    output: &mut Output,
+) -> Result<(), CliError> {
+    check_source(&args.log)?;
+    let (text, warnings, wait_seconds) = if let Some(path) = &args.log.log {
+        let nudge = generate_from_file(&args.log, path, global, output, |source| {
+            Nudge::new(source, &args.journey, &args.step, args.template.as_deref())
+        })
+        .await?;
+        (nudge.text, nudge.warnings, nudge.wait_seconds)
+    } else {
+        let template = args.template.clone().unwrap_or_default();
+        let request = v1::PathDraftRequest {
+            journey: args.journey.clone(),
+            nudge: Some(v1::NudgeOptions { step: args.step.clone(), template }),
+            ..Default::default()
+        };
+        let response = generate_on_server(&args.log, request, global, output).await?;
+        (response.text, response.warnings, response.nudge.unwrap_or_default().wait_seconds)
+    };
 
-impl std::fmt::Display for ReplaySummary {
-    fn fmt(&self, to: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let ReplayResult { customers, same, stopped } = self.0;
-        write!(
-            to,
-            "{} of {} customers who took these paths take the same route through the journey",
-            count(same),
-            count(customers)
-        )?;
-        if stopped > 0 {
-            let stopped = count(stopped);
-            write!(to, "; {stopped} waited longer than most and are stopped")?;
-        }
-        Ok(())
+    print_journey(&text, &warnings, output);
+    let wait = duration_from_seconds(wait_seconds as f64);
+    output.talk(format_args!(
+        "the journey emails customers who have not continued {wait} after {}",
+        args.step
+    ));
+    Ok(())
+}
+
+fn check_source(args: &LogArgs) -> Result<(), CliError> {
+    if args.stages_of.is_some() {
+        return Err(CliError::usage("a draft needs signals, not the stages of a journey"));
     }
+    if args.audience.is_some() {
+        return Err(CliError::usage("a draft cannot be limited to an audience"));
+    }
+    if args.messages {
+        return Err(CliError::usage("a draft cannot include messages"));
+    }
+    Ok(())
+}
+
+async fn generate_from_file<T>(
+    args: &LogArgs,
+    path: &Path,
+    global: &GlobalOpts,
+    output: &mut Output,
+    generate: impl FnOnce(DraftSource<'_>) -> Result<T, DraftError>,
+) -> Result<T, CliError> {
+    let config = args.config_with_model(global).await?;
+    let (opened, definition) =
+        args.read_events_and_definition(path, config, ActivityNaming::Types, output)?;
+    let source =
+        DraftSource { signals: &opened.log, definition: definition.as_ref(), query: &opened.query };
+    generate(source).map_err(|error| match error {
+        DraftError::Query(error) => invalid_config(&error),
+        other => CliError::failure(other.to_string()),
+    })
+}
+
+async fn generate_on_server(
+    args: &LogArgs,
+    mut request: v1::PathDraftRequest,
+    global: &GlobalOpts,
+    output: &mut Output,
+) -> Result<v1::PathDraftResponse, CliError> {
+    request.config = args.config_with_model(global).await?.to_string();
+    match args.read_definition_file()? {
+        Some(text) => request.definition_text = text,
+        None => request.definition = args.definition.clone().unwrap_or_default(),
+    }
+
+    let client = global.client().await?;
+    let response = client.generate_journey(request).await.map_err(CliError::from_query)?;
+    output.warn_missing_shards(&response.missing_shards);
+    Ok(response)
+}
+
+fn print_journey(text: &str, warnings: &[String], output: &mut Output) {
+    output.data(text.trim_end());
+    for warning in warnings {
+        output.talk(format_args!("warning: {warning}"));
+    }
+}
+
+fn describe_routes(replay: ReplayResult) -> String {
+    let mut parts = vec![format!(
+        "{} of {} customers who took these paths take the same route through the journey",
+        count(replay.same),
+        count(replay.customers)
+    )];
+    if replay.stopped > 0 {
+        parts.push(format!("{} waited longer than most and are stopped", count(replay.stopped)));
+    }
+    parts.join("; ")
+}
+
+fn describe_conversions(replay: ReplayResult) -> String {
+    if replay.conversions == 0 {
+        return "no conversions were replayed; `sojourn path losses` suggests a --goal".to_owned();
+    }
+
+    let mut parts = vec![format!(
+        "a replay keeps {} of {} real conversions",
+        count(replay.kept_conversions),
+        count(replay.conversions)
+    )];
+    if replay.conversions_without_entry > 0 {
+        let missed = count(replay.conversions_without_entry);
+        parts.push(format!("{missed} had no earlier step that starts the journey"));
+    }
+    if replay.extra_conversions > 0 {
+        parts.push(format!("{} converted only in the replay", count(replay.extra_conversions)));
+    }
+    parts.join("; ")
 }

@@ -56,6 +56,13 @@ pub(super) struct LogArgs {
     /// Ignore this activity; bank.* matches a prefix
     #[arg(long, value_name = "ACTIVITY", help_heading = HELP_HEADING)]
     hide: Vec<String>,
+    /// Name each step by the value of this property, such as event.page
+    #[arg(long, value_name = "PROPERTY", help_heading = HELP_HEADING)]
+    step_name: Option<String>,
+    /// Whether consecutive events of the same step count as one [default: as in the definition, or
+    /// else keep]
+    #[arg(long, value_name = "MODE", value_parser = ["merge", "keep"], help_heading = HELP_HEADING)]
+    repeats: Option<String>,
     /// Only the signals used by this journey (a file or a published name); `conformance` compares
     /// paths with its transitions
     #[arg(long, value_name = "FILE|NAME", conflicts_with_all = ["definition", "stages_of"], help_heading = HELP_HEADING)]
@@ -159,8 +166,12 @@ impl LogArgs {
         if !self.goal.is_empty() {
             config["goals"] = json!(self.goal);
         }
-        if let Some(name) = &self.measure {
-            config["measure"] = json!(name);
+        for (key, flag) in
+            [("measure", &self.measure), ("step_name", &self.step_name), ("repeats", &self.repeats)]
+        {
+            if let Some(value) = flag {
+                config[key] = json!(value);
+            }
         }
         self.apply_time_flags(&mut config, ages)?;
 
@@ -242,25 +253,14 @@ impl LogArgs {
         Ok(config)
     }
 
-    /// Reads the paths in a file.
-    pub fn load_paths(
-        &self,
-        path: &Path,
-        config: Value,
-        called: ActivityNaming,
-        output: &mut Output,
-    ) -> Result<LoadedLog, CliError> {
-        let (mut opened, definition) =
-            self.read_events_and_definition(path, config, called, output)?;
-        if let Some(definition) = definition {
-            let definition = definition.for_query(&opened.query, report::key::VARIANTS.name());
-            opened.log = definition.to_path_log(&opened.log);
-        }
-        Ok(opened)
+    /// The text of the definition, if `--definition` names a file.
+    pub fn read_definition_file(&self) -> Result<Option<String>, CliError> {
+        let path = self.definition.as_deref().map(Path::new);
+        path.filter(|path| path.is_file()).map(read_text_file).transpose()
     }
 
     /// Reads the events in a file, and the definition that has yet to be applied to them.
-    fn read_events_and_definition(
+    pub fn read_events_and_definition(
         &self,
         path: &Path,
         config: Value,
@@ -344,13 +344,7 @@ impl LogArgs {
         }
 
         let Some(path) = &self.log else {
-            let text = self
-                .definition
-                .as_deref()
-                .map(Path::new)
-                .filter(|path| path.is_file())
-                .map(read_text_file)
-                .transpose()?;
+            let text = self.read_definition_file()?;
             let paths = match (&text, &self.definition, &self.stages_of) {
                 (Some(text), ..) => Paths::OfText(text),
                 (None, Some(name), _) => Paths::Of(name),

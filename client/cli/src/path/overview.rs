@@ -109,6 +109,6 @@ fn dropoff_table(dropoff: BTreeMap<String, Dropoff>, cases: u64, top: usize) -> 
     table
 }
 
-fn format_percent(share: f64) -> String {
+pub(super) fn format_percent(share: f64) -> String {
     format!("{} %", decimal(share * 100.0, 1))
 }

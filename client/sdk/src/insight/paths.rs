@@ -146,13 +146,34 @@ impl Client {
         top: u32,
     ) -> Result<v1::PathDraftResponse, Error> {
         let request = v1::PathDraftRequest {
-            workspace: self.workspace.to_string(),
             config: config.to_owned(),
             journey: journey.to_owned(),
             top,
             ..Default::default()
         };
-        self.call_patiently(rpc::paths::Draft, request).await
+        self.generate_journey(request).await
+    }
+
+    /// Like [`Self::draft_from_paths`], but the request can also name a path definition, or ask for
+    /// a journey that nudges the customers who stop at a step. It uses the client's workspace.
+    ///
+    /// # Errors
+    /// [`crate::Code::NotFound`] if there are no paths, and [`crate::Code::Unsupported`] if the
+    /// server is too old for the request.
+    pub async fn generate_journey(
+        &self,
+        mut request: v1::PathDraftRequest,
+    ) -> Result<v1::PathDraftResponse, Error> {
+        request.workspace = self.workspace.to_string();
+        let has_definition = !request.definition.is_empty() || !request.definition_text.is_empty();
+        let is_nudge = request.nudge.is_some();
+
+        let response = self.call_patiently(rpc::paths::Draft, request).await?;
+        if response.used_definition != has_definition || response.nudge.is_some() != is_nudge {
+            let text = "the server runs an earlier version, which cannot generate a nudge or use a path definition";
+            return Err(Error::new(Code::Unsupported, text));
+        }
+        Ok(response)
     }
 
     /// Publishes and activates a new version of a path definition.

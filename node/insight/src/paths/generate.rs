@@ -1,23 +1,20 @@
 //! Generates a journey from paths, and derives the expected paths from a journey.
 
 use super::PathsService;
-use super::reports::columns;
+use super::reports::{columns, load_definition};
 use super::snapshot::ViewSpec;
 use super::table::{LogRequest, LogSource, RefreshedLog, SignalSource};
 use super::{loading, parse_query, report_error_status, signal_keys, validate_variables};
 use sojourn_engine::catalog::JourneyView;
 use sojourn_journey::feature::Feature;
-use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::reports::conformance;
-use sojourn_journey::testing::replay;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::signal_types::titles;
-use sojourn_paths::draft::{Draft, PathSelection, SignalOrder};
-use sojourn_paths::{Log, Model, Query, report};
+use sojourn_paths::Model;
+use sojourn_paths::draft::{Draft, DraftError, DraftSource, Nudge, PathSelection, SignalOrder};
 use sojourn_proto::v1;
-use std::sync::Arc;
 use tonic::{Code, Status};
 
 /// The default number of paths that a draft follows.
@@ -33,12 +30,25 @@ pub(crate) async fn draft(
     request: v1::PathDraftRequest,
 ) -> Result<v1::PathDraftResponse, Status> {
     let space = validate_workspace(&request.workspace)?;
-    let query = parse_query(&request.config)?;
+    if request.nudge.is_some() {
+        api.require_feature(Feature::EventOrder)?;
+    }
+
+    let mut query = parse_query(&request.config)?;
+    let definition =
+        load_definition(api, space, &request.definition, &request.definition_text).await?;
+    if let Some(definition) = &definition {
+        query = definition.apply_defaults(query);
+    }
     validate_variables(query.variables.clone().into_iter().collect(), "config").await?;
+
     let columns = columns(&query, None);
     let wanted = LogRequest {
         source: LogSource::Signals(SignalSource {
             keys: signal_keys(&query),
+            conditional_definition: definition
+                .clone()
+                .filter(|read| read.conditions().next().is_some()),
             ..SignalSource::default()
         }),
         columns: columns.iter().map(|(_, column)| column.clone()).collect(),
@@ -54,22 +64,61 @@ pub(crate) async fn draft(
     let can_reorder = api.catalog.level().has(Feature::EventOrder);
     let order = if can_reorder { SignalOrder::EventTime } else { SignalOrder::Arrival };
 
-    let write = move || draft_from_log(&request, &query, &snapshot.view(&view, &columns), order);
-    let mut drafted = api.cache.compute_with_permit(call, write).await?;
-    drafted.missing_shards = coverage.missing_shards;
-    drafted.dropped = coverage.dropped;
-    Ok(drafted)
+    let used_definition = definition.is_some();
+    let generate = move || {
+        let signals = snapshot.view(&view, &columns);
+        let source =
+            DraftSource { signals: &signals, definition: definition.as_deref(), query: &query };
+        let name = if request.journey.is_empty() { "draft" } else { request.journey.as_str() };
+        let generated = match &request.nudge {
+            Some(options) => generate_nudge(source, name, options),
+            None => generate_draft(source, name, &request, order),
+        };
+        generated.map_err(|error| draft_error_status(&error))
+    };
+    let generated = api.cache.compute_with_permit(call, generate).await?;
+    Ok(v1::PathDraftResponse {
+        missing_shards: coverage.missing_shards,
+        dropped: coverage.dropped,
+        used_definition,
+        ..generated
+    })
 }
 
-fn draft_from_log(
+fn draft_error_status(error: &DraftError) -> Status {
+    match error {
+        DraftError::Query(error) => report_error_status(error),
+        DraftError::NoPaths => errors::with_reason(Code::NotFound, "no_paths", error.to_string()),
+        DraftError::Unsuitable(_) => errors::invalid_field("journey", error.to_string()),
+    }
+}
+
+fn generate_nudge(
+    source: DraftSource<'_>,
+    name: &str,
+    options: &v1::NudgeOptions,
+) -> Result<v1::PathDraftResponse, DraftError> {
+    let template = Some(options.template.as_str()).filter(|template| !template.is_empty());
+    let nudge = Nudge::new(source, name, &options.step, template)?;
+    Ok(v1::PathDraftResponse {
+        text: nudge.text,
+        warnings: nudge.warnings,
+        nudge: Some(v1::NudgeSummary {
+            wait_seconds: nudge.wait_seconds,
+            continued: nudge.continued,
+            continued_in_time: nudge.continued_in_time,
+            holdout_percent: Nudge::HOLDOUT_PERCENT,
+        }),
+        ..Default::default()
+    })
+}
+
+fn generate_draft(
+    source: DraftSource<'_>,
+    name: &str,
     request: &v1::PathDraftRequest,
-    query: &Query,
-    all: &Log,
     order: SignalOrder,
-) -> Result<v1::PathDraftResponse, Status> {
-    let narrowed =
-        report::apply_filters(all, query).map_err(|error| report_error_status(&error))?;
-    let log = narrowed.as_ref().unwrap_or(all);
+) -> Result<v1::PathDraftResponse, DraftError> {
     let along = match (&request.paths[..], request.top) {
         ([], 0) => PathSelection::Top(DEFAULT_DRAFT_PATHS),
         ([], top) => PathSelection::Top(top as usize),
@@ -77,27 +126,8 @@ fn draft_from_log(
             PathSelection::Listed(paths.iter().map(|path| path.activities.clone()).collect())
         }
     };
-    let name = match request.journey.as_str() {
-        "" => "draft",
-        name => name,
-    };
-
-    let draft = Draft::new(log, name, &along, &query.goals, order).ok_or_else(|| {
-        let text = "no customer took these paths";
-        errors::with_reason(Code::NotFound, "no_paths", text)
-    })?;
-
-    let checked =
-        Journey::compile(&draft.text, &CompileContext::default()).map_err(|problems| {
-            let first = problems.first().map(ToString::to_string);
-            let text = format!(
-                "cannot generate a journey from these paths: {}",
-                first.unwrap_or_default()
-            );
-            errors::invalid_field("journey", text)
-        })?;
-    let compiled = Arc::new(checked.compiled);
-    let proof = draft.replay_sample(log, |signals| replay::stages(&compiled, signals));
+    let draft = Draft::new(source, name, &along, order)?;
+    let proof = draft.replay;
 
     Ok(v1::PathDraftResponse {
         text: draft.text,
@@ -108,9 +138,13 @@ fn draft_from_log(
             customers: proof.customers,
             same: proof.same,
             stopped: proof.stopped,
+            conversions: proof.conversions,
+            kept_conversions: proof.kept_conversions,
+            conversions_without_entry: proof.conversions_without_entry,
+            extra_conversions: proof.extra_conversions,
         }),
-        missing_shards: Vec::new(),
-        dropped: 0,
+        warnings: draft.warnings,
+        ..Default::default()
     })
 }
 

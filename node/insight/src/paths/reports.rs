@@ -185,7 +185,8 @@ async fn prepare(
     request: &v1::PathReportRequest,
 ) -> Result<PreparedReport, Status> {
     let mut query = parse_query(&request.config)?;
-    let definition = load_definition(api, space, request).await?;
+    let definition =
+        load_definition(api, space, &request.definition, &request.definition_text).await?;
     if let Some(definition) = &definition {
         query = definition.apply_defaults(query);
     }
@@ -288,16 +289,17 @@ async fn prepare(
     Ok(PreparedReport { wanted, question, audience: request.audience.clone() })
 }
 
-/// The path definition that the request contains or names, if any.
-async fn load_definition(
+/// The path definition that a request contains or names, if any.
+pub(super) async fn load_definition(
     api: &PathsService,
     space: &str,
-    request: &v1::PathReportRequest,
+    name: &str,
+    text: &str,
 ) -> Result<Option<Arc<Definition>>, Status> {
-    let (text, field) = if !request.definition_text.is_empty() {
-        (request.definition_text.clone(), "definition_text")
-    } else if !request.definition.is_empty() {
-        (definitions::get(api, space, &request.definition)?.text, "definition")
+    let (text, field) = if !text.is_empty() {
+        (text.to_owned(), "definition_text")
+    } else if !name.is_empty() {
+        (definitions::get(api, space, name)?.text, "definition")
     } else {
         return Ok(None);
     };

@@ -93,7 +93,7 @@ impl FunnelMatcher {
             steps: steps.collect(),
             starts: Vec::new(),
             strict: mode == FunnelMode::Strict,
-            merges_repeats: scope.query.merges_repeats,
+            merges_repeats: scope.query.merges_repeats(),
             window: micros(&options.window_s).filter(|_| timed),
             step_windows: step_windows.map(micros).collect(),
             exits: (timed || scope.query.ends.is_some()).then(|| scope.exit_rules()),

@@ -152,6 +152,30 @@ pub struct Conversion {
     pub time_to_convert: Timings,
 }
 
+/// Who reaches the goal from each step, and where the others are lost.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct GoalProgress {
+    /// The query's goals, or else the first suggestion.
+    pub goals: Vec<String>,
+    /// The steps that could be the goal, the likeliest first.
+    pub suggestions: Vec<String>,
+    pub cases: u64,
+    pub converted: u64,
+    pub steps: BTreeMap<String, StepProgress>,
+}
+
+/// What became of the cases that have a step.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct StepProgress {
+    pub cases: u64,
+    /// The cases that reached a goal at this step or after it.
+    pub converted: u64,
+    /// The cases that ended here for good, without reaching a goal.
+    pub lost: u64,
+}
+
 /// How often cases repeat an activity.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]

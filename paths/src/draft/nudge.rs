@@ -1,0 +1,309 @@
+//! Generates a journey that emails the customers who stop at a step, apart from a holdout.
+//!
+//! Nobody who continued may get the email. Transitions and catching up see the signals that are
+//! dated after the step. For those with the same time or none, and for imported ones, the journey
+//! also asks whether they have `happened`, both at entry and before it sends.
+
+use super::triggers::{Trigger, any_happened, signal_type};
+use super::yaml::{DAY_MICROS, HOUR_MICROS, SECOND_MICROS, TIMEOUT_STAGE, round_up, scalar};
+use super::{DraftError, DraftSource, ObservedPaths, compile};
+use crate::filter;
+use crate::log::Log;
+use sojourn_journey::data::time::Span;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The journey waits until this share of those who continue have done so.
+const WAIT_PERCENTILE: usize = 80;
+/// The shortest wait, which gives delayed signals time to arrive.
+const MIN_WAIT_MICROS: i64 = HOUR_MICROS;
+/// The experiment counts goals for as long as this share of the real ones took.
+const MEASUREMENT_PERCENTILE: usize = 95;
+const MIN_MEASUREMENT_MICROS: i64 = 7 * DAY_MICROS;
+/// A step that is reported later than this starts no nudge.
+const MAX_ENTRY_AGE_MICROS: i64 = 2 * DAY_MICROS;
+/// A type that more of the customers send shortly before the step does not prove that they continued.
+const MAX_PRECEDING_SHARE_PERCENT: u64 = 20;
+
+const DEFAULT_EMAIL_KEYS: &str = r#"subject: "Can we help?", text: "You can pick up where you left off at any time. If something got in the way, just reply to this email.\n\nUnsubscribe (unsubscribe:)""#;
+
+/// A journey that acts on a drop-off.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Nudge {
+    /// The journey's YAML.
+    pub text: String,
+    /// How long the journey waits before it sends the email.
+    pub wait_seconds: u64,
+    /// The number of paths that continued after the step.
+    pub continued: u64,
+    /// How many of them did so within the wait.
+    pub continued_in_time: u64,
+    /// Where the journey may not behave as the paths suggest.
+    pub warnings: Vec<String>,
+}
+
+impl Nudge {
+    /// The share of the customers who stop that get no email.
+    pub const HOLDOUT_PERCENT: u32 = 20;
+
+    /// Generates a journey called `name`. Without a `template`, it has a short email of its own.
+    /// Its experiment counts the query's goals, or any later step if there are none.
+    ///
+    /// # Errors
+    /// The query is invalid, or the step is unknown, is a goal or leads nowhere.
+    pub fn new(
+        source: DraftSource<'_>,
+        name: &str,
+        step: &str,
+        template: Option<&str>,
+    ) -> Result<Nudge, DraftError> {
+        let paths = ObservedPaths::new(source)?;
+        let refuse = |why: &str| DraftError::Unsuitable(format!("{step:?} {why}"));
+        let found = paths.selected.find_activity(step).map(|found| paths.selected.name(found));
+        let found = found.filter(|step| paths.triggers.recognises(step));
+        let step = found.ok_or_else(|| refuse("is not a step that a journey can start at"))?;
+        if paths.is_goal(step) {
+            return Err(refuse("is the goal; choose an earlier step"));
+        }
+        let later = later_steps(&paths, step);
+        if later.is_empty() {
+            return Err(refuse("is never followed by another step; choose a goal"));
+        }
+
+        let waits = sorted_waits(&paths.selected, step, |next| next != step);
+        let wait = percentile(&waits, WAIT_PERCENTILE).map_or(DAY_MICROS, round_up);
+        let wait = wait.max(MIN_WAIT_MICROS);
+        let writer = NudgeWriter::new(&paths, step, &later, wait);
+        let text = writer.to_yaml(name, template);
+        compile(&text)?;
+
+        let mut warnings = paths.warnings(&Vec::from_iter(later.iter().copied().chain([step])));
+        warnings.extend(writer.ambiguous_order_warning());
+        Ok(Nudge {
+            text,
+            wait_seconds: (wait / SECOND_MICROS).unsigned_abs(),
+            continued: waits.len() as u64,
+            continued_in_time: waits.partition_point(|taken| *taken < wait) as u64,
+            warnings,
+        })
+    }
+}
+
+struct NudgeWriter<'a> {
+    paths: &'a ObservedPaths<'a>,
+    step: &'a str,
+    wait_micros: i64,
+    entries: Vec<Trigger>,
+    goals: Vec<Trigger>,
+    continuations: Vec<Trigger>,
+    /// The types of the continuations that also lead up to the step, so that only their times tell
+    /// whether the customer continued.
+    ambiguous_types: BTreeSet<String>,
+}
+
+impl<'a> NudgeWriter<'a> {
+    fn new(
+        paths: &'a ObservedPaths<'a>,
+        step: &'a str,
+        later: &BTreeSet<&str>,
+        wait_micros: i64,
+    ) -> NudgeWriter<'a> {
+        let entries = paths.triggers.reaching(step);
+        let continuations = paths.triggers.leaving(step, later);
+        let goals =
+            Vec::from_iter(paths.goals.iter().flat_map(|goal| paths.triggers.reaching(goal)));
+
+        let entry_types = types_of(&entries);
+        let goal_types = types_of(&goals);
+        let period = wait_micros + MAX_ENTRY_AGE_MICROS;
+        let preceding = usually_preceding_types(paths.source.signals, &entry_types, period);
+        let ambiguous = types_of(&continuations).into_iter().filter(|kind| {
+            entry_types.contains(kind) || preceding.contains(kind) && !goal_types.contains(kind)
+        });
+        let ambiguous_types = ambiguous.map(str::to_owned).collect();
+        NudgeWriter { paths, step, wait_micros, entries, goals, continuations, ambiguous_types }
+    }
+
+    fn to_yaml(&self, name: &str, template: Option<&str>) -> String {
+        let to_goal =
+            sorted_waits(&self.paths.selected, self.step, |next| self.paths.is_goal(next));
+        let measurement = percentile(&to_goal, MEASUREMENT_PERCENTILE).map_or(0, round_up);
+        let deadline = Span(self.wait_micros + measurement.max(MIN_MEASUREMENT_MICROS));
+        let title = format!("Nudge after {}", self.paths.title(self.step));
+
+        let mut lines = vec![
+            format!("journey: {}", scalar(name)),
+            format!("title: {}", scalar(&title)),
+            "reorder_within: 7d".to_owned(),
+            "goal: { stage: converted }".to_owned(),
+            format!("deadline: {{ after: {deadline}, move: {TIMEOUT_STAGE} }}"),
+            "entry: # not if the signal is old, or the customer has continued already".to_owned(),
+        ];
+        lines.extend(self.entries.iter().map(|entry| self.entry_rule(entry.clone())));
+        lines.push("stages:".to_owned());
+        lines.extend(self.waiting_stages());
+        lines.extend(self.experiment_stages(template));
+        lines.extend([
+            "  - { stage: converted, end: converted }".to_owned(),
+            "  - { stage: continued, end: neutral }".to_owned(),
+            "  - { stage: no_address, title: No email address, end: neutral }".to_owned(),
+            format!("  - {{ stage: {TIMEOUT_STAGE}, end: {TIMEOUT_STAGE} }}"),
+        ]);
+        lines.join("\n") + "\n"
+    }
+
+    fn entry_rule(&self, mut entry: Trigger) -> String {
+        let age = Span(MAX_ENTRY_AGE_MICROS);
+        entry.when.push(format!("now - signal.time < duration(\"{age}\")"));
+        let has_continued = self.has_continued(types_of(&self.continuations), age.0);
+        entry.when.extend(has_continued.map(|condition| format!("!({condition})")));
+        format!("  - {{ {} }}", entry.to_yaml())
+    }
+
+    fn waiting_stages(&self) -> Vec<String> {
+        let mut lines = vec![stage_opening("waiting", "Wait for the next step")];
+        lines.extend(self.transitions(Some("continued")));
+        lines.push(format!("      - {{ to: checking, after: {} }}", Span(self.wait_micros)));
+
+        lines.push(stage_opening("checking", "Check before sending"));
+        lines.push("    transitions:".to_owned());
+        let unconditional = self.continuations.iter().filter(|trigger| trigger.where_.is_empty());
+        let period = self.wait_micros + MAX_ENTRY_AGE_MICROS;
+        if let Some(condition) = self.has_continued(types_of(unconditional), period) {
+            lines.push(format!("      - {{ to: continued, when: {} }}", scalar(&condition)));
+        }
+        lines.push("      - { to: choosing, when: has(customer.email) }".to_owned());
+        lines.push("      - { to: no_address, otherwise: true }".to_owned());
+        lines
+    }
+
+    /// Both groups have until the journey's deadline to convert. Leaving `nudged` withdraws an email
+    /// that is still waiting to be sent.
+    fn experiment_stages(&self, template: Option<&str>) -> Vec<String> {
+        let holdout = Nudge::HOLDOUT_PERCENT;
+        let content = match template {
+            Some(template) => format!("template: {}", scalar(template)),
+            None => DEFAULT_EMAIL_KEYS.to_owned(),
+        };
+        let recipient = r#"to: "{{ customer.email }}""#;
+
+        let mut lines = vec![
+            stage_opening("choosing", "Email or holdout"),
+            "    split:\n      name: nudge\n      groups:".to_owned(),
+            format!("        - {{ group: email, share: {}, to: nudged }}", 100 - holdout),
+            format!(
+                "        - {{ group: holdout, share: {holdout}, to: watching, holdout: true }}"
+            ),
+            stage_opening("nudged", "Send the nudge"),
+            format!("    enter:\n      - email: {{ {recipient}, {content}, only_in_stage: true }}"),
+        ];
+        let without_goal = self.goals.is_empty().then_some("converted");
+        lines.extend(self.transitions(without_goal.or(Some("watching"))));
+        lines.push(stage_opening("watching", "Wait for the goal"));
+        lines.extend(self.transitions(without_goal));
+        lines
+    }
+
+    /// A stage's transitions on the goals and, if it has a stage for them, on the other later steps.
+    fn transitions(&self, after_continuing: Option<&str>) -> Vec<String> {
+        let mut lines = vec!["    transitions:".to_owned()];
+        lines.extend(self.goals.iter().map(|goal| goal.to_transition("converted")));
+        let Some(stage) = after_continuing else {
+            return lines;
+        };
+
+        for mut trigger in self.continuations.iter().cloned() {
+            let is_alike = |goal: &&Trigger| goal.when.is_empty() && goal.where_ == trigger.where_;
+            let converting = types_of(self.goals.iter().filter(is_alike));
+            trigger.types.retain(|kind| !converting.contains(kind.as_str()));
+            if !trigger.types.is_empty() {
+                lines.push(trigger.to_transition(stage));
+            }
+        }
+        lines
+    }
+
+    /// The condition that one of these types has happened lately, unless all are ambiguous.
+    fn has_continued(&self, mut types: BTreeSet<&str>, within_micros: i64) -> Option<String> {
+        types.retain(|kind| !self.ambiguous_types.contains(*kind));
+        (!types.is_empty()).then(|| any_happened(&Vec::from_iter(types), Some(within_micros)))
+    }
+
+    fn ambiguous_order_warning(&self) -> Option<String> {
+        let types = Vec::from_iter(self.ambiguous_types.iter().map(String::as_str)).join(", ");
+        (!types.is_empty()).then(|| {
+            format!(
+                "{types} can come before or after this step, so the journey can tell who continued \
+                 only if these signals are sent live and with exact times"
+            )
+        })
+    }
+}
+
+fn stage_opening(stage: &str, title: &str) -> String {
+    format!("  - stage: {stage}\n    title: {title}")
+}
+
+fn types_of<'a>(triggers: impl IntoIterator<Item = &'a Trigger>) -> BTreeSet<&'a str> {
+    triggers.into_iter().flat_map(|trigger| &trigger.types).map(String::as_str).collect()
+}
+
+/// The goals, the definition's later stages, and every visible step that anyone took after `step`.
+fn later_steps<'a>(paths: &'a ObservedPaths<'_>, step: &str) -> BTreeSet<&'a str> {
+    let stages = paths.source.definition.into_iter().flat_map(|definition| &definition.stages);
+    let stages = stages.map(|stage| stage.stage.as_str());
+    let mut later: BTreeSet<&str> = stages.skip_while(|stage| *stage != step).collect();
+    later.extend(paths.goals.iter().map(String::as_str));
+
+    let log = &paths.all;
+    let is_visible = filter::visible_activities(log, paths.source.query);
+    log.for_each_case(|case| {
+        let visible = case.activities.iter().filter(|activity| is_visible[**activity as usize]);
+        later.extend(visible.map(|activity| log.name(*activity)).skip_while(|name| *name != step));
+    });
+    later.remove(step);
+    later
+}
+
+/// How long each path took from first reaching `step` to a later step that `is_awaited`.
+fn sorted_waits(log: &Log, step: &str, is_awaited: impl Fn(&str) -> bool) -> Vec<i64> {
+    let mut waits = Vec::new();
+    log.for_each_case(|case| {
+        let mut events = case.activities.iter().map(|activity| log.name(*activity)).zip(case.times);
+        if let Some((_, from)) = events.find(|(name, _)| *name == step)
+            && let Some((_, to)) = events.find(|(name, _)| is_awaited(name))
+        {
+            waits.push(to - from);
+        }
+    });
+    waits.sort_unstable();
+    waits
+}
+
+fn percentile(sorted: &[i64], percent: usize) -> Option<i64> {
+    let rank = (sorted.len() * percent).div_ceil(100);
+    Some(sorted[rank.checked_sub(1)?])
+}
+
+/// The types that many customers sent in the period before their last entry signal.
+fn usually_preceding_types<'a>(
+    signals: &'a Log,
+    entry_types: &BTreeSet<&str>,
+    period_micros: i64,
+) -> BTreeSet<&'a str> {
+    let mut customers = 0;
+    let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
+    signals.for_each_case(|case| {
+        let kind = |event: usize| signal_type(signals.name(case.activities[event]));
+        let Some(entry) = (0..case.times.len()).rfind(|event| entry_types.contains(kind(*event)))
+        else {
+            return;
+        };
+        customers += 1;
+        let first = case.times.partition_point(|time| *time < case.times[entry] - period_micros);
+        for preceding in BTreeSet::from_iter((first..entry).map(kind)) {
+            *counts.entry(preceding).or_default() += 1;
+        }
+    });
+    counts.retain(|_, count| *count * 100 > customers * MAX_PRECEDING_SHARE_PERCENT);
+    counts.into_keys().collect()
+}

@@ -1,0 +1,109 @@
+//! Chooses the routes that a draft follows. A *route* is a path up to its goal, without repeats.
+
+use super::{ObservedPaths, PathSelection};
+use crate::log::Activity;
+use crate::report;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A route that a smaller share of the customers took is rare.
+const MIN_ROUTE_SHARE_PERCENT: u64 = 1;
+
+/// A route, and the number of customers who took it.
+type TakenRoute<'a> = (Vec<&'a str>, u64);
+
+/// The routes of a draft.
+pub(super) struct Routes<'a> {
+    /// The most frequent comes first.
+    pub chosen: Vec<TakenRoute<'a>>,
+    /// Their steps in order of first appearance, followed by the goals.
+    pub steps: Vec<&'a str>,
+}
+
+impl<'a> Routes<'a> {
+    /// Returns `None` if nobody took the selected paths.
+    pub fn choose(paths: &'a ObservedPaths<'_>, along: &PathSelection) -> Option<Routes<'a>> {
+        let mut counts: BTreeMap<Vec<&str>, u64> = BTreeMap::new();
+        for (path, customers) in report::paths_by_frequency(&paths.selected) {
+            *counts.entry(route_of(paths, &path)).or_default() += customers;
+        }
+        let mut chosen = Vec::from_iter(counts.into_iter().filter(|(route, _)| !route.is_empty()));
+        chosen.sort_by_key(|(_, customers)| Reverse(*customers));
+
+        match along {
+            PathSelection::Top(most) => keep_common_routes(&mut chosen, paths, *most),
+            PathSelection::Listed(listed) => {
+                let wanted = Vec::from_iter(listed.iter().filter_map(|names| {
+                    let path = names.iter().map(|name| paths.selected.find_activity(name));
+                    Some(route_of(paths, &path.collect::<Option<Vec<_>>>()?))
+                }));
+                chosen.retain(|(route, _)| wanted.contains(route));
+            }
+        }
+
+        let mut seen = BTreeSet::new();
+        let mut steps = Vec::from_iter(chosen.iter().flat_map(|(route, _)| route).copied());
+        steps.retain(|step| !paths.is_goal(step) && seen.insert(*step));
+        steps.extend(paths.goals.iter().map(String::as_str));
+        (!chosen.is_empty()).then_some(Routes { chosen, steps })
+    }
+
+    pub fn customers(&self) -> u64 {
+        self.chosen.iter().map(|(_, customers)| customers).sum()
+    }
+
+    pub fn start_at(&self, step: &str) -> bool {
+        self.chosen.iter().any(|(route, _)| route[0] == step)
+    }
+
+    pub fn end_at(&self, step: &str) -> bool {
+        self.chosen.iter().any(|(route, _)| route[route.len() - 1] == step)
+    }
+
+    /// The steps that directly follow one, and how often, the most frequent first.
+    pub fn steps_after(&self, step: &str) -> Vec<(&'a str, u64)> {
+        let mut counts: BTreeMap<&'a str, u64> = BTreeMap::new();
+        for (route, customers) in &self.chosen {
+            for pair in route.windows(2).filter(|pair| pair[0] == step) {
+                *counts.entry(pair[1]).or_default() += customers;
+            }
+        }
+        let mut next = Vec::from_iter(counts);
+        next.sort_by_key(|(_, times)| Reverse(*times));
+        next
+    }
+}
+
+/// The route of one of the selected paths. A goal starts no journey, so leading goals are skipped.
+pub(super) fn route_of<'a>(paths: &'a ObservedPaths<'_>, path: &[Activity]) -> Vec<&'a str> {
+    let steps = path.iter().map(|activity| paths.selected.name(*activity));
+    let recognised = steps.filter(|step| paths.triggers.recognises(step));
+    let mut route = Vec::from_iter(recognised.skip_while(|step| paths.is_goal(step)));
+    if let Some(goal) = route.iter().position(|step| paths.is_goal(step)) {
+        route.truncate(goal + 1);
+    }
+    route.dedup();
+    route
+}
+
+/// Keeps the `most` frequent routes. If any converts, the most frequent of those is among them, and
+/// the others are not rare and start where a conversion did.
+fn keep_common_routes(routes: &mut Vec<TakenRoute<'_>>, paths: &ObservedPaths<'_>, most: usize) {
+    let converts = |route: &[&str]| route.last().is_some_and(|step| paths.is_goal(step));
+    let Some(best) = routes.iter().find(|(route, _)| converts(route)).cloned() else {
+        routes.truncate(most);
+        return;
+    };
+
+    let converting = routes.iter().filter(|(route, _)| converts(route));
+    let starts: BTreeSet<&str> = converting.map(|(route, _)| route[0]).collect();
+    routes.retain(|(route, _)| starts.contains(route[0]));
+
+    let everyone: u64 = routes.iter().map(|(_, customers)| customers).sum();
+    routes.retain(|(route, customers)| {
+        *route != best.0 && customers * 100 >= everyone * MIN_ROUTE_SHARE_PERCENT
+    });
+    routes.insert(0, best);
+    routes.truncate(most);
+    routes.sort_by_key(|(_, customers)| Reverse(*customers));
+}

@@ -1,0 +1,251 @@
+//! Translates the steps of paths back into the signals that a journey must listen to.
+
+use super::yaml::{quoted, scalar};
+use super::{DraftError, DraftSource};
+use crate::definition::{CONDITION_SEPARATOR, Stage, matches_pattern};
+use crate::log::{END, Log, START};
+use crate::property::Property;
+use crate::report::step_names::{RARE_VALUES_STEP, StepNamer};
+use sojourn_journey::data::identifier::is_name;
+use sojourn_journey::data::time::Span;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// One way to reach a step. Entry rules and transitions write it alike.
+#[derive(Clone, Default)]
+pub(super) struct Trigger {
+    pub types: BTreeSet<String>,
+    /// Conditions on the signal, all of which must hold.
+    pub where_: Vec<String>,
+    /// Conditions on the customer's past, all of which must hold.
+    pub when: Vec<String>,
+}
+
+impl Trigger {
+    /// The keys `on`, `where` and `when`, for use within braces.
+    pub fn to_yaml(&self) -> String {
+        let types = Vec::from_iter(self.types.iter().map(|kind| scalar(kind)));
+        let mut keys = vec![format!("on: [{}]", types.join(", "))];
+        for (key, conditions) in [("where", &self.where_), ("when", &self.when)] {
+            match &conditions[..] {
+                [] => {}
+                [only] => keys.push(format!("{key}: {}", scalar(only))),
+                several => {
+                    let all = format!("({})", several.join(") && ("));
+                    keys.push(format!("{key}: {}", scalar(&all)));
+                }
+            }
+        }
+        keys.join(", ")
+    }
+
+    /// A line in a stage's `transitions`.
+    pub fn to_transition(&self, to: &str) -> String {
+        format!("      - {{ to: {to}, {} }}", self.to_yaml())
+    }
+}
+
+/// Combines the triggers that have the same conditions.
+fn combine(triggers: impl IntoIterator<Item = Trigger>) -> Vec<Trigger> {
+    let mut combined: Vec<Trigger> = Vec::new();
+    for trigger in triggers {
+        let is_alike =
+            |one: &&mut Trigger| one.where_ == trigger.where_ && one.when == trigger.when;
+        match combined.iter_mut().find(is_alike) {
+            Some(alike) => alike.types.extend(trigger.types),
+            None => combined.push(trigger),
+        }
+    }
+    combined
+}
+
+/// The activities behind a step. If only some of an activity's events are that step, it has the
+/// condition that selects them.
+type StepOrigins = BTreeMap<String, Option<String>>;
+
+/// The triggers of every step that a journey can recognise.
+pub(super) struct StepTriggers {
+    by_activity: BTreeMap<String, Vec<Trigger>>,
+    origins: BTreeMap<String, StepOrigins>,
+}
+
+impl StepTriggers {
+    /// `paths` has the source's paths before their steps are named by a property.
+    pub fn new(source: DraftSource<'_>, paths: &Log) -> Result<StepTriggers, DraftError> {
+        let mut origins = origins_of_named_steps(source, paths)?;
+        let stages = source.definition.map_or(&[][..], |definition| &definition.stages[..]);
+        let recorded = source.signals.names().iter().map(|name| signal_type(name));
+        let known_types: BTreeSet<&str> =
+            recorded.filter(|kind| ![START, END].contains(kind)).collect();
+
+        let mut by_activity = BTreeMap::new();
+        for (index, stage) in stages.iter().enumerate() {
+            let triggers = stage_triggers(stage, &stages[..index], &known_types);
+            by_activity.insert(stage.stage.clone(), triggers);
+        }
+
+        // A goal that nobody has reached yet is taken for a signal type.
+        let unseen_goals = source.query.goals.iter().filter(|goal| {
+            is_name(goal) && paths.find_activity(goal).is_none() && !origins.contains_key(*goal)
+        });
+        let seen = known_types.iter().filter_map(|kind| {
+            let activity = paths.find_activity(kind)?;
+            Some((paths.name(activity), *kind))
+        });
+        for (activity, kind) in seen.chain(unseen_goals.map(|goal| (&**goal, &**goal))) {
+            let triggers = Vec::from_iter(unclaimed_signals(kind, stages));
+            by_activity.entry(activity.to_owned()).or_insert(triggers);
+        }
+        by_activity.retain(|_, triggers| !triggers.is_empty());
+
+        let renamed: BTreeSet<String> =
+            origins.values().flat_map(BTreeMap::keys).cloned().collect();
+        for activity in by_activity.keys().filter(|activity| !renamed.contains(*activity)) {
+            origins.entry(activity.clone()).or_default().insert(activity.clone(), None);
+        }
+        Ok(StepTriggers { by_activity, origins })
+    }
+
+    pub fn steps(&self) -> impl Iterator<Item = &String> {
+        self.origins.keys().filter(|step| self.recognises(step))
+    }
+
+    pub fn recognises(&self, step: &str) -> bool {
+        step != RARE_VALUES_STEP && self.origins.contains_key(step)
+    }
+
+    /// The ways to reach a step.
+    pub fn reaching(&self, step: &str) -> Vec<Trigger> {
+        let origins = self.origins.get(step).into_iter().flatten();
+        combine(origins.flat_map(|(activity, only)| self.of_activity(activity, only.as_deref())))
+    }
+
+    /// The signals that show that a customer has moved on from a step towards any of the `later`
+    /// ones. Any other value of the naming property counts, and so does a part of an `all`.
+    pub fn leaving(&self, step: &str, later: &BTreeSet<&str>) -> Vec<Trigger> {
+        let origins = later.iter().filter_map(|step| self.origins.get(*step));
+        let activities: BTreeSet<&String> = origins.flat_map(BTreeMap::keys).collect();
+        let triggers = activities.into_iter().flat_map(|activity| {
+            let is_repeat = self.origins.get(step).and_then(|own| own.get(activity)?.as_deref());
+            self.of_activity(activity, is_repeat.map(unless).as_deref())
+        });
+        combine(triggers.map(|trigger| Trigger { when: Vec::new(), ..trigger }))
+    }
+
+    fn of_activity(&self, activity: &str, condition: Option<&str>) -> Vec<Trigger> {
+        let mut triggers = self.by_activity.get(activity).cloned().unwrap_or_default();
+        for trigger in &mut triggers {
+            trigger.where_.extend(condition.map(str::to_owned));
+        }
+        triggers
+    }
+}
+
+/// The origins of the steps into which the query's `step_name` divides activities.
+fn origins_of_named_steps(
+    source: DraftSource<'_>,
+    paths: &Log,
+) -> Result<BTreeMap<String, StepOrigins>, DraftError> {
+    let mut origins: BTreeMap<String, StepOrigins> = BTreeMap::new();
+    let Some(namer) = StepNamer::new(paths, source.query) else {
+        return Ok(origins);
+    };
+    let Some(Property::Event(field)) = &source.query.step_name else {
+        let why = "name the steps by a field of their events, such as event.page";
+        return Err(DraftError::Unsuitable(why.to_owned()));
+    };
+    let keys = Vec::from_iter(field.split('.').map(quoted));
+    let value = format!("string(signal.data[{}])", keys.join("]["));
+
+    let mut renamed = BTreeSet::new();
+    paths.for_each_case(|case| {
+        for (event, activity) in case.activities.iter().enumerate() {
+            renamed.extend(namer.name(case, event).map(|step| (step, paths.name(*activity))));
+        }
+    });
+
+    for (step, activity) in renamed {
+        let has_value = format!("{value} == {}", quoted(step));
+        origins.entry(step.to_owned()).or_default().insert(activity.to_owned(), Some(has_value));
+
+        let has_none = unless(&format!("{value} != \"\""));
+        let unnamed = origins.entry(activity.to_owned()).or_default();
+        unnamed.entry(activity.to_owned()).or_insert(Some(has_none));
+    }
+    Ok(origins)
+}
+
+/// A journey's own `all` and `sequence` forget their progress at every move and cannot start an
+/// execution, so such a stage is reached by its last signal once the others have happened.
+fn stage_triggers(stage: &Stage, earlier: &[Stage], known_types: &BTreeSet<&str>) -> Vec<Trigger> {
+    let parts = stage.signal_types().iter().map(|pattern| matching_types(pattern, known_types));
+    let parts = Vec::from_iter(parts);
+    let first_completing_part = stage.sequence.len().saturating_sub(1);
+
+    let mut triggers = Vec::new();
+    for (index, types) in parts.iter().enumerate().skip(first_completing_part) {
+        let required = (0..parts.len()).filter(|other| *other != index && stage.on.is_empty());
+        let when = Vec::from_iter(required.map(|other| any_happened(&parts[other], stage.within)));
+        for mut trigger in types.iter().filter_map(|kind| unclaimed_signals(kind, earlier)) {
+            trigger.where_.extend(stage.where_.clone());
+            trigger.when.clone_from(&when);
+            triggers.push(trigger);
+        }
+    }
+    triggers
+}
+
+/// How a stage's triggers can differ from its definition.
+pub(super) fn translation_warnings(stage: &Stage) -> Vec<String> {
+    let differences = [
+        (
+            stage.on.is_empty(),
+            "is reached by its last signal if the customer has had the other types, even before they entered",
+        ),
+        (
+            stage.where_.is_some(),
+            "has a condition, in which a journey does not read text as a number; check that your signals send numbers as numbers",
+        ),
+        (
+            stage.signal_types().iter().any(|pattern| pattern.ends_with('*')),
+            "listens only to the matching signal types that have occurred so far",
+        ),
+    ];
+    let applying = differences.into_iter().filter(|(applies, _)| *applies);
+    applying.map(|(_, difference)| format!("the step {} {difference}", stage.stage)).collect()
+}
+
+fn matching_types<'a>(pattern: &'a str, known_types: &BTreeSet<&'a str>) -> Vec<&'a str> {
+    if pattern.ends_with('*') {
+        known_types.iter().copied().filter(|kind| matches_pattern(pattern, kind)).collect()
+    } else {
+        vec![pattern]
+    }
+}
+
+/// The signals of a type that none of these stages takes, or `None` if one takes them all.
+fn unclaimed_signals(kind: &str, stages: &[Stage]) -> Option<Trigger> {
+    let mut trigger = Trigger { types: BTreeSet::from([kind.to_owned()]), ..Trigger::default() };
+    for stage in stages {
+        if stage.on.iter().any(|pattern| matches_pattern(pattern, kind)) {
+            trigger.where_.push(unless(stage.where_.as_deref()?));
+        }
+    }
+    Some(trigger)
+}
+
+/// The opposite of a condition, which also holds if a value is missing.
+fn unless(condition: &str) -> String {
+    format!("!(has({condition}) && ({condition}))")
+}
+
+/// The condition that the customer has had a signal of one of these types.
+pub(super) fn any_happened(types: &[&str], within_micros: Option<i64>) -> String {
+    let period = within_micros.map(|micros| format!(", {}", Span(micros))).unwrap_or_default();
+    let each = types.iter().map(|kind| format!("happened({}{period})", quoted(kind)));
+    if types.is_empty() { "false".to_owned() } else { Vec::from_iter(each).join(" || ") }
+}
+
+/// The type of a recorded signal, without the conditions that it meets.
+pub(super) fn signal_type(activity: &str) -> &str {
+    activity.split(CONDITION_SEPARATOR).next().unwrap_or(activity)
+}

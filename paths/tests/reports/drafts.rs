@@ -1,0 +1,226 @@
+//! Goals, step names, and the journeys that are generated from paths.
+
+use proptest::collection::vec;
+use proptest::prelude::*;
+use serde_json::{Value, json};
+use sojourn_journey::data::signal::{Identifier, Signal};
+use sojourn_journey::data::time::Time;
+use sojourn_journey::language::compile::{CompileContext, Journey};
+use sojourn_journey::testing::simulate::Simulation;
+use sojourn_paths::draft::{DraftSource, Nudge, PathSelection, SignalOrder};
+use sojourn_paths::{Definition, Draft, Event, Log, LogBuilder, Query, report};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// One customer's steps, each with its hour. `view:home` is a `view` whose page is `home`.
+type Path<'a> = Vec<(&'a str, i64)>;
+
+fn time_at(hour: i64) -> Time {
+    Time((1_772_323_260 + hour * 3_600) * 1_000_000)
+}
+
+fn log_of(paths: &[Path<'_>]) -> Log {
+    let mut log = LogBuilder::default();
+    log.declare_event_properties(["event.page".to_owned()]);
+    for (number, path) in paths.iter().enumerate() {
+        let case = number.to_string();
+        for &(step, hour) in path {
+            let (activity, page) = step.split_once(':').unwrap_or((step, ""));
+            let time = time_at(hour).0;
+            log.add(&Event { case: &case, activity, time, start: None }).unwrap();
+            log.set_event_value(&case, time, 0, page);
+        }
+    }
+    log.build()
+}
+
+/// A log in which each path has one step an hour.
+fn hourly_log(paths: &[&str]) -> Log {
+    log_of(&Vec::from_iter(paths.iter().map(|path| path.split(' ').zip(0..).collect::<Path<'_>>())))
+}
+
+fn query(config: Value) -> Query {
+    serde_json::from_value(config).unwrap()
+}
+
+fn draft_of(signals: &Log, definition: Option<&Definition>, config: Value) -> Option<Draft> {
+    let query = definition.iter().fold(query(config), |query, one| one.apply_defaults(query));
+    let source = DraftSource { signals, definition, query: &query };
+    match Draft::new(source, "draft", &PathSelection::Top(3), SignalOrder::EventTime) {
+        Err(sojourn_paths::draft::DraftError::NoPaths) => None,
+        other => Some(other.unwrap()),
+    }
+}
+
+fn simulation_of(text: &str) -> Simulation<'static> {
+    let checked = Journey::compile(text, &CompileContext::default()).expect(text);
+    Simulation::new([Arc::new(checked.compiled)], "test")
+}
+
+fn signal(customer: usize, id: usize, kind: &str, time: Option<Time>) -> Signal {
+    Signal {
+        id: id.to_string(),
+        source: "test".to_owned(),
+        kind: kind.to_owned(),
+        time,
+        identifiers: vec![Identifier::new("email", &format!("c{customer}@example.org")).unwrap()],
+        data: BTreeMap::new(),
+        attributes: BTreeMap::new(),
+        history: false,
+        trace: None,
+        address_time: None,
+    }
+}
+
+fn random_path() -> impl Strategy<Value = Path<'static>> {
+    let step = prop::sample::select(vec!["seen", "no", "2nd-call", "stopped", "won"]);
+    let gap = prop_oneof![0..3_i64, 0..2_000_i64];
+    vec((step, gap), 1..9).prop_map(|mut path| {
+        let mut hour = 0;
+        for (_, gap) in &mut path {
+            hour += *gap;
+            *gap = hour;
+        }
+        path
+    })
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
+    #[test]
+    fn a_draft_of_any_log_keeps_every_conversion_after_its_entry(
+        paths in vec(random_path(), 1..12),
+        has_definition in any::<bool>(),
+    ) {
+        let definition = Definition::read("paths: all\ntouchpoints: '*'").unwrap();
+        let definition = has_definition.then_some(&definition);
+        let Some(draft) = draft_of(&log_of(&paths), definition, json!({ "goals": "won" })) else {
+            prop_assert!(paths.iter().flatten().all(|(step, _)| *step == "won"));
+            return Ok(());
+        };
+
+        let mut simulation = simulation_of(&draft.text);
+        let journey = Arc::clone(simulation.journey("draft").unwrap());
+        for path in &paths {
+            simulation.restart();
+            for (id, &(kind, hour)) in path.iter().enumerate() {
+                simulation.signal(&signal(0, id, kind, Some(time_at(hour))));
+            }
+            let before_goals = path.split(|(step, _)| *step == "won").rev().skip(1);
+            let real = before_goals.filter(|steps| steps.iter().any(|(step, _)| journey.starts_on(step)));
+            let kept = simulation.executions().filter(|run| run.outcome.as_deref() == Some("converted"));
+            prop_assert_eq!(kept.count(), real.count(), "{:?} in {}", path, draft.text);
+        }
+
+        let replay = draft.replay;
+        prop_assert_eq!(replay.kept_conversions + replay.conversions_without_entry, replay.conversions);
+    }
+}
+
+#[test]
+fn a_draft_leaves_out_rare_paths_but_keeps_their_conversions() {
+    let mut paths = vec!["lead"; 150];
+    paths.extend(["lead won review", "lead won", "lead call won", "won lead"]);
+    let draft = draft_of(&hourly_log(&paths), None, json!({ "goals": "won" })).unwrap();
+
+    assert!(!draft.text.contains("call") && !draft.text.contains("review"), "{}", draft.text);
+    assert_eq!(draft.replay.conversions, 4);
+    assert_eq!(draft.replay.kept_conversions, 3);
+    assert_eq!(draft.replay.conversions_without_entry, 1);
+}
+
+#[test]
+fn a_draft_of_a_definition_follows_its_conditions_sets_and_sequences() {
+    let text = "
+paths: sales
+goal: Bought
+stages:
+  - { stage: Qualified, sequence: [lead, call] }
+  - { stage: Large offer, on: offer, where: has(signal.data.amount) && signal.data.amount > 10 }
+  - { stage: Offer, on: 'off*' }
+  - { stage: Bought, all: [signed, paid], within: 2d }";
+    let definition = Definition::read(text).unwrap();
+    let large =
+        format!("lead call {} paid signed", definition.tag_with_conditions("offer", |_| true));
+    let log =
+        hourly_log(&[large.as_str(), "lead call signed offer paid", "lead call offer signed"]);
+    let draft = draft_of(&log, Some(&definition), json!({})).unwrap();
+
+    assert!(draft.text.contains("signal.data.amount > 10"), "{}", draft.text);
+    assert_eq!(draft.replay.same, 3, "{}", draft.text);
+    assert_eq!(draft.replay.kept_conversions, 2);
+    assert_eq!(draft.replay.extra_conversions, 0);
+}
+
+#[test]
+fn steps_named_by_a_property_merge_their_repeats_and_become_stages() {
+    let log = hourly_log(&["view:home view:home view:\"it's\" view paid:home"]);
+    let config = json!({ "goals": "paid", "step_name": "event.page", "repeats": "merge" });
+    let variants = report::compute("variants", &log, &query(config.clone())).unwrap();
+
+    assert_eq!(variants["top"][0]["path"], json!(["home", "\"it's\"", "view", "paid"]));
+    assert_eq!(draft_of(&log, None, config).unwrap().replay.same, 1);
+}
+
+#[test]
+fn a_query_merges_the_repeats_that_a_hidden_step_separates() {
+    let config = query(json!({ "hide": "ping", "repeats": "merge" }));
+    let variants = report::compute("variants", &hourly_log(&["buy ping buy"]), &config).unwrap();
+    assert_eq!(variants["top"][0]["path"], json!(["buy"]));
+}
+
+#[test]
+fn the_suggested_goal_is_a_success_even_if_more_paths_end_elsewhere() {
+    let log = hourly_log(&["cart payment.failed", "cart payment.failed", "cart order.paid review"]);
+    let progress = report::compute("goal_progress", &log, &Query::default()).unwrap();
+
+    assert_eq!(progress["goals"], json!(["order.paid"]));
+    assert_eq!(progress["steps"]["cart"], json!({ "cases": 3, "converted": 1, "lost": 0 }));
+    assert_eq!(progress["steps"]["review"], json!({ "cases": 1, "converted": 0, "lost": 0 }));
+    assert_eq!(progress["steps"]["payment.failed"]["lost"], 2);
+}
+
+/// How many of 20 customers a nudge at `cart` emails. Each signal has its hour of arrival, and
+/// perhaps the hour that it reports.
+fn nudged_customers(signals: &[(&str, i64, Option<i64>)]) -> usize {
+    let log = hourly_log(&["view cart address paid", "view cart view", "view cart"]);
+    let query = query(json!({ "goals": "paid" }));
+    let source = DraftSource { signals: &log, definition: None, query: &query };
+    let nudge = Nudge::new(source, "nudge", "cart", None).unwrap();
+    assert_eq!(nudge.wait_seconds, 7_200);
+
+    let mut simulation = simulation_of(&nudge.text);
+    for (id, &(kind, arrival, hour)) in signals.iter().enumerate() {
+        simulation.advance(time_at(arrival));
+        for customer in 0..20 {
+            simulation.signal(&signal(customer, id, kind, hour.map(time_at)));
+        }
+    }
+    simulation.advance(time_at(1_000));
+    simulation.actions().len()
+}
+
+#[test]
+fn a_nudge_emails_those_who_stop_once_except_for_a_holdout() {
+    let emails = nudged_customers(&[("view", 0, Some(0)), ("cart", 1, None), ("cart", 9, None)]);
+    assert!((10..20).contains(&emails), "{emails}");
+}
+
+#[test]
+fn a_nudge_emails_nobody_who_continued_in_any_order_of_arrival() {
+    for next in ["address", "paid", "view"] {
+        assert_eq!(nudged_customers(&[("cart", 0, Some(0)), (next, 1, Some(1))]), 0, "{next}");
+        for late in [1, 47, 49, 500] {
+            let swapped = [(next, 1, Some(1)), ("cart", late, Some(0))];
+            assert_eq!(nudged_customers(&swapped), 0, "{swapped:?}");
+        }
+        let retried = [("cart", 1, Some(0)), (next, 2, Some(2)), ("cart", 3, Some(1))];
+        assert_eq!(nudged_customers(&retried), 0, "{retried:?}");
+    }
+    for next in ["address", "paid"] {
+        for hour in [None, Some(0)] {
+            assert_eq!(nudged_customers(&[(next, 0, hour), ("cart", 1, hour)]), 0, "{next}");
+        }
+    }
+}
