@@ -72,8 +72,10 @@ fn signal(customer: usize, id: usize, kind: &str, time: Option<Time>) -> Signal 
     }
 }
 
+const RANDOM_STEPS: [&str; 5] = ["seen", "no", "2nd-call", "stopped", "won"];
+
 fn random_path() -> impl Strategy<Value = Path<'static>> {
-    let step = prop::sample::select(vec!["seen", "no", "2nd-call", "stopped", "won"]);
+    let step = prop::sample::select(RANDOM_STEPS.to_vec());
     let gap = prop_oneof![0..3_i64, 0..2_000_i64];
     vec((step, gap), 1..9).prop_map(|mut path| {
         let mut hour = 0;
@@ -101,14 +103,20 @@ proptest! {
         };
 
         let mut simulation = simulation_of(&draft.text);
-        let journey = Arc::clone(simulation.journey("draft").unwrap());
+        let mut entries = RANDOM_STEPS.to_vec();
+        entries.retain(|kind| {
+            simulation.restart();
+            simulation.signal(&signal(0, 0, kind, None));
+            simulation.executions().count() == 1
+        });
+
         for path in &paths {
             simulation.restart();
             for (id, &(kind, hour)) in path.iter().enumerate() {
                 simulation.signal(&signal(0, id, kind, Some(time_at(hour))));
             }
             let before_goals = path.split(|(step, _)| *step == "won").rev().skip(1);
-            let real = before_goals.filter(|steps| steps.iter().any(|(step, _)| journey.starts_on(step)));
+            let real = before_goals.filter(|steps| steps.iter().any(|(step, _)| entries.contains(step)));
             let kept = simulation.executions().filter(|run| run.outcome.as_deref() == Some("converted"));
             prop_assert_eq!(kept.count(), real.count(), "{:?} in {}", path, draft.text);
         }
