@@ -6,8 +6,6 @@ use sojourn_proto::v1;
 use std::path::{Path, PathBuf};
 
 #[derive(Debug, clap::Args)]
-#[group(id = "content")]
-#[allow(clippy::struct_excessive_bools)] // each is a flag
 pub(super) struct ContentArgs {
     /// Audience to send to
     #[arg(long, value_name = "NAME")]

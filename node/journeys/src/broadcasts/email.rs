@@ -16,6 +16,7 @@ use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::expr::EvalSettings;
+use sojourn_journey::language::template::Syntax;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::invalid_field;
 use sojourn_proto::stored::CatalogBroadcast;
@@ -56,7 +57,6 @@ pub(super) fn check_layout(state: &CatalogState, record: &CatalogBroadcast) -> R
 
 /// Checks a broadcast's own email as saving a template would.
 pub(super) async fn validate_own(
-    api: &ApiContext,
     state: &CatalogState,
     record: &CatalogBroadcast,
 ) -> Result<(), Status> {
@@ -67,9 +67,8 @@ pub(super) async fn validate_own(
     }
     check_layout(state, record).map_err(invalid)?;
 
-    let library = api.actions.templates(&record.workspace);
-    let dialect = library.dialect_for("", &own.text);
-    run_blocking_read(move || Source::read(&own.text, dialect).map(drop).map_err(invalid)).await
+    run_blocking_read(move || Source::read(&own.text, Syntax::Liquid).map(drop).map_err(invalid))
+        .await
 }
 
 /// A warning if one subject replaces those of several languages.

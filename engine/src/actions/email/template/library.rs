@@ -77,9 +77,25 @@ impl Library {
             texts,
             pictures,
             built_in,
+            broadcast_emails: SavedTexts::default(),
             unsaved: Vec::new(),
             cache,
         }
+    }
+
+    /// This library with the broadcasts' own emails, which can be found by name but are not listed.
+    pub(in crate::actions) fn with_broadcasts(self, broadcasts: &Broadcasts) -> Library {
+        Library { broadcast_emails: broadcasts.own_emails().clone(), ..self }
+    }
+
+    /// This library with the own email of a broadcast that need not have been saved.
+    #[must_use]
+    pub fn with_email_of(self, broadcast: &CatalogBroadcast) -> Library {
+        let Some(own) = own_email(broadcast) else { return self };
+        let mut broadcast_emails = SavedTexts::default();
+        broadcast_emails.put(own);
+        // In the shared cache, concurrent reviews would keep evicting each other's email.
+        Library { broadcast_emails, cache: TemplateCache::default(), ..self }
     }
 
     /// This library as it would be once the given settings were saved.
