@@ -59,10 +59,9 @@ async function checkPage(user: User, name: string) {
   await page.setViewportSize({ width: 1440, height: 900 });
 }
 
-/** Adds an end stage that sends a template. */
-async function addEmail({ panel, block }: Awaited<ReturnType<typeof blankCanvas>>, template: string) {
-  await block("End: converted").click();
-  await block("Send email").click();
+/** Adds a step that sends a template. */
+async function addEmail({ panel, addBlock }: Awaited<ReturnType<typeof blankCanvas>>, template: string) {
+  await addBlock("Email");
   await choose(panel, "Template", template);
 }
 

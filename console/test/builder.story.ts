@@ -158,7 +158,7 @@ describe("the builder", () => {
     "a mistake in the code is shown on its card and in the list, and the draft survives a reload",
     { tags: ["slow"] },
     async () => {
-      const user = await User.with(browser, inject("console"), { width: 1600, height: 1000 });
+      const user = await User.with(browser, inject("console"), { width: 1600, height: 1000, developer: true });
       const address = `${await publishExample("wrong")}/edit`;
       await user.open(address);
       const { page } = user;

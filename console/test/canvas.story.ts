@@ -33,7 +33,7 @@ test("an abandoned cart journey that emails every three days until purchase is b
     text: 'Subject: Your cart is waiting, {{ customer.name | default: "friend" }}\n\nCome back!',
     actor: "Ada",
   });
-  const { user, page, panel, card, tests, block, select, publish } = await blankCanvas(workspace);
+  const { user, page, panel, card, tests, addBlock, select, publish } = await blankCanvas(workspace);
   await enter(panel, "Name", "Abandoned cart");
   await enter(panel, "Signal", "cart.updated");
   const filter = group(panel, "Signal filter");
@@ -48,9 +48,9 @@ test("an abandoned cart journey that emails every three days until purchase is b
   await enter(panel, "Wait before re-entry", "1");
   await choose(panel, "Wait before re-entry: unit", "weeks");
 
-  await button(page, "Add stage").click();
+  await addBlock("Stage");
   await page.keyboard.type("Cart open\n");
-  await block("Repeat").click();
+  await addBlock("Repeat");
   await enter(panel, "Every", "3");
   await enter(panel, "Maximum number of times", "3");
   await choose(panel, "Add to repeated actions", "Send email");
@@ -59,15 +59,15 @@ test("an abandoned cart journey that emails every three days until purchase is b
   await card("cart_open").getByText("every 3 days, up to 3 times").waitFor();
   expect(await user.barriers()).toEqual([]);
 
-  await block("Signal received").click();
+  await addBlock("Signal received");
   await enter(panel, "Signal", "order.placed");
   await choose(panel, "Next stage", "New end stage: converted");
-  await block("Time delay").click();
+  await addBlock("Time delay");
   await enter(panel, "Wait", "14");
   await choose(panel, "Next stage", "New end stage: lost");
   await select("converted");
   await enter(panel, "Name", "Purchased");
-  await block("Send email").dragTo(card("purchased"));
+  await choose(panel, "Add to actions on entry", "Send email");
   await enter(panel, "Subject", "Thank you");
   await enter(panel, "Message", "Your order is on its way.");
 
@@ -123,7 +123,7 @@ test(
   { tags: ["slow"], timeout: 240_000 },
   async () => {
     const workspace = `webinar-${runId}`;
-    const { user, page, panel, card, tests, block, select, publish } = await blankCanvas(workspace);
+    const { user, page, panel, card, tests, addBlock, select, publish } = await blankCanvas(workspace);
     await enter(panel, "Name", "Webinar 2027");
     await enter(panel, "Signal", "webinar.registered");
     await button(panel, "Add variable").click();
@@ -132,12 +132,12 @@ test(
     await enter(panel, "Value from", "signal.data.starts");
     await enter(panel, "Time zone", "Europe/Amsterdam");
 
-    await block("Stage").click();
+    await addBlock("Stage");
     await page.keyboard.type("Registered\n");
-    await block("Send email").click();
+    await addBlock("Email");
     await enter(panel, "Subject", "You are registered");
     await enter(panel, "Message", "Thanks for registering, {{ customer.name }}.\nSee you there!");
-    await block("Reminder").click();
+    await addBlock("Reminder");
     await enter(panel, "Date field", "vars.starts");
     await button(panel, "Add another time").click();
     await enter(panel, "Time before (2)", "1");
@@ -149,7 +149,7 @@ test(
     await card("registered").getByText("1 day and 1 hour before “starts”").waitFor();
     expect(await user.barriers()).toEqual([]);
 
-    await block("Act and stay").click();
+    await addBlock("Act and stay");
     await enter(panel, "Signal", "webinar.moved");
     await button(panel, "Update starts too").click();
     await choose(panel, "Add to actions on transition", "Send email");
@@ -159,14 +159,14 @@ test(
     await enter(panel, "To", "events@example.com");
     await card("registered").getByText("stay", { exact: true }).waitFor();
 
-    await block("Time delay").click();
+    await addBlock("Time delay");
     await choose(panel, "Wait: type", "Date from a field");
     await enter(panel, "Date field", "vars.starts");
     await enter(panel, "Offset", "3");
     await choose(panel, "Offset: unit", "hours");
     await choose(panel, "Offset: direction", "after");
     await choose(panel, "Next stage", "New end stage: lost");
-    await block("Signal received").click();
+    await addBlock("Signal received");
     await enter(panel, "Signal", "webinar.attended");
     await choose(panel, "Next stage", "New end stage: converted");
     await choose(panel, "Add to actions on transition", "Create task");
@@ -303,7 +303,7 @@ test(
       ],
       workspace,
     );
-    const { user, page, panel, card, block, select, publish } = await blankCanvas(workspace);
+    const { user, page, panel, card, addBlock, select, publish } = await blankCanvas(workspace);
     const suggested = (input: Locator) =>
       expect.poll(
         () => input.evaluate(({ list }: HTMLInputElement) => [...(list?.options ?? [])].map(({ value }) => value)),
@@ -318,9 +318,9 @@ test(
     await choose(panel, "Operator", "did not happen");
     await enter(panel, "In the last", "30");
 
-    await block("Stage").click();
+    await addBlock("Stage");
     await page.keyboard.type("Documents\n");
-    await block("Signal received").click();
+    await addBlock("Signal received");
     await choose(panel, "Trigger", "All signals received");
     for (const [index, kind] of ["passport", "payslip"].entries()) {
       await enter(panel, "Add a signal", "file.uploaded");
@@ -392,7 +392,7 @@ test("a new journey is saved as a draft of its own, and never replaces another j
   await api.journeys.publish({ workspace, text: existing("webinar"), actor: "Ada" });
   await api.journeys.publish({ workspace, text: existing("deleted"), actor: "Ada" });
   await api.journeys.delete({ workspace, journey: "deleted", actor: "Ada" });
-  const { user, page, panel, block } = await blankCanvas(workspace);
+  const { user, page, panel, addBlock } = await blankCanvas(workspace, { developer: true });
   await enter(panel, "Name", "Newsletter");
   await expect.poll(() => draftIds(workspace)).toEqual(["newsletter"]);
   await enter(panel, "Name", "Webinar");
@@ -416,7 +416,7 @@ test("a new journey is saved as a draft of its own, and never replaces another j
   await user.click(user.link("Win-back"));
   await enter(panel, "ID", "deleted");
   await enter(panel, "Signal", "a");
-  await block("End: lost").click();
+  await addBlock("End: lost");
   await button(page, "Publish…").click();
   await user.sees(/already uses the ID/);
   expect(await button(page.getByRole("dialog"), "Publish").isDisabled()).toBe(true);

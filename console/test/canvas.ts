@@ -16,8 +16,17 @@ export async function enter(scope: Page | Locator, label: string, text: string) 
 export const choose = (scope: Page | Locator, label: string, option: string) =>
   field(scope, label).selectOption({ label: option });
 
-export async function blankCanvas(workspace: string) {
-  const user = await User.with(await sharedBrowser(), inject("console"), { width: 1440, height: 900 });
+const palette = (page: Page) => page.getByRole("region", { name: "Palette" });
+
+/** Clicks a block of the palette, which may be under "More". */
+export async function addBlock(page: Page, name: string) {
+  await palette(page).waitFor();
+  if (!(await button(palette(page), name).isVisible())) await button(palette(page), "More").click();
+  await button(palette(page), name).click();
+}
+
+export async function blankCanvas(workspace: string, { base = inject("console"), developer = false } = {}) {
+  const user = await User.with(await sharedBrowser(), base, { width: 1440, height: 900, developer });
   const { page } = user;
   await user.open(`/w/${workspace}/draw`);
   const panel = page.getByRole("region", { name: "Side panel" });
@@ -28,7 +37,8 @@ export async function blankCanvas(workspace: string) {
     panel,
     card,
     tests: page.getByRole("region", { name: "Test", exact: true }),
-    block: (name: string) => button(page.getByRole("region", { name: "Palette" }), name),
+    block: (name: string) => button(palette(page), name),
+    addBlock: (name: string) => addBlock(page, name),
     select: async (stage: string) => {
       await page.locator('[data-settled="true"]').waitFor();
       // A long journey does not fit, so the canvas is scrolled until the card's title is in the middle.

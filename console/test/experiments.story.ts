@@ -14,10 +14,20 @@ afterEach(releaseAllUsers);
 
 test("a split is built on the canvas, and a test customer is put in each group", async () => {
   const workspace = `split-${runId}`;
-  const { user, page, panel, card, tests, block, select, publish: publishDraft } = await blankCanvas(workspace);
+  const {
+    user,
+    page,
+    panel,
+    card,
+    tests,
+    block,
+    addBlock,
+    select,
+    publish: publishDraft,
+  } = await blankCanvas(workspace);
   await enter(panel, "Name", "Offer");
   await enter(panel, "Signal", "trial.started");
-  await block("Split").click();
+  await addBlock("Split");
   await page.keyboard.type("Choose\n");
   await enter(panel, "Experiment ID", "discount");
   expect(await block("Time delay").isDisabled()).toBe(true);

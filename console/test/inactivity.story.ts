@@ -19,9 +19,9 @@ async function saveScreenshot(page: Page, name: string) {
 
 test("a customer who stops logging in leaves the stage, and their timeline says why", async () => {
   const workspace = `idle-${runId}`;
-  const { user, page, panel, card, block, publish } = await blankCanvas(workspace);
+  const { user, page, panel, card, addBlock, publish } = await blankCanvas(workspace);
   await enter(panel, "Signal", "web.signup");
-  await block("No activity for…").click();
+  await addBlock("No activity for…");
   await enter(panel, "Activity", "app.login");
   await enter(panel, "Inactive for", "14");
   await choose(panel, "Next stage", "New end stage: lost");
@@ -45,10 +45,10 @@ test("a customer who stops logging in leaves the stage, and their timeline says 
 
 test("delays and dates use the customer's time zone and chosen weekdays", { tags: ["slow"] }, async () => {
   const workspace = `local-${runId}`;
-  const { user, page, panel, card, block, select, publish } = await blankCanvas(workspace);
+  const { user, page, panel, card, addBlock, select, publish } = await blankCanvas(workspace);
   const inCustomersZone = () => field(panel, "Use the customer’s time zone").check();
   await enter(panel, "Signal", "web.signup");
-  await block("Time delay").click();
+  await addBlock("Time delay");
   await choose(panel, "Wait: type", "Day of the week");
   await field(panel, "Thu").check();
   await inCustomersZone();
@@ -57,7 +57,7 @@ test("delays and dates use the customer's time zone and chosen weekdays", { tags
   await saveScreenshot(page, "weekday-form");
 
   await select("new_stage");
-  await block("Time delay").click();
+  await addBlock("Time delay");
   await choose(panel, "Wait: type", "Calendar period");
   await enter(panel, "Period", "3");
   await field(panel, "Fri").check();
@@ -65,7 +65,7 @@ test("delays and dates use the customer's time zone and chosen weekdays", { tags
   await choose(panel, "Next stage", "New end stage: lost");
 
   await select("new_stage");
-  await block("Wait until date").click();
+  await addBlock("Wait until date");
   await enter(panel, "Date and time", "2040-12-24T09:00");
   await field(panel, "Tue").check();
   await inCustomersZone();

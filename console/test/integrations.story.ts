@@ -62,7 +62,7 @@ test("an application is connected from a preset, and the builder offers its sign
   await builder.panel.locator('option[value="twilio.message.received"]').first().waitFor({ state: "attached" });
   await enter(builder.panel, "Name", "Reply");
   await enter(builder.panel, "Signal", "twilio.message.received");
-  await button(builder.page, "Add stage").click();
+  await builder.addBlock("Stage");
   await builder.page.keyboard.type("Replied\n");
   await choose(builder.panel, "Add to actions on entry", "Twilio: Send a text message to the customer");
   await enter(builder.panel, "To", "{{ customer.phone }}");

@@ -11,18 +11,18 @@ const api = apiOf(inject("server"));
 
 test("the owner is set by mouse and gets the task, and Records filters by application", async () => {
   const workspace = `owner-${runId}`;
-  const { user, page, panel, block, card, publish } = await blankCanvas(workspace);
+  const { user, page, panel, addBlock, card, publish } = await blankCanvas(workspace);
   await enter(panel, "Name", "Deal");
   await enter(panel, "Signal", "deal.created");
   await enter(panel, "Owner", "rita@example.org");
   await button(panel, "Email the owner on every move").click();
   expect(await field(panel, "Recipient").inputValue()).toBe("owner");
-  await button(page, "Add stage").click();
+  await addBlock("Stage");
   await page.keyboard.type("Lead\n");
   await panel.getByText("More options").click();
   await enter(panel, "Application", "CRM");
   await card("lead").getByText("CRM").waitFor();
-  await block("Create task").click();
+  await addBlock("Create task");
   await enter(panel, "Title", "Call");
   await publish();
 
@@ -38,8 +38,8 @@ test("the owner is set by mouse and gets the task, and Records filters by applic
 });
 
 test("a single palette block can add every kind of CRM record action", async () => {
-  const { user, panel, block } = await blankCanvas(`crm-${runId}`);
-  await block("Update CRM record").click();
+  const { user, panel, addBlock } = await blankCanvas(`crm-${runId}`);
+  await addBlock("Update CRM record");
   await enter(panel, "Record type", "lead");
   await choose(panel, "Change", "Tag CRM record");
   await field(panel, "Tags to add").waitFor();

@@ -5,7 +5,7 @@ import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { afterEach, expect, inject, onTestFinished, test } from "vitest";
 import { Hooks } from "../src/api/integrations/hooks";
 import { sharedBrowser } from "./browser";
-import { button, choose, enter, field, group } from "./canvas";
+import { addBlock, button, choose, enter, field, group } from "./canvas";
 import { fitsPhone, saveScreenshot } from "./screens";
 import { type Api, apiOf, startSojournWithPublicUrl } from "./server";
 import { releaseAllUsers, User } from "./user";
@@ -46,7 +46,7 @@ async function createForm(user: User): Promise<string> {
 async function publishWelcomeJourney(user: User) {
   const { page } = user;
   await button(page, "Create a welcome journey").click();
-  await button(page.getByRole("region", { name: "Palette" }), "Add tag").click();
+  await addBlock(page, "Add tag");
   await enter(page, "Tags", "gardener");
   await user.sees("Add tag: gardener");
   await saveScreenshot(user, "welcome-journey");

@@ -20,20 +20,20 @@ const draftOf = (workspace: string, journey: string) =>
 test("a duplicated stage waits for its own task, and a date is picked in the workspace's time zone", async () => {
   const workspace = `tasks-${runId}`;
   await workspaces.create({ workspace, settings: { timeZone: "Europe/Berlin" } });
-  const { user, page, panel, card, block, select } = await blankCanvas(workspace);
-  await block("Stage").click();
+  const { user, page, panel, card, addBlock, select } = await blankCanvas(workspace);
+  await addBlock("Stage");
   await page.keyboard.type("Review\n");
-  await block("Create task").click();
+  await addBlock("Create task");
   await enter(panel, "Outcomes", "Approved");
   await enter(panel, "Outcomes", "Declined");
-  await block("Task completed as…").click();
+  await addBlock("Task completed as…");
   await card("review").getByText("Task completed as Approved").waitFor();
   await choose(panel, "Completed as", "Declined");
   await choose(panel, "Next stage", "New end stage: lost");
   await select("review");
   await button(panel, "Duplicate stage").click();
   await card("review_copy").getByText("Task completed as Declined").waitFor();
-  await block("Wait until date").click();
+  await addBlock("Wait until date");
   await user.sees("In the journey’s time zone, Europe/Berlin.");
   await enter(panel, "Date and time", "2040-12-24T09:00");
   await choose(panel, "If the date has already passed", "Skip this transition");
@@ -52,11 +52,11 @@ test("a duplicated stage waits for its own task, and a date is picked in the wor
 
 test("a test run starts at the current time, explains a refused entry, and takes Otherwise if a value is missing", async () => {
   const workspace = `otherwise-${runId}`;
-  const { user, page, panel, card, tests, block } = await blankCanvas(workspace);
+  const { user, page, panel, card, tests, addBlock } = await blankCanvas(workspace);
   await enter(panel, "Signal", "joined");
   await panel.getByText("More options").first().click();
   await enter(panel, "First day", "2040-01-01");
-  await block("Condition is met").click();
+  await addBlock("Condition is met");
   await enter(panel, "Field", "language");
   await enter(panel, "Value", "de");
   await choose(panel, "Next stage", "New end stage: converted");

@@ -7,7 +7,10 @@ import style from "./explanation.module.css";
 const glossaryTerms = [
   ["Entered", "Started a journey or path, or took a funnel’s first step."],
   ["Converted", "Ended a journey as converted, reached a path’s goal, or took a funnel’s last step."],
-  ["Dropped off", "Ended, or ran out of time, without converting."],
+  [
+    "Dropped off",
+    "Ended, or ran out of time, without converting. A journey’s neutral end counts only in a funnel that it cuts short.",
+  ],
   ["In progress", "Has not ended or run out of time."],
   ["Conversion rate", "The share of entries that converted. Entries that were merged into another are not counted."],
 ] as const;

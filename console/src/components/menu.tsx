@@ -91,6 +91,20 @@ export function Menu({ label, items, icon, small, look, children }: MenuProps) {
   return <loaded.MenuPopup trigger={trigger} items={allowed} align={children ? "start" : "end"} />;
 }
 
+export interface AnchoredMenuProps {
+  label: string;
+  /** The element below which the menu is open. Without it, the menu is closed. */
+  anchor: Element | undefined;
+  items: readonly MenuItem[];
+  close: () => void;
+}
+
+/** One menu for many buttons, such as those on a canvas. It leaves the focus wherever the chosen item puts it. */
+export function AnchoredMenu(props: AnchoredMenuProps) {
+  const loaded = usePopups();
+  return loaded && props.anchor ? <loaded.AnchoredMenuPopup {...props} /> : null;
+}
+
 interface PickerProps<T extends string> {
   label: string;
   value: T;

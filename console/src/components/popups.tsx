@@ -5,7 +5,7 @@ import { Select } from "@base-ui/react/select";
 import { type ReactNode, useCallback, useState } from "react";
 import { Link } from "../routing";
 import { Icon } from "./icon";
-import type { MenuItem, PickerOption } from "./menu";
+import type { AnchoredMenuProps, MenuItem, PickerOption } from "./menu";
 import style from "./menu.module.css";
 
 interface PopupTrigger {
@@ -65,6 +65,22 @@ function PopupMenuItem({ label, icon, run, to, checked, danger, disabled }: Menu
         <Icon name="check" size={14} />
       </Menu.CheckboxItemIndicator>
     </Menu.CheckboxItem>
+  );
+}
+
+export function AnchoredMenuPopup({ label, anchor, items, close }: AnchoredMenuProps) {
+  return (
+    <Menu.Root open modal={false} onOpenChange={(open, { reason }) => !open && reason !== "trigger-hover" && close()}>
+      <Menu.Portal container={anchor?.closest("main") ?? undefined}>
+        <Menu.Positioner {...positionerProps} anchor={anchor}>
+          <Menu.Popup className={style.popup} aria-label={label} finalFocus={false}>
+            {items.map((item) => (
+              <PopupMenuItem key={item.label} {...item} />
+            ))}
+          </Menu.Popup>
+        </Menu.Positioner>
+      </Menu.Portal>
+    </Menu.Root>
   );
 }
 

@@ -147,7 +147,7 @@ const enumValues: Record<string, readonly string[]> = {
   "reentry.mode": ["after_exit", "never", "concurrent"],
   type: ["text", "number", "bool", "time", "any"],
   zone: ["Europe/Amsterdam", "UTC"],
-  end: ["converted", "lost"],
+  end: ["converted", "lost", "neutral"],
   await: ["true"],
 };
 

@@ -8,6 +8,7 @@ import type { TextChange } from "./changes";
 import { addListItem, moveListItem, removeAtPath, renameStageInText, setAtPath, removeKey } from "./edit";
 import { nodeToValue } from "./nodes";
 import type { Branch, Node, Path, Value } from "./nodes";
+import { seededRandom } from "./seeded-random";
 import { readTree } from "./tree";
 
 const examples = fileURLToPath(new URL("../../../examples", import.meta.url));
@@ -260,16 +261,6 @@ describe("formatting styles", () => {
 
 const RUNS = Number(process.env.RUNS ?? 4);
 
-function random(seed: number): (below: number) => number {
-  let state = seed;
-  return (below) => {
-    state = (state + 0x6d2b79f5) | 0;
-    let t = Math.imul(state ^ (state >>> 15), 1 | state);
-    t = (t + Math.imul(t ^ (t >>> 7), 61 | t)) ^ t;
-    return ((t ^ (t >>> 14)) >>> 0) % below;
-  };
-}
-
 function journeys(): [string, string][] {
   const files = readdirSync(examples, { recursive: true, encoding: "utf8" }).filter((f) => f.endsWith(".yaml"));
   const found: [string, string][] = files.map((f) => [f, readFileSync(join(examples, f), "utf8")]);
@@ -344,7 +335,7 @@ const asJson = (text: string) => JSON.stringify(parse(text));
 
 describe.each(journeys())("%s", (_, text) => {
   test("random edits match the reference model and leave other lines unchanged", { timeout: 600_000 }, () => {
-    const next = random(text.length + Number(process.env.SEED ?? 0));
+    const next = seededRandom(text.length + Number(process.env.SEED ?? 0));
     const pick = <T>(list: T[]): T => list[next(list.length)] as T;
     for (let run = 0; run < RUNS; run += 1) {
       let now = text;

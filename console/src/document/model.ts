@@ -18,6 +18,8 @@ import { parsePlace } from "./place";
 
 export { humaniseId };
 
+export const IMMEDIATE_TRANSITION_LABEL = "Continue immediately";
+
 /** What fires a transition. `hand` means that it is manual, and `split` that it is a group of a split. */
 export type Trigger = "signal" | "time" | "condition" | "hand" | "split";
 
@@ -175,6 +177,8 @@ function parseStage(item: BranchItem, path: Path): Stage | undefined {
         ...parseTrigger(way.value),
       });
   }
+  // Without a condition beside it, "Otherwise" would make no sense.
+  if (ways.length === 1 && ways[0]?.otherwise) ways[0].label = IMMEDIATE_TRANSITION_LABEL;
   const transitions = listItems(childNode(item.value, "transitions")).length;
   for (const deadline of listOrOne(findItem(item.value, ["deadline"])?.item, [...path, "deadline"])) {
     const to = scalarText(childNode(deadline.item.value, "move"));

@@ -9,6 +9,7 @@ import { Arrows } from "./arrows";
 import { CardCallbacksContext, CardView } from "./card";
 import style from "./drawing.module.css";
 import { ROW_HEIGHT, CARD_WIDTH, buildJourneyGraph } from "./graph";
+import { InsertButtons } from "./insert-buttons";
 import { type Layout, PANE_MARGIN, type PaneSize } from "./layout";
 import { Minimap } from "./map";
 import { panDistance, SingleTabStop, usePane, useScrollThrough, type ZoomCommand, ZoomButtons } from "./pane";
@@ -213,6 +214,7 @@ function CanvasContent(props: CanvasProps) {
                 <SingleTabStop />
                 <ViewportPortal>
                   <Arrows graph={graph} layout={layout} chosen={selected} route={route} widths={widths} guest={guest} />
+                  {edits && !old && <InsertButtons graph={graph} layout={layout} edits={edits} />}
                 </ViewportPortal>
               </ReactFlow>
             ) : (

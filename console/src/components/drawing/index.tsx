@@ -17,6 +17,7 @@ export type {
   DiagramSelection,
   JourneyDiagramProps,
   EditCallbacks,
+  InsertionPoint,
   DiagramMetrics,
   ProblemMarker,
   TestRoute,

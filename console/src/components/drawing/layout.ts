@@ -52,12 +52,18 @@ const verticalOptions = {
   "elk.layered.spacing.edgeNodeBetweenLayers": "28",
 };
 
+/** The builder also needs room for a + on each arrow. */
+const editingOptions = {
+  "elk.layered.spacing.nodeNodeBetweenLayers": "62",
+  "elk.layered.spacing.edgeNodeBetweenLayers": "36",
+};
+
 const straightEdgeOptions = { "elk.layered.priority.straightness": "10", "elk.layered.priority.direction": "10" };
 
 function toElk(graph: JourneyGraph, vertical: boolean, more: Record<string, string> = {}): ElkNode {
   return {
     id: "journey",
-    layoutOptions: { ...elkOptions, ...(vertical && verticalOptions), ...more },
+    layoutOptions: { ...elkOptions, ...(vertical && verticalOptions), ...(graph.vertical && editingOptions), ...more },
     children: graph.cards.map(({ stage, rows, height }) => ({
       id: stage.name,
       width: CARD_WIDTH,

@@ -41,6 +41,12 @@ export interface DiagramSelection {
   way?: number;
 }
 
+/** Where a step can be inserted: on a transition, or else after a stage that leads nowhere. */
+export interface InsertionPoint extends DiagramSelection {
+  /** The point is before the stage, for the customers who start there. */
+  atEntry?: true;
+}
+
 /** An error or warning on a stage or one of its transitions. */
 export interface ProblemMarker extends DiagramSelection {
   text: string;
@@ -59,6 +65,10 @@ export interface TestRoute {
 
 /** Editing callbacks. Without them, the diagram is read-only. */
 export interface EditCallbacks {
+  /** The + that is highlighted, because the next step goes there. */
+  nextPoint: InsertionPoint | undefined;
+  /** Called when a + is clicked. */
+  offerSteps: (point: InsertionPoint, button: Element) => void;
   /** Called when a new or existing transition is dragged to a stage. An undefined `to` asks for a new stage. */
   connect: (from: DiagramSelection, to: string | undefined) => void;
   /** Opens the form for an action, entry trigger or exit rule that was clicked. */

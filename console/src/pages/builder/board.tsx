@@ -6,22 +6,26 @@ import {
   type DiagramSelection,
   JourneyDiagram,
   type EditCallbacks,
+  type InsertionPoint,
   type TestRoute,
   diagramMetrics,
 } from "../../components/drawing";
+import { AnchoredMenu } from "../../components/menu";
 import { type EndpointOperation, Journeys, useRead } from "../../api";
 import { useMessagePeriod } from "../../api/analytics/daily";
+import { BLOCK_DRAG_TYPE, type Block, type BlockTarget, blockLabelled, mainBlocks } from "./blocks";
 import style from "./builder.module.css";
 import type { Edit } from "./edits";
 import { connectStages } from "./gestures";
-import { BLOCK_DRAG_TYPE, addBlock } from "./palette";
 import { editForCanvasKey } from "./shortcuts";
+import { pointAfter } from "./steps/flow";
 import type { LocatedProblem } from "./use-problems";
 import type { useSelection } from "./use-selection";
 
 interface BuilderCanvasProps {
   workspace: string;
   operations: readonly EndpointOperation[];
+  publishedStages: readonly string[];
   /** The published journey whose customers the cards count. */
   counted: string | undefined;
   journey: Journey | undefined;
@@ -30,13 +34,14 @@ interface BuilderCanvasProps {
   selection: ReturnType<typeof useSelection>;
   route: TestRoute | undefined;
   act: (edit: Edit) => void;
-  /** Shown on a blank canvas, below the button that adds the first stage. */
+  /** Shown on a blank canvas, below the button that adds the first step. */
   children?: ReactNode;
 }
 
 export function BuilderCanvas({
   workspace,
   operations,
+  publishedStages,
   counted,
   journey,
   unreadable,
@@ -61,8 +66,15 @@ export function BuilderCanvas({
     [counting, report.data],
   );
 
+  const [menu, setMenu] = useState<{ point: InsertionPoint; anchor: Element }>();
+  const nextPoint = useMemo(
+    () => menu?.point ?? (journey && pointAfter(journey, stage, way)),
+    [menu, journey, stage, way],
+  );
   const edits = useMemo<EditCallbacks>(
     () => ({
+      nextPoint,
+      offerSteps: (point, anchor) => setMenu({ point, anchor }),
       reveal,
       connect: (from, to) => act((text) => connectStages(text, from, to)),
       key: (event) => {
@@ -71,23 +83,32 @@ export function BuilderCanvas({
         return edit !== undefined;
       },
     }),
-    [act, reveal, stage, way],
+    [act, reveal, stage, way, nextPoint],
   );
   const stageNamed = (name: string | undefined) => journey?.stages.find((one) => one.name === name);
   const openForm = (next: DiagramSelection) => {
     const owner = stageNamed(next.stage);
     if (owner) reveal(owner.ways.find(({ number }) => number === next.way)?.path ?? [...owner.path, "title"]);
   };
-  const add = (label: string, stageName?: string) => {
-    const edit = addBlock(label, stageNamed(stageName), operations);
+  const editFor = (block: Block | undefined, at: Pick<BlockTarget, "stage" | "point">) =>
+    journey && block?.add({ journey, operations, publishedStages, ...at });
+  const menuItems = mainBlocks.flatMap((block) => {
+    const edit = menu && editFor(block, { point: menu.point });
+    return edit ? { label: block.label, icon: block.icon, run: () => act(edit) } : [];
+  });
+  const add = (label: string, stageName?: string, point?: InsertionPoint) => {
+    const edit = editFor(blockLabelled(label), { stage: stageNamed(stageName), point });
     if (edit) act(edit);
-    else announce("An end stage or a split cannot have transitions or timers.");
+    else announce(`“${label}” cannot be added here.`);
   };
   const drop = (event: DragEvent) => {
     if (!event.dataTransfer.types.includes(BLOCK_DRAG_TYPE)) return;
     event.preventDefault();
-    const card = event.target instanceof Element ? event.target.closest<HTMLElement>("[data-stage]") : null;
-    add(event.dataTransfer.getData(BLOCK_DRAG_TYPE), card?.dataset["stage"]);
+    const under =
+      event.target instanceof Element ? event.target.closest<HTMLElement>("[data-stage], [data-point]") : null;
+    const written = under?.dataset["point"];
+    const point = written === undefined ? undefined : (JSON.parse(written) as InsertionPoint);
+    add(event.dataTransfer.getData(BLOCK_DRAG_TYPE), point?.stage ?? under?.dataset["stage"], point);
   };
 
   return (
@@ -103,14 +124,14 @@ export function BuilderCanvas({
       ) : journey.stages.length === 0 ? (
         <div className={style.blank}>
           <EmptyState
-            title="Start with the first stage"
+            title="Start with the first step"
             action={
-              <Button look="primary" onClick={() => add("Stage")}>
-                <Icon name="plus" /> Add stage
+              <Button look="primary" onClick={() => add("Email")}>
+                <Icon name="plus" /> Add an email
               </Button>
             }
           >
-            Customers enter when the entry trigger fires, and transitions move them from stage to stage.
+            Customers enter when the entry trigger fires, and then take one step after another.
           </EmptyState>
           {children}
         </div>
@@ -130,6 +151,7 @@ export function BuilderCanvas({
           old={unreadable !== undefined}
         />
       )}
+      <AnchoredMenu label="Add a step" anchor={menu?.anchor} items={menuItems} close={() => setMenu(undefined)} />
       {unreadable && (
         <p className={style.unreadable} role="status">
           <Icon name="warning" size={14} /> Editing is paused until line {unreadable.line} of the code is corrected.{" "}

@@ -129,6 +129,13 @@ export function checkJourney(root: Value): ValidationFinding[] {
       const replaces = { path: stage, code: Problem_Code.DEAD_END };
       findings.push({ path: [...stage, "transitions"], message, warning: true, blank: true, replaces });
     }
+    const isLeftAtOnce =
+      transitions.length === 1 && transitions.every((path) => triggerKindOf(valueAt(root, path)) === "otherwise");
+    for (const key of ["repeat", "remind", "deadline"]) {
+      const message = "Customers leave this stage immediately, so this never runs. Add a wait.";
+      if (isLeftAtOnce && has([...stage, key]))
+        findings.push({ path: [...stage, key], message, warning: true, blank: false });
+    }
     if (
       transitions.length > 0 &&
       !timed &&

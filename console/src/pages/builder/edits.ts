@@ -1,5 +1,7 @@
 // The generic edits behind the forms: set a value, and add, move or remove a list item.
 import {
+  type Journey,
+  type Stage,
   type TextChange,
   type Path,
   ChangeComposer,
@@ -8,6 +10,7 @@ import {
   isMap,
   itemPaths,
   moveListItem,
+  parseJourney,
   parsePlainValue,
   removeAtPath,
   setAtPath,
@@ -31,9 +34,32 @@ export interface EditResult {
   renamed?: { from: string; to: string };
   /** A stage was duplicated. */
   copied?: { from: string; to: string };
+  /** Nothing changes until the user has answered. */
+  question?: EditQuestion;
 }
 
 export type Edit = (text: string) => EditResult;
+
+export interface EditQuestion {
+  title: string;
+  text: string;
+  answers: { label: string; edit: Edit }[];
+}
+
+/** Plans an edit from the journey as it is when the edit is applied. Without a plan, nothing changes. */
+export const withJourney =
+  (plan: (journey: Journey, root: Value) => Edit | undefined): Edit =>
+  (text) => {
+    const reading = parseJourney(text);
+    const edit = "journey" in reading ? plan(reading.journey, reading.value) : undefined;
+    return edit?.(text) ?? { changes: [] };
+  };
+
+export const withStage = (name: string, plan: (stage: Stage, journey: Journey, root: Value) => Edit | undefined) =>
+  withJourney((journey, root) => {
+    const stage = journey.stages.find((one) => one.name === name);
+    return stage && plan(stage, journey, root);
+  });
 
 /** Removes a key, and then any map that this leaves empty. */
 function removeAndPrune(text: string, path: Path): TextChange[] {

@@ -24,6 +24,7 @@ import {
 import type { ActionKind } from "../../document/actions";
 import { blankRow, printCondition } from "../../document/condition-edit";
 import { firstUnusedId, isDerivedId, isId, slugify } from "../../document/ids";
+import { NEUTRAL_OUTCOME } from "../../document/outcomes";
 import type { DiagramSelection } from "../../components/drawing";
 import { pluralise } from "../../format/numbers";
 import {
@@ -35,9 +36,11 @@ import {
   removeItem,
   combineEdits,
 } from "./edits";
+import { plainLink, targetPath } from "./steps/flow";
+import { droppingUnusedEnds } from "./steps/unused-ends";
 
 const emptyEditResult: EditResult = { changes: [] };
-const UNDO_HINT = "Press Ctrl Z to undo.";
+export const UNDO_HINT = "Press Ctrl Z to undo.";
 
 function tryParseJourney(text: string): Journey | undefined {
   const reading = parseJourney(text);
@@ -59,7 +62,7 @@ export const blankJourney = (taken: readonly string[], zone?: string) =>
 export function newStage(text: string, after?: string, outcome?: string): EditResult {
   if (!tryParseJourney(text)) return emptyEditResult;
   const stages = parseStages(text);
-  const name = firstUnusedId(outcome ?? "new_stage", parseStageIds(text));
+  const name = firstUnusedId(outcome === NEUTRAL_OUTCOME ? "finished" : (outcome ?? "new_stage"), parseStageIds(text));
   const previous = stages.findIndex((s) => s.name === after && s.end === undefined);
   const next = previous >= 0 ? stages[previous + 1] : stages.find((s) => s.end !== undefined);
   const index = Number((outcome === undefined ? next?.path[1] : undefined) ?? Number(stages.at(-1)?.path[1] ?? -1) + 1);
@@ -82,6 +85,12 @@ export function newTransition(
   const stage = findStageInText(text, from);
   if (!stage || stage.end !== undefined) return emptyEditResult;
   if (stage.split !== undefined) return newGroup(text, stage, to ?? "");
+
+  // Nobody would wait for a signal or a time beside a link that leads on at once, so the new trigger takes its place.
+  const link = plainLink(parsePlainValue(text) ?? null, stage);
+  if (link && to === "" && trigger !== "when" && trigger !== "task")
+    return { ...setOrRemove(link.path, withTrigger({ to: link.to }, trigger))(text), reveal: link.path };
+
   const list = [...stage.path, "transitions"];
   // Insert before any `otherwise` transition, which must stay last.
   const index = Number(
@@ -135,7 +144,7 @@ export function connectStages(
     (now) => {
       const way = findStageInText(now, from.stage)?.ways.find((w) => w.number === from.way);
       if (!way) return newTransition(now, from.stage, target);
-      return { ...setOrRemove([...way.path, way.deadline ? "move" : "to"], target)(now), chosen: from };
+      return { ...droppingUnusedEnds(setOrRemove(targetPath(way), target))(now), chosen: from };
     },
   )(text);
 }

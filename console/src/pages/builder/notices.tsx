@@ -7,7 +7,7 @@ import type { PublishResponse } from "../../api";
 import style from "./builder.module.css";
 import type { Edit } from "./edits";
 import { InlineCode } from "../../components/inline-code";
-import { addEmail } from "./palette";
+import { addEmail } from "./blocks";
 import type { LocatedProblem, ProblemsState } from "./use-problems";
 
 export function PublishedNotice({ response, close }: { response: PublishResponse; close: () => void }) {

@@ -3,7 +3,8 @@ import { useEffect, useEffectEvent } from "react";
 import type { Stage, Transition } from "../../document";
 import { duplicateStage } from "./copy-stage";
 import type { Edit } from "./edits";
-import { newStage, newTransition, removeStage, removeTransition, reorderTransition } from "./gestures";
+import { newStage, newTransition, reorderTransition } from "./gestures";
+import { deleteStep } from "./steps/delete";
 
 export function usePageShortcuts(actions: Record<"nextProblem" | "save" | "undo" | "redo" | "help", () => void>) {
   const press = useEffectEvent((event: KeyboardEvent) => {
@@ -44,8 +45,7 @@ export function editForCanvasKey(
   if (letter === "t") return (text) => newTransition(text, stage.name);
   if (letter === "d") return (text) => duplicateStage(text, stage);
   if (event.key === "F2") return () => ({ changes: [], reveal: [...stage.path, "title"] });
-  if (event.key === "Delete" || event.key === "Backspace")
-    return (text) => (way ? removeTransition(text, stage, way) : removeStage(text, stage.name));
+  if (event.key === "Delete" || event.key === "Backspace") return deleteStep(stage, way);
   if (way && event.altKey && (event.key === "ArrowUp" || event.key === "ArrowDown"))
     return (text) => reorderTransition(text, stage, way, event.key === "ArrowUp" ? -1 : 1);
   return undefined;

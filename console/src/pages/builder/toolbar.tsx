@@ -2,7 +2,7 @@
 import { type ReactNode, useEffect } from "react";
 import { Link, useRoute } from "../../routing";
 import { useWorkspace } from "../../api/workspaces/workspaces";
-import { Button, ChoiceGroup, Icon, IconButton, Tag, buttonClass } from "../../components";
+import { Button, ChoiceGroup, Icon, IconButton, Tag, buttonClass, useDeveloperMode } from "../../components";
 import { pluralise } from "../../format/numbers";
 import style from "./builder.module.css";
 import { type TestRun, TestRunTag } from "./tried";
@@ -17,6 +17,8 @@ interface ToolbarProps {
   /** The version the draft is based on. */
   version: number;
   liveVersion: number | undefined;
+  /** The text cannot be read, so the canvas cannot edit it. */
+  needsCode: boolean;
   view: BuilderView;
   showView: (view: BuilderView) => void;
   /** These three are undefined while they are unavailable. */
@@ -61,6 +63,7 @@ function ProblemCount({ problems: { list, errors, pending, failed } }: { problem
 export function Toolbar(props: ToolbarProps) {
   const { title, name, version, liveVersion, undo, redo, publish } = props;
   const sandbox = useWorkspace(useRoute().workspace, 30_000).data?.workspace?.sandbox;
+  const offersCode = useDeveloperMode() || props.needsCode || props.view === "code";
   useEffect(() => {
     document.title = `Edit ${title} · Sojourn`;
   }, [title]);
@@ -86,15 +89,17 @@ export function Toolbar(props: ToolbarProps) {
         </div>
         {props.children}
       </div>
-      <ChoiceGroup
-        label="View"
-        value={props.view}
-        options={[
-          ["canvas", "Canvas"],
-          ["code", "Code"],
-        ]}
-        choose={props.showView}
-      />
+      {offersCode && (
+        <ChoiceGroup
+          label="View"
+          value={props.view}
+          options={[
+            ["canvas", "Canvas"],
+            ["code", "Code"],
+          ]}
+          choose={props.showView}
+        />
+      )}
       <div className={style.tools}>
         <IconButton icon="undo" label="Undo (Ctrl Z)" disabled={!undo} onClick={undo} />
         <IconButton icon="redo" label="Redo (Ctrl Shift Z)" disabled={!redo} onClick={redo} />

@@ -2,7 +2,7 @@
 import { type Dispatch, type RefObject, type SetStateAction, useCallback } from "react";
 import { announce } from "../../components";
 import type { EditorHandle } from "../../components/editor";
-import type { Edit } from "./edits";
+import type { Edit, EditQuestion } from "./edits";
 import { keepingOwnEmails } from "./own-email";
 import { withStageRenamed } from "./trial";
 import type { useSelection } from "./use-selection";
@@ -12,17 +12,19 @@ export function useApplyEdit(
   { select, reveal }: ReturnType<typeof useSelection>,
   setTests: Dispatch<SetStateAction<string>>,
   publishedStages: readonly string[],
+  setQuestion: (question: EditQuestion | undefined) => void,
 ) {
   return useCallback(
     (edit: Edit, join = false) => {
       const gesture = keepingOwnEmails(edit, publishedStages)(editor.current?.text() ?? "");
       const { changes, renamed, notice } = gesture;
+      setQuestion(gesture.question);
       editor.current?.change(changes, join);
       if (renamed) setTests((now) => withStageRenamed(now, renamed.from, renamed.to));
       if (gesture.reveal) reveal(gesture.reveal);
       else if (gesture.chosen) select(gesture.chosen);
       if (notice !== undefined && changes.length > 0) announce(notice);
     },
-    [editor, select, reveal, setTests, publishedStages],
+    [editor, select, reveal, setTests, publishedStages, setQuestion],
   );
 }

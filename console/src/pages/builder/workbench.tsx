@@ -8,9 +8,11 @@ import { useTitledJourney } from "../../api/signals/signal-titles";
 import { BuilderCanvas } from "./board";
 import style from "./builder.module.css";
 import type { OpenedDraft } from "./drafts";
+import type { EditQuestion } from "./edits";
 import { type FormContextValue, FormContext } from "./forms/context";
 import { SidePanel } from "./forms/panel";
 import { Palette } from "./palette";
+import { QuestionDialog } from "./question-dialog";
 import { SaveStatus } from "./saved";
 import { usePageShortcuts } from "./shortcuts";
 import { Toolbar } from "./toolbar";
@@ -54,6 +56,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
   const editor = useRef<EditorHandle>(null);
   const panel = useRef<HTMLElement>(null);
   const [dialog, setDialog] = useState<"shortcuts" | "publish">();
+  const [question, setQuestion] = useState<EditQuestion>();
   const [listingProblems, setListingProblems] = useState(false);
   const [counting, setCounting] = useState(true);
   const publication = usePublication(name);
@@ -73,7 +76,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
   const problems = useProblems(workspace, source.shown, isIdTaken, known.properties);
   const selection = useSelection(place.at, journey, editor, panel);
   const { stage, way, select } = selection;
-  const act = useApplyEdit(editor, selection, setTests, publishedStages);
+  const act = useApplyEdit(editor, selection, setTests, publishedStages, setQuestion);
   const { view, showView, showProblem, nextProblem } = useView(
     editor,
     selection,
@@ -115,6 +118,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
         name={name}
         version={base.version}
         liveVersion={live.data?.journey?.liveVersion}
+        needsCode={source.unreadable !== undefined}
         view={view}
         showView={showView}
         undo={source.canUndo ? () => editor.current?.undo() : undefined}
@@ -158,8 +162,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
       <div className={style.columns}>
         {view === "canvas" && journey && (
           <Palette
-            operations={known.operations}
-            target={stage ?? journey.stages[0]}
+            target={{ journey, stage, way, publishedStages, operations: known.operations }}
             act={act}
             counting={isNew ? undefined : counting}
             setCounting={setCounting}
@@ -172,6 +175,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
           </Suspense>
           <div className={style.view} hidden={view !== "canvas"}>
             <BuilderCanvas
+              publishedStages={publishedStages}
               operations={known.operations}
               workspace={workspace}
               counted={counting ? name : undefined}
@@ -225,6 +229,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
           </FormContext>
         )}
       </div>
+      {question && <QuestionDialog question={question} act={act} close={() => setQuestion(undefined)} />}
       <Suspense>{dialog === "shortcuts" && <ShortcutsDialog close={() => setDialog(undefined)} />}</Suspense>
       {dialog === "publish" && journey && (
         <Suspense>

@@ -10,7 +10,7 @@ export const END_ACTIVITY = "__END__";
 /** The final steps of a journey's paths, by outcome. */
 export interface EndSteps {
   converted: readonly string[];
-  /** Ends with any other outcome. */
+  /** Ends that are neither converted nor neutral. */
   lost: readonly string[];
 }
 

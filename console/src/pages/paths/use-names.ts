@@ -1,14 +1,17 @@
 import { useMemo } from "react";
 import { conversionSteps, Journeys, type ReportResponse, Status, toStatusKeyword, useRead } from "../../api";
 import { useTitles } from "../../api/journeys/titles";
+import { NEUTRAL_OUTCOME } from "../../document/outcomes";
 import { type EndSteps, type ActivityNames, activityNames } from "./names";
 import type { ViewProps } from "./view";
 
 function toEndSteps(report: ReportResponse): EndSteps {
   const converted = conversionSteps(report);
-  const ended = report.outcomes.map(({ status, stage, outcome }) =>
-    status === Status.COMPLETED ? stage : [toStatusKeyword(status), outcome].filter(Boolean).join(": "),
-  );
+  const ended = report.outcomes
+    .filter(({ outcome }) => outcome !== NEUTRAL_OUTCOME)
+    .map(({ status, stage, outcome }) =>
+      status === Status.COMPLETED ? stage : [toStatusKeyword(status), outcome].filter(Boolean).join(": "),
+    );
   return { converted, lost: ended.filter((step) => !converted.includes(step)) };
 }
 

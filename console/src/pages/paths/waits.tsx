@@ -93,14 +93,18 @@ function DropoffsPanel({ dropoff, ...props }: ViewProps & { dropoff: Reports["dr
       key: "lost",
       title: "Dropped off",
       number: true,
-      render: ({ name, lost }) => (
-        <CustomersLink
-          place={place}
-          of={{ ends: name, lacks: goal, ...closed, ...(place.stages !== undefined && { merged: false }) }}
-        >
-          {formatNumber(lost)}
-        </CustomersLink>
-      ),
+      // The link's filter would also select those who reached a neutral end.
+      render: ({ name, lost }) =>
+        lost === 0 ? (
+          "0"
+        ) : (
+          <CustomersLink
+            place={place}
+            of={{ ends: name, lacks: goal, ...closed, ...(place.stages !== undefined && { merged: false }) }}
+          >
+            {formatNumber(lost)}
+          </CustomersLink>
+        ),
       saved: [["Dropped off", ({ lost }) => lost]],
     });
   }

@@ -2,6 +2,7 @@
 import { type ReactNode, useId, useState } from "react";
 import { type Path, textOf, toStringList, valueAt, isWithinPath } from "../../../document";
 import { ID_FORMAT_HINT, isId, slugify } from "../../../document/ids";
+import { usualOutcomes } from "../../../document/outcomes";
 import { humaniseId } from "../../../document/labels";
 import { validateSignalType } from "../../../document/signal-type";
 import { Button, Checkbox, Icon, ScreenReaderText } from "../../../components";
@@ -215,9 +216,13 @@ export function OutcomeField({ path, fallback }: { path: Path; fallback?: string
   const [value, setValue] = useValue(path);
   const [custom, setCustom] = useState(false);
   const used = [...journey.stages.map((s) => s.end), ...journey.exit.map((rule) => rule.outcome)];
-  const outcomes = [...new Set([fallback, "converted", "lost", ...used])].flatMap((outcome) => outcome || []);
+  const outcomes = [...new Set([fallback, ...usualOutcomes, ...used])].flatMap((outcome) => outcome || []);
   return (
-    <Field path={path} label="Outcome" hint="Only Converted counts towards the conversion rate.">
+    <Field
+      path={path}
+      label="Outcome"
+      hint="Converted counts as a success, and Neutral as neither success nor loss. Any other outcome is a drop-off."
+    >
       {(control) => (
         <>
           <Select

@@ -1,6 +1,7 @@
 // The form of the journey as a whole.
 import { type Path, renameKey, humaniseId } from "../../../document";
 import { firstUnusedId } from "../../../document/ids";
+import { useDeveloperMode } from "../../../components";
 import { appendAndOpenItem, setOrRemove } from "../edits";
 import { setJourneyTitle } from "../gestures";
 import { ID_TAKEN_MESSAGE } from "../use-problems";
@@ -201,6 +202,18 @@ function GoalAndReentry() {
 
 export function JourneyForm() {
   const { journey, act, takenIds } = useForm();
+  const isDeveloper = useDeveloperMode();
+  const idField = (
+    <TextValueField
+      code
+      whole
+      path={["journey"]}
+      label="ID"
+      readOnly={!takenIds}
+      hint={takenIds ? "Follows the name until you publish." : "The ID of a published journey cannot change."}
+      validate={(id) => (takenIds?.includes(id) ? ID_TAKEN_MESSAGE : checkId(id))}
+    />
+  );
   return (
     <>
       <div className={style.fields}>
@@ -211,15 +224,7 @@ export function JourneyForm() {
           spellCheck
           commit={(title, join) => act((text) => setJourneyTitle(text, title, takenIds), join)}
         />
-        <TextValueField
-          code
-          whole
-          path={["journey"]}
-          label="ID"
-          readOnly={!takenIds}
-          hint={takenIds ? "Follows the name until you publish." : "The ID of a published journey cannot change."}
-          validate={(id) => (takenIds?.includes(id) ? ID_TAKEN_MESSAGE : checkId(id))}
-        />
+        {isDeveloper && idField}
       </div>
       <EntryTriggersSection />
       <ExitRulesSection />
@@ -236,6 +241,7 @@ export function JourneyForm() {
         path={[]}
         keys={["description", "language", "currency", "identify_by", "instance_key", "lookback"]}
       >
+        {!isDeveloper && idField}
         <TextValueField path={["description"]} label="Description" rows={2} spellCheck />
         <TextValueField
           path={["language"]}

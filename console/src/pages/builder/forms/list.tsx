@@ -2,7 +2,7 @@
 import type { ReactNode } from "react";
 import { type Path, itemPaths, isWithinPath } from "../../../document";
 import { Button, Icon, IconButton, type IconName, ScreenReaderText } from "../../../components";
-import { moveItem, removeItem } from "../edits";
+import { type Edit, moveItem, removeItem } from "../edits";
 import { useForm } from "./context";
 import { ProblemMessages, useProblemsAt } from "./fields";
 import style from "./forms.module.css";
@@ -53,10 +53,12 @@ interface SectionItemProps {
   noun: string;
   /** Opens the item's own form, instead of expanding it. */
   onOpen?: () => void;
+  /** Replaces the plain removal of the item from its list. */
+  deletion?: Edit;
   children?: ReactNode;
 }
 
-export function SectionItem({ path, icon, title, detail, noun, onOpen, children }: SectionItemProps) {
+export function SectionItem({ path, icon, title, detail, noun, onOpen, deletion, children }: SectionItemProps) {
   const { value, opened, open, act } = useForm();
   const inside = useProblemsAt(path, true);
   const own = useProblemsAt(path, false);
@@ -108,7 +110,7 @@ export function SectionItem({ path, icon, title, detail, noun, onOpen, children 
           icon="trash"
           label={`Delete ${name}`}
           onClick={() => {
-            act(removeItem(path));
+            act(deletion ?? removeItem(path));
             open(list);
           }}
         />

@@ -6,6 +6,7 @@ import { connectStages } from "../gestures";
 /** The options that create a stage. Any text after `+` is the outcome of a new end stage. */
 export const newStageOptions = [
   ["+", "Add a new stage"],
+  ["+neutral", "New end stage: neutral"],
   ["+converted", "New end stage: converted"],
   ["+lost", "New end stage: lost"],
 ] as const;

@@ -3,7 +3,7 @@ import { type Ref, useEffect } from "react";
 import type { Stage, Transition } from "../../../document";
 import { IconButton } from "../../../components";
 import { duplicateStage } from "../copy-stage";
-import { removeStage, removeTransition } from "../gestures";
+import { deleteStep } from "../steps/delete";
 import { useForm } from "./context";
 import { ProblemMessages, useProblemsAt } from "./fields";
 import style from "./forms.module.css";
@@ -48,12 +48,7 @@ export function SidePanel({ ref, stage, way, close }: SidePanelProps) {
           />
         )}
         {stage && (
-          <IconButton
-            small
-            icon="trash"
-            label={`Delete this ${noun}`}
-            onClick={() => act((text) => (way ? removeTransition(text, stage, way) : removeStage(text, stage.name)))}
-          />
+          <IconButton small icon="trash" label={`Delete this ${noun}`} onClick={() => act(deleteStep(stage, way))} />
         )}
         <IconButton small icon="close" label="Close panel" onClick={close} />
       </div>

@@ -1,6 +1,7 @@
 // The forms of a stage and of a transition.
 import { Suspense, lazy, useMemo, useState } from "react";
 import { type Stage, type Transition, humaniseId, valueAt } from "../../../document";
+import { IMMEDIATE_TRANSITION_LABEL } from "../../../document/model";
 import { parseCompletionTest } from "../../../document/results";
 import { Button } from "../../../components";
 import { triggerDisplay } from "../../../components/drawing";
@@ -19,6 +20,8 @@ import {
 import { tasksInStage, waitForFirstTask } from "../awaited";
 import { setOrRemove, combineEdits } from "../edits";
 import { withOwnEmail } from "../own-email";
+import { deleteStep } from "../steps/delete";
+import { addTimeLimit } from "../steps/insert";
 import { ActionsSection } from "./actions";
 import { TriggerConditions } from "./conditions";
 import { type FormContextValue, FormContext, useForm, useValue } from "./context";
@@ -67,6 +70,7 @@ function TransitionsSection({ stage }: { stage: Stage }) {
             key={way.number}
             path={way.path}
             noun="transition"
+            deletion={deleteStep(stage, way)}
             icon={triggerDisplay[way.trigger].icon}
             title={way.label}
             detail={way.stays ? "Act and stay" : way.to === "" ? "Next stage not set" : `Move to ${nameOf(way.to)}`}
@@ -202,7 +206,7 @@ export function TransitionForm({ stage, way }: { stage: Stage; way: Transition }
 }
 
 function TransitionFields({ stage, way }: { stage: Stage; way: Transition }) {
-  const { act } = useForm();
+  const { act, publishedStages } = useForm();
   const [transition] = useValue(way.path);
   const written = triggerKindOf(transition);
   const completion = parseCompletionTest(valueAt(transition, ["when"]));
@@ -225,18 +229,20 @@ function TransitionFields({ stage, way }: { stage: Stage; way: Transition }) {
     act(next === "task" && !waitsForTask ? combineEdits(changed, waitForFirstTask(stage.name, way.path)) : changed);
   };
   const key = (name: string) => [...way.path, name];
+  const isAlone = stage.ways.length === 1;
+  const labels = isAlone ? { ...triggerKinds, otherwise: IMMEDIATE_TRANSITION_LABEL } : triggerKinds;
+  const hint = isAlone && kind === "otherwise" ? undefined : triggerHints[kind];
+  const waitsForever = !way.stays && stage.ways.every(({ trigger }) => trigger === "signal");
   const isAudienceChange = kind === "joins" || kind === "leaves";
   return (
     <>
       <div className={style.fields}>
-        <Field path={key(kind === "otherwise" ? "otherwise" : "trigger")} label="Trigger" hint={triggerHints[kind]}>
+        <Field path={key(kind === "otherwise" ? "otherwise" : "trigger")} label="Trigger" hint={hint}>
           {(control) => (
             <Select
               {...control}
               value={kind}
-              options={Object.entries(triggerKinds).filter(
-                ([one]) => one !== "otherwise" || !hasOtherwise || one === kind,
-              )}
+              options={Object.entries(labels).filter(([one]) => one !== "otherwise" || !hasOtherwise || one === kind)}
               choose={(next) => setKind(next as TriggerKind)}
             />
           )}
@@ -279,6 +285,13 @@ function TransitionFields({ stage, way }: { stage: Stage; way: Transition }) {
         )}
         {kind === "task" && completion && <TaskTriggerFields stage={stage} way={way} completion={completion} />}
         {kind === "when" && <TriggerConditions path={way.path} signal={false} required />}
+        {waitsForever && (
+          <div className={style.buttons}>
+            <Button small onClick={() => act(addTimeLimit(stage, publishedStages))}>
+              Add a time limit
+            </Button>
+          </div>
+        )}
         <DropdownField
           path={key("to")}
           label="Next stage"

@@ -12,6 +12,7 @@ import { itemPaths, parsePlainValue, textOf, toStringList, valueAt } from "../..
 import { slugify } from "../../../document/ids";
 import { prepareNewJourney } from "../../../document/new-journey";
 import { currentUserName } from "../../../format/me";
+import { NEUTRAL_OUTCOME } from "../../../document/outcomes";
 import { FIRST_NAME_PATTERN, FULL_NAME_PATTERN } from "../../../format/person";
 import { journeyTitle } from "../../../format/states";
 import style from "./forms.module.css";
@@ -47,7 +48,7 @@ async function createWelcomeDraft({ workspace, hook, details }: WelcomeProps): P
     zone: await zoneForNewJourney(workspace),
     reentry: { mode: "never" },
     entry: [{ on: details.confirmedType, where: details.confirmedWhere || undefined }],
-    stages: [{ stage: "welcomed", enter: [{ email: welcomeEmail(hook) }], end: "welcomed" }],
+    stages: [{ stage: "welcomed", enter: [{ email: welcomeEmail(hook) }], end: NEUTRAL_OUTCOME }],
   };
   return createUnderFreeId(workspace, slugify(title, "journey"), async (journey) => {
     const text = prepareNewJourney(stringify({ journey, ...definition }, { lineWidth: 0 }), clusterFeatureLevel());

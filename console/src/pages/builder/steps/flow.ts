@@ -1,0 +1,78 @@
+// Reads a journey as a series of steps, and finds where the next one belongs.
+import { type Journey, type Path, type Stage, type Transition, type Value, isMap, valueAt } from "../../../document";
+import type { InsertionPoint } from "../../../components/drawing";
+
+export const stageNamed = (journey: Journey, name: string | undefined) =>
+  journey.stages.find((stage) => stage.name === name);
+
+/** The transitions that leave a stage, including those whose target is still to be chosen. */
+export const onwardTransitions = (stage: Stage) => stage.ways.filter(({ stays, to }) => !stays && to !== stage.name);
+
+/** An end stage without actions. Steps go before it, because it is not a step itself. */
+export const isBareEnd = (stage: Stage) => stage.end !== undefined && stage.actions.length === 0;
+
+export const immediateTransition = (to: string) => ({ to, otherwise: true });
+
+export function hasOnlyKeys(root: Value, path: Path, keys: readonly string[]): boolean {
+  const value = valueAt(root, path);
+  return isMap(value) && Object.keys(value).every((key) => keys.includes(key));
+}
+
+/** Whether a stage does something during a visit, which leaving at once would prevent. */
+export const actsWhileWaiting = (root: Value, stage: Stage) =>
+  onwardTransitions(stage).length < stage.ways.length ||
+  ["repeat", "remind", "deadline"].some((key) => valueAt(root, [...stage.path, key]) !== undefined);
+
+/** A stage's only transition, if it does nothing but lead on at once. A wait can take its place. */
+export function plainLink(root: Value, stage: Stage): Transition | undefined {
+  const [only, ...others] = stage.ways;
+  return only?.otherwise && others.length === 0 && hasOnlyKeys(root, only.path, ["to", "otherwise"]) ? only : undefined;
+}
+
+export const targetPath = (way: Transition): Path => [...way.path, way.deadline ? "move" : "to"];
+
+export const incomingTransitions = (journey: Journey, name: string) =>
+  journey.stages.flatMap((from) => onwardTransitions(from).flatMap((way) => (way.to === name ? { from, way } : [])));
+
+/** The keys of the entry triggers that name a stage. */
+export const entryReferences = (journey: Journey, name: string): Path[] =>
+  journey.entry.filter(({ stage }) => stage === name).map(({ path }) => path.concat("stage"));
+
+/** Every key outside a stage that sends customers to it. */
+export const incomingReferences = (journey: Journey, name: string): Path[] => [
+  ...entryReferences(journey, name),
+  ...journey.deadlines.filter(({ to }) => to === name).map(({ path }) => path.concat("move")),
+  ...incomingTransitions(journey, name).map(({ way }) => targetPath(way)),
+];
+
+/** The transition along which a series continues: the first to another step, or else the first that does not convert. */
+function mainTransition(journey: Journey, stage: Stage): Transition | undefined {
+  const onward = onwardTransitions(stage);
+  const outcome = (way: Transition) => stageNamed(journey, way.to)?.end;
+  return (
+    onward.find((way) => outcome(way) === undefined) ?? onward.find((way) => outcome(way) !== "converted") ?? onward[0]
+  );
+}
+
+function lastStep(journey: Journey): Stage | undefined {
+  const visited = new Set<Stage>();
+  let stage = stageNamed(journey, journey.entry[0]?.stage) ?? journey.stages[0];
+  while (stage) {
+    visited.add(stage);
+    const next = stageNamed(journey, mainTransition(journey, stage)?.to);
+    if (!next || isBareEnd(next) || visited.has(next)) break;
+    stage = next;
+  }
+  return stage;
+}
+
+/** The point after the selection, or else after the last step. Undefined in a journey without stages. */
+export function pointAfter(journey: Journey, selected?: Stage, way?: Transition): InsertionPoint | undefined {
+  const stage = selected ?? lastStep(journey);
+  if (!stage) return undefined;
+
+  const [incoming] = incomingTransitions(journey, stage.name);
+  if (isBareEnd(stage) && incoming && incomingReferences(journey, stage.name).length === 1)
+    return { stage: incoming.from.name, way: incoming.way.number };
+  return { stage: stage.name, way: (way && !way.stays ? way : mainTransition(journey, stage))?.number };
+}

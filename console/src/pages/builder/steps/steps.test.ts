@@ -1,0 +1,183 @@
+import { describe, expect, test } from "vitest";
+import { type Journey, applyChanges, isWithinPath, parseJourney, parsePlainValue } from "../../../document";
+import { seededRandom } from "../../../document/seeded-random";
+import { startStages } from "../../../document/model";
+import type { InsertionPoint } from "../../../components/drawing";
+import { type Edit, withStage } from "../edits";
+import { blankJourney } from "../gestures";
+import { deleteStep } from "./delete";
+import { pointAfter, stageNamed } from "./flow";
+import { addTimeLimit, insertEnd, insertStep } from "./insert";
+import { type Step, branchStep, emailStep, signalStep, splitStep, waitStep } from "./kinds";
+
+const apply = (text: string, edit: Edit) => applyChanges(text, edit(text).changes);
+
+function read(text: string): Journey {
+  const reading = parseJourney(text);
+  if (!("journey" in reading)) throw new Error(`unreadable:\n${text}`);
+  return reading.journey;
+}
+
+/** Each stage on one line: its ID, its actions, and its transitions or outcome. */
+const outline = (text: string) =>
+  read(text).stages.map(({ name, actions, ways, end }) => {
+    const exits = ways.map((way) => `${way.otherwise ? "then" : way.trigger} ${way.to}`);
+    return `${name}: ${[...actions.map(({ kind }) => kind), ...exits, ...(end ? [end] : [])].join(", ")}`;
+  });
+
+const withStages = (...stages: string[]) =>
+  `journey: j\nentry: [{ on: a }]\nstages:\n${stages.map((stage) => `  - { ${stage} }\n`).join("")}`;
+
+const append = (start: string, ...steps: Step[]) =>
+  steps.reduce((text, step) => apply(text, insertStep(step, pointAfter(read(text)))), start);
+
+function deletion(text: string, name: string, row?: number): Edit {
+  const stage = stageNamed(read(text), name);
+  if (!stage) throw new Error(`no stage ${name}:\n${text}`);
+  return deleteStep(stage, row === undefined ? undefined : stage.ways[row]);
+}
+
+const series = append(blankJourney([]), emailStep, waitStep, emailStep, waitStep, emailStep);
+
+test("emails and waits that are added in turn follow one another to a neutral end", () => {
+  expect(outline(series)).toEqual([
+    "email_1: email, time email_2",
+    "email_2: email, time email_3",
+    "email_3: email, then finished",
+    "finished: neutral",
+  ]);
+});
+
+test("a step on one path of a branch leaves the other path alone", () => {
+  const branched = append(blankJourney([]), branchStep);
+  const emailed = apply(branched, insertStep(emailStep, { stage: "branch_1", way: 2 }));
+  expect(outline(apply(emailed, insertEnd({ stage: "branch_1", way: 1 })))).toEqual([
+    "branch_1: condition finished_2, then email_1",
+    "email_1: email, then finished",
+    "finished: neutral",
+    "finished_2: neutral",
+  ]);
+});
+
+test("steps after an end stage that sends an email keep its outcome for last", () => {
+  const text = withStages("stage: hello, enter: [{ email: {} }], end: greeted");
+  expect(outline(append(text, waitStep, emailStep))).toEqual([
+    "hello: email, time email_1",
+    "email_1: email, then finished",
+    "finished: greeted",
+  ]);
+});
+
+test("a step after a stage with a repeat waits, so that the repeat still runs", () => {
+  const text = withStages("stage: nag, repeat: { every: 1d, do: [{ log: hi }] }");
+  expect(outline(append(text, emailStep))[0]).toBe("nag: log, time email_1");
+  expect(outline(append(text, signalStep))[0]).toBe("nag: log, signal finished");
+});
+
+test("a new stage never takes the ID of a published one", () => {
+  const edit = insertStep(emailStep, undefined, ["email_1"]);
+  expect(outline(apply(blankJourney([]), edit))[0]).toBe("email_2: email, then finished");
+});
+
+test("ending a path that already ends there changes nothing", () => {
+  expect(apply(series, insertEnd(pointAfter(read(series))))).toBe(series);
+});
+
+test("deleting a stage or a wait joins its neighbours", () => {
+  expect(outline(apply(series, deletion(series, "email_2")))[0]).toBe("email_1: email, time email_3");
+  expect(outline(apply(series, deletion(series, "email_1", 0)))[0]).toBe("email_1: email, then email_2");
+});
+
+test("deleting a time limit also deletes the end that came with it", () => {
+  const waiting = append(blankJourney([]), emailStep, signalStep);
+  const limited = apply(
+    waiting,
+    withStage("email_1", (stage) => addTimeLimit(stage, [])),
+  );
+  expect(outline(limited)[0]).toBe("email_1: email, signal finished, time finished_2");
+  expect(apply(limited, deletion(limited, "email_1", 1))).toBe(waiting);
+});
+
+test("deleting a first stage with two successors asks which of them starts the journey", () => {
+  const text = withStages(
+    "stage: cart, transitions: [{ to: bought, on: order }, { to: gone, after: 1d }]",
+    "stage: bought, end: converted",
+    "stage: gone, end: lost",
+  );
+  const { changes, question } = deletion(text, "cart")(text);
+  expect(changes).toEqual([]);
+  expect(question?.answers.map(({ label, edit }) => [label, startStages(read(apply(text, edit)))])).toEqual([
+    ["Bought", ["bought"]],
+    ["Gone", ["gone"]],
+  ]);
+});
+
+const exampleFiles = import.meta.glob<string>("/examples/**/*.yaml", { query: "?raw", import: "default", eager: true });
+const examples = Object.entries(exampleFiles).filter(([, text]) => /^stages:/m.test(text));
+const allSteps = [emailStep, waitStep, signalStep, branchStep, splitStep];
+const RUNS = Number(process.env.RUNS ?? 1);
+
+const arrowPoints = (journey: Journey): InsertionPoint[] => [
+  ...startStages(journey).map((stage) => ({ stage, atEntry: true as const })),
+  ...journey.stages.flatMap(({ name, ways }) =>
+    ways.flatMap(({ stays, number }) => (stays ? [] : { stage: name, way: number })),
+  ),
+];
+
+const comments = (text: string) => text.match(/(?<=^|\s)# .*/gm) ?? [];
+
+function seededChooser(seed: number) {
+  const random = seededRandom(seed);
+  return <T>(items: readonly T[]) => items[random(items.length)] as T;
+}
+
+function expectConnected(text: string) {
+  const journey = read(text);
+  const names = journey.stages.map(({ name }) => name);
+  const moves = journey.stages.flatMap(({ ways }) => ways.filter(({ stays }) => !stays));
+  const targets = [...moves, ...journey.deadlines]
+    .map(({ to }) => to)
+    .concat(startStages(journey), journey.goal?.stage);
+  expect(targets.filter((name) => name !== undefined && !names.includes(name))).toEqual([]);
+  expect(new Set(names).size).toBe(names.length);
+}
+
+describe.each(examples)("%s", (_, original) => {
+  const seeds = Array.from({ length: RUNS }, (__, run) => original.length + run);
+
+  test.each(seeds)("is as it was after steps are inserted and deleted again (seed %i)", (seed) => {
+    const choose = seededChooser(seed);
+    const inserted: { stage: string; row?: number }[] = [];
+    let text = original;
+    for (let count = 0; count < 4; count += 1) {
+      const step = choose(allSteps);
+      const { changes, reveal = [] } = insertStep(step, choose(arrowPoints(read(text))))(text);
+      expect(changes).not.toEqual([]);
+      text = applyChanges(text, changes);
+      expectConnected(text);
+      const stage = read(text).stages.find(({ path }) => isWithinPath(reveal, path));
+      inserted.push({ stage: stage?.name ?? "", row: step.transitions && 0 });
+    }
+
+    for (const { stage, row } of inserted.toReversed()) text = apply(text, deletion(text, stage, row));
+    expect(parsePlainValue(text)).toEqual(parsePlainValue(original));
+    expect(comments(text)).toEqual(comments(original));
+  });
+
+  test.each(seeds)("loses only the deleted stage, and stays connected (seed %i)", (seed) => {
+    const choose = seededChooser(seed);
+    const { stages } = read(original);
+    const deleted = choose(stages);
+    const edit = deleteStep(deleted);
+    const { question } = edit(original);
+    const text = apply(original, question ? choose(question.answers).edit : edit);
+    const kept = stages.filter((stage) => stage !== deleted).map(({ name }) => name);
+    expect(
+      read(text)
+        .stages.map(({ name }) => name)
+        .toSorted(),
+    ).toEqual(kept.toSorted());
+    // An entry trigger or deadline that names a deleted end is reported as a problem, for the author to decide.
+    if (deleted.end === undefined) expectConnected(text);
+  });
+});

@@ -1,0 +1,192 @@
+// Series are built step by step with the mouse, and a relay gets their emails at the right times.
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createClient } from "@connectrpc/connect";
+import { createGrpcWebTransport } from "@connectrpc/connect-web";
+import { afterEach, expect, onTestFinished, test } from "vitest";
+import { Audiences } from "../src/api/audiences/audiences";
+import { blankCanvas, button, choose, enter, field } from "./canvas";
+import { createClock } from "./clock";
+import { type Mail, startRelay } from "./relay";
+import { startServing } from "./server";
+import { releaseAllUsers, type User } from "./user";
+import { send } from "./world";
+
+afterEach(releaseAllUsers);
+
+const HOUR = 3_600_000;
+const DAY = 24 * HOUR;
+const workspace = "default";
+
+const header = ({ text }: Mail, name: string) => new RegExp(`^${name}: (.*)`, "m").exec(text)?.[1] ?? "";
+
+async function startSendingServer() {
+  const folder = mkdtempSync(join(tmpdir(), "sojourn-steps-"));
+  const relay = await startRelay("acme", "violet kettle");
+  const clock = createClock(folder);
+  const env = {
+    ...clock.env,
+    SOJOURN_EMAIL__RELAY: `smtp://127.0.0.1:${relay.port}?tls=none`,
+    SOJOURN_EMAIL__FROM: "hello@example.com",
+    SOJOURN_EMAIL__USER: "acme",
+    SOJOURN_EMAIL__PASSWORD_ENV: "RELAY_PASSWORD",
+    RELAY_PASSWORD: "violet kettle",
+  };
+  const server = await startServing(join(folder, "data"), env, "--bootstrap", "--shards", "2");
+  onTestFinished(async () => {
+    await server.stop();
+    relay.stop();
+    rmSync(folder, { recursive: true });
+  });
+  return { server, clock, received: relay.received };
+}
+
+async function checkPage(user: User, name: string) {
+  await user.page.locator('[data-settled="true"]').waitFor();
+  expect(await user.barriers()).toEqual([]);
+  if (process.env.PICTURES) await user.page.screenshot({ path: join(process.env.PICTURES, `${name}.png`) });
+}
+
+test("a welcome series takes at most 15 clicks and entries, and arrives on days 0, 2 and 5", async () => {
+  const { server, clock, received } = await startSendingServer();
+  const { user, page, panel, block } = await blankCanvas(workspace, { base: server.page });
+  const fill = async (label: string, text: string) => {
+    user.clicks += 1;
+    await enter(panel, label, text);
+  };
+  const addEmail = async (subject: string) => {
+    await user.click(block("Email"));
+    await enter(panel, "Subject", subject);
+    await enter(panel, "Message", "Hello!");
+  };
+
+  await user.open("/");
+  user.begin();
+  await user.go("Journeys");
+  await user.click(user.link("New journey"));
+  await fill("Name", "Welcome");
+  await fill("Signal", "web.signup");
+  await addEmail("Welcome");
+  await user.click(block("Wait"));
+  await fill("Wait", "2");
+  await addEmail("Our range");
+  await user.click(block("Wait"));
+  await fill("Wait", "3");
+  await addEmail("An offer");
+  await checkPage(user, "welcome");
+  await user.click(button(page, "Publish…"));
+  await user.click(button(page.getByRole("dialog"), "Publish"));
+  await user.sees("Version 1 is live");
+  expect(user.clicks).toBeLessThanOrEqual(15);
+  expect(user.errors).toEqual([]);
+
+  await send(server.api, [{ who: "ann@example.com", type: "web.signup" }], workspace);
+  const start = Date.now();
+  for (const [day, count] of [1, 1, 2, 2, 2, 3].entries()) {
+    if (day > 0) clock.skipTo(start + day * (DAY + 60_000));
+    await expect.poll(() => received.length).toBe(count);
+  }
+  const dayOf = (mail: Mail) => Math.round(Math.abs(Date.parse(header(mail, "Date")) - start) / DAY);
+  expect(received.map((mail) => [dayOf(mail), header(mail, "Subject")])).toEqual([
+    [0, "Welcome"],
+    [2, "Our range"],
+    [5, "An offer"],
+  ]);
+
+  const text = `dashboard: welcome
+cards:
+  - { title: Entered, type: number, stages_of: welcome }
+  - { title: Dropped off, type: number, stages_of: welcome, metric: drop_offs }`;
+  const { cards } = await server.api.dashboards.run({ workspace, text });
+  expect(cards.map(({ rows }) => rows[0]?.cells[0]?.value)).toEqual([1, 0]);
+});
+
+test("a + inserts a step on its arrow, and deleting a step joins its neighbours", { tags: ["slow"] }, async () => {
+  const { server } = await startSendingServer();
+  const { user, page, panel, card, block, select } = await blankCanvas(workspace, { base: server.page });
+  const plus = (place: string) => page.getByTitle(`Add a step ${place}`, { exact: true });
+  const insert = async (place: string, step: string) => {
+    await page.locator('[data-settled="true"]').waitFor();
+    await plus(place).click();
+    await page.getByRole("menuitem", { name: step, exact: true }).click();
+  };
+  const arrows = () => expect.poll(() => page.getByRole("treeitem", { level: 2 }).allTextContents());
+
+  await enter(panel, "Signal", "cart.updated");
+  await button(page, "Add an email").click();
+  await insert("after Email 1", "Email");
+  await enter(panel, "Subject", "Still there?");
+  await enter(panel, "Message", "Hello!");
+  await user.sees(/at the same moment as another email/);
+  await plus("after Email 1").click();
+  await checkPage(user, "menu");
+  await page.getByRole("menuitem", { name: "Wait", exact: true }).click();
+  await user.type("2");
+  await card("email_1").getByText("After 2 days").waitFor();
+
+  await insert("before Email 1", "Wait for a signal");
+  await enter(panel, "Signal", "order.placed");
+  await button(panel, "Add a time limit").click();
+  await enter(panel, "Wait", "1");
+  await page.locator('[data-settled="true"]').waitFor();
+  await block("Branch").dragTo(plus("after Wait for signal 1: After 1 day"));
+  await card("branch_1").getByText("Otherwise").waitFor();
+  await block("More").click();
+  await checkPage(user, "branch");
+
+  await select("branch_1");
+  await user.press("Delete");
+  await select("wait_for_signal_1");
+  await button(panel, "Delete this stage").click();
+  await checkPage(user, "delete");
+  await button(page.getByRole("dialog"), "Email 1").click();
+  await select("email_2");
+  await button(panel, "Delete this stage").click();
+  await arrows().toEqual([expect.stringContaining("After 2 days, to Finished")]);
+  expect(user.errors).toEqual([]);
+});
+
+test("the webinar starter invites an audience with its date, and reminds in time", { tags: ["slow"] }, async () => {
+  const { server, clock, received } = await startSendingServer();
+  const audiences = createClient(Audiences, createGrpcWebTransport({ baseUrl: server.url }));
+  await audiences.put({ workspace, text: "audience: leads\nwhen: has(customer.email)", actor: "Kim" });
+  const customers = ["ann", "bo"].map((name) => ({ identifiers: [{ name: "email", value: `${name}@example.com` }] }));
+  await server.api.customers.import({ workspace, customers });
+
+  const { user, page, publish } = await blankCanvas(workspace, { base: server.page });
+  await user.button(/^Webinar/).click();
+  await checkPage(user, "webinar");
+  await publish();
+
+  const localStart = `${new Date(Date.now() + 4 * DAY).toISOString().slice(0, 10)}T17:00`;
+  const starts = await page.evaluate((time) => new Date(time).getTime(), localStart);
+  await user.open(`/w/${workspace}/audiences/leads`);
+  await user.button("Start a journey…").click();
+  await choose(page.getByRole("dialog"), "Journey", "Webinar");
+  await field(page, "topic").fill("First homes");
+  await field(page, "starts").fill(localStart);
+  await user.button("Enrol 2 members").click();
+  await user.sees("2 done");
+  expect(user.errors).toEqual([]);
+
+  await expect.poll(() => received.length).toBe(2);
+  const day = new Date(localStart).toLocaleDateString("en-GB", { day: "numeric", month: "long" });
+  for (const invitation of received.splice(0)) {
+    expect(header(invitation, "Subject")).toContain("First homes");
+    expect(invitation.text).toContain(`${day} at 17:00`);
+  }
+
+  // Only Ann registers.
+  await send(server.api, [{ who: "ann@example.com", type: "webinar.attendee.registered" }], workspace);
+  await expect.poll(() => received.length).toBe(1);
+  clock.skipTo(starts - DAY);
+  await expect.poll(() => received[1]?.text).toContain("tomorrow");
+  clock.skipTo(starts - HOUR);
+  await expect.poll(() => received[2]?.text).toContain("in an hour");
+  clock.skipTo(starts);
+  await expect
+    .poll(async () => (await server.api.journeys.report({ workspace, journey: "webinar" })).outcomes)
+    .toMatchObject([{ stage: "not_registered", count: 1n }]);
+  expect(received.map(({ to }) => to)).toEqual(Array(3).fill("ann@example.com"));
+});
