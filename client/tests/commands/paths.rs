@@ -216,6 +216,51 @@ async fn a_journey_drafted_from_a_log_reproduces_its_customers_paths() {
     assert!(expected.iter().all(|flow| flows.iter().any(|found| found == flow)), "{flows:?}");
 }
 
+async fn check_draft_of_public_log(name: &str, log: &str) {
+    let Some(folder) = public_logs_folder() else {
+        skip::skipped(&format!("the public data set {log} is missing"));
+        return;
+    };
+    let (config, expected) = expected_report(&folder, name);
+    let config = config.display().to_string();
+    let log = folder.join(log).display().to_string();
+    let (exit, _, stderr) = run(&["path", "draft", &log, "--config", &config]).await;
+
+    assert_eq!(exit, Exit::Done, "{stderr}");
+    let real = &expected["conversion"]["converted"];
+    let all_kept = format!("keeps {real} of {real} real conversions");
+    assert!(stderr.replace(',', "").contains(&all_kept), "{name}: {stderr}");
+}
+
+#[tokio::test]
+async fn drafts_of_the_public_logs_keep_every_conversion() {
+    check_draft_of_public_log("running-example", "running-example.xes.gz").await;
+    check_draft_of_public_log("roadtraffic100", "roadtraffic100traces.xes.gz").await;
+    check_draft_of_public_log("receipt", "receipt.xes.gz").await;
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn a_draft_of_the_largest_public_log_keeps_every_conversion() {
+    check_draft_of_public_log("bpic2012", "bpic2012.xes.gz").await;
+}
+
+#[tokio::test]
+async fn the_guides_file_yields_its_losses_a_draft_that_converts_and_a_nudge() {
+    let log = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/guides/checkout.csv");
+    let source = [log, "--customer", "user=user", "--type", "event", "--time", "time"];
+    for (command, expected) in [
+        ("path losses", "141 of 300 customers (47.0 %) reach order.placed"),
+        ("path losses --top 1", "81 of 91 customers (89.0 %) stop after payment.failed"),
+        ("path draft --goal order.placed", "keeps 141 of 141 real conversions"),
+        ("path nudge --goal order.placed --step payment.failed", "holdout: true"),
+    ] {
+        let (exit, text, stderr) = run(&Vec::from_iter(command.split(' ').chain(source))).await;
+        assert_eq!(exit, Exit::Done, "{stderr}");
+        assert!(text.contains(expected) || stderr.contains(expected), "{text}{stderr}");
+    }
+}
+
 #[tokio::test]
 async fn an_exported_log_gives_the_same_report_as_the_original() {
     let folder = Folder::new();

@@ -107,6 +107,11 @@ async fn server_reports_match_reports_on_the_imported_file() -> Result<()> {
         ensure!(of_file.contains("\"Send bill\""), "{of_file}");
     }
 
+    let draft = ["path", "draft", "--definition", &definition];
+    let of_file = run(&[&draft[..], &[&log], &columns].concat()).await?;
+    let of_server = run(&draft).await?;
+    ensure!(of_file == of_server, "{of_file}\n{of_server}");
+
     let known = ["path", "customers", "--variable", "land=signal.data.Country"];
     let known =
         run(&[&known[..], &["--filter", r#"{ "vars": { "land": "BE" } }"#]].concat()).await?;
