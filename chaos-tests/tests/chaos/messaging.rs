@@ -10,6 +10,7 @@ mod email_opens;
 mod email_setup;
 mod emails;
 mod mjml;
+mod named_relays;
 mod pausing;
 mod relay_reuse;
 mod rendering;

@@ -11,7 +11,6 @@ use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::secret_change::Step;
 use sojourn_proto::stored::{SealedSecret, SecretChange};
 use sojourn_proto::v1::{EmailSettings, NamedRelay};
-use std::sync::Arc;
 use tonic::Status;
 
 const PASSWORD_REQUIRED_MESSAGE: &str =
@@ -72,7 +71,7 @@ impl<'a> RelayLogin<'a> {
     /// The change that stores or removes the password; `None` if the saved one is kept.
     pub async fn password_change(
         &self,
-        api: &Arc<ApiContext>,
+        api: &ApiContext,
         call: &CallContext,
     ) -> Result<Option<SecretChange>, Status> {
         let name = self.secret_name();
