@@ -244,7 +244,7 @@ async fn serve_smtp_session(mut stream: TcpStream, inner: Arc<Mutex<Inner>>) -> 
                         recent.push(Instant::now());
                     }
                     inner.got.push(mail);
-                    "250 taken".to_owned()
+                    format!("250 taken as mail-{:08}", inner.got.len())
                 })
             }
             "QUIT" => {

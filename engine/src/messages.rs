@@ -8,6 +8,7 @@
 
 pub(crate) mod delivery;
 mod follow;
+pub(crate) mod provider_id;
 
 pub(crate) use follow::{MessageTracker, decode_if_relevant, may_have_events, replay};
 
@@ -312,6 +313,7 @@ fn apply(record: &mut MessageRecord, event: MessageEvent) {
             template_revision: event.template_revision,
             language: event.language,
             subject: event.subject,
+            provider_id: event.provider_id,
             untracked: event.untracked,
             ..std::mem::take(record)
         };

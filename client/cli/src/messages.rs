@@ -162,6 +162,7 @@ fn to_json(message: &MessageRecord) -> serde_json::Value {
         "failed_at": json::time_to_json(message.failed_at),
         "bounced_at": json::time_to_json(message.bounced_at),
         "bounce_kind": message.bounce_kind,
+        "provider_id": message.provider_id,
         "opened_at": json::time_to_json(message.opened_at),
         "clicked_at": json::time_to_json(message.clicked_at),
         "clicked_links": links,

@@ -4,7 +4,7 @@
 use super::delivery::{Delivery, MAX_SUBJECT_CHARS, is_on_channel};
 use super::{
     CHANNEL_DELIVERY_MARKER, OWN_SIGNAL_SOURCE, SENT_SIGNAL, all_events, exclusion_event,
-    fill_in_class, is_customer_email,
+    fill_in_class, is_customer_email, provider_id,
 };
 use crate::actions::attempt::{NEW_ADDRESS_PREFIX, idempotency_key};
 use crate::actions::email::is_bounce;
@@ -270,7 +270,12 @@ impl<'a> MessageTracker<'a> {
                 } else if let Some((_, to)) = detail.rsplit_once(NEW_ADDRESS_PREFIX) {
                     to.clone_into(&mut message.to);
                 }
-                self.events.push(occurs(&message, Kind::Sent, ""));
+                self.events.push(MessageEvent {
+                    provider_id: provider_id::in_attempt_text(detail)
+                        .unwrap_or_default()
+                        .to_owned(),
+                    ..occurs(&message, Kind::Sent, "")
+                });
                 if message.channel == EMAIL_CHANNEL {
                     self.sent.insert(message.email, message);
                 }

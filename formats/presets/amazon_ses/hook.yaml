@@ -77,6 +77,7 @@ delivery:
         && (has(recipient.status) || has(recipient.diagnosticCode) || has(recipient.action) || message.bounce.bounceSubType != "General")
         ? "soft_bounce" : null
   note: [recipient.diagnosticCode, message.bounce.bounceSubType, message.reject.reason, message.failure.errorMessage]
+  provider_id: message.mail.messageId
   sent_at: message.mail.timestamp
 
 # If common_signals is set: common_signals: ${common_signals}

@@ -31,3 +31,4 @@ delivery:
     - 'body.MessageStatus == "undelivered" && body.ErrorCode in ["30004", "30007"] ? "blocked" : null'
     - '{"undelivered": "soft_bounce", "failed": "dropped"}[body.MessageStatus]'
   note: '"Twilio error " + body.ErrorCode'
+  provider_id: body.MessageSid

@@ -13,17 +13,19 @@ const MAX_BOUNCES_IN_A_ROW: usize = 100;
 pub(super) struct DeliveryRule {
     failure: Alternatives,
     note: Alternatives,
+    provider_id: Alternatives,
     sent_at: Alternatives,
     subject: Alternatives,
 }
 
 impl DeliveryRule {
     pub fn parse(entry: &DocumentValue<'_>) -> Result<DeliveryRule, String> {
-        entry.check_keys(&["failure", "note", "sent_at", "subject"])?;
+        entry.check_keys(&["failure", "note", "provider_id", "sent_at", "subject"])?;
         let item = Some(ITEM_VARIABLE);
         Ok(DeliveryRule {
             failure: entry.parse_alternatives("failure", item)?,
             note: entry.parse_alternatives("note", item)?,
+            provider_id: entry.parse_alternatives("provider_id", item)?,
             sent_at: entry.parse_alternatives("sent_at", item)?,
             subject: entry.parse_alternatives("subject", item)?,
         })
@@ -59,6 +61,8 @@ impl Definition {
         }
 
         for report in reports {
+            report.provider_id =
+                reader.text("delivery.provider_id", &rule.provider_id)?.filter(|id| !id.is_empty());
             report.subject = reader.text("delivery.subject", &rule.subject)?;
             report.sent_at = self
                 .evaluate_time(reader, &rule.sent_at)

@@ -84,6 +84,8 @@ pub struct OptOut {
     pub sent_at: Option<i64>,
     /// The subject of that message.
     pub subject: Option<String>,
+    /// The ID that the provider gave that message when it accepted it.
+    pub provider_id: Option<String>,
     /// The number of soft bounces in a row after which the address is suppressed.
     pub suppress_after: Option<usize>,
     /// Whether the event's own signal records it, provided that the signal is accepted.

@@ -30,6 +30,7 @@ fn assert_reasons(preset: &str, body: &str, expected: &str) {
 
 fn ses_notification(mut message: Value) -> String {
     message["mail"] = json!({ "timestamp": "2026-03-05T09:30:00Z", "destination": [EMAIL] });
+    message["mail"]["messageId"] = json!("0100018e-7f3a");
     json!({ "MessageId": "1", "Message": message.to_string() }).to_string()
 }
 
@@ -54,6 +55,7 @@ fn ses_reports_bounces_with_their_time_of_sending_but_not_delays_or_automatic_re
         assert_reasons("amazon_ses", &body, expected);
         for report in map_body("amazon_ses", &body).opt_outs {
             assert_eq!(report.sent_at, Some(1_772_703_000_000_000));
+            assert_eq!(report.provider_id.as_deref(), Some("0100018e-7f3a"));
         }
     }
     for (kind, expected) in [("Reject", "dropped"), ("DeliveryDelay", ""), ("Delivery", "")] {
@@ -116,6 +118,9 @@ fn twilio_reports_undelivered_and_failed_messages() {
     ] {
         assert_reasons("twilio", &format!("To=%2B15005550006&MessageStatus={status}"), expected);
     }
+
+    let item = map_body("twilio", "To=%2B15005550006&MessageStatus=failed&MessageSid=SM00000001");
+    assert_eq!(item.opt_outs[0].provider_id.as_deref(), Some("SM00000001"));
 }
 
 #[test]

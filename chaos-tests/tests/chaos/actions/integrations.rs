@@ -139,6 +139,22 @@ async fn text_messages_follow_opt_outs_suppressions_and_caps() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_text_messages_record_has_the_providers_id_even_if_it_is_not_awaited() -> Result<()> {
+    let api = MockApi::start(|_| (201, json!({ "sid": "SM00000001", "status": "queued" }))).await?;
+    let bench = EndpointFixture::start().await?;
+    let flags = "--only outgoing --set account_sid=AC1 --set from=+15550100000 --credential password=password";
+    bench.run(0, &format!("integration add twilio --url {} {flags}", api.url)).await?;
+    let sms = "to: twilio, operation: send_sms, body: { to: '{{ customer.id }}', text: Hello }";
+    let two_actions = format!("webhook: {{ {sms} }} }}, {{ webhook: {{ {sms}, await: it }}");
+    bench.journey("twice", &two_actions, "true").await?;
+
+    bench.call("twice", "+15550100003").await?;
+    let records = bench.run(0, "customer messages id=+15550100003 --json").await?;
+    ensure!(records.matches("\"SM00000001\"").count() == 2, "{records}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_custom_preset_is_added_updated_and_removed() -> Result<()> {
     let api = MockApi::start(|_| (200, json!({ "ok": true }))).await?;
     let mut bench = EndpointFixture::start().await?;

@@ -11,6 +11,7 @@ use crate::actions::backoff::DEFAULT_RETRY_PERIOD;
 use crate::actions::breaker::EndpointHealth;
 use crate::clock;
 use crate::limits::{MAX_EVALUATED_RESPONSE_BYTES, MAX_WEBHOOK_ANSWER_BYTES};
+use crate::messages::provider_id;
 use http::header::{CONTENT_TYPE, LOCATION, RETRY_AFTER, SET_COOKIE};
 use http::{HeaderMap, StatusCode};
 use sojourn_journey::customers::plan::Catalog;
@@ -49,9 +50,23 @@ pub(super) async fn interpret(
 ) -> Result<AttemptResult, AttemptFailure> {
     let status = response.status();
     let redactor = &exchange.redactor;
-    let detail = status.as_u16().to_string();
+    let is_message = call.recipient().is_some();
+    let describe_success =
+        |body: &[u8]| match is_message.then(|| provider_id::in_response(body)).flatten() {
+            Some(id) => format!("{} with the ID {}", status.as_u16(), redactor.mask_text(&id)),
+            None => status.as_u16().to_string(),
+        };
+
     let is_awaited = attempt.action.awaited.is_some();
     if status.is_success() && !is_awaited && !call.has_success_rule() {
+        let detail = if is_message {
+            let (body, _) =
+                exchange::read_body(response, MAX_WEBHOOK_ANSWER_BYTES, OPTIONAL_BODY_TIMEOUT)
+                    .await;
+            describe_success(&body)
+        } else {
+            describe_success(&[])
+        };
         return Ok(AttemptResult::Done { detail });
     }
 
@@ -113,6 +128,7 @@ pub(super) async fn interpret(
     let has_definition = exchange.sender.has_definition();
     let (why, is_retried) = match verdict {
         ResponseVerdict::Done(result) => {
+            let detail = describe_success(&bytes);
             return match unreadable.map_or(result, Err).and_then(check_storable) {
                 Ok(result) if is_awaited && result != Value::Null => {
                     Ok(AttemptResult::Completed { detail, result })

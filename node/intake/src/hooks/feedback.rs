@@ -247,13 +247,21 @@ impl FeedbackReport {
             .collect()
     }
 
-    /// Whether it quotes the `Message-ID` of the email with this idempotency key.
-    fn quotes_message_id(&self, key: &str) -> bool {
+    /// Whether it quotes the `Message-ID` for this idempotency key, or the provider's own ID.
+    fn names_message(&self, key: &str, provider_id: &str) -> bool {
         self.opt_out.message_ids.contains(&message_id(key))
+            || self.opt_out.provider_id.as_deref() == Some(provider_id)
     }
 
-    /// Whether the report can be about a message, provided that it was sent. A report with a
-    /// `Message-ID` fits no other email.
+    /// Whether it would name this message if it were about it. An ID of another length comes from
+    /// another system, such as a local relay that forwards to the provider.
+    fn has_comparable_id(&self, message: &MessageRecord) -> bool {
+        let stated = self.opt_out.provider_id.as_ref();
+        self.opt_out.has_message_id
+            || stated.is_some_and(|id| id.len() == message.provider_id.len())
+    }
+
+    /// Whether the report can be about a message, provided that it was sent.
     fn may_concern(&self, message: &MessageRecord) -> bool {
         let within = if self.is_complaint { COMPLAINT_WINDOW } else { BOUNCE_WINDOW };
         let period = match self.opt_out.sent_at {
@@ -266,9 +274,9 @@ impl FeedbackReport {
         // Only a failure of one message needs its subject, which the record may have shortened.
         let fits_subject = self.opt_out.reason.suppresses()
             || self.opt_out.subject.iter().all(|stated| stated.starts_with(message.subject.trim()));
-        let is_likely = is_timely && fits_subject && !self.opt_out.has_message_id;
+        let is_likely = is_timely && fits_subject && !self.has_comparable_id(message);
 
-        (self.quotes_message_id(&message.id) || is_likely)
+        (self.names_message(&message.id, &message.provider_id) || is_likely)
             && normalize(&message.address).is_ok_and(|address| address == self.address)
     }
 
@@ -313,7 +321,9 @@ impl FeedbackReport {
         workspace: &str,
         is_patient: bool,
     ) -> Result<Vec<SentEmail>, Status> {
-        let is_other_senders = self.opt_out.has_message_id && self.opt_out.message_ids.is_empty();
+        let is_other_senders = self.opt_out.has_message_id
+            && self.opt_out.message_ids.is_empty()
+            && self.opt_out.provider_id.is_none();
         if is_other_senders {
             return Ok(Vec::new());
         }
@@ -322,13 +332,13 @@ impl FeedbackReport {
         let mut keys = BTreeSet::from_iter(Identifier::new(name, &self.address));
         keys.extend(self.keys());
         let mut found = self.latest_emails_of(api, workspace, keys.clone(), is_patient).await?;
-        if !found.iter().any(|((sent, _), _)| self.quotes_message_id(&sent.id)) {
+        if !found.iter().any(|((sent, _), _)| self.names_message(&sent.id, &sent.provider_id)) {
             let others = BTreeSet::from_iter(self.find_customers_by_address(api, workspace).await?);
             found.extend(self.latest_emails_of(api, workspace, &others - &keys, is_patient).await?);
         }
 
         if let Some((named, _)) =
-            found.iter().find(|((sent, _), _)| self.quotes_message_id(&sent.id))
+            found.iter().find(|((sent, _), _)| self.names_message(&sent.id, &sent.provider_id))
         {
             return Ok(vec![named.clone()]);
         }
@@ -392,8 +402,9 @@ impl FeedbackReport {
 
             let mut fitting = fold_into_records(events.clone());
             fitting.retain(|message| self.may_concern(message));
-            if fitting.iter().any(|message| self.quotes_message_id(&message.id)) {
-                fitting.retain(|message| self.quotes_message_id(&message.id));
+            let is_named = |one: &MessageRecord| self.names_message(&one.id, &one.provider_id);
+            if fitting.iter().any(is_named) {
+                fitting.retain(is_named);
             }
             if is_patient
                 && fitting.iter().any(|message| message.status() == MessageStatus::Waiting)

@@ -23,7 +23,8 @@ pub(super) type SearchKey = (String, u128);
 pub(super) fn key(hook: &CatalogHook, opt_out: &OptOut) -> SearchKey {
     let who = (&opt_out.identifiers, &opt_out.address, opt_out.channel);
     let what = (opt_out.reason, opt_out.is_in_signal, opt_out.fingerprint);
-    let hash = xxh3_128(format!("{:?}", (&hook.name, who, what, &opt_out.message_ids)).as_bytes());
+    let message = (&opt_out.message_ids, &opt_out.provider_id);
+    let hash = xxh3_128(format!("{:?}", (&hook.name, who, what, message)).as_bytes());
     (hook.workspace.clone(), hash)
 }
 

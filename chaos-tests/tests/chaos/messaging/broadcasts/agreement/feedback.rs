@@ -60,6 +60,26 @@ async fn soft_bounces_find_their_emails_by_time_of_sending_and_suppress_in_a_row
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_failure_with_the_providers_id_marks_no_email_but_the_one_with_that_id() -> Result<()> {
+    const KEYS: &str = "delivery: { failure: body.failure, provider_id: body.mail }";
+    let world = MessagingFixture::start().await?;
+    world.add_member(0).await?;
+    world.send_welcome(0).await?;
+    run(&world.cli, 0, &format!("{SEND_COMMAND} --at-most 1 --wait")).await?;
+
+    let mails = world.shop.relay.received();
+    let welcome = 1 + mails.iter().take_while(|mail| mail.header("Subject") != "Welcome").count();
+    let other_systems = 99;
+    for number in [other_systems, welcome] {
+        let id = format!("mail-{number:08}");
+        world.post(KEYS, json!({ "to": address(0), "failure": "blocked", "mail": id })).await?;
+    }
+    let bounced = world.rows("customer messages visitor=m0 --only bounced").await?;
+    ensure!(column(&bounced, "/subject") == ["Welcome"], "{bounced:?}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_bounce_repeated_just_after_midnight_raises_no_second_signal() -> Result<()> {
     let world = MessagingFixture::start().await?;
     let who = format!("email={}", address(0));
