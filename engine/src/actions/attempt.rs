@@ -259,7 +259,7 @@ impl Remote for ActionContext {
         record: Option<&Customer>,
     ) -> bool {
         let catalog = self.endpoints.catalog_state();
-        old_rows::restores_erased_person(&catalog.erasures, workspace, row, record)
+        old_rows::restores_erased_person(&catalog, workspace, row, record)
     }
 
     fn opt_out_erased<'a>(

@@ -109,9 +109,15 @@ impl CatalogState {
     /// Whether an erased customer had an address, given in its [listed
     /// form](Self::normalize_for_suppression).
     pub fn is_erased_address(&self, workspace: &str, listed: &str) -> bool {
-        if self.erasures.count() == 0 {
-            return false;
-        }
+        self.erasures.count() > 0 && !self.erasures_of_address(workspace, listed).is_empty()
+    }
+
+    /// The erasures of the customers who had an address, given in its listed form.
+    pub fn erasures_of_address(
+        &self,
+        workspace: &str,
+        listed: &str,
+    ) -> Vec<sojourn_proto::stored::Erasure> {
         let mut forms = BTreeSet::from([listed.to_owned()]);
         // Assume that a number without a `+` already includes its calling code, because trying
         // every calling code would stall the catalog during an import.
@@ -121,7 +127,8 @@ impl CatalogState {
         forms
             .iter()
             .map(|form| hashed_address(workspace, form))
-            .any(|hashed| self.erasures.of_address(&hashed).next().is_some())
+            .flat_map(|hashed| Vec::from_iter(self.erasures.of_address(&hashed)))
+            .collect()
     }
 
     /// The entries for any spelling of an address as they are stored, including those that an

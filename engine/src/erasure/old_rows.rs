@@ -1,18 +1,16 @@
 //! Keeps a row of an old file from bringing back a person who was erased on request. Customer
 //! imports, enrolments and signal imports all ask here.
 
-use super::{RecordId, hashed_address};
-use crate::catalog::address::Recipients;
-use crate::catalog::erasures::Erasures;
-use sojourn_journey::customers::contact::{EMAIL_CHANNEL, unconfirmed};
+use super::RecordId;
+use super::fields::{self, AddressHolder, Field};
+use crate::catalog::CatalogState;
+use sojourn_journey::customers::contact::unconfirmed;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::{Identifier, Signal};
-use sojourn_journey::data::value::Value;
 use sojourn_proto::stored::Erasure;
 
 /// Why the row of an erased person is rejected.
-pub const ERASED_ROW_REASON: &str =
-    "this customer was erased; if they have come back, send a signal for them first";
+pub const ERASED_ROW_REASON: &str = "this customer was erased; if they have come back, send a signal for them first, with this row's key and addresses";
 
 /// Whether a row names an erased person who has not come back. `record` is the customer that the
 /// row would reach.
@@ -20,17 +18,19 @@ pub const ERASED_ROW_REASON: &str =
 /// The person has come back if the row is dated after the erasure, or if the record names them too.
 /// An unconfirmed sign-up does not count, because anyone can type an address into a form.
 pub fn restores_erased_person(
-    erasures: &Erasures,
+    catalog: &CatalogState,
     workspace: &str,
     row: &Signal,
     record: Option<&Customer>,
 ) -> bool {
-    if erasures.count() == 0 {
+    if catalog.erasures.count() == 0 {
         return false;
     }
 
-    let email = row.attributes.get(EMAIL_CHANNEL);
-    let mut of_row = requested_erasures(erasures, workspace, row.identifiers.iter(), email);
+    let identifiers = row.identifiers.iter().map(|one| Field::identifier(&one.name, &one.value));
+    let attributes =
+        row.attributes.iter().flat_map(|(name, value)| fields::flatten_value(name, value));
+    let mut of_row = requested_erasures(catalog, workspace, identifiers.chain(attributes));
     of_row.retain(|erasure| row.time.is_none_or(|time| time.0 <= erasure.at));
     if of_row.is_empty() {
         return false;
@@ -39,30 +39,32 @@ pub fn restores_erased_person(
     let Some(record) = record.filter(|record| !unconfirmed::is_unconfirmed(record)) else {
         return true;
     };
-    let email = record.attributes.get(EMAIL_CHANNEL).map(|attribute| &attribute.value);
-    let of_record = requested_erasures(erasures, workspace, record.identifiers.iter(), email);
+    let of_record = requested_erasures(catalog, workspace, fields::from_customer(record));
     !of_row.iter().all(|erasure| of_record.contains(erasure))
 }
 
-/// The erasures that were requested for someone with one of these identifiers or this `email`
-/// attribute. Erasures for inactivity and of whole workspaces are left out.
-fn requested_erasures<'a>(
-    erasures: &Erasures,
+/// The erasures that were requested for someone with one of these identifiers or of the email
+/// addresses and phone numbers among these fields. Erasures for inactivity and of whole workspaces
+/// are left out.
+fn requested_erasures(
+    catalog: &CatalogState,
     workspace: &str,
-    identifiers: impl Iterator<Item = &'a Identifier>,
-    email: Option<&Value>,
+    person: impl Iterator<Item = Field>,
 ) -> Vec<Erasure> {
     let mut found = Vec::new();
-    let mut emails = Vec::from_iter(email.map(Value::to_text));
-    for identifier in identifiers {
-        let record = RecordId::from_key(workspace, identifier).to_string();
-        found.extend(erasures.of_record(&record));
-        if identifier.name == EMAIL_CHANNEL {
-            emails.push(identifier.value.clone());
+    for field in person {
+        if fields::address_holder_of(&field.name) == AddressHolder::Customer {
+            for address in field.addresses() {
+                let listed =
+                    catalog.normalize_for_suppression(workspace, &address).unwrap_or(address);
+                found.extend(catalog.erasures_of_address(workspace, &listed));
+            }
         }
-    }
-    for address in emails.iter().flat_map(|text| Recipients::read(text).addresses) {
-        found.extend(erasures.of_address(&hashed_address(workspace, &address)));
+        if field.is_identifier {
+            let identifier = Identifier { name: field.name, value: field.text };
+            let record = RecordId::from_key(workspace, &identifier).to_string();
+            found.extend(catalog.erasures.of_record(&record));
+        }
     }
 
     found.retain(|erasure| erasure.inactive_before.is_none() && !erasure.pseudonym.is_empty());
@@ -74,6 +76,10 @@ mod tests {
     use super::*;
     use crate::convert::signal::signal_from_stored;
     use crate::convert::value::identifier_to_proto;
+    use crate::erasure::hashed_address;
+    use sojourn_journey::customers::customer::Attribute;
+    use sojourn_journey::data::time::Time;
+    use sojourn_journey::data::value::Value;
     use sojourn_proto::v1;
 
     const ERASED_AT: i64 = 100;
@@ -82,19 +88,22 @@ mod tests {
         Identifier::new("user", id).unwrap()
     }
 
-    fn erasure_of_ann(inactive_before: Option<i64>) -> Erasures {
-        let mut erasures = Erasures::default();
-        erasures.put(Erasure {
+    fn erasure_of_ann(inactive_before: Option<i64>) -> CatalogState {
+        let mut catalog = CatalogState::default();
+        catalog.erasures.put(Erasure {
             id: "1".into(),
             workspace: "shop".into(),
             pseudonym: "p".into(),
             at: ERASED_AT,
             records: vec![RecordId::from_key("shop", &user("ann")).to_string()],
-            addresses: vec![hashed_address("shop", "ann@example.org")],
+            addresses: vec![
+                hashed_address("shop", "ann@example.org"),
+                hashed_address("shop", "+447700900123"),
+            ],
             inactive_before,
             ..Erasure::default()
         });
-        erasures
+        catalog
     }
 
     fn row(id: &str, email: &str, time: Option<i64>) -> Signal {
@@ -123,6 +132,29 @@ mod tests {
             let row = row(id, email, time);
             let found = restores_erased_person(&erasures, "shop", &row, record.as_ref());
             assert_eq!(found, is_refused, "{id} {email} {time:?} {has_record}");
+        }
+    }
+
+    #[test]
+    fn any_own_address_refuses_a_row_until_the_record_under_its_new_key_has_it() {
+        let catalog = erasure_of_ann(None);
+        for (name, text, is_refused) in [
+            ("phone", "+44 7700 900123", true),
+            ("mobile", "447700900123", true),
+            ("work_email", "ann@example.org", true),
+            ("phone", "+44 7700 900124", false),
+            ("emergency_phone", "+447700900123", false),
+            ("order", "447700900123", false),
+        ] {
+            let value = Value::String(text.to_owned());
+            let mut row = row("new", "new@example.org", None);
+            row.attributes.insert(name.to_owned(), value.clone());
+            assert_eq!(restores_erased_person(&catalog, "shop", &row, None), is_refused, "{name}");
+
+            let mut returned = Customer::new(user("new"));
+            let attribute = Attribute { value, occurred: Time(ERASED_AT + 1) };
+            returned.attributes.insert(name.to_owned(), attribute);
+            assert!(!restores_erased_person(&catalog, "shop", &row, Some(&returned)), "{name}");
         }
     }
 

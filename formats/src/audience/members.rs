@@ -311,12 +311,11 @@ impl<'a> RowConverter<'a> {
         verdict: &ConsentVerdict,
         member: v1::AudienceMember,
     ) -> v1::ImportedCustomer {
-        let consents = verdict.consents_to(Channel::Email) || verdict.consents_to(Channel::All);
         v1::ImportedCustomer {
             identifiers: member.identifiers,
             attributes: member.attributes,
             opt_outs: opt_outs::from_row(row, verdict, &self.addresses, true, false),
-            subscribed: consents && verdict.refusals(Channel::Email).next().is_none(),
+            subscribed: member.subscribed,
             lists: member.lists,
             topics: member.topics,
             only_opt_outs: false,
@@ -498,7 +497,10 @@ impl<'a> RowConverter<'a> {
         if attributes.len() + data.len() > MAX_SIGNAL_DATA_BYTES {
             return Err(ROW_TOO_LARGE_ERROR.to_owned());
         }
+
+        let consents = verdict.consents_to(Channel::Email) || verdict.consents_to(Channel::All);
         let member = v1::AudienceMember {
+            subscribed: consents && verdict.refusals(Channel::Email).next().is_none(),
             identifiers,
             attributes: attributes.into(),
             data: data.into(),

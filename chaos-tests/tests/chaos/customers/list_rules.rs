@@ -2,6 +2,7 @@
 
 use crate::cluster::handovers::wait_until_all_settled;
 use crate::privacy::growth::keep_history;
+use crate::support::mailing::with_relay;
 use crate::support::mailing::{Shop, eventually};
 use crate::support::senders::{FORM, request};
 use crate::support::{ensure_contains, publish, send};
@@ -9,6 +10,7 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cluster::Cluster;
 use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::restore::restore_server;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::Signal;
 use std::time::Duration;
@@ -44,6 +46,15 @@ entry: [{ on: club.invited }]
 stages:
   - { stage: waiting, transitions: [{ to: invited, on: club.opened }] }
   - { stage: invited, end: done, enter: [{ email: { to: "RECIPIENT", subject: Hello, text: Hello } }] }
+"#;
+const UPGRADE_JOURNEY: &str = r#"
+journey: upgrade
+entry: [{ on: club.invited }]
+stages:
+  - stage: offered
+    enter: [{ email: { to: "{{ customer.email }}", subject: Upgrade, text: x, only_in_stage: true } }]
+    transitions: [{ to: upgraded, when: customer.plan == 'pro' }]
+  - { stage: upgraded, end: converted }
 "#;
 const TOPICS_POLICY: &str = "topics: [{ topic: news, default: unsubscribed }, { topic: offers }]";
 
@@ -148,6 +159,78 @@ async fn an_audience_is_invited_with_data_and_a_file_says_who_attended() -> Resu
     }
     eventually("the thanks", || shop.subjects("ann@x.org") == ["June", "May", "Thanks"]).await?;
     ensure!(shop.subjects("bo@x.org") == ["June", "May"]);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn a_files_fields_and_signal_act_once_across_a_migration_a_hold_and_a_restore() -> Result<()>
+{
+    let shop = Shop::open(Setup::default()).await?;
+    let server = &shop.server;
+    publish(&shop.client, WEBINAR_JOURNEY).await?;
+    let invited =
+        "email,title,starts\nann@x.org,May,2030-05-01T09:00:00Z\nbo@x.org,May,2030-05-01T09:00:00Z";
+    run_on_file(server, "customer enrol webinar --yes", invited).await?;
+    wait_until_all_settled(&shop.client).await?;
+
+    let thanks_by_title =
+        WEBINAR_JOURNEY.replace("subject: Thanks", "subject: 'Thanks for {{ vars.title }}'");
+    publish(&shop.client, &thanks_by_title).await?;
+    expect_exit(server, 0, "journey migrate webinar --from 1 --to 2 --reason x --yes --wait")
+        .await?;
+
+    let ann = "--journey webinar --customer email=ann@x.org --instance May --reason x";
+    expect_exit(server, 0, &format!("execution hold {ann}")).await?;
+    let attended = "customer enrol webinar --signal webinar.left --yes";
+    let out = run_on_file(server, attended, "email,title,minutes\nann@x.org,May,40").await?;
+    ensure!(out["enrolled"] == 1 && shop.subjects("ann@x.org") == ["May"], "{out}");
+
+    let place = server.scratch().join("backups").display().to_string();
+    expect_exit(server, 0, &format!("backup now --to {place}")).await?;
+    let (copy, _) = restore_server(&place, with_relay(Setup::default(), &shop.relay.url())).await?;
+    expect_exit(&copy, 0, "cluster begin-restored").await?;
+    copy.wait_until_ready().await?;
+
+    let both = "email,title,minutes\nann@x.org,May,40\nbo@x.org,May,40";
+    let out = run_on_file(&copy, attended, both).await?;
+    ensure!(out["enrolled"] == 1 && out["already_enrolled"] == 1, "{out}");
+    expect_exit(&copy, 0, &format!("execution resume {ann}")).await?;
+    for address in ["ann@x.org", "bo@x.org"] {
+        eventually("the thanks", || shop.subjects(address) == ["May", "Thanks for May"]).await?;
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_review_does_not_count_an_email_that_the_attempt_withdraws() -> Result<()> {
+    let shop = Shop::open(Setup::default()).await?;
+    publish(&shop.client, UPGRADE_JOURNEY).await?;
+    let people = "email,plan\nann@x.org,free\nbo@x.org,pro";
+    let out = run_on_file(&shop.server, "customer enrol upgrade --yes", people).await?;
+    ensure!(out["enrolled"] == 2 && out["contacted"] == 1, "{out}");
+
+    wait_until_all_settled(&shop.client).await?;
+    ensure!(shop.relay.attempted_recipients() == ["ann@x.org"]);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_yes_in_an_enrolled_file_is_kept_as_evidence_and_lifts_no_opt_out() -> Result<()> {
+    let shop = Shop::open(Setup::default()).await?;
+    let server = &shop.server;
+    publish(&shop.client, INVITE_JOURNEY).await?;
+    expect_exit(server, 0, "suppression add bo@x.org --reason unsubscribed").await?;
+    let people = "email,Accepts Marketing\nann@x.org,yes\nbo@x.org,yes";
+    run_on_file(server, "customer enrol invite --yes", people).await?;
+
+    let ann = &run(server, "customer show email=ann@x.org").await?["consent"];
+    ensure!(ann["state"] == "subscribed" && ann["evidence"]["source"] == "import", "{ann}");
+    let bo = &run(server, "customer show email=bo@x.org").await?["consent"];
+    ensure!(bo["state"] == "opted_out", "{bo}");
+
+    wait_until_all_settled(&shop.client).await?;
+    ensure!(shop.relay.attempted_recipients() == ["ann@x.org"]);
     Ok(())
 }
 

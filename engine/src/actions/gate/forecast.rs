@@ -1,9 +1,12 @@
 //! Predicts the outcome of the checks before sending, without sending or reserving anything. The
 //! review before a broadcast or enrolment uses this, as does `customer show`.
 //!
+//! A pending message goes through the same rules as an attempt: [`SendScreen`], [`ConsentQuery`],
+//! the contact policy and rendering. Add a new check to one of those, not here.
+//!
 //! Predictions use this node's copy of the suppression list. They may read history, so they block.
 
-use super::{RecipientKind, consent_inquiry_for_action};
+use super::{RecipientKind, consent_inquiry_for_action, request};
 use crate::actions::attempt::ActionContext;
 use crate::actions::email::{self, template::Recipient};
 use crate::actions::recipients;
@@ -13,14 +16,17 @@ use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::broadcast::Exclusion;
-use sojourn_journey::customers::contact::screen::{channel, reads_only_customer};
+use sojourn_journey::customers::contact::message::SendStatus;
+use sojourn_journey::customers::contact::screen::{
+    ScreeningResult, SendScreen, channel, reads_only_customer,
+};
 use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL, message, unconfirmed};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::reading;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::decide::render_ahead;
 use sojourn_journey::executions::event::Action;
-use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::executions::execution::{Execution, PendingAction};
 use sojourn_journey::language::action_kind::Destination;
 use sojourn_journey::language::compiled::{self, CompiledJourney};
 use sojourn_journey::language::expr::Scope;
@@ -118,7 +124,7 @@ impl Forecast<'_> {
     /// The customer's history cannot be read.
     pub fn predict_generic_email(&self) -> Result<Prediction, ReadError> {
         let inquiry = ConsentQuery::new(self.customer, self.address(), None);
-        match self.check_deliverability(&inquiry, true, true) {
+        match self.check_deliverability(&inquiry, None, true, true) {
             Ok(()) => self.predict_send_time(EMAIL_CHANNEL),
             Err(refusal) => Ok(Err(refusal)),
         }
@@ -139,8 +145,8 @@ impl Forecast<'_> {
         let mut has_bypassed = false;
         for defined in journey.actions() {
             let mut owed = started.iter().flat_map(|execution| &execution.owed);
-            let action =
-                owed.find(|owed| owed.action.place == defined.place).map(|owed| &owed.action);
+            let pending = owed.find(|owed| owed.action.place == defined.place);
+            let action = pending.map(|owed| &owed.action);
             let mut failed = started.iter().flat_map(|execution| &execution.failed);
             let ahead = if action.is_none() {
                 self.render_later_message(journey, defined, started)
@@ -148,9 +154,9 @@ impl Forecast<'_> {
                 None
             };
             if self.is_message(defined, action.or(ahead.as_ref())) {
-                all.push(match started.zip(action) {
-                    Some((execution, action)) => {
-                        self.predict_pending(journey, execution, defined, action)?
+                all.push(match started.zip(pending) {
+                    Some((execution, owed)) => {
+                        self.predict_pending(journey, execution, defined, owed)?
                     }
                     None if failed.any(|failed| failed.action.place == defined.place) => {
                         Err(Refusal::new(
@@ -164,7 +170,9 @@ impl Forecast<'_> {
                         has_bypassed = true;
                         continue;
                     }
-                    None => self.check_future_message(defined, ahead.as_ref()).map(|()| self.at),
+                    None => self
+                        .check_future_message(defined, ahead.as_ref(), started)
+                        .map(|()| self.at),
                 });
             }
         }
@@ -191,25 +199,23 @@ impl Forecast<'_> {
         journey: &CompiledJourney,
         execution: &Execution,
         defined: &compiled::Action,
-        action: &Action,
+        owed: &PendingAction,
     ) -> Result<Prediction, ReadError> {
-        let view = self.shard.view();
-        let audience = recipient_kind_of(defined);
+        let ScreeningResult { audience, send_status, readdressed, .. } =
+            self.screen(journey, execution, defined, owed);
+        let readdressed = readdressed.map(|to| Action { to, ..owed.action.clone() });
+        let action = readdressed.as_ref().unwrap_or(&owed.action);
         let is_email = action.kind.goes_to(Destination::Relay);
-        let place = (&*view, self.workspace);
-        let checked = consent_inquiry_for_action(
-            self.context,
-            place,
-            self.customer,
-            (defined, action),
-            audience,
-        )
-        .map_err(|error| Refusal::unrenderable(&error))
-        .and_then(|inquiry| self.check_deliverability(&inquiry, is_email, is_email));
+
+        // Consent comes first, because its refusals have more specific codes.
+        let checked = self.check_recipient((defined, action), audience, Some(execution)).and(
+            match send_status {
+                SendStatus::Withdrawn(reason) => Err(Refusal::new("withdrawn", reason)),
+                SendStatus::Wanted | SendStatus::Queued | SendStatus::Paused(_) => Ok(()),
+            },
+        );
         let departure = match (checked, channel(action)) {
-            (Ok(()), Some(channel)) if audience == RecipientKind::Customer => {
-                self.predict_send_time(channel)?
-            }
+            (Ok(()), Some(channel)) if audience.is_limited() => self.predict_send_time(channel)?,
             (checked, _) => checked.map(|()| self.at),
         };
         let relay = self.context.relay_for(self.workspace).filter(|_| is_email);
@@ -218,6 +224,48 @@ impl Forecast<'_> {
         let to = || Recipient::new(self.customer, execution, &journey.base, *at);
         Ok(email::dry_run(self.context, self.workspace, &relay, action, self.templates, to)
             .map(|()| *at))
+    }
+
+    fn screen(
+        &self,
+        journey: &CompiledJourney,
+        execution: &Execution,
+        defined: &compiled::Action,
+        owed: &PendingAction,
+    ) -> ScreeningResult {
+        let view = self.shard.view();
+        let screen = SendScreen {
+            catalog: view.workspace_or_empty(self.workspace),
+            customer: self.customer,
+            execution,
+            is_channel: &|_| true,
+            is_swept: &|| true,
+            template_text: &|name| request::template_text(self.context, self.workspace, name),
+            now: self.at,
+            resumed: None,
+        };
+        screen.check_message(journey, defined, owed)
+    }
+
+    /// Checks the recipient of a rendered message from the execution `sender`.
+    fn check_recipient(
+        &self,
+        (defined, action): (&compiled::Action, &Action),
+        audience: RecipientKind,
+        sender: Option<&Execution>,
+    ) -> Result<(), Refusal> {
+        let view = self.shard.view();
+        let place = (&*view, self.workspace);
+        let is_email = action.kind.goes_to(Destination::Relay);
+        let inquiry = consent_inquiry_for_action(
+            self.context,
+            place,
+            self.customer,
+            (defined, action),
+            audience,
+        )
+        .map_err(|error| Refusal::unrenderable(&error))?;
+        self.check_deliverability(&inquiry, sender, is_email, is_email)
     }
 
     /// Renders a later message as if it were due now; `None` if that does not reveal its recipient.
@@ -240,21 +288,12 @@ impl Forecast<'_> {
         &self,
         defined: &compiled::Action,
         rendered: Option<&Action>,
+        sender: Option<&Execution>,
     ) -> Result<(), Refusal> {
         let is_email = defined.kind.goes_to(Destination::Relay);
         let audience = recipient_kind_of(defined);
         if let Some(action) = rendered {
-            let view = self.shard.view();
-            let place = (&*view, self.workspace);
-            let inquiry = consent_inquiry_for_action(
-                self.context,
-                place,
-                self.customer,
-                (defined, action),
-                audience,
-            )
-            .map_err(|error| Refusal::unrenderable(&error))?;
-            return self.check_deliverability(&inquiry, is_email, is_email);
+            return self.check_recipient((defined, action), audience, sender);
         }
 
         let mut inquiry =
@@ -262,12 +301,12 @@ impl Forecast<'_> {
         inquiry.audience = audience;
         if !is_email {
             inquiry.recipients = addresses_of(self.customer, "phone");
-            return self.check_deliverability(&inquiry, false, false);
+            return self.check_deliverability(&inquiry, sender, false, false);
         }
 
         let lacks_own_address =
             defined.to.iter().flat_map(Template::expressions).all(reads_only_customer);
-        self.check_deliverability(&inquiry, true, lacks_own_address)?;
+        self.check_deliverability(&inquiry, sender, true, lacks_own_address)?;
         Err(Refusal::new(
             Refusal::RECIPIENT_UNKNOWN,
             "may be contacted, at an address that is not known yet",
@@ -297,13 +336,14 @@ impl Forecast<'_> {
     fn check_deliverability(
         &self,
         inquiry: &ConsentQuery<'_>,
+        sender: Option<&Execution>,
         is_email: bool,
         needs_address: bool,
     ) -> Result<(), Refusal> {
         if let Some(objection) = self.consent_objection(inquiry) {
             Err(objection.into())
         } else if inquiry.audience == RecipientKind::Customer
-            && unconfirmed::blocks_messages(self.customer, None)
+            && unconfirmed::blocks_messages(self.customer, sender)
         {
             Err(Exclusion::Unconfirmed.into())
         } else if needs_address && inquiry.recipients.is_empty() {

@@ -135,7 +135,17 @@ impl SendScreen<'_> {
             let paused = SendStatus::Paused("paused: this node cannot read the journey's version");
             return ScreeningResult::new(RecipientKind::Customer, paused);
         };
+        self.check_message(version, defined, owed)
+    }
 
+    /// Screens a pending message of this version, which a review need not have published.
+    pub fn check_message(
+        &self,
+        version: &CompiledJourney,
+        defined: &Action,
+        owed: &PendingAction,
+    ) -> ScreeningResult {
+        let action = &owed.action;
         let recipient = self.updated_recipient(version, defined, action);
         let readdressed = recipient.clone().ok().flatten();
         if message::is_staff_email(defined, self.customer) {

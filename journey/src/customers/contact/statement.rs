@@ -57,6 +57,11 @@ pub struct ConsentAnswers {
 }
 
 impl ConsentStatement {
+    /// Whether a list says that the person has subscribed.
+    pub(super) fn says_subscribed(&self) -> bool {
+        matches!(self, ConsentStatement::Answers(answers) if answers.overall == ConsentState::Subscribed)
+    }
+
     /// Whether a list says that the person's consent is blank or pending. Its topics answer for it
     /// if it has no overall answer.
     pub(super) fn is_undecided(&self) -> bool {

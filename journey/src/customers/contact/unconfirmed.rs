@@ -116,7 +116,8 @@ pub(crate) fn form_only_change(
         return None;
     }
 
-    let is_active = Feature::ConsentEvidence.is_available_at(level)
-        && is_customer_activity(catalog, customer, signal);
-    (is_active || confirms_sign_up(signal)).then(|| cleared_mark(occurred))
+    let shows_relationship = Feature::ConsentEvidence.is_available_at(level)
+        && (statement.is_some_and(ConsentStatement::says_subscribed)
+            || is_customer_activity(catalog, customer, signal));
+    (shows_relationship || confirms_sign_up(signal)).then(|| cleared_mark(occurred))
 }

@@ -63,6 +63,8 @@ pub(super) struct Candidate {
     pub sent: v1::Signal,
     pub signal: Signal,
     pub statement: Option<Box<ConsentStatement>>,
+    /// The row's answer about messages in general.
+    pub overall_answer: v1::ConsentState,
     pub topics: Vec<v1::ImportedTopic>,
 }
 
@@ -94,8 +96,12 @@ impl EnrolmentSettings {
             ..v1::Signal::default()
         };
         add_list_items(&mut sent, &member.lists)?;
-        let overall = topics::implied_overall_answer(&member.topics);
-        evidence::attach_answers(&mut sent, "", overall, Vec::new());
+        let overall_answer = if member.subscribed {
+            v1::ConsentState::Subscribed
+        } else {
+            topics::implied_overall_answer(&member.topics)
+        };
+        evidence::attach_answers(&mut sent, "", overall_answer, Vec::new());
 
         let checked = validate_signal(sent).map_err(|violations| {
             let reasons = violations.iter().map(|violation| {
@@ -107,6 +113,7 @@ impl EnrolmentSettings {
         Ok(Candidate {
             index,
             customer: CustomerKey::new(&self.workspace, key?),
+            overall_answer,
             topics: member.topics.clone(),
             sent: checked.sent,
             signal: checked.signal,

@@ -115,7 +115,9 @@ impl AudiencesService {
     ) -> Result<(), Status> {
         let workspace = &campaign.workspace;
         let uploader = evidence::uploader_name(&self.api, &call);
-        if !topic_writer.is_empty() || assessed.iter().any(|(one, _)| !one.topics.is_empty()) {
+        let has_answers =
+            |(one, _): &AssessedCandidate| one.statement.is_some() || !one.topics.is_empty();
+        if !topic_writer.is_empty() || assessed.iter().any(has_answers) {
             call = evidence::authorize_signals(
                 &self.api,
                 &call,
@@ -139,8 +141,7 @@ impl AudiencesService {
             }
             if result.status() == Enrolled {
                 let answers = topics::effective_answers(&candidate.topics, result.topics.as_ref());
-                let overall = topics::implied_overall_answer(&candidate.topics);
-                evidence::attach_answers(&mut signal, &uploader, overall, answers);
+                evidence::attach_answers(&mut signal, &uploader, candidate.overall_answer, answers);
                 signals.push(signal);
                 predicted.push(result);
             }

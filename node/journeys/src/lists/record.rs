@@ -84,11 +84,6 @@ impl<'a> ListedRecord<'a> {
     /// Whether a row's signal would bring back someone who was erased on request.
     pub fn would_undo_erasure(&self, api: &ApiContext, row: &Signal) -> bool {
         let catalog = api.catalog.state();
-        restores_erased_person(
-            &catalog.erasures,
-            &self.key.workspace,
-            row,
-            self.customer.as_deref(),
-        )
+        restores_erased_person(&catalog, &self.key.workspace, row, self.customer.as_deref())
     }
 }
