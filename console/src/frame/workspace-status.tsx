@@ -20,7 +20,7 @@ export function WorkspaceStatus({ children }: { children: ReactNode }) {
     return <WorkspaceUnavailable name={route.workspace} deleted={data.workspace} />;
   }
   const warnings = data?.usage.filter(({ warning }) => warning) ?? [];
-  const isQuotaPage = route.page === "settings" && route.part === "quotas";
+  const isQuotaPage = route.page === "settings" && route.part === "limits";
   // A reached quota of journeys or people is a lasting state that delays nothing, so only Home mentions it.
   const shown = warnings.filter(({ quota }) => route.page === "home" || quota.includes("_per_"));
   return (
