@@ -11,11 +11,14 @@ export function Dialog({
   title,
   close,
   wide,
+  fullWindow,
   children,
 }: {
   title: ReactNode;
   close: () => void;
   wide?: boolean;
+  /** The first child takes the height that is left. */
+  fullWindow?: boolean;
   children: ReactNode;
 }) {
   const dialog = useRef<HTMLDialogElement>(null);
@@ -33,11 +36,11 @@ export function Dialog({
   return (
     <dialog
       ref={dialog}
-      className={`${style.dialog} ${wide ? style.wide : ""}`}
+      className={`${style.dialog} ${wide ? style.wide : ""} ${fullWindow ? style.full : ""}`}
       aria-labelledby={id}
       onCancel={(event) => {
-        // Closing a file picker inside the dialog also fires this event.
-        if (event.target instanceof HTMLInputElement) return;
+        // Closing a file picker or another dialog inside this one also fires the event.
+        if (event.target !== event.currentTarget) return;
         event.preventDefault();
         close();
       }}

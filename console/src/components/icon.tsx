@@ -60,6 +60,14 @@ const iconPaths = {
   bullets: "M2.5 4h.5M2.5 8h.5M2.5 12h.5M6 4h7.5M6 8h7.5M6 12h7.5",
   numbers: "M2.2 3.2l1-.7v3.7M2 10c0-1.3 2.2-1.3 2.2 0 0 .9-2.2 1.8-2.2 3h2.4M7 4.5h6.5M7 11.5h6.5",
   code: "M5.5 4.5 2 8l3.5 3.5M10.5 4.5 14 8l-3.5 3.5",
+  heading: "M4 3v10M12 3v10M4 8h8",
+  picture: "M2 3h12v10H2zM2 11l4-4 6 6M11 6h.01",
+  button: "M4 5h8a3 3 0 0 1 0 6H4a3 3 0 0 1 0-6zM6 8h4",
+  columns: "M2 3h12v10H2zM8 3v10",
+  divider: "M2 8h12",
+  spacer: "M2 2h12M2 14h12M8 5v6",
+  link: "M6 5H4a3 3 0 0 0 0 6h2M10 5h2a3 3 0 0 1 0 6h-2M5 8h6",
+  grip: "M6 4v.5M10 4v.5M6 8v.5M10 8v.5M6 12v.5M10 12v.5",
 } as const;
 
 export type IconName = keyof typeof iconPaths;

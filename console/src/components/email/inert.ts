@@ -86,6 +86,28 @@ const remoteImagePlaceholder = `data:image/svg+xml,${encodeURIComponent(
     '<path d="M67 22h26v20H67zM67 39l8-8 6 6 4-4 8 7" fill="none" stroke="#8a94a1" stroke-width="1.5"/></svg>',
 )}`;
 
+/** Pasted HTML with its inline styles, which carry its formatting. The result is only to be read, never shown. */
+export function parsePastedHtml(html: string): HTMLElement {
+  const { body } = parseInertHtml(html);
+  const restore = (node: Node) => {
+    if (node.nodeValue?.includes(ATTRIBUTE_MARKER)) node.nodeValue = stripAttributeMarker(node.nodeValue);
+  };
+  for (const element of [body, ...body.querySelectorAll<HTMLElement>("*")]) {
+    [...element.attributes, ...element.childNodes].forEach(restore);
+    if (droppedElements.has(element.localName)) element.remove();
+    else element.style.cssText = element.getAttribute(`style${ATTRIBUTE_MARKER}`) ?? "";
+  }
+  return body;
+}
+
+/** Fills `body` with an email, and returns the email's style sheets. */
+export function copyEmailInto(html: string, body: HTMLElement): string[] {
+  const source = parseInertHtml(html);
+  copyAttributes(source.body, body);
+  copyChildren(source.body, body);
+  return [...source.querySelectorAll("noembed")].map((element) => stripAttributeMarker(element.textContent));
+}
+
 /** Replaces the content of `frame` with an email. Returns how many remote images were left unloaded. */
 export function showEmail(html: string, frame: Window): number {
   const source = parseInertHtml(html);
