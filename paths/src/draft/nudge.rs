@@ -232,8 +232,8 @@ impl<'a> NudgeWriter<'a> {
         let types = Vec::from_iter(self.ambiguous_types.iter().map(String::as_str)).join(", ");
         (!types.is_empty()).then(|| {
             format!(
-                "{types} can come before or after this step, so the journey can tell who continued \
-                 only if these signals are sent live and with exact times"
+                "some signals can come before or after this step ({types}), so send them live and \
+                 with exact times, or the journey cannot tell who continued"
             )
         })
     }
