@@ -8,11 +8,11 @@ use std::ops::Range;
 use std::sync::Arc;
 
 const GREY_PICTURES: [(&str, &[u8]); 5] = [
-    ("banner-gifts.gif", include_bytes!("illustrations/banner-gifts.gif")),
-    ("banner-hills.gif", include_bytes!("illustrations/banner-hills.gif")),
-    ("banner-tiles.gif", include_bytes!("illustrations/banner-tiles.gif")),
-    ("sample-cup.gif", include_bytes!("illustrations/sample-cup.gif")),
-    ("sample-plant.gif", include_bytes!("illustrations/sample-plant.gif")),
+    ("banner_gifts.gif", include_bytes!("illustrations/banner_gifts.gif")),
+    ("banner_hills.gif", include_bytes!("illustrations/banner_hills.gif")),
+    ("banner_tiles.gif", include_bytes!("illustrations/banner_tiles.gif")),
+    ("sample_cup.gif", include_bytes!("illustrations/sample_cup.gif")),
+    ("sample_plant.gif", include_bytes!("illustrations/sample_plant.gif")),
 ];
 /// Each file has a global palette of 64 colours, which follows its header.
 const PALETTE_BYTES: Range<usize> = 13..13 + 64 * 3;
