@@ -8,7 +8,7 @@ import {
   type ShardStatus,
 } from "../generated/sojourn/v1/cluster_pb";
 
-import { summariseRelay } from "../messaging/relay";
+import { relayNames, summariseRelay } from "../messaging/relay";
 
 export interface ClusterProblem {
   grave: boolean;
@@ -106,11 +106,12 @@ export function clusterProblems(status: ClusterStatus): ClusterProblem[] {
       advice: status.change.note || "Resume or cancel it.",
     });
   }
-  const { failure, waiting = 0n } = summariseRelay(status) ?? {};
-  if (failure) {
+  for (const name of relayNames(status)) {
+    const { failure, waiting = 0n } = summariseRelay(status, name) ?? {};
+    if (!failure) continue;
     problems.push({
       grave: true,
-      text: "The email provider (SMTP) is failing",
+      text: name ? `The email relay “${name}” is failing` : "The email provider (SMTP) is failing",
       advice: `${toSentence(failure.error).replace(/\.$/, "")}. Emails are retried automatically${waiting > 0n ? `; ${waiting} due to be sent` : ""}.`,
     });
   }

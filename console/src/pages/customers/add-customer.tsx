@@ -19,7 +19,7 @@ import { SuppressionReason } from "../../api/messaging/suppressions";
 import { Checkbox, ConfirmDialog, ErrorBox, TextField } from "../../components";
 import { bindInput } from "../../components/submit";
 import { splitTags, TagsInput } from "../../components/tags";
-import { TopicCheckboxes } from "../../components/topic-checkboxes";
+import { CheckboxGroup } from "../../components/checkbox-group";
 import { OperationError, localRefusal } from "../../format/api-error";
 import { FIRST_NAME_PATTERN, LAST_NAME_PATTERN } from "../../format/person";
 import { humaniseId, toSentence } from "../../format/states";
@@ -134,9 +134,9 @@ export function AddCustomerDialog({ workspace, close }: { workspace: string; clo
         onChange={({ target }) => setAgreed(target.checked)}
       />
       {hasAgreed && (
-        <TopicCheckboxes
+        <CheckboxGroup
           label="Topics that they asked for"
-          topics={Object.entries(hints.data?.topics ?? {}).toSorted(([a], [b]) => a.localeCompare(b))}
+          options={Object.entries(hints.data?.topics ?? {}).toSorted(([a], [b]) => a.localeCompare(b))}
           chosen={topics}
           set={setTopics}
         />

@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { Link } from "../../routing";
 import { callWrite, refreshAll, useRead } from "../../api";
-import { EmailSetup, type EmailSetupStatus, Secrets, Source } from "../../api/messaging/email-setup";
+import { EmailSetup, type EmailSetupStatus, Source, TEST_EMAIL_TIMEOUT_MS } from "../../api/messaging/email-setup";
 import {
   Button,
   Checkbox,
@@ -11,7 +11,6 @@ import {
   Notice,
   Panel,
   MutedText,
-  SelectField,
   ReadResult,
   TextField,
   useWrite,
@@ -20,39 +19,20 @@ import { ExposureWarning } from "../../components/exposure-warning";
 import { bindInput } from "../../components/submit";
 import { fieldErrors } from "../../format/api-error";
 import { currentUserName } from "../../format/me";
-import { toSentence } from "../../format/states";
-import { ENCRYPTIONS, formatRelayUrl, type RelayAddress, parseRelayUrl } from "./relay-url";
+import { NamedRelaysPanel } from "./named-relays";
+import { connectionUrl, type SavedConnection, toConnection } from "./relay-connection";
+import { ConnectionFields, TestEmailFields, usePasswordKey } from "./relay-fields";
 import style from "./settings.module.css";
 
-/** Long enough for a slow SMTP server. */
-const SEND_TIMEOUT_MS = 60_000;
 const PRIVATE_URL_PATTERN = /^https?:\/\/(?:localhost\b|127\.|10\.|192\.168\.|172\.(?:1[6-9]|2\d|3[01])\.|\[::1\])/i;
 
-const toFormValues = ({ settings }: EmailSetupStatus) => ({
-  ...parseRelayUrl(settings?.relay ?? ""),
-  user: settings?.user ?? "",
-  password: "",
+const toFormValues = ({ settings }: EmailSetupStatus, saved: SavedConnection) => ({
+  ...toConnection(saved),
   from: settings?.from ?? "",
   publicUrl: settings?.publicUrl ?? "",
   tracking: settings?.tracking ?? false,
 });
 type FormValues = ReturnType<typeof toFormValues>;
-
-function CreateKeyDialog({ created, close }: { created: (file: string) => void; close: () => void }) {
-  const create = async () => {
-    created((await callWrite(Secrets.method.createKey, { actor: currentUserName() })).file);
-    await refreshAll();
-  };
-  return (
-    <ConfirmDialog title="Create an encryption key?" verb="Create key" done="Key created" close={close} act={create}>
-      <p>The key encrypts this password and your other secrets. It is saved in the server’s data directory.</p>
-      <Notice tone="warn">
-        Backups do not include the key, so keep a copy elsewhere. You need it to restore your secrets, and on every node
-        that joins this one.
-      </Notice>
-    </ConfirmDialog>
-  );
-}
 
 function RemoveDialog({ close }: { close: () => void }) {
   const remove = async () => {
@@ -69,8 +49,8 @@ function RemoveDialog({ close }: { close: () => void }) {
       act={remove}
     >
       <p>
-        Every workspace will skip its emails, including those that are waiting. To send them later, pause sending
-        instead.
+        Every workspace will skip its emails, including those that are waiting and those of other relays. To send them
+        later, pause sending instead.
       </p>
     </ConfirmDialog>
   );
@@ -78,18 +58,14 @@ function RemoveDialog({ close }: { close: () => void }) {
 
 function EmailSetupForm({ status }: { status: EmailSetupStatus }) {
   const [edits, setEdits] = useState<Partial<FormValues>>({});
-  const [asking, setAsking] = useState<"key" | "removal">();
-  const [keyFile, setKeyFile] = useState<string>();
-  const [to, setTo] = useState("");
+  const [isRemoving, setRemoving] = useState(false);
   const isFixed = status.source === Source.CONFIGURATION;
-  const saved = toFormValues(status);
-  const values = { ...saved, ...edits };
+  const { settings, hasPassword } = status;
+  const saved = { url: settings?.relay ?? "", user: settings?.user ?? "", hasPassword };
+  const values = { ...toFormValues(status, saved), ...edits };
   const { user, password, from, publicUrl, tracking } = values;
-  const isSameRelay = formatRelayUrl(values) === formatRelayUrl(saved);
-  const relay = isSameRelay ? status.settings?.relay : formatRelayUrl(values);
-  const request = { settings: { relay, user, from, publicUrl, tracking }, password };
-  const keepsPassword = status.hasPassword && isSameRelay && user.trim() === saved.user;
-  const needsKey = !isFixed && user.trim() !== "" && status.keyProblem !== "";
+  const request = { settings: { relay: connectionUrl(values, saved), user, from, publicUrl, tracking }, password };
+  const passwordKey = usePasswordKey(status, user);
   const isChanged = Object.keys(edits).length > 0;
 
   const save = useWrite(async () => {
@@ -98,9 +74,8 @@ function EmailSetupForm({ status }: { status: EmailSetupStatus }) {
     setEdits({});
   });
   const test = useWrite((to: string) =>
-    callWrite(EmailSetup.method.sendTest, { to, ...(isChanged && request) }, SEND_TIMEOUT_MS),
+    callWrite(EmailSetup.method.sendTest, { to, ...(isChanged && request) }, TEST_EMAIL_TIMEOUT_MS),
   );
-  const mayTest = !test.busy && to.trim() !== "" && values.host.trim() !== "";
   const edit = (part: Partial<FormValues>) => {
     save.reset();
     test.reset();
@@ -114,9 +89,9 @@ function EmailSetupForm({ status }: { status: EmailSetupStatus }) {
     publicUrl: "settings.public_url",
     to: "to",
   });
-  const field = (key: Exclude<keyof FormValues, "tracking" | "encryption">) => ({
+  const field = (key: "from" | "publicUrl") => ({
     ...bindInput(values[key], (value) => edit({ [key]: value })),
-    error: key === "port" ? undefined : errors[key],
+    error: errors[key],
     disabled: isFixed || (key === "publicUrl" && status.publicUrlIsConfigured),
   });
   return (
@@ -127,64 +102,9 @@ function EmailSetupForm({ status }: { status: EmailSetupStatus }) {
       <form className={style.content} onSubmit={save.submit}>
         <Panel title="Email provider">
           <div className={style.form}>
-            <MutedText>Copy the SMTP details from your provider. All workspaces send through it.</MutedText>
-            <TextField
-              label="SMTP host"
-              required
-              placeholder="smtp.example.com"
-              {...field("host")}
-              error={errors.host && "Enter only a host name, such as smtp.example.com, and check the port."}
-            />
-            <div className={style.pair}>
-              <SelectField
-                label="Encryption"
-                disabled={isFixed}
-                value={values.encryption}
-                onChange={({ target }) => edit({ encryption: target.value as RelayAddress["encryption"] })}
-              >
-                {Object.entries(ENCRYPTIONS).map(([value, { label }]) => (
-                  <option key={value} value={value}>
-                    {label}
-                  </option>
-                ))}
-              </SelectField>
-              <TextField
-                label="Port"
-                inputMode="numeric"
-                placeholder={ENCRYPTIONS[values.encryption].port}
-                {...field("port")}
-              />
-            </div>
-            <TextField label="User name" hint="Leave it empty if your provider needs no login." {...field("user")} />
-            {!isFixed && (
-              <TextField
-                label="Password"
-                type="password"
-                autoComplete="new-password"
-                required={user.trim() !== "" && !keepsPassword}
-                hint={
-                  keepsPassword
-                    ? "Leave it empty to keep the saved password."
-                    : status.hasPassword &&
-                      user.trim() !== "" &&
-                      "Enter the password again, because the connection has changed."
-                }
-                {...field("password")}
-              />
-            )}
-            {needsKey && (
-              <Notice tone="warn">
-                {status.canCreateKey
-                  ? "This server needs an encryption key before it can store a password."
-                  : toSentence(status.keyProblem)}
-              </Notice>
-            )}
-            {needsKey && status.canCreateKey && <Button onClick={() => setAsking("key")}>Create a key…</Button>}
-            {keyFile && (
-              <Notice tone="good">
-                Key created. Keep a copy of <code>{keyFile}</code>.
-              </Notice>
-            )}
+            <MutedText>Copy the SMTP details from your provider. It is the default for all workspaces.</MutedText>
+            <ConnectionFields values={values} saved={saved} errors={errors} edit={edit} disabled={isFixed} />
+            {passwordKey.notice}
           </div>
         </Panel>
         <Panel title="Sender and links">
@@ -220,24 +140,12 @@ function EmailSetupForm({ status }: { status: EmailSetupStatus }) {
         </Panel>
         <Panel title="Test">
           <div className={style.form}>
-            <TextField
-              label="Send a test to"
-              inputMode="email"
-              placeholder="you@example.com"
-              hint={!isFixed && "The test uses the settings above, even before you save them."}
+            <TestEmailFields
+              test={test}
+              ready={values.host.trim() !== ""}
+              hint={isFixed ? undefined : "The test uses the settings above, even before you save them."}
               error={errors.to}
-              {...bindInput(to, setTo)}
-              onKeyDown={(event) => {
-                if (event.key !== "Enter") return;
-                // Enter should send the test email, not submit the form with untested settings.
-                event.preventDefault();
-                if (mayTest) test.run(to.trim());
-              }}
             />
-            <Button disabled={!mayTest} onClick={() => test.run(to.trim())}>
-              {test.busy ? "Sending…" : "Send test email"}
-            </Button>
-            {test.done && <Notice tone="good">Your provider accepted the email to {test.input}.</Notice>}
           </div>
         </Panel>
         {rest && <ErrorBox error={rest} />}
@@ -252,16 +160,16 @@ function EmailSetupForm({ status }: { status: EmailSetupStatus }) {
         )}
         {!isFixed && (
           <div className={style.buttons}>
-            <Button type="submit" look="primary" disabled={save.busy || !isChanged || needsKey}>
+            <Button type="submit" look="primary" disabled={save.busy || !isChanged || passwordKey.isMissing}>
               Save settings
             </Button>
-            {status.source === Source.SAVED && <Button onClick={() => setAsking("removal")}>Remove provider…</Button>}
-            {needsKey && <MutedText>Saving a password needs an encryption key.</MutedText>}
+            {status.source === Source.SAVED && <Button onClick={() => setRemoving(true)}>Remove provider…</Button>}
+            {passwordKey.isMissing && <MutedText>Saving a password needs an encryption key.</MutedText>}
           </div>
         )}
       </form>
-      {asking === "key" && <CreateKeyDialog created={setKeyFile} close={() => setAsking(undefined)} />}
-      {asking === "removal" && <RemoveDialog close={() => setAsking(undefined)} />}
+      {passwordKey.dialog}
+      {isRemoving && <RemoveDialog close={() => setRemoving(false)} />}
     </>
   );
 }
@@ -278,7 +186,10 @@ export default function SendingSection() {
             </p>
           </Panel>
         ) : (
-          <EmailSetupForm status={status} />
+          <>
+            <EmailSetupForm status={status} />
+            <NamedRelaysPanel status={status} />
+          </>
         )
       }
     </ReadResult>

@@ -3,7 +3,7 @@ import { useState } from "react";
 import { navigate, useCan } from "../../../routing";
 import { ConfirmDialog, MoreOptions, Notice, TextArea, TextField, useActorFields } from "../../../components";
 import { bindInput } from "../../../components/submit";
-import { TopicCheckboxes } from "../../../components/topic-checkboxes";
+import { CheckboxGroup } from "../../../components/checkbox-group";
 import { callWrite, refreshAll } from "../../../api";
 import { type Hook, Hooks, type PublicForm } from "../../../api/integrations/hooks";
 import { useTopics } from "../../../api/messaging/topics";
@@ -93,9 +93,9 @@ export function PutFormDialog({ workspace, hook, taken = [], close }: PutFormDia
         />
       )}
       {form.confirmation && (
-        <TopicCheckboxes
+        <CheckboxGroup
           label="Subscribe them to"
-          topics={topics}
+          options={topics}
           chosen={form.topics}
           set={(chosen) => update({ topics: chosen })}
         />
