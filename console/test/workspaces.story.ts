@@ -61,10 +61,13 @@ test("the switcher creates a workspace, stays on the same page and remembers the
 test("an administrator edits company details, then deletes and restores the workspace", async () => {
   const workspace = `company-${runId}`;
   const user = await User.with(browser, inject("console"));
+  await user.open(`/w/${workspace}/settings/brand`);
+  await user.page.getByLabel("Company name").fill("Acme BV");
+  await user.click(user.button("Save brand"));
+  await user.sees("Brand saved");
   await user.open(`/w/${workspace}/settings/company`);
   await user.page.getByLabel("Title").fill("Acme");
   await user.page.getByLabel("Time zone").selectOption("Europe/Amsterdam");
-  await user.page.getByLabel("Company name").fill("Acme BV");
   await user.page.getByLabel("Allowed origins").fill("https://shop.example/cart");
   await user.click(user.button("Save changes"));
   await user.sees("is not an origin");
@@ -85,7 +88,7 @@ test("an administrator edits company details, then deletes and restores the work
   await user.click(user.page.getByRole("dialog").getByRole("button", { name: "Delete workspace" }));
   await user.sees("Acme has been deleted");
   await user.click(user.button("Restore workspace"));
-  await user.page.getByLabel("Company name").waitFor();
+  await user.page.getByLabel("Allowed origins").waitFor();
   expect(user.errors).toEqual([]);
 });
 
@@ -152,6 +155,8 @@ test("a user lands in a workspace that they have access to, and sees no others",
   expect(await user.button("New workspace").count()).toBe(0);
 
   await user.open("/w/south/settings/company");
+  expect(await user.page.getByLabel("Allowed origins").isDisabled()).toBe(true);
+  await user.open("/w/south/settings/brand");
   expect(await user.page.getByLabel("Company name").isDisabled()).toBe(true);
   await user.open("/w/north/journeys");
   await user.sees("Workspace north doesn’t exist, or you don’t have access to it");

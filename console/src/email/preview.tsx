@@ -1,5 +1,4 @@
 // The server's rendering of a template for a chosen customer, and test sends.
-import { type MessageInitShape } from "@bufbuild/protobuf";
 import { useId, useState } from "react";
 import { type Identifier, Link } from "../routing";
 import { Button, ConfirmDialog, Notice, Panel, MutedText, ReadResult, TextField, ErrorBox } from "../components";
@@ -24,13 +23,13 @@ import {
   useCustomerSearch,
   useDebounced,
 } from "../api";
-import { type PreviewTemplateRequestSchema, type SendTestEmailResponse, Templates } from "../api/messaging/templates";
+import { type SendTestEmailResponse, Templates } from "../api/messaging/templates";
 import { withBodyLine } from "./draft";
 import { splitVariantName } from "./language";
 import style from "./email.module.css";
+import { EmailWarnings } from "./review";
+import type { PreviewRequest } from "./reviewed-email";
 import { useJourneys } from "./use-journeys";
-
-type PreviewRequest = MessageInitShape<typeof PreviewTemplateRequestSchema>;
 
 /** Long enough for a slow SMTP server. */
 const SEND_TIMEOUT_MS = 60_000;
@@ -271,11 +270,7 @@ export function TemplatePreview({ workspace, name: variant, text, explained }: T
         {data?.email?.text?.includes(LEGACY_FOOTER_PLACEHOLDER) && (
           <Notice tone="warn">The footer still says “{LEGACY_FOOTER_PLACEHOLDER}”. Replace it in the layout.</Notice>
         )}
-        {data?.warnings.map((warning) => (
-          <Notice key={warning} tone="warn">
-            {toSentence(warning)}
-          </Notice>
-        ))}
+        {data && <EmailWarnings warnings={[...data.contentWarnings, ...data.warnings]} />}
         {rest && <ErrorBox error={rest} again={read.again} />}
         {!read.error && (
           <ReadResult read={read} lines={8}>

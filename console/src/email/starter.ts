@@ -1,41 +1,53 @@
 // The first text of a new template or layout, from the workspace's attributes and company details.
 import { call } from "../api";
 import { SignalCatalogue } from "../api/signals/catalogue";
-import { type Template, Templates } from "../api/messaging/templates";
+import { clusterFeatureLevel } from "../api/access/session";
+import { BRAND_LAYOUT, supportsBrand } from "../api/workspaces/brand";
 import { Workspaces } from "../api/workspaces/workspaces";
 import { FIRST_NAME_PATTERN, FULL_NAME_PATTERN } from "../format/person";
+import { blankDesign, type Design, type DesignValues } from "./designs/designs";
+import { mjmlDocument } from "./designs/markup";
+import { starterDesign, starterEmails, starterMarkdown } from "./designs/starter-emails";
 import { DEFAULT_COLOUR, type Draft, joinLayout } from "./draft";
+
+const LIQUID_FEATURE_LEVEL = 9;
 
 export interface StarterContext {
   attributes: readonly string[];
-  company?: { name: string; address: string };
-  layout?: Pick<Template, "name" | "hasUnsubscribeLink">;
+  company?: { name: string; address: string; website: string };
+  /** The brand's colour, if it has one. */
+  colour?: string;
 }
 
 /** Leaves out the attributes and company details if they cannot be read. */
 export async function loadStarterContext(workspace: string, signal?: AbortSignal): Promise<StarterContext> {
-  const [catalogue, settings, { templates }] = await Promise.all([
+  const [catalogue, settings] = await Promise.all([
     call(SignalCatalogue.method.listTypes, { workspace }, signal).catch(() => undefined),
     call(Workspaces.method.get, { workspace }, signal).catch(() => undefined),
-    call(Templates.method.list, { workspace }, signal),
   ]);
   return {
     attributes: catalogue?.attributes.map(({ path }) => path) ?? [],
     company: settings?.workspace?.company,
-    layout: templates.find(({ isLayout, language }) => isLayout && !language),
+    colour: settings?.workspace?.brand?.colour,
   };
 }
 
 function defaultGreeting(attributes: readonly string[]): string {
   const first = attributes.find((name) => FIRST_NAME_PATTERN.test(name));
   const full = attributes.find((name) => FULL_NAME_PATTERN.test(name));
+  const firstWord = clusterFeatureLevel() >= LIQUID_FEATURE_LEVEL ? ' | split: " " | first' : "";
   // Imports write `first_name`, so it is the best guess for an empty workspace.
-  const field = first ?? (full ? `${full} | split: " " | first` : "first_name");
-  return `Hi {{ customer.${field} | default: "there" }},\n\n`;
+  const field = first ?? (full ? full + firstWord : "first_name");
+  return `Hi {{ customer.${field} | default: "there" }},`;
 }
 
+const designValues = ({ attributes, company }: StarterContext): DesignValues => ({
+  greeting: defaultGreeting(attributes),
+  website: company?.website ?? "",
+});
+
 /** Text as one line that neither Markdown nor Liquid interprets. */
-const escapeMarkup = (text: string) =>
+export const escapeMarkup = (text: string) =>
   text
     .split("\n")
     .flatMap((line) => line.trim().replace(/,$/, "") || [])
@@ -45,16 +57,31 @@ const escapeMarkup = (text: string) =>
 const defaultFooter = ({ name = "", address = "" } = {}) =>
   `${escapeMarkup(`${name}\n${address}`)}\n[Unsubscribe](unsubscribe:)`.trim();
 
-/** A new template has its own footer, unless its layout has an unsubscribe link. */
-export const newTemplate = ({ attributes, company, layout }: StarterContext): Draft => ({
-  subject: "",
-  layout: layout?.name,
-  body: defaultGreeting(attributes) + (layout?.hasUnsubscribeLink ? "" : `\n\n---\n\n${defaultFooter(company)}`),
+export const designedTemplate = (context: StarterContext, { subject, sections }: Design): Draft => ({
+  subject,
+  layout: BRAND_LAYOUT,
+  body: mjmlDocument(sections(designValues(context))),
   revision: 0n,
 });
 
-export const newLayout = ({ company }: StarterContext): Draft => ({
-  colour: DEFAULT_COLOUR,
+/** On a cluster without brands, the template has its own footer. */
+export function markdownTemplate({ attributes, company }: StarterContext, subject = "", message = ""): Draft {
+  const body = `${defaultGreeting(attributes)}\n\n${message}`;
+  return supportsBrand()
+    ? { subject, layout: BRAND_LAYOUT, body, revision: 0n }
+    : { subject, body: `${body}\n\n---\n\n${defaultFooter(company)}`, revision: 0n };
+}
+
+/** The email of a starter journey if one has this name, and otherwise only a greeting. */
+export function newTemplate(context: StarterContext, name = ""): Draft {
+  const starter = starterEmails.get(name);
+  return supportsBrand()
+    ? designedTemplate(context, starter ? starterDesign(starter) : blankDesign)
+    : markdownTemplate(context, starter?.subject, starter && starterMarkdown(starter, designValues(context)));
+}
+
+export const newLayout = ({ company, colour }: StarterContext): Draft => ({
+  colour: colour || DEFAULT_COLOUR,
   body: joinLayout(company?.name ? `# ${escapeMarkup(company.name)}` : "", defaultFooter(company)),
   revision: 0n,
 });

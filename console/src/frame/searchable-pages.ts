@@ -63,11 +63,8 @@ const searchablePages: readonly SearchablePage[] = [
   ["Cluster", { page: "cluster" }, "cluster", "nodes, servers, health"],
   settings("Settings", "me", "account, profile, preferences, dark theme, time zone"),
   settings("Developer mode", "me", "YAML, code, command line, CLI, IDs"),
-  settings(
-    "Brand",
-    "company",
-    "company details, branding, logo, colours, colors, fonts, sender, postal address, footer",
-  ),
+  settings("Brand", "brand", "company details, branding, logo, colours, colors, fonts, sender, postal address, footer"),
+  settings("Workspace settings", "company", "locale, language, allowed origins, delete workspace"),
   settings("Frequency caps and quiet hours", "messaging", "messaging, subscription topics, tracking"),
   settings("Email sending (SMTP)", "sending", "relays, providers, domains, deliverability, DKIM, SPF, DMARC"),
   settings("People and invitations", "people", "access, team members, users, invite"),

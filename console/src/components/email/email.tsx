@@ -1,10 +1,15 @@
-// A rendered email: its headers, and its HTML or plain-text part.
-import { Fragment, useEffect, useState } from "react";
+// A rendered email: its headers, and its HTML on a desktop or a phone, or its plain text.
+import { Fragment, useState } from "react";
 import { pluralise } from "../../format/numbers";
 import { ChoiceGroup } from "../field";
 import { MutedText } from "../text";
 import style from "./email.module.css";
-import { showEmail } from "./inert";
+import { EmailFrame } from "./frame";
+
+const DESKTOP_WIDTH_PIXELS = 680;
+const PHONE_WIDTH_PIXELS = 375;
+/** A phone's browser lays out a document without a viewport at this width, and zooms out. */
+const ZOOMED_OUT_WIDTH_PIXELS = 980;
 
 export interface RenderedEmail {
   from: string;
@@ -16,24 +21,23 @@ export interface RenderedEmail {
   text?: string;
 }
 
-function HtmlPart({ html }: { html: string }) {
-  // A new object after each load, because a frame that reloads has a new document.
-  const [loaded, setLoaded] = useState<{ frame: Window | null }>();
+function HtmlPart({ html, onPhone }: { html: string; onPhone: boolean }) {
   const [blocked, setBlocked] = useState(0);
-  useEffect(() => {
-    // oxlint-disable-next-line react/set-state-in-effect
-    if (loaded?.frame) setBlocked(showEmail(html, loaded.frame));
-  }, [html, loaded]);
+  const hasViewport = /<meta\s[^<>]*name\s*=\s*["']?viewport/i.test(html);
+  const phoneWidth = hasViewport ? PHONE_WIDTH_PIXELS : ZOOMED_OUT_WIDTH_PIXELS;
   return (
     <>
-      <iframe
-        title="HTML part"
-        className={style.frame}
-        // Same origin, so that the page can fill it. Never add allow-scripts.
-        sandbox="allow-same-origin allow-popups allow-popups-to-escape-sandbox"
-        srcDoc=""
-        onLoad={({ currentTarget }) => setLoaded({ frame: currentTarget.contentWindow })}
-      />
+      <div className={style.screen} style={onPhone ? { maxWidth: PHONE_WIDTH_PIXELS } : undefined}>
+        <EmailFrame
+          title="HTML part"
+          html={html}
+          width={onPhone ? phoneWidth : DESKTOP_WIDTH_PIXELS}
+          onRemoteImages={setBlocked}
+        />
+      </div>
+      {onPhone && !hasViewport && (
+        <MutedText>This email has no layout for phones, so some of them zoom out like this.</MutedText>
+      )}
       {blocked > 0 && (
         <MutedText>
           {pluralise(blocked, "remote image")} not shown: the console loads nothing from other sites.
@@ -43,14 +47,16 @@ function HtmlPart({ html }: { html: string }) {
   );
 }
 
-const emailPartTabs = [
-  ["html", "HTML"],
+const emailViews = [
+  ["desktop", "Desktop"],
+  ["phone", "Phone"],
   ["text", "Plain text"],
 ] as const;
 
 export function EmailView({ email }: { email: RenderedEmail }) {
-  const [chosen, choose] = useState<"html" | "text">("html");
+  const [chosen, choose] = useState<"desktop" | "phone" | "text">("desktop");
   const { html, text } = email;
+  const views = emailViews.filter(([view]) => view !== "text" || text !== undefined);
   const headers = [
     ["From", email.from],
     ["To", email.to],
@@ -69,14 +75,14 @@ export function EmailView({ email }: { email: RenderedEmail }) {
             </Fragment>
           ))}
         </dl>
-        {html !== undefined && text !== undefined && (
+        {html !== undefined && (
           <div>
-            <ChoiceGroup label="Part" value={chosen} options={emailPartTabs} choose={choose} />
+            <ChoiceGroup label="View" value={chosen} options={views} choose={choose} />
           </div>
         )}
       </div>
-      {html !== undefined && (chosen === "html" || text === undefined) ? (
-        <HtmlPart html={html} />
+      {html !== undefined && (chosen !== "text" || text === undefined) ? (
+        <HtmlPart html={html} onPhone={chosen === "phone"} />
       ) : (
         <pre className={style.text}>{text}</pre>
       )}

@@ -75,9 +75,8 @@ function copyChildren(from: Node, to: HTMLElement) {
   }
 }
 
-/** What a mail client supplies when the message says nothing. */
-const defaultStyles =
-  "html { color-scheme: light; font-family: Arial, Helvetica, sans-serif; overflow-wrap: break-word }";
+/** Sets no font, so that an email without one looks as plain as it may for its readers. */
+const defaultStyles = { css: "html { color-scheme: light }", media: "" };
 
 /** Stands in for a remote image, which would otherwise look broken. */
 const remoteImagePlaceholder = `data:image/svg+xml,${encodeURIComponent(
@@ -112,10 +111,13 @@ export function copyEmailInto(html: string, body: HTMLElement): string[] {
 export function showEmail(html: string, frame: Window): number {
   const source = parseInertHtml(html);
   const { document: target, CSSStyleSheet: Sheet } = frame as typeof window;
-  const css = [...source.querySelectorAll("noembed")].map((element) => stripAttributeMarker(element.textContent));
-  target.adoptedStyleSheets = [defaultStyles, ...css].map((text) => {
-    const sheet = new Sheet();
-    sheet.replaceSync(text);
+  const styles = [...source.querySelectorAll("noembed")].map((element) => ({
+    css: stripAttributeMarker(element.textContent),
+    media: element.getAttribute("media") ?? "",
+  }));
+  target.adoptedStyleSheets = [defaultStyles, ...styles].map(({ css, media }) => {
+    const sheet = new Sheet({ media });
+    sheet.replaceSync(css);
     return sheet;
   });
   const body = target.createElement("body");
@@ -125,5 +127,5 @@ export function showEmail(html: string, frame: Window): number {
   target.body.replaceWith(body);
   const remote = body.querySelectorAll("img:not([src])");
   for (const image of remote) image.setAttribute("src", remoteImagePlaceholder);
-  return remote.length;
+  return remote.length - source.querySelectorAll('img[src=""]').length;
 }

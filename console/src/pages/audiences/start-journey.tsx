@@ -15,6 +15,7 @@ import {
 } from "../../components";
 import { ReachSummary, useRecipientLimit } from "../../components/reach";
 import { missingFieldsWarning, useSignalData } from "../../components/signal-data";
+import { LiveJourneyEmails } from "../../email/journey-emails";
 import { newIdempotencyId } from "../../format/ids";
 import { pluralise } from "../../format/numbers";
 import { journeyTitle } from "../../format/states";
@@ -68,6 +69,7 @@ export function StartJourneyDialog({
   };
   return (
     <ConfirmDialog
+      wide
       title={`Start a journey for ${audienceTitle(audience)}`}
       verb={reach ? `Enrol ${pluralise(reach.reached, "member")}` : "Enrol members"}
       ready={reviewedJson === data.json && reach !== undefined && reach.reached > 0n && ceiling.value !== undefined}
@@ -112,6 +114,7 @@ export function StartJourneyDialog({
           }
         </ReadResult>
       )}
+      {journey !== "" && <LiveJourneyEmails workspace={workspace} journey={journey} entryData={reviewedJson} />}
       {who.fields}
     </ConfirmDialog>
   );

@@ -25,8 +25,10 @@ import {
   type PublishResponse,
   callWrite,
   refreshAll,
+  useApiQuery,
   useRead,
 } from "../../api";
+import { JourneyEmails } from "../../email/journey-emails";
 import { useStageTitles } from "../../api/journeys/journey";
 import { useMigration } from "../../api/journeys/migrations";
 import { type ChangeWording, changeWording } from "./change-words";
@@ -35,6 +37,7 @@ import type { DraftContent } from "./drafts";
 import { InlineCode } from "../../components/inline-code";
 import { describeProblemLocation } from "./notices";
 import { Replay } from "./replay";
+import { loadUnsavedEmails, saveEmails } from "./starters/unsaved-emails";
 import { type TestRun, TestRunTag } from "./tried";
 import type { LocatedProblem } from "./use-problems";
 
@@ -224,7 +227,13 @@ export default function PublishDialog({
     update && share ? plan.versions.map(({ version }) => version).filter((version) => version !== to) : [];
   const migration = useMigration({ workspace, journey: journey.name, sources, to, text, share });
   const oldTitle = useStageTitles(workspace, journey.name, [migration.form.from]);
+  const unsavedEmails = useApiQuery(
+    ["unsaved emails", workspace, text],
+    (signal) => loadUnsavedEmails(workspace, text, signal),
+    { every: false },
+  );
   const publish = async () => {
+    await saveEmails(workspace, unsavedEmails.data ?? {});
     const request = {
       workspace,
       text,
@@ -265,6 +274,7 @@ export default function PublishDialog({
       ready={
         plan?.valid === true &&
         !plan.unchanged &&
+        unsavedEmails.data !== undefined &&
         !taken &&
         share !== undefined &&
         (first || live !== undefined) &&
@@ -361,6 +371,8 @@ export default function PublishDialog({
           </ul>
         </section>
       )}
+      {unsavedEmails.error && <ErrorBox error={unsavedEmails.error} again={unsavedEmails.again} />}
+      {unsavedEmails.data && <JourneyEmails workspace={workspace} text={text} unsaved={unsavedEmails.data} />}
       {who.fields}
     </ConfirmDialog>
   );

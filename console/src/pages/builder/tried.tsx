@@ -3,6 +3,7 @@ import { useEffect, useState } from "react";
 import { Tag } from "../../components";
 import { pluralise } from "../../format/numbers";
 import { Journeys, type TriedTest, type TryResponse, call, toApiError } from "../../api";
+import { loadUnsavedEmails } from "./starters/unsaved-emails";
 import { parseTrials } from "./trial";
 
 export interface TestRun {
@@ -21,12 +22,16 @@ export function useTestRun(workspace: string, text: string, tests: string): Test
     if (!some) return undefined;
     const control = new AbortController();
     const timer = setTimeout(() => {
-      call(Journeys.method.try, { workspace, text, tests }, control.signal).then(
-        (response) => setTried({ tests, response }),
-        (error: unknown) => {
-          if (!control.signal.aborted) setTried({ tests, failed: toApiError(error).title });
-        },
-      );
+      loadUnsavedEmails(workspace, text, control.signal)
+        .then((unsavedTemplates) =>
+          call(Journeys.method.try, { workspace, text, tests, unsavedTemplates }, control.signal),
+        )
+        .then(
+          (response) => setTried({ tests, response }),
+          (error: unknown) => {
+            if (!control.signal.aborted) setTried({ tests, failed: toApiError(error).title });
+          },
+        );
     }, 300);
     return () => {
       clearTimeout(timer);

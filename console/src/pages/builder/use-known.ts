@@ -11,6 +11,7 @@ import { customerFields } from "../../api/customers/customer-fields";
 import { useTagSuggestions } from "../../api/customers/tags";
 import { Integrations } from "../../api/integrations/integrations";
 import { Templates } from "../../api/messaging/templates";
+import { unsavedStarterEmails } from "./starters/unsaved-emails";
 import { useTopics } from "../../api/messaging/topics";
 
 export interface WorkspaceVocabulary extends KnownNames {
@@ -103,7 +104,12 @@ export function useWorkspaceVocabulary(
       operations: operations ?? [],
       topics,
       tags,
-      templates: templates?.filter(({ isLayout, language }) => !isLayout && !language) ?? [],
+      templates: templates
+        ? [
+            ...templates.filter(({ isLayout, language }) => !isLayout && !language),
+            ...unsavedStarterEmails(value, templates),
+          ]
+        : [],
       signals: sortedUnique([...named, ...received.properties.keys(), ...emailSignals]).filter((type) => type !== ""),
       fields: sortedUnique([
         ...builtInFields,

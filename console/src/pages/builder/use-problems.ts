@@ -7,13 +7,15 @@ import {
   parseProblemPath,
   parseJourney,
   spanAtPath,
+  textOf,
   valueAt,
   isWithinPath,
 } from "../../document";
 import { isActionKind } from "../../document/actions";
 import type { ProblemMarker } from "../../components/drawing";
 import type { EditorProblem } from "../../components/editor";
-import { Journeys, type Problem as ServerProblem, call, toApiError } from "../../api";
+import { Journeys, type Problem as ServerProblem, Problem_Code, call, toApiError } from "../../api";
+import { starterEmails } from "../../email/designs/starter-emails";
 import { type ValidationFinding, checkJourney } from "./checks";
 import { type PropertiesBySignal, checkVariableSignals } from "./variable-signals";
 
@@ -146,6 +148,9 @@ function serverProblems({ text, problems, isKey }: ValidationResult): LocatedPro
     const { path, line, column, message, help, warning } = problem;
     const place = formPath(parseProblemPath(path, journey), value, isKey);
     if (own.some((finding) => findingCovers(finding, place.path, problem))) return [];
+    // Publishing saves a starter's emails.
+    if (problem.code === Problem_Code.MISSING_TEMPLATE && starterEmails.has(textOf(valueAt(value, place.path))))
+      return [];
     const span = line === 0 ? undefined : wordAt(text, line, column);
     return [locateProblem(text, { ...place, ...span, message, help, warning, blank: false }, index)];
   });

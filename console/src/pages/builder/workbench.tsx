@@ -188,7 +188,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
             >
               {takenIds && (
                 <Suspense>
-                  <StarterGallery workspace={workspace} takenIds={takenIds} act={act} setTests={setTests} />
+                  <StarterGallery takenIds={takenIds} act={act} setTests={setTests} />
                 </Suspense>
               )}
             </BuilderCanvas>

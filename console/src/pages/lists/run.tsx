@@ -3,6 +3,7 @@ import { useState } from "react";
 import { Link } from "../../routing";
 import { Button, buttonClass, Notice, Panel, ErrorBox } from "../../components";
 import { missingFieldsWarning } from "../../components/signal-data";
+import { LiveJourneyEmails } from "../../email/journey-emails";
 import { pluralise, formatNumber } from "../../format/numbers";
 import type { ApiError } from "../../format/api-error";
 import { refreshAll, toApiError } from "../../api";
@@ -221,6 +222,9 @@ export function EnrolmentRun({ file, campaign, missing, back }: Props) {
           ))}
           {isReview && (enrolled.length > 0 || campaign.toEnrolled) && missing.length > 0 && (
             <Notice tone="warn">{missingFieldsWarning(missing)}</Notice>
+          )}
+          {isReview && enrolled.length > 0 && (
+            <LiveJourneyEmails workspace={campaign.workspace} journey={campaign.journey} />
           )}
           {error && <ErrorBox error={error} />}
           {phase === "stopped" && (

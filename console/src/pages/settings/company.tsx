@@ -1,4 +1,4 @@
-// The workspace's settings and company details, and its deletion.
+// The workspace's settings, and its deletion.
 import { useState } from "react";
 import { defaultWorkspace } from "../../routing";
 import { callWrite, refreshAll } from "../../api";
@@ -25,30 +25,17 @@ import { currentUserName } from "../../format/me";
 import type { SectionProps } from "./sections";
 import style from "./settings.module.css";
 
-const toFormValues = ({
+const toFormValues = ({ title, timeZone, locale, allowedOrigins, auditReads, recordEverything }: Workspace) => ({
   title,
   timeZone,
   locale,
-  company,
-  allowedOrigins,
-  auditReads,
-  recordEverything,
-}: Workspace) => ({
-  title,
-  timeZone,
-  locale,
-  name: company?.name ?? "",
-  address: company?.address ?? "",
-  email: company?.email ?? "",
-  phone: company?.phone ?? "",
-  website: company?.website ?? "",
   origins: allowedOrigins.join("\n"),
   auditReads,
   recordEverything,
 });
 type FormValues = ReturnType<typeof toFormValues>;
 
-function CompanyDetails({ workspace }: { workspace: Workspace }) {
+function WorkspaceForm({ workspace }: { workspace: Workspace }) {
   const mayWrite = useSession().can("workspace.write", workspace.name);
   // Only edited fields are sent, so that saving does not undo a colleague's changes to the others.
   const [edits, setEdits] = useState<Partial<FormValues>>({});
@@ -58,15 +45,9 @@ function CompanyDetails({ workspace }: { workspace: Workspace }) {
     disabled: !mayWrite,
   });
   const { submit, busy, done, error } = useWrite(async () => {
-    const { title, timeZone, locale, auditReads, recordEverything, origins, ...company } = edits;
-    const { name, address, email, phone, website } = values;
+    const { origins, ...others } = edits;
     const settings = {
-      title,
-      timeZone,
-      locale,
-      auditReads,
-      recordEverything,
-      company: Object.keys(company).length > 0 ? { name, address, email, phone, website } : undefined,
+      ...others,
       allowedOrigins: origins === undefined ? undefined : { origins: origins.split(/[\s,]+/).filter(Boolean) },
     };
     await callWrite(Workspaces.method.update, { workspace: workspace.name, settings, actor: currentUserName() });
@@ -76,11 +57,6 @@ function CompanyDetails({ workspace }: { workspace: Workspace }) {
   const { errors, rest } = fieldErrors(error, {
     title: "settings.title",
     locale: "settings.locale",
-    name: "settings.company.name",
-    address: "settings.company.address",
-    email: "settings.company.email",
-    phone: "settings.company.phone",
-    website: "settings.company.website",
     origins: "settings.allowed_origins",
   });
   return (
@@ -119,17 +95,6 @@ function CompanyDetails({ workspace }: { workspace: Workspace }) {
             disabled={!mayWrite}
             onChange={({ target }) => setEdits({ ...edits, auditReads: target.checked })}
           />
-        </div>
-      </Panel>
-      <Panel title="Company">
-        <div className={style.form}>
-          <TextField label="Company name" error={errors.name} {...field("name")} />
-          <TextArea label="Postal address" rows={3} error={errors.address} {...field("address")} />
-          <div className={style.pair}>
-            <TextField label="Email" type="email" error={errors.email} {...field("email")} />
-            <TextField label="Phone" type="tel" error={errors.phone} {...field("phone")} />
-          </div>
-          <TextField label="Website" error={errors.website} {...field("website")} />
         </div>
       </Panel>
       {rest && <ErrorBox error={rest} />}
@@ -185,14 +150,14 @@ function WorkspaceDeletion({ workspace }: { workspace: Workspace }) {
   );
 }
 
-export default function CompanySection({ workspace: name }: SectionProps) {
+export default function WorkspaceSection({ workspace: name }: SectionProps) {
   const mayDelete = useSession().can("workspace.delete", name) && name !== defaultWorkspace;
   return (
     <ReadResult read={useWorkspace(name)}>
       {({ workspace }) =>
         workspace && (
           <>
-            <CompanyDetails workspace={workspace} />
+            <WorkspaceForm workspace={workspace} />
             {mayDelete && <WorkspaceDeletion workspace={workspace} />}
           </>
         )

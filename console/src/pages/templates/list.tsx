@@ -5,6 +5,8 @@ import { slugify } from "../../document/ids";
 import {
   CliEquivalent,
   Button,
+  buttonClass,
+  Checkbox,
   type Column,
   Dialog,
   DialogForm,
@@ -25,7 +27,16 @@ import { type Template, Templates } from "../../api/messaging/templates";
 import { TemplateGallery } from "./card";
 import { isLayout, loadDraft, storeDraft } from "../../email/draft";
 import { splitVariantName, templateTitle } from "../../email/language";
-import { newLayout, newTemplate, loadStarterContext } from "../../email/starter";
+import {
+  designedTemplate,
+  loadStarterContext,
+  markdownTemplate,
+  newLayout,
+  type StarterContext,
+} from "../../email/starter";
+import { DesignGallery } from "../../email/design-gallery";
+import { blankDesign } from "../../email/designs/designs";
+import { supportsBrand } from "../../api/workspaces/brand";
 
 type TemplateKind = "template" | "layout";
 
@@ -57,15 +68,22 @@ function NewTemplateDialog({ workspace, kind, known, close }: NewTemplateDialogP
   const name = typed.trim() === "" ? "" : slugify(typed, kind);
   const existing = known.find((template) => template.name === name);
   const existingKind = existing?.isLayout ? "layout" : "template";
+  const [design, setDesign] = useState(blankDesign);
+  const [writesCode, setWritesCode] = useState(false);
+  const offersDesigns = kind === "template" && supportsBrand();
+  const firstDraft = (context: StarterContext) => {
+    if (kind === "layout") return newLayout(context);
+    return offersDesigns && !writesCode ? designedTemplate(context, design) : markdownTemplate(context);
+  };
+
+  const unsaved = loadDraft(workspace, name);
+  const resumes = unsaved !== undefined && isLayout(unsaved) === (kind === "layout");
   const open = useWrite(async () => {
-    const unsaved = loadDraft(workspace, name);
-    if (!existing && (!unsaved || isLayout(unsaved) !== (kind === "layout"))) {
-      storeDraft(workspace, name, (kind === "layout" ? newLayout : newTemplate)(await loadStarterContext(workspace)));
-    }
+    if (!existing && !resumes) storeDraft(workspace, name, firstDraft(await loadStarterContext(workspace)));
     navigate({ page: "template", name });
   });
   return (
-    <Dialog title={`New ${kind}`} close={close}>
+    <Dialog title={`New ${kind}`} close={close} wide={offersDesigns}>
       <DialogForm
         onSubmit={open.submit}
         buttons={
@@ -80,13 +98,25 @@ function NewTemplateDialog({ workspace, kind, known, close }: NewTemplateDialogP
         <TextField
           label="Name"
           data-first
-          placeholder={kind === "layout" ? "e.g. Brand" : "e.g. Cart reminder"}
+          placeholder={kind === "layout" ? "e.g. Receipts" : "e.g. Cart reminder"}
           value={typed}
           hint={
-            existing ? `A ${existingKind} with the ID ${name} already exists.` : `ID: ${name || "follows the name"}`
+            existing
+              ? `A ${existingKind} with this name already exists.`
+              : resumes && "You have unsaved work under this name, which will open instead."
           }
           onChange={({ target }) => setTyped(target.value)}
         />
+        {offersDesigns && (
+          <Checkbox
+            label="Write in Markdown or HTML"
+            checked={writesCode}
+            onChange={({ target }) => setWritesCode(target.checked)}
+          />
+        )}
+        {offersDesigns && !writesCode && (
+          <DesignGallery workspace={workspace} chosen={design} choose={(_, chosen) => setDesign(chosen)} />
+        )}
         {open.error && <ErrorBox error={open.error} />}
       </DialogForm>
     </Dialog>
@@ -112,6 +142,9 @@ export default function TemplatesPage({ place }: { place: Extract<WorkspaceRoute
       beside={templates.length > 0 && pluralise(templates.length, "template")}
       actions={
         <>
+          <Link to={{ page: "settings", part: "brand" }} className={buttonClass()}>
+            Logo and colours
+          </Link>
           <Button needs="journeys.publish" onClick={() => setCreating("layout")}>
             New layout…
           </Button>
@@ -150,8 +183,7 @@ export default function TemplatesPage({ place }: { place: Extract<WorkspaceRoute
                   </Button>
                 }
               >
-                A template is the subject and text of an email, which you can send from a journey or as a broadcast. A
-                layout gives your templates the same header, footer and colour.
+                A template is an email that you can send from a journey or as a broadcast.
               </EmptyState>
             </Panel>
           ) : (

@@ -1,8 +1,15 @@
 import { expect, test } from "vitest";
-import { starters, withoutLiquid } from "./starters";
+import { parsePlainValue } from "../../../document";
+import { journeyEmails } from "../../../document/emails";
+import { starterEmails, starterMarkdown } from "../../../email/designs/starter-emails";
+import { starters } from "./starters";
+
+test("the starter journeys send exactly the starter emails", () => {
+  const sent = starters.flatMap(({ text }) => journeyEmails(parsePlainValue(text) ?? null));
+  expect(new Set(sent.map(({ template }) => template))).toEqual(new Set(starterEmails.keys()));
+});
 
 test("every starter template has a form that needs no Liquid", () => {
-  const texts = starters.flatMap(({ templates }) => templates.map(({ text }) => withoutLiquid(text)));
-  expect(texts.join()).toContain("is down to £{{ vars.price }}");
-  for (const text of texts) expect(text).not.toMatch(/^Language:|\{%|\| (?!default:)/m);
+  for (const email of starterEmails.values())
+    expect(email.subject + starterMarkdown(email, { greeting: "", website: "" })).not.toMatch(/\{%|\| (?!default:)/);
 });

@@ -1,0 +1,164 @@
+// The ready-made designs. Their own colours are neutral: buttons, links and illustrations take the brand's.
+// Every claim that only the sender can make is marked "[Replace: …]", which the server warns about.
+import { button, column, columns, divider, heading, picture, section, text } from "./markup";
+
+/** What a ready-made email knows about the workspace. */
+export interface DesignValues {
+  /** Such as `Hi {{ customer.first_name | default: "there" }},`. */
+  greeting: string;
+  /** Empty if the company has none. */
+  website: string;
+}
+
+export interface Design {
+  title: string;
+  subject: string;
+  sections: (values: DesignValues) => string[];
+}
+
+const CENTRED = { align: "center" };
+const LEFT = { align: "left" };
+const MIDDLE = { "vertical-align": "middle" };
+const QUIET = { color: "#4b5563", "font-size": "15px" };
+const EYEBROW = {
+  color: "#6b7280",
+  "font-size": "12px",
+  "font-weight": "bold",
+  "letter-spacing": "2px",
+  "text-transform": "uppercase",
+  "line-height": "1",
+};
+const ROOMY = { padding: "20px 16px" };
+const LIGHT_BAND = { ...ROOMY, "background-color": "#f9fafb" };
+const DARK_BAND = { padding: "28px 16px", "background-color": "#111827" };
+
+const banner = (name: string, alt: string) => section([picture(name, alt, { padding: "0" })], { padding: "8px 0 0 0" });
+const plant = picture("sample_plant.gif", "A potted plant", { "border-radius": "8px" });
+const cup = picture("sample_cup.gif", "A cup on two books", { "border-radius": "8px" });
+
+const titled = (title: string, words: string, alignment = {}) => [
+  heading(3, title, alignment),
+  text([words], { ...QUIET, ...alignment, padding: "0 16px" }),
+];
+
+export const blankDesign: Design = {
+  title: "Blank",
+  subject: "",
+  sections: ({ greeting }) => [section([text([greeting])])],
+};
+
+export const welcomeDesign: Design = {
+  title: "Welcome",
+  subject: "Welcome! We’re glad you’re here",
+  sections: ({ greeting, website }) => [
+    banner("banner_hills.gif", "The sun rising over hills"),
+    section(
+      [
+        heading(1, "We’re glad you’re here", CENTRED),
+        text([greeting, "Thank you for joining us. Here are three good ways to begin."], CENTRED),
+        button("Get started", website),
+      ],
+      ROOMY,
+    ),
+    columns(
+      [
+        column(titled("Look around", "See what’s new, and find your favourites.", CENTRED)),
+        column(titled("Stay in touch", "Add us to your contacts for news.", CENTRED)),
+        column(titled("Ask anything", "We’re happy to help whenever you need it.", CENTRED)),
+      ],
+      LIGHT_BAND,
+    ),
+  ],
+};
+
+const newsletter: Design = {
+  title: "Newsletter",
+  subject: "What’s new this month",
+  sections: ({ greeting, website }) => [
+    section([
+      divider,
+      text(["The newsletter"], EYEBROW),
+      heading(1, "What’s new this month"),
+      picture("banner_tiles.gif", "A pattern of tiles", { "border-radius": "8px" }),
+      text([greeting, "[Replace: your main story. Say what has happened, and why it matters to your readers.]"]),
+      button("Read the story", "", LEFT),
+      divider,
+    ]),
+    columns([
+      column([plant, ...titled("Behind the scenes", "[Replace: something that you have been working on.]")]),
+      column([cup, ...titled("Worth a read", "[Replace: an article, a tip or a customer’s story.]")]),
+    ]),
+    section([divider, heading(3, "There’s more on our website", CENTRED), button("Take a look", website)]),
+  ],
+};
+
+const offer: Design = {
+  title: "Offer",
+  subject: "A little something for you",
+  sections: ({ greeting, website }) => [
+    banner("banner_gifts.gif", "Three wrapped gifts"),
+    section(
+      [
+        text(["For a limited time"], { ...EYEBROW, ...CENTRED, color: "#d1d5db" }),
+        heading(1, "A little something for you", { ...CENTRED, color: "#ffffff" }),
+        text([greeting, "[Replace: your offer, its code and when it ends.]"], { ...CENTRED, color: "#e5e7eb" }),
+        button("Shop the offer", website, { "background-color": "#ffffff", color: "#111827" }),
+      ],
+      DARK_BAND,
+    ),
+    section([heading(2, "Our picks", CENTRED)], { padding: "24px 16px 4px 16px" }),
+    columns([
+      column([plant, ...titled("Just arrived", "[Replace: a product and its price]", CENTRED), button("Shop now", "")]),
+      column([cup, ...titled("A favourite", "[Replace: a product and its price]", CENTRED), button("Shop now", "")]),
+    ]),
+  ],
+};
+
+const invitation: Design = {
+  title: "Invitation",
+  subject: "You’re invited",
+  sections: ({ greeting }) => [
+    banner("banner_tiles.gif", "A pattern of tiles"),
+    section(
+      [
+        text(["Save the date"], { ...EYEBROW, ...CENTRED }),
+        heading(1, "You’re invited", CENTRED),
+        text([greeting, "[Replace: what the event is, and what guests will take away.]"], CENTRED),
+      ],
+      ROOMY,
+    ),
+    columns(
+      [
+        column(titled("When", "[Replace: the date and time]", CENTRED)),
+        column(titled("Where", "[Replace: the place, or online]", CENTRED)),
+      ],
+      LIGHT_BAND,
+    ),
+    section([button("Save my seat", ""), text(["We hope to see you there."], { ...QUIET, ...CENTRED })], {
+      padding: "20px 16px 0 16px",
+    }),
+  ],
+};
+
+const announcement: Design = {
+  title: "Announcement",
+  subject: "Say hello to something new",
+  sections: ({ greeting, website }) => [
+    section(
+      [
+        text(["Just launched"], { ...EYEBROW, color: "#d1d5db" }),
+        heading(1, "Say hello to something new", { color: "#ffffff" }),
+        text([greeting, "[Replace: what you are launching, in one sentence.]"], { color: "#e5e7eb" }),
+      ],
+      DARK_BAND,
+    ),
+    columns(
+      [column([plant], MIDDLE), column(titled("Why we made it", "[Replace: the problem that it solves.]"), MIDDLE)],
+      { padding: "24px 16px 0 16px" },
+    ),
+    columns([column([cup], MIDDLE), column(titled("How to try it", "[Replace: the first step to take.]"), MIDDLE)]),
+    section([divider, button("See what’s new", website)]),
+  ],
+};
+
+export const designs: readonly Design[] = [welcomeDesign, newsletter, offer, invitation, announcement];

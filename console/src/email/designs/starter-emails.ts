@@ -1,0 +1,155 @@
+// The emails of the starter journeys, by template name. They promise nothing on the sender's behalf.
+import type { Design, DesignValues } from "./designs";
+import { button, heading, section, text, withinTag } from "./markup";
+
+interface StarterEmail {
+  subject: string;
+  title: string;
+  /** One paragraph of HTML. */
+  message: string;
+  /** A block that follows the message. */
+  details?: string;
+  action: string;
+  /** Whether the company's website will do as the button's link. Otherwise the author has to enter one. */
+  opensWebsite?: boolean;
+}
+
+const ITEM = '{{ vars.item | default: "item" }}';
+const TOPIC = '{{ vars.topic | default: "our webinar" }}';
+const PROPERTY = '{{ vars.property | default: "the property" }}';
+
+const cartItems = withinTag(
+  "for item in vars.items",
+  text(['{{ item.quantity | default: "1" }} × {{ item.name | default: "item" }}']),
+);
+const startTime = withinTag(
+  "if vars.starts",
+  text(['<strong>When:</strong> {{ vars.starts | date: "%A, %-d %B at %H:%M (%Z)" }}']),
+);
+
+export const starterEmails: ReadonlyMap<string, StarterEmail> = new Map(
+  Object.entries<StarterEmail>({
+    cart_saved: {
+      subject: "We saved your cart",
+      title: "Your cart is waiting",
+      message: `You left the <strong>${ITEM}</strong> in your cart. You can pick up where you left off.`,
+      details: cartItems,
+      action: "Return to the shop",
+      opensWebsite: true,
+    },
+    cart_reminder: {
+      subject: `Still thinking about the ${ITEM}?`,
+      title: "Still thinking it over?",
+      message: `The <strong>${ITEM}</strong> is in your cart, whenever you’re ready.`,
+      details: cartItems,
+      action: "Return to the shop",
+      opensWebsite: true,
+    },
+    cart_price_drop: {
+      subject: `The ${ITEM} is now cheaper`,
+      title: "The price has dropped",
+      message: `Good news: the <strong>${ITEM}</strong> in your cart costs less than when you chose it.`,
+      action: "Return to the shop",
+      opensWebsite: true,
+    },
+    loan_documents: {
+      subject: "Next step: upload three documents",
+      title: "Thank you for applying",
+      message: "To review your application, we need a photo ID, your latest payslip and a recent bank statement.",
+      action: "Upload documents",
+    },
+    loan_reminder: {
+      subject: "We’re still missing some documents",
+      title: "One step to go",
+      message: "We can review your application as soon as we have your photo ID, payslip and bank statement.",
+      action: "See what’s missing",
+    },
+    loan_offer: {
+      subject: "Your loan is approved",
+      title: "Your offer is ready",
+      message: "Good news: we’ve approved your application, and your offer is ready to sign.",
+      action: "Review your offer",
+    },
+    onboarding_welcome: {
+      subject: "Welcome aboard",
+      title: "Welcome aboard",
+      message: `Thank you for choosing us. Let’s start with a short call to get your <strong>{{ vars.plan | default: "new" }}</strong> plan ready.`,
+      action: "Choose a time",
+    },
+    onboarding_setup: {
+      subject: "You’re nearly set up",
+      title: "Nearly there",
+      message: "Your account goes live as soon as you’ve finished setting it up and added a payment method.",
+      action: "Finish setting up",
+    },
+    property_enquiry: {
+      subject: `Your enquiry about ${PROPERTY}`,
+      title: "Thank you for your enquiry",
+      message: `We’ll be in touch about <strong>${PROPERTY}</strong>. You can also choose a time to see it.`,
+      action: "Book a viewing",
+    },
+    property_viewing: {
+      subject: `Your viewing of ${PROPERTY}`,
+      title: "Your viewing is booked",
+      message: `We look forward to showing you around <strong>${PROPERTY}</strong>.`,
+      action: "See the time and directions",
+    },
+    property_sold: {
+      subject: "Welcome home",
+      title: "Congratulations!",
+      message: `The contract is signed, your deposit has arrived, and <strong>${PROPERTY}</strong> is yours.`,
+      action: "Arrange to collect your keys",
+    },
+    webinar_invitation: {
+      subject: `You're invited: ${TOPIC}`,
+      title: "You’re invited",
+      message: `Join us for <strong>${TOPIC}</strong>, and bring your questions.`,
+      details: startTime,
+      action: "Save my seat",
+    },
+    webinar_confirmation: {
+      subject: `You're registered for ${TOPIC}`,
+      title: "Your seat is saved",
+      message: `You’re registered for <strong>${TOPIC}</strong>. We’ll remind you before it starts.`,
+      details: startTime,
+      action: "Add to calendar",
+    },
+    webinar_reminder: {
+      subject: `Starting soon: ${TOPIC}`,
+      title: "See you soon",
+      message: `A quick reminder that <strong>${TOPIC}</strong> starts soon.`,
+      details: startTime,
+      action: "Join the webinar",
+    },
+    webinar_thanks: {
+      subject: "Thanks for joining us",
+      title: "Thanks for joining us",
+      message: `Thank you for attending <strong>${TOPIC}</strong>. We hope you found it useful.`,
+      action: "Find out more",
+      opensWebsite: true,
+    },
+    webinar_recording: {
+      subject: "Sorry we missed you: here’s the recording",
+      title: "Catch up in your own time",
+      message: `Couldn’t make it to <strong>${TOPIC}</strong>? You can watch it whenever it suits you.`,
+      action: "Watch the recording",
+    },
+  }),
+);
+
+export const starterDesign = ({ subject, title, message, details, action, opensWebsite }: StarterEmail): Design => ({
+  title,
+  subject,
+  sections: ({ greeting, website }) => [
+    section([
+      heading(1, title),
+      text([greeting, message]),
+      ...(details ? [details] : []),
+      button(action, opensWebsite ? website : "", { align: "left" }),
+    ]),
+  ],
+});
+
+/** What follows the greeting on a cluster without MJML. It leaves out the details, because Liquid may be missing too. */
+export const starterMarkdown = ({ message, action, opensWebsite }: StarterEmail, { website }: DesignValues) =>
+  `${message.replaceAll(/<\/?strong>/g, "**")}\n\n[${action}](${opensWebsite ? website : ""}){.button}`;

@@ -1,0 +1,143 @@
+// All the emails of a journey, for the reviews before publishing and enrolling.
+import { useState } from "react";
+import { call, Journeys, toApiError, useApiQuery, useRead } from "../api";
+import { Templates } from "../api/messaging/templates";
+import { MutedText, ReadResult } from "../components";
+import { EmailView } from "../components/email/email";
+import { parsePlainValue, type Value } from "../document";
+import { isComputed, type JourneyEmail, journeyEmails } from "../document/emails";
+import { emailWithSamples, fillWithSamples } from "../document/samples";
+import { pluralise } from "../format/numbers";
+import { templateTitle } from "./language";
+import { EmailFailure, EmailWarnings } from "./review";
+import style from "./review.module.css";
+import { type ReviewedEmail, reviewEmail } from "./reviewed-email";
+
+/** The texts of templates that are not saved yet, by name. */
+type UnsavedTemplates = Readonly<Record<string, string>>;
+
+/** An email that is written in the journey. The server checks it as if it were a template. */
+async function reviewInlineEmail(workspace: string, { subject, text, html }: JourneyEmail, signal: AbortSignal) {
+  const own = emailWithSamples({ subject, preheader: "", text: text || undefined, html: html || undefined });
+  const request = { workspace, text: `Subject: ${own.subject}\n\n${own.html ?? own.text ?? ""}` };
+  const { email, contentWarnings } = await call(Templates.method.preview, request, signal);
+  return { email: { ...own, from: email?.from ?? "", to: "", replyTo: "" }, error: "", warnings: contentWarnings };
+}
+
+async function reviewAction(
+  workspace: string,
+  action: JourneyEmail,
+  unsaved: UnsavedTemplates,
+  signal: AbortSignal,
+): Promise<ReviewedEmail> {
+  const { template: name, subject, vars } = action;
+  if (name === "") return reviewInlineEmail(workspace, action, signal);
+  if (isComputed(name))
+    return { error: "", warnings: ["its template is chosen for each customer, so it cannot be shown here"] };
+
+  const text = Object.hasOwn(unsaved, name) ? unsaved[name] : undefined;
+  try {
+    const { email, ...rest } = await reviewEmail({ workspace, name, text, vars: JSON.stringify(vars) }, signal);
+    return { ...rest, email: email && subject ? { ...email, subject: fillWithSamples(subject) } : email };
+  } catch (error) {
+    if (toApiError(error).cause !== "not_found") throw error;
+    return { error: "its template has not been saved", warnings: [] };
+  }
+}
+
+type ListedEmail = ReviewedEmail & { key: string; title: string };
+
+async function reviewAll(
+  workspace: string,
+  actions: readonly JourneyEmail[],
+  unsaved: UnsavedTemplates,
+  signal: AbortSignal,
+) {
+  const all: ListedEmail[] = [];
+  for (const action of actions) {
+    // One at a time, because the server renders only a few previews at once.
+    // oxlint-disable-next-line no-await-in-loop
+    const reviewed = await reviewAction(workspace, action, unsaved, signal);
+    const title = reviewed.email?.subject ?? templateTitle(fillWithSamples(action.template));
+    all.push({ ...reviewed, key: JSON.stringify(action), title: title || "No subject" });
+  }
+  return all;
+}
+
+function EmailList({ emails }: { emails: readonly ListedEmail[] }) {
+  const [chosen, choose] = useState(0);
+  const shown = emails[chosen] ?? emails[0];
+  if (!shown) return null;
+
+  const isShared = (warning: string) => emails.every(({ warnings }) => warnings.includes(warning));
+  return (
+    <>
+      <EmailWarnings warnings={shown.warnings.filter(isShared)} />
+      {emails.length === 1 ? (
+        <EmailFailure error={shown.error} />
+      ) : (
+        <ul className={style.emails}>
+          {emails.map(({ key, title, email, error, warnings }, index) => (
+            <li key={key}>
+              <button type="button" aria-pressed={key === shown.key} onClick={() => choose(index)}>
+                <b>{title}</b> <MutedText>{email?.from}</MutedText>
+              </button>
+              <EmailFailure error={error} />
+              <EmailWarnings warnings={warnings.filter((warning) => !isShared(warning))} />
+            </li>
+          ))}
+        </ul>
+      )}
+      {shown.email && <EmailView email={shown.email} />}
+    </>
+  );
+}
+
+interface JourneyEmailsProps {
+  workspace: string;
+  /** The journey's definition. */
+  text: string;
+  unsaved?: UnsavedTemplates;
+  /** The data of the signal that starts the journey, as JSON. */
+  entryData?: string;
+}
+
+export function JourneyEmails({ workspace, text, unsaved = {}, entryData = "{}" }: JourneyEmailsProps) {
+  const actions = journeyEmails(parsePlainValue(text) ?? null, JSON.parse(entryData) as Value);
+  const read = useApiQuery(
+    ["journey emails", workspace, text, entryData, unsaved],
+    (signal) => reviewAll(workspace, actions, unsaved, signal),
+    { every: false, keep: 3 },
+  );
+  if (actions.length === 0) return null;
+
+  const unsavedCount = Object.keys(unsaved).length;
+  return (
+    <div className={style.review}>
+      <div>
+        <h3>{pluralise(actions.length, "email")}</h3>
+        <MutedText>
+          Shown for a sample customer.
+          {unsavedCount > 0 && ` Publishing saves ${pluralise(unsavedCount, "new template")}.`}
+        </MutedText>
+      </div>
+      <ReadResult read={read} lines={4}>
+        {(emails) => <EmailList emails={emails} />}
+      </ReadResult>
+    </div>
+  );
+}
+
+/** The emails of a journey's live version. */
+export function LiveJourneyEmails({
+  workspace,
+  journey,
+  entryData,
+}: {
+  workspace: string;
+  journey: string;
+  entryData?: string;
+}) {
+  const live = useRead(Journeys.method.get, { workspace, journey }, { every: false }).data;
+  return live && <JourneyEmails workspace={workspace} text={live.text} entryData={entryData} />;
+}

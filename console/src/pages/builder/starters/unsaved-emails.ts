@@ -1,0 +1,42 @@
+// A starter's emails are not saved until they are edited or its journey is published.
+import { call, callWrite } from "../../../api";
+import { Templates } from "../../../api/messaging/templates";
+import { parsePlainValue, type Value } from "../../../document";
+import { journeyEmails } from "../../../document/emails";
+import { starterEmails } from "../../../email/designs/starter-emails";
+import { printTemplate } from "../../../email/draft";
+import { loadStarterContext, newTemplate } from "../../../email/starter";
+import { currentUserName } from "../../../format/me";
+
+/** The starter emails that a journey sends, and that no saved template has taken the place of. */
+export function unsavedStarterEmails(journey: Value, saved: readonly { name: string }[]) {
+  const names = new Set(journeyEmails(journey).map(({ template }) => template));
+  for (const { name } of saved) names.delete(name);
+  return [...starterEmails].flatMap(([name, { subject }]) => (names.has(name) ? [{ name, subject }] : []));
+}
+
+/** The texts of a journey's unsaved starter emails, by name. */
+export async function loadUnsavedEmails(
+  workspace: string,
+  text: string,
+  signal?: AbortSignal,
+): Promise<Record<string, string>> {
+  const journey = parsePlainValue(text) ?? null;
+  if (unsavedStarterEmails(journey, []).length === 0) return {};
+
+  const [context, { templates }] = await Promise.all([
+    loadStarterContext(workspace, signal),
+    call(Templates.method.list, { workspace }, signal),
+  ]);
+  const unsaved = unsavedStarterEmails(journey, templates);
+  return Object.fromEntries(unsaved.map(({ name }) => [name, printTemplate(newTemplate(context, name))]));
+}
+
+/** Never replaces a template, so it is safe to repeat. */
+export async function saveEmails(workspace: string, texts: Readonly<Record<string, string>>) {
+  for (const [name, text] of Object.entries(texts)) {
+    // The catalog takes one change at a time.
+    // oxlint-disable-next-line no-await-in-loop
+    await callWrite(Templates.method.put, { workspace, name, text, expectedRevision: 0n, actor: currentUserName() });
+  }
+}
