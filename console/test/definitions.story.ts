@@ -32,7 +32,7 @@ beforeAll(async () => {
 afterEach(releaseAllUsers);
 
 test("a definition is built in the form, previewed, published, turned off and deleted", async () => {
-  const user = await User.with(browser, inject("console"));
+  const user = await User.with(browser, inject("console"), { developer: true });
   const { page } = user;
   await user.open(basePath);
   await user.click(user.link("Definitions"));

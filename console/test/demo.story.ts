@@ -108,3 +108,21 @@ test("no text is under 12 px on dashboards, imports, integrations and settings",
   await user.sees("Quotas and usage");
   expect(user.errors).toEqual([]);
 });
+
+test("a drop-off on the map becomes a published journey with a holdout", async () => {
+  const user = await visit("paths");
+  user.begin();
+  await user.click(user.button("Nudge these customers").first());
+  await user.sees(/^Hold back 20%/);
+  expect(await user.barriers()).toEqual([]);
+  await user.click(user.button("Open journey"));
+  await user.sees("No problems");
+  await user.click(user.button("Publish…"));
+  await user.click(user.button("Publish version 1"));
+  await user.sees("Version 1 is live");
+  expect(user.clicks).toBe(4);
+
+  await user.open(new URL(user.page.url()).pathname.replace(/\/edit$/, ""));
+  await user.sees("Experiment: Nudge");
+  expect(user.errors).toEqual([]);
+});

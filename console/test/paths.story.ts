@@ -43,7 +43,14 @@ beforeAll(async () => {
       let ago = 20;
       for (const [at, part] of parts.entries()) {
         if (at % 2 === 1) ago -= Number(part) / 24;
-        else steps.push({ who: `way${number}-${customer}@example.com`, type: `shop.${part}`, source: "shop", ago });
+        else
+          steps.push({
+            who: `way${number}-${customer}@example.com`,
+            type: `shop.${part}`,
+            source: "shop",
+            ago,
+            data: part === "seen" ? { page: number === 0 ? "Sale" : "Home" } : {},
+          });
       }
     }
   }
@@ -58,7 +65,7 @@ test("one click shows the paths that customers take, and the map shows where tim
   await user.open(`/w/${testWorkspace}/`);
   user.begin();
   await user.click(user.link("Path Finder"));
-  await user.sees(/^100 customers · 251 events/);
+  await user.sees(/^100 customers · 243 events/);
   await user.page.locator('[data-activity="shop.seen"]').waitFor();
   await arrow(user, "to ordered: 78").waitFor({ state: "attached" });
   expect(user.clicks).toBe(1);
@@ -74,6 +81,25 @@ test("one click shows the paths that customers take, and the map shows where tim
   await user.sees("Followed by");
   await user.page.locator("[data-settled=true]").waitFor();
   expect(await tree.textContent()).toBe(before);
+  expect(user.errors).toEqual([]);
+});
+
+test("the map suggests a goal, names the largest losses, and can name its steps by a property", async () => {
+  const user = await User.with(browser, inject("console"));
+  await user.open(basePath);
+  await user.sees("53% of 100 customers reach the goal.");
+  await user.sees("30 customers stopped after ordered, 36% of those who got there.");
+  await arrow(user, "ordered, 64% to goal").waitFor({ state: "attached" });
+  await arrow(user, "to paid: 64%").waitFor({ state: "attached" });
+  expect(await user.barriers()).toEqual([]);
+
+  await user.pick("Goal", "Goal: ordered");
+  await user.sees("83% of 100 customers reach the goal.");
+  await user.pick("Name steps by", "Name steps by page");
+  await user.sees("15 customers stopped after Home, 25% of those who got there.");
+  await user.click(user.link("15 customers"));
+  await user.page.getByRole("table", { name: /^Customers/ }).waitFor();
+  await user.sees(/^15 customers$/);
   expect(user.errors).toEqual([]);
 });
 
@@ -100,6 +126,8 @@ test("the map is navigable by keyboard, and the sliders report what they hide", 
 test("the list of paths shows their coverage, and a click highlights one on the map", async () => {
   const user = await User.with(browser, inject("console"));
   await user.open(basePath);
+  await user.page.getByLabel("Merge repeats").uncheck();
+  await user.sees(/^100 customers · 251 events/);
   user.begin();
   await user.click(user.page.getByRole("button", { name: "Paths", exact: true }));
   const rows = user.page.locator("tbody tr");
@@ -203,7 +231,7 @@ test("every number opens the customers that it counted", async () => {
   expect(await user.barriers()).toEqual([]);
   // Switch to the map of these customers, and filter it further.
   await user.click(user.button("Map"));
-  await arrow(user, "to ordered: 48").waitFor({ state: "attached" });
+  await arrow(user, "to ordered: 91%").waitFor({ state: "attached" });
   await user.pick("Add filter", "with asked");
   await user.sees(/^5 customers · 20 events/);
   await user.click(user.page.getByRole("group", { name: "View" }).getByRole("button", { name: "Customers" }));
@@ -271,22 +299,24 @@ test("selected paths become a draft journey, with a preview of its effect", asyn
   await user.open(`${basePath}#view=paths`);
   for (const path of ["Path 1", "Path 2"]) await user.page.getByLabel(path, { exact: true }).check();
   await user.click(user.button("Create a journey from 2 paths…"));
-  await user.sees(/^The journey covers 2 paths taken by 70 customers \(70%\)/);
-  await user.sees("70 of 70");
+  await user.sees(/^The journey covers 2 paths taken by 78 customers \(78%\)/);
+  await user.sees("78 of 78");
+  await user.sees("A replay keeps 53 of 53 real conversions.");
   expect(await user.barriers()).toEqual([]);
-  await user.page.getByLabel("Journey ID").fill("shop");
-  await user.sees("Required: an unused ID.");
-  await user.page.getByLabel("Journey ID").fill("quick_shop");
+  await user.sees("Required: a name.");
+  await user.page.getByLabel("Journey name").fill("Quick shop");
   await user.click(user.button("Open draft"));
   await user.page.getByRole("heading", { name: "Quick shop" }).waitFor();
   await user.sees("No problems");
-  // Creating a journey with the same ID must not overwrite the draft.
+  // Creating a journey with the same name must not overwrite the draft.
   await user.open(`${basePath}#view=paths`);
   await user.click(user.button(/^Create a journey/));
   await user.sees(/^The journey covers 4 paths/);
-  await user.page.getByLabel("Journey ID").fill("quick_shop");
+  await user.page.getByRole("dialog").getByLabel("Goal").selectOption("shop.ordered");
+  await user.sees("A replay keeps 83 of 83 real conversions.");
+  await user.page.getByLabel("Journey name").fill("Quick shop");
   await user.click(user.button("Open draft"));
-  await user.sees("A draft with this ID already exists");
+  await user.page.waitForURL(/journeys\/quick_shop_2\/edit/);
   expect(user.errors).toEqual([]);
 });
 
@@ -304,7 +334,7 @@ test("an activity can be hidden, and the resulting paths downloaded", async () =
   const lines = (await readFile(await file.path(), "utf8")).replace(/^\uFEFF/, "").split("\r\n");
   expect(lines.slice(0, 2)).toEqual(["No.,Path,Customers,Median in seconds", "1,shop.seen > shop.paid,48,90000"]);
   await user.click(user.button("Remove this, and show ordered again"));
-  await user.sees(/^100 customers · 251 events/);
+  await user.sees(/^100 customers · 243 events/);
   expect(user.errors).toEqual([]);
 });
 
@@ -471,7 +501,7 @@ test("a path definition shows its stages instead of all signals", async () => {
   await user.page.getByRole("columnheader", { name: "bought" }).waitFor();
   expect(await user.barriers()).toEqual([]);
   await user.open(basePath);
-  await user.sees(/^100 customers · 251 events/);
+  await user.sees(/^100 customers · 243 events/);
   expect(user.errors).toEqual([]);
 });
 

@@ -130,10 +130,10 @@ test(
 
     await user.open("/w/default/records#of=sessions&since=2026-03-05");
     await user.sees(/^10 customers$/);
-    await user.open("/w/default/paths#of=sessions&view=paths");
+    await user.open("/w/default/paths#of=sessions&view=paths&repeats=yes");
     await user.sees(/^250 distinct paths/);
     expect(await rowsIn(await downloadFile(user, "Export CSV"))).toHaveLength(250);
-    await user.open("/w/default/paths#view=conformance");
+    await user.open("/w/default/paths#view=conformance&repeats=yes");
     await user.page.getByRole("columnheader", { name: "Deviations" }).waitFor();
     const deviations = await user.page.locator("tbody tr").count();
     expect(await rowsIn(await downloadFile(user, "Export CSV"))).toHaveLength(deviations);

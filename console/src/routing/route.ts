@@ -57,7 +57,7 @@ export const pathViews = [
   "figures",
 ] as const;
 export type PathView = (typeof pathViews)[number];
-export const pathMeasures = ["times", "customers", "median", "p95", "sum"] as const;
+export const pathMeasures = ["share", "times", "customers", "median", "p95", "sum"] as const;
 export type PathMeasure = (typeof pathMeasures)[number];
 export const pathMetrics = ["customers", "times", "ends", "goal", "wait", "duration", "sum", "mean"] as const;
 export type PathMetric = (typeof pathMetrics)[number];
@@ -111,6 +111,8 @@ export interface PathsRoute {
   to?: string;
   /** Draws consecutive repeats of an activity separately. */
   repeats?: boolean;
+  /** The property that names the steps, such as `event.page`. */
+  by?: string;
   /** The funnel's steps in order, its overall time limit (`within`), and how steps are matched (`mode`). */
   step?: string[];
   within?: string;
@@ -399,6 +401,7 @@ const readPathsRoute = (taker: ParamReader): PathsRoute => ({
   from: taker.text("from"),
   to: taker.text("to"),
   repeats: taker.one("repeats", ["yes"]) && true,
+  by: taker.text("by"),
   step: taker.all("step"),
   within: taker.text("within"),
   mode: taker.one("mode", funnelModes),

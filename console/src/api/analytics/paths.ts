@@ -73,6 +73,8 @@ export interface PathSource {
   where?: string;
   /** Only the members of this audience. */
   audience?: string;
+  /** The keys of the configuration that turn events into steps. A goal keeps its own name. */
+  stepRules?: { repeats?: "merge" | "keep"; step_name?: string; goals?: string };
 }
 
 /** The keys of `PathSource.config`. Invalid JSON becomes a filter, which the server rejects with an explanation. */
@@ -90,6 +92,7 @@ function buildReportConfig(whose: PathSource, config: object): string {
     // Rounded to the hour, so that a count and the list that it links to agree on which paths are still in progress.
     as_of: new Date(startOfCurrentHour()).toISOString(),
     ...(during && { during: parseTimeRange(during) }),
+    ...whose.stepRules,
     ...base,
     ...config,
     ...(details && { details }),
@@ -133,15 +136,19 @@ export function usePathReports<K extends keyof Reports>(
   return useApiQuery(queryKeyOf(Paths.method.report, request), read, { every: REFRESH_INTERVAL_MS, ...options });
 }
 
-/** Drafts a journey from these paths, or else from the most frequent ones, and predicts its results. */
-export function usePathDraft(whose: PathSource, paths: readonly (readonly string[])[], goals: readonly string[]) {
+/** A journey along these paths, or the most frequent ones if there are none; or one that nudges those who stop. */
+type DraftKind = { paths: { activities: string[] }[] } | { nudge: { step: string; template: string } };
+
+/** Generates a journey that converts on `goal`, and predicts its results. */
+export function usePathDraft(whose: PathSource, goal: string | undefined, kind: DraftKind, when = true) {
   const request = {
     workspace: whose.workspace,
-    config: buildReportConfig(whose, { goals }),
-    paths: paths.map((activities) => ({ activities: [...activities] })),
+    definition: whose.of,
+    config: buildReportConfig(whose, { goals: goal }),
+    ...kind,
   };
   const read = (signal: AbortSignal) => call(Paths.method.draft, request, signal, 60_000);
-  return useApiQuery(queryKeyOf(Paths.method.draft, request), read, { every: false });
+  return useApiQuery(queryKeyOf(Paths.method.draft, request), read, { every: false, when });
 }
 
 /** The path definitions that are published, by name. */

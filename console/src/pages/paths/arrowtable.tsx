@@ -4,6 +4,8 @@ import { type Column, Table } from "../../components";
 import { formatNumber } from "../../format/numbers";
 import type { Edge } from "../../api/path-reports";
 import { CustomersLink } from "./behind";
+import type { LogReports } from "./choose";
+import { formatMeasure } from "./measures";
 import { formatShortDuration, type ActivityNames } from "./names";
 import style from "./paths.module.css";
 import { StepPair } from "./steps";
@@ -13,13 +15,14 @@ interface ArrowTableProps {
   arrows: readonly Edge[];
   /** Also the arrows that the sliders hide, for the saved file. */
   all: () => readonly Edge[];
+  log: LogReports;
   names: ActivityNames;
   chosen: { at: string; next?: string } | undefined;
   select: (chosen: { at: string; next?: string }) => void;
   place: ViewProps["place"];
 }
 
-export function ArrowTable({ arrows, all, names, chosen, select, place }: ArrowTableProps) {
+export function ArrowTable({ arrows, all, log, names, chosen, select, place }: ArrowTableProps) {
   const figure = (
     key: string,
     title: string,
@@ -72,6 +75,7 @@ export function ArrowTable({ arrows, all, names, chosen, select, place }: ArrowT
         </CustomersLink>
       ),
     ),
+    { key: "share", title: "Share who continue", number: true, render: (arrow) => formatMeasure(arrow, "share", log) },
     wait("median", "Median wait"),
     wait("p95", "95th percentile"),
     wait("sum", "Total wait"),

@@ -3,13 +3,16 @@ import type { Condition, PathMeasure } from "../../routing";
 import { Button, Panel } from "../../components";
 import { formatNumber } from "../../format/numbers";
 import { formatDuration } from "../../format/times";
-import type { Edge } from "../../api/path-reports";
+import type { Edge, GoalProgress } from "../../api/path-reports";
 import { CustomersLink } from "./behind";
-import { formatMeasure, arrowMeasureValue } from "./measures";
+import { DEFAULT_MEASURE, formatMeasure, arrowMeasureValue } from "./measures";
 import { findVariant, formatShare, formatShortDuration, pathHash } from "./names";
+import { NudgeButton } from "./nudge-button";
 import style from "./paths.module.css";
 import { StepPair, PathStep, PathSteps } from "./steps";
 import type { ViewProps } from "./view";
+
+type DetailsProps = ViewProps & { progress: GoalProgress | undefined };
 
 /** Labelled values. A value with a condition (`of`) links to the matching customers. */
 type MetricRows = readonly (readonly [words: string, value: string, of?: Condition])[];
@@ -44,12 +47,14 @@ function NeighbourActivities({
   rows,
   names,
   measure,
+  log,
   select,
 }: {
   title: string;
   rows: readonly (readonly [name: string, arrow: Edge])[];
   names: ViewProps["names"];
   measure: PathMeasure;
+  log: ViewProps["ranked"]["log"];
   select: (arrow: Edge) => void;
 }) {
   if (rows.length === 0) return null;
@@ -61,7 +66,7 @@ function NeighbourActivities({
           <li key={name}>
             <button type="button" className={style.plain} onClick={() => select(arrow)}>
               <PathStep name={name} names={names} />
-              <span>{formatMeasure(arrow, measure)}</span>
+              <span>{formatMeasure(arrow, measure, log)}</span>
             </button>
           </li>
         ))}
@@ -70,8 +75,8 @@ function NeighbourActivities({
   );
 }
 
-function ActivityDetails({ name, place, ranked: { log }, names, change }: ViewProps & { name: string }) {
-  const { measure = "times" } = place;
+function ActivityDetails({ name, place, ranked: { log }, names, change, progress }: DetailsProps & { name: string }) {
+  const { measure = DEFAULT_MEASURE } = place;
   const own = Object.hasOwn(log.activities, name) ? log.activities[name] : undefined;
   if (!own) return <p className={style.note}>Activity not found.</p>;
   const all = log.summary.cases;
@@ -96,6 +101,16 @@ function ActivityDetails({ name, place, ranked: { log }, names, change }: ViewPr
     <>
       <MetricList place={place} figures={figures.filter(([, value]) => value !== share(0))} />
       <div className={style.buttons}>
+        {progress && !progress.goals.includes(name) && (
+          <>
+            {(log.end_activities[name] ?? 0) > 0 && (
+              <NudgeButton place={place} names={names} step={name} goal={progress.goals[0]} />
+            )}
+            <Button small onClick={() => change({ goal: name })}>
+              Make this the goal
+            </Button>
+          </>
+        )}
         <Button small onClick={() => change({ view: "paths" }, false)}>
           Paths through it
         </Button>
@@ -120,6 +135,7 @@ function ActivityDetails({ name, place, ranked: { log }, names, change }: ViewPr
         rows={near("to", "from")}
         names={names}
         measure={measure}
+        log={log}
         select={select}
       />
       <NeighbourActivities
@@ -127,6 +143,7 @@ function ActivityDetails({ name, place, ranked: { log }, names, change }: ViewPr
         rows={near("from", "to")}
         names={names}
         measure={measure}
+        log={log}
         select={select}
       />
     </>
@@ -171,7 +188,7 @@ function PathDetails({ place, ranked: { log }, names, change }: ViewProps) {
   );
 }
 
-export function SelectionDetails(props: ViewProps) {
+export function SelectionDetails(props: DetailsProps) {
   const { place, ranked, names, change } = props;
   const { at, next, path } = place;
   const close = (

@@ -19,7 +19,18 @@ export function FlowList({ flows, current, ranked, names, change }: FlowListProp
         title={label}
         aria-pressed={flow === (current?.start ?? ALL_FLOWS)}
         onClick={() =>
-          change({ flow, points: undefined, arrows: undefined, at: undefined, next: undefined, path: undefined }, false)
+          change(
+            {
+              flow,
+              goal: undefined,
+              points: undefined,
+              arrows: undefined,
+              at: undefined,
+              next: undefined,
+              path: undefined,
+            },
+            false,
+          )
         }
       >
         <span>{label}</span> <span className={style.note}>{formatNumber(events)}</span>

@@ -1,7 +1,7 @@
 // The flow: where customers are after each step, from the beginning, after an activity or before one.
 import { type CSSProperties, useMemo, useRef, useState } from "react";
 import { Link as RouteLink, type WorkspaceRoute } from "../../routing";
-import { Checkbox, ChoiceGroup, type Column, Panel, Picker, ReadResult, Table } from "../../components";
+import { ChoiceGroup, type Column, Panel, Picker, ReadResult, Table } from "../../components";
 import { usePane } from "../../components/drawing/pane";
 import { formatNumber } from "../../format/numbers";
 import type { Link } from "../../api/path-reports";
@@ -176,7 +176,7 @@ const flowReportFor = ({ from, to, repeats }: ViewProps["place"]) =>
   to !== undefined ? "paths_to" : from !== undefined ? "paths_from" : repeats ? "sankey" : "sankey_collapsed";
 
 export function FlowView({ place, ranked, names, change }: ViewProps) {
-  const { from, to, repeats = false } = place;
+  const { from, to } = place;
   const as = place.as ?? (globalThis.matchMedia?.("(max-width: 640px)").matches ? "table" : "drawing");
   const frame = useRef<HTMLDivElement>(null);
   const width = (usePane(frame)?.width ?? 0) - 32;
@@ -225,13 +225,6 @@ export function FlowView({ place, ranked, names, change }: ViewProps) {
             options={[{ value: "begin", label: "From the beginning" }, ...options("from"), ...options("to")]}
             choose={follow}
           />
-          {from === undefined && to === undefined && (
-            <Checkbox
-              label="Show repeats separately"
-              checked={repeats}
-              onChange={(event) => change({ repeats: event.target.checked || undefined })}
-            />
-          )}
         </div>
         <ChoiceGroup
           label="Show as"

@@ -1,66 +1,73 @@
 // Drafts a journey from paths, and previews its effect on the customers who took them.
 import { useState } from "react";
-import { navigate } from "../../routing";
-import { ConfirmDialog, ReadResult, TextField } from "../../components";
-import { currentUserName } from "../../format/me";
+import { ConfirmDialog, Notice, ReadResult, SelectField, TextField } from "../../components";
 import { pluralise, formatNumber } from "../../format/numbers";
-import { OperationError, localRefusal } from "../../format/api-error";
-import { callWrite, Journeys, useRead } from "../../api";
 import { usePathDraft } from "../../api/analytics/paths";
-import { zoneForNewJourney } from "../../api/workspaces/workspaces";
+import type { DraftProof } from "../../api/generated/sojourn/v1/paths_pb";
+import { GenerationWarnings, openGeneratedJourney } from "./generated-journey";
 import { formatShare } from "./names";
 import style from "./paths.module.css";
+import { useGoalProgress } from "./use-goal";
 import type { ViewProps } from "./view";
 
-interface MakeJourneyDialogProps {
-  place: ViewProps["place"];
+function ReplayedConversions({ proof }: { proof: DraftProof }) {
+  const { conversions, keptConversions: kept, conversionsWithoutEntry: missed, extraConversions: extra } = proof;
+  if (conversions === 0n) return <Notice tone="warn">Nobody has reached a goal, so conversions are untested.</Notice>;
+  return (
+    <Notice tone={kept === conversions && extra === 0n ? "good" : "warn"}>
+      A replay keeps {formatNumber(kept)} of {pluralise(conversions, "real conversion")}.
+      {missed > 0n && ` ${formatNumber(missed)} had no earlier step that starts this journey.`}
+      {extra > 0n && ` ${formatNumber(extra)} converted only in the replay.`}
+    </Notice>
+  );
+}
+
+interface MakeJourneyDialogProps extends Omit<ViewProps, "change"> {
   /** The paths to build the journey from. If empty, the most frequent ones are used. */
   paths: readonly (readonly string[])[];
   close: () => void;
 }
 
-export function MakeJourneyDialog({ place, paths, close }: MakeJourneyDialogProps) {
-  const { workspace, goal } = place;
-  const [name, setName] = useState("");
-  const read = usePathDraft(place, paths, goal === undefined ? [] : [goal]);
-  const journeys = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys ?? [];
-  const right = /^[a-z][a-z0-9_]{0,31}$/.test(name);
-  const taken = journeys.some((journey) => journey.name === name);
-  const act = async () => {
-    const draft = read.data?.text ?? "";
-    const zone = /^zone:/m.test(draft) ? undefined : await zoneForNewJourney(workspace);
-    const text = draft.replace(/^journey: .*$/m, `journey: ${name}${zone ? `\nzone: ${zone}` : ""}`);
-    const { saved } = await callWrite(Journeys.method.putDraft, {
-      workspace,
-      journey: name,
-      text,
-      expectedRevision: 0n,
-      actor: currentUserName(),
-    });
-    if (!saved) {
-      throw new OperationError(
-        localRefusal("A draft with this ID already exists", "Choose another ID, or delete that draft."),
-      );
-    }
-    navigate({ page: "builder", workspace, name });
-  };
+export function MakeJourneyDialog({ place, ranked, names, paths, close }: MakeJourneyDialogProps) {
+  const [title, setTitle] = useState("");
+  const [chosenGoal, setChosenGoal] = useState(place.goal);
+  const progress = useGoalProgress(place, paths.flat());
+  const goal = chosenGoal ?? progress.data?.reports.goal_progress.goals[0];
+  const isGoalKnown = (goal ?? progress.data ?? progress.error) !== undefined;
+  const request = { paths: paths.map((path) => ({ activities: [...path] })) };
+  const read = usePathDraft(place, goal, request, isGoalKnown);
+
   return (
     <ConfirmDialog
       title="Create a journey from these paths"
       verb="Open draft"
       ready={read.data !== undefined}
-      needs={name === "" ? ["an ID"] : taken ? ["an unused ID"] : right ? [] : ["a valid ID"]}
+      needs={title.trim() === "" ? ["a name"] : []}
       close={close}
-      act={act}
+      act={() => openGeneratedJourney(place.workspace, title.trim(), read.data?.text ?? "")}
       done="Draft saved"
     >
+      <TextField data-first label="Journey name" value={title} onChange={({ target }) => setTitle(target.value)} />
+      <SelectField
+        label="Goal"
+        hint="Customers convert when they do this, from any stage"
+        value={goal ?? ""}
+        onChange={({ target }) => setChosenGoal(target.value)}
+      >
+        {!ranked.activities.includes(goal ?? "") && <option value={goal ?? ""}>{goal ?? "Choose a goal…"}</option>}
+        {ranked.activities.map((name) => (
+          <option key={name} value={name}>
+            {names.title(name)}
+          </option>
+        ))}
+      </SelectField>
       <ReadResult read={read} lines={3}>
-        {({ paths: followed, customers, allCustomers, proof }) => (
+        {({ paths: followed, customers, allCustomers, proof, warnings }) => (
           <>
+            {proof && <ReplayedConversions proof={proof} />}
             <p>
               The journey covers {pluralise(followed, "path")} taken by {pluralise(Number(customers), "customer")} (
               {formatShare(Number(customers), Number(allCustomers))}).
-              {place.audience !== undefined && " These numbers include customers outside the audience."}
             </p>
             {proof && (
               <p>
@@ -72,18 +79,10 @@ export function MakeJourneyDialog({ place, paths, close }: MakeJourneyDialogProp
                 .
               </p>
             )}
+            <GenerationWarnings place={place} warnings={warnings} />
           </>
         )}
       </ReadResult>
-      <TextField
-        data-first
-        label="Journey ID"
-        hint="Lowercase letters, digits, underscores"
-        code
-        value={name}
-        maxLength={32}
-        onChange={({ target }) => setName(target.value)}
-      />
       <p className={style.note}>No one enters the journey until you publish it.</p>
     </ConfirmDialog>
   );

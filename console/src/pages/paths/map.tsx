@@ -1,5 +1,5 @@
 // The map: which activity follows which, how often, and how long it takes.
-import { useMemo, useState } from "react";
+import { lazy, Suspense, useMemo, useState } from "react";
 import { ChoiceGroup, Panel, Picker } from "../../components";
 import { FullHeightContainer } from "../../components/drawing/full-height";
 import type { PaneSize } from "../../components/drawing/layout";
@@ -7,18 +7,22 @@ import { NetworkDiagram } from "../../components/drawing/network";
 import { useFittingSize } from "../../components/drawing/network-fit";
 import { toNetworkShape } from "../../components/drawing/network-layout";
 import { formatNumber } from "../../format/numbers";
-import type { Edge } from "../../api/path-reports";
+import type { Edge, GoalProgress } from "../../api/path-reports";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { chooseMapContents, type RankedLog } from "./choose";
 import { SelectionDetails } from "./details";
 import { ArrowTable } from "./arrowtable";
 import { FlowList } from "./flow-list";
 import { ALL_FLOWS, type Flow, detectFlows, narrowToFlow } from "./flows";
-import { formatMeasure, measureOptions, arrowMeasureValue, arrowWeights } from "./measures";
-import { findVariant } from "./names";
+import { GoalSummary } from "./goal-summary";
+import { DEFAULT_MEASURE, formatMeasure, measureOptions, arrowMeasureValue, arrowWeights } from "./measures";
+import { findVariant, formatShare } from "./names";
 import style from "./paths.module.css";
 import { MapDetailSliders } from "./sliders";
+import { useGoalProgress } from "./use-goal";
 import type { ViewProps } from "./view";
+
+const StepNamePicker = lazy(() => import("./step-name-picker"));
 
 /** The map opens with as many activities as fit, within these limits. */
 const MIN_ACTIVITIES = 4;
@@ -46,8 +50,14 @@ function currentFlow(flows: readonly Flow[], { flow, points }: ViewProps["place"
   return flows.find(({ activities }) => activities.includes(flow ?? selected)) ?? flows[0];
 }
 
+/** A card's share of customers who go on to reach the goal. */
+function describeProgress({ goals, steps }: GoalProgress, name: string): string {
+  const { converted = 0, cases = 0 } = steps[name] ?? {};
+  return goals.includes(name) ? `Goal · ${formatNumber(cases)}` : `${formatShare(converted, cases)} to goal`;
+}
+
 export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
-  const { measure = "times", as = "drawing", points, arrows, at, next } = place;
+  const { measure = DEFAULT_MEASURE, as = "drawing", points, arrows, at, next } = place;
   const { log } = ranked;
   const sorted = (all: readonly Edge[]) =>
     all.toSorted((a, b) => arrowMeasureValue(b, measure) - arrowMeasureValue(a, measure));
@@ -62,6 +72,10 @@ export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
   const scope = useMemo(() => (flow ? narrowToFlow(ranked, flow) : ranked), [ranked, flow]);
   // Changes record the flow, so that selecting something does not switch to another.
   const change: ViewProps["change"] = (to, replace) => navigate({ flow: flow?.start ?? place.flow, ...to }, replace);
+
+  const goalRead = useGoalProgress(place, flow?.activities);
+  const progress = goalRead.data?.reports.goal_progress;
+  const cardProgress = measure === "share" && progress?.goals.length ? progress : undefined;
 
   const [pane, setPane] = useState<PaneSize>();
   const automatic = points === undefined && as === "drawing";
@@ -82,9 +96,9 @@ export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
       from: arrow.from,
       to: arrow.to,
       weight: weights[index] ?? 0,
-      figure: formatMeasure(arrow, measure),
+      figure: formatMeasure(arrow, measure, log),
     }));
-  }, [shown, measure]);
+  }, [shown, measure, log]);
   const nodes = useMemo(
     () =>
       shown.activities.map((name) => {
@@ -94,74 +108,85 @@ export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
           name,
           title: names.title(name),
           colour: names.colour(name),
-          figure: formatNumber(measure === "times" ? events : cases),
+          figure: cardProgress
+            ? describeProgress(cardProgress, name)
+            : formatNumber(measure === "times" ? events : cases),
           begins: count(log.start_activities[name]),
           ends: count(log.end_activities[name]),
         };
       }),
-    [shown, log, names, measure],
+    [shown, log, names, measure, cardProgress],
   );
 
   return (
-    <div className={style.split}>
-      <Panel flush>
-        {as === "table" ? (
-          <ArrowTable
-            arrows={sorted(shown.arrows)}
-            all={() => sorted(log.dfg)}
-            names={names}
-            chosen={chosen}
-            select={select}
-            place={place}
-          />
-        ) : (
-          <FullHeightContainer className={style.map}>
-            <NetworkDiagram
-              label="Activities, and what follows them"
-              nodes={nodes}
-              arrows={drawn}
+    <>
+      <GoalSummary place={place} ranked={ranked} names={names} change={change} flow={flow} read={goalRead} />
+      <div className={style.split}>
+        <Panel flush>
+          {as === "table" ? (
+            <ArrowTable
+              arrows={sorted(shown.arrows)}
+              all={() => sorted(log.dfg)}
+              log={log}
+              names={names}
               chosen={chosen}
-              path={variant?.path}
-              onSelect={select}
-              legend={`Cards show ${measure === "times" ? "events" : names.unit.toLowerCase()}`}
-              pending={!fit.settled}
-              onResize={setPane}
+              select={select}
+              place={place}
             />
-          </FullHeightContainer>
-        )}
-      </Panel>
-      <div className={style.beside}>
-        <SelectionDetails place={place} ranked={ranked} names={names} change={change} />
-        {flows.length > 0 && <FlowList flows={flows} current={flow} ranked={ranked} names={names} change={change} />}
-        <Panel
-          title="Display"
-          beside={
-            <ChoiceGroup
-              label="Show as"
-              value={as}
-              options={[
-                ["drawing", "Diagram"],
-                ["table", "Table"],
-              ]}
-              choose={(next) => change({ as: next })}
-            />
-          }
-        >
-          <div className={style.sliders}>
-            <Picker
-              label="Metric"
-              value={measure}
-              options={measureOptions.map(([value, label]) => ({
-                value,
-                label: value === "customers" ? names.unit : label,
-              }))}
-              choose={(next) => change({ measure: next === "times" ? undefined : next })}
-            />
-            <MapDetailSliders ranked={scope} shown={shown} inFlow={flow !== undefined} change={change} />
-          </div>
+          ) : (
+            <FullHeightContainer className={style.map}>
+              <NetworkDiagram
+                label="Activities, and what follows them"
+                nodes={nodes}
+                arrows={drawn}
+                chosen={chosen}
+                path={variant?.path}
+                onSelect={select}
+                legend={
+                  cardProgress
+                    ? "Arrows show the share who continue"
+                    : `Cards show ${measure === "times" ? "events" : names.unit.toLowerCase()}`
+                }
+                pending={!fit.settled}
+                onResize={setPane}
+              />
+            </FullHeightContainer>
+          )}
         </Panel>
-        {!chosen && !variant && <p className={style.note}>Select an activity or an arrow to see its metrics.</p>}
+        <div className={style.beside}>
+          <SelectionDetails place={place} progress={progress} ranked={ranked} names={names} change={change} />
+          {flows.length > 0 && <FlowList flows={flows} current={flow} ranked={ranked} names={names} change={change} />}
+          <Panel
+            title="Display"
+            beside={
+              <ChoiceGroup
+                label="Show as"
+                value={as}
+                options={[
+                  ["drawing", "Diagram"],
+                  ["table", "Table"],
+                ]}
+                choose={(next) => change({ as: next })}
+              />
+            }
+          >
+            <div className={style.sliders}>
+              <Picker
+                label="Metric"
+                value={measure}
+                options={measureOptions.map(([value, label]) => ({
+                  value,
+                  label: value === "customers" ? names.unit : label,
+                }))}
+                choose={(next) => change({ measure: next === DEFAULT_MEASURE ? undefined : next })}
+              />
+              <Suspense>{place.stages === undefined && <StepNamePicker place={place} change={change} />}</Suspense>
+              <MapDetailSliders ranked={scope} shown={shown} inFlow={flow !== undefined} change={change} />
+            </div>
+          </Panel>
+          {!chosen && !variant && <p className={style.note}>Select an activity or an arrow to see its metrics.</p>}
+        </div>
       </div>
-    </div>
+    </>
   );
 }

@@ -4,9 +4,12 @@ import { navigate, Link, type PathsRoute, type PathView, type WorkspaceRoute } f
 import {
   Button,
   buttonClass,
+  Checkbox,
+  Chip,
   ChoiceGroup,
   EmptyState,
   Explanation,
+  Menu,
   Notice,
   Page,
   Panel,
@@ -15,7 +18,7 @@ import {
 } from "../../components";
 import { pluralise } from "../../format/numbers";
 import { formatDate, toMicros, formatDuration } from "../../format/times";
-import { type ReportsResult, usePathReports } from "../../api/analytics/paths";
+import { type PathSource, type ReportsResult, usePathReports } from "../../api/analytics/paths";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { type LogReports, rankActivities } from "./choose";
 import { PathConditions, PropertyRows } from "./conditions";
@@ -56,6 +59,10 @@ const viewTabs: readonly (readonly [PathView, string])[] = [
   ["funnel", "Funnel"],
   ["waits", "Bottlenecks"],
   ["customers", "Customers"],
+];
+
+/** These views are in a menu, and have a tab only while they are open. */
+const rareViews: typeof viewTabs = [
   ["compare", "Compare"],
   ["conformance", "Conformance"],
 ];
@@ -123,8 +130,8 @@ const NoPaths = ({ missingShards }: { missingShards: number }) => (
       <EmptyState
         title="No paths yet"
         action={
-          <Link to={{ page: "signals" }} className={buttonClass({ look: "primary" })}>
-            Send a signal
+          <Link to={{ page: "log-import" }} className={buttonClass({ look: "primary" })}>
+            Import a file
           </Link>
         }
         command="sojourn signal import events.csv --map map.toml"
@@ -148,7 +155,17 @@ const viewComponents: Record<PathView, ComponentType<ViewProps>> = {
   figures: ExploreView,
 };
 
-export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { page: "paths" }> }) {
+/** How events become steps. Cards count by their own rules, and so must the paths behind their numbers. */
+function stepRulesOf({ view, config, repeats, by, goal }: PathsRoute): PathSource["stepRules"] {
+  if (view === "figures" || view === "funnel") return undefined;
+  return {
+    ...(config === undefined && { repeats: repeats ? "keep" : "merge" }),
+    ...(by !== undefined && { step_name: by, goals: goal }),
+  };
+}
+
+export default function PathsPage({ place: route }: { place: Extract<WorkspaceRoute, { page: "paths" }> }) {
+  const place = { ...route, stepRules: stepRulesOf(route) };
   // Loaded with the reports, so that the map does not regroup its flows when the titles arrive.
   useSignalTitles(place.workspace);
   const { view = "map" } = place;
@@ -159,7 +176,7 @@ export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { 
   const ranked = useMemo(() => log && rankActivities(log), [log]);
   const totals = read.data?.reports.totals;
   const names = useNames(place, ranked?.activities ?? [], totals?.cases !== totals?.customers);
-  const change = (next: Partial<PathsRoute>, replace = true) => navigate({ ...place, ...next }, replace);
+  const change = (next: Partial<PathsRoute>, replace = true) => navigate({ ...route, ...next }, replace);
   const View = viewComponents[view];
   const empty = log?.summary.cases === 0;
   const title = view === "figures" ? "Analytics" : "Path Finder";
@@ -187,15 +204,33 @@ export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { 
       <Suspense>{view === "figures" && <AnalyticsTabs place={place} />}</Suspense>
       <div className={style.bar}>
         {log && !empty && view !== "figures" && (
-          <ChoiceGroup
-            label="View"
-            value={view}
-            options={viewTabs}
-            choose={(next) => change({ view: next === "map" ? undefined : next }, false)}
-          />
+          <div className={style.controls}>
+            <ChoiceGroup
+              label="View"
+              value={view}
+              options={[...viewTabs, ...rareViews.filter(([rare]) => rare === view)]}
+              choose={(next) => change({ view: next === "map" ? undefined : next }, false)}
+            />
+            <Menu
+              label="More views"
+              items={rareViews.map(([rare, label]) => ({ label, run: () => change({ view: rare }, false) }))}
+            />
+          </div>
         )}
         <div className={style.controls}>
+          {!empty && (place.stepRules?.repeats !== undefined || view === "flow") && (
+            <Checkbox
+              label="Merge repeats"
+              checked={!place.repeats}
+              onChange={({ target }) => change({ repeats: !target.checked || undefined, path: undefined })}
+            />
+          )}
           <SourcePicker place={place} />
+          {place.stepRules?.step_name !== undefined && (
+            <Chip description="these step names" remove={() => change({ by: undefined, goal: undefined }, false)}>
+              steps by {place.stepRules.step_name.replace(/^event\./, "")}
+            </Chip>
+          )}
           {((log && !empty) || narrowed) && (
             <PathConditions place={place} names={names} change={change} activities={ranked?.activities ?? []} />
           )}

@@ -7,6 +7,7 @@ import { formatDuration } from "../../format/times";
 import { fetchCompleteReport, NO_ROW_LIMIT } from "../../api/analytics/path-records";
 import type { Variant } from "../../api/path-reports";
 import { CustomersLink } from "./behind";
+import { canGenerateJourney } from "./generated-journey";
 import { MakeJourneyDialog } from "./makejourney";
 import { formatShare, pathHash } from "./names";
 import style from "./paths.module.css";
@@ -31,7 +32,8 @@ function toVariantRows(variants: readonly Variant[], at: string | undefined, nex
     .map((variant): VariantRow => ({ ...variant, sofar: (sofar += variant.count) }));
 }
 
-export function VariantsView({ place, ranked: { log }, names, change }: ViewProps) {
+export function VariantsView({ place, ranked, names, change }: ViewProps) {
+  const { log } = ranked;
   const [ticked, setTicked] = useState<ReadonlyMap<string, readonly string[]>>(new Map());
   const [making, setMaking] = useState(false);
   const { at, next, path } = place;
@@ -42,8 +44,7 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
     toVariantRows((await fetchCompleteReport(place, "variants", { variants_top: NO_ROW_LIMIT })).top, at, next);
   const highest = rows[0]?.count ?? 1;
   const listed = top.reduce((sum, variant) => sum + variant.count, 0);
-  // A journey is built from signal types, and the activities of other sources may not be signals.
-  const signals = [place.of, place.stages, place.model, place.messages].every((part) => part === undefined);
+  const signals = canGenerateJourney(place);
   const tick: Column<VariantRow> = {
     key: "tick",
     title: "Select",
@@ -139,7 +140,15 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
           </Button>
         </div>
       )}
-      {making && <MakeJourneyDialog place={place} paths={[...ticked.values()]} close={() => setMaking(false)} />}
+      {making && (
+        <MakeJourneyDialog
+          place={place}
+          ranked={ranked}
+          names={names}
+          paths={[...ticked.values()]}
+          close={() => setMaking(false)}
+        />
+      )}
       <Panel flush>
         <Table
           file="paths"

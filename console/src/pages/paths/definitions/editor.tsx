@@ -10,6 +10,7 @@ import {
   ChoiceGroup,
   ConfirmDialog,
   Notice,
+  useDeveloperMode,
   Page,
   Panel,
   ReadResult,
@@ -92,6 +93,7 @@ function DefinitionWorkbench({ start }: { start: InitialDraft }) {
   const [{ text, base, saved, conflict, error, generation }, draft] = useDraft(start);
   const live = usePathDefinitions(workspace).data?.definitions.find((one) => one.name === name);
   const definition = useMemo(() => model.parseDefinition(text), [text]);
+  const isDeveloper = useDeveloperMode();
   const [view, setView] = useState<"form" | "yaml">(definition ? "form" : "yaml");
   const [dialog, setDialog] = useState<"publish" | "discard">();
   const close = () => setDialog(undefined);
@@ -129,9 +131,11 @@ function DefinitionWorkbench({ start }: { start: InitialDraft }) {
       {!maySave && <Notice tone="warn">You can try changes in the preview, but you can’t save them.</Notice>}
       {conflict && <DraftConflict actor={conflict.theirs?.actor} draft={draft} />}
       {error && <ErrorBox error={error} again={() => void draft.save(true)} />}
-      <div>
-        <ChoiceGroup label="Editor" value={view} options={editorViews} choose={setView} />
-      </div>
+      {(isDeveloper || view === "yaml" || !definition) && (
+        <div>
+          <ChoiceGroup label="Editor" value={view} options={editorViews} choose={setView} />
+        </div>
+      )}
       <div className={style.columns}>
         <div className={style.stack}>
           {view === "yaml" ? (

@@ -1,0 +1,40 @@
+// Saves and opens the journeys that Path Finder generates, and shows their warnings.
+import { navigate } from "../../routing";
+import { Notice } from "../../components";
+import { callWrite, Journeys } from "../../api";
+import { createUnderFreeId } from "../../api/journeys/journey-ids";
+import { zoneForNewJourney } from "../../api/workspaces/workspaces";
+import { slugify } from "../../document/ids";
+import { currentUserName } from "../../format/me";
+import { toSentence } from "../../format/states";
+import type { ViewProps } from "./view";
+
+/** A journey listens to signals, and the activities of the other sources may not be signals. */
+export const canGenerateJourney = ({ stages, model, messages }: ViewProps["place"]) =>
+  (stages ?? model ?? messages) === undefined;
+
+/** Saves the text as a draft under an unused ID, and opens it in the builder. */
+export async function openGeneratedJourney(workspace: string, title: string, generated: string) {
+  const zone = await zoneForNewJourney(workspace);
+  const name = await createUnderFreeId(workspace, slugify(title, "journey"), async (journey) => {
+    const header = `journey: "${journey}"\ntitle: ${JSON.stringify(title)}${zone ? `\nzone: ${zone}` : ""}`;
+    const text = generated.replace(/^journey: .*(?:\ntitle: .*)?/m, () => header);
+    const request = { workspace, journey, text, expectedRevision: 0n, actor: currentUserName() };
+    return (await callWrite(Journeys.method.putDraft, request)).saved ? journey : undefined;
+  });
+  navigate({ page: "builder", workspace, name });
+}
+
+const AUDIENCE_WARNING = "the journey and these numbers include customers outside the audience";
+
+export function GenerationWarnings({ place, warnings }: Pick<ViewProps, "place"> & { warnings: readonly string[] }) {
+  const all = place.audience === undefined ? warnings : [AUDIENCE_WARNING, ...warnings];
+  if (all.length === 0) return null;
+  return (
+    <Notice tone="warn">
+      {all.map((warning) => (
+        <p key={warning}>{toSentence(warning)}</p>
+      ))}
+    </Notice>
+  );
+}

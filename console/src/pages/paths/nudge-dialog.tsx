@@ -1,0 +1,90 @@
+// Explains the journey that nudges the customers who stop at a step, and opens it.
+import { useRef } from "react";
+import { useCan } from "../../routing";
+import { ConfirmDialog, ReadResult } from "../../components";
+import { callWrite } from "../../api";
+import { usePathDraft } from "../../api/analytics/paths";
+import { Templates } from "../../api/messaging/templates";
+import { firstUnusedId, slugify } from "../../document/ids";
+import { newEmailText } from "../../email/new-email";
+import { currentUserName } from "../../format/me";
+import { formatDuration } from "../../format/times";
+import { GenerationWarnings, openGeneratedJourney } from "./generated-journey";
+import { formatShare } from "./names";
+import type { NudgeProps } from "./nudge-button";
+import style from "./paths.module.css";
+
+/** Stands for the email's template until that has been saved and has a name. */
+const TEMPLATE_PLACEHOLDER = "unsaved_nudge_email";
+
+/** Saves a new email in the workspace's brand, and returns its name. */
+async function saveNudgeEmail(workspace: string, wanted: string, taken: readonly string[] = []): Promise<string> {
+  const name = firstUnusedId(wanted, taken);
+  const text = await newEmailText(workspace, {
+    subject: "Can we help?",
+    paragraphs: [
+      "You can pick up where you left off at any time.",
+      "If something got in the way, just reply to this email.",
+    ],
+  });
+  const request = { workspace, name, text, expectedRevision: 0n, actor: currentUserName() };
+  const { saved } = await callWrite(Templates.method.put, request);
+  return saved ? name : saveNudgeEmail(workspace, wanted, [...taken, name]);
+}
+
+export default function NudgeDialog({ place, names, step, goal, close }: NudgeProps & { close: () => void }) {
+  const { workspace } = place;
+  const title = `Nudge after ${names.title(step)}`;
+  // For someone who may not save templates, the journey has the email's text itself.
+  const maySaveTemplate = useCan("journeys.publish");
+  const read = usePathDraft(place, goal, { nudge: { step, template: maySaveTemplate ? TEMPLATE_PLACEHOLDER : "" } });
+  const template = useRef("");
+
+  const open = async () => {
+    if (maySaveTemplate) template.current ||= await saveNudgeEmail(workspace, slugify(title, "nudge"));
+    await openGeneratedJourney(
+      workspace,
+      title,
+      (read.data?.text ?? "").replace(TEMPLATE_PLACEHOLDER, template.current),
+    );
+  };
+
+  return (
+    <ConfirmDialog
+      title={title}
+      verb="Open journey"
+      ready={read.data?.nudge !== undefined}
+      close={close}
+      act={open}
+      done="Draft saved"
+    >
+      <ReadResult read={read} lines={5}>
+        {({ nudge, warnings }) =>
+          nudge && (
+            <>
+              <ol className={style.plan}>
+                <li>
+                  Start at <b>{names.title(step)}</b>.
+                </li>
+                <li>
+                  Wait <b>{formatDuration(Number(nudge.waitSeconds))}</b>.
+                  {nudge.continued > 0n &&
+                    ` Of those who continue, ${formatShare(Number(nudge.continuedInTime), Number(nudge.continued))} have done so by then.`}
+                </li>
+                <li>End if the customer has continued. Otherwise, send one email.</li>
+                <li>
+                  Hold back {nudge.holdoutPercent}%, so that the journey’s page can show whether the email helps
+                  customers reach {goal === undefined ? "the next step" : <b>{names.title(goal)}</b>}.
+                </li>
+              </ol>
+              <GenerationWarnings place={place} warnings={warnings} />
+            </>
+          )
+        }
+      </ReadResult>
+      <p className={style.note}>
+        You can edit the email before you publish. Only customers who reach this step after that will enter.
+      </p>
+    </ConfirmDialog>
+  );
+}
