@@ -115,6 +115,8 @@ test("a + inserts a step on its arrow, and deleting a step joins its neighbours"
 
   await enter(panel, "Signal", "cart.updated");
   await button(page, "Add an email").click();
+  await enter(panel, "Subject", "Your cart");
+  await enter(panel, "Message", "Hello!");
   await insert("after Email 1", "Email");
   await enter(panel, "Subject", "Still there?");
   await enter(panel, "Message", "Hello!");
@@ -171,10 +173,12 @@ test("the webinar starter invites an audience with its date, and reminds in time
   expect(user.errors).toEqual([]);
 
   await expect.poll(() => received.length).toBe(2);
+  // The workspace has no time zone of its own.
+  const time = `${new Date(starts).getUTCHours()}:00 (UTC)`;
   const day = new Date(localStart).toLocaleDateString("en-GB", { day: "numeric", month: "long" });
   for (const invitation of received.splice(0)) {
     expect(header(invitation, "Subject")).toContain("First homes");
-    expect(invitation.text).toContain(`${day} at 17:00`);
+    expect(invitation.text).toContain(`${day} at ${time}`);
   }
 
   // Only Ann registers.

@@ -55,7 +55,7 @@ const verticalOptions = {
 /** The builder also needs room for a + on each arrow. */
 const editingOptions = {
   "elk.layered.spacing.nodeNodeBetweenLayers": "62",
-  "elk.layered.spacing.edgeNodeBetweenLayers": "36",
+  "elk.layered.spacing.edgeNodeBetweenLayers": "52",
 };
 
 const straightEdgeOptions = { "elk.layered.priority.straightness": "10", "elk.layered.priority.direction": "10" };

@@ -9,6 +9,7 @@ import { deleteStep } from "./delete";
 import { pointAfter, stageNamed } from "./flow";
 import { addTimeLimit, insertEnd, insertStep } from "./insert";
 import { type Step, branchStep, emailStep, signalStep, splitStep, waitStep } from "./kinds";
+import { checkMissedConversions } from "./missed-conversions";
 
 const apply = (text: string, edit: Edit) => applyChanges(text, edit(text).changes);
 
@@ -112,6 +113,19 @@ test("deleting a first stage with two successors asks which of them starts the j
   ]);
 });
 
+test("a wait that would miss a purchase gets a warning, unless an exit rule notices the purchase", () => {
+  const cart = withStages(
+    "stage: cart, transitions: [{ to: bought, on: order }, { to: gone, after: 1d }]",
+    "stage: bought, end: converted",
+    "stage: gone, end: lost",
+  );
+  const longer = append(cart, emailStep, waitStep, emailStep);
+  const warnedPaths = (text: string) => checkMissedConversions(read(text)).map(({ path }) => path);
+  expect(warnedPaths(append(cart, emailStep))).toEqual([]);
+  expect(warnedPaths(longer)).toEqual([["stages", 1, "transitions"]]);
+  expect(warnedPaths(`${longer}exit: [{ on: order, outcome: converted }]\n`)).toEqual([]);
+});
+
 const exampleFiles = import.meta.glob<string>("/examples/**/*.yaml", { query: "?raw", import: "default", eager: true });
 const examples = Object.entries(exampleFiles).filter(([, text]) => /^stages:/m.test(text));
 const allSteps = [emailStep, waitStep, signalStep, branchStep, splitStep];
@@ -144,6 +158,8 @@ function expectConnected(text: string) {
 
 describe.each(examples)("%s", (_, original) => {
   const seeds = Array.from({ length: RUNS }, (__, run) => original.length + run);
+
+  test("misses no conversion", () => expect(checkMissedConversions(read(original))).toEqual([]));
 
   test.each(seeds)("is as it was after steps are inserted and deleted again (seed %i)", (seed) => {
     const choose = seededChooser(seed);
