@@ -13,6 +13,7 @@ interface Message extends Partial<Record<`${"sent" | (typeof recipientReactions)
   customer?: Identifier;
   result: string;
   reason: string;
+  untracked?: boolean;
   createdAt: bigint;
 }
 
@@ -20,7 +21,7 @@ const MessageResult = ({ message }: { message: Message }) => (
   <span>
     <Tag tone={tonesByStatus[message.result] ?? "quiet"}>{message.result}</Tag>{" "}
     {humaniseId(recipientReactions.filter((name) => message[`${name}At`] !== undefined).join(", "))}{" "}
-    <MutedText>{message.reason}</MutedText>
+    <MutedText>{message.reason || (message.untracked && "Not tracked")}</MutedText>
   </span>
 );
 

@@ -70,9 +70,10 @@ function printRow(row: FieldCondition): string {
   }
 }
 
-function printHistory({ signal, happened, within, email }: HistoryCondition): string {
+function printHistory({ signal, happened, within, email, link }: HistoryCondition): string {
+  const filter = [email, signal === "email.clicked" && link].filter(Boolean).join(" && ");
   const type = signal === "" ? "" : JSON.stringify(signal);
-  return `${happened ? "" : "!"}happened(${type}${within === "" ? "" : `, "${within}"`}${email ? `, ${email}` : ""})`;
+  return `${happened ? "" : "!"}happened(${type}${within === "" ? "" : `, "${within}"`}${filter && `, ${filter}`})`;
 }
 
 export function printCondition(condition: Condition, nested = false): string {

@@ -63,6 +63,8 @@ export interface HistoryCondition {
   within: string;
   /** In an audience, the condition that selects one email: see `emailFilter`. */
   email?: string;
+  /** For a click, the condition that selects one link: see `linkFilter`. */
+  link?: string;
   /** The original spelling, used until the row is edited. */
   source?: string;
 }
@@ -183,7 +185,7 @@ function parsePart(source: string): Condition {
     const inner = parsePart(source.slice(1, -1).trim());
     if (inner.kind !== "expression") return inner;
   }
-  const row = parseHistory(source) ?? parseRow(source);
+  const row = parseHistory(source) ?? parseLinkHistory(source) ?? parseRow(source);
   return row ? { ...row, source } : { kind: "expression", source };
 }
 
@@ -204,6 +206,19 @@ export const emailVerbs = new Map([
 ]);
 
 export const emailFilter = (field: "journey" | "template", name: string) => `signal.data.${field} == "${name}"`;
+
+const QUOTED_URL_PATTERN = String.raw`"(?:[^"\\]|\\.)+"`;
+export const LINK_FILTER_PATTERN = String.raw`signal\.data\.url(?: == ${QUOTED_URL_PATTERN}|\.startsWith\(${QUOTED_URL_PATTERN}\))`;
+
+/** The URL that a link filter names, followed by an ellipsis if it is only the start. */
+export const filteredUrl = (filter: string) => `${/"(.*)"/.exec(filter)?.[1] ?? ""}${filter.endsWith(")") ? "…" : ""}`;
+
+/** A click on one link. */
+function parseLinkHistory(source: string): HistoryCondition | undefined {
+  const [, start, joiner, link] = new RegExp(String.raw`^(.*?)(, | && )(${LINK_FILTER_PATTERN})\)$`).exec(source) ?? [];
+  const row = start === undefined ? undefined : parseHistory(`${start})`);
+  return row?.signal === "email.clicked" && joiner === (row.email ? " && " : ", ") ? { ...row, link } : undefined;
+}
 
 function parseHistory(source: string): HistoryCondition | undefined {
   const match =

@@ -3,6 +3,7 @@ import { actionKinds, actionKindOf, isTagAction } from "./actions";
 import {
   type Condition,
   isField,
+  filteredUrl,
   operandKindOf,
   operatorLabels,
   parseCondition,
@@ -83,8 +84,8 @@ function describeCondition(condition: Condition, nested: boolean, clause: boolea
     return subscriberTestLabel(condition.source) ?? comparisonLabel(condition.source) ?? condition.source;
   }
   if (condition.kind === "history") {
-    const { signal, happened, within, email } = condition;
-    const name = email?.split('"')[1];
+    const { signal, happened, within, email, link } = condition;
+    const name = [email?.split('"')[1], link && filteredUrl(link)].filter(Boolean).join(", ");
     const period = within && ` in the last ${spellOutDuration(within).replace(/^1 (?=[a-z]+$)/, "")}`;
     return `${signal || BLANK_PLACEHOLDER}${name ? ` (${name})` : ""} ${happened ? "happened" : "did not happen"}${period}`;
   }

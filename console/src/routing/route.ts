@@ -182,6 +182,10 @@ export type Route =
       tag?: string;
       exclude?: string[];
       resendOf?: string;
+      /** A saved draft, which replaces the other choices. */
+      draft?: string;
+      subject?: string;
+      utmTags?: boolean;
       audience?: string;
       template?: string;
       topic?: string;
@@ -279,10 +283,9 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
       return [place.name === undefined ? "/broadcasts" : `/broadcasts/${name(place.name)}`, []];
     case "new-broadcast": {
       const { step, audience, everyone, tag, exclude, resendOf, template, topic, at, local } = place;
-      return [
-        "/new-broadcast",
-        paramsToPairs({ step, audience, everyone, tag, exclude, resend: resendOf, template, topic, at, local }),
-      ];
+      const recipients = { audience, everyone, tag, exclude, resend: resendOf };
+      const message = { template, subject: place.subject, utm: place.utmTags, topic };
+      return ["/new-broadcast", paramsToPairs({ draft: place.draft, step, ...recipients, ...message, at, local })];
     }
     case "forms":
       return [place.name === undefined ? "/forms" : `/forms/${name(place.name)}`, []];
@@ -451,6 +454,9 @@ function matchRoute(path: string[], taker: ParamReader): Route | undefined {
       tag: taker.text("tag"),
       exclude: taker.all("exclude"),
       resendOf: taker.text("resend"),
+      draft: taker.text("draft"),
+      subject: taker.text("subject"),
+      utmTags: taker.one("utm", ["yes"]) && true,
       audience: taker.text("audience"),
       template: taker.text("template"),
       topic: taker.text("topic"),

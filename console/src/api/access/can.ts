@@ -13,7 +13,7 @@ export const readsByPermission: Record<string, string> = {
     "Customers.Find Customers.Get Customers.List Executions.Count Executions.Get Executions.List Linking.ListConflicts " +
     "Customers.ListMessages Customers.ListTags Executions.CountByWeek Suppressions.GetTopics Suppressions.List Tasks.List Templates.ListInbox",
   "journeys.read":
-    "Audiences.List Audiences.ListBroadcasts Journeys.Get Journeys.GetDraft Journeys.List Journeys.ListDrafts Sending.Get Templates.List",
+    "Audiences.List Audiences.ListBroadcastDrafts Audiences.ListBroadcasts Journeys.Get Journeys.GetDraft Journeys.List Journeys.ListDrafts Sending.Get Templates.List",
   "reports.read": "Alerts.List Dashboards.List Experiments.Get Journeys.GetDailyCounts Journeys.Report Views.List",
   "paths.read": "Paths.ListDefinitions",
   "endpoints.read": "Integrations.List Journeys.ListEndpoints",

@@ -1,4 +1,5 @@
 // A condition as rows in all/any groups, for journeys and audiences. The expression is the only state.
+import type { ComponentType } from "react";
 import {
   type Condition,
   type ConditionGroup,
@@ -56,6 +57,8 @@ export interface ConditionVocabulary {
   audiences?: readonly (readonly [string, string])[];
   /** The filters and titles of the emails that an audience can choose from. */
   emails?: readonly (readonly [string, string])[];
+  /** Chooses among the links of one of `emails`. */
+  LinkSelect?: ComponentType<{ email: string; value: string; choose: (filter: string) => void }>;
   /** Tags to suggest. Without them, no tag rows are offered. */
   tags?: readonly string[];
   /** The IDs and titles of the topics that an audience can test. */
@@ -281,7 +284,7 @@ function EmailFields({ item, known, change }: RowEditorProps<HistoryCondition>) 
         className={`${controlClass} ${style.lead}`}
         value={item.email ?? ""}
         options={[["", "any email"], ...(known.emails ?? [])]}
-        choose={(email) => update({ email })}
+        choose={(email) => update({ email, link: undefined })}
       />
       {item.within !== "" && <span className={style.word}>in the last</span>}
       <DurationInput
@@ -290,6 +293,12 @@ function EmailFields({ item, known, change }: RowEditorProps<HistoryCondition>) 
         text={item.within}
         commit={(within, join) => update({ within }, join)}
       />
+      {item.signal === "email.clicked" && known.LinkSelect && (
+        <div className={`${style.line} ${style.whole}`}>
+          <span className={style.word}>on</span>
+          <known.LinkSelect email={item.email ?? ""} value={item.link ?? ""} choose={(link) => update({ link })} />
+        </div>
+      )}
     </>
   );
 }

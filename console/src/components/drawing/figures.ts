@@ -49,8 +49,8 @@ function messageCountLookup(
   const { sent, opened, clicked, skipped, failed } = found;
   return {
     sent: Number(sent),
-    opened: Number(opened),
-    clicked: Number(clicked),
+    opened: found.untracked ? undefined : Number(opened),
+    clicked: found.untracked ? undefined : Number(clicked),
     skipped: Number(skipped),
     failed: Number(failed),
   };

@@ -20,7 +20,9 @@ export interface StageMetrics {
 }
 
 /** What became of the messages of one action. */
-export type MessageCounts = Record<"sent" | "opened" | "clicked" | "skipped" | "failed", number>;
+export type MessageCounts = Record<"sent" | "skipped" | "failed", number> &
+  // These are undefined if they are not tracked.
+  Record<"opened" | "clicked", number | undefined>;
 
 export interface DiagramMetrics {
   messages?: (stage: string, action: Action) => MessageCounts | undefined;

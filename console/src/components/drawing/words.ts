@@ -26,9 +26,11 @@ export const countNames = (kind: string): (keyof MessageCounts)[] =>
 /** "Email: Cart reminder, every 3 days", followed by its counts if there are any. */
 export function describeActionWithCounts({ label, timing, kind }: Action, counts?: MessageCounts): string {
   const words = timing === undefined ? label : `${label}, ${timing}`;
-  return counts
-    ? `${words} (${countNames(kind)
-        .map((name) => `${formatNumber(counts[name])} ${name}`)
-        .join(", ")})`
-    : words;
+  if (!counts) return words;
+
+  const known = countNames(kind).flatMap((name) => {
+    const count = counts[name];
+    return count === undefined ? [] : `${formatNumber(count)} ${name}`;
+  });
+  return `${words} (${known.join(", ")}${counts.opened === undefined ? ", not tracked" : ""})`;
 }

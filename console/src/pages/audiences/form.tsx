@@ -15,6 +15,7 @@ import { TimeZoneField } from "../../components/time-zone-field";
 import { type ValueMap, applyChanges, setAtPath, textOf, removeKey } from "../../document";
 import { emailFilter } from "../../document/condition";
 import { firstUnusedId, isDerivedId, slugify } from "../../document/ids";
+import { FilteredLinkSelect } from "../../email/link-select";
 import { journeyTitle, humaniseId } from "../../format/states";
 import style from "./audiences.module.css";
 
@@ -73,6 +74,7 @@ export function AudienceForm({ workspace, values, takenIds, edit }: AudienceForm
   const known = {
     ...useVocabulary(workspace),
     emails: useEmails(workspace),
+    LinkSelect: FilteredLinkSelect,
     tags: useTagSuggestions(workspace),
     testableTopics: supportsTags() ? topics : [],
   };

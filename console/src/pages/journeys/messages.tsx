@@ -11,14 +11,14 @@ import style from "./stage-panel.module.css";
 
 type MessageCounts = ReportResponse["messages"][number];
 
-function countLines({ kind, sent, opened, clicked, skipped, skippedNoRelay, failed }: MessageCounts) {
+function countLines({ kind, sent, opened, clicked, skipped, skippedNoRelay, failed, untracked }: MessageCounts) {
   const share = (count: bigint) => count > 0n && formatPercent(Number(count), Number(sent));
   return [
     { name: "Sent", count: sent },
     ...(kind === "email"
       ? [
-          { name: "Opened", count: opened, note: share(opened) },
-          { name: "Clicked", count: clicked, note: share(clicked) },
+          { name: "Opened", count: untracked ? undefined : opened, note: share(opened) },
+          { name: "Clicked", count: untracked ? undefined : clicked, note: share(clicked) },
         ]
       : []),
     {
@@ -48,7 +48,7 @@ export function StageMessages({ stage, report }: { stage: Stage; report: ReportR
             <Fragment key={name}>
               <dt>{name}</dt>
               <dd>
-                {note && <MutedText>({note})</MutedText>} {formatNumber(count)}
+                {note && <MutedText>({note})</MutedText>} {count === undefined ? "Not tracked" : formatNumber(count)}
               </dd>
             </Fragment>
           ))}

@@ -8,7 +8,10 @@ import { fieldTypes } from "../../../api/signals/field-types";
 import { Button } from "../../../components";
 import { ConditionRows, type ConditionRowsProps } from "../../../components/conditions/rows";
 import { type Path, type Value, textOf, toStringList, valueAt } from "../../../document";
+import { allActionPaths } from "../../../document/actions";
 import { suggestDailyLimit } from "../../../document/ceilings";
+import { requiredLink, withRequiredLink } from "../../../document/email-links";
+import { LinkSelect } from "../../../email/link-select";
 import type { FieldType } from "../../../document/field-types";
 import { formatNumber } from "../../../format/numbers";
 import { setOrRemove, combineEdits } from "../edits";
@@ -26,6 +29,22 @@ const variableTypes: Partial<Record<string, FieldType>> = {
   time: "date",
 };
 
+/** Narrows a signal filter to one link: of the journey's own emails if the filter names the journey, or else of any. */
+function ClickedLinkField({ source, change }: Pick<ConditionRowsProps, "source" | "change">) {
+  const { value } = useForm();
+  const journey = /signal\.data\.journey == "([^"]+)"/.exec(source)?.[1];
+  const templates = allActionPaths(value).map((path) => textOf(valueAt(value, [...path, "email", "template"])));
+  return (
+    <div className={style.line}>
+      <LinkSelect
+        emails={journey === valueAt(value, ["journey"]) ? { templates } : { journey }}
+        value={requiredLink(source)}
+        choose={(filter) => change(withRequiredLink(source, filter))}
+      />
+    </div>
+  );
+}
+
 export function Rows({
   path,
   timeless,
@@ -39,7 +58,14 @@ export function Rows({
     field.startsWith("vars.")
       ? variableTypes[textOf(valueAt(value, ["variables", field.slice("vars.".length), "type"]))]
       : received(field, signalsAt(value, path));
-  return <ConditionRows {...rows} known={{ ...known, fields: useFields(path), audiences, typeOf, timeless }} />;
+  const fields = useFields(path);
+  const filtersClicks = rows.subject === "signal.data" && signalsAt(value, path).join() === "email.clicked";
+  return (
+    <>
+      {filtersClicks && <ClickedLinkField source={rows.source} change={rows.change} />}
+      <ConditionRows {...rows} known={{ ...known, fields, audiences, typeOf, timeless }} />
+    </>
+  );
 }
 
 interface AudienceFieldProps {

@@ -85,7 +85,7 @@ const OptionalLink = ({ to, title, children }: { to: Route | undefined; title: s
 /** A number, linked to its records. With `withBase`, a share is followed by the numbers that it comes from. */
 export function LinkedValue({ withBase, ...props }: CellNumberProps & { withBase?: boolean }) {
   const cell = toCardCell(props);
-  if (cell?.value === undefined) return null;
+  if (cell?.value === undefined) return cell?.text ? <MutedText>{cell.text}</MutedText> : null;
   const { records, base } = cell;
   const { terms, columns } = props.of.result;
   const counted = records?.count === undefined ? "the records" : pluralise(records.count, "record");

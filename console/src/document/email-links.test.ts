@@ -1,0 +1,35 @@
+import { expect, test } from "vitest";
+import { parseCondition } from "./condition";
+import { printCondition } from "./condition-edit";
+import { findLinks, linkFilter, requiredLink, withRequiredLink } from "./email-links";
+
+const hats = 'signal.data.url == "https://a.org/hats?a=1&b=2"';
+const orders = 'signal.data.url.startsWith("https://a.org/orders/")';
+
+test("each web link is found once, and a personal one by its fixed start", () => {
+  const links = findLinks(`
+    <a href="https://a.org/hats?a=1&amp;b=2"><img src="x" alt=""></a>
+    <a class="b" href='https://a.org/hats?a=1&#38;b=2'> <b>Hats</b> &amp; caps </a>
+    <a href="https://a.org/orders/%7B%7B%20vars.id%20%7D%7D"><img src="x" alt="Your order"></a>
+    <a href="{{ vars.url }}">Any</a> <a href="unsubscribe:">Leave</a> <a href="mailto:a@a.org">Write</a>`);
+  expect(links.map((link) => [linkFilter(link), link.label])).toEqual([
+    [hats, "Hats & caps"],
+    [orders, "Your order"],
+  ]);
+});
+
+test("choosing a link replaces the earlier one and keeps the rest of the filter", () => {
+  const either = "signal.data.a == 1 || signal.data.b == 2";
+  const chosen = withRequiredLink(withRequiredLink(either, hats), orders);
+  expect(chosen).toBe(`(${either}) && ${orders}`);
+  expect(requiredLink(chosen)).toBe(orders);
+  expect(withRequiredLink(hats, "")).toBe("");
+  expect(requiredLink(`${hats} || signal.data.a == 1`)).toBe("");
+});
+
+test("a click row reads back its email and link", () => {
+  for (const parts of [{ link: hats }, { email: 'signal.data.journey == "broadcast.may"', link: orders }]) {
+    const row = { kind: "history", signal: "email.clicked", happened: false, within: "7d", ...parts } as const;
+    expect(parseCondition(printCondition(row)).items).toMatchObject([row]);
+  }
+});

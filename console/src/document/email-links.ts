@@ -1,0 +1,63 @@
+// The links in an email, and the conditions that select a click on one of them.
+import { type Condition, LINK_FILTER_PATTERN, parseCondition } from "./condition";
+import { printCondition } from "./condition-edit";
+
+export interface EmailLink {
+  /** The whole URL or, if it contains a customer's value, the part before that. */
+  url: string;
+  isPrefix: boolean;
+  /** The link's text or its picture's description; may be empty. */
+  label: string;
+}
+
+const namedEntities: Partial<Record<string, string>> = { amp: "&", lt: "<", gt: ">", quot: '"', apos: "'", nbsp: " " };
+
+const decodeEntities = (html: string) =>
+  html.replaceAll(/&(?:#(x[\da-f]{1,5}|\d{1,6})|([a-z]+));/gi, (whole, code?: string, name?: string) =>
+    code ? String.fromCodePoint(Number(`0${code}`)) : (namedEntities[name ?? ""] ?? whole),
+  );
+
+const ANCHOR_PATTERN = /<a\s(?:[^>]*?\s)?href\s*=\s*(["'])(.*?)\1[^>]*>(.*?)<\/a>/gis;
+const LIQUID_START_PATTERN = /\{[{%]|%7B%/i;
+const UNSUBSCRIBE_PATH = "/mail/u/";
+
+function labelOf(content: string): string {
+  const text = content.replaceAll(/<[^>]*>/g, "").trim() || /\salt="([^"]*)"/.exec(content)?.[1];
+  return decodeEntities(text ?? "").replaceAll(/\s+/g, " ");
+}
+
+/** The web links in HTML whose values have not been filled in, each once. */
+export function findLinks(html: string): EmailLink[] {
+  const links = new Map<string, EmailLink>();
+  for (const [, , href = "", content = ""] of html.matchAll(ANCHOR_PATTERN)) {
+    const [url = "", ...afterValues] = decodeEntities(href).trim().split(LIQUID_START_PATTERN);
+    if (!/^https?:\/\/./i.test(url) || url.includes(UNSUBSCRIBE_PATH)) continue;
+
+    const link = { url, isPrefix: afterValues.length > 0, label: labelOf(content) };
+    if (!links.get(linkFilter(link))?.label) links.set(linkFilter(link), link);
+  }
+  return [...links.values()];
+}
+
+export const linkFilter = ({ url, isPrefix }: EmailLink) =>
+  isPrefix ? `signal.data.url.startsWith(${JSON.stringify(url)})` : `signal.data.url == ${JSON.stringify(url)}`;
+
+const isLinkFilter = (item: Condition) => new RegExp(`^(?:${LINK_FILTER_PATTERN})$`).test(printCondition(item));
+
+/** The parts of a condition that must all be true. */
+function requiredParts(source: string): readonly Condition[] {
+  const group = parseCondition(source);
+  return group.match === "all" || group.items.length < 2 ? group.items : [group];
+}
+
+/** The filter for the link that a condition requires; empty if there is none. */
+export function requiredLink(source: string): string {
+  const found = requiredParts(source).find(isLinkFilter);
+  return found ? printCondition(found) : "";
+}
+
+/** A condition that requires another link, or none if `filter` is empty. */
+export function withRequiredLink(source: string, filter: string): string {
+  const others = requiredParts(source).filter((item) => !isLinkFilter(item));
+  return printCondition({ kind: "group", match: "all", items: [...others, ...parseCondition(filter).items] });
+}
