@@ -34,6 +34,13 @@ const sendIssue = (workspace: string, who: string, number: number) =>
 const expectSubjects = (workspace: string) =>
   expect.poll(async () => (await api.templates.listInbox({ workspace })).messages.map(({ email }) => email?.subject));
 
+async function createMarkdownTemplate(user: User, name: string) {
+  await user.click(user.button("New template…"));
+  await user.type(name);
+  await user.page.getByLabel("Write in Markdown or HTML").check();
+  await user.click(user.button("Create template"));
+}
+
 async function visit(workspace: string, page: string) {
   const user = await User.with(browser, inject("console"));
   await user.open(`/w/${workspace}/${page}`);
@@ -51,9 +58,7 @@ test("a template is previewed for a customer as the server renders it, and a tes
   );
   const user = await visit(workspace, "");
   await user.click(user.link("Templates"));
-  await user.click(user.button("New template…"));
-  await user.type("welcome");
-  await user.press("Enter");
+  await createMarkdownTemplate(user, "welcome");
   await htmlPart(user).getByText("Hi there,").waitFor();
   await htmlPart(user).getByText("Unsubscribe").waitFor();
 
@@ -146,8 +151,8 @@ test("a layout and a template are written with the toolbar, and the journey send
 
   await user.click(user.link("Templates"));
   await user.link("Brand").waitFor();
-  await user.click(user.button("New template…"));
-  await user.type("Spring sale\n");
+  await createMarkdownTemplate(user, "Spring sale");
+  await field("Layout").selectOption("brand");
   await field("Subject").fill("Spring in");
   await field("Insert field").first().selectOption("customer.city");
   await field("Preheader").fill("Three days only");
@@ -515,9 +520,7 @@ test("a rejected template shows the error at its field, and Duplicate does not o
   const workspace = `mistakes-${runId}`;
   await api.templates.put({ workspace, name: "offer", text: "Subject: Offer\n\nHello" });
   const user = await visit(workspace, "templates");
-  await user.click(user.button("New template…"));
-  await user.type("Offer copy");
-  await user.press("Enter");
+  await createMarkdownTemplate(user, "Offer copy");
   const input = (label: string) => user.page.getByLabel(label, { exact: true });
   for (const [label, wrong, right] of [
     ["Subject", "{% if %}", "Unsaved"],

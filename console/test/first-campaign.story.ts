@@ -1,17 +1,21 @@
 // From an empty data directory to a first campaign, using only the console.
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, expect, onTestFinished, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { button, choose, enter, field } from "./canvas";
 import { startRelay } from "./relay";
-import { consoleDirectory, startServing } from "./server";
+import { startServing } from "./server";
 import { releaseAllUsers, User } from "./user";
 
 afterEach(releaseAllUsers);
 
-const photo = readFileSync(join(consoleDirectory, "..", "docs", "home.png"));
+/** Small enough to be uploaded as it is. */
+const photo = Buffer.from(
+  "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==",
+  "base64",
+);
 const contacts = `Email,First Name,Plan,Accepts Email Marketing
 ann@example.com,Ann,pro,yes
 bo@example.com,Bo,pro,yes
@@ -74,6 +78,7 @@ async function writeEmail(user: User) {
   await user.link("Templates").click();
   await user.button("New template…").click();
   await user.type("Spring");
+  await page.getByLabel("Write in Markdown or HTML").check();
   await page.getByRole("dialog").locator("button[type=submit]").click();
   await enter(page, "Subject", "Spring is here");
   await button(page, "Image").click();

@@ -17,6 +17,7 @@ export type HomePeriod = (typeof homePeriods)[number];
 export const settingsParts = [
   "me",
   "security",
+  "brand",
   "company",
   "limits",
   "people",

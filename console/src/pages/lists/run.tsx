@@ -224,7 +224,11 @@ export function EnrolmentRun({ file, campaign, missing, back }: Props) {
             <Notice tone="warn">{missingFieldsWarning(missing)}</Notice>
           )}
           {isReview && enrolled.length > 0 && (
-            <LiveJourneyEmails workspace={campaign.workspace} journey={campaign.journey} />
+            <LiveJourneyEmails
+              workspace={campaign.workspace}
+              journey={campaign.journey}
+              entryData={campaign.data && new TextDecoder().decode(campaign.data)}
+            />
           )}
           {error && <ErrorBox error={error} />}
           {phase === "stopped" && (
