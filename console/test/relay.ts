@@ -11,6 +11,12 @@ export interface Mail {
 
 const decode = (text: string) => text.replaceAll("=\n", "").replaceAll("=3D", "=");
 
+/** The HTML of a message whose parts are quoted-printable. */
+export function htmlPartOf(mail: Mail | undefined): string {
+  const html = /<!doctype html.*<\/html>/is.exec(mail?.text ?? "")?.[0] ?? "";
+  return html.replaceAll(/(?:=[89A-F][\dA-F]){2,}|=20$/gm, (bytes) => decodeURIComponent(bytes.replaceAll("=", "%")));
+}
+
 function handleSmtpSession(socket: Socket, login: string, received: Mail[]) {
   let [to, isLoggedIn] = ["", false];
   let data: string[] | undefined;
@@ -34,7 +40,9 @@ function handleSmtpSession(socket: Socket, login: string, received: Mail[]) {
   socket.on("error", () => socket.destroy()).write("220 relay\r\n");
   createInterface({ input: socket, crlfDelay: Infinity })
     .on("error", () => socket.destroy())
-    .on("line", (line) => (data && line !== "." ? data.push(line) : socket.write(`${replyTo(line)}\r\n`)));
+    .on("line", (line) =>
+      data && line !== "." ? data.push(line.replace(/^\./, "")) : socket.write(`${replyTo(line)}\r\n`),
+    );
 }
 
 export async function startRelay(user: string, password: string) {

@@ -87,12 +87,24 @@ const waitForExit = (child: ChildProcess) =>
 export const startSojourn = (...flags: string[]) => start(["dev", ...flags]);
 
 /** Like `startSojourn`, but links in emails lead to the server. */
-export async function startSojournWithPublicUrl(...flags: string[]) {
+export const startSojournWithPublicUrl = (...flags: string[]) => startWithPublicUrl(flags);
+
+/** Like `startSojournWithPublicUrl`, but email goes to a relay on this machine. */
+export const startSojournWithRelay = (port: number, user: string, password: string) =>
+  startWithPublicUrl(["--shards", "2"], {
+    SOJOURN_EMAIL__RELAY: `smtp://127.0.0.1:${port}`,
+    SOJOURN_EMAIL__FROM: "hello@shop.test",
+    SOJOURN_EMAIL__USER: user,
+    SOJOURN_EMAIL__PASSWORD_ENV: "RELAY_PASSWORD",
+    RELAY_PASSWORD: password,
+  });
+
+async function startWithPublicUrl(flags: string[], env: Record<string, string> = {}) {
   const placeholder = createServer().listen(0, "127.0.0.1");
   await once(placeholder, "listening");
   const http = `127.0.0.1:${(placeholder.address() as AddressInfo).port}`;
   await once(placeholder.close(), "close");
-  return start(["dev", ...flags], { SOJOURN_LISTEN__PUBLIC_URL: `http://${http}` }, http);
+  return start(["dev", ...flags], { ...env, SOJOURN_LISTEN__PUBLIC_URL: `http://${http}` }, http);
 }
 
 /** Starts `sojourn demo`, and waits until its sample data is loaded. */

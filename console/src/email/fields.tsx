@@ -6,12 +6,13 @@ import { type FieldGroup, FieldPicker } from "../components/field-picker";
 import { humaniseId } from "../format/states";
 import { useRead } from "../api";
 import { Part, Templates } from "../api/messaging/templates";
-import { DEFAULT_COLOUR, type TemplateParts, isDocument, joinLayout, splitLayout } from "./draft";
+import { BRAND_LAYOUT } from "../api/workspaces/brand";
+import { DEFAULT_COLOUR, type TemplateParts, isDocument, isMjml, joinLayout, splitLayout } from "./draft";
 import { MarkdownField } from "./markdown-field";
 import style from "./email.module.css";
 import { useFields } from "./use-fields";
 
-interface FieldsProps {
+export interface FieldsProps {
   workspace: string;
   /** The language of a variant; empty for the default. */
   variant: string;
@@ -32,7 +33,7 @@ const partByField = {
   body: Part.UNSPECIFIED,
 };
 
-const errorAt = (field: keyof typeof partByField, error: FieldsProps["error"]) =>
+export const errorAt = (field: keyof typeof partByField, error: FieldsProps["error"]) =>
   error?.part === partByField[field] ? error.message : undefined;
 
 interface LineFieldProps extends Omit<FieldsProps, "workspace"> {
@@ -71,7 +72,7 @@ const SenderFields = (props: FieldsProps) => (
 );
 
 /** A colour input only takes the six-digit form. */
-function toSixDigitColour(colour: string | undefined): string {
+export function toSixDigitColour(colour: string | undefined): string {
   const digits = colour?.replace("#", "") ?? "";
   if (/^[\da-f]{6}$/i.test(digits)) return `#${digits}`;
   return /^[\da-f]{3}$/i.test(digits) ? `#${digits.replace(/./g, "$&$&")}` : DEFAULT_COLOUR;
@@ -96,15 +97,67 @@ const ColourField = ({ parts, edit, error }: FieldsProps) => (
   </div>
 );
 
+function layoutHint(layout: string) {
+  if (layout === "") return "Adds your header, footer and colour.";
+  if (layout === BRAND_LAYOUT)
+    return <Link to={{ page: "settings", part: "brand" }}>Change your logo, colours and font</Link>;
+  return <Link to={{ page: "template", name: layout }}>Edit this layout</Link>;
+}
+
+function LayoutField({ workspace, parts: { layout = "", body }, edit }: FieldsProps) {
+  const brand =
+    useRead(Templates.method.list, { workspace, name: BRAND_LAYOUT }, { every: false }).data?.templates ?? [];
+  const saved = useRead(Templates.method.list, { workspace }, { every: 30_000 }).data?.templates ?? [];
+  const fitting = [...brand, ...saved].filter((one) => one.isLayout && !one.language && (one.isMjml || !isMjml(body)));
+  const names = new Set(["", ...fitting.map(({ name }) => name), layout]);
+  return (
+    <SelectField
+      label="Layout"
+      value={layout}
+      hint={layoutHint(layout)}
+      onChange={({ target }) => edit({ layout: target.value })}
+    >
+      {[...names].map((name) => (
+        <option key={name} value={name}>
+          {name === BRAND_LAYOUT ? "Your brand" : humaniseId(name) || "None"}
+        </option>
+      ))}
+    </SelectField>
+  );
+}
+
+export function SenderAndLayoutFields(props: FieldsProps) {
+  const { parts, variant } = props;
+  const hasOwnColour = parts.colour !== undefined || !(parts.layout || isMjml(parts.body));
+  return (
+    <>
+      <SenderFields {...props} />
+      <div className={style.pair}>
+        <LayoutField {...props} />
+        {variant === "" && (
+          <LineField
+            {...props}
+            name="language"
+            label="Written in"
+            placeholder="Any language"
+            hint="A code such as en. Sets the format of dates and numbers."
+          />
+        )}
+        {hasOwnColour && <ColourField {...props} />}
+      </div>
+    </>
+  );
+}
+
+function messageHint(body: string): string {
+  if (isMjml(body)) return "This is MJML. Type {{ to insert a field.";
+  if (isDocument(body)) return "This HTML document is sent as it is, without a layout.";
+  return "Write Markdown, or paste an HTML or MJML document. Type {{ to insert a field.";
+}
+
 export function TemplateFields(props: FieldsProps) {
   const { workspace, parts, edit, error } = props;
   const fields = useFields(workspace);
-  const saved = useRead(Templates.method.list, { workspace }, { every: 30_000 }).data?.templates ?? [];
-  const layout = parts.layout ?? "";
-  const layouts = new Set([
-    ...saved.filter(({ isLayout, language }) => isLayout && !language).map(({ name }) => name),
-    layout,
-  ]);
   return (
     <>
       <LineField {...props} name="subject" label="Subject" fields={fields} />
@@ -124,44 +177,9 @@ export function TemplateFields(props: FieldsProps) {
         error={errorAt("body", error)}
         language={props.variant || parts.language}
         change={(body) => edit({ body, ...(isDocument(body) && { layout: "" }) })}
-        hint={
-          isDocument(parts.body)
-            ? "This HTML document is sent as it is, without a layout."
-            : "Write Markdown, or paste an HTML document. Type {{ to insert a field."
-        }
+        hint={messageHint(parts.body)}
       />
-      <SenderFields {...props} />
-      <div className={style.pair}>
-        <SelectField
-          label="Layout"
-          value={layout}
-          hint={
-            layout === "" ? (
-              "Adds your header, footer and colour."
-            ) : (
-              <Link to={{ page: "template", name: layout }}>Edit this layout</Link>
-            )
-          }
-          onChange={({ target }) => edit({ layout: target.value })}
-        >
-          <option value="">None</option>
-          {[...layouts].filter(Boolean).map((name) => (
-            <option key={name} value={name}>
-              {humaniseId(name)}
-            </option>
-          ))}
-        </SelectField>
-        {props.variant === "" && (
-          <LineField
-            {...props}
-            name="language"
-            label="Written in"
-            placeholder="Any language"
-            hint="A code such as en. Sets the format of dates and numbers."
-          />
-        )}
-        {(layout === "" || parts.colour !== undefined) && <ColourField {...props} />}
-      </div>
+      <SenderAndLayoutFields {...props} />
     </>
   );
 }
@@ -199,7 +217,7 @@ export function LayoutFields(props: FieldsProps) {
       ) : (
         <MarkdownField
           workspace={workspace}
-          label="HTML"
+          label={isMjml(parts.body) ? "MJML" : "HTML"}
           fields={fields}
           rows={18}
           value={parts.body}

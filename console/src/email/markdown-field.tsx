@@ -5,7 +5,7 @@ import { createPortal, flushSync } from "react-dom";
 import { Button, Dialog, DialogForm, Icon, TextField } from "../components";
 import { TemplateEditor } from "../components/editor/template-editor";
 import { type FieldGroup, FieldPicker, FieldSelect, fieldPlaceholder } from "../components/field-picker";
-import { isDocument } from "./draft";
+import { isDocument, isMjml } from "./draft";
 import { unsubscribeLabel } from "./language";
 import {
   type FormatCommand,
@@ -17,6 +17,7 @@ import {
   toggleLineMarkers,
   insertLink,
   insertLoop,
+  insertMjmlImage,
 } from "./markdown";
 import { PictureChooser } from "./pictures";
 import style from "./email.module.css";
@@ -122,7 +123,7 @@ export function MarkdownField({
   error,
   language,
 }: MarkdownFieldProps) {
-  const isHtml = isDocument(value);
+  const isHtml = isDocument(value) || isMjml(value);
   const optOut = unsubscribeLabel(language);
   const unsubscribe: FormatCommand = isHtml
     ? ({ from, to }) => ({ from, to, insert: `<a href="unsubscribe:">${optOut}</a>` })
@@ -224,7 +225,8 @@ export function MarkdownField({
             insert={(text, url) => {
               // The editor cannot take the focus while the dialog is open.
               flushSync(() => setLinking(undefined));
-              apply(isHtml ? insertHtmlImage(text, url) : insertLink(linking.kind, text, url));
+              const insertImage = isMjml(value) ? insertMjmlImage : insertHtmlImage;
+              apply(isHtml ? insertImage(text, url) : insertLink(linking.kind, text, url));
             }}
           />,
           document.body,

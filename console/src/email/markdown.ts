@@ -81,7 +81,7 @@ const replaceOutsidePlaceholders = (text: string, pattern: RegExp, replace: (mat
     .join("");
 
 /** A destination as people type it: `example.com/shop`, `ann@example.com`, or a whole URL. */
-function normaliseDestination(typed: string): string {
+export function normaliseDestination(typed: string): string {
   const url = typed.trim();
   const isComplete = /^(?:\{\{|[a-z][a-z\d+-]*:)/i.test(url);
   const scheme = isComplete ? "" : /^[^\s/]+@[^\s/]+$/.test(url) ? "mailto:" : "https://";
@@ -104,13 +104,16 @@ export const insertLink =
 const escapeAttribute = (text: string) =>
   replaceOutsidePlaceholders(text, /["&<]/g, (char) => `&#${char.charCodeAt(0)};`);
 
+const imageAttributes = (label: string, url: string) =>
+  `src="${escapeAttribute(normaliseDestination(url))}" alt="${escapeAttribute(label.trim())}"`;
+
 export const insertHtmlImage =
   (label: string, url: string): FormatCommand =>
-  ({ from, to }) => ({
-    from,
-    to,
-    insert: `<img src="${escapeAttribute(normaliseDestination(url))}" alt="${escapeAttribute(label.trim())}">`,
-  });
+  ({ from, to }) => ({ from, to, insert: `<img ${imageAttributes(label, url)}>` });
+
+export const insertMjmlImage =
+  (label: string, url: string): FormatCommand =>
+  ({ from, to }) => ({ from, to, insert: `<mj-image ${imageAttributes(label, url)} />` });
 
 /** Encloses the selection in a Liquid tag, and selects the example argument that the author replaces. */
 const encloseInLiquidTag =

@@ -39,9 +39,11 @@ const LAST_RECIPIENT_KEY = "test recipient";
 
 function SendTestDialog({
   preview,
+  messageClass,
   sent,
   close,
 }: {
+  messageClass?: string;
   preview: PreviewRequest;
   sent: (response: SendTestEmailResponse) => void;
   close: () => void;
@@ -50,7 +52,9 @@ function SendTestDialog({
   const send = async () => {
     sessionStorage.setItem(LAST_RECIPIENT_KEY, to.trim());
     try {
-      sent(await callWrite(Templates.method.sendTest, { preview, to: to.trim() }, SEND_TIMEOUT_MS));
+      sent(
+        await callWrite(Templates.method.sendTest, { preview, to: to.trim(), class: messageClass }, SEND_TIMEOUT_MS),
+      );
       void refreshAll();
     } catch (error) {
       // Unlike other changes, a test email has no ID that would make repeating it harmless.
@@ -154,9 +158,11 @@ interface TemplatePreviewProps {
   text: string;
   /** The form already shows what is wrong with the text. */
   explained: boolean;
+  /** The message class whose relay carries a test email. */
+  messageClass?: string;
 }
 
-export function TemplatePreview({ workspace, name: variant, text, explained }: TemplatePreviewProps) {
+export function TemplatePreview({ workspace, name: variant, text, explained, messageClass }: TemplatePreviewProps) {
   const [template, language] = splitVariantName(variant);
   const [customer, setCustomer] = useState("");
   const [samples, setSamples] = useState<Record<string, string>>({});
@@ -278,7 +284,14 @@ export function TemplatePreview({ workspace, name: variant, text, explained }: T
           </ReadResult>
         )}
       </div>
-      {testing && data && <SendTestDialog preview={data.request} sent={setSent} close={() => setTesting(false)} />}
+      {testing && data && (
+        <SendTestDialog
+          preview={data.request}
+          messageClass={messageClass}
+          sent={setSent}
+          close={() => setTesting(false)}
+        />
+      )}
     </Panel>
   );
 }

@@ -21,6 +21,7 @@ import { appendAndOpenItem, setOrRemove, combineEdits } from "../edits";
 import { newAction } from "../gestures";
 import { changeRecordKind, isRecordKind, type RecordKind, recordKeys } from "../record-kinds";
 import { useForm, useValue } from "./context";
+import { EditEmailButton } from "./edit-email";
 import { PlainMessageFields, RecipientFields } from "./email-fields";
 import {
   ChipsField,
@@ -159,11 +160,12 @@ function EmailFields({ path }: ActionBodyProps) {
             <Link to={{ page: "templates" }}>Manage templates</Link>
           ) : (
             <>
-              Subject: {fillWithSamples(subject)} · <Link to={{ page: "template", name: template }}>Edit template</Link>
+              Subject: {fillWithSamples(subject)} · <Link to={{ page: "template", name: template }}>Open template</Link>
             </>
           )
         }
       />
+      <EditEmailButton template={template} choose={chooseTemplate} />
       {shows("subject") && <PersonalisedText path={key("subject")} label="Subject" spellCheck />}
       {shows("text") && <PlainMessageFields path={path} />}
       <TopicField path={path} />

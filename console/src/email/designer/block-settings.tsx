@@ -1,0 +1,203 @@
+// The settings of the selected block.
+import { useState } from "react";
+import { Button, Icon, MutedText, SelectField } from "../../components";
+import { describeCondition } from "../blocks/condition";
+import { fieldTitle } from "../blocks/field";
+import { type Block, type BlockOf, type SocialLink, isLeaf } from "../blocks/model";
+import { withColumnWidths } from "../blocks/tree";
+import { PictureChooser } from "../pictures";
+import { AddressField, ChipField } from "../text/chip-field";
+import { EMAIL_WIDTH_PIXELS, pictureSourceAttributes } from "./block-types";
+import { useDesigner } from "./context";
+import { AlignmentControl, ColourControl, PixelControl, useSetAttributes } from "./controls";
+import { ConditionDialog, LoopDialog } from "./rule-dialogs";
+
+function PictureSettings({ block }: { block: Block }) {
+  const { workspace } = useDesigner();
+  const set = useSetAttributes(block);
+  const { src = "", alt = "", href = "" } = block.attributes;
+  const choose = (url: string, pixels?: number) => set(pictureSourceAttributes(url, pixels));
+  return (
+    <>
+      <PictureChooser workspace={workspace} url={src} choose={choose} />
+      <ChipField
+        label="Description"
+        hint="Read aloud, and shown when pictures are off."
+        value={alt}
+        onChange={(text) => set({ alt: text })}
+      />
+      <AddressField label="Link" value={href} onChange={(address) => set({ href: address || undefined })} />
+      <AddressField
+        label="Or a picture on the web"
+        value={src.startsWith("picture:") ? "" : src}
+        onChange={(address) => set({ src: address })}
+      />
+      <AlignmentControl block={block} />
+      <PixelControl
+        block={block}
+        label="Width"
+        attribute="width"
+        min={24}
+        max={EMAIL_WIDTH_PIXELS}
+        usual={EMAIL_WIDTH_PIXELS}
+      />
+      <PixelControl block={block} label="Corners" attribute="border-radius" max={40} usual={0} />
+    </>
+  );
+}
+
+function ButtonSettings({ block }: { block: Block }) {
+  const set = useSetAttributes(block);
+  return (
+    <>
+      <AddressField label="Link" value={block.attributes.href ?? ""} onChange={(href) => set({ href })} />
+      <AlignmentControl block={block} />
+      <ColourControl block={block} label="Colour" attribute="background-color" />
+      <ColourControl block={block} label="Text colour" attribute="color" />
+      <PixelControl block={block} label="Corners" attribute="border-radius" max={40} usual={6} />
+    </>
+  );
+}
+
+const socialNetworks = ["Instagram", "Facebook", "LinkedIn", "YouTube", "TikTok", "X", "Website"];
+
+/** An empty address removes the link. */
+function withSocialLink(links: SocialLink[], link: SocialLink): SocialLink[] {
+  const index = links.findIndex(({ label }) => label === link.label);
+  return links.toSpliced(index < 0 ? links.length : index, 1, ...(link.href ? [link] : []));
+}
+
+function SocialSettings({ block }: { block: BlockOf<"social"> }) {
+  const { update } = useDesigner();
+  const [labels] = useState(() => [...new Set([...block.links.map(({ label }) => label), ...socialNetworks])]);
+  return (
+    <>
+      {labels.map((label) => (
+        <AddressField
+          key={label}
+          label={label}
+          value={block.links.find((link) => link.label === label)?.href ?? ""}
+          onChange={(href) =>
+            update(block, label, (current) => ({ ...current, links: withSocialLink(current.links, { label, href }) }))
+          }
+        />
+      ))}
+      <AlignmentControl block={block} />
+    </>
+  );
+}
+
+const equalWidths = (length: number) => Array.from({ length }, () => undefined);
+
+const arrangements = new Map<string, (string | undefined)[]>([
+  ["One column", equalWidths(1)],
+  ["Two columns", equalWidths(2)],
+  ["Narrow and wide", ["33%", "67%"]],
+  ["Wide and narrow", ["67%", "33%"]],
+  ["Three columns", equalWidths(3)],
+  ["Four columns", equalWidths(4)],
+]);
+
+function ColumnsSettings({ block }: { block: Block }) {
+  const { update } = useDesigner();
+  const currentWidths = block.children.map(({ attributes }) => attributes.width).join();
+  const [current] = [...arrangements].find(([, widths]) => widths.join() === currentWidths) ?? [];
+  const arrange = (title: string) => {
+    const widths = arrangements.get(title);
+    if (widths) update(block, title, (row) => withColumnWidths(row, widths));
+  };
+  return (
+    <SelectField
+      label="Arrangement"
+      hint="On a phone, columns stack."
+      value={current ?? ""}
+      onChange={({ target }) => arrange(target.value)}
+    >
+      {!current && <option value="">Custom widths</option>}
+      {[...arrangements.keys()].map((title) => (
+        <option key={title}>{title}</option>
+      ))}
+    </SelectField>
+  );
+}
+
+function RepeatSettings({ block }: { block: BlockOf<"repeat"> }) {
+  const [isEditing, setEditing] = useState(false);
+  const { list, limit } = block.loop;
+  return (
+    <>
+      <p>
+        The blocks inside appear once for each entry in <b>{fieldTitle(list)}</b>
+        {limit && `, up to ${limit}`}. Insert fields to show an entry’s name, price or picture.
+      </p>
+      <Button onClick={() => setEditing(true)}>
+        <Icon name="repeat" />
+        Choose the list…
+      </Button>
+      {isEditing && <LoopDialog block={block} close={() => setEditing(false)} />}
+    </>
+  );
+}
+
+function SettingsOfKind({ block }: { block: Block }) {
+  switch (block.kind) {
+    case "text":
+      return (
+        <>
+          <AlignmentControl block={block} />
+          {block.content.some(({ type }) => type !== "heading") && (
+            <PixelControl block={block} label="Text size" attribute="font-size" min={12} max={32} usual={16} />
+          )}
+          <ColourControl block={block} label="Text colour" attribute="color" />
+        </>
+      );
+    case "picture":
+      return <PictureSettings block={block} />;
+    case "button":
+      return <ButtonSettings block={block} />;
+    case "social":
+      return <SocialSettings block={block} />;
+    case "columns":
+      return <ColumnsSettings block={block} />;
+    case "repeat":
+      return <RepeatSettings block={block} />;
+    case "divider":
+      return (
+        <>
+          <PixelControl block={block} label="Thickness" attribute="border-width" min={1} max={8} usual={1} />
+          <ColourControl block={block} label="Colour" attribute="border-color" />
+        </>
+      );
+    default:
+      return <PixelControl block={block} label="Height" attribute="height" min={8} max={160} usual={20} />;
+  }
+}
+
+export function BlockSettings({ block }: { block: Block }) {
+  const [isEditingCondition, setEditingCondition] = useState(false);
+  if (block.kind === "column") return <MutedText>Choose a block above to fill this column.</MutedText>;
+
+  const usualSpace = isLeaf(block) ? 10 : 0;
+  return (
+    <>
+      <SettingsOfKind block={block} />
+      {block.kind !== "repeat" && block.kind !== "spacer" && (
+        <>
+          <ColourControl
+            block={block}
+            label="Background"
+            attribute={isLeaf(block) ? "container-background-color" : "background-color"}
+          />
+          <PixelControl block={block} label="Space above" attribute="padding-top" max={80} usual={usualSpace} />
+          <PixelControl block={block} label="Space below" attribute="padding-bottom" max={80} usual={usualSpace} />
+        </>
+      )}
+      {block.condition && <MutedText>Shown only if {describeCondition(block.condition)}.</MutedText>}
+      <Button onClick={() => setEditingCondition(true)}>
+        <Icon name="condition" />
+        {block.condition ? "Change the condition…" : "Show only if…"}
+      </Button>
+      {isEditingCondition && <ConditionDialog block={block} close={() => setEditingCondition(false)} />}
+    </>
+  );
+}

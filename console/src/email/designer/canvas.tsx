@@ -1,0 +1,167 @@
+// The email's blocks, each of which can be selected, moved, duplicated and deleted.
+import type { KeyboardEvent, ReactNode } from "react";
+import { Icon, IconButton } from "../../components";
+import { describeCondition } from "../blocks/condition";
+import { fieldTitle } from "../blocks/field";
+import { type Block, isLeaf } from "../blocks/model";
+import { neighbouringPosition } from "../blocks/tree";
+import { BlockContent, paddingOf, surfaceOf } from "./block-content";
+import { blockTitle } from "./block-types";
+import style from "./canvas.module.css";
+import { useDesigner } from "./context";
+import type { BlockCommands } from "./use-blocks";
+
+/** What a key does in a block. While the cursor is in its text, most keys belong to the text. */
+function commandForKey(event: KeyboardEvent, block: Block, commands: BlockCommands): (() => void) | undefined {
+  const { key } = event;
+  const isOnBlock = event.target === event.currentTarget;
+  const isMovable = block.kind !== "column";
+
+  if (key === "Escape")
+    return () => commands.focus(isOnBlock ? (commands.selectedPath.at(-2) ?? commands.body) : block);
+  if (key === "d" && (event.ctrlKey || event.metaKey) && isMovable) return () => commands.duplicate(block);
+  if (key === "ArrowUp" || key === "ArrowDown") {
+    const step = key === "ArrowUp" ? -1 : 1;
+    if (event.altKey && isMovable) return () => commands.move(block, step);
+    if (isOnBlock) return () => commands.focusNeighbour(block, step);
+  }
+  if (key === "Enter" && isOnBlock) return () => commands.focus(block, "end");
+  if ((key === "Delete" || key === "Backspace") && isOnBlock && isMovable) return () => commands.remove(block);
+  return undefined;
+}
+
+function BlockActions({ block }: { block: Block }) {
+  const { body, move, duplicate, remove } = useDesigner();
+  return (
+    <div className={style.actions}>
+      <IconButton
+        small
+        icon="up"
+        label="Move up"
+        disabled={!neighbouringPosition(body, block, -1)}
+        onClick={() => move(block, -1)}
+      />
+      <IconButton
+        small
+        icon="down"
+        label="Move down"
+        disabled={!neighbouringPosition(body, block, 1)}
+        onClick={() => move(block, 1)}
+      />
+      <IconButton small icon="copy" label="Duplicate block" onClick={() => duplicate(block)} />
+      <IconButton small icon="trash" label="Delete block" onClick={() => remove(block)} />
+    </div>
+  );
+}
+
+function Selectable({ block, children }: { block: Block; children: ReactNode }) {
+  const designer = useDesigner();
+  const isSelected = designer.selected?.id === block.id;
+  const isMovable = block.kind !== "column";
+  const onKeyDown = (event: KeyboardEvent) => {
+    const command = isSelected && !event.nativeEvent.isComposing && commandForKey(event, block, designer);
+    if (!command) return;
+    event.preventDefault();
+    event.stopPropagation();
+    command();
+  };
+  return (
+    // oxlint-disable-next-line jsx-a11y/no-noninteractive-element-interactions
+    <div
+      role="group"
+      aria-label={`${blockTitle(block)} block`}
+      tabIndex={designer.tabStop?.id === block.id ? 0 : -1}
+      className={style.block}
+      data-block={block.id}
+      data-kind={block.kind}
+      data-selected={isSelected}
+      data-dragged={designer.dragged?.id === block.id}
+      data-drop-before={designer.dropPosition?.before === block.id}
+      onKeyDown={onKeyDown}
+      onFocus={(event) => {
+        event.stopPropagation();
+        designer.select(block.id);
+      }}
+    >
+      {block.condition && (
+        <p className={style.rule}>
+          <Icon name="condition" size={12} /> Only if {describeCondition(block.condition)}
+        </p>
+      )}
+      {children}
+      {isMovable && (
+        <span className={style.handle} title="Drag to move" {...designer.dragSourceProps(() => block)}>
+          <Icon name="grip" />
+        </span>
+      )}
+      {isSelected && isMovable && <BlockActions block={block} />}
+    </div>
+  );
+}
+
+const columnAlignments: Record<string, string> = { middle: "center", bottom: "end" };
+
+function Column({ column, count }: { column: Block; count: number }) {
+  const { id, attributes, children } = column;
+  const { width = `${100 / count}%`, "vertical-align": alignment = "top" } = attributes;
+  const blocks = (
+    <div style={{ ...surfaceOf(attributes), ...paddingOf(attributes) }}>
+      <BlockList parent={column} isInRow />
+    </div>
+  );
+  return (
+    <div style={{ width, alignContent: columnAlignments[alignment] }} data-block={children.length > 0 ? id : undefined}>
+      {children.length > 0 ? blocks : <Selectable block={column}>{blocks}</Selectable>}
+    </div>
+  );
+}
+
+function BlockView({ block, isInRow }: { block: Block; isInRow: boolean }) {
+  const { attributes, children } = block;
+  return (
+    <div className={isLeaf(block) && !isInRow ? style.loose : undefined}>
+      <Selectable block={block}>
+        {isLeaf(block) && <BlockContent block={block} />}
+        {block.kind === "columns" && (
+          <div className={style.columns} style={{ ...surfaceOf(attributes), ...paddingOf(attributes) }}>
+            {children.map((column) => (
+              <Column key={column.id} column={column} count={children.length} />
+            ))}
+          </div>
+        )}
+        {block.kind === "repeat" && (
+          <div className={style.repeat}>
+            <p className={style.rule}>
+              <Icon name="repeat" size={12} /> Repeated for each entry in {fieldTitle(block.loop.list)}
+            </p>
+            <BlockList parent={block} isInRow={isInRow} />
+          </div>
+        )}
+      </Selectable>
+    </div>
+  );
+}
+
+function BlockList({ parent, isInRow }: { parent: Block; isInRow: boolean }) {
+  const { dropPosition } = useDesigner();
+  return (
+    <div
+      className={style.list}
+      data-drop-at-end={dropPosition?.parent === parent.id && dropPosition.before === undefined}
+    >
+      {parent.children.map((block) => (
+        <BlockView key={block.id} block={block} isInRow={isInRow} />
+      ))}
+      {parent.children.length === 0 && <div className={style.placeholder}>Add or drag a block here</div>}
+    </div>
+  );
+}
+
+export function Canvas() {
+  const { body } = useDesigner();
+  return (
+    <div className={style.body}>
+      <BlockList parent={body} isInRow={false} />
+    </div>
+  );
+}

@@ -1,0 +1,109 @@
+// The dialogs for who sees a block, and for what a list repeats over.
+import { useState } from "react";
+import { Checkbox, SelectField, TextField } from "../../components";
+import {
+  type Comparison,
+  type ConditionRule,
+  comparisons,
+  parseCondition,
+  printCondition,
+  takesValue,
+  valueProblem,
+} from "../blocks/condition";
+import { isValuePath } from "../blocks/field";
+import type { Block, BlockOf } from "../blocks/model";
+import { EditDialog } from "../text/edit-dialog";
+import { FieldChooser } from "../text/field-chooser";
+import { useDesigner } from "./context";
+
+const MAX_LOOP_ENTRIES = 10_000;
+
+const RuleFields = ({ rule, setRule }: { rule: ConditionRule; setRule: (rule: ConditionRule) => void }) => (
+  <>
+    <FieldChooser label="Field" value={rule.field} choose={(field) => setRule({ ...rule, field })} />
+    <SelectField
+      label="Comparison"
+      value={rule.comparison}
+      onChange={({ target }) => setRule({ ...rule, comparison: target.value as Comparison })}
+    >
+      {comparisons.map((comparison) => (
+        <option key={comparison}>{comparison}</option>
+      ))}
+    </SelectField>
+    {takesValue(rule.comparison) && (
+      <TextField
+        label="Value"
+        hint="Capital letters matter. For a yes-or-no field, enter true or false."
+        defaultValue={rule.value}
+        error={rule.value === "" ? undefined : valueProblem(rule)}
+        onChange={({ target }) => setRule({ ...rule, value: target.value.trim() })}
+      />
+    )}
+  </>
+);
+
+export function ConditionDialog({ block, close }: { block: Block; close: () => void }) {
+  const { update } = useDesigner();
+  const parsed = parseCondition(block.condition ?? "");
+  const [rule, setRule] = useState<ConditionRule>(parsed ?? { field: "", comparison: "is", value: "" });
+  const [liquid, setLiquid] = useState(parsed ? undefined : block.condition);
+  const printed = isValuePath(rule.field) && !valueProblem(rule) ? printCondition(rule) : "";
+  const condition = liquid?.trim() ?? printed;
+  const hasDelimiters = /\{[{%]|%\}/.test(condition);
+  const set = (next: string | undefined) => update(block, "condition", (current) => ({ ...current, condition: next }));
+
+  return (
+    <EditDialog
+      title="Show this block only if"
+      verb="Set condition"
+      isReady={condition !== "" && !hasDelimiters}
+      apply={() => set(condition)}
+      remove={block.condition ? () => set(undefined) : undefined}
+      close={close}
+    >
+      {liquid === undefined ? (
+        <RuleFields rule={rule} setRule={setRule} />
+      ) : (
+        <TextField
+          code
+          data-first
+          label="Condition"
+          placeholder='customer.plan == "pro" and customer.country == "NL"'
+          value={liquid}
+          error={hasDelimiters ? "Write only the condition, without braces." : undefined}
+          onChange={({ target }) => setLiquid(target.value)}
+        />
+      )}
+      <Checkbox
+        label="Write it in Liquid"
+        checked={liquid !== undefined}
+        onChange={({ target }) => setLiquid(target.checked ? printed : undefined)}
+      />
+    </EditDialog>
+  );
+}
+
+export function LoopDialog({ block, close }: { block: BlockOf<"repeat">; close: () => void }) {
+  const { update } = useDesigner();
+  const [loop, setLoop] = useState(block.loop);
+  return (
+    <EditDialog
+      title="Repeat over a list"
+      verb="Set list"
+      isReady={isValuePath(loop.list)}
+      apply={() => update(block, "loop", (current) => ({ ...current, loop }))}
+      close={close}
+    >
+      <FieldChooser label="List" value={loop.list} choose={(list) => setLoop({ ...loop, list })} />
+      <TextField
+        label="Show at most"
+        type="number"
+        min={1}
+        max={MAX_LOOP_ENTRIES}
+        placeholder="All entries"
+        defaultValue={loop.limit}
+        onChange={({ target }) => setLoop({ ...loop, limit: Number(target.value) || undefined })}
+      />
+    </EditDialog>
+  );
+}

@@ -1,0 +1,192 @@
+// Edits and saves a template or layout, on its own page or in a dialog.
+import { createPortal } from "react-dom";
+import { navigate, Link } from "../routing";
+import {
+  announce,
+  Button,
+  ErrorBox,
+  Icon,
+  MutedText,
+  Notice,
+  ReadResult,
+  Time,
+  useActorFields,
+  useWrite,
+} from "../components";
+import { toSentence, humaniseId } from "../format/states";
+import { OperationError, fieldErrors, localRefusal } from "../format/api-error";
+import { callWrite, queryKeyOf, queryClient, refreshAll, useApiQuery, useRead } from "../api";
+import { Part, type Template, Templates } from "../api/messaging/templates";
+import { useCan } from "../api/access/can";
+import { isLayout, parseTemplate, printTemplate, useDraft, withBodyLine } from "./draft";
+import EmailEditor from "./email-editor";
+import style from "./email.module.css";
+import { splitVariantName } from "./language";
+import { newTemplate, loadStarterContext, type StarterContext } from "./starter";
+
+/** Somebody else saved a new version while this one was being edited. */
+function NewerVersionNotice({ theirs, take, replace }: { theirs: Template; take: () => void; replace: () => void }) {
+  return (
+    <div className={style.newer} role="alert">
+      <p>
+        <Icon name="warning" />
+        <b>{theirs.actor || "Someone"} saved a newer version</b> <Time at={theirs.savedAt} />. Your changes are not
+        saved.
+      </p>
+      <details>
+        <summary>Show their version</summary>
+        <pre>{theirs.text}</pre>
+      </details>
+      <div className={style.buttons}>
+        <Button small onClick={take}>
+          Use their version
+        </Button>
+        <Button small onClick={replace}>
+          Keep mine
+        </Button>
+      </div>
+    </div>
+  );
+}
+
+interface TemplateFormProps {
+  workspace: string;
+  name: string;
+  /** The place for the form's buttons, which stays in view. */
+  bar: HTMLElement | null;
+  saveLabel?: string;
+  onSaved?: () => void;
+}
+
+interface TemplateWorkbenchProps extends TemplateFormProps {
+  saved: Template | undefined;
+  starter: StarterContext;
+}
+
+function TemplateWorkbench({ workspace, name, saved, starter, bar, saveLabel, onSaved }: TemplateWorkbenchProps) {
+  const who = useActorFields({ why: false });
+  const [draft, keep] = useDraft(workspace, name);
+  const begun = { ...parseTemplate(saved?.text ?? ""), revision: saved?.revision ?? 0n };
+  const shown = draft ?? (saved ? begun : newTemplate(starter, name));
+  const kind = isLayout(shown) ? "layout" : "template";
+  const changed = saved ? printTemplate(shown) !== printTemplate(begun) : true;
+  const newer = draft && changed && saved && saved.revision > draft.revision ? saved : undefined;
+  const edit = (edited: string) => {
+    save.reset();
+    keep(saved && edited === printTemplate(begun) ? undefined : { ...parseTemplate(edited), revision: shown.revision });
+  };
+  const save = useWrite(async () => {
+    const request = {
+      workspace,
+      name,
+      text: printTemplate(shown),
+      expectedRevision: shown.revision,
+      actor: who.actor(),
+    };
+    const response = await callWrite(Templates.method.put, request);
+    const templates = response.template ? [{ ...response.template, usedBy: saved?.usedBy ?? [] }] : [];
+    queryClient.setQueryData(queryKeyOf(Templates.method.list, { workspace, name, usage: true }), { templates });
+    if (response.saved) {
+      keep(undefined);
+      void refreshAll();
+      const caveat = response.template?.journeyWarnings.length ? ", but a journey lacks a value that it uses" : "";
+      announce(`${humaniseId(kind)} ${name} saved${caveat}`);
+      onSaved?.();
+    } else if (!response.template) {
+      // The template was deleted. Revision 0 makes the next save recreate it.
+      keep({ ...shown, revision: 0n });
+      throw new OperationError(
+        localRefusal(`Someone deleted this ${kind}`, "Nothing was saved. Save again to restore it."),
+      );
+    }
+  });
+  const { busy, error } = save;
+  const { errors, rest } = fieldErrors(error, { body: "text" });
+  // A preview of the refused text says where the mistake is.
+  const text = printTemplate(shown);
+  const located = useRead(
+    Templates.method.preview,
+    { workspace, name, text },
+    { when: errors.body !== undefined, every: false },
+  );
+  const mistake = located.data?.syntaxError;
+  const objection =
+    errors.body === undefined || !(located.data ?? located.error)
+      ? undefined
+      : {
+          part: mistake?.part ?? Part.UNSPECIFIED,
+          message: mistake ? toSentence(withBodyLine(mistake, text)) : errors.body,
+        };
+  const lacksSubject = shown.subject?.trim() === "";
+  const lacksAddress = !saved && !shown.layout && !splitVariantName(name)[1] && !starter.company?.address;
+  const maySave = useCan("journeys.publish");
+  return (
+    <div className={style.form}>
+      {newer && (
+        <NewerVersionNotice
+          theirs={newer}
+          take={() => keep(undefined)}
+          replace={() => keep({ ...shown, revision: newer.revision })}
+        />
+      )}
+      {saved?.outdated && <Notice tone="warn">{toSentence(saved.warnings[0] ?? "")}</Notice>}
+      {saved?.journeyWarnings.map((warning) => (
+        <Notice key={warning} tone="warn">
+          {toSentence(warning)}
+        </Notice>
+      ))}
+      {maySave ? who.fields : <MutedText>You can try changes in the preview, but you can’t save them.</MutedText>}
+      {rest && <ErrorBox error={rest} />}
+      {lacksAddress && (
+        <Notice tone="warn">
+          Marketing email needs your postal address. Write it above the unsubscribe link, and save it under{" "}
+          <Link to={{ page: "settings", part: "company" }}>Company</Link> for future templates.
+        </Notice>
+      )}
+      <EmailEditor workspace={workspace} name={name} value={text} onChange={edit} error={objection} />
+      {bar &&
+        createPortal(
+          <>
+            {changed && <MutedText>{lacksSubject ? "Enter a subject to save" : "Unsaved changes"}</MutedText>}
+            {draft && changed && saved && !newer && <Button onClick={() => keep(undefined)}>Discard changes</Button>}
+            {!saved && splitVariantName(name)[1] && (
+              <Button
+                onClick={() => {
+                  keep(undefined);
+                  navigate({ page: "template", name: splitVariantName(name)[0] });
+                }}
+              >
+                Discard language
+              </Button>
+            )}
+            <Button
+              needs="journeys.publish"
+              onClick={save.submit}
+              look="primary"
+              disabled={busy || !changed || newer !== undefined || lacksSubject || who.needs.length > 0}
+            >
+              {error?.unknown ? "Try again" : (saveLabel ?? `Save ${kind}`)}
+            </Button>
+          </>,
+          bar,
+        )}
+    </div>
+  );
+}
+
+export function TemplateForm(props: TemplateFormProps) {
+  const { workspace, name } = props;
+  const read = useRead(Templates.method.list, { workspace, name, usage: true });
+  const starter = useApiQuery(["template starter", workspace], (signal) => loadStarterContext(workspace, signal), {
+    every: false,
+  });
+  return (
+    <ReadResult read={read} lines={8}>
+      {({ templates: [saved] }) => (
+        <ReadResult read={starter} lines={8}>
+          {(found) => <TemplateWorkbench {...props} saved={saved} starter={found} />}
+        </ReadResult>
+      )}
+    </ReadResult>
+  );
+}

@@ -1,0 +1,83 @@
+// Inserts a field at the cursor, or changes the selected one.
+import { type Editor, isNodeSelection } from "@tiptap/core";
+import { useState } from "react";
+import { Checkbox, SelectField, TextField } from "../../components";
+import { fieldPlaceholder } from "../../components/field-picker";
+import { type Field, isValuePath, parseField, printField, quotingProblem } from "../blocks/field";
+import { EditDialog } from "./edit-dialog";
+import { FieldChooser } from "./field-chooser";
+
+const formatTitles = new Map([
+  ["", "As it is"],
+  ["capitalize", "With a capital first letter"],
+  ['split: " " | first', "First word only"],
+  ['date: "long"', "Date"],
+  ['date: "time"', "Time of day"],
+  ["number", "Number"],
+  ["money", "Amount in the journey’s currency"],
+  ['money: "USD"', "Amount in US dollars"],
+  ['money: "EUR"', "Amount in euros"],
+  ['money: "GBP"', "Amount in pounds"],
+]);
+
+const usualFallback = (expression: string) => (expression ? parseField(fieldPlaceholder(expression)).fallback : "");
+
+function selectedField({ state: { selection } }: Editor): Field | undefined {
+  const source: unknown = isNodeSelection(selection) && selection.node.attrs.source;
+  return typeof source === "string" ? parseField(source) : undefined;
+}
+
+export function FieldDialog({ editor, close }: { editor: Editor; close: () => void }) {
+  const [original] = useState(() => selectedField(editor));
+  const [field, setField] = useState<Field>(original ?? { expression: "", format: "", fallback: "" });
+  const { expression, format, fallback } = field;
+  const problem = quotingProblem(fallback ?? "");
+  const formats = new Set([...formatTitles.keys(), original?.format ?? ""]);
+
+  const choose = (next: string) => {
+    const isUsual = fallback === usualFallback(expression);
+    setField({ expression: next, format, fallback: isUsual ? usualFallback(next) : fallback });
+  };
+  const insert = () => {
+    editor.view.dispatch(
+      editor.state.tr.replaceSelectionWith(editor.schema.node("field", { source: printField(field) })),
+    );
+    editor.view.focus();
+  };
+
+  return (
+    <EditDialog
+      title={original ? "Edit field" : "Insert field"}
+      verb={original ? "Update field" : "Insert field"}
+      isReady={!problem && (isValuePath(expression) || expression === original?.expression)}
+      apply={insert}
+      close={close}
+    >
+      <FieldChooser label="Field" value={expression} choose={choose} />
+      <SelectField
+        label="Format"
+        value={format}
+        onChange={({ target }) => setField({ ...field, format: target.value })}
+      >
+        {[...formats].map((filters) => (
+          <option key={filters} value={filters}>
+            {formatTitles.get(filters) ?? filters}
+          </option>
+        ))}
+      </SelectField>
+      <TextField
+        label="Fallback"
+        hint="Shown to customers who have no value."
+        spellCheck
+        value={fallback ?? ""}
+        error={problem}
+        onChange={({ target }) => setField({ ...field, fallback: target.value })}
+      />
+      <Checkbox
+        label="Don’t send the email if the value is missing"
+        checked={fallback === undefined}
+        onChange={({ target }) => setField({ ...field, fallback: target.checked ? undefined : "" })}
+      />
+    </EditDialog>
+  );
+}
