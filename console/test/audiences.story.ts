@@ -299,6 +299,7 @@ test("a broadcast shows each recipient's result, and an audience finds those who
   await user.open(`/w/${workspace}/broadcasts/spring`);
   const skipped = page.getByRole("row", { name: /bo@example.com.*Skipped.*suppression list/ });
   await skipped.waitFor();
+  await user.sees(/Opened\s*Not tracked/);
   await checkPage(user, "recipients");
   await choose(page, "Result", "Sent");
   await skipped.waitFor({ state: "detached" });
@@ -326,6 +327,7 @@ test("a broadcast shows each recipient's result, and an audience finds those who
     await choose(group(page, `Condition ${number}`), "Email", "Broadcast “Spring”");
   }
   await user.sees("1 of 3 customers");
+  await user.sees(/were not tracked for broadcast spring/);
   await checkPage(user, "email-conditions");
   expect(user.errors).toEqual([]);
 });

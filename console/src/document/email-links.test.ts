@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { parseCondition } from "./condition";
 import { printCondition } from "./condition-edit";
-import { findLinks, linkFilter, requiredLink, withRequiredLink } from "./email-links";
+import { findLinks, groupClicks, linkFilter, requiredLink, withRequiredLink } from "./email-links";
 
 const hats = 'signal.data.url == "https://a.org/hats?a=1&b=2"';
 const orders = 'signal.data.url.startsWith("https://a.org/orders/")';
@@ -15,6 +15,15 @@ test("each web link is found once, and a personal one by its fixed start", () =>
   expect(links.map((link) => [linkFilter(link), link.label])).toEqual([
     [hats, "Hats & caps"],
     [orders, "Your order"],
+  ]);
+});
+
+test("the clicks on a personal link are added up", () => {
+  const links = findLinks('<a href="https://a.org/{{ vars.id }}">Order</a><a href="https://a.org/help">Help</a>');
+  const clicked = ["help", "1", "2"].map((path) => ({ url: `https://a.org/${path}`, clicks: 1 }));
+  expect(groupClicks(clicked, links)).toEqual([
+    { url: "https://a.org/…", label: "Order", clicks: 2 },
+    { url: "https://a.org/help", label: "Help", clicks: 1 },
   ]);
 });
 

@@ -19,7 +19,8 @@ const decodeEntities = (html: string) =>
 
 const ANCHOR_PATTERN = /<a\s(?:[^>]*?\s)?href\s*=\s*(["'])(.*?)\1[^>]*>(.*?)<\/a>/gis;
 const LIQUID_START_PATTERN = /\{[{%]|%7B%/i;
-const UNSUBSCRIBE_PATH = "/mail/u/";
+/** Where a preview's links for unsubscribing and subscribing lead. */
+const UNSUBSCRIBE_PATH = "/mail/preview";
 
 function labelOf(content: string): string {
   const text = content.replaceAll(/<[^>]*>/g, "").trim() || /\salt="([^"]*)"/.exec(content)?.[1];
@@ -41,6 +42,24 @@ export function findLinks(html: string): EmailLink[] {
 
 export const linkFilter = ({ url, isPrefix }: EmailLink) =>
   isPrefix ? `signal.data.url.startsWith(${JSON.stringify(url)})` : `signal.data.url == ${JSON.stringify(url)}`;
+
+export interface LinkClicks {
+  url: string;
+  label?: string;
+  clicks: number;
+}
+
+/** Labels the URLs that were clicked, and adds up those of each personal link. The most clicked come first. */
+export function groupClicks(clicked: readonly LinkClicks[], links: readonly EmailLink[]): LinkClicks[] {
+  const longestFirst = links.toSorted((a, b) => b.url.length - a.url.length);
+  const totals = new Map<string, LinkClicks>();
+  for (const one of clicked) {
+    const link = longestFirst.find(({ url, isPrefix }) => (isPrefix ? one.url.startsWith(url) : one.url === url));
+    const url = link?.isPrefix ? `${link.url}…` : one.url;
+    totals.set(url, { url, label: link?.label, clicks: one.clicks + (totals.get(url)?.clicks ?? 0) });
+  }
+  return [...totals.values()].toSorted((a, b) => b.clicks - a.clicks);
+}
 
 const isLinkFilter = (item: Condition) => new RegExp(`^(?:${LINK_FILTER_PATTERN})$`).test(printCondition(item));
 

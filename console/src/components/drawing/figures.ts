@@ -6,7 +6,7 @@ import { printPlace } from "../../document/place";
 /** The fields of the `Journeys.Report` response that the diagram uses. */
 interface DiagramReport {
   readonly messages?: readonly (Record<keyof MessageCounts, bigint> &
-    Record<"place" | "stage" | "kind" | "label", string>)[];
+    Record<"place" | "stage" | "kind" | "label", string> & { untracked?: boolean })[];
   readonly outcomes?: readonly { status: number; outcome: string; count: bigint }[];
   readonly entryCaps?: readonly { place: string; taken: number }[];
   readonly stages: readonly {
