@@ -88,7 +88,7 @@ test("the map suggests a goal, names the largest losses, and can name its steps 
   const user = await User.with(browser, inject("console"));
   await user.open(basePath);
   await user.sees("53% of 100 customers reach the goal.");
-  await user.sees("30 customers stopped after ordered, 36% of those who got there.");
+  await user.sees("30 customers got no further than ordered, 36% of those who reached it.");
   await arrow(user, "ordered, 64% to goal").waitFor({ state: "attached" });
   await arrow(user, "to paid: 64%").waitFor({ state: "attached" });
   expect(await user.barriers()).toEqual([]);
@@ -96,7 +96,7 @@ test("the map suggests a goal, names the largest losses, and can name its steps 
   await user.pick("Goal", "Goal: ordered");
   await user.sees("83% of 100 customers reach the goal.");
   await user.pick("Name steps by", "Name steps by page");
-  await user.sees("15 customers stopped after Home, 25% of those who got there.");
+  await user.sees("15 customers got no further than Home, 25% of those who reached it.");
   await user.click(user.link("15 customers"));
   await user.page.getByRole("table", { name: /^Customers/ }).waitFor();
   await user.sees(/^15 customers$/);

@@ -37,6 +37,8 @@ pub struct Nudge {
     pub continued: u64,
     /// How many of them did so within the wait.
     pub continued_in_time: u64,
+    /// The titles of the steps that count as continuing.
+    pub later_steps: Vec<String>,
     /// Where the journey may not behave as the paths suggest.
     pub warnings: Vec<String>,
 }
@@ -64,6 +66,9 @@ impl Nudge {
         if paths.is_goal(step) {
             return Err(refuse("is the goal; choose an earlier step"));
         }
+        if paths.goals.is_empty() && !source.query.goals.is_empty() {
+            return Err(DraftError::Unsuitable("no signal leads to the goal".to_owned()));
+        }
         let later = later_steps(&paths, step);
         if later.is_empty() {
             return Err(refuse("is never followed by another step; choose a goal"));
@@ -83,6 +88,7 @@ impl Nudge {
             wait_seconds: (wait / SECOND_MICROS).unsigned_abs(),
             continued: waits.len() as u64,
             continued_in_time: waits.partition_point(|taken| *taken < wait) as u64,
+            later_steps: later.iter().map(|step| paths.title(step).to_owned()).collect(),
             warnings,
         })
     }
@@ -134,6 +140,7 @@ impl<'a> NudgeWriter<'a> {
             format!("journey: {}", scalar(name)),
             format!("title: {}", scalar(&title)),
             "reorder_within: 7d".to_owned(),
+            "reentry: { mode: after_exit, wait: 30d }".to_owned(),
             "goal: { stage: converted }".to_owned(),
             format!("deadline: {{ after: {deadline}, move: {TIMEOUT_STAGE} }}"),
             "entry: # not if the signal is old, or the customer has continued already".to_owned(),
@@ -154,7 +161,7 @@ impl<'a> NudgeWriter<'a> {
     fn entry_rule(&self, mut entry: Trigger) -> String {
         let age = Span(MAX_ENTRY_AGE_MICROS);
         entry.when.push(format!("now - signal.time < duration(\"{age}\")"));
-        let has_continued = self.has_continued(types_of(&self.continuations), age.0);
+        let has_continued = self.has_continued(age.0);
         entry.when.extend(has_continued.map(|condition| format!("!({condition})")));
         format!("  - {{ {} }}", entry.to_yaml())
     }
@@ -166,9 +173,8 @@ impl<'a> NudgeWriter<'a> {
 
         lines.push(stage_opening("checking", "Check before sending"));
         lines.push("    transitions:".to_owned());
-        let unconditional = self.continuations.iter().filter(|trigger| trigger.where_.is_empty());
         let period = self.wait_micros + MAX_ENTRY_AGE_MICROS;
-        if let Some(condition) = self.has_continued(types_of(unconditional), period) {
+        if let Some(condition) = self.has_continued(period) {
             lines.push(format!("      - {{ to: continued, when: {} }}", scalar(&condition)));
         }
         lines.push("      - { to: choosing, when: has(customer.email) }".to_owned());
@@ -222,8 +228,9 @@ impl<'a> NudgeWriter<'a> {
         lines
     }
 
-    /// The condition that one of these types has happened lately, unless all are ambiguous.
-    fn has_continued(&self, mut types: BTreeSet<&str>, within_micros: i64) -> Option<String> {
+    /// The condition that a continuation's type has happened lately, unless all are ambiguous.
+    fn has_continued(&self, within_micros: i64) -> Option<String> {
+        let mut types = types_of(&self.continuations);
         types.retain(|kind| !self.ambiguous_types.contains(*kind));
         (!types.is_empty()).then(|| any_happened(&Vec::from_iter(types), Some(within_micros)))
     }

@@ -57,7 +57,8 @@ function LargestLosses({ place, names, flow, reports: { goal_progress: progress,
         <CustomersLink place={place} of={lostAt(step)}>
           {names.count(lost)}
         </CustomersLink>{" "}
-        stopped after <b>{names.title(step)}</b>, {formatShare(lost, cases)} of those who got there.
+        {dropoff[step]?.in_progress === undefined ? "got no further than" : "stopped after"} <b>{names.title(step)}</b>,{" "}
+        {formatShare(lost, cases)} of those who reached it.
       </p>
       <NudgeButton place={place} names={names} step={step} goal={progress.goals[0]} />
     </div>

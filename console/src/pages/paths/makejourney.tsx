@@ -7,6 +7,7 @@ import type { DraftProof } from "../../api/generated/sojourn/v1/paths_pb";
 import { GenerationWarnings, openGeneratedJourney } from "./generated-journey";
 import { formatShare } from "./names";
 import style from "./paths.module.css";
+import { useFlows } from "./use-flows";
 import { useGoalProgress } from "./use-goal";
 import type { ViewProps } from "./view";
 
@@ -31,7 +32,8 @@ interface MakeJourneyDialogProps extends Omit<ViewProps, "change"> {
 export function MakeJourneyDialog({ place, ranked, names, paths, close }: MakeJourneyDialogProps) {
   const [title, setTitle] = useState("");
   const [chosenGoal, setChosenGoal] = useState(place.goal);
-  const progress = useGoalProgress(place, paths.flat());
+  const { flow } = useFlows(place, ranked, paths[0]?.[0]);
+  const progress = useGoalProgress(place, flow?.activities);
   const goal = chosenGoal ?? progress.data?.reports.goal_progress.goals[0];
   const isGoalKnown = (goal ?? progress.data ?? progress.error) !== undefined;
   const request = { paths: paths.map((path) => ({ activities: [...path] })) };

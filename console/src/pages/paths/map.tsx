@@ -8,17 +8,17 @@ import { useFittingSize } from "../../components/drawing/network-fit";
 import { toNetworkShape } from "../../components/drawing/network-layout";
 import { formatNumber } from "../../format/numbers";
 import type { Edge, GoalProgress } from "../../api/path-reports";
-import { useSignalTitles } from "../../api/signals/signal-titles";
 import { chooseMapContents, type RankedLog } from "./choose";
 import { SelectionDetails } from "./details";
 import { ArrowTable } from "./arrowtable";
 import { FlowList } from "./flow-list";
-import { ALL_FLOWS, type Flow, detectFlows, narrowToFlow } from "./flows";
+import { narrowToFlow } from "./flows";
 import { GoalSummary } from "./goal-summary";
 import { DEFAULT_MEASURE, formatMeasure, measureOptions, arrowMeasureValue, arrowWeights } from "./measures";
 import { findVariant, formatShare } from "./names";
 import style from "./paths.module.css";
 import { MapDetailSliders } from "./sliders";
+import { useFlows } from "./use-flows";
 import { useGoalProgress } from "./use-goal";
 import type { ViewProps } from "./view";
 
@@ -43,13 +43,6 @@ function candidateMaps(ranked: RankedLog) {
   });
 }
 
-/** The flow that the URL names, or that of the selected activity, or the largest. Undefined means all flows. */
-function currentFlow(flows: readonly Flow[], { flow, points }: ViewProps["place"], selected = "") {
-  // A level of detail without a flow, as in older saved views, applies to the whole map.
-  if (flow === ALL_FLOWS || (flow === undefined && points !== undefined)) return undefined;
-  return flows.find(({ activities }) => activities.includes(flow ?? selected)) ?? flows[0];
-}
-
 /** A card's share of customers who go on to reach the goal. */
 function describeProgress({ goals, steps }: GoalProgress, name: string): string {
   const { converted = 0, cases = 0 } = steps[name] ?? {};
@@ -62,13 +55,7 @@ export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
   const sorted = (all: readonly Edge[]) =>
     all.toSorted((a, b) => arrowMeasureValue(b, measure) - arrowMeasureValue(a, measure));
   const variant = findVariant(log.variants.top, place.path);
-  const { typeOf } = useSignalTitles(place.workspace);
-  // A flow with every activity leaves nothing to choose.
-  const flows = useMemo(
-    () => detectFlows(ranked, typeOf).filter((one) => one.activities.length < ranked.activities.length),
-    [ranked, typeOf],
-  );
-  const flow = currentFlow(flows, place, variant?.path[0] ?? at);
+  const { flows, flow } = useFlows(place, ranked, variant?.path[0] ?? at);
   const scope = useMemo(() => (flow ? narrowToFlow(ranked, flow) : ranked), [ranked, flow]);
   // Changes record the flow, so that selecting something does not switch to another.
   const change: ViewProps["change"] = (to, replace) => navigate({ flow: flow?.start ?? place.flow, ...to }, replace);

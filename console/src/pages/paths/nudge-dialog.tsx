@@ -71,7 +71,14 @@ export default function NudgeDialog({ place, names, step, goal, close }: NudgePr
                   {nudge.continued > 0n &&
                     ` Of those who continue, ${formatShare(Number(nudge.continuedInTime), Number(nudge.continued))} have done so by then.`}
                 </li>
-                <li>End if the customer has continued. Otherwise, send one email.</li>
+                <li>
+                  End if the customer continues.
+                  <details className={style.note}>
+                    <summary>What counts as continuing</summary>
+                    {nudge.laterSteps.map(names.title).join(", ")}. To leave out a step, hide it on the map.
+                  </details>
+                </li>
+                <li>Otherwise, send one email, at most once in 30 days.</li>
                 <li>
                   Hold back {nudge.holdoutPercent}%, so that the journey’s page can show whether the email helps
                   customers reach {goal === undefined ? "the next step" : <b>{names.title(goal)}</b>}.

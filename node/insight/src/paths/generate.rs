@@ -108,6 +108,7 @@ fn generate_nudge(
             continued: nudge.continued,
             continued_in_time: nudge.continued_in_time,
             holdout_percent: Nudge::HOLDOUT_PERCENT,
+            later_steps: nudge.later_steps,
         }),
         ..Default::default()
     })
