@@ -104,7 +104,8 @@ test("no text is under 12 px on dashboards, imports, integrations and settings",
     await checkText(user, `settings/${part}`, `main:has([aria-current][href$="/${part}"]) section`);
   // A narrow window has a picker in place of the list of settings.
   await user.page.setViewportSize({ width: 390, height: 844 });
-  await user.pick("Settings page", "Limits");
+  await user.pick("Settings page", "Workspace");
+  await user.link("Limits").click();
   await user.sees("Quotas and usage");
   expect(user.errors).toEqual([]);
 });

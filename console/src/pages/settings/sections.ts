@@ -12,7 +12,7 @@ export interface Section {
   id: SettingsPart;
   title: string;
   /** The menu entry that has this section as a tab. Without one, the section is an entry itself. */
-  group?: "Account" | "Access" | "Connections" | "Privacy";
+  group?: "Account" | "Access" | "Connections" | "Privacy" | "Workspace";
   /** Any one of these permissions opens it, in this workspace or, for `cluster.*`, on the cluster. */
   needs?: string[];
   /** Whether it is only for people who are logged in. */
@@ -30,7 +30,6 @@ export const SECTIONS: Section[] = [
     page: lazy(() => import("./security")),
   },
   { id: "brand", title: "Brand", page: lazy(() => import("./brand")) },
-  { id: "company", title: "Workspace", page: lazy(() => import("./company")) },
   { id: "messaging", title: "Messaging", needs: ["journeys.read"], page: lazy(() => import("./messaging")) },
   { id: "sending", title: "Email sending", needs: ["cluster.access"], page: lazy(() => import("./sending")) },
   { id: "people", title: "People", group: "Access", needs: ["members.read"], page: lazy(() => import("./people")) },
@@ -91,10 +90,12 @@ export const SECTIONS: Section[] = [
     page: lazy(() => import("./privacy")),
   },
   { id: "audit", title: "Audit trail", group: "Privacy", needs: ["audit.read"], page: lazy(() => import("./audit")) },
-  { id: "limits", title: "Limits", page: lazy(() => import("./limits")) },
+  { id: "company", title: "General", group: "Workspace", page: lazy(() => import("./company")) },
+  { id: "limits", title: "Limits", group: "Workspace", page: lazy(() => import("./limits")) },
   {
     id: "licences",
     title: "Licences",
+    group: "Workspace",
     page: lazy(async () => ({ default: (await import("./licences")).LicencesSection })),
   },
 ];
