@@ -24,6 +24,9 @@ const MAX_ENTRY_AGE_MICROS: i64 = 2 * DAY_MICROS;
 /// A type that more of the customers send shortly before the step does not prove that they continued.
 const MAX_PRECEDING_SHARE_PERCENT: u64 = 20;
 
+/// Keeps a condition within the size limit of expressions.
+const MAX_TYPES_PER_CONDITION: usize = 20;
+
 const DEFAULT_EMAIL_KEYS: &str = r#"subject: "Can we help?", text: "You can pick up where you left off at any time. If something got in the way, just reply to this email.\n\nUnsubscribe (unsubscribe:)""#;
 
 /// A journey that acts on a drop-off.
@@ -143,9 +146,9 @@ impl<'a> NudgeWriter<'a> {
             "reentry: { mode: after_exit, wait: 30d }".to_owned(),
             "goal: { stage: converted }".to_owned(),
             format!("deadline: {{ after: {deadline}, move: {TIMEOUT_STAGE} }}"),
-            "entry: # not if the signal is old, or the customer has continued already".to_owned(),
+            "entry: # not if the signal is old".to_owned(),
         ];
-        lines.extend(self.entries.iter().map(|entry| self.entry_rule(entry.clone())));
+        lines.extend(self.entries.iter().map(|entry| Self::entry_rule(entry.clone())));
         lines.push("stages:".to_owned());
         lines.extend(self.waiting_stages());
         lines.extend(self.experiment_stages(template));
@@ -158,25 +161,21 @@ impl<'a> NudgeWriter<'a> {
         lines.join("\n") + "\n"
     }
 
-    fn entry_rule(&self, mut entry: Trigger) -> String {
+    fn entry_rule(mut entry: Trigger) -> String {
         let age = Span(MAX_ENTRY_AGE_MICROS);
         entry.when.push(format!("now - signal.time < duration(\"{age}\")"));
-        let has_continued = self.has_continued(age.0);
-        entry.when.extend(has_continued.map(|condition| format!("!({condition})")));
         format!("  - {{ {} }}", entry.to_yaml())
     }
 
     fn waiting_stages(&self) -> Vec<String> {
         let mut lines = vec![stage_opening("waiting", "Wait for the next step")];
         lines.extend(self.transitions(Some("continued")));
+        lines.extend(self.transitions_if_continued(MAX_ENTRY_AGE_MICROS));
         lines.push(format!("      - {{ to: checking, after: {} }}", Span(self.wait_micros)));
 
         lines.push(stage_opening("checking", "Check before sending"));
         lines.push("    transitions:".to_owned());
-        let period = self.wait_micros + MAX_ENTRY_AGE_MICROS;
-        if let Some(condition) = self.has_continued(period) {
-            lines.push(format!("      - {{ to: continued, when: {} }}", scalar(&condition)));
-        }
+        lines.extend(self.transitions_if_continued(self.wait_micros + MAX_ENTRY_AGE_MICROS));
         lines.push("      - { to: choosing, when: has(customer.email) }".to_owned());
         lines.push("      - { to: no_address, otherwise: true }".to_owned());
         lines
@@ -228,11 +227,15 @@ impl<'a> NudgeWriter<'a> {
         lines
     }
 
-    /// The condition that a continuation's type has happened lately, unless all are ambiguous.
-    fn has_continued(&self, within_micros: i64) -> Option<String> {
+    /// The transitions that end the journey if an unambiguous continuation has happened lately.
+    fn transitions_if_continued(&self, within_micros: i64) -> Vec<String> {
         let mut types = types_of(&self.continuations);
         types.retain(|kind| !self.ambiguous_types.contains(*kind));
-        (!types.is_empty()).then(|| any_happened(&Vec::from_iter(types), Some(within_micros)))
+        let to_transition = |types: &[&str]| {
+            let condition = any_happened(types, Some(within_micros));
+            format!("      - {{ to: continued, when: {} }}", scalar(&condition))
+        };
+        Vec::from_iter(types).chunks(MAX_TYPES_PER_CONDITION).map(to_transition).collect()
     }
 
     fn ambiguous_order_warning(&self) -> Option<String> {
