@@ -119,7 +119,7 @@ test("a drop-off on the map becomes a published journey with a holdout", async (
   await user.click(user.button("Open journey"));
   await user.sees("No problems");
   await user.click(user.button("Publish…"));
-  await user.click(user.button("Publish version 1"));
+  await user.click(user.page.getByRole("dialog").getByRole("button", { name: "Publish", exact: true }));
   await user.sees("Version 1 is live");
   expect(user.clicks).toBe(4);
 
