@@ -9,7 +9,7 @@ import { type Edit, appendAndOpenItem, combineEdits, withStage } from "./edits";
 import { newSms } from "./forms/sms";
 import { type TriggerKind, newAction, newBranch, newReminder, newStage, newTransition, triggerKinds } from "./gestures";
 import { pointAfter } from "./steps/flow";
-import { insertEnd, insertStep } from "./steps/insert";
+import { addTimeLimit, insertEnd, insertStep } from "./steps/insert";
 import { type Step, actionStep, branchStep, emailStep, signalStep, splitStep, waitStep } from "./steps/kinds";
 
 /** Where a block is added. */
@@ -38,9 +38,16 @@ const insertionPoint = ({ point, journey, stage, way }: BlockTarget) => point ??
 const insertAt = (step: Step) => (target: BlockTarget) =>
   insertStep(step, insertionPoint(target), target.publishedStages);
 
+/** In a stage that only waits for one of several signals, the series continues for those who send none. */
+function addWait(target: BlockTarget): Edit {
+  const { stage, way, point, publishedStages } = target;
+  const onlyListens = stage && stage.ways.length > 1 && stage.ways.every(({ trigger }) => trigger === "signal");
+  return onlyListens && !way && !point ? addTimeLimit(stage, publishedStages) : insertAt(waitStep)(target);
+}
+
 export const mainBlocks: Block[] = [
   { label: "Email", icon: "email", add: insertAt(emailStep) },
-  { label: "Wait", icon: "clock", add: insertAt(waitStep) },
+  { label: "Wait", icon: "clock", add: addWait },
   { label: "Wait for a signal", icon: "signal", add: insertAt(signalStep) },
   { label: "Branch", icon: "condition", add: insertAt(branchStep) },
   {

@@ -131,10 +131,13 @@ export function checkJourney(root: Value): ValidationFinding[] {
     }
     const isLeftAtOnce =
       transitions.length === 1 && transitions.every((path) => triggerKindOf(valueAt(root, path)) === "otherwise");
-    for (const key of ["repeat", "remind", "deadline"]) {
+    const timers = ["repeat", "remind", "deadline"].map((key) => stage.concat(key)).filter(has);
+    const lapsingEmails = itemPaths(root, [...stage, "enter"]).filter(
+      (action) => valueAt(root, [...action, "email", "only_in_stage"]) === true,
+    );
+    for (const path of isLeftAtOnce ? [...timers, ...lapsingEmails] : []) {
       const message = "Customers leave this stage immediately, so this never runs. Add a wait.";
-      if (isLeftAtOnce && has([...stage, key]))
-        findings.push({ path: [...stage, key], message, warning: true, blank: false });
+      findings.push({ path, message, warning: true, blank: false });
     }
     if (
       transitions.length > 0 &&

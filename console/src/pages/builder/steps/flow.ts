@@ -45,9 +45,11 @@ export const incomingReferences = (journey: Journey, name: string): Path[] => [
   ...incomingTransitions(journey, name).map(({ way }) => targetPath(way)),
 ];
 
-/** The transition along which a series continues: the first to another step, or else the first that does not convert. */
+/** The transition along which a series continues: one to another step, or else one that does not convert. Timers come first. */
 function mainTransition(journey: Journey, stage: Stage): Transition | undefined {
-  const onward = onwardTransitions(stage);
+  const onward = onwardTransitions(stage).toSorted(
+    (a, b) => Number(b.trigger === "time") - Number(a.trigger === "time"),
+  );
   const outcome = (way: Transition) => stageNamed(journey, way.to)?.end;
   return (
     onward.find((way) => outcome(way) === undefined) ?? onward.find((way) => outcome(way) !== "converted") ?? onward[0]

@@ -1,35 +1,50 @@
-// Finds plain waits during which a conversion would go unnoticed, so that a buyer would still get the next reminder.
+// Finds waits during which a conversion would go unnoticed, so that a buyer would still get the next reminder.
 import type { Journey, Stage } from "../../../document";
 import type { ValidationFinding } from "../checks";
 import { onwardTransitions, stageNamed } from "./flow";
 
 const isPlainWait = ({ ways }: Stage) => ways.length > 0 && ways.every(({ trigger }) => trigger === "time");
 
-/** The stages that customers reach from `start` by doing nothing. */
-function reachedByWaiting(journey: Journey, start: Stage): Stage[] {
+const isWait = ({ ways, split }: Stage) => ways.length > 0 && split === undefined && !ways.some((way) => way.otherwise);
+
+/** A stage, and those that follow it by way of the stages that `leadsOn` accepts. */
+function stagesFrom(journey: Journey, start: Stage, leadsOn: (stage: Stage) => boolean): Stage[] {
   const reached = new Set([start]);
   for (const stage of reached) {
-    const passive = onwardTransitions(stage).filter(({ trigger }) => trigger !== "signal" && trigger !== "hand");
-    for (const next of passive.flatMap(({ to }) => stageNamed(journey, to) ?? [])) reached.add(next);
+    const onward = leadsOn(stage) ? onwardTransitions(stage) : [];
+    for (const next of onward.flatMap(({ to }) => stageNamed(journey, to) ?? [])) reached.add(next);
   }
   return [...reached];
 }
 
 export function checkMissedConversions(journey: Journey): ValidationFinding[] {
   const exitSignals = new Set(journey.exit.flatMap(({ signals }) => signals));
+  const conversions = ({ ways }: Stage) => ways.filter(({ to }) => stageNamed(journey, to)?.end === "converted");
+  const convertingSignal = (stage: Stage) =>
+    conversions(stage)
+      .flatMap(({ trigger, signals }) => (trigger === "signal" ? signals : []))
+      .find((type) => !exitSignals.has(type));
+  const deafWaits = journey.stages.filter((stage) => isWait(stage) && conversions(stage).length === 0);
+
+  // A customer can convert in any wait after a converting stage, and in the plain waits just before one.
   const missed = new Map<Stage, string>();
   for (const stage of journey.stages) {
-    const signal = stage.ways
-      .filter(({ trigger, to }) => trigger === "signal" && stageNamed(journey, to)?.end === "converted")
-      .flatMap(({ signals }) => signals)
-      .find((type) => !exitSignals.has(type));
+    const signal = convertingSignal(stage);
     if (signal === undefined) continue;
-    for (const later of reachedByWaiting(journey, stage).filter(isPlainWait)) missed.set(later, signal);
+    for (const later of stagesFrom(journey, stage, () => true)) {
+      if (deafWaits.includes(later) && !later.ways.some(({ signals }) => signals.includes(signal)))
+        missed.set(later, signal);
+    }
+  }
+  for (const wait of deafWaits.filter(isPlainWait)) {
+    const next = stagesFrom(journey, wait, (stage) => isPlainWait(stage) || !isWait(stage));
+    const [signal] = next.flatMap((stage) => convertingSignal(stage) ?? []);
+    if (signal !== undefined) missed.set(wait, signal);
   }
 
   return Array.from(missed, ([stage, signal]) => ({
     path: [...stage.path, "transitions"],
-    message: `${signal} converts customers in an earlier step, but not while they wait here. Add a transition for it, or an exit rule in Journey settings.`,
+    message: `${signal} converts customers in another step, but not while they wait here. Add a transition for it, or an exit rule in Journey settings.`,
     warning: true,
     blank: false,
   }));
