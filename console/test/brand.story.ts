@@ -7,11 +7,11 @@ import { designs } from "../src/email/designs/designs";
 import { mjmlDocument } from "../src/email/designs/markup";
 import { sharedBrowser } from "./browser";
 import { button, choose, enter, field } from "./canvas";
-import { apiOf, startSojournWithPublicUrl } from "./server";
+import { startSojournWithPublicUrl } from "./server";
 import { releaseAllUsers, User } from "./user";
 
 const server = await startSojournWithPublicUrl();
-const api = apiOf(server.url);
+const { api } = server;
 const settings = {
   company: { name: "Fern & Field", address: "1 Mill Lane\nLeeds", website: "https://fern.test/" },
   brand: { colour: "#0f766e" },
@@ -93,7 +93,7 @@ test(
 
     const review = page.getByRole("dialog");
     await review.getByRole("button", { name: /^Starting soon.*Fern & Field/ }).click();
-    await review.frameLocator("iframe").getByText("Hi Alex,").waitFor();
+    await review.frameLocator("iframe").getByText("Hi there,").waitFor();
     await review.getByRole("listitem").getByText(/link/).first().waitFor();
     await savePicture(page, "publish");
     expect(await user.barriers()).toEqual([]);

@@ -29,7 +29,7 @@ async function checkPage(user: User, name: string) {
 
 async function setUpSending(user: User, port: number, publicUrl: string) {
   const { page } = user;
-  await user.sees("0 of 5 done");
+  await user.sees("0 of 6 done");
   await checkPage(user, "checklist");
   await user.link("Connect a provider").click();
   await enter(page, "SMTP host", "127.0.0.1");
@@ -60,7 +60,7 @@ async function setUpSending(user: User, port: number, publicUrl: string) {
 async function importContacts(user: User) {
   const { page } = user;
   await user.link("Home").click();
-  await user.sees("1 of 5 done");
+  await user.sees("1 of 6 done");
   await user.link("Import a list").click();
   await page
     .getByLabel("Contact list")
@@ -70,7 +70,7 @@ async function importContacts(user: User) {
   await user.button("Import").click();
   await user.sees("Import finished");
   await user.link("Home").click();
-  await user.sees("2 of 5 done");
+  await user.sees("2 of 6 done");
 }
 
 async function writeEmail(user: User) {

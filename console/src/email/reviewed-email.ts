@@ -14,7 +14,8 @@ export interface ReviewedEmail {
   warnings: string[];
 }
 
-const SAMPLE_ATTRIBUTES = JSON.stringify({ name: "Alex", first_name: "Alex" });
+/** Only an address, so that the review finds every other attribute that has no fallback. */
+const SAMPLE_ATTRIBUTES = JSON.stringify({ email: "sample@example.org" });
 
 /** Unless the request names a customer, samples stand in for missing values. */
 export async function reviewEmail(request: PreviewRequest, signal?: AbortSignal): Promise<ReviewedEmail> {
@@ -23,10 +24,14 @@ export async function reviewEmail(request: PreviewRequest, signal?: AbortSignal)
   const { email, error, missing, warnings, contentWarnings } = await call(Templates.method.preview, sent, signal);
 
   const needsSamples = isSample && missing.length > 0 && missing.every((name) => /^(?:vars|customer)\b/.test(name));
+  const attributes = needsSamples ? missing.filter((name) => name.startsWith("customer")) : [];
+  const undelivered = attributes.map(
+    (name) => `customers without \`${name}\` will not get this email: give it a fallback`,
+  );
   return {
-    email: email && needsSamples ? emailWithSamples(email) : email,
+    email: email && { ...(needsSamples ? emailWithSamples(email) : email), to: isSample ? "" : email.to },
     error: needsSamples ? "" : error,
-    warnings: [...contentWarnings, ...warnings],
+    warnings: [...undelivered, ...contentWarnings, ...warnings],
   };
 }
 

@@ -4,6 +4,8 @@ import { buttonClass, Icon, Panel, MutedText, ScreenReaderText } from "../../com
 import { Customers, type JourneyInfo, Journeys, useRead } from "../../api";
 import { EmailSetup, Source } from "../../api/messaging/email-setup";
 import { useSession } from "../../api/access/session";
+import { supportsBrand } from "../../api/workspaces/brand";
+import { useWorkspace } from "../../api/workspaces/workspaces";
 import style from "./home.module.css";
 import { RecordingOffer } from "./recording";
 
@@ -28,6 +30,7 @@ export default function ChecklistPanel({
   const draft = useRead(Journeys.method.listDrafts, { workspace }).data?.drafts[0];
   const live = journeys[0];
   const { can } = useSession();
+  const settings = useWorkspace(workspace).data?.workspace;
   const setup = useRead(EmailSetup.method.get, {}, { when: can("cluster.access", "*") }).data;
   const listed = useRead(
     Customers.method.list,
@@ -42,6 +45,14 @@ export default function ChecklistPanel({
     to: { page: "settings", part: "sending" },
     ready: true,
   };
+  const branding: ChecklistStep = {
+    title: "Make it yours",
+    text: "Add your logo, colours and postal address once, for all your emails and forms.",
+    done: settings?.brand !== undefined,
+    action: "Set your brand",
+    to: { page: "settings", part: "brand" },
+    ready: true,
+  };
   const importing: ChecklistStep = {
     title: "Import your contacts",
     text: "Upload a list from a spreadsheet or another tool. You review it before anything changes.",
@@ -53,6 +64,7 @@ export default function ChecklistPanel({
   const steps: ChecklistStep[] = [
     ...(setup && setup.source !== Source.INBOX ? [sending] : []),
     ...(listed ? [importing] : []),
+    ...(supportsBrand() && can("workspace.write", workspace) ? [branding] : []),
     {
       title: "Draft a journey",
       text: "A journey is the stages that a customer goes through, and the emails they get on the way. Start from an example or a blank canvas.",

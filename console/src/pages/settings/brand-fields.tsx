@@ -54,7 +54,8 @@ type ColourFieldProps = ReturnType<typeof bindInput> & {
 
 export function ColourField(field: ColourFieldProps) {
   const { label, placeholder, value, disabled, onChange } = field;
-  const swatch = /^#[\da-f]{6}$/i.test(value) ? value : placeholder;
+  const digits = /^#?((?:[\da-f]{3}){1,2})$/i.exec(value.trim())?.[1];
+  const swatch = digits ? `#${digits.length === 3 ? digits.replaceAll(/./g, "$&$&") : digits}` : placeholder;
   return (
     <div className={style.colour}>
       <TextField {...field} />

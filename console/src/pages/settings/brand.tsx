@@ -88,10 +88,10 @@ function BrandPreview({ workspace, values }: { workspace: string; values: FormVa
   if (read.data && read.data !== lastValid) setLastValid(read.data);
   return (
     <ReadResult read={{ ...read, data: lastValid }} lines={8}>
-      {({ email, warnings }) => (
+      {({ email, error, warnings }) => (
         <>
           {email && <EmailView email={{ ...email, subject: "" }} />}
-          <EmailWarnings warnings={warnings} />
+          <EmailWarnings warnings={error ? [error, ...warnings] : warnings} />
         </>
       )}
     </ReadResult>

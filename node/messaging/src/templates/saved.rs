@@ -50,6 +50,9 @@ impl TemplatesService {
         if let Some(feature) = source.required_feature() {
             self.api.require_feature(feature)?;
         }
+        if library.needs_illustration(&request.text) {
+            self.api.require_feature(Feature::Brand)?;
+        }
         if has_preferences_link(&request.text) {
             self.api.require_feature(Feature::Topics)?;
         }

@@ -104,6 +104,8 @@ pub(super) struct BrandTexts {
     pub illustrations: Vec<Arc<CatalogDraft>>,
     /// `None` if emails cannot show a logo. They then show the name, so that they are still sent.
     logo_width: Option<usize>,
+    /// Whether the company's name would be the sender's, but has characters that rule this out.
+    lacks_sender_name: bool,
     by_name: BTreeMap<String, Arc<CatalogDraft>>,
 }
 
@@ -127,7 +129,15 @@ impl BrandTexts {
             (name, Arc::new(built_in))
         });
         let illustrations = illustrations::as_pictures(workspace, settings.colour());
-        BrandTexts { settings, illustrations, logo_width, by_name: texts.collect() }
+        let lacks_sender_name = settings.brand.sender_name.is_empty()
+            && !validate::is_sender_name(&settings.company.name);
+        BrandTexts {
+            settings,
+            lacks_sender_name,
+            illustrations,
+            logo_width,
+            by_name: texts.collect(),
+        }
     }
 
     pub fn get(&self, name: &str) -> Option<&Arc<CatalogDraft>> {
@@ -144,6 +154,12 @@ impl BrandTexts {
             } else {
                 "the logo is left out, because readers cannot load it: add a public URL to the sending settings".to_owned()
             });
+        }
+        if self.lacks_sender_name {
+            warnings.push(
+                "the company's name cannot be a sender's name: add a sender name to your brand"
+                    .to_owned(),
+            );
         }
         if self.settings.company.address.is_empty() {
             warnings.push("the footer has no postal address, which marketing email needs: add one to your brand".to_owned());

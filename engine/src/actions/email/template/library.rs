@@ -139,6 +139,14 @@ impl Library {
         self.pictures.get(&self.workspace, name).or_else(illustration)
     }
 
+    /// Whether a text names an illustration that no uploaded picture replaces.
+    pub fn needs_illustration(&self, text: &str) -> bool {
+        self.illustrations().iter().map(|picture| &picture.journey).any(|name| {
+            text.contains(&format!("{}{name}", pictures::SCHEME))
+                && self.pictures.get(&self.workspace, name).is_none()
+        })
+    }
+
     /// The built-in pictures, in the brand's colour.
     pub fn illustrations(&self) -> &[Arc<CatalogDraft>] {
         &self.built_in.illustrations
@@ -348,11 +356,10 @@ impl Library {
         })
     }
 
-    /// The branding of a template and its layout. Without a layout, it is the workspace's brand. If
-    /// the template is not saved either and no brand is set, the workspace's only layout is used.
+    /// The branding of a template with a layout or a sender of its own, and otherwise the
+    /// workspace's. Until a brand is set, the only layout stands in for a missing template.
     pub fn page_brand(&self, name: &str, language: Option<&str>) -> PageBrand {
-        let saved =
-            self.variant_for_language(name, language).filter(|_| name != CONFIRMATION_TEMPLATE);
+        let saved = self.variant_for_language(name, language);
         let template = match saved.map(|saved| self.parsed(saved)) {
             Some(Ok(Source::Template(template))) => Some(template),
             _ => None,
@@ -363,27 +370,32 @@ impl Library {
 
         let settings = &self.built_in.settings;
         let layout = match template {
-            Some(template) => template.layout.as_deref().filter(|name| *name != BRAND_LAYOUT),
+            Some(template) => template.layout.as_deref(),
             None => self.only_layout().filter(|_| settings.brand == v1::Brand::default()),
         };
-        match layout.and_then(|name| self.layout(name, language).ok()) {
-            Some(layout) => PageBrand {
-                name: layout.addresses.fixed_name().or(own_name),
-                colour: own_colour
-                    .or(layout.colour)
-                    .map(|colour| colour.readable_on_white().to_string()),
-                logo: first_image(self, &layout.unfilled_halves()[0]),
-                ..PageBrand::default()
-            },
-            None => PageBrand {
-                name: own_name.or_else(|| settings.name().map(str::to_owned)),
-                colour: Some(
-                    own_colour.unwrap_or_else(|| settings.colour()).readable_on_white().to_string(),
-                ),
+        let uses_brand = match layout {
+            Some(layout) => layout == BRAND_LAYOUT,
+            None => own_name.is_none() || name == CONFIRMATION_TEMPLATE,
+        };
+        if uses_brand {
+            let colour = own_colour.unwrap_or_else(|| settings.colour());
+            return PageBrand {
+                name: settings.name().map(str::to_owned).or(own_name),
+                colour: Some(colour.readable_on_white().to_string()),
                 logo: self.picture_url_on_page(&settings.brand.logo),
                 background: Some(settings.background().to_string()),
                 font: settings.font_family(),
-            },
+            };
+        }
+
+        let layout = layout.and_then(|name| self.layout(name, language).ok());
+        let layout = layout.as_deref();
+        let colour = own_colour.or_else(|| layout?.colour);
+        PageBrand {
+            name: layout.and_then(|layout| layout.addresses.fixed_name()).or(own_name),
+            colour: colour.map(|colour| colour.readable_on_white().to_string()),
+            logo: layout.and_then(|layout| first_image(self, &layout.unfilled_halves()[0])),
+            ..PageBrand::default()
         }
     }
 

@@ -5,6 +5,7 @@ use super::text_or;
 use crate::hooks::deliver::{HookIntake, Refusal};
 use axum::http::{HeaderName, StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
+use sojourn_engine::actions::email::template::brand::CONFIRMATION_TEMPLATE;
 use sojourn_journey::language::template::escape_html;
 use sojourn_node_messaging::links::Branding;
 use sojourn_proto::v1::PublicForm;
@@ -32,6 +33,7 @@ pub(super) struct FormPage<'a> {
 impl<'a> FormPage<'a> {
     pub fn new(intake: &HookIntake, form: &'a PublicForm) -> FormPage<'a> {
         let template = form.confirmation.as_ref().map_or("", |email| email.template.as_str());
+        let template = text_or(template, CONFIRMATION_TEMPLATE);
         let branding = Branding::new(&intake.api, &intake.hook.workspace, template, None);
         FormPage { form, branding }
     }

@@ -58,6 +58,18 @@ fn a_logo_that_cannot_be_loaded_gives_way_to_the_name_with_a_warning() {
 }
 
 #[test]
+fn the_page_of_a_template_with_its_own_sender_shows_the_brand_only_if_the_email_does() {
+    let brand = v1::Brand { font: "Georgia".to_owned(), ..Default::default() };
+    for (layout, is_branded) in [("", false), ("Layout: @brand\n", true)] {
+        let text = format!("{layout}From: Other Shop\nSubject: Hi\n\nHello");
+        let library = Library::default()
+            .with_unsaved_brand(None, Some(brand.clone()))
+            .with_unsaved_templates(&BTreeMap::from([("news".to_owned(), text)]));
+        assert_eq!(library.page_brand("news", None).font.is_some(), is_branded);
+    }
+}
+
+#[test]
 fn a_logo_without_a_chosen_width_is_fitted_and_never_enlarged() {
     for (width, height, expected) in [(800_u16, 200_u16, 180), (800, 800, 64), (90, 30, 90)] {
         let gif = [&b"GIF89a"[..], &width.to_le_bytes(), &height.to_le_bytes(), &[0, 0, 0, b';']]
