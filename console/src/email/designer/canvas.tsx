@@ -70,6 +70,7 @@ function Selectable({ block, children }: { block: Block; children: ReactNode }) 
     <div
       role="group"
       aria-label={`${blockTitle(block)} block`}
+      // oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex
       tabIndex={designer.tabStop?.id === block.id ? 0 : -1}
       className={style.block}
       data-block={block.id}

@@ -1,6 +1,6 @@
 // The visual editor: the email, with the blocks to add and the selected block's settings beside it.
 import { type KeyboardEvent, type ReactNode, useLayoutEffect, useRef } from "react";
-import { ErrorBox, Icon, IconButton, Notice } from "../../components";
+import { ErrorBox, Icon, IconButton, Notice, ScreenReaderText } from "../../components";
 import type { FieldGroup } from "../../components/field-picker";
 import type { Block, Design } from "../blocks/model";
 import { type FieldsProps, SenderAndLayoutFields, errorAt } from "../fields";
@@ -143,13 +143,15 @@ export default function Designer({ email, design, form }: DesignerProps) {
               ref={stage}
               role="group"
               aria-label="Email content"
-              aria-description="Arrow keys choose a block, Enter edits its text, and Alt with an arrow key moves it."
               tabIndex={-1}
               className={style.stage}
               data-block={design.body.id}
               onFocus={() => blocks.select(undefined)}
               {...drag.dropTargetProps}
             >
+              <ScreenReaderText>
+                Arrow keys choose a block, Enter edits its text, and Alt with an arrow key moves it.
+              </ScreenReaderText>
               <LayoutFrame workspace={workspace} variant={variant} parts={parts} design={design}>
                 <Canvas />
               </LayoutFrame>

@@ -60,7 +60,7 @@ export function TextEditor(props: TextEditorProps) {
       // The content security policy forbids Tiptap's <style>.
       injectCSS: false,
       enablePasteRules: false,
-      enableCoreExtensions: { tabindex: false, keymap: !isSingleLine },
+      enableCoreExtensions: { tabindex: false, ...(isSingleLine && { keymap: false }) },
       onUpdate: () => latest().onChange(editor.state.doc.content.toJSON()),
       editorProps: {
         handleDOMEvents: { paste: handlePaste, drop: handleDrop },
