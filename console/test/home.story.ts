@@ -155,7 +155,7 @@ stages:
   - { stage: done, end: converted }
 `;
   await server.api.journeys.publish({ workspace, text, actor: "Kim" });
-  await user.sees("2 of 4 done");
+  await user.sees("2 of 5 done");
   await user.link("Open the journey").waitFor();
 
   await user.click(user.link("Templates"));
