@@ -99,6 +99,10 @@ export const startSojournWithRelay = (port: number, user: string, password: stri
     RELAY_PASSWORD: password,
   });
 
+/** Like `startSojournWithPublicUrl`, but opens and clicks are tracked. */
+export const startSojournWithTracking = (...flags: string[]) =>
+  startWithPublicUrl(flags, { SOJOURN_EMAIL__TRACKING: "true" });
+
 async function startWithPublicUrl(flags: string[], env: Record<string, string> = {}) {
   const placeholder = createServer().listen(0, "127.0.0.1");
   await once(placeholder, "listening");

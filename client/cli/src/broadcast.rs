@@ -31,6 +31,8 @@ pub enum BroadcastCommand {
     Email(sent::NameArgs),
     /// Count a broadcast's clicks by link
     Links(sent::NameArgs),
+    /// Replace a broadcast's own email, for those who have not been sent it
+    Edit(EditArgs),
     /// Change the time of a broadcast that has not started
     Reschedule(RescheduleArgs),
     /// Pause a broadcast, including the emails that are already waiting
@@ -89,6 +91,16 @@ pub struct ChangeArgs {
     name: String,
     #[command(flatten)]
     who: ActorArgs,
+}
+
+/// `sojourn broadcast edit`.
+#[derive(Debug, clap::Args)]
+pub struct EditArgs {
+    #[command(flatten)]
+    broadcast: ChangeArgs,
+    /// File with the new email, written like a template
+    #[arg(long, value_name = "FILE")]
+    email: std::path::PathBuf,
 }
 
 /// `sojourn broadcast reschedule`.
@@ -159,6 +171,10 @@ pub(super) async fn run(
                 now,
             };
             client.reschedule_broadcast(request).await?
+        }
+        BroadcastCommand::Edit(EditArgs { broadcast, email }) => {
+            let text = content::read_email(&email)?;
+            client.edit_broadcast(&broadcast.name, &text, broadcast.who.name()).await?
         }
         BroadcastCommand::Pause(args) => {
             client.pause_broadcast(&args.name, args.who.name()).await?

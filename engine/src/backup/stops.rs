@@ -12,7 +12,7 @@ mod restrictions;
 
 pub use definitions::keep_undecided;
 
-use crate::catalog::broadcasts::email::without_sent_email;
+use crate::catalog::broadcasts::email::{recover_sent_email, without_sent_email};
 use crate::catalog::sending::describe_scope;
 use crate::catalog::view::journey_state_from_proto;
 use crate::catalog::{CatalogParts, CatalogState};
@@ -93,6 +93,8 @@ pub fn apply(catalog: &mut Catalog, stops: Stops, info: &mut RestoreInfo) {
     let backup = state_of(catalog);
     restrictions::apply(catalog, &backup.workspace_names(), &stops, &mut info.carried);
     for later in stops.broadcasts {
+        let drafts = &mut catalog.broadcast_drafts;
+        drafts.retain(|draft| draft.workspace != later.workspace || draft.journey != later.name);
         info.carried.extend(upsert_broadcast(&mut catalog.broadcasts, later));
     }
     for hook in &mut catalog.hooks {
@@ -194,7 +196,10 @@ fn reapply_pauses(catalog: &mut Catalog, stops: &Stops, carried: &mut Vec<String
 
 /// Updates or adds the record of a broadcast. The restore then closes it if it has ended, and
 /// pauses it otherwise.
-fn upsert_broadcast(all: &mut Vec<CatalogBroadcast>, later: CatalogBroadcast) -> Option<String> {
+fn upsert_broadcast(
+    all: &mut Vec<CatalogBroadcast>,
+    mut later: CatalogBroadcast,
+) -> Option<String> {
     let known = all.iter().position(|b| b.workspace == later.workspace && b.name == later.name);
     if known.is_some_and(|place| all[place].ended_at.is_some()) {
         return None;
@@ -211,7 +216,7 @@ fn upsert_broadcast(all: &mut Vec<CatalogBroadcast>, later: CatalogBroadcast) ->
         ),
         (None, 0) if known.is_none() => ("was scheduled", ""),
         (None, 0) if known.is_some_and(|place| all[place].content != later.content) => {
-            ("was rescheduled", "")
+            ("was rescheduled or edited", "")
         }
         (None, 0) => return None,
     };
@@ -219,7 +224,10 @@ fn upsert_broadcast(all: &mut Vec<CatalogBroadcast>, later: CatalogBroadcast) ->
 
     // Keep the backup's batch number and drop the later counts, because the restored shards know
     // nothing of later progress.
-    let batch = known.map_or(0, |place| all.remove(place).batch);
+    let batch = known.map_or(0, |place| all[place].batch);
+    if let Some(place) = known {
+        recover_sent_email(&mut later, all.remove(place));
+    }
     all.push(CatalogBroadcast {
         batch,
         listed: None,

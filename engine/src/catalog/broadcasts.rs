@@ -31,7 +31,7 @@ use std::sync::Arc;
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Broadcasts {
     records: Arc<BTreeMap<(String, String), Arc<CatalogBroadcast>>>,
-    /// Derived from the records. Each stays the same allocation, so that it is parsed only once.
+    /// Derived from the records. An unchanged one keeps its allocation, and is not parsed again.
     own_emails: SavedTexts,
 }
 
@@ -72,8 +72,8 @@ impl Broadcasts {
         let template = own_email_name(&broadcast.name);
         if broadcast.email_discarded {
             self.own_emails.remove(&(broadcast.workspace.clone(), template));
-        } else if self.own_emails.get(&broadcast.workspace, &template).is_none()
-            && let Some(own) = email::own_email(&broadcast)
+        } else if let Some(own) = email::own_email(&broadcast)
+            && self.own_emails.get(&own.workspace, &template).is_none_or(|old| **old != own)
         {
             self.own_emails.put(own);
         }

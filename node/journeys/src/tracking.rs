@@ -52,7 +52,8 @@ fn warning(
     covers: impl Fn(&CatalogBroadcast) -> bool,
 ) -> Option<(String, String)> {
     let (_, noun, participle) = TRACKED_SIGNALS.into_iter().find(|(own, ..)| *own == kind)?;
-    if is_reported_by_others(api, space, kind) {
+    // Only Sojourn's own signals say which journey sent the email.
+    if !condition.contains("signal.data.journey") && is_reported_by_others(api, space, kind) {
         return None;
     }
 

@@ -82,7 +82,7 @@ impl ContentArgs {
     }
 }
 
-fn read_email(file: &Path) -> Result<String, CliError> {
+pub(super) fn read_email(file: &Path) -> Result<String, CliError> {
     let failure = |why: String| CliError::failure(format!("{}: {why}", file.display()));
     match sojourn_formats::read_text(file) {
         // A resend would take an empty email to mean the original's.

@@ -126,6 +126,10 @@ pub(super) async fn duplicate(
     let original = content_of(client, &args.name).await?;
     let content = v1::BroadcastContent { at: String::new(), local: false, ..original };
 
+    if content.template.is_empty() && content.email.is_empty() {
+        output.talk(format_args!("warning: {} has no email, or it was not kept", args.name));
+    }
+
     let name = &args.new_name;
     let result = client.put_broadcast_draft(name, content, Some(0), args.who.name()).await?;
     if !result.saved {

@@ -17,7 +17,9 @@ pub struct NameArgs {
 
 /// An email's sender, subject and text part.
 pub(super) fn email_text(email: &v1::Email) -> String {
-    format!("From: {}\nSubject: {}\n\n{}\n", email.from, email.subject, email.text().trim_end())
+    let v1::Email { from, subject, .. } = email;
+    let text = format!("From: {from}\nSubject: {subject}\n\n{}\n", email.text().trim_end());
+    crate::email::replace_control_characters(&text)
 }
 
 pub(super) fn email_json(email: &v1::Email) -> Value {

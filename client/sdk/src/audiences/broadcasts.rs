@@ -93,6 +93,26 @@ impl Client {
         self.call_patiently(rpc::audiences::RescheduleBroadcast, request).await
     }
 
+    /// Replaces a broadcast's own email, for the recipients who have not been sent it.
+    ///
+    /// # Errors
+    /// [`crate::Code::Conflict`] if the broadcast has ended or sends a template.
+    pub async fn edit_broadcast(
+        &self,
+        name: &str,
+        email: &str,
+        actor: &str,
+    ) -> Result<v1::Broadcast, Error> {
+        let request = v1::EditBroadcastRequest {
+            workspace: self.workspace.to_string(),
+            name: name.to_owned(),
+            actor: actor.to_owned(),
+            email: email.to_owned(),
+            expected_email: None,
+        };
+        self.call_patiently(rpc::audiences::EditBroadcast, request).await
+    }
+
     /// Returns a broadcast and its counts.
     ///
     /// # Errors

@@ -1,9 +1,8 @@
 // One broadcast: its progress and results, and the controls that reschedule, pause, resume, cancel or resend it.
 import { useId, useState } from "react";
-import { navigate, useCan } from "../../routing";
+import { Link, navigate, useCan } from "../../routing";
 import { call, callWrite, refreshAll, useApiQuery, useRead } from "../../api";
 import { Audiences, type Broadcast, BroadcastState, COUNT_TIMEOUT_MS } from "../../api/audiences/audiences";
-import { Templates } from "../../api/messaging/templates";
 import {
   CliEquivalent,
   Button,
@@ -16,16 +15,20 @@ import {
   Time,
   useActorFields,
 } from "../../components";
-import { EmailView } from "../../components/email/email";
 import { useRecipientLimit } from "../../components/reach";
-import { emailWithSamples } from "../../document/samples";
+import { parseTemplate, printTemplate } from "../../email/draft";
 import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
 import { broadcastTitle, toSentence } from "../../format/states";
 import { formatTimePhrase, zoneName } from "../../format/times";
 import style from "./broadcasts.module.css";
+import type { BroadcastChoices } from "./choices";
+import { DuplicateButton, supportsOwnEmails } from "./drafts";
+import { EditEmailPage } from "./edit-email";
 import { RecipientsPanel } from "./recipients";
-import { type BroadcastChoices, ContentRows, BroadcastProgress, StateTag } from "./status";
+import { EmailPanel, LinksPanel } from "./sent-email";
+import { ContentRows, BroadcastProgress, StateTag } from "./status";
 import { isDateTime, TimeFields } from "./steps";
+import { storeEdits } from "./use-composition";
 
 const controlTexts = {
   pause: {
@@ -151,7 +154,11 @@ function RescheduleDialog({ workspace, broadcast, old, close }: Props & { old: B
   );
 }
 
-const resend = (resendOf: string, { audience, everyone, tag, exclude, template, topic }: BroadcastChoices) =>
+function resend(workspace: string, resendOf: string, original: BroadcastChoices) {
+  const { audience, everyone, tag, exclude, template, subject, utmTags, topic } = original;
+  // The editor has its own field for the subject.
+  const email = original.email && printTemplate({ ...parseTemplate(original.email), ...(subject && { subject }) });
+  storeEdits({ workspace, resendOf }, { choices: { email } });
   navigate({
     page: "new-broadcast",
     step: "message",
@@ -160,12 +167,22 @@ const resend = (resendOf: string, { audience, everyone, tag, exclude, template, 
     everyone,
     tag: tag || undefined,
     exclude,
-    template,
+    template: template || undefined,
+    subject: (template && subject) || undefined,
+    utmTags,
     topic: topic || undefined,
   });
+}
+
+const UntrackedFigure = ({ title }: { title: string }) => (
+  <div>
+    <dt>{title}</dt>
+    <dd className={style.untracked}>Not tracked</dd>
+  </div>
+);
 
 function BroadcastResults({ broadcast }: { broadcast: Broadcast }) {
-  const { counts, listed, startsAt, endedAt, state } = broadcast;
+  const { counts, listed, startsAt, endedAt, state, untracked } = broadcast;
   if (!counts || listed === undefined) {
     const when =
       state === BroadcastState.SCHEDULED ? `${formatTimePhrase(startsAt)} (${zoneName()})` : "when sending starts";
@@ -189,8 +206,8 @@ function BroadcastResults({ broadcast }: { broadcast: Broadcast }) {
       <div className={style.stack}>
         <dl className={style.numbers}>
           {figure("Sent", counts.sent)}
-          {figure("Opened", counts.opened, true)}
-          {figure("Clicked", counts.clicked, true)}
+          {untracked ? <UntrackedFigure title="Opened" /> : figure("Opened", counts.opened, true)}
+          {untracked ? <UntrackedFigure title="Clicked" /> : figure("Clicked", counts.clicked, true)}
           {figure("Unsubscribed", counts.unsubscribed, true)}
           {counts.bouncedLater > 0n && figure("Bounced later", counts.bouncedLater, true)}
           {counts.complained > 0n && figure("Complained", counts.complained, true)}
@@ -198,6 +215,14 @@ function BroadcastResults({ broadcast }: { broadcast: Broadcast }) {
           {figure("Skipped", counts.skipped)}
           {figure("Failed", counts.failed)}
         </dl>
+        {untracked && (
+          <p>
+            <MutedText>
+              Tracking was off, so this broadcast can’t be resent to non-openers. The setting for later emails is under{" "}
+              <Link to={{ page: "settings", part: "sending" }}>Email sending</Link>.
+            </MutedText>
+          </p>
+        )}
         {counts.skipped > 0n && (
           <MutedText>
             Members are skipped if they can’t be contacted, are excluded, have left the audience, or the broadcast ends
@@ -211,27 +236,10 @@ function BroadcastResults({ broadcast }: { broadcast: Broadcast }) {
   );
 }
 
-/** Sent emails are not stored, so this shows the template as it is now. */
-function BroadcastMessage({ workspace, name }: { workspace: string; name: string }) {
-  const read = useRead(Templates.method.preview, { workspace, name }, { every: false });
-  return (
-    <Panel title="Email" beside={<MutedText>The current template, with sample values</MutedText>}>
-      {read.error?.missing ? (
-        <MutedText>The template has been deleted.</MutedText>
-      ) : (
-        <ReadResult read={read} lines={8}>
-          {({ email, error }) =>
-            email ? <EmailView email={emailWithSamples(email)} /> : <Notice tone="warn">{toSentence(error)}</Notice>
-          }
-        </ReadResult>
-      )}
-    </Panel>
-  );
-}
-
 function BroadcastDetails({ workspace, broadcast }: Props) {
   const { name, note, missingShards, content, timeZone, atMost, createdAt, actor, endedAt } = broadcast;
   const mayList = useCan("executions.read");
+  const showsLinks = useCan("paths.read") && supportsOwnEmails() && !!broadcast.counts?.clicked;
   return (
     <>
       {note !== "" && <Notice tone="warn">{toSentence(note)}</Notice>}
@@ -239,9 +247,10 @@ function BroadcastDetails({ workspace, broadcast }: Props) {
         <Notice tone="warn">The counts are incomplete: {pluralise(missingShards.length, "shard")} unavailable.</Notice>
       )}
       <BroadcastResults broadcast={broadcast} />
+      {showsLinks && <LinksPanel workspace={workspace} broadcast={broadcast} />}
       {mayList && !!broadcast.listed && <RecipientsPanel workspace={workspace} name={name} />}
       <div className={style.columns}>
-        {content && <BroadcastMessage workspace={workspace} name={content.template} />}
+        <EmailPanel workspace={workspace} broadcast={broadcast} />
         <Panel title="Details">
           <dl className={style.details}>
             {content && <ContentRows workspace={workspace} content={content} zone={timeZone} />}
@@ -276,6 +285,13 @@ export function BroadcastPage({ workspace, name }: { workspace: string; name: st
   const close = () => setOpen(undefined);
   const { content, counts, listed, endedAt } = broadcast ?? {};
   const mayPublish = useCan("journeys.publish");
+  const mayCompose = useCan("executions.act");
+  const hasNonOpeners = !broadcast?.untracked && counts && counts.sent > counts.opened;
+
+  const [isEditing, setEditing] = useState(false);
+  if (isEditing && content) {
+    return <EditEmailPage workspace={workspace} name={name} content={content} close={() => setEditing(false)} />;
+  }
   return (
     <Page
       title={broadcastTitle(name)}
@@ -289,8 +305,16 @@ export function BroadcastPage({ workspace, name }: { workspace: string; name: st
                 Reschedule…
               </Button>
             )}
-            {mayPublish && content && endedAt !== undefined && counts && counts.sent > counts.opened && (
-              <Button needs="executions.act" onClick={() => resend(name, content)}>
+            {mayPublish && content?.email && endedAt === undefined && (
+              <Button needs="executions.act" onClick={() => setEditing(true)}>
+                Edit email
+              </Button>
+            )}
+            {mayCompose && content && supportsOwnEmails() && (
+              <DuplicateButton workspace={workspace} name={name} content={content} />
+            )}
+            {mayPublish && content && endedAt !== undefined && hasNonOpeners && (
+              <Button needs="executions.act" onClick={() => resend(workspace, name, content)}>
                 Resend to non-openers…
               </Button>
             )}

@@ -8,6 +8,7 @@ import {
   buttonClass,
   type Column,
   EmptyState,
+  MutedText,
   Notice,
   Page,
   Panel,
@@ -19,7 +20,8 @@ import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
 import { broadcastTitle } from "../../format/states";
 import { formatDateTime, formatReportPeriod, zoneName } from "../../format/times";
 import { BroadcastPage } from "./broadcast";
-import { StateTag, describeRecipients } from "./status";
+import { DraftsPanel, useDrafts } from "./drafts";
+import { StateTag, summariseRecipients } from "./status";
 
 function NewBroadcast({ primary, children }: { primary: boolean; children: string }) {
   if (!useCan("journeys.publish")) return null;
@@ -34,14 +36,18 @@ const shareColumn = (key: "opened" | "clicked" | "unsubscribed", title: string):
   key,
   title,
   number: true,
-  render: ({ counts }) =>
-    counts?.sent ? `${formatNumber(counts[key])} (${formatPercent(counts[key], counts.sent)})` : "–",
+  render: ({ counts, untracked }) => {
+    if (!counts?.sent) return "–";
+    if (untracked && key !== "unsubscribed") return <MutedText>Not tracked</MutedText>;
+    return `${formatNumber(counts[key])} (${formatPercent(counts[key], counts.sent)})`;
+  },
 });
 
 function BroadcastList({ workspace }: { workspace: string }) {
   const read = useRead(Audiences.method.listBroadcasts, { workspace });
   const audienceTitle = useAudienceTitles(workspace);
   const all = read.data?.broadcasts ?? [];
+  const drafts = useDrafts(workspace).data?.drafts ?? [];
   const missing = all[0]?.missingShards.length ?? 0;
   const columns: Column<Broadcast>[] = [
     {
@@ -54,10 +60,7 @@ function BroadcastList({ workspace }: { workspace: string }) {
     {
       key: "audience",
       title: "Audience",
-      render: ({ content }) =>
-        content?.resendOf
-          ? `Did not open ${broadcastTitle(content.resendOf)}`
-          : content && (describeRecipients(content) ?? audienceTitle(content.audience)),
+      render: ({ content }) => content && summariseRecipients(content, audienceTitle),
     },
     {
       key: "time",
@@ -91,6 +94,7 @@ function BroadcastList({ workspace }: { workspace: string }) {
       {missing > 0 && (
         <Notice tone="warn">The counts are incomplete: {pluralise(missing, "shard")} unavailable.</Notice>
       )}
+      {drafts.length > 0 && <DraftsPanel workspace={workspace} drafts={drafts} />}
       <Panel flush>
         <ReadResult read={read}>
           {() =>
@@ -99,7 +103,7 @@ function BroadcastList({ workspace }: { workspace: string }) {
             ) : (
               <EmptyState
                 icon="send"
-                title="No broadcasts yet"
+                title={drafts.length > 0 ? "Nothing sent yet" : "No broadcasts yet"}
                 action={<NewBroadcast primary>Create a broadcast</NewBroadcast>}
               >
                 A broadcast sends one email to an audience or to everyone, now or at a time that you choose.

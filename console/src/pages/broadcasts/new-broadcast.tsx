@@ -1,46 +1,60 @@
-// Creates a broadcast in four steps. The choices are in the address, so leaving the page to write the email loses nothing.
-import { type BroadcastStep, broadcastSteps, navigate, type WorkspaceRoute } from "../../routing";
-import { Button, Page } from "../../components";
+// Creates a broadcast in four steps, from nothing or from a draft.
+import { type BroadcastStep, broadcastSteps, Link, navigate } from "../../routing";
+import { useRead } from "../../api";
+import { Audiences, type BroadcastDraft } from "../../api/audiences/audiences";
+import { Button, EmptyState, MutedText, Page, ReadResult, Tag } from "../../components";
 import { broadcastTitle, humaniseId } from "../../format/states";
 import style from "./broadcasts.module.css";
+import { type BroadcastChoices, ownSubject } from "./choices";
+import { DraftActions, SaveAsDraftButton, supportsOwnEmails } from "./drafts";
+import { MessagePreview, MessageStep } from "./message";
 import { ReviewStep } from "./review";
-import type { BroadcastChoices } from "./status";
-import { AudienceStep, isDateTime, MessagePreview, MessageStep, TimeStep } from "./steps";
-
-type NewBroadcastRoute = Extract<WorkspaceRoute, { page: "new-broadcast" }>;
+import { AudienceStep, isDateTime, TimeStep } from "./steps";
+import { loadEdits, type NewBroadcastRoute, storeEdits, useComposition } from "./use-composition";
 
 const formsByStep = { audience: AudienceStep, message: MessageStep, time: TimeStep };
 
-export default function NewBroadcastPage({ place }: { place: NewBroadcastRoute }) {
-  const { workspace, audience = "", template = "", topic = "", at = "", local = false } = place;
-  const { everyone = false, tag = "", exclude = [], resendOf = "" } = place;
-  const content: BroadcastChoices = {
-    audience,
-    everyone,
-    tag,
-    exclude,
-    resendOf,
-    template,
-    topic,
-    at,
-    local: local && at !== "",
-  };
-  // The first step that is incomplete, or the review.
-  const furthest = [
-    everyone || tag !== "" || audience !== "",
-    template !== "",
-    at === "" || isDateTime(at),
-    false,
-  ].indexOf(false);
+/** The position of the first step that is incomplete, or else of the review. */
+function furthestStep(content: BroadcastChoices): number {
+  const { everyone, tag, audience, template, at } = content;
+  const hasRecipients = everyone || tag !== "" || audience !== "";
+  const hasEmail = template !== "" || ownSubject(content) !== "";
+  return [hasRecipients, hasEmail, at === "" || isDateTime(at), false].indexOf(false);
+}
+
+function pageTitle({ draft, resendOf }: NewBroadcastRoute): string {
+  if (draft !== undefined) return broadcastTitle(draft);
+  return resendOf ? `Resend “${broadcastTitle(resendOf)}”` : "New broadcast";
+}
+
+function Composer({ place, saved }: { place: NewBroadcastRoute; saved: BroadcastDraft | undefined }) {
+  const { workspace, draft } = place;
+  const composition = useComposition(place, saved);
+  const { content } = composition;
+
+  const furthest = furthestStep(content);
   const index = Math.min(furthest, broadcastSteps.indexOf(place.step ?? "audience"));
   const step = broadcastSteps[index] ?? "audience";
   const show = (next: BroadcastStep | undefined) => navigate({ ...place, step: next });
+  const choose = (choices: Partial<BroadcastChoices>) => composition.choose(choices, step);
+
   const back = index > 0 && <Button onClick={() => show(broadcastSteps[index - 1])}>Back</Button>;
   const Form = step === "review" ? undefined : formsByStep[step];
-  const title = resendOf === "" ? "New broadcast" : `Resend “${broadcastTitle(resendOf)}”`;
+  const isWriting = step === "message" && content.email !== "";
   return (
-    <Page title={title} named={title}>
-      <div className={style.wizard}>
+    <Page
+      title={pageTitle(place)}
+      named={pageTitle(place)}
+      beside={draft !== undefined && <Tag tone="quiet">Draft</Tag>}
+      actions={
+        draft === undefined ? (
+          supportsOwnEmails() && <SaveAsDraftButton workspace={workspace} step={step} composition={composition} />
+        ) : (
+          <DraftActions workspace={workspace} name={draft} composition={composition} />
+        )
+      }
+    >
+      <div className={isWriting || step === "review" ? style.stack : style.wizard}>
         <ol className={style.steps} aria-label="Steps">
           {broadcastSteps.map((one, position) => (
             <li key={one}>
@@ -58,23 +72,54 @@ export default function NewBroadcastPage({ place }: { place: NewBroadcastRoute }
         </ol>
         {Form ? (
           <>
-            <Form
-              workspace={workspace}
-              content={content}
-              choose={(choices) => navigate({ ...place, step, ...choices }, true)}
-            />
+            <Form workspace={workspace} content={content} choose={choose} />
             <div className={style.buttons}>
               {back}
               <Button look="primary" disabled={index >= furthest} onClick={() => show(broadcastSteps[index + 1])}>
                 Next
               </Button>
+              {isWriting && index >= furthest && <MutedText>The email needs a subject.</MutedText>}
             </div>
-            {step === "message" && template !== "" && <MessagePreview workspace={workspace} content={content} />}
+            {step === "message" && content.template !== "" && (
+              <MessagePreview workspace={workspace} content={content} />
+            )}
           </>
         ) : (
-          <ReviewStep key={JSON.stringify([workspace, content])} workspace={workspace} choices={content} back={back} />
+          <ReviewStep
+            key={JSON.stringify({ ...content, oncePerAddress: undefined })}
+            workspace={workspace}
+            draft={draft}
+            content={content}
+            choose={choose}
+            back={back}
+            onSent={() => storeEdits(place, undefined)}
+          />
         )}
       </div>
+    </Page>
+  );
+}
+
+export default function NewBroadcastPage({ place }: { place: NewBroadcastRoute }) {
+  const { workspace, draft, resendOf } = place;
+  const options = { every: false, when: draft !== undefined } as const;
+  const read = useRead(Audiences.method.listBroadcastDrafts, { workspace, name: draft }, options);
+  const saved = read.data?.drafts.find(({ name }) => name === draft);
+  if (draft === undefined || saved || (read.data && loadEdits(place))) {
+    return <Composer key={[workspace, draft, resendOf].join()} place={place} saved={saved} />;
+  }
+  return (
+    <Page title={pageTitle(place)} named={pageTitle(place)}>
+      <ReadResult read={read}>
+        {() => (
+          <EmptyState
+            title="This draft has been sent or deleted"
+            action={<Link to={{ page: "broadcasts" }}>View all broadcasts</Link>}
+          >
+            A draft that is sent or scheduled becomes the broadcast with the same name.
+          </EmptyState>
+        )}
+      </ReadResult>
     </Page>
   );
 }

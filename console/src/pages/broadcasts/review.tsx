@@ -24,19 +24,11 @@ import { OperationError, localRefusal } from "../../format/api-error";
 import { pluralise } from "../../format/numbers";
 import { shellQuote } from "../../format/shell";
 import { toSentence } from "../../format/states";
-import { dayKey, nowMicros } from "../../format/times";
 import style from "./broadcasts.module.css";
-import { type BroadcastChoices, ContentRows } from "./status";
-import { SampleError, useSample } from "./steps";
-
-const isBroadcastName = (text: string) => /^[a-z][a-z0-9_-]{0,47}$/.test(text);
-
-/** The same email on the same day gets the same name, so that it is not sent twice by accident. */
-const suggestBroadcastName = ({ template, at, resendOf }: BroadcastChoices) =>
-  `${template
-    .toLowerCase()
-    .replace(/[^a-z0-9_-]/g, "-")
-    .slice(0, resendOf ? 30 : 37)}${resendOf && "-resend"}-${at.slice(0, 10) || dayKey(nowMicros())}`;
+import { type BroadcastChoices, isBroadcastName, suggestBroadcastName } from "./choices";
+import { MessagePreview } from "./message";
+import { ContentRows } from "./status";
+import type { StepProps } from "./steps";
 
 const nameTakenError = (name: string) =>
   new OperationError(
@@ -53,6 +45,8 @@ function cliCommand(name: string, content: BroadcastChoices, atMost: bigint | un
     tag,
     "resend-of": resendOf,
     template,
+    email: content.email && "FILE",
+    subject: content.subject,
     topic,
     at,
     "at-most": String(atMost ?? ""),
@@ -60,40 +54,36 @@ function cliCommand(name: string, content: BroadcastChoices, atMost: bigint | un
   const given = flags.flatMap(([flag, value]) => (value === "" ? [] : `--${flag} ${shellQuote(value)}`));
   if (everyone) given.unshift("--everyone");
   given.push(...exclude.map((one) => `--exclude ${shellQuote(one)}`));
+  if (content.utmTags) given.push("--utm-tags");
   if (local) given.push("--local");
   if (oncePerAddress) given.push("--once-per-address");
   return ["sojourn broadcast send", shellQuote(name), ...given].join(" ");
 }
 
-export function ReviewStep({
-  workspace,
-  choices,
-  back,
-}: {
-  workspace: string;
-  choices: BroadcastChoices;
+interface ReviewStepProps extends StepProps {
+  /** The draft's name, which the broadcast keeps so that nobody can send the draft again. */
+  draft: string | undefined;
   back: ReactNode;
-}) {
-  const [oncePerAddress, setOncePerAddress] = useState(true);
+  onSent: () => void;
+}
+
+export function ReviewStep({ workspace, draft, content: choices, choose, back, onSent }: ReviewStepProps) {
+  // The option is unavailable until the cluster's upgrade is finished.
+  const [isOffered, setOffered] = useState(true);
+  const oncePerAddress = isOffered && choices.oncePerAddress;
   const content = { ...choices, oncePerAddress };
   const who = useActorFields({ why: false });
-  const [name, setName] = useState(() => suggestBroadcastName(content));
+  const [name, setName] = useState(() => draft ?? suggestBroadcastName(content));
   const isComputing = useAudiences(workspace, 3_000).data?.audiences.some(
     (one) => one.state === AudienceState.COMPUTING && [content.audience, ...content.exclude].includes(one.name),
   );
-  const sample = useSample(workspace, content);
   // `useId` in the key bypasses the cache, so recipients are recounted whenever this step opens.
   const read = useApiQuery(
     ["broadcast review", useId(), oncePerAddress],
     (signal) => call(Audiences.method.previewBroadcast, { workspace, content }, signal, COUNT_TIMEOUT_MS),
     { every: false, when: !isComputing },
   );
-  // The option is unavailable until the cluster's upgrade is finished.
-  const [isOffered, setOffered] = useState(true);
-  if (oncePerAddress && read.error?.cause === "earlier_version") {
-    setOncePerAddress(false);
-    setOffered(false);
-  }
+  if (oncePerAddress && read.error?.cause === "earlier_version") setOffered(false);
   const reach = read.error ? undefined : read.data?.reach;
   const isNow = content.at === "";
   const ceiling = useRecipientLimit(
@@ -112,6 +102,7 @@ export function ReviewStep({
       },
     );
     if (duplicate && !unanswered.current.has(name)) throw nameTakenError(name);
+    onSent();
     announce(isNow ? "Broadcast started" : "Broadcast scheduled");
     navigate({ page: "broadcasts", name }, true);
     void refreshAll();
@@ -125,79 +116,83 @@ export function ReviewStep({
   const verb = `${isNow ? "Send to" : "Schedule for"} ${reach ? pluralise(reach.reached, "customer") : "members"}`;
   return (
     <>
-      <Panel title="Review">
-        <div className={style.stack}>
-          <dl className={style.details}>
-            <ContentRows
-              workspace={workspace}
-              content={choices}
-              zone={read.data?.timeZone ?? "the workspace’s time zone"}
-            />
-          </dl>
-          <Checkbox
-            label="Send once per address"
-            hint="Members who share an email address get one email between them."
-            checked={oncePerAddress}
-            disabled={!isOffered || send.error?.unknown}
-            onChange={({ target }) => setOncePerAddress(target.checked)}
-          />
-          {isComputing && (
-            <Notice tone="warn">The audience is still being computed. The counts will appear when it is ready.</Notice>
-          )}
-          {read.error && read.data && <ErrorBox error={read.error} again={read.again} />}
-          <ReadResult read={read} lines={2}>
-            {({ warnings }) =>
-              reach && (
-                <>
-                  <ReachSummary
-                    reach={reach}
-                    verb="be contacted"
-                    noun={content.audience === "" ? "customer" : "member"}
-                  />
-                  <MutedText>
-                    These are today’s numbers. Membership, consent and frequency caps are checked again as each email is
-                    sent.
-                    {!isNow &&
-                      ceiling.value !== undefined &&
-                      ` The broadcast pauses if the audience grows beyond ${pluralise(ceiling.value, "member")} before it starts.`}
-                  </MutedText>
-                  {warnings.map((warning) => (
-                    <Notice key={warning} tone="warn">
-                      {toSentence(warning)}
-                    </Notice>
-                  ))}
-                </>
-              )
-            }
-          </ReadResult>
-          <SampleError sample={sample.data} />
-          <MoreOptions needed={!isBroadcastName(name) || !!send.error || (!!reach && ceiling.value === undefined)}>
-            <div className={style.pair}>
-              <TextField
-                code
-                label="Broadcast name"
-                hint="A name can be used only once, which prevents duplicate sends."
-                error={
-                  isBroadcastName(name)
-                    ? undefined
-                    : "Use up to 48 lowercase letters, digits, hyphens and underscores, starting with a letter."
-                }
-                readOnly={send.error?.unknown}
-                value={name}
-                onChange={({ target }) => setName(target.value)}
+      <div className={style.halves}>
+        <Panel title="Review">
+          <div className={style.stack}>
+            <dl className={style.details}>
+              <ContentRows
+                workspace={workspace}
+                content={{ ...choices, oncePerAddress: false }}
+                zone={read.data?.timeZone ?? "the workspace’s time zone"}
               />
-              {ceiling.field}
+            </dl>
+            <Checkbox
+              label="Send once per address"
+              hint="Members who share an email address get one email between them."
+              checked={oncePerAddress}
+              disabled={!isOffered || send.error?.unknown}
+              onChange={({ target }) => choose({ oncePerAddress: target.checked })}
+            />
+            {isComputing && (
+              <Notice tone="warn">
+                The audience is still being computed. The counts will appear when it is ready.
+              </Notice>
+            )}
+            {read.error && read.data && <ErrorBox error={read.error} again={read.again} />}
+            <ReadResult read={read} lines={2}>
+              {({ warnings }) =>
+                reach && (
+                  <>
+                    <ReachSummary
+                      reach={reach}
+                      verb="be contacted"
+                      noun={content.audience === "" ? "customer" : "member"}
+                    />
+                    <MutedText>
+                      These are today’s numbers. Membership, consent and frequency caps are checked again as each email
+                      is sent.
+                      {!isNow &&
+                        ceiling.value !== undefined &&
+                        ` The broadcast pauses if the audience grows beyond ${pluralise(ceiling.value, "member")} before it starts.`}
+                    </MutedText>
+                    {warnings.map((warning) => (
+                      <Notice key={warning} tone="warn">
+                        {toSentence(warning)}
+                      </Notice>
+                    ))}
+                  </>
+                )
+              }
+            </ReadResult>
+            <MoreOptions needed={!isBroadcastName(name) || !!send.error || (!!reach && ceiling.value === undefined)}>
+              <div className={style.pair}>
+                <TextField
+                  code
+                  label="Broadcast name"
+                  hint="A name can be used only once, which prevents duplicate sends."
+                  error={
+                    isBroadcastName(name)
+                      ? undefined
+                      : "Use up to 48 lowercase letters, digits, hyphens and underscores, starting with a letter."
+                  }
+                  readOnly={draft !== undefined || send.error?.unknown}
+                  value={name}
+                  onChange={({ target }) => setName(target.value)}
+                />
+                {ceiling.field}
+              </div>
+            </MoreOptions>
+            {who.fields}
+            {send.error && <ErrorBox error={send.error} />}
+            <div className={style.buttons}>
+              {back}
+              <Button needs="journeys.publish" look="primary" disabled={!isReady || send.busy} onClick={send.submit}>
+                {send.busy ? "Working…" : send.error?.unknown ? "Try again" : verb}
+              </Button>
             </div>
-          </MoreOptions>
-          {who.fields}
-        </div>
-      </Panel>
-      {send.error && <ErrorBox error={send.error} />}
-      <div className={style.buttons}>
-        {back}
-        <Button needs="journeys.publish" look="primary" disabled={!isReady || send.busy} onClick={send.submit}>
-          {send.busy ? "Working…" : send.error?.unknown ? "Try again" : verb}
-        </Button>
+          </div>
+        </Panel>
+        <MessagePreview workspace={workspace} content={content} />
       </div>
       <CliEquivalent>{cliCommand(name, content, ceiling.value)}</CliEquivalent>
     </>

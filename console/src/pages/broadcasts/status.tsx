@@ -1,13 +1,14 @@
 // A broadcast's state, progress and content in words.
 import { Link } from "../../routing";
 import { useAudienceTitles } from "../../api/audiences/audience-list";
-import { type Broadcast, type BroadcastContent, BroadcastState } from "../../api/audiences/audiences";
+import { type Broadcast, BroadcastState } from "../../api/audiences/audiences";
 import { useTopics } from "../../api/messaging/topics";
 import { type IconName, Tag, type Tone } from "../../components";
 import { formatList, formatNumber } from "../../format/numbers";
 import { broadcastTitle, humaniseId } from "../../format/states";
 import { formatDay, toMicros, parseDay } from "../../format/times";
 import style from "./broadcasts.module.css";
+import type { BroadcastChoices } from "./choices";
 
 const stateStyles: Record<BroadcastState, readonly [label: string, tone: Tone, icon: IconName]> = {
   [BroadcastState.UNSPECIFIED]: ["Unknown", "quiet", "question"],
@@ -39,13 +40,6 @@ export function BroadcastProgress({ broadcast: { name, listed, counts } }: { bro
   );
 }
 
-export type BroadcastChoices = Pick<
-  BroadcastContent,
-  "audience" | "everyone" | "tag" | "exclude" | "resendOf" | "template" | "topic" | "at" | "local"
-> & {
-  oncePerAddress?: boolean;
-};
-
 /** "Tuesday 5 January 2027 at 09:00, in each customer’s time zone". `zone` is the workspace's. */
 export function describeSendTime({ at, local }: Pick<BroadcastChoices, "at" | "local">, zone: string): string {
   if (at === "") return "Immediately";
@@ -58,9 +52,15 @@ export function describeSendTime({ at, local }: Pick<BroadcastChoices, "at" | "l
 }
 
 /** Who gets a broadcast that has no audience. */
-export function describeRecipients({ everyone, tag }: BroadcastChoices): string | undefined {
+function describeRecipients({ everyone, tag }: BroadcastChoices): string | undefined {
   if (tag !== "") return `Customers tagged “${tag}”`;
   return everyone ? "Everyone" : undefined;
+}
+
+/** Who gets a broadcast, for a list. */
+export function summariseRecipients(content: BroadcastChoices, audienceTitle: (name: string) => string): string {
+  if (content.resendOf) return `Did not open ${broadcastTitle(content.resendOf)}`;
+  return describeRecipients(content) ?? audienceTitle(content.audience);
 }
 
 /** The rows of a description list that say what is sent, to whom and when. */
@@ -104,10 +104,20 @@ export function ContentRows({
           <dd>One per address</dd>
         </>
       )}
-      <dt>Message</dt>
-      <dd>
-        <Link to={{ page: "template", name: template }}>{humaniseId(template)}</Link>
-      </dd>
+      {template !== "" && (
+        <>
+          <dt>Template</dt>
+          <dd>
+            <Link to={{ page: "template", name: template }}>{humaniseId(template)}</Link>
+          </dd>
+        </>
+      )}
+      {content.utmTags && (
+        <>
+          <dt>Links</dt>
+          <dd>With UTM tags</dd>
+        </>
+      )}
       {topic !== "" && (
         <>
           <dt>Topic</dt>

@@ -1,24 +1,20 @@
-// The first three steps of a new broadcast: its audience, message and time.
+// The steps of a new broadcast that choose its audience and its time.
 import { Link } from "../../routing";
-import { call, Customers, type TagCount, useApiQuery, useRead } from "../../api";
+import { type TagCount, useRead } from "../../api";
 import { audienceTitle, useAudiences, useAudienceTitles } from "../../api/audiences/audience-list";
-import { Audiences, AudienceState, listMembers } from "../../api/audiences/audiences";
+import { Audiences, AudienceState } from "../../api/audiences/audiences";
 import { supportsTags, useTagCounts } from "../../api/customers/tags";
 import { useSignalTitles } from "../../api/signals/signal-titles";
-import { Templates } from "../../api/messaging/templates";
-import { useTopics } from "../../api/messaging/topics";
 import { useWorkspace } from "../../api/workspaces/workspaces";
-import { Button, Checkbox, Icon, Notice, Panel, MutedText, SelectField, ReadResult, TextField } from "../../components";
-import { EmailView } from "../../components/email/email";
-import { emailWithSamples } from "../../document/samples";
+import { Button, Checkbox, Icon, Panel, MutedText, SelectField, ReadResult, TextField } from "../../components";
 import { audienceLabel } from "../../document/measure";
 import { pluralise } from "../../format/numbers";
-import { toSentence, humaniseId } from "../../format/states";
 import { dayKey, toMicros, parseDay } from "../../format/times";
 import style from "./broadcasts.module.css";
-import { type BroadcastChoices, describeSendTime } from "./status";
+import type { BroadcastChoices } from "./choices";
+import { describeSendTime } from "./status";
 
-interface StepProps {
+export interface StepProps {
   workspace: string;
   content: BroadcastChoices;
   choose: (choices: Partial<BroadcastChoices>) => void;
@@ -47,7 +43,7 @@ function renderTagOptions(counts: readonly TagCount[], chosen: string) {
 }
 
 /** The broadcast that is being resent, if any. */
-const useOriginal = (workspace: string, name: string) =>
+export const useOriginal = (workspace: string, name: string) =>
   useRead(Audiences.method.getBroadcast, { workspace, name }, { every: false, when: name !== "" });
 
 export function AudienceStep({ workspace, content, choose }: StepProps) {
@@ -134,125 +130,6 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
             <p>
               <Link to={{ page: "audience-editor" }}>Create an audience</Link>
             </p>
-          </div>
-        )}
-      </ReadResult>
-    </Panel>
-  );
-}
-
-async function findSampleRecipient(workspace: string, { audience, tag }: BroadcastChoices, signal: AbortSignal) {
-  if (audience !== "") return (await listMembers(workspace, audience, { most: 1, signal })).items[0];
-  if (tag === "")
-    return (await call(Customers.method.list, { workspace, search: "@", pageSize: 1 }, signal)).customers[0];
-
-  // A search also matches parts of tags.
-  const { customers } = await call(Customers.method.list, { workspace, search: `tags=${tag}` }, signal);
-  return customers.find(({ tags }) => tags.some((one) => one.toLowerCase() === tag.toLowerCase()));
-}
-
-/** The email as one of the members would get it. */
-export function useSample(workspace: string, content: BroadcastChoices) {
-  const { audience, tag, template } = content;
-  return useApiQuery(
-    ["broadcast sample", workspace, audience, tag, template],
-    async (signal) => {
-      const customer = (await findSampleRecipient(workspace, content, signal))?.identifiers[0];
-      const who = customer ? { customer } : { attributes: JSON.stringify({ email: "sample@example.org" }) };
-      const preview = await call(Templates.method.preview, { workspace, name: template, ...who }, signal);
-      // The sample customer has no attributes, which says nothing about real members.
-      const needsSamples =
-        !customer && preview.missing.length > 0 && preview.missing.every((name) => /^customer\b/.test(name));
-      return {
-        ...preview,
-        ...(needsSamples && preview.email && { error: "", email: emailWithSamples(preview.email) }),
-        recipient: customer?.value ?? "a sample customer",
-      };
-    },
-    { every: false, when: template !== "" },
-  );
-}
-
-export const SampleError = ({ sample }: { sample: ReturnType<typeof useSample>["data"] }) =>
-  sample?.error && (
-    <Notice tone="bad">
-      <b>This email would fail for {sample.recipient}.</b> {toSentence(sample.error)}
-    </Notice>
-  );
-
-export function MessageStep({ workspace, content, choose }: StepProps) {
-  const read = useRead(Templates.method.list, { workspace });
-  const templates = read.data?.templates.filter(({ isLayout, language }) => !isLayout && !language) ?? [];
-  const topics = useTopics(workspace);
-  const { template, topic, resendOf } = content;
-  const original = useOriginal(workspace, resendOf);
-  return (
-    <Panel title="What do they get?">
-      <ReadResult read={read} lines={2}>
-        {() => (
-          <div className={style.stack}>
-            <div className={style.pair}>
-              <SelectField
-                label="Template"
-                hint={
-                  resendOf === "" ? undefined : "To try another subject, duplicate the template and choose the copy."
-                }
-                value={template}
-                onChange={({ target }) => choose({ template: target.value })}
-              >
-                <option value="" disabled>
-                  {templates.length > 0 ? "Choose a template" : "No templates yet"}
-                </option>
-                {templates.map(({ name }) => (
-                  <option key={name} value={name}>
-                    {humaniseId(name)}
-                  </option>
-                ))}
-              </SelectField>
-              {(topics.length > 0 || topic !== "") && (
-                <SelectField
-                  label="Topic"
-                  hint="Members who aren’t subscribed to the topic are skipped."
-                  value={topic}
-                  onChange={({ target }) => choose({ topic: target.value || undefined })}
-                >
-                  {!original.data?.content?.topic && <option value="">None</option>}
-                  {topics.map(([id, title]) => (
-                    <option key={id} value={id}>
-                      {title}
-                    </option>
-                  ))}
-                </SelectField>
-              )}
-            </div>
-            <p>
-              {template === "" ? (
-                <Link to={{ page: "templates" }}>Write a template</Link>
-              ) : (
-                <Link to={{ page: "template", name: template }}>Edit the template or send a test</Link>
-              )}
-            </p>
-          </div>
-        )}
-      </ReadResult>
-    </Panel>
-  );
-}
-
-export function MessagePreview({ workspace, content }: Omit<StepProps, "choose">) {
-  const sample = useSample(workspace, content);
-  return (
-    <Panel title="Preview" beside={sample.data && <MutedText>For {sample.data.recipient}</MutedText>}>
-      <ReadResult read={sample}>
-        {(shown) => (
-          <div className={style.stack}>
-            <SampleError sample={shown} />
-            {shown.warnings.map((warning) => (
-              <Notice key={warning} tone="warn">
-                {toSentence(warning)}
-              </Notice>
-            ))}
-            {shown.email && <EmailView email={shown.email} />}
           </div>
         )}
       </ReadResult>

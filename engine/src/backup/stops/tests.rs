@@ -71,6 +71,17 @@ fn no_broadcast_resumes_automatically_after_a_restore() {
 }
 
 #[test]
+fn a_broadcast_that_ended_after_the_backup_keeps_the_email_in_the_backup() {
+    let email = "Subject: Sale".to_owned();
+    let content = Some(v1::BroadcastContent { email, ..Default::default() });
+    let mut all = vec![CatalogBroadcast { content, ..Default::default() }];
+    let ended = CatalogBroadcast { ended_at: Some(1), ..all[0].clone() };
+
+    upsert_broadcast(&mut all, crate::catalog::broadcasts::email::without_sent_email(&ended));
+    assert_eq!((&all[0].content, all[0].email_discarded), (&ended.content, false));
+}
+
+#[test]
 fn a_rescheduled_broadcast_keeps_its_new_time() {
     let on = |day: i64| CatalogBroadcast {
         starts_at: day,

@@ -2,6 +2,7 @@
 
 use super::Broadcasts;
 use crate::actions::email::template::is_mjml;
+use crate::catalog::SavedTexts;
 use prost::Message;
 use sojourn_journey::customers::broadcast::own_email_name;
 use sojourn_proto::stored::{CatalogBroadcast, CatalogDraft};
@@ -49,12 +50,30 @@ pub fn without_sent_email(broadcast: &CatalogBroadcast) -> CatalogBroadcast {
     small
 }
 
+/// Undoes [`without_sent_email`], as far as an earlier state of the record allows.
+pub(crate) fn recover_sent_email(record: &mut CatalogBroadcast, earlier: CatalogBroadcast) {
+    record.sent_emails = earlier.sent_emails;
+    record.copied_texts_hash = earlier.copied_texts_hash;
+    if std::mem::take(&mut record.email_discarded) {
+        record.content.get_or_insert_default().email = earlier.content.unwrap_or_default().email;
+    }
+}
+
 fn email_bytes(broadcast: &CatalogBroadcast) -> usize {
     let own = broadcast.content.iter().map(|content| content.email.len());
     own.chain(broadcast.sent_emails.iter().map(Message::encoded_len)).sum()
 }
 
 impl Broadcasts {
+    /// The own emails that a workspace's broadcasts have yet to send.
+    pub fn unsent_emails(&self, workspace: &str) -> SavedTexts {
+        let mut emails = SavedTexts::default();
+        for own in self.unfinished(workspace).filter_map(own_email) {
+            emails.put(own);
+        }
+        emails
+    }
+
     /// Discards the emails of a workspace's oldest finished broadcasts, until the rest fit.
     pub(super) fn discard_oldest_emails(&mut self, workspace: &str) {
         let all = self.in_workspace(workspace);

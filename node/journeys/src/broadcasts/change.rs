@@ -73,6 +73,9 @@ fn check_references(
 
     let why = match state.templates.get(space, template) {
         None if !content.email.is_empty() => return Ok(()),
+        None if template.is_empty() && !content.resend_of.is_empty() => {
+            "the original's email was not kept; give a template or an email".to_owned()
+        }
         None if template.is_empty() => "there is no template or email to send".to_owned(),
         None => format!("there is no template {template:?}"),
         Some(saved) if is_layout(saved) => format!("{template} is a layout, not a template"),
@@ -305,18 +308,19 @@ pub(super) async fn reschedule(
     require_accepting_work(api)?;
 
     let state = committed_catalog(api, call).await?;
-    let content = v1::BroadcastContent {
+    let with_new_time = |old: &CatalogBroadcast| v1::BroadcastContent {
         at: request.at.clone(),
         local: request.local,
-        ..find(&state, space, name)?.content.clone().unwrap_or_default()
+        ..old.content.clone().unwrap_or_default()
     };
+    let content = with_new_time(find(&state, space, name)?);
     let (new, _) = validate_and_build_record(api, call, &state, space, name, &content).await?;
 
     let replace = |state: &CatalogState| match state.broadcasts.get(space, name) {
         Some(old) if old.ended_at.is_some() => Err(format!("broadcast {name} has already ended")),
         Some(old) if old.batch == 0 => Ok(Some(Change::Broadcast(BroadcastChange {
             broadcast: Some(CatalogBroadcast {
-                content: new.content.clone(),
+                content: Some(with_new_time(old)),
                 starts_at: new.starts_at,
                 time_zone: new.time_zone.clone(),
                 journey_text: new.journey_text.clone(),

@@ -147,8 +147,8 @@ pub(super) async fn with_current_copy(
     let api = api.clone();
     let mut record = CatalogBroadcast { copied_texts_hash, ..record.clone() };
     let add_copies = move || -> Result<CatalogBroadcast, Status> {
-        // Nothing is sent before the recipients are listed.
-        if record.listed.is_none() {
+        // An earlier start failed before it sent anything.
+        if record.batch == 0 {
             record.sent_emails.clear();
         }
         let since = clock::wall().0;

@@ -1,6 +1,6 @@
 //! Registers the RPCs for broadcasts, and the job that starts and ends them.
 
-use super::{change, drafts, job, read};
+use super::{change, drafts, edit, job, read};
 use crate::batches::BatchesService;
 use sojourn_node_runtime::jobs::Job;
 use sojourn_node_runtime::registry::Registry;
@@ -15,6 +15,7 @@ pub(crate) fn register(registry: &mut Registry<'_>, service: &BatchesService) {
         PauseBroadcast => change::pause, CatalogOwner, ExecutionsAct, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
         ResumeBroadcast => change::resume, CatalogOwner, ExecutionsAct, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
         RescheduleBroadcast => change::reschedule, CatalogOwner, ExecutionsAct, needs BroadcastChoices, limit MAX_SMALL_MESSAGE_BYTES;
+        EditBroadcast => edit::replace_email, CatalogOwner, ExecutionsAct, needs BroadcastEmails, limit MAX_SMALL_MESSAGE_BYTES;
         CancelBroadcast => change::cancel, CatalogOwner, ExecutionsAct, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
         PutBroadcastDraft => drafts::put, CatalogOwner, JourneysDraft, needs BroadcastEmails, limit MAX_SMALL_MESSAGE_BYTES;
         ListBroadcastDrafts => drafts::list, CatalogOwner, JourneysRead, needs BroadcastEmails, limit MAX_SMALL_MESSAGE_BYTES;

@@ -12,7 +12,7 @@ use axum::response::{IntoResponse, Response};
 use sojourn_engine::actions::email::pictures;
 use sojourn_engine::actions::email::template::brand::tinted_illustration;
 use sojourn_engine::catalog::workspaces::is_closed;
-use sojourn_engine::catalog::{SavedTexts, TextKind};
+use sojourn_engine::catalog::{CatalogState, SavedTexts, TextKind};
 use sojourn_journey::feature::Feature;
 use sojourn_node_journeys::journeys::pictures::prepare_save;
 use sojourn_node_journeys::limits::MAX_WORKSPACE_PICTURE_BYTES;
@@ -136,57 +136,46 @@ impl PicturesService {
         let by = validate_actor(&request.actor)?;
         let catalog = &self.api.catalog;
         let name = request.name.as_str();
-        let remove =
-            |all: &SavedTexts, _| {
-                if all.get(space, name).is_none() {
-                    return Ok(TextEdit::Unchanged);
-                }
-
-                let reference = format!("{}{name}", pictures::SCHEME);
-                let templates = catalog.texts(TextKind::Template);
-                if let Some(user) =
-                    templates.in_workspace(space).find(|one| one.text.contains(&reference))
-                {
-                    return Err(format!(
-                        "template `{}` uses {name}; remove the picture from it first",
-                        user.journey
-                    ));
-                }
-
-                let state = catalog.state();
-                let brand = state.workspaces.get(space).and_then(|record| record.brand.as_ref());
-                if brand.is_some_and(|brand| brand.logo == name) {
-                    return Err(format!("{name} is the brand's logo; change the logo first"));
-                }
-                if let Some(user) = state.broadcasts.unfinished(space).find(|one| {
-                    one.content.iter().any(|content| content.email.contains(&reference))
-                }) {
-                    return Err(format!(
-                        "broadcast {} uses {name}; let it finish, or cancel it",
-                        user.name
-                    ));
-                }
-
-                for journey in
-                    state.journeys.values().filter(|one| one.workspace == space && !one.deleted)
-                {
-                    let mut versions = journey.versions.iter();
-                    if let Some(user) =
-                        versions.find(|one| !one.deleted && one.text.contains(&reference))
-                    {
-                        return Err(format!(
-                            "version {} of journey {} uses {name}; delete that version first",
-                            user.version, journey.journey
-                        ));
-                    }
-                }
-                Ok(TextEdit::Delete)
-            };
+        let remove = |all: &SavedTexts, _| match all.get(space, name) {
+            Some(_) => check_unused(&catalog.state(), space, name).map(|()| TextEdit::Delete),
+            None => Ok(TextEdit::Unchanged),
+        };
 
         let id = TextId { kind: TextKind::Picture, workspace: space, name };
         let outcome = put_revised(&self.api, call, by, id, remove).await?;
         Ok(v1::DeletePictureResponse { deleted: outcome.deleted })
     }
+}
+
+/// Fails if an email that can still be sent shows a picture.
+fn check_unused(state: &CatalogState, space: &str, name: &str) -> Result<(), String> {
+    let reference = format!("{}{name}", pictures::SCHEME);
+    for (kind, texts) in [
+        ("template", &state.templates),
+        ("broadcast draft", &state.broadcast_drafts),
+        ("the email", &state.broadcasts.unsent_emails(space)),
+    ] {
+        if let Some(user) = texts.in_workspace(space).find(|one| one.text.contains(&reference)) {
+            let user = &user.journey;
+            return Err(format!("{kind} `{user}` uses {name}; remove the picture from it first"));
+        }
+    }
+
+    let brand = state.workspaces.get(space).and_then(|record| record.brand.as_ref());
+    if brand.is_some_and(|brand| brand.logo == name) {
+        return Err(format!("{name} is the brand's logo; change the logo first"));
+    }
+
+    for journey in state.journeys.values().filter(|one| one.workspace == space && !one.deleted) {
+        let mut versions = journey.versions.iter();
+        if let Some(user) = versions.find(|one| !one.deleted && one.text.contains(&reference)) {
+            return Err(format!(
+                "version {} of journey {} uses {name}; delete that version first",
+                user.version, journey.journey
+            ));
+        }
+    }
+    Ok(())
 }
 
 pub(crate) async fn serve(

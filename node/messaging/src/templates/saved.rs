@@ -117,6 +117,8 @@ impl TemplatesService {
         let with_history = self.api.require_feature(Feature::TemplateHistory).is_ok();
         let id = TextId { kind: TextKind::Template, workspace: space, name: &name };
         let save = |all: &SavedTexts, revision: u64| {
+            let unsent = self.api.catalog.state().broadcasts.unsent_emails(space);
+            template::check_layout_pairing(&unsent, &new)?;
             templates::prepare_save(
                 all,
                 new,

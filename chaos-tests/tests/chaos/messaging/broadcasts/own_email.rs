@@ -75,6 +75,18 @@ async fn a_draft_with_its_own_email_is_sent_counted_by_link_and_resent_with_a_ne
     let copy = cli.json(&words("broadcast duplicate sale next")).await?;
     ensure!(copy["email"] == SALE_EMAIL && copy["audience"] == "pro", "{copy}");
     ensure!(shop.relay.received().len() == 4);
+
+    // A correction before the broadcast starts reaches everyone.
+    run(&cli, 0, "broadcast send next --draft --at 2099-01-01T09:00 --at-most 3").await?;
+    std::fs::write(&file, SALE_EMAIL.replace("Sale", "Corrected"))?;
+    let edit = format!("broadcast edit next --email {}", file.display());
+    run(&cli, 0, &edit).await?;
+    run(&cli, 0, "broadcast reschedule next --now").await?;
+    run(&cli, 0, "broadcast show next --wait").await?;
+    let received = shop.relay.received();
+    ensure!(received.len() == 6);
+    ensure!(received[4..].iter().all(|mail| mail.header("Subject") == "Corrected"));
+    ensure_contains(&run(&cli, 1, &edit.replace("edit next", "edit sale")).await?, "ended")?;
     Ok(())
 }
 

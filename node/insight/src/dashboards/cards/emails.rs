@@ -53,9 +53,9 @@ pub(in crate::dashboards) fn emails_table(
     }
     notes.extend(last.card.notes.iter().cloned());
 
-    // The other parts would only repeat these, or report that no email has failed.
-    // Untracked emails lack the properties of the first two.
-    let of_emails = &tables.get(RATE_COLUMNS.len() - 1).unwrap_or(sent).card.warnings;
+    // The other rates would only repeat these, or report that no email has failed or been tracked.
+    let unsubscribes = tables.get(RATE_COLUMNS.len() - 1).unwrap_or(sent);
+    let of_emails = &unsubscribes.card.warnings;
     let mut warnings = of_emails.clone();
     let of_revenue = last.card.warnings.iter();
     warnings.extend(of_revenue.filter(|one| !of_emails.contains(one)).cloned());

@@ -41,6 +41,7 @@ pub(super) fn rows(
     workspace: &WorkspaceView,
 ) -> Vec<EmailRow> {
     for event in &mut events {
+        event.untracked |= was_untracked_at_level_10(event, workspace);
         fill_in_class(event, workspace);
     }
 
@@ -85,6 +86,14 @@ pub(super) fn rows(
 
     rows.sort_by_key(|row| row.time);
     rows
+}
+
+/// At feature level 10, which recorded each email's class but kept no copies, only a whole
+/// broadcast says whether it was tracked.
+fn was_untracked_at_level_10(event: &v1::MessageEvent, workspace: &WorkspaceView) -> bool {
+    let name = broadcast::broadcast_of_journey(&event.journey);
+    let record = name.and_then(|name| workspace.broadcasts.get(name));
+    !event.class.is_empty() && record.is_some_and(|one| !one.tracked && one.sent_emails.is_empty())
 }
 
 /// The fields that say which message an event is about. They come from the version that sent it,

@@ -46,6 +46,7 @@ const REQUIRED_FIELDS: &[(&str, &[&str])] = &[
     ("DeleteWorkspaceRequest", &["workspace"]),
     ("DisablePersonRequest", &["person"]),
     ("DiscardHookEventsRequest", &["name"]),
+    ("EditBroadcastRequest", &["name", "email"]),
     ("EmailSettings", &["relay", "from"]),
     ("EnableOneTimeCodesRequest", &["key", "code"]),
     ("EndPersonSessionsRequest", &["person"]),

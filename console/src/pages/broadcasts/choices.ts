@@ -1,0 +1,41 @@
+// What a broadcast sends, to whom and when, and the names that follow from that.
+import type { BroadcastContent } from "../../api/audiences/audiences";
+import { slugify } from "../../document/ids";
+import { parseTemplate } from "../../email/draft";
+import { dayKey, nowMicros } from "../../format/times";
+
+export type BroadcastChoices = Omit<BroadcastContent, "$typeName" | "$unknown">;
+
+const MAX_NAME_LENGTH = 48;
+
+/** Fills in the choices that are missing, and drops any other properties. */
+export const completeChoices = (given: Partial<BroadcastChoices> = {}): BroadcastChoices => ({
+  audience: given.audience ?? "",
+  everyone: given.everyone ?? false,
+  tag: given.tag ?? "",
+  exclude: given.exclude ?? [],
+  resendOf: given.resendOf ?? "",
+  oncePerAddress: given.oncePerAddress ?? true,
+  template: given.template ?? "",
+  email: given.template ? "" : (given.email ?? ""),
+  subject: given.subject ?? "",
+  utmTags: given.utmTags ?? false,
+  topic: given.topic ?? "",
+  at: given.at ?? "",
+  local: !!given.at && !!given.local,
+});
+
+/** The subject of a broadcast's own email; empty if it has none yet. */
+export const ownSubject = ({ email }: BroadcastChoices) => parseTemplate(email).subject ?? "";
+
+export const isBroadcastName = (text: string) => /^[a-z][a-z0-9_-]*$/.test(text) && text.length <= MAX_NAME_LENGTH;
+
+export const nameFromTitle = (title: string) => slugify(title.replaceAll(/\{\{.*?\}\}|\{%.*?%\}/g, ""), "broadcast");
+
+/** The same email on the same day gets the same name, so that it is not sent twice by accident. */
+export function suggestBroadcastName(content: BroadcastChoices): string {
+  const { template, at, resendOf } = content;
+  const words = template.toLowerCase().replace(/[^a-z0-9_-]/g, "-") || nameFromTitle(ownSubject(content));
+  const suffix = `${resendOf && "-resend"}-${at.slice(0, 10) || dayKey(nowMicros())}`;
+  return words.slice(0, MAX_NAME_LENGTH - suffix.length) + suffix;
+}

@@ -1,0 +1,252 @@
+// Saves, duplicates, lists and deletes the drafts of broadcasts.
+import { useState } from "react";
+import { callWrite, refreshAll, useRead } from "../../api";
+import { clusterFeatureLevel } from "../../api/access/session";
+import { useAudienceTitles } from "../../api/audiences/audience-list";
+import { Audiences, type BroadcastDraft } from "../../api/audiences/audiences";
+import {
+  announce,
+  Button,
+  type Column,
+  ConfirmDialog,
+  ErrorBox,
+  MutedText,
+  Panel,
+  Table,
+  TextField,
+  Time,
+  useActorFields,
+  useWrite,
+} from "../../components";
+import { BROADCAST_EMAILS_FEATURE_LEVEL } from "../../document/feature-levels";
+import { OperationError, localRefusal } from "../../format/api-error";
+import { currentUserName } from "../../format/me";
+import { broadcastTitle } from "../../format/states";
+import { type BroadcastStep, Link, navigate } from "../../routing";
+import { type BroadcastChoices, completeChoices, nameFromTitle, ownSubject } from "./choices";
+import { summariseRecipients } from "./status";
+import { type Composition, storeEdits } from "./use-composition";
+
+/** Whether broadcasts can have drafts, their own email, a subject and UTM tags. */
+export const supportsOwnEmails = () => clusterFeatureLevel() >= BROADCAST_EMAILS_FEATURE_LEVEL;
+
+export const useDrafts = (workspace: string) =>
+  useRead(Audiences.method.listBroadcastDrafts, { workspace }, { when: supportsOwnEmails() });
+
+interface NewDraftDialogProps {
+  workspace: string;
+  title: string;
+  suggestion: string;
+  content: BroadcastChoices;
+  onSaved: (name: string) => void;
+  close: () => void;
+}
+
+function NewDraftDialog({ workspace, title, suggestion, content, onSaved, close }: NewDraftDialogProps) {
+  const [words, setWords] = useState(suggestion);
+  const who = useActorFields({ why: false });
+  const name = nameFromTitle(words);
+  const act = async () => {
+    const request = { workspace, name, content, expectedRevision: 0n, actor: who.actor() };
+    const { saved } = await callWrite(Audiences.method.putBroadcastDraft, request);
+    if (!saved) throw new OperationError(localRefusal("A draft already has this name", "Choose another name."));
+    storeEdits({ workspace, draft: name }, undefined);
+    onSaved(name);
+    void refreshAll();
+  };
+  return (
+    <ConfirmDialog
+      title={title}
+      verb="Save draft"
+      ready={words.trim() !== ""}
+      needs={who.needs}
+      close={close}
+      act={act}
+      done="Draft saved"
+    >
+      <TextField
+        data-first
+        label="Name"
+        hint={`Lists and reports will call it “${broadcastTitle(name)}”.`}
+        value={words}
+        onChange={({ target }) => setWords(target.value)}
+      />
+      {who.fields}
+    </ConfirmDialog>
+  );
+}
+
+interface DraftProps {
+  workspace: string;
+  name: string;
+}
+
+export function DuplicateButton({ workspace, name, content }: DraftProps & { content: BroadcastChoices }) {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <>
+      <Button needs="journeys.draft" onClick={() => setOpen(true)}>
+        Duplicate…
+      </Button>
+      {isOpen && (
+        <NewDraftDialog
+          workspace={workspace}
+          title={`Duplicate “${broadcastTitle(name)}”`}
+          suggestion={`Copy of ${broadcastTitle(name).split(",")[0]}`}
+          content={completeChoices({ ...content, at: "" })}
+          onSaved={(draft) => navigate({ page: "new-broadcast", draft, step: "message" })}
+          close={() => setOpen(false)}
+        />
+      )}
+    </>
+  );
+}
+
+function DeleteDraftDialog({ workspace, name, close }: DraftProps & { close: () => void }) {
+  const who = useActorFields({ why: false });
+  const act = async () => {
+    await callWrite(Audiences.method.deleteBroadcastDraft, { workspace, name, actor: who.actor() });
+    storeEdits({ workspace, draft: name }, undefined);
+    navigate({ page: "broadcasts" }, true);
+    void refreshAll();
+  };
+  return (
+    <ConfirmDialog
+      danger
+      title={`Delete “${broadcastTitle(name)}”`}
+      verb="Delete draft"
+      needs={who.needs}
+      close={close}
+      act={act}
+      done="Draft deleted"
+    >
+      <p>The draft and any email written in it are deleted. This cannot be undone.</p>
+      {who.fields}
+    </ConfirmDialog>
+  );
+}
+
+/** The button that turns a new broadcast into a draft. */
+export function SaveAsDraftButton(props: { workspace: string; step: BroadcastStep; composition: Composition }) {
+  const { workspace, step, composition } = props;
+  const { content } = composition;
+  const [isOpen, setOpen] = useState(false);
+  const subject = content.subject || ownSubject(content) || content.template;
+  const openDraft = (draft: string) => {
+    composition.discardEdits();
+    navigate({ page: "new-broadcast", draft, step }, true);
+  };
+  return (
+    <>
+      <Button needs="journeys.draft" onClick={() => setOpen(true)}>
+        Save as draft…
+      </Button>
+      {isOpen && (
+        <NewDraftDialog
+          workspace={workspace}
+          title="Save as draft"
+          suggestion={subject && broadcastTitle(nameFromTitle(subject))}
+          content={content}
+          onSaved={openDraft}
+          close={() => setOpen(false)}
+        />
+      )}
+    </>
+  );
+}
+
+/** The buttons of a saved draft. */
+export function DraftActions({ workspace, name, composition }: DraftProps & { composition: Composition }) {
+  const { content, revision, isSaved, rebase, discardEdits } = composition;
+  const [dialog, setDialog] = useState<"delete" | "name">();
+  const who = useActorFields({ why: false });
+
+  const put = async (expectedRevision: bigint | undefined) => {
+    const request = { workspace, name, content, expectedRevision, actor: currentUserName() || who.actor() };
+    const result = await callWrite(Audiences.method.putBroadcastDraft, request);
+    await refreshAll();
+    if (result.saved && result.draft) rebase(result.draft);
+    return result;
+  };
+  const save = useWrite(async () => {
+    const result = await put(revision);
+    if (result.saved) announce("Draft saved");
+    return result;
+  });
+  const conflict = save.data?.saved === false ? save.data : undefined;
+  const close = () => setDialog(undefined);
+
+  return (
+    <>
+      <MutedText>{isSaved ? "Saved" : "Unsaved changes"}</MutedText>
+      {!isSaved && (
+        <Button look="quiet" onClick={discardEdits}>
+          Discard changes
+        </Button>
+      )}
+      <Button
+        needs="journeys.draft"
+        disabled={save.busy}
+        onClick={() => (currentUserName() === "" ? setDialog("name") : save.run())}
+      >
+        Save draft
+      </Button>
+      <DuplicateButton workspace={workspace} name={name} content={content} />
+      <Button needs="journeys.draft" onClick={() => setDialog("delete")}>
+        Delete…
+      </Button>
+      {save.error && <ErrorBox error={save.error} />}
+      {dialog === "delete" && <DeleteDraftDialog workspace={workspace} name={name} close={close} />}
+      {dialog === "name" && (
+        <ConfirmDialog
+          title="Save draft"
+          verb="Save"
+          needs={who.needs}
+          close={close}
+          act={async () => save.run()}
+          done="Saving the draft"
+        >
+          {who.fields}
+        </ConfirmDialog>
+      )}
+      {conflict && (
+        <ConfirmDialog
+          danger
+          title={conflict.draft ? `${conflict.draft.actor} has changed this draft` : "This draft has been deleted"}
+          verb="Save mine anyway"
+          close={save.reset}
+          act={async () => void (await put(undefined))}
+          done="Draft saved"
+        >
+          <p>Your changes have not been saved. You can also cancel, and then duplicate or discard them.</p>
+        </ConfirmDialog>
+      )}
+    </>
+  );
+}
+
+export function DraftsPanel({ workspace, drafts }: { workspace: string; drafts: BroadcastDraft[] }) {
+  const audienceTitle = useAudienceTitles(workspace);
+  const columns: Column<BroadcastDraft>[] = [
+    {
+      key: "name",
+      title: "Draft",
+      main: true,
+      render: ({ name }) => (
+        <Link to={{ page: "new-broadcast", draft: name, step: "message" }}>{broadcastTitle(name)}</Link>
+      ),
+    },
+    {
+      key: "audience",
+      title: "Audience",
+      render: ({ content }) => (content && summariseRecipients(content, audienceTitle)) || "–",
+    },
+    { key: "saved", title: "Saved", render: ({ savedAt }) => <Time at={savedAt} /> },
+    { key: "actor", title: "By", render: ({ actor }) => actor },
+  ];
+  return (
+    <Panel title="Drafts" flush>
+      <Table caption="Drafts" columns={columns} rows={drafts} keyOf={({ name }) => name} />
+    </Panel>
+  );
+}

@@ -1,0 +1,49 @@
+// Corrects the own email of a broadcast that has not ended.
+import { useState } from "react";
+import { callWrite, refreshAll } from "../../api";
+import { Audiences } from "../../api/audiences/audiences";
+import { announce, Button, ErrorBox, MutedText, Page, useActorFields, useWrite } from "../../components";
+import { EmailEditor } from "../../email";
+import { broadcastTitle } from "../../format/states";
+import type { BroadcastChoices } from "./choices";
+
+interface EditEmailPageProps {
+  workspace: string;
+  name: string;
+  content: BroadcastChoices;
+  close: () => void;
+}
+
+export function EditEmailPage({ workspace, name, content, close }: EditEmailPageProps) {
+  const [expectedEmail] = useState(content.email);
+  const [email, setEmail] = useState(content.email);
+  const who = useActorFields({ why: false });
+  const save = useWrite(async () => {
+    await callWrite(Audiences.method.editBroadcast, { workspace, name, email, expectedEmail, actor: who.actor() });
+    await refreshAll();
+    announce("Email saved");
+    close();
+  });
+  return (
+    <Page
+      title={broadcastTitle(name)}
+      named={broadcastTitle(name)}
+      actions={
+        <>
+          <Button onClick={close}>Cancel</Button>
+          <Button look="primary" disabled={save.busy || who.needs.length > 0} onClick={save.submit}>
+            Save email
+          </Button>
+        </>
+      }
+    >
+      <MutedText>
+        Your changes go to everyone who has not been sent this email yet. Editing does not pause the broadcast.
+        {content.subject !== "" && ` Its subject stays “${content.subject}”.`}
+      </MutedText>
+      {save.error && <ErrorBox error={save.error} />}
+      {who.fields}
+      <EmailEditor messageClass="broadcast" workspace={workspace} value={email} onChange={setEmail} />
+    </Page>
+  );
+}

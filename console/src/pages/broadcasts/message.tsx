@@ -1,0 +1,210 @@
+// The second step of a new broadcast: its own email or a template, and the preview of either.
+import { useState } from "react";
+import { Link } from "../../routing";
+import { call, Customers, toApiError, useApiQuery, useRead } from "../../api";
+import { listMembers } from "../../api/audiences/audiences";
+import { Templates } from "../../api/messaging/templates";
+import { useTopics } from "../../api/messaging/topics";
+import {
+  Button,
+  Checkbox,
+  ConfirmDialog,
+  ErrorBox,
+  MutedText,
+  Panel,
+  ReadResult,
+  SelectField,
+  TextField,
+  useWrite,
+} from "../../components";
+import { EmailEditor } from "../../email";
+import { newEmailText } from "../../email/new-email";
+import { EmailReview } from "../../email/review";
+import { humaniseId } from "../../format/states";
+import style from "./broadcasts.module.css";
+import type { BroadcastChoices } from "./choices";
+import { supportsOwnEmails } from "./drafts";
+import { type StepProps, useOriginal } from "./steps";
+
+function SubjectField({ content, choose }: StepProps) {
+  return (
+    <TextField
+      spellCheck
+      label="New subject (optional)"
+      hint="Replaces the email’s subject in this broadcast only."
+      value={content.subject}
+      onChange={({ target }) => choose({ subject: target.value.trimStart() || undefined })}
+    />
+  );
+}
+
+function MessageOptions({ workspace, content, choose }: StepProps) {
+  const { topic, resendOf, utmTags } = content;
+  const topics = useTopics(workspace);
+  const original = useOriginal(workspace, resendOf);
+  return (
+    <>
+      {(topics.length > 0 || topic !== "") && (
+        <SelectField
+          label="Topic"
+          hint="Members who aren’t subscribed to the topic are skipped."
+          value={topic}
+          onChange={({ target }) => choose({ topic: target.value || undefined })}
+        >
+          {!original.data?.content?.topic && <option value="">None</option>}
+          {topics.map(([id, title]) => (
+            <option key={id} value={id}>
+              {title}
+            </option>
+          ))}
+        </SelectField>
+      )}
+      {supportsOwnEmails() && (
+        <Checkbox
+          label="Add UTM tags to links"
+          hint="Your website’s analytics then credit visits to this broadcast."
+          checked={utmTags}
+          onChange={({ target }) => choose({ utmTags: target.checked })}
+        />
+      )}
+    </>
+  );
+}
+
+function OwnEmail(props: StepProps) {
+  const { workspace, content, choose } = props;
+  const [isDiscarding, setDiscarding] = useState(false);
+  // Only the command line gives an email of its own a second subject.
+  const [hasSecondSubject] = useState(content.subject !== "");
+  return (
+    <>
+      <EmailEditor
+        messageClass="broadcast"
+        workspace={workspace}
+        value={content.email}
+        onChange={(email) => choose({ email })}
+      />
+      <Panel
+        title="Options"
+        beside={
+          <Button small look="quiet" onClick={() => setDiscarding(true)}>
+            Discard this email…
+          </Button>
+        }
+      >
+        <div className={style.wizard}>
+          {hasSecondSubject && <SubjectField {...props} />}
+          <MessageOptions {...props} />
+        </div>
+      </Panel>
+      {isDiscarding && (
+        <ConfirmDialog
+          danger
+          title="Discard this email"
+          verb="Discard email"
+          close={() => setDiscarding(false)}
+          act={async () => choose({ email: "", subject: undefined })}
+          done="Email discarded"
+        >
+          <p>You can then write another one, or choose a template.</p>
+        </ConfirmDialog>
+      )}
+    </>
+  );
+}
+
+function EmailChoice(props: StepProps) {
+  const { workspace, content, choose } = props;
+  const { template } = content;
+  const read = useRead(Templates.method.list, { workspace });
+  const all = read.data?.templates ?? [];
+  const templates = all.filter(({ isLayout, language }) => !isLayout && !language);
+  const isTranslated = all.some(({ name }) => name.startsWith(`${template}.`));
+
+  const start = useWrite(async (from: string | undefined) => {
+    const copied = from && (await call(Templates.method.list, { workspace, name: from })).templates[0]?.text;
+    choose({ email: copied || (await newEmailText(workspace)), template: undefined, subject: undefined });
+  }, toApiError);
+
+  return (
+    <Panel title="What do they get?">
+      <ReadResult read={read} lines={2}>
+        {() => (
+          <div className={style.stack}>
+            {supportsOwnEmails() && (
+              <div className={style.buttons}>
+                <Button look={template === "" ? "primary" : "plain"} onClick={() => start.run(undefined)}>
+                  Write an email
+                </Button>
+                <MutedText>or send one of your templates</MutedText>
+              </div>
+            )}
+            <div className={style.pair}>
+              <SelectField
+                label="Template"
+                value={template}
+                onChange={({ target }) => choose({ template: target.value })}
+              >
+                <option value="" disabled>
+                  {templates.length > 0 ? "Choose a template" : "No templates yet"}
+                </option>
+                {templates.map(({ name }) => (
+                  <option key={name} value={name}>
+                    {humaniseId(name)}
+                  </option>
+                ))}
+              </SelectField>
+              {template !== "" && supportsOwnEmails() && <SubjectField {...props} />}
+            </div>
+            {template !== "" && (
+              <>
+                <p className={style.buttons}>
+                  {supportsOwnEmails() && !isTranslated && (
+                    <Button small onClick={() => start.run(template)}>
+                      Edit for this broadcast only
+                    </Button>
+                  )}
+                  <Link to={{ page: "template", name: template }}>Edit the template or send a test</Link>
+                </p>
+                <MessageOptions {...props} />
+              </>
+            )}
+            {start.error && <ErrorBox error={start.error} />}
+          </div>
+        )}
+      </ReadResult>
+    </Panel>
+  );
+}
+
+export const MessageStep = (props: StepProps) =>
+  props.content.email === "" ? <EmailChoice {...props} /> : <OwnEmail {...props} />;
+
+async function findSampleRecipient(workspace: string, { audience, tag }: BroadcastChoices, signal: AbortSignal) {
+  if (audience !== "") return (await listMembers(workspace, audience, { most: 1, signal })).items[0];
+  if (tag === "")
+    return (await call(Customers.method.list, { workspace, search: "@", pageSize: 1 }, signal)).customers[0];
+
+  // A search also matches parts of tags.
+  const { customers } = await call(Customers.method.list, { workspace, search: `tags=${tag}` }, signal);
+  return customers.find(({ tags }) => tags.some((one) => one.toLowerCase() === tag.toLowerCase()));
+}
+
+/** The email as one of the members would get it, or else a sample customer. */
+export function MessagePreview({ workspace, content }: Omit<StepProps, "choose">) {
+  const { audience, tag, template, email, subject } = content;
+  const sample = useApiQuery(
+    ["broadcast sample", workspace, audience, tag],
+    async (signal) => ({ customer: (await findSampleRecipient(workspace, content, signal))?.identifiers[0] }),
+    { every: false },
+  );
+  const customer = sample.data?.customer;
+  const isKnown = !!(sample.data ?? sample.error);
+  return (
+    <Panel title="Preview" beside={isKnown && <MutedText>For {customer?.value ?? "a sample customer"}</MutedText>}>
+      {isKnown && (
+        <EmailReview request={{ workspace, name: template, text: email, customer }} subject={subject || undefined} />
+      )}
+    </Panel>
+  );
+}

@@ -1,0 +1,76 @@
+// The broadcast that is being written. Whatever is neither in the address nor in a saved draft is kept in the tab's
+// storage, so that reloading or leaving the page loses nothing.
+import { useEffect, useState } from "react";
+import type { BroadcastDraft } from "../../api/audiences/audiences";
+import { navigate, type WorkspaceRoute } from "../../routing";
+import { type BroadcastChoices, completeChoices } from "./choices";
+
+export type NewBroadcastRoute = Extract<WorkspaceRoute, { page: "new-broadcast" }>;
+type CompositionId = Pick<NewBroadcastRoute, "workspace" | "draft" | "resendOf">;
+
+interface UnsavedEdits {
+  choices: Partial<BroadcastChoices>;
+  /** The revision of the draft that they are based on. */
+  revision?: string;
+}
+
+const storageKey = ({ workspace, draft = "", resendOf = "" }: CompositionId) =>
+  `broadcast ${workspace}/${draft}/${resendOf}`;
+
+export function loadEdits(id: CompositionId): UnsavedEdits | undefined {
+  try {
+    return (JSON.parse(sessionStorage.getItem(storageKey(id)) ?? "null") as UnsavedEdits | null) ?? undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+export function storeEdits(id: CompositionId, edits: UnsavedEdits | undefined) {
+  try {
+    if (edits) sessionStorage.setItem(storageKey(id), JSON.stringify(edits));
+    else sessionStorage.removeItem(storageKey(id));
+  } catch {
+    // Without storage, the edits last as long as the page.
+  }
+}
+
+function useWarningBeforeClosing(isNeeded: boolean) {
+  useEffect(() => {
+    const mounted = new AbortController();
+    if (isNeeded) addEventListener("beforeunload", (event) => event.preventDefault(), { signal: mounted.signal });
+    return () => mounted.abort();
+  }, [isNeeded]);
+}
+
+export function useComposition(place: NewBroadcastRoute, saved: BroadcastDraft | undefined) {
+  const [edits, setEdits] = useState(() => loadEdits(place));
+  const keep = (next: UnsavedEdits | undefined) => {
+    setEdits(next);
+    storeEdits(place, next);
+  };
+
+  const isDraft = place.draft !== undefined;
+  const content = completeChoices({ ...(isDraft ? saved?.content : place), ...edits?.choices });
+  const revision = BigInt(edits?.revision ?? saved?.revision ?? 0);
+  const isSaved = !!saved && JSON.stringify(content) === JSON.stringify(completeChoices(saved.content));
+  useWarningBeforeClosing(!isSaved && content.email !== "");
+
+  /** `step` is the one being shown, which stays open even if the address asked for a later one. */
+  const choose = (choices: Partial<BroadcastChoices>, step: NewBroadcastRoute["step"]) => {
+    const { email = edits?.choices.email, oncePerAddress = content.oncePerAddress, ...inAddress } = choices;
+    if (isDraft) keep({ choices: completeChoices({ ...content, ...choices }), revision: String(revision) });
+    else keep({ choices: { email, oncePerAddress } });
+    navigate({ ...place, step, ...(!isDraft && inAddress) }, true);
+  };
+
+  /** Continues from a revision that has just been saved, keeping anything that was typed meanwhile. */
+  const rebase = (draft: BroadcastDraft) => {
+    const latest = loadEdits(place)?.choices;
+    const hasMore = isDraft && latest && JSON.stringify(latest) !== JSON.stringify(completeChoices(draft.content));
+    keep(hasMore ? { choices: latest, revision: String(draft.revision) } : undefined);
+  };
+
+  return { content, revision, isSaved, choose, rebase, discardEdits: () => keep(undefined) };
+}
+
+export type Composition = ReturnType<typeof useComposition>;

@@ -1,0 +1,113 @@
+// A broadcast with its own email, from its draft to the follow-up on one link.
+import { afterEach, expect, onTestFinished, test } from "vitest";
+import { sharedBrowser } from "./browser";
+import { button, choose, enter } from "./canvas";
+import { saveScreenshot } from "./screens";
+import { startSojournWithTracking } from "./server";
+import { releaseAllUsers, User } from "./user";
+import { send } from "./world";
+
+afterEach(releaseAllUsers);
+
+const workspace = "default";
+const shopTemplate = `Layout: @brand
+Subject: From our shop
+
+<mjml><mj-body><mj-section><mj-column>
+<mj-button href="https://shop.test/hats">Hats</mj-button>
+<mj-button href="https://shop.test/coats">Coats</mj-button>
+</mj-column></mj-section></mj-body></mjml>`;
+
+async function checkPage(user: User, name: string) {
+  await user.page.emulateMedia({ colorScheme: "light" });
+  await saveScreenshot(user, name);
+  expect(await user.barriers(), name).toEqual([]);
+}
+
+const subjectField = ({ page }: User) => page.getByRole("textbox", { name: "Subject", exact: true });
+
+async function writeDraft(user: User) {
+  const { page } = user;
+  await user.link("Create a broadcast").click();
+  await choose(page, "Audience", "Everyone");
+  await button(page, "Next").click();
+  await choose(page, "Template", "Shop");
+  await page.getByLabel("Add UTM tags").check();
+  await checkPage(user, "broadcast-template");
+  await button(page, "Edit for this broadcast only").click();
+  await subjectField(user).fill("Sale");
+  await button(page, "Save as draft…").click();
+  await button(page, "Save draft").click();
+
+  await page.getByRole("heading", { level: 1, name: "Sale" }).waitFor();
+  await subjectField(user).fill("Winter sale");
+  await user.sees("Unsaved changes");
+  await button(page, "Save draft").click();
+  await page.getByText("Saved", { exact: true }).waitFor();
+  await checkPage(user, "broadcast-draft");
+}
+
+async function sendNow(user: User, recipients: string) {
+  await user.button("4. Review").click();
+  await user.sees(`${recipients} will be contacted`);
+  await checkPage(user, "broadcast-review");
+  await user.button(`Send to ${recipients}`).click();
+  await user.button("Resend to non-openers…").waitFor();
+}
+
+test("a draft is sent, resent with a new subject, duplicated and followed up by link", { tags: ["slow"] }, async () => {
+  const { api, ...server } = await startSojournWithTracking("--shards", "1");
+  onTestFinished(server.stop);
+  await api.templates.put({ workspace, actor: "Ada", name: "shop", text: shopTemplate });
+  const people = ["ann", "bo"].map((name) => ({
+    who: `${name}@example.com`,
+    type: "crm.synced",
+    attributes: { name },
+  }));
+  await send(api, people, workspace);
+  const inbox = async (to: string) => (await api.templates.listInbox({ workspace, to })).messages;
+
+  const user = await User.with(await sharedBrowser(), server.page, { width: 1440, height: 1100 });
+  const { page } = user;
+  await user.open(`/w/${workspace}/broadcasts`);
+  await writeDraft(user);
+  await user.open(`/w/${workspace}/broadcasts`);
+  await user.link("Sale").click();
+  await sendNow(user, "2 customers");
+
+  const { message } = await api.templates.getInboxMessage({ workspace, id: (await inbox("ann"))[0]?.id });
+  const link = /href="([^"]*\/mail\/c\/[^"]*)"/.exec(message?.email?.html ?? "")?.[1] ?? "";
+  expect((await fetch(link, { redirect: "manual" })).headers.get("location")).toBe(
+    "https://shop.test/hats?utm_source=sojourn&utm_medium=email&utm_campaign=sale",
+  );
+  await page.getByRole("row", { name: /^Hats https:\/\/shop.test\/hats 1 \(50/ }).waitFor();
+  await user.sees("As sent");
+  await checkPage(user, "broadcast-links");
+
+  await button(page, "Resend to non-openers…").click();
+  await subjectField(user).fill("Last chance");
+  await sendNow(user, "1 customer");
+  expect((await inbox("bo")).map(({ email }) => email?.subject)).toEqual(["Last chance", "Winter sale"]);
+
+  await user.open(`/w/${workspace}/broadcasts/sale`);
+  await button(page, "Duplicate…").click();
+  await button(page, "Save draft").click();
+  expect(await subjectField(user).inputValue()).toBe("Winter sale");
+  await user.link("Broadcasts").first().click();
+  await user.link("Copy of sale").waitFor();
+  await checkPage(user, "broadcast-list");
+
+  await user.link("Audiences").click();
+  await user.link("New audience").click();
+  await enter(page, "Name", "Likes hats");
+  await button(page, "Remove condition").click();
+  await button(page, "Add email activity").click();
+  await choose(page, "Email activity", "Clicked");
+  await choose(page, "Email", "Broadcast “Sale”");
+  await choose(page, "Link", "Coats (https://shop.test/coats)");
+  await user.sees("0 of 2 customers");
+  await choose(page, "Link", "Hats (https://shop.test/hats)");
+  await user.sees("1 of 2 customers");
+  await checkPage(user, "broadcast-link-condition");
+  expect(user.errors).toEqual([]);
+});
