@@ -80,6 +80,20 @@ fn ordinary_emails_without_a_wait_between_them_get_a_warning() {
 }
 
 #[test]
+fn an_entry_action_that_reads_the_signal_after_a_wait_gets_a_warning() {
+    let entered_by = |trigger: &str| {
+        let action = "{ log: '{{ signal.data.total }}' }";
+        format!(
+            "enter: [{action}], transitions: [{{ to: one, {trigger} }}, {{ to: end, on: a.stop }}]"
+        )
+    };
+    check(&[
+        (&entered_by("after: 1d"), "there is none when a wait"),
+        (&entered_by("on: a.again"), ""),
+    ]);
+}
+
+#[test]
 fn a_fixed_date_in_the_past_gets_a_warning() {
     let wait = |year: u32, keys: &str| {
         format!("transitions: [{{ to: end, at: 'timestamp(\"{year}-01-01T00:00:00Z\")'{keys} }}]")

@@ -6,6 +6,7 @@ use super::templates;
 use crate::language::compiled::{Action, CompiledJourney, FactPath, Stage, Transition, Trigger};
 use crate::language::definition::{self, Location, Problems};
 use crate::language::expr::Expression;
+use std::collections::BTreeSet;
 
 pub(super) fn lint(
     definition: &definition::Journey,
@@ -34,6 +35,10 @@ pub(super) fn lint(
         }
     }
 
+    for number in stages_entered_without_signal(compiled) {
+        lint.check_entry_without_signal(&definition.stages[number], &compiled.stages[number]);
+    }
+
     lint.check_escalations(definition.deadline.as_ref(), &compiled.deadlines);
     for (written, stage) in definition.stages.iter().zip(&compiled.stages) {
         lint.check_escalations(written.deadline.as_ref(), &stage.deadlines);
@@ -54,11 +59,29 @@ pub(super) fn lint(
     }
 }
 
+/// The stages to which a timed or conditional transition leads.
+fn stages_entered_without_signal(compiled: &CompiledJourney) -> BTreeSet<usize> {
+    let transitions = compiled.stages.iter().flat_map(|stage| &stage.transitions);
+    transitions
+        .filter(|way| way.trigger.is_timed() || matches!(way.trigger, Trigger::Condition))
+        .filter_map(|way| way.to)
+        .collect()
+}
+
 struct SignalUseLinter<'p> {
     problems: &'p mut Problems,
 }
 
 impl SignalUseLinter<'_> {
+    fn check_entry_without_signal(&mut self, written: &definition::Stage, stage: &Stage) {
+        for (written, action) in written.enter.iter().flatten().zip(&stage.enter) {
+            for expression in templates(action).iter().flat_map(|t| t.expressions()) {
+                let warning = "the action uses `signal`, but there is none when a wait or a condition leads to this stage";
+                self.report_signal_use(expression, &written.place, false, "", warning);
+            }
+        }
+    }
+
     fn check_escalations(
         &mut self,
         written: Option<&definition::Several<definition::Deadline>>,

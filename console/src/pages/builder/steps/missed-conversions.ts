@@ -24,7 +24,11 @@ export function checkMissedConversions(journey: Journey): ValidationFinding[] {
     conversions(stage)
       .flatMap(({ trigger, signals }) => (trigger === "signal" ? signals : []))
       .find((type) => !exitSignals.has(type));
-  const deafWaits = journey.stages.filter((stage) => isWait(stage) && conversions(stage).length === 0);
+  // A process without emails may well insist on another signal first.
+  const sendsEmail = journey.stages.some(({ actions }) => actions.some(({ kind }) => kind === "email"));
+  const deafWaits = journey.stages
+    .filter(sendsEmail ? isWait : isPlainWait)
+    .filter((stage) => conversions(stage).length === 0);
 
   // A customer can convert in any wait after a converting stage, and in the plain waits just before one.
   const missed = new Map<Stage, string>();

@@ -122,7 +122,7 @@ test("a wait that would miss a purchase gets a warning, unless an exit rule noti
   const longer = append(cart, emailStep, waitStep, emailStep);
   const warnedPaths = (text: string) => checkMissedConversions(read(text)).map(({ path }) => path);
   expect(warnedPaths(append(cart, emailStep))).toEqual([]);
-  expect(warnedPaths(append(cart, signalStep))).toEqual([["stages", 1, "transitions"]]);
+  expect(warnedPaths(append(cart, signalStep, emailStep))).toEqual([["stages", 1, "transitions"]]);
   expect(warnedPaths(apply(cart, insertStep(waitStep, { stage: "cart", atEntry: true })))).toEqual([
     ["stages", 0, "transitions"],
   ]);
