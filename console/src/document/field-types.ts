@@ -28,6 +28,7 @@ const untypedOperators = new Set<Operator>([
   "is_not",
   "in",
   "contains",
+  "not_contains",
   "greater",
   "less",
   "in_last",

@@ -13,12 +13,7 @@ const settings = (title: string, part: SettingsPart, synonyms?: string): Searcha
 
 const searchablePages: readonly SearchablePage[] = [
   ["Home", { page: "home" }, "home", "overview"],
-  [
-    "Broadcasts",
-    { page: "broadcasts" },
-    "send",
-    "email campaigns, newsletters, blasts, mailings, A/B subject tests, UTM",
-  ],
+  ["Broadcasts", { page: "broadcasts" }, "send", "email campaigns, newsletters, blasts, mailings, UTM"],
   [
     "Journeys",
     { page: "journeys" },
@@ -65,8 +60,12 @@ const searchablePages: readonly SearchablePage[] = [
   settings("Developer mode", "me", "YAML, code, command line, CLI, IDs"),
   settings("Brand", "brand", "company details, branding, logo, colours, colors, fonts, sender, postal address, footer"),
   settings("Workspace settings", "company", "locale, language, allowed origins, delete workspace"),
-  settings("Frequency caps and quiet hours", "messaging", "messaging, subscription topics, tracking"),
-  settings("Email sending (SMTP)", "sending", "relays, providers, domains, deliverability, DKIM, SPF, DMARC"),
+  settings("Frequency caps and quiet hours", "messaging", "messaging, subscription topics"),
+  settings(
+    "Email sending (SMTP)",
+    "sending",
+    "relays, providers, domains, deliverability, DKIM, SPF, DMARC, open and click tracking",
+  ),
   settings("People and invitations", "people", "access, team members, users, invite"),
   settings("Applications", "applications", "API keys, tokens, service accounts"),
   settings("Permission profiles", "profiles", "roles, permissions"),

@@ -12,6 +12,9 @@ const KIND_HEADINGS: [&str; 2] = ["type", "what"];
 /// Words in the headings of a list of sales.
 const SALES_WORDS: [&str; 6] = ["amount", "total", "price", "revenue", "sales", "quantity"];
 
+/// Words that differ between the names of exports of the same list. They may be abbreviated.
+const EXPORT_WORDS: &str = "january february march april may june july august september october november december export copy";
+
 /// The column that numbers the orders, if all rows of each order have the same time.
 pub(super) fn listed_orders<'a>(columns: &[&'a Column], time: &Column) -> Option<&'a Column> {
     let headings = Vec::from_iter(columns.iter().map(|column| column.name.clone()));
@@ -48,10 +51,16 @@ fn holds_names(column: &Column) -> bool {
     has_letters && !is_identifier(column) && count_distinct(column) > 1
 }
 
-/// An activity for the rows of a list. It has no digits, so that each month's export gets the same.
+/// An activity for the rows of a list. It has no date, so that each month's export gets the same.
 pub(super) fn name_from_file(file_name: &str) -> String {
-    let stem = file_name.split('.').next().unwrap_or_default();
-    let words = stem.split(|c: char| c.is_ascii() && !c.is_ascii_alphabetic());
-    let name = Vec::from_iter(words.filter(|word| !word.is_empty())).join(" ");
+    let name = file_name.rsplit_once('.').map_or(file_name, |(name, _)| name);
+    let stem = name.split('.').find(|part| part.contains(char::is_alphabetic));
+    let words = stem.unwrap_or_default().split(|c: char| c.is_ascii() && !c.is_ascii_alphabetic());
+    let describes_rows = |word: &&str| {
+        let word = word.to_lowercase();
+        word.len() > 1 && !EXPORT_WORDS.split(' ').any(|known| word == known || word == known[..3])
+    };
+
+    let name = Vec::from_iter(words.filter(describes_rows)).join(" ");
     if name.is_empty() { "Event".to_owned() } else { name }
 }

@@ -49,8 +49,9 @@ const ACTIVITY_HEADINGS: [&str; 10] = [
     "stage",
     "tostage",
 ];
-/// Words in the heading of the column that says who placed an order.
-const BUYER_WORDS: [&str; 4] = ["email", "customer", "client", "buyer"];
+/// The heading of a column that identifies buyers has one word of each kind, as in `Client No`.
+const BUYER_WORDS: [&str; 3] = ["customer", "client", "buyer"];
+const KEY_WORDS: [&str; 6] = ["id", "no", "number", "key", "code", "name"];
 const TIME_HEADINGS: [&str; 10] = [
     "timetimestamp",
     "timestamp",
@@ -183,10 +184,13 @@ pub(super) fn fill_in_mapping(
 fn buyer_column<'a>(columns: &[&'a Column], orders: &Column) -> Option<&'a Column> {
     let others =
         Vec::from_iter(columns.iter().copied().filter(|column| column.name != orders.name));
-    let with_word =
-        |word: &str| others.iter().copied().find(|column| has_heading_word(column, &[word]));
+    let identifies_buyer = |column: &&Column| {
+        let addresses = column.values.iter().filter(|value| value.contains('@')).count();
+        addresses * 2 > column.values.len()
+            || (has_heading_word(column, &BUYER_WORDS) && has_heading_word(column, &KEY_WORDS))
+    };
     find_by_heading(&others, &CUSTOMER_HEADINGS)
-        .or_else(|| BUYER_WORDS.into_iter().find_map(with_word))
+        .or_else(|| others.iter().copied().find(identifies_buyer))
 }
 
 pub(super) fn has_heading_word(column: &Column, words: &[&str]) -> bool {

@@ -123,7 +123,8 @@ export function ImportRun({ request, back }: { request: LogRequest; back: () => 
             ) : (
               <Notice tone="warn">
                 {pluralise(conflicts, "skipped row was", "skipped rows were")} imported earlier with another activity,
-                time or format. The earlier events stay, so import the rows again only if they record something else.{" "}
+                time or format. Import them only if they record something else, such as a refund. If you just changed a
+                name or a setting, they would count twice.{" "}
                 {phase === "finished" && (
                   <Button small onClick={importConflicting}>
                     Import as separate events

@@ -37,6 +37,7 @@ export interface ImportTotals {
 export const TIMEOUT_MS = 60_000;
 const MAX_ATTEMPTS = 5;
 const MAX_BATCH_SIGNALS = 100;
+const MAX_TYPE_CHARS_IN_ID = 80;
 
 function countIfEdited(totals: ImportTotals, { identifiers, type, time }: Signal, notes: readonly string[]) {
   const event = `${type} ${time} ${identifiers[0]?.value}`;
@@ -67,7 +68,11 @@ export async function convertToBatches(request: LogRequest, signal: AbortSignal)
 export function toSeparateEventBatches(conflicting: readonly Signal[]): Uint8Array[] {
   const signals = conflicting.map((signal, at) => {
     const hasMore = conflicting[at + 1]?.identifiers[0]?.value === signal.identifiers[0]?.value;
-    return { ...signal, id: `${signal.id}-${signal.type}`, history: hasMore ? History.MORE : History.LAST };
+    return {
+      ...signal,
+      id: `${signal.id}-${signal.type.slice(-MAX_TYPE_CHARS_IN_ID)}`,
+      history: hasMore ? History.MORE : History.LAST,
+    };
   });
 
   const batches: Uint8Array[] = [];

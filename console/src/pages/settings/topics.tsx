@@ -83,8 +83,6 @@ export function TopicsPanel({ topics, set }: { topics: EditedTopic[]; set: (topi
         {topics.map((topic, at) => {
           const edit = (part: Partial<Topic>) => set(topics.with(at, { ...topic, ...part }));
           const followsTitle = topic.isNew && topic.topic === topicIdFromTitle(topic.title);
-          const hasUsableId = topic.topic !== "" && topics.findIndex((other) => other.topic === topic.topic) === at;
-          const needsOwnId = topic.isNew && topic.title !== "" && !(followsTitle && hasUsableId);
           return (
             // A new topic's ID changes as its title is typed.
             // oxlint-disable-next-line react/no-array-index-key
@@ -95,7 +93,7 @@ export function TopicsPanel({ topics, set }: { topics: EditedTopic[]; set: (topi
                   edit(followsTitle ? { ...part, topic: topicIdFromTitle(part.title ?? topic.title) } : part)
                 }
               />
-              {(isDeveloper || needsOwnId) && (
+              {(isDeveloper || topic.isNew) && (
                 <TextField
                   label="ID"
                   required
