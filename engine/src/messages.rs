@@ -10,6 +10,7 @@ pub(crate) mod delivery;
 mod follow;
 pub(crate) mod provider_id;
 
+pub use delivery::ChannelDelivery;
 pub(crate) use follow::{MessageTracker, decode_if_relevant, may_have_events, replay};
 
 use crate::catalog::WorkspaceView;
@@ -46,9 +47,6 @@ pub const SENT_SIGNAL: &str = "email.sent";
 /// email reports leave it out. Unlike staff email, it follows the customer's consent and caps, and
 /// raises signals.
 pub const OTHER_RECIPIENT_CLASS: &str = "other";
-/// Stored as the `delivery` of a webhook's or call's result to show that the action counted as a
-/// message to the customer at the time, even if the contact policy changes later.
-pub const CHANNEL_DELIVERY_MARKER: &str = "{}";
 /// The `source` field of the signals that Sojourn raises about an email, such as `email.sent`.
 pub(crate) const OWN_SIGNAL_SOURCE: &str = "sojourn";
 

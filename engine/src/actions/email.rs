@@ -137,10 +137,9 @@ pub(super) async fn run(
     attempt: &Attempt,
     relay_for_class: impl Fn(MessageClass) -> Option<Arc<Relay>>,
 ) -> AttemptResult {
-    let class = attempt.with_definition(|defined, customer| {
-        MessageClass::for_relay(&attempt.key.journey, defined, customer)
-    });
-    let current_relay = || relay_for_class(class.unwrap_or_default());
+    let class = relay_class(context, attempt);
+    let current_relay =
+        || relay_for_class(class.or_else(|| relay_class(context, attempt)).unwrap_or_default());
     let skipped =
         || AttemptResult::Skipped { reason: sojourn_journey::reports::tally::NO_RELAY.into() };
     if current_relay().is_none() {
@@ -200,6 +199,21 @@ pub(super) async fn run(
             }
         }
     }
+}
+
+/// The class whose relay carries an attempt; `None` while its definition cannot be read. A journey's
+/// request to confirm a sign-up travels like a form's own.
+fn relay_class(context: &ActionContext, attempt: &Attempt) -> Option<MessageClass> {
+    let (class, has_sign_up) = attempt.with_definition(|defined, customer| {
+        let class = MessageClass::for_relay(&attempt.key.journey, defined, customer);
+        (class, customer.open_sign_ups().next().is_some())
+    })?;
+    let is_request = has_sign_up
+        && matches!(
+            gate::attempt_recipient_kind(context, attempt),
+            Some(RecipientKind::SignUp { .. })
+        );
+    Some(if is_request { MessageClass::Required } else { class })
 }
 
 /// Checks, composes and sends the email. The outer error is an SMTP failure. The inner error is the

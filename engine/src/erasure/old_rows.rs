@@ -10,7 +10,7 @@ use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_proto::stored::Erasure;
 
 /// Why the row of an erased person is rejected.
-pub const ERASED_ROW_REASON: &str = "this customer was erased; if they have come back, send a signal for them first, with this row's key and addresses";
+pub const ERASED_ROW_REASON: &str = "this customer was erased, or shares an address or phone number with someone who was; to add them, send a signal for them first, with this row's key and addresses";
 
 /// Whether a row names an erased person who has not come back. `record` is the customer that the
 /// row would reach.

@@ -1,9 +1,7 @@
 //! The facts about an email that are known only when it is sent. They travel as its attempt's
 //! result, and are stored with the decision on that result.
 
-use super::{
-    CHANNEL_DELIVERY_MARKER, MessageTracker, SENT_SIGNAL, is_customer_email, signal_about,
-};
+use super::{MessageTracker, SENT_SIGNAL, is_customer_email, provider_id, signal_about};
 use crate::actions::recipients;
 use crate::catalog::WorkspaceView;
 use crate::request::CustomerInput;
@@ -58,6 +56,23 @@ impl Delivery {
     }
 }
 
+/// Stored with a webhook's or call's result to show that the action counted as a message to the
+/// customer at the time, even if the contact policy changes later. Before feature level 11, it is
+/// always `{}`.
+#[derive(Default, Deserialize, Serialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct ChannelDelivery {
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub provider_id: String,
+}
+
+impl ChannelDelivery {
+    /// Reads what is stored with an action's result; `None` if that is empty or an email's.
+    pub fn read(json: &[u8]) -> Option<ChannelDelivery> {
+        serde_json::from_slice(json).ok()
+    }
+}
+
 /// Whether a webhook or call is a message under the current contact policy and endpoints.
 pub(super) fn is_on_channel(shard: &ShardContext, workspace: &str, action: &Action) -> bool {
     action.kind.can_be_message()
@@ -72,13 +87,19 @@ pub(crate) fn json_to_store(
     record: &CustomerState,
     input: &CustomerInput,
 ) -> Option<String> {
-    let CustomerInput::ActionResult { execution: key, action, .. } = input else {
+    let CustomerInput::ActionResult { execution: key, action, result, .. } = input else {
         return None;
     };
     let execution: &Execution = record.execution(&key.journey, key.instance.as_deref(), key.run)?;
     let owed = execution.owed.iter().find(|owed| owed.number == *action)?;
     if shard.has(Feature::MessageRecords) && is_on_channel(shard, &record.workspace, &owed.action) {
-        return Some(CHANNEL_DELIVERY_MARKER.to_owned());
+        let provider_id = match result {
+            AttemptResult::Completed { result, .. } if shard.has(Feature::DeliveryFailures) => {
+                provider_id::in_result(result).unwrap_or_default()
+            }
+            _ => String::new(),
+        };
+        return serde_json::to_string(&ChannelDelivery { provider_id }).ok();
     }
     reported_delivery(record, input).map(|(.., json)| json)
 }

@@ -3,8 +3,8 @@
 
 use super::delivery::{Delivery, MAX_SUBJECT_CHARS, is_on_channel};
 use super::{
-    CHANNEL_DELIVERY_MARKER, OWN_SIGNAL_SOURCE, SENT_SIGNAL, all_events, exclusion_event,
-    fill_in_class, is_customer_email, provider_id,
+    ChannelDelivery, OWN_SIGNAL_SOURCE, SENT_SIGNAL, all_events, exclusion_event, fill_in_class,
+    is_customer_email, provider_id,
 };
 use crate::actions::attempt::{NEW_ADDRESS_PREFIX, idempotency_key};
 use crate::actions::email::is_bounce;
@@ -98,11 +98,14 @@ impl<'a> MessageTracker<'a> {
                     );
                 }
             }
-            Cause::Action(cause) if cause.delivery == CHANNEL_DELIVERY_MARKER.as_bytes() => {
+            Cause::Action(cause) => {
                 if let Ok(id) = cause.execution.parse::<ExecutionId>()
                     && let Some((action, message)) = self.unsent.get_mut(&(id, cause.action))
+                    && !action.kind.goes_to(Destination::Relay)
+                    && let Some(delivery) = ChannelDelivery::read(&cause.delivery)
                 {
                     message.channel.clone_from(&action.to);
+                    message.provider_id = delivery.provider_id;
                 }
             }
             _ => {}
@@ -267,15 +270,13 @@ impl<'a> MessageTracker<'a> {
                 {
                     self.signalled.extend(delivery.signalled.then_some(message.email));
                     delivery.add_to(&mut message);
+                    provider_id::in_relay_reply(detail)
+                        .unwrap_or_default()
+                        .clone_into(&mut message.provider_id);
                 } else if let Some((_, to)) = detail.rsplit_once(NEW_ADDRESS_PREFIX) {
                     to.clone_into(&mut message.to);
                 }
-                self.events.push(MessageEvent {
-                    provider_id: provider_id::in_attempt_text(detail)
-                        .unwrap_or_default()
-                        .to_owned(),
-                    ..occurs(&message, Kind::Sent, "")
-                });
+                self.events.push(occurs(&message, Kind::Sent, ""));
                 if message.channel == EMAIL_CHANNEL {
                     self.sent.insert(message.email, message);
                 }

@@ -1,19 +1,29 @@
 //! The ID that a provider gives a message when it accepts it, and quotes in its delivery reports.
-//! It is kept in the timeline's text for the successful attempt.
 
-/// The fields of a JSON response that may hold the ID, in order of preference.
+use sojourn_journey::data::value::Value;
+
+/// The fields of an action's result that may hold the ID, in order of preference.
 const ID_FIELDS: [&str; 3] = ["sid", "message_id", "id"];
 const ID_BYTES: std::ops::RangeInclusive<usize> = 8..=128;
 
-/// The ID in an endpoint's JSON response.
-pub(crate) fn in_response(body: &[u8]) -> Option<String> {
-    let json: serde_json::Value = serde_json::from_slice(body).ok()?;
-    let mut texts = ID_FIELDS.into_iter().filter_map(|field| json[field].as_str());
-    texts.find(|text| is_id(text)).map(str::to_owned)
+/// The ID in the result of a webhook or call.
+pub(super) fn in_result(result: &Value) -> Option<String> {
+    let Value::Map(fields) = result else { return None };
+    ID_FIELDS
+        .into_iter()
+        .filter_map(|name| fields.get(name))
+        .map(Value::to_text)
+        .find(|text| is_id(text))
 }
 
-/// The ID in an attempt's text: the last word of the reply, which ends at the first semicolon.
-pub(super) fn in_attempt_text(text: &str) -> Option<&str> {
+/// A result with nothing but the ID in an endpoint's JSON response.
+pub(crate) fn result_from_response(body: &Value) -> Option<Value> {
+    Some(Value::Map([("id".to_owned(), Value::String(in_result(body)?))].into()))
+}
+
+/// The ID in the timeline's text for a sent email: the last word of the relay's reply, which ends
+/// at the first semicolon.
+pub(super) fn in_relay_reply(text: &str) -> Option<&str> {
     let reply = text.split(';').next()?;
     reply.split_whitespace().next_back().filter(|word| is_id(word))
 }
@@ -33,11 +43,10 @@ mod tests {
         for (text, expected) in [
             ("250 Ok 0100018e-7f3a-000000; sent to a@x.test", Some("0100018e-7f3a-000000")),
             ("250 2.0.0 Ok: queued as 4Tq8Zk1", None),
-            ("201 with the ID SM00000001", Some("SM00000001")),
             ("250 Message accepted", None),
             ("250 accepted for ann1@x.test", None),
         ] {
-            assert_eq!(in_attempt_text(text), expected, "{text}");
+            assert_eq!(in_relay_reply(text), expected, "{text}");
         }
     }
 }

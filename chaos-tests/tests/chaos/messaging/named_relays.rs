@@ -1,6 +1,7 @@
 //! Relays that are chosen by workspace and message class.
 
 use crate::support::mailing::{OFFER_JOURNEY, Shop, eventually, with_relay};
+use crate::support::senders::{FORM, request};
 use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Result, ensure};
 use serde_json::json;
@@ -21,6 +22,13 @@ stages:
       - email: { to: "{{ customer.email }}", subject: Receipt, text: x, required: true }
       - email: { to: sales@example.org, subject: Sale, text: x }
     end: done
+"#;
+
+const CONFIRM_JOURNEY: &str = r#"
+journey: confirm
+entry: [{ on: news.requested }]
+stages:
+  - { stage: asked, end: done, enter: [{ email: { to: "{{ customer.email }}", template: confirm } }] }
 "#;
 
 async fn run(server: &Server, code: i32, line: &str) -> Result<String> {
@@ -83,6 +91,27 @@ async fn each_email_takes_the_relay_and_headers_of_its_workspace_and_class() -> 
     until_metric(server, "sojourn_relay_sent_total{relay=\"news\"} 1").await?;
     run(server, 0, "relay delete --name news").await?;
     until_metric(server, "sojourn_email_sent_total 4").await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn a_journeys_request_to_confirm_takes_the_relay_of_receipts() -> Result<()> {
+    let (shop, news) = shop_with_named_relay("--class journey").await?;
+    let server = &shop.server;
+    run(server, 0, "relay put --public-url https://example.org").await?;
+    run(server, 0, "hook put signup --form --type news.requested --redirect https://example.org")
+        .await?;
+    shop.client
+        .put_template("confirm", "Subject: Confirm\n\n[Yes](subscribe:)", None, "test")
+        .await?;
+    publish(&shop.client, CONFIRM_JOURNEY).await?;
+
+    let form = shop.client.hook("signup").await?.address;
+    ensure!(form.starts_with("http://127.0.0.1"), "{form}");
+    request("POST", &form, &[FORM], b"email=ann@example.org").await?.with_status(303)?;
+    eventually("the request", || shop.relay.count() + news.count() == 1).await?;
+    ensure!(news.count() == 0);
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -25,10 +25,10 @@ pub struct NamedRelayArgs {
     /// Address that gets the named relay's bounces; empty for the default sender's
     #[arg(long, value_name = "ADDRESS", requires = "name")]
     return_path: Option<String>,
-    /// Messages per second from each node to the named relay; 0 for no limit
+    /// Messages per second from each node to the named relay; 0 for `email.rate`
     #[arg(long, value_name = "NUMBER", requires = "name")]
     rate: Option<f64>,
-    /// Simultaneous connections from each node to the named relay; 0 for the default of 8
+    /// Simultaneous connections from each node to the named relay; 0 for `email.connections`
     #[arg(long, value_name = "NUMBER", requires = "name")]
     connections: Option<u32>,
 }

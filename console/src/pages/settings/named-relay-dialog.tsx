@@ -175,14 +175,14 @@ export function NamedRelayDialog({ status, relay, workspaceTitles, close }: Name
                   type="number"
                   min={0}
                   step="any"
-                  placeholder="No limit"
+                  placeholder="Default"
                   {...field("rate")}
                 />
                 <TextField
                   label="Connections, per node"
                   type="number"
                   min={1}
-                  placeholder="8"
+                  placeholder="Default"
                   {...field("connections")}
                 />
               </div>

@@ -17,6 +17,7 @@ use http::{HeaderMap, StatusCode};
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::decide::AttemptResult;
+use sojourn_journey::feature::Feature;
 use sojourn_journey::language::endpoint::{Call, Response, ResponseVerdict};
 use sojourn_journey::limits::{MAX_FACT_BYTES, MAX_VALUE_DEPTH};
 use sojourn_proto::v1::{Suppression, SuppressionReason};
@@ -50,24 +51,20 @@ pub(super) async fn interpret(
 ) -> Result<AttemptResult, AttemptFailure> {
     let status = response.status();
     let redactor = &exchange.redactor;
-    let is_message = call.recipient().is_some();
-    let describe_success =
-        |body: &[u8]| match is_message.then(|| provider_id::in_response(body)).flatten() {
-            Some(id) => format!("{} with the ID {}", status.as_u16(), redactor.mask_text(&id)),
-            None => status.as_u16().to_string(),
-        };
-
+    let detail = status.as_u16().to_string();
     let is_awaited = attempt.action.awaited.is_some();
+    // A message that nothing awaits still has a result, which takes its ID to the message record.
+    let needs_id = !is_awaited
+        && call.recipient().is_some()
+        && attempt.shard.iter().any(|shard| shard.has(Feature::DeliveryFailures));
     if status.is_success() && !is_awaited && !call.has_success_rule() {
-        let detail = if is_message {
-            let (body, _) =
-                exchange::read_body(response, MAX_WEBHOOK_ANSWER_BYTES, OPTIONAL_BODY_TIMEOUT)
-                    .await;
-            describe_success(&body)
-        } else {
-            describe_success(&[])
-        };
-        return Ok(AttemptResult::Done { detail });
+        if !needs_id {
+            return Ok(AttemptResult::Done { detail });
+        }
+        let (bytes, _) =
+            exchange::read_body(response, MAX_WEBHOOK_ANSWER_BYTES, OPTIONAL_BODY_TIMEOUT).await;
+        let body = Value::from_json(&bytes).unwrap_or(Value::Null);
+        return Ok(success_with_provider_id(detail, &redactor.mask_value(body)));
     }
 
     let who = match call.operation {
@@ -127,8 +124,10 @@ pub(super) async fn interpret(
 
     let has_definition = exchange.sender.has_definition();
     let (why, is_retried) = match verdict {
+        ResponseVerdict::Done(_) if needs_id => {
+            return Ok(success_with_provider_id(detail, &response.body));
+        }
         ResponseVerdict::Done(result) => {
-            let detail = describe_success(&bytes);
             return match unreadable.map_or(result, Err).and_then(check_storable) {
                 Ok(result) if is_awaited && result != Value::Null => {
                     Ok(AttemptResult::Completed { detail, result })
@@ -174,6 +173,13 @@ pub(super) async fn interpret(
         StatusCode::GONE => AttemptFailure { health: EndpointHealth::Declined, ..failed },
         _ => failed,
     })
+}
+
+fn success_with_provider_id(detail: String, body: &Value) -> AttemptResult {
+    match provider_id::result_from_response(body) {
+        Some(result) => AttemptResult::Completed { detail, result },
+        None => AttemptResult::Done { detail },
+    }
 }
 
 /// Suppresses a recipient who has opted out at the provider. If that fails, the action is retried,

@@ -190,7 +190,8 @@ fn validate_return_path(text: &str) -> Result<String, Status> {
 fn validate_limits(relay: &NamedRelay) -> Result<(), Status> {
     if relay.rate != 0.0 && !ALLOWED_MESSAGES_PER_SECOND.contains(&relay.rate) {
         let (lowest, highest) = ALLOWED_MESSAGES_PER_SECOND.into_inner();
-        let why = format!("expected {lowest} to {highest} messages per second, or 0 for no limit");
+        let why =
+            format!("expected {lowest} to {highest} messages per second, or 0 for the default");
         return Err(invalid_field("relay.rate", why));
     }
     if relay.connections > MAX_CONNECTIONS_PER_RELAY {

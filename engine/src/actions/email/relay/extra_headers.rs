@@ -7,7 +7,7 @@ const MAX_HEADERS_PER_RELAY: usize = 20;
 const MAX_HEADER_LINE_BYTES: usize = 998;
 
 /// Headers that describe one email or its recipients, and so cannot be the same for all.
-const RESERVED_NAMES: [&str; 13] = [
+const RESERVED_NAMES: [&str; 14] = [
     "auto-submitted",
     "bcc",
     "cc",
@@ -19,6 +19,7 @@ const RESERVED_NAMES: [&str; 13] = [
     "received",
     "reply-to",
     "return-path",
+    "sender",
     "subject",
     "to",
 ];

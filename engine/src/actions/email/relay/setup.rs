@@ -1,7 +1,7 @@
 //! Decides which relays a node uses: only the one in its configuration, or else those that are
 //! saved in the catalog.
 
-use super::{Destination, Relay, RelayConfig, encode_extra_headers, parse_mailbox};
+use super::{Destination, Relay, RelayConfig, encode_extra_headers, nonzero_or, parse_mailbox};
 use crate::access::ALL_WORKSPACES;
 use crate::catalog::named_relays::NamedRelays;
 use crate::catalog::{Catalog, CatalogState};
@@ -269,8 +269,8 @@ impl Relay {
             relay: settings.url.clone(),
             user: settings.user.clone(),
             password_file: format!("secret:{}", named_password_secret(&settings.name)),
-            rate: settings.rate,
-            connections: settings.connections,
+            rate: if settings.rate > 0.0 { settings.rate } else { self.config.rate },
+            connections: nonzero_or(settings.connections, self.config.connections),
             ..self.config.clone()
         })?;
 

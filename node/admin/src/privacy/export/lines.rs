@@ -6,7 +6,7 @@ use serde_json::{Map, Value as Json, json};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::topics::{REASON_JOINED, choice_key};
 use sojourn_engine::erasure::{RecordId, hashed_address};
-use sojourn_engine::messages::{CHANNEL_DELIVERY_MARKER, exclusion_event};
+use sojourn_engine::messages::{ChannelDelivery, exclusion_event};
 use sojourn_engine::shard::decision::Decision;
 use sojourn_journey::customers::audience::Audiences;
 use sojourn_journey::customers::customer::Customer;
@@ -207,8 +207,7 @@ pub(super) fn decision_lines(decision: &Decision) -> Vec<String> {
     match &decision.cause {
         Cause::Signal(sent) => lines.push(signal_line(decision.at, sent)),
         Cause::Action(cause)
-            if !cause.delivery.is_empty()
-                && cause.delivery != CHANNEL_DELIVERY_MARKER.as_bytes() =>
+            if !cause.delivery.is_empty() && ChannelDelivery::read(&cause.delivery).is_none() =>
         {
             let head = json!({ "kind": "email", "at": at, "execution": cause.execution, "action_number": cause.action });
             lines.push(append_raw_json(&head, &[("details", &cause.delivery[..])]));
