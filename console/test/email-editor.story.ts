@@ -244,7 +244,7 @@ test(
       );
     await addStep(page, "Email");
     await button(page, "Design an email…").click();
-    await textbox(page, "Subject").fill("For {{ customer.email }}");
+    await field(page.getByRole("dialog"), "Subject").fill("For {{ customer.email }}");
     await page.getByText("First name").click();
     await field(page, "Fallback").fill("friend");
     await savePicture(page, "editor-field");

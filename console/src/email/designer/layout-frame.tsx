@@ -24,7 +24,7 @@ const fontProperties = ["font-family", "font-size", "font-weight", "line-height"
 /** Each property becomes the variable `--email-PART-PROPERTY`. */
 const probedStyles = [
   { part: "row", selector: ".probe", properties: ["background-color", "max-width"] },
-  { part: "row", selector: ".probe td", properties: ["padding"] },
+  { part: "row", selector: ".probe td", properties: ["padding", "direction"] },
   { part: "text", selector: ".probe-text", properties: ["padding"] },
   { part: "text", selector: ".probe-text > div", properties: [...fontProperties, "text-align"] },
   { part: "picture", selector: ".probe-picture", properties: ["padding", "text-align"] },
@@ -120,7 +120,8 @@ export function LayoutFrame({
 
   if (html === undefined) return <LoadingSkeleton lines={8} />;
   return (
-    <div ref={host} className={style.frame}>
+    // Emails are written for a light page, whatever the console's theme.
+    <div ref={host} data-theme="light" className={style.frame}>
       {children}
     </div>
   );
