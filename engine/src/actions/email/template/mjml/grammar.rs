@@ -68,15 +68,19 @@ pub(super) const CONTENT_ELEMENTS: [&str; 11] = [
 ];
 
 /// The attributes that have an effect in the reference implementation, but none in `mrml`.
-const UNSUPPORTED_ATTRIBUTES: [(&str, &[&str]); 8] = [
+const UNSUPPORTED_ATTRIBUTES: [(&str, &[&str]); 12] = [
     ("mjml", &["owa"]),
     ("mj-raw", &["position"]),
-    ("mj-wrapper", &["gap"]),
+    ("mj-body", &["id"]),
+    ("mj-wrapper", &["gap", "gutter"]),
+    ("mj-section", &["gutter"]),
+    ("mj-accordion-title", &["font-weight"]),
+    ("mj-social", &["border"]),
     ("mj-hero", &["border-radius"]),
     ("mj-button", &["title"]),
     ("mj-table", &["role"]),
     ("mj-image", &["sizes", "border-left", "border-right", "border-top", "border-bottom"]),
-    ("mj-social-element", &["icon-position", "srcset", "sizes"]),
+    ("mj-social-element", &["icon-position", "srcset", "sizes", "border"]),
 ];
 
 /// The attributes that hold one length, from which others are calculated.
