@@ -56,13 +56,7 @@ fn text_content(text: &str) -> Content {
 fn template_extension(content: &Content) -> &'static str {
     let text = content.render().to_lowercase();
     let starts_html = |line: &str| line.starts_with("<!doctype") || line.starts_with("<html");
-    if text.trim_end().ends_with("</mjml>") {
-        "mjml"
-    } else if text.lines().any(starts_html) {
-        "html"
-    } else {
-        "md"
-    }
+    if text.lines().any(starts_html) { "html" } else { "md" }
 }
 
 impl RemoteWorkspace {
@@ -164,8 +158,12 @@ impl RemoteWorkspace {
             Kind::Template => {
                 for listed in client.templates().await? {
                     if let Some(saved) = client.template(&listed.name).await? {
-                        self.add(kind, &saved.name, text_content(&saved.text)).1.revision =
-                            saved.revision;
+                        let (object, state) =
+                            self.add(kind, &saved.name, text_content(&saved.text));
+                        state.revision = saved.revision;
+                        if saved.is_mjml {
+                            object.path = format!("templates/{}.mjml", saved.name);
+                        }
                     }
                 }
             }

@@ -54,9 +54,8 @@ pub fn content_warnings(header_lines: &[&str], html: &str) -> Vec<String> {
     warnings.truncate(MAX_WARNINGS_PER_EMAIL);
     // HTML that is too long even without tracking has a warning of its own.
     if html.len() <= GMAIL_CLIP_BYTES && tracked_bytes > GMAIL_CLIP_BYTES {
-        let size = tracked_bytes / 1000;
         let limit = GMAIL_CLIP_BYTES / 1000;
-        warnings.push(format!("if its links are tracked, the HTML grows to about {size} kB: Gmail hides everything after about {limit} kB, which may include the unsubscribe link"));
+        warnings.push(format!("if its links are tracked, the HTML will probably exceed {limit} kB: Gmail hides the rest, which may include the unsubscribe link"));
     }
     warnings
 }

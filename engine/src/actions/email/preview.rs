@@ -87,8 +87,7 @@ pub fn render(
         unsubscribe: public_url.map(|url| format!("{url}{PREVIEW_PATH}")),
     };
 
-    let html = content.html.as_deref().unwrap_or_default();
-    let content_warnings = content_warnings(&[&content.subject, &content.preheader], html);
+    let mut unfinished = body_warnings(&content, &source);
 
     let pictures = content.link_pictures(templates, relay);
     warnings.extend(pictures.clone().err().filter(|_| !content.missing.is_empty()));
@@ -99,15 +98,25 @@ pub fn render(
         Ok(email) => email,
         Err(error) => return error_response(error),
     };
+    unfinished.extend(content_warnings(&[&email.from, &email.subject, &email.preheader], ""));
     v1::PreviewTemplateResponse {
         error,
         missing,
         email: Some(email),
         warnings,
-        content_warnings,
+        content_warnings: distinct(unfinished.into_iter()),
         template: saved.map(|saved| saved.journey.clone()).unwrap_or_default(),
         ..Default::default()
     }
+}
+
+/// The content warnings of a message's body, including the parts that this reader does not get.
+fn body_warnings(content: &RenderedContent, source: &Source) -> Vec<String> {
+    let mut warnings = content_warnings(&[], content.html.as_deref().unwrap_or_default());
+    let in_source = content_warnings(&[], &source.unfilled_html());
+    // A URL with an unfilled value would repeat the warning about the filled one.
+    warnings.extend(in_source.into_iter().filter(|warning| !warning.contains("%7B")));
+    warnings
 }
 
 fn error_response(error: String) -> v1::PreviewTemplateResponse {

@@ -35,6 +35,12 @@ pub fn find(html: &str) -> Vec<BrokenLink> {
             return None;
         }
         let url = format!("{start}{more}");
+        if url.is_empty() && tag.name == "img" {
+            let problem = "a picture has not been chosen".to_owned();
+            let remedy = "choose one, or remove it".to_owned();
+            return seen.insert(problem.clone()).then_some(BrokenLink { problem, remedy });
+        }
+
         let remedy = remedy(&url)?;
         let problem = format!("the {kind} {:?} cannot work in an email", shorten(&url));
         seen.insert(url).then_some(BrokenLink { problem, remedy })

@@ -23,27 +23,27 @@ use std::collections::BTreeMap;
 /// The name of the element that stands for a layout's `{{ content }}` among its sections.
 const SECTIONS_SLOT: &str = "slot";
 
-/// Whether the text of a template or layout is meant as MJML. Markdown and HTML that only quote
-/// MJML are not.
+/// Whether the text of a template or layout is meant as MJML: apart from comments, its body starts
+/// with `<mjml>` or ends with `</mjml>`. Either is enough, so that a mistake at the other end is
+/// reported.
 pub fn is_mjml(text: &str) -> bool {
     let Ok(sections) = Sections::split(text, Syntax::Liquid) else { return false };
     let body = sections.body();
-    for token in html::tokens(&body) {
-        match token {
-            Token::Tag(tag) if tag.name == "mjml" || tag.name == "mj-section" => return true,
-            Token::Tag(tag) if ["html", "body", "pre", "code"].contains(&tag.name.as_str()) => {
-                break;
-            }
-            Token::Text(text) if opens_markdown_code(text) => break,
-            _ => {}
-        }
-    }
-    false
+    let mut tokens = html::tokens(&body)
+        .filter(|token| !matches!(token, Token::Comment(_)) && !token.source().trim().is_empty());
+
+    let starts = matches!(tokens.next(), Some(Token::Tag(tag)) if tag.name == "mjml");
+    let ends = matches!(tokens.last(), Some(Token::Tag(tag)) if tag.name == "mjml" && tag.closing);
+    starts || ends
 }
 
-fn opens_markdown_code(text: &str) -> bool {
-    let last_line = text.rsplit('\n').next().unwrap_or_default();
-    last_line.contains('`') || text.contains("```") || text.contains("~~~")
+/// A warning if the HTML of a message still has MJML elements in it.
+pub(super) fn uncompiled_warning(html: &str) -> Option<String> {
+    let is_mjml_tag = |token| matches!(token, Token::Tag(tag) if tag.name.starts_with("mj-"));
+    html::tokens(html).any(is_mjml_tag).then(|| {
+        "mail clients cannot show MJML elements: put the whole message inside <mjml><mj-body>"
+            .to_owned()
+    })
 }
 
 type Attributes = BTreeMap<String, String>;

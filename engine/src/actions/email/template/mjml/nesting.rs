@@ -5,6 +5,7 @@
 use super::cascade::Cascade;
 use super::parse::{self, Role};
 use super::{Document, Element, SECTIONS_SLOT, SyntaxError, render};
+use crate::actions::email::entities::decode;
 use crate::actions::email::template::layout::{
     CONTENT_MARKER, CONTENT_PLACEHOLDER, Layout, split_at_slot,
 };
@@ -190,7 +191,7 @@ fn unlinked_button_warnings(document: &Document) -> Vec<String> {
     }
     let buttons = body.descendants("mj-button").into_iter();
     let warnings = buttons.filter(|button| button.attribute("href").is_empty()).map(|button| {
-        let label = sojourn_journey::problem::shorten(&button.content);
+        let label = sojourn_journey::problem::shorten(&decode(&button.content));
         format!("the button \"{label}\" has no link: add the address that it should open")
     });
     warnings.collect()

@@ -81,6 +81,24 @@ fn liquid_works_between_elements_and_in_their_attributes_and_content() {
 }
 
 #[test]
+fn hiding_a_section_or_column_keeps_outlook_comments_balanced() {
+    let column = "<mj-column><mj-text>A</mj-text></mj-column>";
+    let hide = |mjml: &str| format!("{{% if false %}}{mjml}{{% endif %}}{mjml}");
+    let sections = hide(&format!("<mj-section>{}</mj-section>", hide(column)));
+
+    for header in ["", "Layout: brand\n"] {
+        let content = render(
+            &format!("{header}Subject: Hi\n\n<mjml><mj-body>{sections}</mj-body></mjml>"),
+            "",
+        );
+        let count = |part: &str| html(&content).matches(part).count();
+        assert_eq!(words(&content).trim_end_matches(" Shop"), "A");
+        assert_eq!(count("<!--[if"), count("<![endif]-->"));
+        assert_eq!(count("<table"), count("</table>"));
+    }
+}
+
+#[test]
 fn a_value_stays_text_in_every_element() {
     let value = "\"'><script>{{ 1 }}</mj-text>`0`";
     let blocks = r#"<mj-text>$</mj-text><mj-button href="https://a.test/?q=$">$</mj-button>
@@ -222,7 +240,8 @@ fn mjml_that_an_earlier_release_saved_is_not_compiled() {
 fn markdown_that_quotes_mjml_is_not_mjml() {
     assert!(!is_mjml("Subject: Hi\n\nStart with `<mjml>`."));
     assert!(!is_mjml("Subject: Hi\n\n```xml\n<mjml>\n```"));
-    assert!(!is_mjml("Subject: About <mjml>\n\nHello"));
+    assert!(!is_mjml("Subject: Hi\n\nWe love <mjml>"));
+    assert!(is_mjml("Subject: Hi\n\n{% comment %}`<code>{% endcomment %}<mjml></mjml><!-- A -->"));
     assert!(is_mjml("Subject: Your <code>\n\n<?xml version='1.0'?><!-- A -->\n<mjml>"));
 }
 
