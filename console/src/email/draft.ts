@@ -57,7 +57,7 @@ const withoutPreamble = (body: string) => body.replace(/<!--.*?-->|<\?.*?>|\{%.*
 /** Whether a text is a whole HTML document. */
 export const isDocument = (body: string) => /^\s*<(?:!doctype|html|head|body)\b/i.test(withoutPreamble(body));
 
-export const isMjml = (body: string) => /^\s*<mjml\b/.test(withoutPreamble(body));
+export const isMjml = (body: string) => /^<mjml\b|<\/mjml>$/.test(withoutPreamble(body).trim());
 
 /** The Markdown above and below a layout's content. Undefined if the layout is an HTML or MJML document. */
 export function splitLayout(body: string): [header: string, footer: string] | undefined {

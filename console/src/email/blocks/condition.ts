@@ -21,11 +21,12 @@ export interface ConditionRule {
 
 const isNumber = (text: string) => /^-?(?:0|[1-9]\d{0,14})(?:\.\d+)?$/.test(text);
 
+export const comparesNumbers = (comparison: Comparison) => comparison.endsWith("than");
 export const takesValue = (comparison: Comparison) => !comparison.startsWith("has");
 
 export function valueProblem({ comparison, value }: ConditionRule): string | undefined {
   if (!takesValue(comparison)) return undefined;
-  if (comparison.endsWith("than") && !isNumber(value)) return "Enter a number, such as 100 or 9.5.";
+  if (comparesNumbers(comparison) && !isNumber(value)) return "Enter a number, such as 100 or 9.5.";
   return value === "" ? "Enter a value." : quotingProblem(value);
 }
 

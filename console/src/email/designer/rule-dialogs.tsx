@@ -4,6 +4,7 @@ import { Checkbox, SelectField, TextField } from "../../components";
 import {
   type Comparison,
   type ConditionRule,
+  comparesNumbers,
   comparisons,
   parseCondition,
   printCondition,
@@ -33,7 +34,11 @@ const RuleFields = ({ rule, setRule }: { rule: ConditionRule; setRule: (rule: Co
     {takesValue(rule.comparison) && (
       <TextField
         label="Value"
-        hint="Capital letters matter. For a yes-or-no field, enter true or false."
+        hint={
+          comparesNumbers(rule.comparison)
+            ? "Customers without a value don’t see the block. If a value is not a number, that customer’s email fails."
+            : "Capital letters matter. For a yes-or-no field, enter true or false."
+        }
         defaultValue={rule.value}
         error={rule.value === "" ? undefined : valueProblem(rule)}
         onChange={({ target }) => setRule({ ...rule, value: target.value.trim() })}

@@ -14,10 +14,10 @@ interface ChipFieldProps {
   placeholder?: string;
   hint?: string;
   error?: string;
-  spellCheck?: boolean;
+  isAddress?: boolean;
 }
 
-export function ChipField({ label, hint, error, spellCheck = true, ...line }: ChipFieldProps) {
+export function ChipField({ label, hint, error, isAddress, ...line }: ChipFieldProps) {
   const id = useId();
   const [editor, setEditor] = useState<Editor>();
   const [isInserting, setInserting] = useState(false);
@@ -28,7 +28,7 @@ export function ChipField({ label, hint, error, spellCheck = true, ...line }: Ch
     "aria-invalid": String(error !== undefined),
     "data-first": "",
     dir: "auto",
-    spellcheck: String(spellCheck),
+    spellcheck: String(!isAddress),
   };
   const ready = (created: Editor) => {
     created.commands.setTextSelection(created.state.doc.content.size);
@@ -52,7 +52,9 @@ export function ChipField({ label, hint, error, spellCheck = true, ...line }: Ch
           {note}
         </p>
       )}
-      {isInserting && editor && <FieldDialog editor={editor} close={() => setInserting(false)} />}
+      {isInserting && editor && (
+        <FieldDialog editor={editor} isInAddress={isAddress} close={() => setInserting(false)} />
+      )}
     </div>
   );
 }
@@ -65,7 +67,7 @@ export function AddressField({ value, onChange, ...field }: ChipFieldProps) {
   return (
     <ChipField
       placeholder="https://"
-      spellCheck={false}
+      isAddress
       {...field}
       value={toAddress(typed) === value ? typed : value}
       onChange={(text) => {

@@ -56,7 +56,8 @@ export const formattedTextExtensions = [
       // It would link only the start of an address that continues with a field.
       autolink: false,
       defaultProtocol: "https",
-      isAllowedUri: (url, { defaultValidate }) => /^(?:un)?subscribe:/.test(url) || defaultValidate(url),
+      isAllowedUri: (url, { defaultValidate }) =>
+        /^(?:subscribe|unsubscribe|preferences):/.test(url) || defaultValidate(url),
     },
   }),
   FieldChip,

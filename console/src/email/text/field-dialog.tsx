@@ -27,15 +27,24 @@ function selectedField({ state: { selection } }: Editor): Field | undefined {
   return typeof source === "string" ? parseField(source) : undefined;
 }
 
-export function FieldDialog({ editor, close }: { editor: Editor; close: () => void }) {
+interface FieldDialogProps {
+  editor: Editor;
+  /** An address with a gap leads nowhere, so its fields start without a fallback. */
+  isInAddress?: boolean;
+  close: () => void;
+}
+
+export function FieldDialog({ editor, isInAddress, close }: FieldDialogProps) {
   const [original] = useState(() => selectedField(editor));
-  const [field, setField] = useState<Field>(original ?? { expression: "", format: "", fallback: "" });
+  const [field, setField] = useState<Field>(
+    original ?? { expression: "", format: "", fallback: isInAddress ? undefined : "" },
+  );
   const { expression, format, fallback } = field;
   const problem = quotingProblem(fallback ?? "");
   const formats = new Set([...formatTitles.keys(), original?.format ?? ""]);
 
   const choose = (next: string) => {
-    const isUsual = fallback === usualFallback(expression);
+    const isUsual = !original && !isInAddress && fallback === usualFallback(expression);
     setField({ expression: next, format, fallback: isUsual ? usualFallback(next) : fallback });
   };
   const insert = () => {
