@@ -4,7 +4,7 @@
 
 use super::convert_and_validate;
 use super::types::UnusedTypeTracker;
-use crate::import::summary::{Failed, Summary};
+use crate::import::summary::{FailedRow, Summary};
 use prost::Message as _;
 use sojourn_formats::{Next, RowError};
 use sojourn_journey::data::time::Time;
@@ -86,7 +86,7 @@ impl<'a> CustomerSimulator<'a> {
         let (converted, signal) = match signal {
             Ok(signal) => signal,
             Err(error) => {
-                return self.counted.summary.count_failure(Failed {
+                return self.counted.summary.count_failure(FailedRow {
                     row: row.number,
                     line: row.line,
                     column: error.column,
