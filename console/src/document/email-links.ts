@@ -35,7 +35,10 @@ export function findLinks(html: string): EmailLink[] {
     if (!/^https?:\/\/./i.test(url) || url.includes(UNSUBSCRIBE_PATH)) continue;
 
     const link = { url, isPrefix: afterValues.length > 0, label: labelOf(content) };
-    if (!links.get(linkFilter(link))?.label) links.set(linkFilter(link), link);
+    const earlier = links.get(linkFilter(link))?.label ?? "";
+    // Personal links that start alike may lead to different pages, so each one is named.
+    const isAnother = link.isPrefix && earlier !== "" && !earlier.includes(link.label);
+    links.set(linkFilter(link), { ...link, label: isAnother ? `${earlier}, ${link.label}` : earlier || link.label });
   }
   return [...links.values()];
 }

@@ -17,7 +17,8 @@ export function LinkSelect({ emails, value, choose }: LinkSelectProps) {
   const labels = new Map([["", links.error ? "any link (the links could not be loaded)" : "any link"]]);
   for (const link of links.data ?? []) {
     const filter = linkFilter(link);
-    labels.set(filter, link.label ? `${link.label} (${filteredUrl(filter)})` : filteredUrl(filter));
+    const target = link.isPrefix ? `any link that starts with ${link.url}` : link.url;
+    labels.set(filter, link.label ? `${link.label} (${target})` : target);
   }
   if (!labels.has(value)) labels.set(value, filteredUrl(value));
   return <Select aria-label="Link" value={value} options={[...labels]} choose={choose} />;

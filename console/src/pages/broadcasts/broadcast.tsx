@@ -16,19 +16,18 @@ import {
   useActorFields,
 } from "../../components";
 import { useRecipientLimit } from "../../components/reach";
-import { parseTemplate, printTemplate } from "../../email/draft";
 import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
 import { broadcastTitle, toSentence } from "../../format/states";
 import { formatTimePhrase, zoneName } from "../../format/times";
 import style from "./broadcasts.module.css";
-import type { BroadcastChoices } from "./choices";
+import { type BroadcastChoices, withSubject } from "./choices";
 import { DuplicateButton, supportsOwnEmails } from "./drafts";
 import { EditEmailPage } from "./edit-email";
 import { RecipientsPanel } from "./recipients";
 import { EmailPanel, LinksPanel } from "./sent-email";
 import { ContentRows, BroadcastProgress, StateTag } from "./status";
 import { isDateTime, TimeFields } from "./steps";
-import { storeEdits } from "./use-composition";
+import { loadEdits, storeEdits } from "./use-composition";
 
 const controlTexts = {
   pause: {
@@ -156,8 +155,7 @@ function RescheduleDialog({ workspace, broadcast, old, close }: Props & { old: B
 
 function resend(workspace: string, resendOf: string, original: BroadcastChoices) {
   const { audience, everyone, tag, exclude, template, subject, utmTags, topic } = original;
-  // The editor has its own field for the subject.
-  const email = original.email && printTemplate({ ...parseTemplate(original.email), ...(subject && { subject }) });
+  const email = loadEdits({ workspace, resendOf })?.choices.email || withSubject(original.email, subject);
   storeEdits({ workspace, resendOf }, { choices: { email } });
   navigate({
     page: "new-broadcast",

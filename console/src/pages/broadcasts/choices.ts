@@ -1,7 +1,7 @@
 // What a broadcast sends, to whom and when, and the names that follow from that.
 import type { BroadcastContent } from "../../api/audiences/audiences";
 import { slugify } from "../../document/ids";
-import { parseTemplate } from "../../email/draft";
+import { parseTemplate, printTemplate } from "../../email/draft";
 import { dayKey, nowMicros } from "../../format/times";
 
 export type BroadcastChoices = Omit<BroadcastContent, "$typeName" | "$unknown">;
@@ -27,6 +27,10 @@ export const completeChoices = (given: Partial<BroadcastChoices> = {}): Broadcas
 
 /** The subject of a broadcast's own email; empty if it has none yet. */
 export const ownSubject = ({ email }: BroadcastChoices) => parseTemplate(email).subject ?? "";
+
+/** An email with a replacement subject, if there is one, written into its text. */
+export const withSubject = (email: string, subject: string) =>
+  email && subject ? printTemplate({ ...parseTemplate(email), subject }) : email;
 
 export const isBroadcastName = (text: string) => /^[a-z][a-z0-9_-]*$/.test(text) && text.length <= MAX_NAME_LENGTH;
 

@@ -1,6 +1,6 @@
 // Saves, duplicates, lists and deletes the drafts of broadcasts.
 import { useState } from "react";
-import { callWrite, refreshAll, useRead } from "../../api";
+import { call, callWrite, refreshAll, toApiError, useRead } from "../../api";
 import { clusterFeatureLevel } from "../../api/access/session";
 import { useAudienceTitles } from "../../api/audiences/audience-list";
 import { Audiences, type BroadcastDraft } from "../../api/audiences/audiences";
@@ -32,6 +32,30 @@ export const supportsOwnEmails = () => clusterFeatureLevel() >= BROADCAST_EMAILS
 
 export const useDrafts = (workspace: string) =>
   useRead(Audiences.method.listBroadcastDrafts, { workspace }, { when: supportsOwnEmails() });
+
+function draftConflict(current: BroadcastDraft | undefined, revision: bigint) {
+  if (!current) return localRefusal("This draft has been sent or deleted", "Nothing more was sent.");
+  if (revision === 0n) return localRefusal("A draft already has this name", "Nothing was sent. Choose another name.");
+  return localRefusal(
+    `${current.actor} has changed this draft`,
+    "Nothing was sent. Save or discard any changes of your own, and review it again.",
+  );
+}
+
+/** Rejects with `OperationError` if sending would replace a draft that the user has not seen. */
+export async function requireDraftRevision(workspace: string, name: string, revision: bigint) {
+  if (!supportsOwnEmails()) return;
+  const { drafts } = await call(Audiences.method.listBroadcastDrafts, { workspace, name }).catch((error: unknown) =>
+    Promise.reject(new OperationError(toApiError(error))),
+  );
+  if ((drafts[0]?.revision ?? 0n) === revision) return;
+
+  const conflict = draftConflict(drafts[0], revision);
+  // Refreshing may replace the review, together with its error.
+  announce(`${conflict.title}, so nothing was sent`);
+  void refreshAll();
+  throw new OperationError(conflict);
+}
 
 interface NewDraftDialogProps {
   workspace: string;
@@ -67,7 +91,7 @@ function NewDraftDialog({ workspace, title, suggestion, content, onSaved, close 
       <TextField
         data-first
         label="Name"
-        hint={`Lists and reports will call it “${broadcastTitle(name)}”.`}
+        hint={`Use Latin letters and digits. Lists and reports will call it “${broadcastTitle(name)}”.`}
         value={words}
         onChange={({ target }) => setWords(target.value)}
       />

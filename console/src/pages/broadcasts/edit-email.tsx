@@ -6,6 +6,7 @@ import { announce, Button, ErrorBox, MutedText, Page, useActorFields, useWrite }
 import { EmailEditor } from "../../email";
 import { broadcastTitle } from "../../format/states";
 import type { BroadcastChoices } from "./choices";
+import { useWarningBeforeClosing } from "./use-composition";
 
 interface EditEmailPageProps {
   workspace: string;
@@ -17,6 +18,7 @@ interface EditEmailPageProps {
 export function EditEmailPage({ workspace, name, content, close }: EditEmailPageProps) {
   const [expectedEmail] = useState(content.email);
   const [email, setEmail] = useState(content.email);
+  useWarningBeforeClosing(email !== expectedEmail);
   const who = useActorFields({ why: false });
   const save = useWrite(async () => {
     await callWrite(Audiences.method.editBroadcast, { workspace, name, email, expectedEmail, actor: who.actor() });

@@ -22,7 +22,7 @@ import { newEmailText } from "../../email/new-email";
 import { EmailReview } from "../../email/review";
 import { humaniseId } from "../../format/states";
 import style from "./broadcasts.module.css";
-import type { BroadcastChoices } from "./choices";
+import { type BroadcastChoices, withSubject } from "./choices";
 import { supportsOwnEmails } from "./drafts";
 import { type StepProps, useOriginal } from "./steps";
 
@@ -123,7 +123,8 @@ function EmailChoice(props: StepProps) {
 
   const start = useWrite(async (from: string | undefined) => {
     const copied = from && (await call(Templates.method.list, { workspace, name: from })).templates[0]?.text;
-    choose({ email: copied || (await newEmailText(workspace)), template: undefined, subject: undefined });
+    const email = withSubject(copied || (await newEmailText(workspace)), content.subject);
+    choose({ email, template: undefined, subject: undefined });
   }, toApiError);
 
   return (

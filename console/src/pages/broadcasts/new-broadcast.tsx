@@ -1,4 +1,5 @@
 // Creates a broadcast in four steps, from nothing or from a draft.
+import { useState } from "react";
 import { type BroadcastStep, broadcastSteps, Link, navigate } from "../../routing";
 import { useRead } from "../../api";
 import { Audiences, type BroadcastDraft } from "../../api/audiences/audiences";
@@ -31,6 +32,7 @@ function Composer({ place, saved }: { place: NewBroadcastRoute; saved: Broadcast
   const { workspace, draft } = place;
   const composition = useComposition(place, saved);
   const { content } = composition;
+  const [leftoverEmail] = useState(draft === undefined && !place.resendOf ? content.email : "");
 
   const furthest = furthestStep(content);
   const index = Math.min(furthest, broadcastSteps.indexOf(place.step ?? "audience"));
@@ -72,6 +74,9 @@ function Composer({ place, saved }: { place: NewBroadcastRoute; saved: Broadcast
         </ol>
         {Form ? (
           <>
+            {isWriting && content.email === leftoverEmail && (
+              <MutedText>You started this email earlier in this tab. To start again, discard it below.</MutedText>
+            )}
             <Form workspace={workspace} content={content} choose={choose} />
             <div className={style.buttons}>
               {back}
@@ -89,6 +94,7 @@ function Composer({ place, saved }: { place: NewBroadcastRoute; saved: Broadcast
             key={JSON.stringify({ ...content, oncePerAddress: undefined })}
             workspace={workspace}
             draft={draft}
+            revision={composition.revision}
             content={content}
             choose={choose}
             back={back}

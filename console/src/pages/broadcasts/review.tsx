@@ -26,6 +26,7 @@ import { shellQuote } from "../../format/shell";
 import { toSentence } from "../../format/states";
 import style from "./broadcasts.module.css";
 import { type BroadcastChoices, isBroadcastName, suggestBroadcastName } from "./choices";
+import { requireDraftRevision } from "./drafts";
 import { MessagePreview } from "./message";
 import { ContentRows } from "./status";
 import type { StepProps } from "./steps";
@@ -63,11 +64,13 @@ function cliCommand(name: string, content: BroadcastChoices, atMost: bigint | un
 interface ReviewStepProps extends StepProps {
   /** The draft's name, which the broadcast keeps so that nobody can send the draft again. */
   draft: string | undefined;
+  /** The revision of the draft that `content` is based on; 0 without a draft. */
+  revision: bigint;
   back: ReactNode;
   onSent: () => void;
 }
 
-export function ReviewStep({ workspace, draft, content: choices, choose, back, onSent }: ReviewStepProps) {
+export function ReviewStep({ workspace, draft, revision, content: choices, choose, back, onSent }: ReviewStepProps) {
   // The option is unavailable until the cluster's upgrade is finished.
   const [isOffered, setOffered] = useState(true);
   const oncePerAddress = isOffered && choices.oncePerAddress;
@@ -93,6 +96,7 @@ export function ReviewStep({ workspace, draft, content: choices, choose, back, o
   /** The names whose requests may have succeeded without a response. */
   const unanswered = useRef(new Set<string>());
   const send = useWrite(async () => {
+    if (!unanswered.current.has(name)) await requireDraftRevision(workspace, name, revision);
     ceiling.freeze();
     const request = { workspace, name, content, atMost: ceiling.value, actor: who.actor() };
     const { duplicate } = await callWrite(Audiences.method.sendBroadcast, request, COUNT_TIMEOUT_MS).catch(

@@ -34,7 +34,7 @@ export function storeEdits(id: CompositionId, edits: UnsavedEdits | undefined) {
   }
 }
 
-function useWarningBeforeClosing(isNeeded: boolean) {
+export function useWarningBeforeClosing(isNeeded: boolean) {
   useEffect(() => {
     const mounted = new AbortController();
     if (isNeeded) addEventListener("beforeunload", (event) => event.preventDefault(), { signal: mounted.signal });

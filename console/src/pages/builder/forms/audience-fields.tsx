@@ -32,7 +32,7 @@ const variableTypes: Partial<Record<string, FieldType>> = {
 /** Narrows a signal filter to one link: of the journey's own emails if the filter names the journey, or else of any. */
 function ClickedLinkField({ source, change }: Pick<ConditionRowsProps, "source" | "change">) {
   const { value } = useForm();
-  const journey = /signal\.data\.journey == "([^"]+)"/.exec(source)?.[1];
+  const journey = /signal\.data\.journey == ["']([^"']+)/.exec(source)?.[1];
   const templates = allActionPaths(value).map((path) => textOf(valueAt(value, [...path, "email", "template"])));
   return (
     <div className={style.line}>
