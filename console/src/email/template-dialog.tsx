@@ -3,7 +3,7 @@ import { useState } from "react";
 import { createPortal } from "react-dom";
 import { useRead } from "../api";
 import { Templates } from "../api/messaging/templates";
-import { ConfirmDialog, Dialog, MutedText } from "../components";
+import { Announcer, ConfirmDialog, Dialog, MutedText } from "../components";
 import { formatList } from "../format/numbers";
 import { journeyTitle } from "../format/states";
 import { loadDraft, storeDraft } from "./draft";
@@ -64,6 +64,9 @@ export default function TemplateDialog({ workspace, name, variables, onSaved, cl
           <OwnJourneyVariables value={variables}>
             <TemplateForm workspace={workspace} name={name} bar={bar} saveLabel="Save email" onSaved={finish} />
           </OwnJourneyVariables>
+        </div>
+        <div className={style.toasts}>
+          <Announcer />
         </div>
         <div className={style.foot}>
           <EffectOfSaving workspace={workspace} name={name} />
