@@ -93,7 +93,7 @@ test("an administrator erases the people in a file, sets a retention period and 
   await user.page.getByLabel("File", { exact: true }).setInputFiles({ name: "a.csv", mimeType: "text/csv", buffer });
   await user.page.getByLabel("Reason").fill("Ticket 4712");
   expect(await user.button("Erase customers").isDisabled()).toBe(true);
-  await user.click(user.button("Dry run"));
+  await user.click(user.button(/^Dry run$/));
   await user.sees(/1 row will be erased.*2 rows need attention/);
   expect(await user.barriers()).toEqual([]);
   // This record arrives after the dry run, so nobody has reviewed it.

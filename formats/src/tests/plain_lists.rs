@@ -33,6 +33,7 @@ fn a_plain_list_is_proposed_with_one_activity_named_after_its_file() {
         assert_eq!(mapping.activity, "", "{text}");
         assert_eq!(mapping.constant_activity, "shop orders", "{text}");
         assert_eq!(mapping.customer, customer, "{text}");
+        assert_eq!(mapping.identifier == "email", text.contains('@'), "{text}");
     }
 }
 

@@ -168,7 +168,14 @@ pub(super) fn fill_in_mapping(
             mapping.customer = name(buyer_column(&free, orders).or(customer));
         }
     }
-    mapping.identifier = identifier_name_for(&mapping.customer);
+
+    // A list's rows belong to the contacts with those addresses, whatever the column is called.
+    let lists_contacts = !mapping.constant_activity.is_empty()
+        && free
+            .iter()
+            .any(|column| column.name == mapping.customer && holds_email_addresses(column));
+    mapping.identifier =
+        identifier_name_for(if lists_contacts { "email" } else { mapping.customer.as_str() });
 
     // An order is proposed only if some date rules the other one out.
     let times = |order| dates.iter().map(|column| column.count_times(Some(order))).sum::<usize>();
@@ -185,12 +192,16 @@ fn buyer_column<'a>(columns: &[&'a Column], orders: &Column) -> Option<&'a Colum
     let others =
         Vec::from_iter(columns.iter().copied().filter(|column| column.name != orders.name));
     let identifies_buyer = |column: &&Column| {
-        let addresses = column.values.iter().filter(|value| value.contains('@')).count();
-        addresses * 2 > column.values.len()
+        holds_email_addresses(column)
             || (has_heading_word(column, &BUYER_WORDS) && has_heading_word(column, &KEY_WORDS))
     };
     find_by_heading(&others, &CUSTOMER_HEADINGS)
         .or_else(|| others.iter().copied().find(identifies_buyer))
+}
+
+fn holds_email_addresses(column: &Column) -> bool {
+    let addresses = column.values.iter().filter(|value| value.contains('@')).count();
+    addresses * 2 > column.values.len()
 }
 
 pub(super) fn has_heading_word(column: &Column, words: &[&str]) -> bool {
