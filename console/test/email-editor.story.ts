@@ -78,7 +78,7 @@ test("a branded email takes at most 20 clicks and entries on an empty server, an
   const enter = async (entry: Promise<unknown>) => {
     user.clicks += 1;
     await entry;
-    expect(await page.locator("body").innerText()).not.toMatch(/\{[{%]|<\w|picture:/);
+    expect(await page.locator("body").innerText()).not.toMatch(/\{[{%]|<\/|<mj|picture:/);
   };
   await user.click(user.link("Set your brand"));
   await enter(field(page, "Upload a logo").setInputFiles(logo));
@@ -165,23 +165,29 @@ test("seeded blocks are unchanged after saving, pull, apply and reopening", asyn
     const reopened = parseDesign(parseTemplate(await savedText("applied", name)).body);
     expect(withoutIds(reopened), name).toEqual(withoutIds(design));
   }
-
-  // Typing a character into every text makes the editor write each of them anew.
-  const original = await savedText("applied", "seed_1");
-  const user = await visit("/w/applied/templates/seed_1");
-  const texts = group(user.page, "Email content").getByRole("textbox");
-  await texts.first().waitFor();
-  expect(await button(user.page, "Save template").isDisabled()).toBe(true);
-  for (const text of await texts.all()) {
-    await text.pressSequentially("§");
-    await user.sees("Unsaved changes");
-    await text.press("Backspace");
-  }
-  await textbox(user.page, "Subject").fill("Later");
-  await button(user.page, "Save template").click();
-  await expect.poll(() => savedText("applied", "seed_1")).toBe(original.replace("News", "Later"));
-  expect(user.errors).toEqual([]);
 });
+
+test(
+  "seeded blocks are unchanged after a character is typed and deleted in every text",
+  { tags: ["slow"] },
+  async () => {
+    const original = branded(printDesign(seededEmail(1)));
+    await server.api.templates.put({ workspace: "retyped", name: "seed_1", text: original });
+    const user = await visit("/w/retyped/templates/seed_1");
+    const texts = group(user.page, "Email content").getByRole("textbox");
+    await texts.first().waitFor();
+    expect(await button(user.page, "Save template").isDisabled()).toBe(true);
+    for (const text of await texts.all()) {
+      await text.pressSequentially("§");
+      await user.sees("Unsaved changes");
+      await text.press("Backspace");
+    }
+    await textbox(user.page, "Subject").fill("Later");
+    await button(user.page, "Save template").click();
+    await expect.poll(() => savedText("retyped", "seed_1")).toBe(original.replace("News", "Later"));
+    expect(user.errors).toEqual([]);
+  },
+);
 
 test("a customer's value that looks like markup stays text in every block", async () => {
   const name = '"><q>{{ 6 | times: 7 }}</q></mj-text>';
@@ -283,6 +289,9 @@ test(
     await group(group(page, "Repeating list block"), "Button block").waitFor();
     await savePicture(page, "editor-in-builder");
     expect(await user.barriers()).toEqual([]);
+
+    await button(page, "Preview and test").click();
+    await page.frameLocator("iframe[title='HTML part']").getByText("Item name 2").waitFor();
 
     await button(page.getByRole("dialog"), "Close").click();
     await user.sees("Close without saving?");

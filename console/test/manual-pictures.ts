@@ -188,6 +188,24 @@ test("console", async () => {
     await takePicture(demo, join(docs, "images", name), picture);
 });
 
+test("editor", async () => {
+  const server = await startSojourn("--shards", "2");
+  onTestFinished(() => server.stop());
+  const company = { name: "Fern", address: "12 Mill Lane, Leeds", website: "https://fern.test" };
+  await server.api.workspaces.update({ workspace: "default", settings: { company, brand: { colour: "#0f766e" } } });
+  await takePicture(server, join(docs, "images", "console-email-editor.png"), {
+    address: "templates/welcome",
+    width: 1280,
+    height: 880,
+    prepare: async (user) => {
+      await user.page.getByRole("textbox", { name: "Subject" }).fill("Welcome to Fern");
+      await user.button("Designs…").click();
+      await user.button("Welcome").click();
+      await user.page.getByRole("textbox", { name: "Heading" }).first().click();
+    },
+  });
+});
+
 test("readme", async () => {
   const demo = await startDemo(3_000);
   onTestFinished(() => demo.stop());

@@ -4,6 +4,7 @@ import { useDebounced, useRead } from "../api";
 import { Templates } from "../api/messaging/templates";
 import { Button, ChoiceGroup, Dialog, Icon, LoadingSkeleton, MutedText, Notice, Panel } from "../components";
 import { pluralise } from "../format/numbers";
+import { sampleLists } from "./blocks/items";
 import { DesignGallery } from "./design-gallery";
 import { isLayout, isMjml, parseTemplate, printTemplate } from "./draft";
 import style from "./email.module.css";
@@ -128,6 +129,7 @@ export default function EmailEditor({ workspace, name = "", value, onChange, err
             name={name}
             text={previewText}
             messageClass={messageClass}
+            sampleVariables={design && sampleLists(design.body)}
             explained={error !== undefined}
           />
         </div>

@@ -158,11 +158,20 @@ interface TemplatePreviewProps {
   text: string;
   /** The form already shows what is wrong with the text. */
   explained: boolean;
+  /** The sample customer's variables, unless others are entered. */
+  sampleVariables?: object;
   /** The message class whose relay carries a test email. */
   messageClass?: string;
 }
 
-export function TemplatePreview({ workspace, name: variant, text, explained, messageClass }: TemplatePreviewProps) {
+export function TemplatePreview({
+  workspace,
+  name: variant,
+  text,
+  explained,
+  sampleVariables,
+  messageClass,
+}: TemplatePreviewProps) {
   const [template, language] = splitVariantName(variant);
   const [customer, setCustomer] = useState("");
   const [samples, setSamples] = useState<Record<string, string>>({});
@@ -171,7 +180,8 @@ export function TemplatePreview({ workspace, name: variant, text, explained, mes
   const variables = [...new Set(text.match(/(?<=\bvars\.)[A-Za-z_]\w*/g))];
   if (/\{[{%][^}]*(?<!\|\s*)\bround\b/.test(text) && !variables.includes("round")) variables.push("round");
   const given = Object.entries(samples).filter(([name, value]) => variables.includes(name) && value.trim() !== "");
-  const vars = JSON.stringify(Object.fromEntries(given.map(([name, value]) => [name, parseSampleValue(value.trim())])));
+  const entered = Object.fromEntries(given.map(([name, value]) => [name, parseSampleValue(value.trim())]));
+  const vars = JSON.stringify({ ...(customer.trim() === "" && sampleVariables), ...entered });
   const recent = useRecent(workspace, template);
   const recentCustomer = recent?.customer && formatIdentifier(recent.customer);
   const journey = customer.trim() === recentCustomer ? recent?.journey : "";

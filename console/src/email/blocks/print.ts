@@ -44,7 +44,7 @@ function printChildren({ children }: Block, isInRow: boolean): string[] {
   });
 }
 
-function printBlock(block: Block, isInRow: boolean): string[] {
+export function printBlock(block: Block, isInRow: boolean): string[] {
   const { attributes } = block;
   switch (block.kind) {
     case "body":

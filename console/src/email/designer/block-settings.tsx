@@ -16,10 +16,27 @@ function PictureSettings({ block }: { block: Block }) {
   const { workspace } = useDesigner();
   const set = useSetAttributes(block);
   const { src = "", alt = "", href = "" } = block.attributes;
+  const [isChanging, setChanging] = useState(false);
+  const isUploaded = src.startsWith("picture:");
   const choose = (url: string, pixels?: number) => set(pictureSourceAttributes(url, pixels));
   return (
     <>
-      <PictureChooser workspace={workspace} url={src} choose={choose} />
+      {isUploaded && (
+        <Button aria-expanded={isChanging} onClick={() => setChanging(!isChanging)}>
+          Change picture
+          <Icon name={isChanging ? "up" : "down"} />
+        </Button>
+      )}
+      {(isChanging || !isUploaded) && (
+        <>
+          <PictureChooser workspace={workspace} url={src} choose={choose} />
+          <AddressField
+            label="Or the address of a picture"
+            value={isUploaded ? "" : src}
+            onChange={(address) => set({ src: address })}
+          />
+        </>
+      )}
       <ChipField
         label="Description"
         hint="Read aloud, and shown when pictures are off."
@@ -27,11 +44,6 @@ function PictureSettings({ block }: { block: Block }) {
         onChange={(text) => set({ alt: text })}
       />
       <AddressField label="Link" value={href} onChange={(address) => set({ href: address || undefined })} />
-      <AddressField
-        label="Or a picture on the web"
-        value={src.startsWith("picture:") ? "" : src}
-        onChange={(address) => set({ src: address })}
-      />
       <AlignmentControl block={block} />
       <PixelControl
         block={block}

@@ -1,6 +1,7 @@
 // The blocks that can be added, and their names.
 import type { JSONContent } from "@tiptap/core";
 import type { IconName } from "../../components";
+import { DEFAULT_ITEM_NAME } from "../blocks/items";
 import { type Block, createBlock } from "../blocks/model";
 import { lineToNodes } from "../blocks/rich-text";
 
@@ -37,8 +38,8 @@ export const pictureSourceAttributes = (src: string, pixels = EMAIL_WIDTH_PIXELS
 });
 
 const newRepeatingList = () =>
-  createBlock({ kind: "repeat", loop: { item: "item", list: "vars.items" } }, {}, [
-    newText({ type: "paragraph", content: lineToNodes("{{ item.name }}") }),
+  createBlock({ kind: "repeat", loop: { item: DEFAULT_ITEM_NAME, list: "vars.items" } }, {}, [
+    newText({ type: "paragraph", content: lineToNodes(`{{ ${DEFAULT_ITEM_NAME}.name }}`) }),
   ]);
 
 export const blockTypes: readonly { title: string; icon: IconName; create: () => Block }[] = [

@@ -3,6 +3,7 @@ import type { KeyboardEvent, ReactNode } from "react";
 import { Icon, IconButton } from "../../components";
 import { describeCondition } from "../blocks/condition";
 import { fieldTitle } from "../blocks/field";
+import { readsItemOutsideList } from "../blocks/items";
 import { type Block, isLeaf } from "../blocks/model";
 import { neighbouringPosition } from "../blocks/tree";
 import { BlockContent, paddingOf, surfaceOf } from "./block-content";
@@ -84,6 +85,11 @@ function Selectable({ block, children }: { block: Block; children: ReactNode }) 
         designer.select(block.id);
       }}
     >
+      {readsItemOutsideList(designer.body, block) && (
+        <p className={style.rule} role="alert">
+          <Icon name="warning" size={12} /> An item’s fields only have a value inside a repeating list.
+        </p>
+      )}
       {block.condition && (
         <p className={style.rule}>
           <Icon name="condition" size={12} /> Only if {describeCondition(block.condition)}
