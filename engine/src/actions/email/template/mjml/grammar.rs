@@ -67,9 +67,10 @@ pub(super) const CONTENT_ELEMENTS: [&str; 11] = [
     "mj-title",
 ];
 
-/// The attributes that have an effect in the reference implementation, but none in `mrml`.
-const UNSUPPORTED_ATTRIBUTES: [(&str, &[&str]); 12] = [
+/// The attributes that would not have the effect that they have in the reference implementation.
+const UNSUPPORTED_ATTRIBUTES: [(&str, &[&str]); 13] = [
     ("mjml", &["owa"]),
+    ("mj-all", &["href", "alt"]),
     ("mj-raw", &["position"]),
     ("mj-body", &["id"]),
     ("mj-wrapper", &["gap", "gutter"]),
@@ -163,6 +164,9 @@ pub(super) fn check_attributes(element: &Element) -> Result<(), SyntaxError> {
         return Err(element.error(
             "cannot be inlined: remove `inline` to send it as a style sheet, or use `style` attributes",
         ));
+    }
+    if element.attribute("thumbnails") == "supported" {
+        return Err(element.error("can only have `thumbnails` that are `visible` or `hidden`"));
     }
     if element.attribute("background-url").starts_with(pictures::SCHEME) {
         return Err(

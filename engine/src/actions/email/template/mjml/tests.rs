@@ -141,6 +141,8 @@ fn a_mistake_is_refused_with_its_reason_and_line() {
         ("", "{% assign a =\n1 %}\n<mj-txt />", "check its spelling", "(line 8)"),
         ("", "<mj-text>\n{{ 1 | nope }}</mj-text>", "nope", "(line 7)"),
         ("", "<mj-text>A", "never closed", "(line 6)"),
+        ("<mj-attributes><mj-all alt='A' /></mj-attributes>", "", "not supported", "(line 4)"),
+        ("", "<mj-carousel thumbnails='supported' />", "`thumbnails`", "(line 6)"),
         ("", "Hello", "would not be shown", "(line 6)"),
         ("", "<mj-column />", "cannot be inside", "(line 6)"),
         ("", "<mj-image width='{{ vars.w }}' />", "Liquid in `width`", "(line 6)"),
