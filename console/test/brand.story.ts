@@ -63,7 +63,8 @@ test("a brand with an oversized logo is previewed before it is saved, and then s
   await user.go("Templates");
   await user.button("New template…").click();
   await user.type("Spring");
-  await page.frameLocator("iframe[title='Thumbnail of Announcement']").getByAltText("Fern & Field").waitFor();
+  for (const title of ["Blank", "Announcement"])
+    await page.frameLocator(`iframe[title='Thumbnail of ${title}']`).getByAltText("Fern & Field").waitFor();
   await button(page, "Offer").click();
   await savePicture(page, "gallery");
   await button(page, "Create template").click();
@@ -121,9 +122,12 @@ test.each(designs)(
     const html = email?.html ?? "";
     expect(error).toBe("");
 
-    const { page } = await newUser();
-    await page.goto("about:blank");
-    await page.setContent(html);
+    const user = await newUser();
+    const { page } = user;
+    await page.route("**/received", (route) => route.fulfill({ contentType: "text/html; charset=utf-8", body: html }), {
+      times: 1,
+    });
+    await user.open("/received");
     for (const width of [680, 375]) {
       await page.setViewportSize({ width, height: 600 });
       await savePicture(page, `${title}-${width}`, true);

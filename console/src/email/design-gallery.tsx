@@ -39,11 +39,17 @@ export function DesignGallery({ workspace, chosen, choose }: DesignGalleryProps)
       {(context) => (
         <ul className={style.gallery} aria-label="Designs">
           {[blankDesign, ...designs].map((design) => {
-            const text = printTemplate(designedTemplate(context, design));
+            const draft = designedTemplate(context, design);
+            // The server renders nothing without a subject.
+            const sample = printTemplate({ ...draft, subject: design.title });
             return (
               <li key={design.title}>
-                <DesignThumbnail workspace={workspace} title={design.title} text={text} />
-                <button type="button" aria-pressed={chosen && design === chosen} onClick={() => choose(text, design)}>
+                <DesignThumbnail workspace={workspace} title={design.title} text={sample} />
+                <button
+                  type="button"
+                  aria-pressed={chosen && design === chosen}
+                  onClick={() => choose(printTemplate(draft), design)}
+                >
                   {design.title}
                 </button>
               </li>

@@ -19,7 +19,10 @@ type UnsavedTemplates = Readonly<Record<string, string>>;
 /** An email that is written in the journey. The server checks it as if it were a template. */
 async function reviewInlineEmail(workspace: string, { subject, text, html }: JourneyEmail, signal: AbortSignal) {
   const own = emailWithSamples({ subject, preheader: "", text: text || undefined, html: html || undefined });
-  const request = { workspace, text: `Subject: ${own.subject}\n\n${own.html ?? own.text ?? ""}` };
+  const request = {
+    workspace,
+    text: `Subject: ${own.subject.replaceAll("\n", " ") || "None"}\n\n${own.html ?? own.text ?? ""}`,
+  };
   const { email, contentWarnings } = await call(Templates.method.preview, request, signal);
   return { email: { ...own, from: email?.from ?? "", to: "", replyTo: "" }, error: "", warnings: contentWarnings };
 }

@@ -36,8 +36,8 @@ const banner = (name: string, alt: string) => section([picture(name, alt, { padd
 const plant = picture("sample_plant.gif", "A potted plant", { "border-radius": "8px" });
 const cup = picture("sample_cup.gif", "A cup on two books", { "border-radius": "8px" });
 
-const titled = (title: string, words: string, alignment = {}) => [
-  heading(3, title, alignment),
+const titled = (title: string, words: string, alignment = {}, level: 2 | 3 = 2) => [
+  heading(level, title, alignment),
   text([words], { ...QUIET, ...alignment, padding: "0 16px" }),
 ];
 
@@ -62,12 +62,13 @@ export const welcomeDesign: Design = {
     ),
     columns(
       [
-        column(titled("Look around", "See what’s new, and find your favourites.", CENTRED)),
-        column(titled("Stay in touch", "Add us to your contacts for news.", CENTRED)),
-        column(titled("Ask anything", "We’re happy to help whenever you need it.", CENTRED)),
+        column(titled("Explore", "See what’s new, and find your favourites.", CENTRED)),
+        column(titled("Follow", "Add us to your contacts for news.", CENTRED)),
+        column(titled("Ask", "We’re always happy to help.", CENTRED)),
       ],
       LIGHT_BAND,
     ),
+    section([text(["See you soon!"], { ...QUIET, ...CENTRED })], { padding: "20px 16px 0 16px" }),
   ],
 };
 
@@ -79,7 +80,7 @@ const newsletter: Design = {
       divider,
       text(["The newsletter"], EYEBROW),
       heading(1, "What’s new this month"),
-      picture("banner_tiles.gif", "A pattern of tiles", { "border-radius": "8px" }),
+      picture("banner_hills.gif", "The sun rising over hills", { "border-radius": "8px" }),
       text([greeting, "[Replace: your main story. Say what has happened, and why it matters to your readers.]"]),
       button("Read the story", "", LEFT),
       divider,
@@ -88,7 +89,7 @@ const newsletter: Design = {
       column([plant, ...titled("Behind the scenes", "[Replace: something that you have been working on.]")]),
       column([cup, ...titled("Worth a read", "[Replace: an article, a tip or a customer’s story.]")]),
     ]),
-    section([divider, heading(3, "There’s more on our website", CENTRED), button("Take a look", website)]),
+    section([divider, heading(2, "There’s more on our website", CENTRED), button("Take a look", website)]),
   ],
 };
 
@@ -108,8 +109,12 @@ const offer: Design = {
     ),
     section([heading(2, "Our picks", CENTRED)], { padding: "24px 16px 4px 16px" }),
     columns([
-      column([plant, ...titled("Just arrived", "[Replace: a product and its price]", CENTRED), button("Shop now", "")]),
-      column([cup, ...titled("A favourite", "[Replace: a product and its price]", CENTRED), button("Shop now", "")]),
+      column([
+        plant,
+        ...titled("Just arrived", "[Replace: a product and its price]", CENTRED, 3),
+        button("Shop now", ""),
+      ]),
+      column([cup, ...titled("A favourite", "[Replace: a product and its price]", CENTRED, 3), button("Shop now", "")]),
     ]),
   ],
 };
