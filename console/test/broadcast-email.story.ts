@@ -1,7 +1,7 @@
 // A broadcast with its own email, from its draft to the follow-up on one link.
 import { afterEach, expect, onTestFinished, test } from "vitest";
 import { sharedBrowser } from "./browser";
-import { button, choose, enter } from "./canvas";
+import { button, choose, enter, field, group } from "./canvas";
 import { saveScreenshot } from "./screens";
 import { startSojournWithTracking } from "./server";
 import { releaseAllUsers, User } from "./user";
@@ -55,6 +55,29 @@ async function sendNow(user: User, recipients: string) {
   await user.button("Resend to non-openers…").waitFor();
 }
 
+const followUpJourney = `journey: follow
+entry: [{ on: shop.joined }]
+stages:
+  - stage: sent
+    enter: [{ email: { to: "{{ customer.email }}", template: shop } }]
+    transitions: [{ to: keen, on: email.clicked, where: 'signal.data.journey == "follow"' }]
+  - { stage: keen, end: converted }
+`;
+
+async function scheduleAndCorrect(user: User) {
+  const { page } = user;
+  await user.open(`/w/${workspace}/new-broadcast#step=message&everyone=yes&at=2099-01-05T09:00`);
+  await button(page, "Write an email").click();
+  await subjectField(user).fill("Sprnig");
+  await user.button("4. Review").click();
+  await user.button("Schedule for 2 customers").click();
+  await button(page, "Edit email").click();
+  await subjectField(user).fill("Spring");
+  await checkPage(user, "broadcast-edit");
+  await button(page, "Save email").click();
+  await page.getByRole("region", { name: "Email" }).getByText("Spring", { exact: true }).waitFor();
+}
+
 test("a draft is sent, resent with a new subject, duplicated and followed up by link", { tags: ["slow"] }, async () => {
   const { api, ...server } = await startSojournWithTracking("--shards", "1");
   onTestFinished(server.stop);
@@ -92,7 +115,7 @@ test("a draft is sent, resent with a new subject, duplicated and followed up by 
   await user.open(`/w/${workspace}/broadcasts/sale`);
   await button(page, "Duplicate…").click();
   await button(page, "Save draft").click();
-  expect(await subjectField(user).inputValue()).toBe("Winter sale");
+  expect(await subjectField(user).textContent()).toBe("Winter sale");
   await user.link("Broadcasts").first().click();
   await user.link("Copy of sale").waitFor();
   await checkPage(user, "broadcast-list");
@@ -109,5 +132,12 @@ test("a draft is sent, resent with a new subject, duplicated and followed up by 
   await choose(page, "Link", "Hats (https://shop.test/hats)");
   await user.sees("1 of 2 customers");
   await checkPage(user, "broadcast-link-condition");
+
+  await scheduleAndCorrect(user);
+  await api.journeys.publish({ workspace, text: followUpJourney, actor: "Ada" });
+  await user.open(`/w/${workspace}/journeys/follow/edit#at=sent/1`);
+  await choose(page, "Link", "Coats (https://shop.test/coats)");
+  await expect.poll(() => field(group(page, "Condition 2"), "Value").inputValue()).toBe("https://shop.test/coats");
+  await checkPage(user, "journey-link");
   expect(user.errors).toEqual([]);
 });

@@ -100,7 +100,12 @@ pub(super) async fn content_of(
 ) -> Result<v1::BroadcastContent, CliError> {
     let content = match find(client, name).await? {
         Some(draft) => draft.content,
-        None => client.broadcast(name).await.map_err(CliError::from_query)?.content,
+        None => match client.broadcast(name).await {
+            Err(error) if error.cause() == "not_found" => {
+                return Err(CliError::failure(format!("there is no draft or broadcast {name:?}")));
+            }
+            found => found.map_err(CliError::from_query)?.content,
+        },
     };
     Ok(content.unwrap_or_default())
 }

@@ -78,25 +78,21 @@ function OwnEmail(props: StepProps) {
   const [hasSecondSubject] = useState(content.subject !== "");
   return (
     <>
+      <Panel>
+        <div className={style.emailOptions}>
+          {hasSecondSubject && <SubjectField {...props} />}
+          <MessageOptions {...props} />
+          <Button small look="quiet" onClick={() => setDiscarding(true)}>
+            Discard this email…
+          </Button>
+        </div>
+      </Panel>
       <EmailEditor
         messageClass="broadcast"
         workspace={workspace}
         value={content.email}
         onChange={(email) => choose({ email })}
       />
-      <Panel
-        title="Options"
-        beside={
-          <Button small look="quiet" onClick={() => setDiscarding(true)}>
-            Discard this email…
-          </Button>
-        }
-      >
-        <div className={style.wizard}>
-          {hasSecondSubject && <SubjectField {...props} />}
-          <MessageOptions {...props} />
-        </div>
-      </Panel>
       {isDiscarding && (
         <ConfirmDialog
           danger
@@ -199,7 +195,9 @@ export function MessagePreview({ workspace, content }: Omit<StepProps, "choose">
     async (signal) => ({ customer: (await findSampleRecipient(workspace, content, signal))?.identifiers[0] }),
     { every: false },
   );
-  const customer = sample.data?.customer;
+  // Showing a member who is left out would suggest that they get the email.
+  const reachesAllMembers = content.resendOf === "" && content.exclude.length === 0;
+  const customer = reachesAllMembers ? sample.data?.customer : undefined;
   const isKnown = !!(sample.data ?? sample.error);
   return (
     <Panel title="Preview" beside={isKnown && <MutedText>For {customer?.value ?? "a sample customer"}</MutedText>}>

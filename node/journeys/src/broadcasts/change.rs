@@ -14,7 +14,7 @@ use sojourn_engine::catalog::broadcasts::BroadcastStep;
 use sojourn_engine::clock;
 use sojourn_journey::customers::broadcast::{self, MAX_BROADCAST_NAME_BYTES, Schedule};
 use sojourn_journey::feature::Feature;
-use sojourn_journey::problem::Code as ProblemCode;
+use sojourn_journey::problem::{Code as ProblemCode, Severity};
 use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -133,8 +133,10 @@ async fn validate_and_build_record(
     let text = broadcast::journey_text(name, audience, &template, subject, topic, *local);
     let journeys = JourneysService::from(api.api.clone());
     let checked = journeys.compile_text(space, text.clone()).await?.map_err(|problems| {
-        let messages: Vec<_> = problems.into_iter().map(|problem| problem.message).collect();
-        invalid_field("content", messages.join("; "))
+        let is_subject = problems.iter().any(|problem| problem.path.ends_with(".subject"));
+        let errors = problems.into_iter().filter(|problem| problem.severity != Severity::Warning);
+        let messages = Vec::from_iter(errors.map(|problem| problem.message));
+        invalid_field(if is_subject { "content.subject" } else { "content" }, messages.join("; "))
     })?;
 
     // Only the email is the user's choice, and it need not be a saved template.

@@ -8,6 +8,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::http;
 use sojourn_chaos_tests::wait::until;
+use sojourn_client::wire;
 
 const SALE_EMAIL: &str = "Subject: Sale\n\n[Hats](https://shop.example/hats), \
     [coats](https://shop.example/coats?size=m) or [unsubscribe](unsubscribe:).\n";
@@ -97,6 +98,12 @@ async fn an_untracked_broadcast_keeps_what_it_sent_and_conditions_on_its_opens_w
     let client = &shop.client;
     let results = run(&cli, 0, &format!("{SEND_COMMAND} --at-most 2 --wait")).await?;
     ensure_contains(&results, "not tracked")?;
+
+    let text = "{ dashboard: mail, cards: [{ title: Opened, type: number, messages: true, \
+        metric: events, activities: email.sent, where: { event.opened: 1 } }] }";
+    let request = wire::RunDashboardRequest { text: text.to_owned(), ..Default::default() };
+    let cards = client.run_dashboard(request).await?.cards;
+    ensure!(cards[0].rows[0].cells[0].text == "Not tracked", "{cards:?}");
 
     client.put_template("news", "Subject: Later\n\nHello.\n", None, "ann").await?;
     let copies = client.broadcast_emails("news").await?;

@@ -286,7 +286,11 @@ function CardBody({ asTable, ...of }: ComputedCard & { asTable?: boolean }) {
   if (card.type === "number" && first) {
     return (
       <div className={style.number}>
-        {first.cells[0]?.value === undefined ? <span>–</span> : <LinkedValue of={of} row={first} at={0} withBase />}
+        {first.cells[0]?.value === undefined ? (
+          <span>{first.cells[0]?.text || "–"}</span>
+        ) : (
+          <LinkedValue of={of} row={first} at={0} withBase />
+        )}
         <PeriodChange of={of} row={first} at={0} />
         {result.terms.length > 0 && <FormulaTerms of={of} row={first} at={0} />}
       </div>

@@ -12,7 +12,7 @@ const NO_OPENS_WARNING: &str =
     "no opens or clicks were recorded; check that `email.tracking` is on";
 
 const UNTRACKED_NOTE: &str = "open and click rates leave out the emails that were not tracked";
-const UNTRACKED_CELL_TEXT: &str = "Not tracked";
+pub(super) const UNTRACKED_CELL_TEXT: &str = "Not tracked";
 
 /// `tables` has the table of each of the card's
 /// [`column_plans`](crate::dashboards::emails::column_plans), whose plans are `plans`.

@@ -1,5 +1,6 @@
 //! The notes and warnings that any type of card can have.
 
+use super::emails::UNTRACKED_CELL_TEXT;
 use super::table::Table;
 use crate::dashboards::calendar::Period;
 use crate::dashboards::definition::{Kind, PeriodOf};
@@ -11,8 +12,34 @@ use sojourn_paths::report::types::WarningRow;
 
 const PERIOD_CUTOFF_WARNING: &str = "events outside the period are ignored, so this card and its filters see only part of some paths";
 
+const UNTRACKED_WARNING: &str =
+    "none of the emails was tracked, so their opens and clicks are unknown";
+
+/// Replaces the warnings that emails lack `opened` or `clicked`, which suggest a typo, and a number
+/// that is zero only for that reason.
+fn explain_missing_tracking(table: &mut Table, plan: &CardPlan, reported: &mut Vec<WarningRow>) {
+    let needs_tracking =
+        |one: &WarningRow| matches!(one.name.as_deref(), Some("event.opened" | "event.clicked"));
+    let is_untracked = plan.card.messages
+        && reported.iter().any(|one| needs_tracking(one) && one.kind == "unknown_variable")
+        && reported.iter().all(|one| one.name.as_deref() != Some(emails::SENT_ACTIVITY));
+    if !is_untracked {
+        return;
+    }
+
+    reported.retain(|one| !needs_tracking(one));
+    table.card.warnings.push(UNTRACKED_WARNING.to_owned());
+    for cell in table.cells.iter_mut().flatten() {
+        if plan.card.kind == Kind::Number && cell.value.is_none_or(|value| value == 0.0) {
+            cell.value = None;
+            cell.text = UNTRACKED_CELL_TEXT.to_owned();
+        }
+    }
+}
+
 /// `reported` are the warnings of the card's report.
-pub(super) fn add_to_table(table: &mut Table, plan: &CardPlan, reported: Vec<WarningRow>) {
+pub(super) fn add_to_table(table: &mut Table, plan: &CardPlan, mut reported: Vec<WarningRow>) {
+    explain_missing_tracking(table, plan, &mut reported);
     let is_empty =
         table.cells.iter().flatten().all(|cell| cell.records.is_none() && cell.base.is_none());
     let card = &mut table.card;
