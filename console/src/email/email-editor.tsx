@@ -84,6 +84,9 @@ export default function EmailEditor({ workspace, name = "", value, onChange, err
   const { parts, design, unsupported } = email;
   const [chosenView, chooseView] = useState<View>("design");
   const view = design ? chosenView : "code";
+  // Once shown, the preview stays mounted, so that it remembers its customer.
+  const [hasShownPreview, setShownPreview] = useState(false);
+  if (view !== "design" && !hasShownPreview) setShownPreview(true);
 
   const edit: FieldsProps["edit"] = (changes) => {
     // Code that becomes valid blocks must not vanish under the cursor.
@@ -124,14 +127,16 @@ export default function EmailEditor({ workspace, name = "", value, onChange, err
               </div>
             </Panel>
           )}
-          <TemplatePreview
-            workspace={workspace}
-            name={name}
-            text={previewText}
-            messageClass={messageClass}
-            sampleVariables={design && sampleLists(design.body)}
-            explained={error !== undefined}
-          />
+          {hasShownPreview && (
+            <TemplatePreview
+              workspace={workspace}
+              name={name}
+              text={previewText}
+              messageClass={messageClass}
+              sampleVariables={design && sampleLists(design.body)}
+              explained={error !== undefined}
+            />
+          )}
         </div>
       </Activity>
     </div>
