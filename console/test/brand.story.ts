@@ -1,6 +1,5 @@
 // The brand, the ready-made designs and the review of a starter's emails.
 import { join } from "node:path";
-import { caniemail } from "caniemail";
 import type { Page } from "playwright-core";
 import { afterAll, afterEach, expect, test } from "vitest";
 import { designs } from "../src/email/designs/designs";
@@ -108,7 +107,28 @@ test(
 );
 
 /** The features that some client lacks, and why the designs can do without them. */
-const TOLERATED_FEATURES: Record<string, string[]> = {};
+const TOLERATED_FEATURES: Record<string, string[]> = {
+  "Corners are square instead": ["border-radius"],
+  "Colours and fonts are inline, columns stack, and Outlook gets tables of its own": [
+    "<style> element",
+    "@media",
+    "Chaining selectors",
+    "Class selector",
+    "Descendant combinator",
+    "ID selector",
+    "Type selector",
+  ],
+  "An inner element repeats the background": ["<body> element"],
+  "MJML's resets, which the designs do not depend on": [
+    "border-spacing",
+    "cursor",
+    "outline",
+    "word-break",
+    "word-spacing",
+  ],
+  "They do not affect the look": ["role attribute", "target attribute"],
+  "The checker mistakes text-transform for it": ["transform"],
+};
 
 test.each(designs)(
   "the design $title fits a phone and needs nothing that the main mail clients lack",
@@ -121,6 +141,7 @@ test.each(designs)(
     });
     const html = email?.html ?? "";
     expect(error).toBe("");
+    expect(html).not.toMatch(/(?<!text-)transform/);
 
     const user = await newUser();
     const { page } = user;
@@ -135,6 +156,8 @@ test.each(designs)(
     }
     expect(await page.evaluate(() => [...document.images].every((image) => image.naturalWidth > 0))).toBe(true);
 
+    // The checker takes seconds to load, so only these tests import it.
+    const { caniemail } = await import("caniemail");
     const { issues } = caniemail({ html, clients: ["gmail.*", "outlook.*", "apple-mail.*"] });
     const tolerated = new Set(Object.values(TOLERATED_FEATURES).flat());
     const unsupported = [...issues.errors].flatMap(([client, found]) =>

@@ -19,6 +19,7 @@ export interface Design {
 const CENTRED = { align: "center" };
 const LEFT = { align: "left" };
 const MIDDLE = { "vertical-align": "middle" };
+const ROUNDED = { "border-radius": "8px" };
 const QUIET = { color: "#4b5563", "font-size": "15px" };
 const EYEBROW = {
   color: "#6b7280",
@@ -33,12 +34,12 @@ const LIGHT_BAND = { ...ROOMY, "background-color": "#f9fafb" };
 const DARK_BAND = { padding: "28px 16px", "background-color": "#111827" };
 
 const banner = (name: string, alt: string) => section([picture(name, alt, { padding: "0" })], { padding: "8px 0 0 0" });
-const plant = picture("sample_plant.gif", "A potted plant", { "border-radius": "8px" });
-const cup = picture("sample_cup.gif", "A cup on two books", { "border-radius": "8px" });
+const plant = (alignment = LEFT) => picture("sample_plant.gif", "A potted plant", { ...ROUNDED, ...alignment });
+const cup = (alignment = LEFT) => picture("sample_cup.gif", "A cup on two books", { ...ROUNDED, ...alignment });
 
 const titled = (title: string, words: string, alignment = {}, level: 2 | 3 = 2) => [
   heading(level, title, alignment),
-  text([words], { ...QUIET, ...alignment, padding: "0 16px" }),
+  text([words], { ...QUIET, ...alignment, padding: "0 16px 12px 16px" }),
 ];
 
 export const blankDesign: Design = {
@@ -80,14 +81,14 @@ const newsletter: Design = {
       divider,
       text(["The newsletter"], EYEBROW),
       heading(1, "What’s new this month"),
-      picture("banner_hills.gif", "The sun rising over hills", { "border-radius": "8px" }),
+      picture("banner_hills.gif", "The sun rising over hills", ROUNDED),
       text([greeting, "[Replace: your main story. Say what has happened, and why it matters to your readers.]"]),
       button("Read the story", "", LEFT),
       divider,
     ]),
     columns([
-      column([plant, ...titled("Behind the scenes", "[Replace: something that you have been working on.]")]),
-      column([cup, ...titled("Worth a read", "[Replace: an article, a tip or a customer’s story.]")]),
+      column([plant(), ...titled("Behind the scenes", "[Replace: something that you have been working on.]")]),
+      column([cup(), ...titled("Worth a read", "[Replace: an article, a tip or a customer’s story.]")]),
     ]),
     section([divider, heading(2, "There’s more on our website", CENTRED), button("Take a look", website)]),
   ],
@@ -110,11 +111,15 @@ const offer: Design = {
     section([heading(2, "Our picks", CENTRED)], { padding: "24px 16px 4px 16px" }),
     columns([
       column([
-        plant,
+        plant(CENTRED),
         ...titled("Just arrived", "[Replace: a product and its price]", CENTRED, 3),
         button("Shop now", ""),
       ]),
-      column([cup, ...titled("A favourite", "[Replace: a product and its price]", CENTRED, 3), button("Shop now", "")]),
+      column([
+        cup(CENTRED),
+        ...titled("A favourite", "[Replace: a product and its price]", CENTRED, 3),
+        button("Shop now", ""),
+      ]),
     ]),
   ],
 };
@@ -158,10 +163,10 @@ const announcement: Design = {
       DARK_BAND,
     ),
     columns(
-      [column([plant], MIDDLE), column(titled("Why we made it", "[Replace: the problem that it solves.]"), MIDDLE)],
+      [column([plant()], MIDDLE), column(titled("Why we made it", "[Replace: the problem that it solves.]"), MIDDLE)],
       { padding: "24px 16px 0 16px" },
     ),
-    columns([column([cup], MIDDLE), column(titled("How to try it", "[Replace: the first step to take.]"), MIDDLE)]),
+    columns([column([cup()], MIDDLE), column(titled("How to try it", "[Replace: the first step to take.]"), MIDDLE)]),
     section([divider, button("See what’s new", website)]),
   ],
 };

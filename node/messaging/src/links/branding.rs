@@ -27,13 +27,14 @@ impl Branding {
         let brand = api.actions.templates(workspace).page_brand(template, language);
         let colour = brand.colour.as_deref().unwrap_or(DEFAULT_COLOUR);
         let background = brand.background.as_deref().unwrap_or(DEFAULT_BACKGROUND);
+        let [button, label] = brand.button.unwrap_or_else(|| [colour, "#fff"].map(str::to_owned));
         let font = brand.font.as_deref().unwrap_or(DEFAULT_FONT);
         let name = brand.name.or_else(|| api.actions.relay_for(workspace)?.from().name.clone());
         Branding {
             name: name.unwrap_or_default(),
             logo: brand.logo,
             variables: format!(
-                ":root {{ --background: {background}; --font: {font}; --brand: {colour} }}"
+                ":root {{ --background: {background}; --font: {font}; --button: {button}; --label: {label}; --brand: {colour} }}"
             ),
         }
     }

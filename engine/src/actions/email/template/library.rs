@@ -59,6 +59,8 @@ pub struct PageBrand {
     pub logo: Option<String>,
     /// `#rrggbb`.
     pub background: Option<String>,
+    /// The colours of a button and of its label, as `#rrggbb`.
+    pub button: Option<[String; 2]>,
     /// A CSS `font-family`.
     pub font: Option<String>,
 }
@@ -384,6 +386,7 @@ impl Library {
                 colour: Some(colour.readable_on_white().to_string()),
                 logo: self.picture_url_on_page(&settings.brand.logo),
                 background: Some(settings.background().to_string()),
+                button: Some([colour.to_string(), colour.text_colour().to_string()]),
                 font: settings.font_family(),
             };
         }
