@@ -112,6 +112,7 @@ test("no text is under 12 px on dashboards, imports, integrations and settings",
 
 test("a drop-off on the map becomes a published journey with a holdout", async () => {
   const user = await visit("paths");
+  await user.page.locator("[data-activity]", { hasText: "Goal ·" }).waitFor();
   user.begin();
   await user.click(user.button("Nudge these customers").first());
   await user.sees(/^Hold back 20%/);

@@ -27,6 +27,10 @@ const MAX_PRECEDING_SHARE_PERCENT: u64 = 20;
 /// Keeps a condition within the size limit of expressions.
 const MAX_TYPES_PER_CONDITION: usize = 20;
 
+/// Signals that follow from any campaign, the nudge included, and so show no progress.
+const CAMPAIGN_SIGNAL_TYPES: [&str; 4] =
+    ["audience.enrolled", "email.sent", "email.opened", "email.clicked"];
+
 const DEFAULT_EMAIL_KEYS: &str = r#"subject: "Can we help?", text: "You can pick up where you left off at any time. If something got in the way, just reply to this email.\n\nUnsubscribe (unsubscribe:)""#;
 
 /// A journey that acts on a drop-off.
@@ -77,7 +81,7 @@ impl Nudge {
             return Err(refuse("is never followed by another step; choose a goal"));
         }
 
-        let waits = sorted_waits(&paths.selected, step, |next| next != step);
+        let waits = sorted_waits(&paths.selected, step, |next| later.contains(next));
         let wait = percentile(&waits, WAIT_PERCENTILE).map_or(DAY_MICROS, round_up);
         let wait = wait.max(MIN_WAIT_MICROS);
         let writer = NudgeWriter::new(&paths, step, &later, wait);
@@ -258,6 +262,7 @@ fn types_of<'a>(triggers: impl IntoIterator<Item = &'a Trigger>) -> BTreeSet<&'a
 }
 
 /// The goals, the definition's later stages, and every visible step that anyone took after `step`.
+/// A campaign's signals count only if they are a goal, or `step` is one of them.
 fn later_steps<'a>(paths: &'a ObservedPaths<'_>, step: &str) -> BTreeSet<&'a str> {
     let stages = paths.source.definition.into_iter().flat_map(|definition| &definition.stages);
     let stages = stages.map(|stage| stage.stage.as_str());
@@ -270,6 +275,13 @@ fn later_steps<'a>(paths: &'a ObservedPaths<'_>, step: &str) -> BTreeSet<&'a str
         let visible = case.activities.iter().filter(|activity| is_visible[**activity as usize]);
         later.extend(visible.map(|activity| log.name(*activity)).skip_while(|name| *name != step));
     });
+
+    let is_campaign = |step: &str| {
+        let mut activities =
+            CAMPAIGN_SIGNAL_TYPES.iter().filter_map(|kind| log.find_activity(kind));
+        activities.any(|activity| log.name(activity) == step)
+    };
+    later.retain(|next| !is_campaign(next) || is_campaign(step) || paths.is_goal(next));
     later.remove(step);
     later
 }

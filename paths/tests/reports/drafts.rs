@@ -192,7 +192,7 @@ fn the_suggested_goal_is_a_success_even_if_more_paths_end_elsewhere() {
 /// How many of 20 customers a nudge at `cart` emails. Each signal has its hour of arrival, and
 /// perhaps the hour that it reports.
 fn nudged_customers(signals: &[(&str, i64, Option<i64>)]) -> usize {
-    let log = hourly_log(&["view cart address paid", "view cart view", "view cart"]);
+    let log = hourly_log(&["view cart address paid", "view cart view", "view cart email.opened"]);
     let query = query(json!({ "goals": "paid" }));
     let source = DraftSource { signals: &log, definition: None, query: &query };
     let nudge = Nudge::new(source, "nudge", "cart", None).unwrap();
@@ -213,6 +213,11 @@ fn nudged_customers(signals: &[(&str, i64, Option<i64>)]) -> usize {
 fn a_nudge_emails_those_who_stop_once_except_for_a_holdout() {
     let emails = nudged_customers(&[("view", 0, Some(0)), ("cart", 1, None), ("cart", 9, None)]);
     assert!((10..20).contains(&emails), "{emails}");
+}
+
+#[test]
+fn a_nudge_does_not_take_an_opened_email_for_progress() {
+    assert!(nudged_customers(&[("cart", 0, None), ("email.opened", 1, None)]) > 0);
 }
 
 #[test]

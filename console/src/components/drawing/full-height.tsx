@@ -4,7 +4,14 @@ import { type ReactNode, useLayoutEffect, useRef } from "react";
 const MIN_DRAWING_HEIGHT_PX = 420;
 const BOTTOM_MARGIN = 24;
 
-export function FullHeightContainer({ className, children }: { className?: string; children: ReactNode }) {
+interface FullHeightContainerProps {
+  className?: string;
+  /** The pixels that the content needs, even if the page must then scroll. */
+  minHeight?: number;
+  children: ReactNode;
+}
+
+export function FullHeightContainer({ className, minHeight, children }: FullHeightContainerProps) {
   const box = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
     const element = box.current;
@@ -27,7 +34,7 @@ export function FullHeightContainer({ className, children }: { className?: strin
     };
   }, []);
   return (
-    <div ref={box} className={className}>
+    <div ref={box} className={className} style={{ minHeight }}>
       {children}
     </div>
   );

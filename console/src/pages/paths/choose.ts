@@ -97,6 +97,18 @@ function countCoveredCustomers(
   return log.variants.top.reduce((sum, variant) => sum + (whole(variant) ? variant.count : 0), 0);
 }
 
+/** The steps by which an activity is usually reached, ending with itself. */
+export function usualRouteTo({ activities, before }: RankedLog, target: string | undefined): string[] {
+  const route: string[] = [];
+  for (
+    let step = target;
+    step !== undefined && activities.includes(step) && !route.includes(step);
+    step = before.get(step)
+  )
+    route.unshift(step);
+  return route;
+}
+
 export interface MapDetailOptions {
   points: number;
   arrows?: number;

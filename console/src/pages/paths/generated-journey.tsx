@@ -13,8 +13,8 @@ import type { ViewProps } from "./view";
 export const canGenerateJourney = ({ stages, model, messages }: ViewProps["place"]) =>
   (stages ?? model ?? messages) === undefined;
 
-/** Saves the text as a draft under an unused ID, and opens it in the builder. */
-export async function openGeneratedJourney(workspace: string, title: string, generated: string) {
+/** Saves the text as a draft under an unused ID, and opens it in the builder, optionally at a stage. */
+export async function openGeneratedJourney(workspace: string, title: string, generated: string, at?: string) {
   const zone = await zoneForNewJourney(workspace);
   const name = await createUnderFreeId(workspace, slugify(title, "journey"), async (journey) => {
     const header = `journey: "${journey}"\ntitle: ${JSON.stringify(title)}${zone ? `\nzone: ${zone}` : ""}`;
@@ -22,7 +22,7 @@ export async function openGeneratedJourney(workspace: string, title: string, gen
     const request = { workspace, journey, text, expectedRevision: 0n, actor: currentUserName() };
     return (await callWrite(Journeys.method.putDraft, request)).saved ? journey : undefined;
   });
-  navigate({ page: "builder", workspace, name });
+  navigate({ page: "builder", workspace, name, at });
 }
 
 const AUDIENCE_WARNING = "the journey and these numbers include customers outside the audience";

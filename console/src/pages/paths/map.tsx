@@ -8,7 +8,7 @@ import { useFittingSize } from "../../components/drawing/network-fit";
 import { toNetworkShape } from "../../components/drawing/network-layout";
 import { formatNumber } from "../../format/numbers";
 import type { Edge, GoalProgress } from "../../api/path-reports";
-import { chooseMapContents, type RankedLog } from "./choose";
+import { chooseMapContents, type RankedLog, usualRouteTo } from "./choose";
 import { SelectionDetails } from "./details";
 import { ArrowTable } from "./arrowtable";
 import { FlowList } from "./flow-list";
@@ -29,6 +29,11 @@ const MIN_ACTIVITIES = 4;
 const MAX_ACTIVITIES = 14;
 /** Activities on a smaller share of the paths are left out at first, even if they would fit. */
 const MIN_ACTIVITY_SHARE = 0.02;
+
+/** The map is tall enough for a route to the goal of up to this many steps. */
+const MAX_ROUTE_STEPS = 10;
+/** The height of a card with its arrow, and of the map's footer. */
+const HEIGHT_PIXELS = { step: 82, footer: 40 };
 
 /** The maps to try, from the least detailed to the most. */
 function candidateMaps(ranked: RankedLog) {
@@ -56,13 +61,24 @@ export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
     all.toSorted((a, b) => arrowMeasureValue(b, measure) - arrowMeasureValue(a, measure));
   const variant = findVariant(log.variants.top, place.path);
   const { flows, flow } = useFlows(place, ranked, variant?.path[0] ?? at);
-  const scope = useMemo(() => (flow ? narrowToFlow(ranked, flow) : ranked), [ranked, flow]);
   // Changes record the flow, so that selecting something does not switch to another.
   const change: ViewProps["change"] = (to, replace) => navigate({ flow: flow?.start ?? place.flow, ...to }, replace);
 
   const goalRead = useGoalProgress(place, flow?.activities);
   const progress = goalRead.data?.reports.goal_progress;
   const cardProgress = measure === "share" && progress?.goals.length ? progress : undefined;
+
+  // The route to the goal ranks first, so that the map shows it before anything else.
+  const goal = progress?.goals[0];
+  const { scope, routeSteps } = useMemo(() => {
+    const inFlow = flow ? narrowToFlow(ranked, flow) : ranked;
+    const route = usualRouteTo(inFlow, goal);
+    if (route.length > MAX_ROUTE_STEPS) return { scope: inFlow, routeSteps: 0 };
+    return {
+      scope: { ...inFlow, activities: [...new Set([...route, ...inFlow.activities])] },
+      routeSteps: route.length,
+    };
+  }, [ranked, flow, goal]);
 
   const [pane, setPane] = useState<PaneSize>();
   const automatic = points === undefined && as === "drawing";
@@ -121,7 +137,10 @@ export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
               place={place}
             />
           ) : (
-            <FullHeightContainer className={style.map}>
+            <FullHeightContainer
+              className={style.map}
+              minHeight={routeSteps * HEIGHT_PIXELS.step + HEIGHT_PIXELS.footer}
+            >
               <NetworkDiagram
                 label="Activities, and what follows them"
                 nodes={nodes}
@@ -134,7 +153,7 @@ export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
                     ? "Arrows show the share who continue"
                     : `Cards show ${measure === "times" ? "events" : names.unit.toLowerCase()}`
                 }
-                pending={!fit.settled}
+                pending={!fit.settled || !(progress ?? goalRead.error)}
                 onResize={setPane}
               />
             </FullHeightContainer>

@@ -16,6 +16,8 @@ import style from "./paths.module.css";
 
 /** Stands for the email's template until that has been saved and has a name. */
 const TEMPLATE_PLACEHOLDER = "unsaved_nudge_email";
+/** The generated journey's stage that sends the email. */
+const EMAIL_STAGE = "nudged";
 
 /** Saves a new email in the workspace's brand, and returns its name. */
 async function saveNudgeEmail(workspace: string, wanted: string, taken: readonly string[] = []): Promise<string> {
@@ -46,6 +48,7 @@ export default function NudgeDialog({ place, names, step, goal, close }: NudgePr
       workspace,
       title,
       (read.data?.text ?? "").replace(TEMPLATE_PLACEHOLDER, template.current),
+      EMAIL_STAGE,
     );
   };
 
