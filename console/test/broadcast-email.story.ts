@@ -78,7 +78,9 @@ async function scheduleAndCorrect(user: User) {
   await page.getByRole("region", { name: "Email" }).getByText("Spring", { exact: true }).waitFor();
 }
 
-test("a draft is sent, resent with a new subject, duplicated and followed up by link", { tags: ["slow"] }, async () => {
+const options = { tags: ["slow"], timeout: 240_000 };
+
+test("a draft is sent, resent with a new subject, duplicated and followed up by link", options, async () => {
   const { api, ...server } = await startSojournWithTracking("--shards", "1");
   onTestFinished(server.stop);
   await api.templates.put({ workspace, actor: "Ada", name: "shop", text: shopTemplate });

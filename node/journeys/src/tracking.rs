@@ -8,7 +8,9 @@ use sojourn_engine::clock;
 use sojourn_journey::customers::audience::Audience;
 use sojourn_journey::customers::broadcast::journey_name;
 use sojourn_journey::data::time::Time;
+use sojourn_journey::language::action_kind::Destination;
 use sojourn_journey::language::compile::CheckedJourney;
+use sojourn_journey::language::compiled::{Action, Body};
 use sojourn_journey::problem::{Problem, Severity};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::stored::CatalogBroadcast;
@@ -23,6 +25,11 @@ const ENABLE_ADVICE: &str =
 /// Whether the emails that a workspace sends now are tracked.
 pub(crate) fn is_enabled(api: &ApiContext, space: &str) -> bool {
     api.actions.relay_for(space).is_some_and(|relay| relay.is_tracking_enabled())
+}
+
+/// Whether an email action has the HTML part that tracking needs.
+pub(crate) fn has_html_part(email: &Action) -> bool {
+    matches!(&email.body, Body::Map(keys) if keys.contains_key("template") || keys.contains_key("html"))
 }
 
 /// Whether a broadcast is known to have started without tracking. Records say so only from feature
@@ -143,11 +150,22 @@ pub(crate) fn add_to_journey(
         });
     };
 
-    for (kind, ..) in TRACKED_SIGNALS {
-        if (compiled.listens.contains(kind) || compiled.happened.contains(kind))
-            && let Some((message, help)) = warning(api, space, kind, text, |_| false)
-        {
+    let emails =
+        Vec::from_iter(compiled.actions().filter(|one| one.kind.goes_to(Destination::Relay)));
+    let awaits_own_plain_email = !emails.is_empty()
+        && !emails.into_iter().any(has_html_part)
+        && text.contains("signal.data.journey")
+        && quotes(text, &compiled.name);
+
+    for (kind, noun, _) in TRACKED_SIGNALS {
+        if !compiled.listens.contains(kind) && !compiled.happened.contains(kind) {
+            continue;
+        }
+        if let Some((message, help)) = warning(api, space, kind, text, |_| false) {
             warn(kind, message, Some(help));
+        } else if awaits_own_plain_email {
+            let message = format!("{noun} are not tracked in this journey's plain-text emails");
+            warn(kind, message, Some("send a template, or add `html`".to_owned()));
         }
     }
     for name in compiled.audiences() {

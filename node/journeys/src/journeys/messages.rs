@@ -16,6 +16,7 @@ struct MessageAction {
     stage: String,
     kind: &'static str,
     is_email: bool,
+    has_html: bool,
     label: String,
 }
 
@@ -36,6 +37,7 @@ impl MessageAction {
             stage: stage.unwrap_or_default().to_owned(),
             kind: action.kind.word(),
             is_email: action.kind.goes_to(Destination::Relay),
+            has_html: crate::tracking::has_html_part(action),
             label: key("template").or_else(|| key("subject")).or_else(to).unwrap_or_default(),
         }
     }
@@ -125,7 +127,7 @@ pub(super) fn message_counts(
         skipped: counts.skipped,
         failed: counts.still_failed(),
         skipped_no_relay: counts.skipped_no_relay,
-        untracked: message.is_email && !is_tracking && counts.opened == 0,
+        untracked: message.is_email && !(is_tracking && message.has_html) && counts.opened == 0,
     };
     rows.into_iter().map(to_proto).collect()
 }

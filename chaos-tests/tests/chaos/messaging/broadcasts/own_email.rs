@@ -13,6 +13,30 @@ use sojourn_client::wire;
 const SALE_EMAIL: &str = "Subject: Sale\n\n[Hats](https://shop.example/hats), \
     [coats](https://shop.example/coats?size=m) or [unsubscribe](unsubscribe:).\n";
 
+const PLAIN_TEXT_JOURNEY: &str = r#"
+journey: plain
+entry: [{ on: crm.updated }]
+stages:
+  - stage: sent
+    enter: [{ email: { to: "{{ customer.email }}", subject: Hi, text: Hello } }]
+    transitions: [{ to: read, on: email.opened, where: 'signal.data.journey == "plain"' }]
+  - { stage: read, end: converted }
+"#;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn with_tracking_a_wait_for_an_open_warns_only_if_the_email_is_plain_text() -> Result<()> {
+    let tracked = setup()
+        .env("SOJOURN_EMAIL__TRACKING", "true")
+        .env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost");
+    let shop = Shop::open(tracked).await?;
+    for (part, warns) in [("text:", true), ("html:", false)] {
+        let checked = shop.client.validate(&PLAIN_TEXT_JOURNEY.replace("text:", part)).await?;
+        let problems = format!("{:?}", checked.problems);
+        ensure!(problems.contains("not tracked") == warns, "{problems}");
+    }
+    Ok(())
+}
+
 /// Follows the link at a position in a member's first email.
 async fn click(shop: &Shop, member: usize, position: usize) -> Result<()> {
     let mail = shop.relay.received().into_iter().find(|mail| mail.to == address(member));
