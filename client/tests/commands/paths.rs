@@ -261,6 +261,47 @@ async fn the_guides_file_yields_its_losses_a_draft_that_converts_and_a_nudge() {
     }
 }
 
+const NUDGE_TESTS: &str = "
+identity: { names: [user, email] }
+tests:
+  - test: no order
+    customer: { email: a@example.com }
+    steps: [{ signal: payment.failed }, { after: 2h, expect: { stage: nudged } }]
+  - test: an imported order
+    customer: { email: a@example.com }
+    steps:
+      - signal: payment.failed
+      - { after: 10m, history: [{ signal: order.placed, time: '2026-01-05T09:05:00Z' }] }
+      - { after: 2h, expect: { sent: [], status: completed } }
+  - test: an order during a hold
+    customer: { email: a@example.com }
+    steps:
+      - signal: payment.failed
+      - hold: checking
+      - { after: 3h, signal: order.placed }
+      - { after: 4d, resume: checked, expect: { sent: [], status: completed } }
+  - test: an order under another identifier
+    customer: { email: a@example.com }
+    steps:
+      - signal: payment.failed
+      - { after: 5m, signal: order.placed, customer: { user: u-1 } }
+      - link: { user: u-1 }
+      - { after: 2h, expect: { sent: [], status: completed } }
+";
+
+#[tokio::test]
+async fn a_nudge_spares_a_buyer_whose_order_is_imported_held_or_merged() {
+    let log = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/guides/checkout.csv");
+    let command = "path nudge --goal order.placed --step payment.failed --customer user=user --type event --time time";
+    let (_, text, _) = run(&Vec::from_iter(command.split(' ').chain([log]))).await;
+
+    let folder = Folder::new();
+    let journey = folder.file("nudge.yaml", text).display().to_string();
+    let tests = folder.file("nudge.test.yaml", NUDGE_TESTS).display().to_string();
+    let (exit, results, stderr) = run(&["journey", "test", &tests, "--journey", &journey]).await;
+    assert_eq!(exit, Exit::Done, "{results}{stderr}");
+}
+
 #[tokio::test]
 async fn an_exported_log_gives_the_same_report_as_the_original() {
     let folder = Folder::new();

@@ -167,7 +167,9 @@ impl<'a> NudgeWriter<'a> {
 
     fn entry_rule(mut entry: Trigger) -> String {
         let age = Span(MAX_ENTRY_AGE_MICROS);
-        entry.when.push(format!("now - signal.time < duration(\"{age}\")"));
+        // The builder shows a condition of this form as "in the last 2 days".
+        let time = "timestamp(signal.time)";
+        entry.when.push(format!("({time} + duration(\"{age}\") > now && {time} <= now)"));
         format!("  - {{ {} }}", entry.to_yaml())
     }
 
