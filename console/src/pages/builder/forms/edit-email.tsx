@@ -1,7 +1,8 @@
 // Opens an email action's template, or a new one, on top of the builder.
 import { useState } from "react";
-import { Button, Icon } from "../../../components";
+import { Button, Icon, MutedText } from "../../../components";
 import { isMap, valueAt } from "../../../document";
+import { allActionPaths } from "../../../document/actions";
 import { firstUnusedId, slugify } from "../../../document/ids";
 import { TemplateDialog } from "../../../email";
 import { useRoute } from "../../../routing";
@@ -16,6 +17,7 @@ export function EditEmailButton({ template, choose }: { template: string; choose
 
   const takenNames = known.templates.map(({ name }) => name);
   const freeName = firstUnusedId(slugify(`${journey.name} email`, "email"), takenNames);
+  const senders = allActionPaths(value).filter((path) => valueAt(value, [...path, "email", "template"]) === template);
   const variables = valueAt(value, ["variables"]);
   return (
     <>
@@ -23,6 +25,9 @@ export function EditEmailButton({ template, choose }: { template: string; choose
         <Icon name="edit" />
         {template ? "Edit email…" : "Design an email…"}
       </Button>
+      {senders.length > 1 && (
+        <MutedText>{senders.length} steps send this email, so editing it changes them all.</MutedText>
+      )}
       {openName && (
         <TemplateDialog
           workspace={workspace}
