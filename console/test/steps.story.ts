@@ -124,8 +124,16 @@ test("a + inserts a step on its arrow, and deleting a step joins its neighbours"
   await plus("after Email 1").click();
   await checkPage(user, "menu");
   await page.getByRole("menuitem", { name: "Wait", exact: true }).click();
-  await user.type("2");
+  expect
+    .soft(await page.evaluate(() => document.activeElement?.outerHTML.slice(0, 400)))
+    .toContain('inputmode="numeric"');
+  await enter(panel, "Wait", "2");
   await card("email_1").getByText("After 2 days").waitFor();
+
+  await plus("before Email 1").click();
+  await page.getByRole("menu").waitFor();
+  await page.getByRole("heading", { level: 1 }).click();
+  await page.getByRole("menu").waitFor({ state: "detached" });
 
   await insert("before Email 1", "Wait for a signal");
   await enter(panel, "Signal", "order.placed");
@@ -184,10 +192,12 @@ test("the webinar starter invites an audience with its date, and reminds in time
   // Only Ann registers.
   await send(server.api, [{ who: "ann@example.com", type: "webinar.attendee.registered" }], workspace);
   await expect.poll(() => received.length).toBe(1);
-  clock.skipTo(starts - DAY);
-  await expect.poll(() => received[1]?.text).toContain("tomorrow");
-  clock.skipTo(starts - HOUR);
-  await expect.poll(() => received[2]?.text).toContain("in an hour");
+  for (const [round, due] of [starts - DAY, starts - HOUR].entries()) {
+    clock.skipTo(due);
+    await expect.poll(() => received[round + 1]?.text).toContain("Starting soon: First homes");
+  }
+  const hoursBefore = (mail: Mail) => Math.round((starts - Date.parse(header(mail, "Date"))) / HOUR);
+  expect(received.slice(1).map(hoursBefore)).toEqual([24, 1]);
   clock.skipTo(starts);
   await expect
     .poll(async () => (await server.api.journeys.report({ workspace, journey: "webinar" })).outcomes)

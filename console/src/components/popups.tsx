@@ -3,6 +3,7 @@ import { CSPProvider } from "@base-ui/react/csp-provider";
 import { Menu } from "@base-ui/react/menu";
 import { Select } from "@base-ui/react/select";
 import { type ReactNode, useCallback, useState } from "react";
+import { flushSync } from "react-dom";
 import { Link } from "../routing";
 import { Icon } from "./icon";
 import type { AnchoredMenuProps, MenuItem, PickerOption } from "./menu";
@@ -69,13 +70,18 @@ function PopupMenuItem({ label, icon, run, to, checked, danger, disabled }: Menu
 }
 
 export function AnchoredMenuPopup({ label, anchor, items, close }: AnchoredMenuProps) {
+  // An open menu would take the focus back.
+  const closeAndRun = ({ run }: MenuItem) => {
+    flushSync(close);
+    run?.();
+  };
   return (
     <Menu.Root open modal={false} onOpenChange={(open, { reason }) => !open && reason !== "trigger-hover" && close()}>
       <Menu.Portal container={anchor?.closest("main") ?? undefined}>
         <Menu.Positioner {...positionerProps} anchor={anchor}>
           <Menu.Popup className={style.popup} aria-label={label} finalFocus={false}>
             {items.map((item) => (
-              <PopupMenuItem key={item.label} {...item} />
+              <PopupMenuItem key={item.label} {...item} run={() => closeAndRun(item)} />
             ))}
           </Menu.Popup>
         </Menu.Positioner>
