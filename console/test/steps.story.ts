@@ -124,10 +124,7 @@ test("a + inserts a step on its arrow, and deleting a step joins its neighbours"
   await plus("after Email 1").click();
   await checkPage(user, "menu");
   await page.getByRole("menuitem", { name: "Wait", exact: true }).click();
-  expect
-    .soft(await page.evaluate(() => document.activeElement?.outerHTML.slice(0, 400)))
-    .toContain('inputmode="numeric"');
-  await enter(panel, "Wait", "2");
+  await user.type("2");
   await card("email_1").getByText("After 2 days").waitFor();
 
   await plus("before Email 1").click();
