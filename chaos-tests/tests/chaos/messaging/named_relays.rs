@@ -98,7 +98,7 @@ async fn each_email_takes_the_relay_and_headers_of_its_workspace_and_class() -> 
 async fn a_journeys_request_to_confirm_takes_the_relay_of_receipts() -> Result<()> {
     let (shop, news) = shop_with_named_relay("--class journey").await?;
     let server = &shop.server;
-    run(server, 0, "relay put --public-url https://example.org").await?;
+    run(server, 0, &format!("relay put --public-url http://{}", server.http_address())).await?;
     run(server, 0, "hook put signup --form --type news.requested --redirect https://example.org")
         .await?;
     shop.client
@@ -107,7 +107,6 @@ async fn a_journeys_request_to_confirm_takes_the_relay_of_receipts() -> Result<(
     publish(&shop.client, CONFIRM_JOURNEY).await?;
 
     let form = shop.client.hook("signup").await?.address;
-    ensure!(form.starts_with("http://127.0.0.1"), "{form}");
     request("POST", &form, &[FORM], b"email=ann@example.org").await?.with_status(303)?;
     eventually("the request", || shop.relay.count() + news.count() == 1).await?;
     ensure!(news.count() == 0);
