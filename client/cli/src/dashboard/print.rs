@@ -233,6 +233,7 @@ fn cell_json(cell: &CardCell) -> Value {
         "base": cell.base.as_ref().map(records),
         "incomplete": cell.incomplete,
         "previous": cell.previous.as_deref().map(cell_json),
+        "untracked": cell.untracked,
         "change": cell.change,
         "change_text": non_empty(&cell.change_text),
         "terms": Vec::from_iter(cell.terms.iter().map(cell_json)),

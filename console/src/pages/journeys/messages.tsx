@@ -53,6 +53,9 @@ export function StageMessages({ stage, report }: { stage: Stage; report: ReportR
             </Fragment>
           ))}
         </dl>
+        {counts.kind === "email" && !counts.untracked && counts.sent > counts.opened && (
+          <MutedText>Any emails sent while tracking was off count as unopened here, but not in Analytics.</MutedText>
+        )}
       </div>
     );
   });

@@ -127,7 +127,8 @@ async fn an_untracked_broadcast_keeps_what_it_sent_and_conditions_on_its_opens_w
         metric: events, activities: email.sent, where: { event.opened: 1 } }] }";
     let request = wire::RunDashboardRequest { text: text.to_owned(), ..Default::default() };
     let cards = client.run_dashboard(request).await?.cards;
-    ensure!(cards[0].rows[0].cells[0].text == "Not tracked", "{cards:?}");
+    let opened = &cards[0].rows[0].cells[0];
+    ensure!(opened.text == "Not tracked" && opened.value == Some(0.0), "{cards:?}");
 
     client.put_template("news", "Subject: Later\n\nHello.\n", None, "ann").await?;
     let copies = client.broadcast_emails("news").await?;

@@ -85,7 +85,8 @@ const OptionalLink = ({ to, title, children }: { to: Route | undefined; title: s
 /** A number, linked to its records. With `withBase`, a share is followed by the numbers that it comes from. */
 export function LinkedValue({ withBase, ...props }: CellNumberProps & { withBase?: boolean }) {
   const cell = toCardCell(props);
-  if (cell?.value === undefined) return cell?.text ? <MutedText>{cell.text}</MutedText> : null;
+  if (cell?.untracked) return <MutedText>Not tracked</MutedText>;
+  if (cell?.value === undefined) return null;
   const { records, base } = cell;
   const { terms, columns } = props.of.result;
   const counted = records?.count === undefined ? "the records" : pluralise(records.count, "record");
@@ -114,7 +115,7 @@ export function LinkedValue({ withBase, ...props }: CellNumberProps & { withBase
 /** The change since the earlier period, and the value then. Whether more is better depends on the card, so it has no colour. */
 export function PeriodChange(props: CellNumberProps) {
   const cell = toCardCell(props);
-  if (cell?.previous?.value === undefined) return null;
+  if (cell?.previous?.value === undefined || cell.untracked || cell.previous.untracked) return null;
   const change = formatChange(cell, props.of.result.columns[props.at]?.format);
   return (
     <small className={style.change}>

@@ -12,7 +12,6 @@ const NO_OPENS_WARNING: &str =
     "no opens or clicks were recorded; check that `email.tracking` is on";
 
 const UNTRACKED_NOTE: &str = "open and click rates leave out the emails that were not tracked";
-pub(super) const UNTRACKED_CELL_TEXT: &str = "Not tracked";
 
 /// `tables` has the table of each of the card's
 /// [`column_plans`](crate::dashboards::emails::column_plans), whose plans are `plans`.
@@ -62,10 +61,7 @@ pub(in crate::dashboards) fn emails_table(
     if places.iter().flatten().any(|at| *at == AxisPosition::Unknown) {
         warnings.push(BLANK_CELLS_WARNING.to_owned());
     }
-    if all
-        .last()
-        .is_some_and(|total| total[1].value == Some(0.0) || total[1].text == UNTRACKED_CELL_TEXT)
-    {
+    if all.last().is_some_and(|total| total[1].value == Some(0.0) || total[1].untracked) {
         warnings.push(NO_OPENS_WARNING.to_owned());
     }
 
@@ -129,7 +125,9 @@ fn row_cells(tables: &[Table], row: impl Fn(usize) -> AxisPosition) -> Vec<CardC
         if untracked <= 0.0 {
             share.base = total.records;
         } else if tracked.is_none() {
-            share.text = UNTRACKED_CELL_TEXT.to_owned();
+            // Programs expect a number in every row that has emails.
+            share.value = Some(0.0);
+            share.untracked = true;
         }
         cells.push(share);
     }

@@ -1,6 +1,5 @@
 //! The notes and warnings that any type of card can have.
 
-use super::emails::UNTRACKED_CELL_TEXT;
 use super::table::Table;
 use crate::dashboards::calendar::Period;
 use crate::dashboards::definition::{Kind, PeriodOf};
@@ -15,8 +14,8 @@ const PERIOD_CUTOFF_WARNING: &str = "events outside the period are ignored, so t
 const UNTRACKED_WARNING: &str =
     "none of the emails was tracked, so their opens and clicks are unknown";
 
-/// Replaces the warnings that emails lack `opened` or `clicked`, which suggest a typo, and a number
-/// that is zero only for that reason.
+/// Replaces the warnings that emails lack `opened` or `clicked`, which suggest a typo, and marks a
+/// number that is zero only for that reason.
 fn explain_missing_tracking(table: &mut Table, plan: &CardPlan, reported: &mut Vec<WarningRow>) {
     let needs_tracking =
         |one: &WarningRow| matches!(one.name.as_deref(), Some("event.opened" | "event.clicked"));
@@ -30,10 +29,8 @@ fn explain_missing_tracking(table: &mut Table, plan: &CardPlan, reported: &mut V
     reported.retain(|one| !needs_tracking(one));
     table.card.warnings.push(UNTRACKED_WARNING.to_owned());
     for cell in table.cells.iter_mut().flatten() {
-        if plan.card.kind == Kind::Number && cell.value.is_none_or(|value| value == 0.0) {
-            cell.value = None;
-            cell.text = UNTRACKED_CELL_TEXT.to_owned();
-        }
+        cell.untracked =
+            plan.card.kind == Kind::Number && cell.value.is_none_or(|value| value == 0.0);
     }
 }
 

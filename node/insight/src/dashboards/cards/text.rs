@@ -136,10 +136,7 @@ fn set_text(cell: &mut CardCell, format: Option<&CardFormat>) {
         Some(format) => format_value(value, unit, format),
         None => plain_text(value, unit),
     });
-    // A cell without a value may say why it has none.
-    if let Some(written) = written {
-        cell.text = written;
-    }
+    cell.text = if cell.untracked { "Not tracked".to_owned() } else { written.unwrap_or_default() };
 }
 
 pub(super) fn plain_text(value: f64, unit: CardUnit) -> String {
