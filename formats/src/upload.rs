@@ -106,8 +106,11 @@ impl LogUpload {
         settings.text_columns.clone_from(&mapping.text_columns);
         settings.consent = Some(consent);
         let mut reader = open(&settings).map_err(|error| error.to_string())?;
-        if let Some(activity) = constant {
-            reader.declare_activity(activity);
+        if let Some(name) = constant {
+            reader.declare_activity(name);
+            if let Some(note) = activity::mixed_status_note(&layout.columns) {
+                reader.notes.add(&note);
+            }
         }
 
         if let FormatReader::Csv(rows) = &reader.rows {

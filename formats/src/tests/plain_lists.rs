@@ -26,13 +26,22 @@ fn a_plain_list_is_proposed_with_one_activity_named_after_its_file() {
         ),
         ("Invoice,Client No,Item,Date\n1,c1,tea,2026-03-01\n1,c1,jam,2026-03-01\n", "Client No"),
         ("Order ID,Customer Type,Billed to,Date\n1,new,a@example.com,2026-03-01\n", "Billed to"),
+        (
+            "Order ID,Customer Name,Rep email,Billing Email,Date\n1,Ann,r@example.com,a@example.com,2026-03-01\n",
+            "Billing Email",
+        ),
         ("user,product,price,date\na,tea,3,2026-03-01\na,jam,4,2026-03-02\n", "user"),
         ("user,date\na,2026-03-01\na,2026-03-02\n", "user"),
     ] {
-        let (mapping, _) = upload("2026.03 shop_orders-March export (1).csv", text, "");
+        let (mapping, reader) = upload("2026.03 shop_orders-March export (1).csv", text, "");
         assert_eq!(mapping.activity, "", "{text}");
         assert_eq!(mapping.constant_activity, "shop orders", "{text}");
         assert_eq!(mapping.customer, customer, "{text}");
+        assert_eq!(
+            reader.notes().concat().contains("cancelled orders"),
+            text.contains("Status"),
+            "{text}"
+        );
         assert_eq!(mapping.identifier == "email", text.contains('@'), "{text}");
     }
 }

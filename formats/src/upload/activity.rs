@@ -46,6 +46,18 @@ pub(super) fn guess_column<'a>(
         .min_by_key(|column| count_distinct(column))
 }
 
+/// Warns that a list's rows all count alike, although some may be cancelled or refunded.
+pub(super) fn mixed_status_note(columns: &[Column]) -> Option<String> {
+    let status = columns
+        .iter()
+        .find(|column| has_heading_word(column, &["status"]) && count_distinct(column) > 1)?;
+    Some(format!(
+        "every row counts as the same activity, whatever its {:?}; to tell rows such as cancelled orders apart, \
+         choose that column as the activity",
+        status.name
+    ))
+}
+
 fn holds_names(column: &Column) -> bool {
     let has_letters = column.values.iter().any(|value| value.contains(char::is_alphabetic));
     has_letters && !is_identifier(column) && count_distinct(column) > 1

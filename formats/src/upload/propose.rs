@@ -49,9 +49,10 @@ const ACTIVITY_HEADINGS: [&str; 10] = [
     "stage",
     "tostage",
 ];
-/// The heading of a column that identifies buyers has one word of each kind, as in `Client No`.
-const BUYER_WORDS: [&str; 3] = ["customer", "client", "buyer"];
-const KEY_WORDS: [&str; 6] = ["id", "no", "number", "key", "code", "name"];
+/// Words in the headings of columns that describe the buyer, rather than a seller or a recipient.
+const BUYER_WORDS: [&str; 7] =
+    ["customer", "client", "buyer", "billing", "billed", "contact", "user"];
+const KEY_WORDS: [&str; 4] = ["id", "no", "number", "key"];
 const TIME_HEADINGS: [&str; 10] = [
     "timetimestamp",
     "timestamp",
@@ -191,12 +192,15 @@ pub(super) fn fill_in_mapping(
 fn buyer_column<'a>(columns: &[&'a Column], orders: &Column) -> Option<&'a Column> {
     let others =
         Vec::from_iter(columns.iter().copied().filter(|column| column.name != orders.name));
-    let identifies_buyer = |column: &&Column| {
-        holds_email_addresses(column)
-            || (has_heading_word(column, &BUYER_WORDS) && has_heading_word(column, &KEY_WORDS))
-    };
+    let of_buyer =
+        || others.iter().copied().filter(|column| has_heading_word(column, &BUYER_WORDS));
+
+    // A name comes last, because two people can share it.
     find_by_heading(&others, &CUSTOMER_HEADINGS)
-        .or_else(|| others.iter().copied().find(identifies_buyer))
+        .or_else(|| find_by_heading(&others, &["emailaddress"]))
+        .or_else(|| of_buyer().find(|column| holds_email_addresses(column)))
+        .or_else(|| of_buyer().find(|column| has_heading_word(column, &KEY_WORDS)))
+        .or_else(|| of_buyer().find(|column| has_heading_word(column, &["name"])))
 }
 
 fn holds_email_addresses(column: &Column) -> bool {

@@ -81,17 +81,19 @@ export function withTitledHeadings(card: Card, result: CardResult, journeyTitle:
 }
 
 const emailCountCaptions = new Map([
-  ["{}", "Emails sent"],
-  ['{"event.opened":1}', "Emails that were opened"],
-  ['{"event.clicked":1}', "Emails that were clicked"],
-  ['{"event.bounced":1}', "Emails that bounced"],
-  ['{"event.unsubscribed":1}', "Emails that led to an unsubscribe"],
+  ["", "Emails sent"],
+  ["event.opened", "Emails that were opened"],
+  ["event.clicked", "Emails that were clicked"],
+  ["event.bounced", "Emails that bounced"],
+  ["event.unsubscribed", "Emails that led to an unsubscribe"],
 ]);
 
 /** What a card counts, and in which period. `isFiltered` says that a value is chosen in one of the dashboard's filters. */
 export function cardCaption(card: Card, { metric, scope }: Pick<CardResult, "metric" | "scope">, isFiltered: boolean) {
   const countsEmails = card.metric === "events" && card.activities?.join() === "email.sent";
-  const caption = countsEmails ? emailCountCaptions.get(JSON.stringify(card.where ?? {})) : undefined;
+  const { where = {} } = card;
+  const testsOnlyFlags = Object.values(where).every((wanted) => ["1", "true"].includes(String(wanted)));
+  const caption = countsEmails && testsOnlyFlags ? emailCountCaptions.get(Object.keys(where).join()) : undefined;
   if (caption === undefined) return { metric, scope };
 
   return { metric: caption, scope: isFiltered || card.filter?.length ? scope : scope.replace(/, filtered$/, "") };
