@@ -132,13 +132,13 @@ export function checkJourney(root: Value): ValidationFinding[] {
     const isLeftAtOnce =
       transitions.length === 1 && transitions.every((path) => triggerKindOf(valueAt(root, path)) === "otherwise");
     const timers = ["repeat", "remind", "deadline"].map((key) => stage.concat(key)).filter(has);
-    const lapsingActions = itemPaths(root, [...stage, "enter"]).filter(
+    const cancelledOnLeaving = itemPaths(root, [...stage, "enter"]).filter(
       (action) =>
         valueAt(root, [...action, "email", "only_in_stage"]) === true ||
         valueAt(root, [...action, "task", "cancel_on_leave"]) === true,
     );
-    for (const path of isLeftAtOnce ? [...timers, ...lapsingActions] : []) {
-      const message = "Customers leave this stage immediately, so this never runs. Add a wait.";
+    for (const path of isLeftAtOnce ? [...timers, ...cancelledOnLeaving] : []) {
+      const message = "Customers leave this stage immediately, which cancels this. Add a wait.";
       findings.push({ path, message, warning: true, blank: false });
     }
     if (

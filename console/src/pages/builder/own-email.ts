@@ -32,7 +32,7 @@ const rewriteStageIds = (filter: string, stage: string, change: (others: string[
     return ids.includes(stage) ? stagesFilter([...new Set(change(ids.filter((id) => id !== stage)))]) : part;
   });
 
-const isEngagement = (type: string) => type === "email.opened" || type === "email.clicked";
+export const isEngagement = (type: string) => type === "email.opened" || type === "email.clicked";
 const sendsEmail = ({ actions }: Stage) => actions.some(({ kind }) => kind === "email");
 const stepsOf = (root: Value | undefined, transition: Path) =>
   ["all", "sequence"].flatMap((key) => itemPaths(root, [...transition, key]));

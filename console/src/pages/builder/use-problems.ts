@@ -18,6 +18,7 @@ import { Journeys, type Problem as ServerProblem, Problem_Code, call, toApiError
 import { starterEmails } from "../../email/designs/starter-emails";
 import { type ValidationFinding, checkJourney } from "./checks";
 import { checkMissedConversions } from "./steps/missed-conversions";
+import { checkMistimedTests } from "./steps/mistimed-tests";
 import { type PropertiesBySignal, checkVariableSignals } from "./variable-signals";
 
 export interface LocatedProblem extends EditorProblem, ValidationFinding {
@@ -181,7 +182,8 @@ export function useProblems(
     const reading = parseJourney(text);
     const own = "value" in reading ? checkJourney(reading.value) : [];
     if ("journey" in reading) own.push(...checkVariableSignals(reading.journey, reading.value, properties));
-    if ("journey" in reading) own.push(...checkMissedConversions(reading.journey));
+    if ("journey" in reading)
+      own.push(...checkMissedConversions(reading.journey), ...checkMistimedTests(reading.journey));
     if (idTaken) own.push({ path: ["journey"], message: ID_TAKEN_MESSAGE, warning: false, blank: false });
     const list = [...own.map((finding, index) => locateProblem(text, finding, index)), ...fromServer].toSorted(
       (a, b) => Number(a.warning) - Number(b.warning) || a.from - b.from,

@@ -55,8 +55,9 @@ const deleteIfEmpty = (name: string): Edit =>
 const deleteTransition = (name: string, way: Transition): Edit =>
   withStage(name, (stage, journey, root) => {
     const next = stageNamed(journey, way.to);
-    const isOnlyWait =
-      stage.ways.length === 1 && !way.otherwise && stage.split === undefined && !actsWhileWaiting(root, stage);
+    // A condition or a manual approval holds people back on purpose, so deleting it must not let everyone through.
+    const isWait = way.trigger === "time" || way.trigger === "signal";
+    const isOnlyWait = isWait && stage.ways.length === 1 && !actsWhileWaiting(root, stage);
     if (!next || !isOnlyWait) return (text) => removeTransition(text, stage, way);
 
     return combineEdits(setOrRemove(way.path, immediateTransition(next.name)), () => ({

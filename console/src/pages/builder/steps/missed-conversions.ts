@@ -26,7 +26,7 @@ export function checkMissedConversions(journey: Journey): ValidationFinding[] {
       .find((type) => !exitSignals.has(type));
   // A process without emails may well insist on another signal first.
   const sendsEmail = journey.stages.some(({ actions }) => actions.some(({ kind }) => kind === "email"));
-  const deafWaits = journey.stages
+  const waitsWithoutConversion = journey.stages
     .filter(sendsEmail ? isWait : isPlainWait)
     .filter((stage) => conversions(stage).length === 0);
 
@@ -36,11 +36,11 @@ export function checkMissedConversions(journey: Journey): ValidationFinding[] {
     const signal = convertingSignal(stage);
     if (signal === undefined) continue;
     for (const later of stagesFrom(journey, stage, () => true)) {
-      if (deafWaits.includes(later) && !later.ways.some(({ signals }) => signals.includes(signal)))
+      if (waitsWithoutConversion.includes(later) && !later.ways.some(({ signals }) => signals.includes(signal)))
         missed.set(later, signal);
     }
   }
-  for (const wait of deafWaits.filter(isPlainWait)) {
+  for (const wait of waitsWithoutConversion.filter(isPlainWait)) {
     const next = stagesFrom(journey, wait, (stage) => isPlainWait(stage) || !isWait(stage));
     const [signal] = next.flatMap((stage) => convertingSignal(stage) ?? []);
     if (signal !== undefined) missed.set(wait, signal);

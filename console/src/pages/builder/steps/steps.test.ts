@@ -10,6 +10,7 @@ import { pointAfter, stageNamed } from "./flow";
 import { addTimeLimit, insertEnd, insertStep } from "./insert";
 import { type Step, branchStep, emailStep, signalStep, splitStep, waitStep } from "./kinds";
 import { checkMissedConversions } from "./missed-conversions";
+import { checkMistimedTests } from "./mistimed-tests";
 
 const apply = (text: string, edit: Edit) => applyChanges(text, edit(text).changes);
 
@@ -130,6 +131,33 @@ test("a wait that would miss a purchase gets a warning, unless an exit rule noti
   expect(warnedPaths(`${longer}exit: [{ on: order, outcome: converted }]\n`)).toEqual([]);
 });
 
+test.each(["to: b, when: customer.agreed", "to: b", "to: a, after: 1d"])(
+  "deleting { %s } lets nobody through",
+  (way) => {
+    const text = withStages(`stage: a, transitions: [{ ${way} }]`, "stage: b, end: converted");
+    expect(outline(apply(text, deletion(text, "a", 0)))).toEqual(["a: ", "b: converted"]);
+  },
+);
+
+const branchOn = (condition: string) => `{ to: c, when: '${condition}' }, { to: c, otherwise: true }`;
+
+test.each([
+  ["email", branchOn('happened("email.opened")'), "", ["before anyone can open"]],
+  ["add_tags", branchOn('has_tag("vip")'), "", ["before this step’s tags change"]],
+  ["email", "{ to: b, after: 1d }", "{ to: c, on: email.opened }", ["during the wait in A"]],
+  ["log", `{ to: c, on: email.opened, where: 'signal.data.place.startsWith("stage/a/")' }`, "", ["sends none"]],
+  ["email", "{ to: b, after: 1d }", branchOn('happened("email.opened")'), []],
+  ["email", "{ to: c, on: email.opened }, { to: b, after: 1d }", "{ to: c, on: email.opened }", []],
+])("%s followed by [%s] and [%s] gets the warnings %j", (action, first, second, expected) => {
+  const text = withStages(
+    `stage: a, enter: [{ ${action}: {} }], transitions: [${first}]`,
+    `stage: b, transitions: [${second}]`,
+  );
+  expect(checkMistimedTests(read(text)).map(({ message }) => message)).toEqual(
+    expected.map((words) => expect.stringContaining(words)),
+  );
+});
+
 const exampleFiles = import.meta.glob<string>("/examples/**/*.yaml", { query: "?raw", import: "default", eager: true });
 const examples = Object.entries(exampleFiles).filter(([, text]) => /^stages:/m.test(text));
 const allSteps = [emailStep, waitStep, signalStep, branchStep, splitStep];
@@ -163,6 +191,7 @@ function expectConnected(text: string) {
 describe.each(examples)("%s", (_, original) => {
   const seeds = Array.from({ length: RUNS }, (__, run) => original.length + run);
 
+  test("tests nothing at the wrong moment", () => expect(checkMistimedTests(read(original))).toEqual([]));
   test("misses no conversion", () => expect(checkMissedConversions(read(original))).toEqual([]));
 
   test.each(seeds)("is as it was after steps are inserted and deleted again (seed %i)", (seed) => {
