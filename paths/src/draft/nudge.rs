@@ -82,14 +82,18 @@ impl Nudge {
         }
 
         let waits = sorted_waits(&paths.selected, step, |next| later.contains(next));
-        let wait = percentile(&waits, WAIT_PERCENTILE).map_or(DAY_MICROS, round_up);
-        let wait = wait.max(MIN_WAIT_MICROS);
+        // A wait of zero comes from dates without a time of day, and says only "the same day".
+        let usual_wait = percentile(&waits, WAIT_PERCENTILE).filter(|micros| *micros > 0);
+        let wait = usual_wait.map_or(DAY_MICROS, round_up).max(MIN_WAIT_MICROS);
         let writer = NudgeWriter::new(&paths, step, &later, wait);
         let text = writer.to_yaml(name, template);
         compile(&text)?;
 
         let mut warnings = paths.warnings(&Vec::from_iter(later.iter().copied().chain([step])));
         warnings.extend(writer.ambiguous_order_warning());
+        if paths.goals.is_empty() {
+            warnings.push("there is no goal, so any later step counts as a conversion".to_owned());
+        }
         Ok(Nudge {
             text,
             wait_seconds: (wait / SECOND_MICROS).unsigned_abs(),

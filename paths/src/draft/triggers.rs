@@ -153,8 +153,7 @@ fn origins_of_named_steps(
         let why = "name the steps by a field of their events, such as event.page";
         return Err(DraftError::Unsuitable(why.to_owned()));
     };
-    let keys = Vec::from_iter(field.split('.').map(quoted));
-    let value = format!("string(signal.data[{}])", keys.join("]["));
+    let value = field_as_text(field);
 
     let mut renamed = BTreeSet::new();
     paths.for_each_case(|case| {
@@ -172,6 +171,16 @@ fn origins_of_named_steps(
         unnamed.entry(activity.to_owned()).or_insert(Some(has_none));
     }
     Ok(origins)
+}
+
+/// The expression for a field of a signal. Its dots may be part of a key, or lead into objects.
+fn field_as_text(field: &str) -> String {
+    let flat = format!("signal.data[{}]", quoted(field));
+    if !field.contains('.') {
+        return format!("string({flat})");
+    }
+    let keys = Vec::from_iter(field.split('.').map(quoted));
+    format!("string(has({flat}) ? {flat} : signal.data[{}])", keys.join("]["))
 }
 
 /// A journey's own `all` and `sequence` forget their progress at every move and cannot start an

@@ -15,7 +15,7 @@ const OUTCOME_WORDS: [(i8, &str); 4] = [
         -2,
         "abandon* bounce* cancel* churn* declin* delet* error expir* fail* lost not refund* refus* reject* return* unsubscrib* withdr*",
     ),
-    (-1, "added clicked opened requested sent started viewed visited"),
+    (-1, "added clicked opened reminder requested sent started viewed visited"),
     (2, "activated bought converted paid pay placed purchase* redeemed sold won"),
     (
         1,
@@ -95,8 +95,20 @@ fn suggest_goals(log: &Log) -> Vec<String> {
     ranked.into_iter().take(MAX_GOAL_SUGGESTIONS).map(|step| names[step].to_string()).collect()
 }
 
+/// Turns `OrderPaid` into `Order Paid`.
+fn split_camel_case(name: &str) -> String {
+    let mut words = String::new();
+    for letter in name.chars() {
+        if letter.is_uppercase() && words.ends_with(char::is_lowercase) {
+            words.push(' ');
+        }
+        words.push(letter);
+    }
+    words
+}
+
 fn success_score(step: &str) -> i8 {
-    let name = step.to_lowercase();
+    let name = split_camel_case(step).to_lowercase();
     let is_in_name = |pattern: &str| {
         name.split(|c: char| !c.is_alphanumeric()).any(|word| super::matches_pattern(pattern, word))
     };

@@ -189,6 +189,20 @@ fn the_suggested_goal_is_a_success_even_if_more_paths_end_elsewhere() {
     assert_eq!(progress["steps"]["payment.failed"]["lost"], 2);
 }
 
+#[test]
+fn a_goal_is_suggested_from_names_in_camel_case() {
+    let log = hourly_log(&["Cart OrderCancelled", "Cart OrderCancelled", "Cart OrderPaid"]);
+    let progress = report::compute("goal_progress", &log, &Query::default()).unwrap();
+    assert_eq!(progress["goals"], json!(["OrderPaid"]));
+}
+
+#[test]
+fn a_nudge_waits_a_day_if_the_log_has_only_dates() {
+    let log = log_of(&[vec![("lead", 0), ("won", 0)], vec![("lead", 24)]]);
+    let source = DraftSource { signals: &log, definition: None, query: &Query::default() };
+    assert_eq!(Nudge::new(source, "nudge", "lead", None).unwrap().wait_seconds, 86_400);
+}
+
 /// How many of 20 customers a nudge at `cart` emails. Each signal has its hour of arrival, and
 /// perhaps the hour that it reports.
 fn nudged_customers(signals: &[(&str, i64, Option<i64>)]) -> usize {

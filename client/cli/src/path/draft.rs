@@ -179,7 +179,7 @@ fn describe_routes(replay: ReplayResult) -> String {
 
 fn describe_conversions(replay: ReplayResult) -> String {
     if replay.conversions == 0 {
-        return "no conversions were replayed; `sojourn path losses` suggests a --goal".to_owned();
+        return "conversions are untested; that needs a --goal that customers have reached and, on a server, release 0.5.0 or later".to_owned();
     }
 
     let mut parts = vec![format!(

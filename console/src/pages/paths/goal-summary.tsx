@@ -39,6 +39,9 @@ function GoalChoice({ place, ranked, names, change, flow, reports: { goal_progre
 }
 
 function LargestLosses({ place, names, flow, reports: { goal_progress: progress, dropoff } }: OutcomeProps) {
+  // Without a goal, the end of a path of signals is not a loss.
+  if (progress.goals.length === 0 && place.stages === undefined) return null;
+
   const losses = Object.entries(progress.steps)
     .filter(([name, { lost }]) => lost > 0 && (!flow || flow.activities.includes(name)))
     .toSorted(([, a], [, b]) => b.lost - a.lost)

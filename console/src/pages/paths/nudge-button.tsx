@@ -18,6 +18,7 @@ export interface NudgeProps extends Pick<ViewProps, "place" | "names"> {
 export function NudgeButton(props: NudgeProps) {
   const [isOpen, setOpen] = useState(false);
   const mayGenerate = useCan("paths.draft");
+  if (props.goal === undefined) return null;
   if (!mayGenerate || !canGenerateJourney(props.place) || clusterFeatureLevel() < REORDER_FEATURE_LEVEL) return null;
   return (
     <>

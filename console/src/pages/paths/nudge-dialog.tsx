@@ -67,7 +67,8 @@ export default function NudgeDialog({ place, names, step, goal, close }: NudgePr
             <>
               <ol className={style.plan}>
                 <li>
-                  Start at <b>{names.title(step)}</b>.
+                  Start when a new or returning customer reaches <b>{names.title(step)}</b>. Those who stopped before
+                  you publish do not enter.
                 </li>
                 <li>
                   Wait <b>{formatDuration(Number(nudge.waitSeconds))}</b>.
@@ -93,7 +94,7 @@ export default function NudgeDialog({ place, names, step, goal, close }: NudgePr
         }
       </ReadResult>
       <p className={style.note}>
-        You can edit the email before you publish. Only customers who reach this step after that will enter.
+        You can edit the email before you publish. The journey needs live signals, rather than imported history.
       </p>
     </ConfirmDialog>
   );

@@ -86,7 +86,8 @@ function PathsSummary({
     <>
       {place.stages === undefined ? describePathCount(totals) : entries} · {pluralise(summary.events, "event")} ·{" "}
       {days[0] === days[1] ? days[0] : `${days[0]} to ${days[1]}`}
-      {median !== undefined && ` · median duration ${formatDuration(median)}`} <Explanation />
+      {median !== undefined && ` · median duration ${formatDuration(median)}`}
+      {place.stepRules?.repeats === "merge" && " · repeats count once"} <Explanation />
     </>
   );
 }
