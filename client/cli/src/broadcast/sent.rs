@@ -87,19 +87,19 @@ pub(super) async fn list_links(
     } else {
         let mut table = Table::new(&[("link", Align::Left), ("clicked", Align::Right)]);
         for (url, clicked) in links {
-            table.row([url, show::count(clicked)]);
+            table.row([url.unwrap_or_else(|| "other links".to_owned()), show::count(clicked)]);
         }
         output.data(table);
     }
     Ok(Exit::Done)
 }
 
-/// Each link, with the number of emails in which it was clicked.
+/// Each link, with the number of emails in which it was clicked. `None` stands for the rarest ones.
 async fn count_clicks(
     client: &Client,
     name: &str,
     output: &mut Output,
-) -> Result<Vec<(String, u64)>, CliError> {
+) -> Result<Vec<(Option<String>, u64)>, CliError> {
     let card = json!({
         "title": "Links", "type": "bar", "messages": true, "metric": "events",
         "activities": "email.clicked", "by": "event.url", "where": { "event.broadcast": name },
@@ -115,7 +115,8 @@ async fn count_clicks(
     }
     let links = card.rows.into_iter().filter_map(|row| {
         let heading = row.heading.filter(|heading| heading.kind() != CardHeadingKind::Total)?;
-        Some((heading.label, row.cells.last()?.value? as u64))
+        let is_link = heading.kind() != CardHeadingKind::Remainder;
+        Some((is_link.then_some(heading.label), row.cells.last()?.value? as u64))
     });
     Ok(links.collect())
 }

@@ -62,7 +62,7 @@ function MessageOptions({ workspace, content, choose }: StepProps) {
       {supportsOwnEmails() && (
         <Checkbox
           label="Add UTM tags to links"
-          hint="Your website’s analytics then credit visits to this broadcast."
+          hint="Your website’s analytics then credit visits to this broadcast. Tags can break signed download or login links."
           checked={utmTags}
           onChange={({ target }) => choose({ utmTags: target.checked })}
         />

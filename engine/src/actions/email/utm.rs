@@ -53,6 +53,8 @@ pub(super) fn tag_links(content: &mut RenderedContent, broadcast: &str) {
                     let old = decode((attribute.name == "href").then_some(attribute.value)?);
                     let new = tagged(old.trim(), broadcast)?;
                     let href = format!("href=\"{}\"", escape_html(&new));
+                    // The text part encodes a URL, unless it is also the link's label.
+                    replacements.insert(url::normalize(&old), url::normalize(&new));
                     replacements.insert(old.trim().to_owned(), new);
                     Some(href)
                 }));

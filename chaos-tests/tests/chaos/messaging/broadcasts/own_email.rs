@@ -112,7 +112,12 @@ async fn a_draft_with_its_own_email_is_sent_counted_by_link_and_resent_with_a_ne
     ensure!(received.len() == 6);
     ensure!(received[4..].iter().all(|mail| mail.header("Subject") == "Corrected"));
     ensure_contains(&run(&cli, 1, &edit.replace("edit next", "edit sale")).await?, "ended")?;
-    Ok(())
+
+    run(&cli, 0, "customer erase email=c0@example.org --reason test --yes").await?;
+    until("an erased reader's links are gone", WAIT_TIMEOUT, async || {
+        Ok((cli.json(&words("broadcast links sale")).await? == json!([])).then_some(()))
+    })
+    .await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

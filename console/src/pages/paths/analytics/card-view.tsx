@@ -54,7 +54,7 @@ function TimeChart(of: ComputedCard) {
   const unit = isRates ? CardUnit.SHARE : (result.rows.at(-1)?.cells.at(-1)?.unit ?? CardUnit.COUNT);
   const series: Series[] = shown.map((at) => ({
     name: formatHeading(result.columns[at], card.split),
-    values: rows.map(({ cells }) => cells[at]?.value ?? null),
+    values: rows.map(({ cells }) => (cells[at]?.untracked ? null : (cells[at]?.value ?? null))),
   }));
   // Draw the earlier period only for a single series. With several, the lines would be hard to tell apart.
   const isCompared = Boolean(result.comparison?.period);

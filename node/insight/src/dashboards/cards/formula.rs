@@ -89,7 +89,8 @@ pub(in crate::dashboards) fn formula_table(
 fn evaluate<'a>(formula: &Formula, terms: impl Iterator<Item = Option<&'a CardCell>>) -> CardCell {
     let terms: Vec<CardCell> = terms.map(|t| t.cloned().unwrap_or_default()).collect();
     let values: Vec<Option<f64>> = terms.iter().map(|term| term.value).collect();
-    CardCell { terms, ..cell(formula.evaluate(&values), CardUnit::Number, None) }
+    let untracked = terms.iter().any(|term| term.untracked);
+    CardCell { terms, untracked, ..cell(formula.evaluate(&values), CardUnit::Number, None) }
 }
 
 /// The periods that are missing where one term's events end before another's begin.
