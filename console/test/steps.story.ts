@@ -27,6 +27,7 @@ async function startSendingServer() {
   const clock = createClock(folder);
   const env = {
     ...clock.env,
+    SOJOURN_LISTEN__PUBLIC_URL: "http://127.0.0.1",
     SOJOURN_EMAIL__RELAY: `smtp://127.0.0.1:${relay.port}?tls=none`,
     SOJOURN_EMAIL__FROM: "hello@example.com",
     SOJOURN_EMAIL__USER: "acme",
@@ -74,6 +75,7 @@ test("a welcome series takes at most 15 clicks and entries, and arrives on days 
   await user.click(block("Wait"));
   await fill("Wait", "3");
   await addEmail("An offer");
+  await button(page, "No problems").waitFor();
   await checkPage(user, "welcome");
   await user.click(button(page, "Publish…"));
   await user.click(button(page.getByRole("dialog"), "Publish"));

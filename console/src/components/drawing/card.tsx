@@ -122,7 +122,7 @@ function TransitionRow({ row, data }: { row: CardRow; data: CardData }) {
       <span className={style.sign}>
         <Icon name={triggerDisplay[way.trigger].icon} size={12} />
       </span>
-      <span className={style.order}>{way.number}</span>
+      {data.card.rows.length > 1 && <span className={style.order}>{way.number}</span>}
       <span className={row.height > ROW_HEIGHT ? style.twoLines : style.words}>{way.label}</span>
       <ProblemBadge marks={data.marks.filter((m) => m.way === way.number)} />
       {flag && (
