@@ -12,6 +12,8 @@ use sojourn_proto::stored::CatalogDraft;
 pub fn check_layout_pairing(all: &SavedTexts, new: &CatalogDraft) -> Result<(), String> {
     let mut saved = all.in_workspace(&new.workspace);
     if is_layout(new) {
+        // Compiling every template would hold up the catalog, and any one shows whether the layout
+        // can hold MJML.
         let template = saved.find(|template| is_mjml_in_layout(template, new));
         return template.map_or(Ok(()), |template| check_pair(template, new));
     }
@@ -28,10 +30,14 @@ fn is_mjml_in_layout(template: &CatalogDraft, layout: &CatalogDraft) -> bool {
 }
 
 fn check_pair(template: &CatalogDraft, layout: &CatalogDraft) -> Result<(), String> {
-    let Source::Layout(parsed) = Source::read(&layout.text, Dialect::of(layout))? else {
+    let read = |saved: &CatalogDraft| Source::read(&saved.text, Dialect::of(saved));
+    let (Ok(Source::Template(inner)), Source::Layout(outer)) = (read(template), read(layout)?)
+    else {
         return Ok(());
     };
-    parsed.for_mjml_template().map(|_| ()).map_err(|why| {
+    let Some(mjml) = &inner.mjml else { return Ok(()) };
+
+    mjml.in_layout(&outer, false).map(drop).map_err(|why| {
         format!(
             "template `{}` would not work in layout `{}`: {why}",
             template.journey, layout.journey

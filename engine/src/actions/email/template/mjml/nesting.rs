@@ -107,7 +107,7 @@ impl MjmlTemplate {
 
         let compiled = compile_pair(&self.document, layout, right_to_left)
             .map(Arc::new)
-            .map_err(|error| format!("the template does not work in its layout: {error}"));
+            .map_err(|error| format!("together with the layout, {error}"));
         pairs.retain(|pair| pair.layout.strong_count() > 0);
         pairs.push(CachedPair {
             layout: Arc::downgrade(layout),
