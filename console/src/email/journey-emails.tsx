@@ -121,7 +121,8 @@ export function JourneyEmails({ workspace, text, unsaved = {}, entryData = "{}" 
         <h3>{pluralise(actions.length, "email")}</h3>
         <MutedText>
           Shown for a sample customer.
-          {unsavedCount > 0 && ` Publishing saves ${pluralise(unsavedCount, "new template")}.`}
+          {unsavedCount > 0 &&
+            ` Publishing saves ${pluralise(unsavedCount, "ready-made email")} that you have not edited.`}
         </MutedText>
       </div>
       <ReadResult read={read} lines={4}>

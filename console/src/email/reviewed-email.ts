@@ -1,9 +1,10 @@
 // Asks the server how an email will look and what is wrong with it.
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { call, queryKeyOf, useApiQuery } from "../api";
+import { call, queryClient, queryKeyOf, useApiQuery } from "../api";
 import { type PreviewTemplateRequestSchema, Templates } from "../api/messaging/templates";
 import type { RenderedEmail } from "../components/email/email";
 import { emailWithSamples } from "../document/samples";
+import { languageName, variantsOf } from "./language";
 
 export type PreviewRequest = MessageInitShape<typeof PreviewTemplateRequestSchema>;
 
@@ -16,6 +17,18 @@ export interface ReviewedEmail {
 
 /** Only an address, so that the review finds every other attribute that has no fallback. */
 const SAMPLE_ATTRIBUTES = JSON.stringify({ email: "sample@example.org" });
+
+/** The warnings of a saved template's translations, of which a preview renders at most one. */
+async function translationWarnings({ workspace, name, text }: PreviewRequest): Promise<string[]> {
+  if (text || !name) return [];
+  const { templates } = await queryClient.fetchQuery({
+    queryKey: queryKeyOf(Templates.method.list, { workspace }),
+    queryFn: () => call(Templates.method.list, { workspace }),
+  });
+  return variantsOf(name, templates).flatMap(({ language, contentWarnings, warnings }) =>
+    [...contentWarnings, ...warnings].map((warning) => `in ${languageName(language)}, ${warning}`),
+  );
+}
 
 /** Unless the request names a customer, samples stand in for missing values. */
 export async function reviewEmail(request: PreviewRequest, signal?: AbortSignal): Promise<ReviewedEmail> {
@@ -31,7 +44,7 @@ export async function reviewEmail(request: PreviewRequest, signal?: AbortSignal)
   return {
     email: email && { ...(needsSamples ? emailWithSamples(email) : email), to: isSample ? "" : email.to },
     error: needsSamples ? "" : error,
-    warnings: [...undelivered, ...contentWarnings, ...warnings],
+    warnings: [...undelivered, ...contentWarnings, ...warnings, ...(await translationWarnings(request))],
   };
 }
 

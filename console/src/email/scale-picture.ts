@@ -46,6 +46,9 @@ async function redraw(image: HTMLImageElement, width: number, isPhoto: boolean):
   return canvas.convertToBlob({ type: "image/jpeg", quality: JPEG_QUALITY });
 }
 
+/** A camera's metadata can hold a location, and a rotation that some mail clients ignore. Redrawing drops both. */
+const hasCameraMetadata = async (file: Blob) => (await file.slice(0, 2 ** 16).text()).includes("Exif\0");
+
 /** A GIF is left alone, because it may be animated. So is a file that is no picture, which the server refuses. */
 export async function scalePicture(file: Blob, maxBytes: number): Promise<ScaledPicture> {
   const image = await decodePicture(file);
@@ -61,5 +64,5 @@ export async function scalePicture(file: Blob, maxBytes: number): Promise<Scaled
     const data = await redraw(image, tried, isPhoto);
     return data.size <= maxBytes ? { data, width: tried } : shrinkToFit(Math.floor(tried * SHRINK_FACTOR));
   };
-  return isFit ? { data: file, width } : shrinkToFit(width);
+  return isFit && !(await hasCameraMetadata(file)) ? { data: file, width } : shrinkToFit(width);
 }

@@ -1,11 +1,12 @@
 // A starter's emails are not saved until they are edited or its journey is published.
-import { call, callWrite } from "../../../api";
+import { call, callWrite, refreshAll } from "../../../api";
 import { Templates } from "../../../api/messaging/templates";
 import { parsePlainValue, type Value } from "../../../document";
 import { journeyEmails } from "../../../document/emails";
 import { starterEmails } from "../../../email/designs/starter-emails";
 import { printTemplate } from "../../../email/draft";
 import { loadStarterContext, newTemplate } from "../../../email/starter";
+import { localRefusal, OperationError } from "../../../format/api-error";
 import { currentUserName } from "../../../format/me";
 
 /** The starter emails that a journey sends, and that no saved template has taken the place of. */
@@ -35,8 +36,15 @@ export async function loadUnsavedEmails(
 /** Never replaces a template, so it is safe to repeat. */
 export async function saveEmails(workspace: string, texts: Readonly<Record<string, string>>) {
   for (const [name, text] of Object.entries(texts)) {
+    const request = { workspace, name, text, expectedRevision: 0n, actor: currentUserName() };
     // The catalog takes one change at a time.
     // oxlint-disable-next-line no-await-in-loop
-    await callWrite(Templates.method.put, { workspace, name, text, expectedRevision: 0n, actor: currentUserName() });
+    const { saved, template } = await callWrite(Templates.method.put, request);
+    if (saved || template?.text === text) continue;
+
+    void refreshAll();
+    throw new OperationError(
+      localRefusal("Someone has just changed one of the emails", "Nothing was published. Review the emails again."),
+    );
   }
 }
