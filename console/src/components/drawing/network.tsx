@@ -35,6 +35,8 @@ export interface NetworkNode {
   /** How many paths start and end at this node. */
   begins?: string;
   ends?: string;
+  /** How many continue along arrows that are not drawn. */
+  elsewhere?: string;
   /** A CSS colour. */
   colour: string;
 }
@@ -157,7 +159,7 @@ function NetworkGraph({ laid: { shape, layout }, nodes, arrows, chosen, path, on
           </text>
         ))}
       </svg>
-      {nodes.map(({ name, title, figure, begins, ends, colour }) => {
+      {nodes.map(({ name, title, figure, begins, ends, elsewhere, colour }) => {
         const at = layout.cards.get(name);
         return (
           at && (
@@ -173,7 +175,14 @@ function NetworkGraph({ laid: { shape, layout }, nodes, arrows, chosen, path, on
               style={{ ...CARD_SIZE, left: at.x, top: at.y, "--own": colour } as CSSProperties}
               onClick={() => onSelect({ at: name })}
             >
-              <b>{title}</b>
+              <div className={style.heading}>
+                <b>{title}</b>
+                {elsewhere && (
+                  <small className={style.elsewhere} title="continue another way, not shown">
+                    {elsewhere}
+                  </small>
+                )}
+              </div>
               <span>{figure}</span>
               {begins && (
                 <small className={style.begins} title="start here">
@@ -292,7 +301,7 @@ function NetworkContent({ label, legend, pending, onResize, ...props }: NetworkD
         aria-activedescendant={index < 0 ? undefined : item(index, way)}
         onKeyDown={onKeyDown}
       >
-        {nodes.map(({ name, title: words, figure, begins, ends }, at) => [
+        {nodes.map(({ name, title: words, figure, begins, ends, elsewhere }, at) => [
           <div
             key={name}
             id={item(at)}
@@ -300,7 +309,15 @@ function NetworkContent({ label, legend, pending, onResize, ...props }: NetworkD
             aria-level={1}
             aria-selected={chosen?.at === name && way === undefined}
           >
-            {[words, figure, begins && `${begins} start here`, ends && `${ends} end here`].filter(Boolean).join(", ")}
+            {[
+              words,
+              figure,
+              begins && `${begins} start here`,
+              ends && `${ends} end here`,
+              elsewhere && `${elsewhere} continue another way`,
+            ]
+              .filter(Boolean)
+              .join(", ")}
           </div>,
           ...(stages[at]?.ways ?? []).map(({ number, to }) => (
             <div
@@ -351,6 +368,7 @@ function NetworkContent({ label, legend, pending, onResize, ...props }: NetworkD
           <span>{legend}</span>
           <span className={style.begins}>start here</span>
           <span className={style.ends}>end here</span>
+          {nodes.some(({ elsewhere }) => elsewhere) && <span className={style.elsewhere}>continue another way</span>}
         </p>
         <ZoomButtons zoom={zoom} />
       </div>

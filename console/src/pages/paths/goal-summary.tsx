@@ -1,6 +1,6 @@
 // The map's goal, and its largest losses in a sentence each.
 import { Panel, Picker, ReadResult } from "../../components";
-import type { Reports } from "../../api/path-reports";
+import type { GoalProgress, Reports } from "../../api/path-reports";
 import { CustomersLink } from "./behind";
 import type { Flow } from "./flows";
 import { formatShare } from "./names";
@@ -10,6 +10,12 @@ import type { useGoalProgress } from "./use-goal";
 import type { ViewProps } from "./view";
 
 const MAX_NAMED_LOSSES = 3;
+
+export const largestLosses = (progress: GoalProgress, flow: Flow | undefined) =>
+  Object.entries(progress.steps)
+    .filter(([name, { lost }]) => lost > 0 && (!flow || flow.activities.includes(name)))
+    .toSorted(([, a], [, b]) => b.lost - a.lost)
+    .slice(0, MAX_NAMED_LOSSES);
 
 type OutcomeProps = ViewProps & { flow: Flow | undefined; reports: Pick<Reports, "goal_progress" | "dropoff"> };
 
@@ -42,10 +48,7 @@ function LargestLosses({ place, names, flow, reports: { goal_progress: progress,
   // Without a goal, the end of a path of signals is not a loss.
   if (progress.goals.length === 0 && place.stages === undefined) return null;
 
-  const losses = Object.entries(progress.steps)
-    .filter(([name, { lost }]) => lost > 0 && (!flow || flow.activities.includes(name)))
-    .toSorted(([, a], [, b]) => b.lost - a.lost)
-    .slice(0, MAX_NAMED_LOSSES);
+  const losses = largestLosses(progress, flow);
   if (losses.length === 0) return <p className={style.note}>Nobody has dropped off.</p>;
 
   const lostAt = (step: string) => ({

@@ -13,7 +13,7 @@ import { SelectionDetails } from "./details";
 import { ArrowTable } from "./arrowtable";
 import { FlowList } from "./flow-list";
 import { narrowToFlow } from "./flows";
-import { GoalSummary } from "./goal-summary";
+import { GoalSummary, largestLosses } from "./goal-summary";
 import { DEFAULT_MEASURE, formatMeasure, measureOptions, arrowMeasureValue, arrowWeights } from "./measures";
 import { findVariant, formatShare } from "./names";
 import style from "./paths.module.css";
@@ -30,8 +30,6 @@ const MAX_ACTIVITIES = 14;
 /** Activities on a smaller share of the paths are left out at first, even if they would fit. */
 const MIN_ACTIVITY_SHARE = 0.02;
 
-/** The map is tall enough for a route to the goal of up to this many steps. */
-const MAX_ROUTE_STEPS = 10;
 /** The height of a card with its arrow, and of the map's footer. */
 const HEIGHT_PIXELS = { step: 82, footer: 40 };
 
@@ -54,6 +52,14 @@ function describeProgress({ goals, steps }: GoalProgress, name: string): string 
   return goals.includes(name) ? `Goal · ${formatNumber(cases)}` : `${formatShare(converted, cases)} to goal`;
 }
 
+/** The share of a step's customers who leave it by an arrow that the map omits, if any do. */
+function describeOmittedArrows({ log }: RankedLog, drawn: readonly Edge[], name: string): string | undefined {
+  const omitted = log.dfg.filter((arrow) => arrow.from === name && !drawn.includes(arrow));
+  const leaving = omitted.reduce((sum, arrow) => sum + arrow.cases, 0);
+  const cases = log.activities[name]?.cases ?? 0;
+  return leaving > 0 ? formatShare(Math.min(leaving, cases), cases) : undefined;
+}
+
 export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
   const { measure = DEFAULT_MEASURE, as = "drawing", points, arrows, at, next } = place;
   const { log } = ranked;
@@ -68,17 +74,16 @@ export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
   const progress = goalRead.data?.reports.goal_progress;
   const cardProgress = measure === "share" && progress?.goals.length ? progress : undefined;
 
-  // The route to the goal ranks first, so that the map shows it before anything else.
-  const goal = progress?.goals[0];
-  const { scope, routeSteps } = useMemo(() => {
+  // The goal, the named losses and the routes to them rank first, and the map grows to show them.
+  const { scope, essentialSteps } = useMemo(() => {
     const inFlow = flow ? narrowToFlow(ranked, flow) : ranked;
-    const route = usualRouteTo(inFlow, goal);
-    if (route.length > MAX_ROUTE_STEPS) return { scope: inFlow, routeSteps: 0 };
-    return {
-      scope: { ...inFlow, activities: [...new Set([...route, ...inFlow.activities])] },
-      routeSteps: route.length,
-    };
-  }, [ranked, flow, goal]);
+    const named = progress ? [progress.goals[0], ...largestLosses(progress, flow).map(([name]) => name)] : [];
+    const routes = named.map((name) => usualRouteTo(inFlow, name));
+    const whole = new Set(routes.flat());
+    const essential = whole.size <= MAX_ACTIVITIES ? [...whole] : routes.flatMap((route) => route.slice(-1));
+    const activities = [...new Set([...essential, ...inFlow.activities])];
+    return { scope: { ...inFlow, activities }, essentialSteps: essential.length };
+  }, [ranked, flow, progress]);
 
   const [pane, setPane] = useState<PaneSize>();
   const automatic = points === undefined && as === "drawing";
@@ -115,10 +120,11 @@ export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
             ? describeProgress(cardProgress, name)
             : formatNumber(measure === "times" ? events : cases),
           begins: count(log.start_activities[name]),
-          ends: count(log.end_activities[name]),
+          ends: cardProgress?.goals.includes(name) ? undefined : count(log.end_activities[name]),
+          elsewhere: measure === "share" ? describeOmittedArrows(ranked, shown.arrows, name) : undefined,
         };
       }),
-    [shown, log, names, measure, cardProgress],
+    [shown, ranked, log, names, measure, cardProgress],
   );
 
   return (
@@ -139,7 +145,7 @@ export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
           ) : (
             <FullHeightContainer
               className={style.map}
-              minHeight={routeSteps * HEIGHT_PIXELS.step + HEIGHT_PIXELS.footer}
+              minHeight={essentialSteps * HEIGHT_PIXELS.step + HEIGHT_PIXELS.footer}
             >
               <NetworkDiagram
                 label="Activities, and what follows them"
