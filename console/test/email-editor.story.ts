@@ -212,20 +212,23 @@ test("a customer's value that looks like markup stays text in every block", asyn
 
 test.each<[Comparison, string, unknown[], unknown[]]>([
   ["is", "5", [5, "5"], [6, undefined]],
+  ["is", "Élan: a or b", ["élan: A or B"], ["élan", null]],
   ["is not", "true", [false, undefined], [true, "true"]],
-  ["contains", "vip", [["vip"], "a vip"], [["non-vip"], undefined]],
-  ["is more than", "9", [10, "10"], [9, "", null, undefined]],
+  ["contains", "vip", [["vip"], ["a", "VIP"], "a Vip"], [["non-vip"], undefined]],
+  ["is more than", "9", [10, "10"], [9, "", "n/a", [10], null, undefined]],
   ["is less than", "9", [0, "8.5"], ["10", undefined]],
   ["has no value", "", ["", undefined], [0, "a"]],
 ])("the condition “%s %s” holds for %j and not for %j", async (comparison, value, matching, others) => {
-  const text = `Subject: {% if ${printCondition({ field: "customer.x", comparison, value })} %}true{% else %}false{% endif %}\n\nHi`;
+  const verdict = (field: string) =>
+    `{% if ${printCondition({ field, comparison, value })} %}true{% else %}false{% endif %}`;
+  const text = `Subject: ${verdict("customer.x")} {% assign item = customer %}${verdict("item.x")}\n\nHi`;
   for (const x of [...matching, ...others]) {
     const { email, error } = await server.api.templates.preview({
       workspace: "default",
       text,
       attributes: JSON.stringify({ x }),
     });
-    expect([x, error, email?.subject]).toEqual([x, "", String(matching.includes(x))]);
+    expect([x, error, email?.subject]).toEqual([x, "", `${matching.includes(x)} ${matching.includes(x)}`]);
   }
 });
 
@@ -259,7 +262,7 @@ test(
     await paletteBlock(page, "Text").click();
     await paste(
       textbox(page, "Text").last(),
-      `<b style="font-weight:normal"><h2>News</h2><p><span style="font-weight:700;font-family:Papyrus">Bold</span> and
+      `<b style="font-weight:normal"><h2>News</h2><p style="mso-list:l0 level1 lfo1"><span style="mso-list:Ignore">1.&nbsp;</span>Word</p><p><span style="font-weight:700;font-family:Papyrus">Bold</span> and
     <a href="https://fern.test/?style=1">linked</a></p><ul><li><p><i>One</i></p></li></ul></b>`,
     );
     await user.press("Enter");
@@ -303,7 +306,7 @@ test(
     expect(saved).toContain('{{ customer.first_name | default: "friend" }}');
     expect(saved).toContain(">Shop</mj-button>");
     expect(saved).toContain(
-      '{% if customer.name != blank %}</mj-raw><mj-text><h2>News</h2><p><strong>Bold</strong> and <a href="https://fern.test/?style=1">linked</a></p>' +
+      '{% if customer.name != blank %}</mj-raw><mj-text><h2>News</h2><ol><li>Word</li></ol><p><strong>Bold</strong> and <a href="https://fern.test/?style=1">linked</a></p>' +
         '<ul><li><em>One</em></li><li><a href="https://fern.test/two">Two</a></li></ul>',
     );
     expect(user.errors).toEqual([]);

@@ -253,7 +253,8 @@ test("the default email greets by first name and names the company, and fields c
     settings: { company: { name: "1. *Star* & {{ Co }} <b>", address: "2 High St\nLeeds" } },
     actor: "Ada",
   });
-  const user = await visit(workspace, "templates/first");
+  const user = await visit(workspace, "templates");
+  await createMarkdownTemplate(user, "First");
   const { page } = user;
   await page.getByLabel("Subject", { exact: true }).fill("Hello");
   const message = page.getByLabel("Message");
@@ -271,8 +272,8 @@ test("the default email greets by first name and names the company, and fields c
     name: "first",
     customer: { name: "email", value: "ann@example.com" },
   });
-  expect(email?.text).toMatch(/^Hi Ann,\n\nSee you in Oslo\n/);
-  expect(email?.text).toContain("\n1. *Star* & {{ Co }} <b>, 2 High St, Leeds\nUnsubscribe");
+  expect(email?.text).toMatch(/^1\. \*Star\*.*\n\nHi Ann,\n\nSee you in Oslo\n/);
+  expect(email?.text).toContain("\n1. *Star* & {{ Co }} <b>, 2 High St, Leeds\n\nUnsubscribe");
 
   await message.fill("Changed");
   await user.click(user.button("Discard changes"));

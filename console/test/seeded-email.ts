@@ -72,7 +72,7 @@ export function seededEmail(seed: number): Design {
     const condition = printCondition({
       field: "customer.plan",
       comparison: "is not",
-      value: pick([...fallbacks, "5"]),
+      value: pick([...fallbacks.filter(Boolean), "5"]),
     });
     return below(3) === 0 ? { ...block, condition } : block;
   };

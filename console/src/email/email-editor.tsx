@@ -46,8 +46,8 @@ function WarningCount({ workspace, text, show }: { workspace: string; text: stri
 function DesignsButton({ workspace, parts, edit }: FieldsProps) {
   const [isOpen, setOpen] = useState(false);
   const choose = (text: string) => {
-    const { body, layout } = parseTemplate(text);
-    edit({ body, layout: parts.layout || layout });
+    const { body, layout, subject } = parseTemplate(text);
+    edit({ body, layout: parts.layout || layout, subject: parts.subject || subject });
     setOpen(false);
   };
   return (
@@ -133,7 +133,7 @@ export default function EmailEditor({ workspace, name = "", value, onChange, err
               name={name}
               text={previewText}
               messageClass={messageClass}
-              sampleVariables={design && sampleLists(design.body)}
+              sampleVariables={design && messageClass !== "broadcast" ? sampleLists(design.body) : undefined}
               explained={error !== undefined}
             />
           )}

@@ -11,6 +11,7 @@ import style from "./email.module.css";
 import { languageName, templateTitle, variantsOf } from "./language";
 import { TemplateForm } from "./template-form";
 import { OwnJourneyVariables } from "./use-fields";
+import { useSenders } from "./use-senders";
 
 export interface TemplateDialogProps {
   workspace: string;
@@ -26,7 +27,7 @@ export interface TemplateDialogProps {
 function EffectOfSaving({ workspace, name }: { workspace: string; name: string }) {
   const saved = useRead(Templates.method.list, { workspace, name, usage: true }).data?.templates[0];
   const all = useRead(Templates.method.list, { workspace }, { every: 30_000 }).data?.templates ?? [];
-  const senders = saved?.usedBy.map(({ journey, title }) => journeyTitle({ name: journey, title })) ?? [];
+  const senders = useSenders(workspace, saved).map(({ journey, title }) => journeyTitle({ name: journey, title }));
   const languages = variantsOf(name, all).map(({ language }) => languageName(language));
   return (
     <MutedText>

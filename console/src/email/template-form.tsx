@@ -140,7 +140,7 @@ function TemplateWorkbench({ workspace, name, saved, starter, bar, saveLabel, on
       {lacksAddress && (
         <Notice tone="warn">
           Marketing email needs your postal address. Write it above the unsubscribe link, and save it under{" "}
-          <Link to={{ page: "settings", part: "company" }}>Company</Link> for future templates.
+          <Link to={{ page: "settings", part: "brand" }}>Brand</Link> for future templates.
         </Notice>
       )}
       <EmailEditor workspace={workspace} name={name} value={text} onChange={edit} error={objection} />

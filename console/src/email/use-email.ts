@@ -1,5 +1,6 @@
 // The email that is being edited: its header, its blocks, and one undo history for both.
 import { useLayoutEffect, useRef, useState } from "react";
+import { keepTextReadable } from "./blocks/contrast";
 import type { Block, Design } from "./blocks/model";
 import { tryParseDesign } from "./blocks/parse";
 import { printDesign } from "./blocks/print";
@@ -20,7 +21,7 @@ interface History {
   past: Snapshot[];
   present: Snapshot;
   future: Snapshot[];
-  lastEdit?: { subject: string; at: number };
+  lastEdit?: { undoGroup: string; at: number };
 }
 
 const snapshotOf = (parts: TemplateParts): Snapshot => ({
@@ -30,15 +31,15 @@ const snapshotOf = (parts: TemplateParts): Snapshot => ({
 
 const startHistory = (text: string): History => ({ past: [], present: snapshotOf(parseTemplate(text)), future: [] });
 
-/** Quick edits of the same `subject` are one step. */
-function record({ past, present, lastEdit }: History, next: Snapshot, subject: string | undefined): History {
+/** Quick edits in the same `undoGroup` are one step. */
+function record({ past, present, lastEdit }: History, next: Snapshot, undoGroup: string | undefined): History {
   const at = Date.now();
-  const continues = lastEdit !== undefined && lastEdit.subject === subject && at - lastEdit.at < UNDO_PAUSE_MS;
+  const continues = lastEdit !== undefined && lastEdit.undoGroup === undoGroup && at - lastEdit.at < UNDO_PAUSE_MS;
   return {
     past: continues ? past : [...past, present].slice(-MAX_UNDO_STEPS),
     present: next,
     future: [],
-    lastEdit: subject === undefined ? undefined : { subject, at },
+    lastEdit: undoGroup === undefined ? undefined : { undoGroup, at },
   };
 }
 
@@ -82,12 +83,12 @@ export function useEmail(value: string, onChange: (text: string) => void) {
       return record(current, next, Object.keys(changes).join());
     });
 
-  const editBlocks = (edit: (body: Block) => Block, subject?: string) =>
+  const editBlocks = (edit: (body: Block) => Block, undoGroup?: string) =>
     apply((current) => {
       const { parts, design: before } = current.present;
       if (!before) return current;
-      const design = { ...before, body: edit(before.body) };
-      return record(current, { parts: { ...parts, body: printDesign(design) }, design }, subject);
+      const design = { ...before, body: keepTextReadable(before.body, edit(before.body)) };
+      return record(current, { parts: { ...parts, body: printDesign(design) }, design }, undoGroup);
     });
 
   return {

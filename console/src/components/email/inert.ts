@@ -85,6 +85,9 @@ const remoteImagePlaceholder = `data:image/svg+xml,${encodeURIComponent(
     '<path d="M67 22h26v20H67zM67 39l8-8 6 6 4-4 8 7" fill="none" stroke="#8a94a1" stroke-width="1.5"/></svg>',
 )}`;
 
+/** A pasted element's `style`, including the properties that the browser does not know. */
+export const writtenStyleOf = (element: Element) => element.getAttribute(`style${ATTRIBUTE_MARKER}`) ?? "";
+
 /** Pasted HTML with its inline styles, which carry its formatting. The result is only to be read, never shown. */
 export function parsePastedHtml(html: string): HTMLElement {
   const { body } = parseInertHtml(html);
@@ -94,7 +97,7 @@ export function parsePastedHtml(html: string): HTMLElement {
   for (const element of [body, ...body.querySelectorAll<HTMLElement>("*")]) {
     [...element.attributes, ...element.childNodes].forEach(restore);
     if (droppedElements.has(element.localName)) element.remove();
-    else element.style.cssText = element.getAttribute(`style${ATTRIBUTE_MARKER}`) ?? "";
+    else element.style.cssText = writtenStyleOf(element);
   }
   return body;
 }

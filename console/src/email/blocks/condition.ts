@@ -1,5 +1,6 @@
 // A block's Liquid condition as a field, a comparison and a value.
-import { VALUE_PATH_PATTERN, fieldTitle, quote, quotingProblem } from "./field";
+import { parseCaselessTest, printCaselessTest } from "../../document/caseless-tests";
+import { VALUE_PATH_PATTERN, fieldTitle, quotingProblem } from "./field";
 
 export const comparisons = [
   "is",
@@ -30,16 +31,22 @@ export function valueProblem({ comparison, value }: ConditionRule): string | und
   return value === "" ? "Enter a value." : quotingProblem(value);
 }
 
-/** One source sends 5 where another sends "5", and Liquid tells them apart, so the condition accepts both. */
+/** Tests for an entry of a list, whose text is JSON, or else for part of a text. */
+function printContains(field: string, value: string): string {
+  const asNumber = isNumber(value) ? `${field} contains ${value} or ` : "";
+  const asEntry = printCaselessTest("contains", field, JSON.stringify(value));
+  return `${asNumber}${asEntry} or string(${field}) == ${field} and ${printCaselessTest("contains", field, value)}`;
+}
+
+/** As in an audience, letter case is ignored and 5 equals "5". A value of the wrong kind never fails the email. */
 export function printCondition({ field, comparison, value }: ConditionRule): string {
-  const spellings = isNumber(value) || /^(?:true|false)$/.test(value) ? [quote(value), value] : [quote(value)];
-  const compared = (operator: string) => spellings.map((spelling) => `${field} ${operator} ${spelling}`);
+  const asNumber = `string(${field}).matches("^-?[0-9]+([.][0-9]+)?$") and double(${field})`;
   return {
-    is: compared("==").join(" or "),
-    "is not": compared("!=").join(" and "),
-    contains: compared("contains").join(" or "),
-    "is more than": `${field} != blank and double(${field}) > ${value}`,
-    "is less than": `${field} != blank and double(${field}) < ${value}`,
+    is: printCaselessTest("is", field, value),
+    "is not": printCaselessTest("is_not", field, value),
+    contains: printContains(field, value),
+    "is more than": `${asNumber} > ${value}`,
+    "is less than": `${asNumber} < ${value}`,
     "has a value": `${field} != blank`,
     "has no value": `${field} == blank`,
   }[comparison];
@@ -47,9 +54,9 @@ export function printCondition({ field, comparison, value }: ConditionRule): str
 
 /** The rule that prints as exactly this condition, if there is one. */
 export function parseCondition(condition: string): ConditionRule | undefined {
-  const field = new RegExp(`^${VALUE_PATH_PATTERN}`).exec(condition)?.[0] ?? "";
-  const [, doubleQuoted, singleQuoted, bare] = / (?:"([^"]*)"|'([^']*)'|(\S+))$/.exec(condition) ?? [];
-  const value = doubleQuoted ?? singleQuoted ?? bare ?? "";
+  const field = new RegExp(String.raw`^(?:!?string\()?(${VALUE_PATH_PATTERN})`).exec(condition)?.[1] ?? "";
+  const lastTest = condition.slice(condition.lastIndexOf(`string(${field})`));
+  const value = parseCaselessTest(lastTest)?.value ?? condition.split(" ").at(-1) ?? "";
   return comparisons
     .map((comparison) => ({ field, comparison, value: takesValue(comparison) ? value : "" }))
     .find((rule) => printCondition(rule) === condition);

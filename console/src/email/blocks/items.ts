@@ -1,4 +1,5 @@
 // The fields of a repeating list's entries.
+import { parseCondition } from "./condition";
 import { type Field, fieldTitle, parseField, splitAtFields } from "./field";
 import { type Block, isLeaf } from "./model";
 import { printBlock } from "./print";
@@ -16,8 +17,9 @@ const rootNameOf = (expression = "") => /^\w+/.exec(expression)?.[0];
 
 /** Whether a block reads an entry although no list around it supplies one. The server would take it for a missing value. */
 export function readsItemOutsideList(body: Block, block: Block): boolean {
+  const tested = parseCondition(block.condition ?? "")?.field ?? block.condition;
   const expressions = isLeaf(block) ? fieldsIn(block).map(({ expression }) => expression) : [];
-  if (![block.condition, ...expressions].map(rootNameOf).includes(DEFAULT_ITEM_NAME)) return false;
+  if (![tested, ...expressions].map(rootNameOf).includes(DEFAULT_ITEM_NAME)) return false;
   const around = pathTo(body, block.id).slice(0, -1);
   return !around.some((outer) => outer.kind === "repeat" && outer.loop.item === DEFAULT_ITEM_NAME);
 }

@@ -18,7 +18,9 @@ function PictureSettings({ block }: { block: Block }) {
   const { src = "", alt = "", href = "" } = block.attributes;
   const [isChanging, setChanging] = useState(false);
   const isUploaded = src.startsWith("picture:");
-  const choose = (url: string, pixels?: number) => set(pictureSourceAttributes(url, pixels));
+  // The description of one upload would be wrong for another picture.
+  const replace = (source: { src: string }) => set({ ...source, ...(isUploaded && source.src !== src && { alt: "" }) });
+  const choose = (url: string, pixels?: number) => replace(pictureSourceAttributes(url, pixels));
   return (
     <>
       {isUploaded && (
@@ -33,7 +35,7 @@ function PictureSettings({ block }: { block: Block }) {
           <AddressField
             label="Or the address of a picture"
             value={isUploaded ? "" : src}
-            onChange={(address) => set({ src: address })}
+            onChange={(address) => replace({ src: address })}
           />
         </>
       )}

@@ -19,31 +19,21 @@ interface ControlProps {
 }
 
 function ResetButton({ block, label, attribute }: ControlProps) {
-  const set = useSetAttribute({ block, label, attribute });
-  if (block.attributes[attribute] === undefined) return null;
-  return <IconButton small icon="undo" label={`Reset ${label.toLowerCase()}`} onClick={() => set(undefined)} />;
-}
-
-/** Black or white, whichever is easier to read on a colour such as #0f766e. */
-function readableColourOn(background: string): string {
-  const channel = (at: number) => (Number.parseInt(background.slice(at, at + 2), 16) / 255) ** 2.2;
-  const luminance = 0.2126 * channel(1) + 0.7152 * channel(3) + 0.0722 * channel(5);
-  return luminance > 0.18 ? "#000000" : "#ffffff";
-}
-
-/** A button's text follows its background, unless the author chose that colour too. */
-function useSetAttribute({ block, attribute }: ControlProps) {
   const set = useSetAttributes(block);
-  const { color, "background-color": background = "" } = block.attributes;
-  const isButtonBackground = block.kind === "button" && attribute === "background-color";
-  const textFollows = isButtonBackground && (color === undefined || color === readableColourOn(background));
-  return (value: string | undefined) =>
-    set({ [attribute]: value, ...(textFollows && { color: value && readableColourOn(value) }) });
+  if (block.attributes[attribute] === undefined) return null;
+  return (
+    <IconButton
+      small
+      icon="undo"
+      label={`Reset ${label.toLowerCase()}`}
+      onClick={() => set({ [attribute]: undefined })}
+    />
+  );
 }
 
 export function ColourControl(props: ControlProps) {
   const id = useId();
-  const set = useSetAttribute(props);
+  const set = useSetAttributes(props.block);
   const colour = props.block.attributes[props.attribute];
   return (
     <div className={style.control}>
@@ -53,7 +43,7 @@ export function ColourControl(props: ControlProps) {
         type="color"
         data-default={colour === undefined}
         value={toSixDigitColour(colour)}
-        onChange={({ target }) => set(target.value)}
+        onChange={({ target }) => set({ [props.attribute]: target.value })}
       />
       <span>{colour ?? "Default"}</span>
       <ResetButton {...props} />

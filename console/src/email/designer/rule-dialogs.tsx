@@ -36,8 +36,8 @@ const RuleFields = ({ rule, setRule }: { rule: ConditionRule; setRule: (rule: Co
         label="Value"
         hint={
           comparesNumbers(rule.comparison)
-            ? "Customers without a value don’t see the block. If a value is not a number, that customer’s email fails."
-            : "Capital letters matter. For a yes-or-no field, enter true or false."
+            ? "Customers whose value is not a plain number, such as 1250.5, don’t see the block."
+            : "Capital letters don’t matter. For a yes-or-no field, enter true or false."
         }
         defaultValue={rule.value}
         error={rule.value === "" ? undefined : valueProblem(rule)}

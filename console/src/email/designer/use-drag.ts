@@ -1,7 +1,7 @@
 // Dragging blocks from the palette and within the email, and pictures from the desktop.
 import { type DragEvent, useState } from "react";
-import { refreshAll } from "../../api";
-import { useWrite } from "../../components";
+import { refreshAll, toApiError } from "../../api";
+import { announce, useWrite } from "../../components";
 import { type Block, withAttributes } from "../blocks/model";
 import { type Position, pathTo, positionsFor } from "../blocks/tree";
 import { uploadPicture } from "../upload-picture";
@@ -34,19 +34,19 @@ export function useDrag(workspace: string, { body, place, update }: BlockCommand
     const { url, width } = await uploadPicture(workspace, file);
     await refreshAll();
     update(picture, "src", (current) => withAttributes(current, pictureSourceAttributes(url, width)));
-  });
+  }, toApiError);
 
   const end = () => {
     setDragged(undefined);
     setDropPosition(undefined);
   };
   /** Takes an event before the text under the pointer sees it. */
-  const intercept = (handle: (block: Block, position: Position, file?: File) => void) => (event: DragEvent) => {
+  const intercept = (handle: (block: Block, position: Position, files: File[]) => void) => (event: DragEvent) => {
     const block = event.dataTransfer.types.includes("Files") ? newPicture() : dragged;
     if (!block) return;
     event.preventDefault();
     event.stopPropagation();
-    handle(block, positionUnderPointer(body, block, event), event.dataTransfer.files[0]);
+    handle(block, positionUnderPointer(body, block, event), [...event.dataTransfer.files]);
   };
   const hover = intercept((_block, position) => {
     if (position.parent !== dropPosition?.parent || position.before !== dropPosition.before) setDropPosition(position);
@@ -73,10 +73,13 @@ export function useDrag(workspace: string, { body, place, update }: BlockCommand
       onDragLeave: ({ currentTarget, relatedTarget }: DragEvent) => {
         if (!(relatedTarget instanceof Node && currentTarget.contains(relatedTarget))) setDropPosition(undefined);
       },
-      onDropCapture: intercept((block, position, file) => {
-        place(block, position);
-        if (file) upload.run({ picture: block, file });
+      onDropCapture: intercept((block, position, [file, ...others]) => {
         end();
+        if (file && (upload.busy || others.length > 0)) announce("Drop one picture at a time.");
+        else {
+          place(block, position);
+          if (file) upload.run({ picture: block, file });
+        }
       }),
     },
   };

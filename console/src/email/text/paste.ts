@@ -3,11 +3,25 @@ import { DOMParser, Slice } from "@tiptap/pm/model";
 import { TextSelection } from "@tiptap/pm/state";
 import type { EditorView } from "@tiptap/pm/view";
 import { announce } from "../../components";
-import { parsePastedHtml } from "../../components/email/inert";
+import { parsePastedHtml, writtenStyleOf } from "../../components/email/inert";
+
+/** Word copies a list as paragraphs that start with their bullet or number. */
+function restoreWordLists(pasted: HTMLElement) {
+  for (const marker of pasted.querySelectorAll("span")) {
+    const paragraph = marker.closest("p");
+    if (!paragraph || !/mso-list:\s*Ignore/i.test(writtenStyleOf(marker))) continue;
+
+    const tag = /\w[.)]/.test(marker.textContent) ? "ol" : "ul";
+    if (paragraph.previousElementSibling?.localName !== tag) paragraph.before(pasted.ownerDocument.createElement(tag));
+    paragraph.previousElementSibling?.appendChild(pasted.ownerDocument.createElement("li")).append(paragraph);
+    marker.remove();
+  }
+}
 
 function insertHtml(view: EditorView, html: string) {
   const pasted = parsePastedHtml(html);
   if (pasted.querySelector("img, table")) announce("Pasted without pictures and tables. Add them as blocks.");
+  restoreWordLists(pasted);
   for (const minor of pasted.querySelectorAll("h4, h5, h6")) {
     const heading = pasted.ownerDocument.createElement("h3");
     heading.append(...minor.childNodes);
@@ -26,7 +40,8 @@ function insertHtml(view: EditorView, html: string) {
 function insertTransfer(view: EditorView, data: DataTransfer | null) {
   const text = data?.getData("text/plain") ?? "";
   const html = data?.getData("text/html") ?? "";
-  if (view.state.schema.nodes.line) view.dispatch(view.state.tr.insertText(text.trim().replaceAll(/\s+/g, " ")));
+  if (text + html === "") announce("Only text can be pasted. To add a picture, drop its file into the email.");
+  else if (view.state.schema.nodes.line) view.dispatch(view.state.tr.insertText(text.trim().replaceAll(/\s+/g, " ")));
   else if (html === "") view.pasteText(text);
   else insertHtml(view, html);
 }

@@ -6,11 +6,11 @@ import { Time } from "../../components";
 import { showEmail } from "../../components/email/inert";
 import { journeyRoute } from "../../routing/journey-route";
 import { journeyTitle, humaniseId } from "../../format/states";
-import { call, useApiQuery, useRead } from "../../api";
-import { Audiences } from "../../api/audiences/audiences";
+import { call, useApiQuery } from "../../api";
 import { type Template, Templates } from "../../api/messaging/templates";
 import style from "./card.module.css";
 import { languageName, templateTitle, variantsOf } from "../../email/language";
+import { useSenders } from "../../email/use-senders";
 
 const sampleAttributes = JSON.stringify({ name: "Alex", first_name: "Alex" });
 
@@ -45,14 +45,6 @@ function Thumbnail({ workspace, template: { name, revision } }: { workspace: str
       )}
     </div>
   );
-}
-
-/** The journeys and broadcasts that can still send a template. */
-export function useSenders(workspace: string, template: Template | undefined): { journey: string; title?: string }[] {
-  const broadcasts = useRead(Audiences.method.listBroadcasts, { workspace }, { every: 30_000 }).data?.broadcasts ?? [];
-  if (!template) return [];
-  const own = broadcasts.filter(({ content, endedAt }) => endedAt === undefined && content?.template === template.name);
-  return [...template.usedBy, ...own];
 }
 
 export const TemplateUsage = ({ senders }: { senders: ReturnType<typeof useSenders> }) =>
