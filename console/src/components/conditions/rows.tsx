@@ -18,6 +18,7 @@ import {
 import { negatedOperators } from "../../document/caseless-tests";
 import { blankHistory, blankRow, isAmbiguous, printCondition } from "../../document/condition-edit";
 import { isDateOperator, isDay } from "../../document/date-tests";
+import { withKnownSpelling } from "../../document/field-spelling";
 import { type FieldType, editRow } from "../../document/field-types";
 import {
   type ComparisonOperator,
@@ -91,7 +92,8 @@ interface FieldInputProps extends Omit<RowEditorProps<string>, "change"> {
 function FieldInput({ item: field, subject, known: { fields, variables }, label, commit }: FieldInputProps) {
   const qualified = (name: string) => {
     if (name === "" || /[.[]/.test(name) || fields.includes(name)) return name;
-    return `${subject === "customer" && variables?.includes(name) ? "vars" : subject}.${name}`;
+    if (subject === "customer" && variables?.includes(name)) return `vars.${name}`;
+    return withKnownSpelling(`${subject}.${name}`, fields);
   };
   return (
     <CommittingInput
