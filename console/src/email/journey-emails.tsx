@@ -16,15 +16,23 @@ import { type ReviewedEmail, reviewEmail } from "./reviewed-email";
 /** The texts of templates that are not saved yet, by name. */
 type UnsavedTemplates = Readonly<Record<string, string>>;
 
+const UNSUBSCRIBE_LINK = "(unsubscribe:)";
+
 /** An email that is written in the journey. The server checks it as if it were a template. */
 async function reviewInlineEmail(workspace: string, { subject, text, html }: JourneyEmail, signal: AbortSignal) {
   const own = emailWithSamples({ subject, preheader: "", text: text || undefined, html: html || undefined });
-  const request = {
-    workspace,
-    text: `Subject: ${own.subject.replaceAll("\n", " ") || "None"}\n\n${own.html ?? own.text ?? ""}`,
+  const body = own.html ?? own.text?.replaceAll(UNSUBSCRIBE_LINK, `[link]${UNSUBSCRIBE_LINK}`) ?? "";
+  const request = { workspace, text: `Subject: ${own.subject.replaceAll("\n", " ") || "None"}\n\n${body}` };
+  const { email, warnings, contentWarnings } = await call(Templates.method.preview, request, signal);
+
+  const shownText = own.text?.replaceAll(UNSUBSCRIBE_LINK, `(${email?.unsubscribeUrl || "the reader’s link"})`);
+  // The other warnings assume marketing email, and would ask a note to a colleague for an unsubscribe link.
+  const isMarketing = body.includes("unsubscribe:");
+  return {
+    email: { ...own, text: shownText, from: email?.from ?? "", to: "", replyTo: "" },
+    error: "",
+    warnings: isMarketing ? [...contentWarnings, ...warnings] : contentWarnings,
   };
-  const { email, contentWarnings } = await call(Templates.method.preview, request, signal);
-  return { email: { ...own, from: email?.from ?? "", to: "", replyTo: "" }, error: "", warnings: contentWarnings };
 }
 
 async function reviewAction(
