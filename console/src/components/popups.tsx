@@ -69,6 +69,16 @@ function PopupMenuItem({ label, icon, run, to, checked, danger, disabled }: Menu
   );
 }
 
+const MenuGroups = ({ items }: { items: readonly MenuItem[] }) =>
+  groupByHeading(items).map((group, at) => (
+    <Menu.Group key={at} className={style.group}>
+      {group.heading && <Menu.GroupLabel className={style.heading}>{group.heading}</Menu.GroupLabel>}
+      {group.items.map((item, index) => (
+        <PopupMenuItem key={index} {...item} />
+      ))}
+    </Menu.Group>
+  ));
+
 export function AnchoredMenuPopup({ label, anchor, items, close }: AnchoredMenuProps) {
   // An open menu would take the focus back.
   const closeAndRun = ({ run }: MenuItem) => {
@@ -80,9 +90,7 @@ export function AnchoredMenuPopup({ label, anchor, items, close }: AnchoredMenuP
       <Menu.Portal container={anchor?.closest("main") ?? undefined}>
         <Menu.Positioner {...positionerProps} anchor={anchor}>
           <Menu.Popup className={style.popup} aria-label={label} finalFocus={false}>
-            {items.map((item) => (
-              <PopupMenuItem key={item.label} {...item} run={() => closeAndRun(item)} />
-            ))}
+            <MenuGroups items={items.map((item) => ({ ...item, run: () => closeAndRun(item) }))} />
           </Menu.Popup>
         </Menu.Positioner>
       </Menu.Portal>
@@ -106,14 +114,7 @@ export function MenuPopup({
       <Menu.Portal container={container}>
         <Menu.Positioner {...positionerProps} align={align}>
           <Menu.Popup className={style.popup}>
-            {groupByHeading(items).map((group, at) => (
-              <Menu.Group key={at} className={style.group}>
-                {group.heading && <Menu.GroupLabel className={style.heading}>{group.heading}</Menu.GroupLabel>}
-                {group.items.map((item, index) => (
-                  <PopupMenuItem key={index} {...item} />
-                ))}
-              </Menu.Group>
-            ))}
+            <MenuGroups items={items} />
           </Menu.Popup>
         </Menu.Positioner>
       </Menu.Portal>

@@ -1,5 +1,6 @@
 // What the palette and the + buttons offer, and the edit that each block makes.
 import type { EndpointOperation } from "../../api";
+import { clusterFeatureLevel } from "../../api/access/session";
 import type { Journey, Stage, Transition, Value } from "../../document";
 import { actionFeatureLevel, offeredActions } from "../../document/actions";
 import type { IconName } from "../../components";
@@ -108,13 +109,17 @@ const actionBlocks = offeredActions
     add: insertAt(actionStep(label, newAction(kind))),
   }));
 
+export const otherStepBlocks: Block[] = [
+  { label: "Send SMS", icon: "sms", add: (target) => insertAt(actionStep("SMS", newSms(target.operations)))(target) },
+  ...actionBlocks,
+  { label: "Split", icon: "paths", add: insertAt(splitStep) },
+];
+
+export const isBlockAvailable = ({ featureLevel = 0 }: Block) => featureLevel <= clusterFeatureLevel();
+
 /** The blocks under "More", by heading. */
 export const moreBlocks: Record<string, Block[]> = {
-  "Other steps": [
-    { label: "Send SMS", icon: "sms", add: (target) => insertAt(actionStep("SMS", newSms(target.operations)))(target) },
-    ...actionBlocks,
-    { label: "Split", icon: "paths", add: insertAt(splitStep) },
-  ],
+  "Other steps": otherStepBlocks,
   "Add to a stage": [
     transitionBlock("on", "signal"),
     transitionBlock("after", "clock"),

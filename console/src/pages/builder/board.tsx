@@ -13,7 +13,15 @@ import {
 import { AnchoredMenu } from "../../components/menu";
 import { type EndpointOperation, Journeys, useRead } from "../../api";
 import { useMessagePeriod } from "../../api/analytics/daily";
-import { BLOCK_DRAG_TYPE, type Block, type BlockTarget, blockLabelled, mainBlocks } from "./blocks";
+import {
+  BLOCK_DRAG_TYPE,
+  type Block,
+  type BlockTarget,
+  blockLabelled,
+  isBlockAvailable,
+  mainBlocks,
+  otherStepBlocks,
+} from "./blocks";
 import style from "./builder.module.css";
 import type { Edit } from "./edits";
 import { connectStages } from "./gestures";
@@ -92,9 +100,10 @@ export function BuilderCanvas({
   };
   const editFor = (block: Block | undefined, at: Pick<BlockTarget, "stage" | "point">) =>
     journey && block?.add({ journey, operations, publishedStages, ...at });
-  const menuItems = mainBlocks.flatMap((block) => {
+  const menuItems = [...mainBlocks, ...otherStepBlocks].filter(isBlockAvailable).flatMap((block) => {
+    const group = mainBlocks.includes(block) ? undefined : "More";
     const edit = menu && editFor(block, { point: menu.point });
-    return edit ? { label: block.label, icon: block.icon, run: () => act(edit) } : [];
+    return edit ? { label: block.label, icon: block.icon, group, run: () => act(edit) } : [];
   });
   const add = (label: string, stageName?: string, point?: InsertionPoint) => {
     const edit = editFor(blockLabelled(label), { stage: stageNamed(stageName), point });

@@ -1,12 +1,9 @@
 // The palette. Clicking a step inserts it after the selection; a block can also be dragged onto a card or a +.
 import { useState } from "react";
-import { clusterFeatureLevel } from "../../api/access/session";
 import { Button, Checkbox, Icon } from "../../components";
-import { BLOCK_DRAG_TYPE, type Block, type BlockTarget, mainBlocks, moreBlocks } from "./blocks";
+import { BLOCK_DRAG_TYPE, type Block, type BlockTarget, isBlockAvailable, mainBlocks, moreBlocks } from "./blocks";
 import style from "./builder.module.css";
 import type { Edit } from "./edits";
-
-const isBlockAvailable = ({ featureLevel = 0 }: Block) => featureLevel <= clusterFeatureLevel();
 
 interface PaletteProps {
   target: BlockTarget;

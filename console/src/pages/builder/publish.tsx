@@ -1,7 +1,7 @@
 // The publish dialog: shows what changes and who is affected, then publishes exactly that or nothing.
 import { Fragment, useMemo, useState } from "react";
 import { navigate } from "../../routing";
-import { type Journey, diffLines } from "../../document";
+import { type Journey, diffLines, parsePlainValue, valueAt } from "../../document";
 import {
   ConfirmDialog,
   Icon,
@@ -294,6 +294,9 @@ export default function PublishDialog({
             : `${journey.entry.length === 1 ? "Entry trigger" : "Entry triggers"}: ${journey.entry.map((rule) => rule.label).join("; ")}.`}
         </p>
       )}
+      {plan?.valid && first && valueAt(parsePlainValue(text), ["reentry"]) === undefined && (
+        <p>Customers who have finished can enter again. To allow it only once, change Re-entry in Journey settings.</p>
+      )}
       {first && <TestRunTag tried={tried} />}
       {plan && !plan.valid && (
         <ul className={style.warnings} role="alert">
@@ -365,7 +368,7 @@ export default function PublishDialog({
             {warnings.map((w) => (
               <li key={w.key}>
                 <Icon name="warning" size={14} /> {describeProblemLocation(w, journey)}:{" "}
-                <InlineCode>{words.warning(w.message)}</InlineCode>
+                <InlineCode>{words.warning(w.help ? `${w.message}; ${w.help}` : w.message)}</InlineCode>
               </li>
             ))}
           </ul>

@@ -109,7 +109,7 @@ export function StageForm({ stage }: { stage: Stage }) {
               {...control}
               value={type}
               options={[
-                ["step", "Customers wait here"],
+                ["step", "A step in the journey"],
                 ["split", "Customers are split into groups"],
                 ["end", "Customers exit the journey"],
               ]}

@@ -41,9 +41,9 @@ const revealIn = (stage: string, path: Path): Edit =>
 const stageIndex = (stage: Stage) => Number(stage.path[1]);
 
 /** Adds an end stage, and then makes the edit that leads to it. */
-const withNewEnd = (outcome: string, reserved: ReservedIds, leadTo: (end: string) => Edit): Edit =>
+const withNewEnd = (outcome: string, reserved: ReservedIds, leadTo: (end: string) => Edit, title = "Finished"): Edit =>
   withJourney((journey) => {
-    const name = unusedName(journey, reserved, (count) => (count === 1 ? "Finished" : `Finished ${count}`));
+    const name = unusedName(journey, reserved, (count) => (count === 1 ? title : `${title} ${count}`));
     return combineEdits(addStage(journey.stages.length, { ...name, end: outcome }), leadTo(name.stage));
   });
 
@@ -155,4 +155,4 @@ export function insertEnd(point: InsertionPoint | undefined, reserved: ReservedI
 
 /** Adds a path for the customers whose signal does not arrive in time. */
 export const addTimeLimit = (stage: Stage, reserved: ReservedIds): Edit =>
-  withNewEnd(NEUTRAL_OUTCOME, reserved, (end) => appendTransition(stage, { to: end, after: "" }));
+  withNewEnd(NEUTRAL_OUTCOME, reserved, (end) => appendTransition(stage, { to: end, after: "" }), "Timed out");

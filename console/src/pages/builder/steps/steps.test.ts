@@ -96,7 +96,7 @@ test("deleting a time limit also deletes the end that came with it", () => {
     waiting,
     withStage("email_1", (stage) => addTimeLimit(stage, [])),
   );
-  expect(outline(limited)[0]).toBe("email_1: email, signal finished, time finished_2");
+  expect(outline(limited)[0]).toBe("email_1: email, signal finished, time timed_out");
   expect(apply(limited, deletion(limited, "email_1", 1))).toBe(waiting);
 });
 
