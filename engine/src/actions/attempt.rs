@@ -17,7 +17,6 @@ use crate::request::{CustomerKey, ExecutionKey};
 use crate::shard::leader::context::{Remote, ShardContext};
 use crate::shard::leader::outlet::{ActionId, SavedResult};
 use futures::future::BoxFuture;
-use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::customers::contact::message::{SendStatus, action_at};
 use sojourn_journey::customers::contact::reader::EmailReader;
 use sojourn_journey::customers::customer::Customer;
@@ -175,8 +174,14 @@ pub trait ActionRunner: Remote {
     /// The endpoint's queue; `None` if the endpoint does not exist.
     fn limiter(&self, workspace: &str, name: &str) -> Option<Arc<EndpointLimiter>>;
 
-    /// The relay that carries a class of a workspace's email, if there is one.
-    fn relay(&self, _workspace: &str, _class: MessageClass) -> Option<Arc<email::Relay>> {
+    /// The relay that carries a pending email, if there is one.
+    fn relay(
+        &self,
+        _view: &View,
+        _workspace: &str,
+        _who: (&Customer, &Execution),
+        _owed: &PendingAction,
+    ) -> Option<Arc<email::Relay>> {
         None
     }
 
@@ -284,7 +289,14 @@ impl ActionRunner for ActionContext {
         self.endpoints.limiter(workspace, name)
     }
 
-    fn relay(&self, workspace: &str, class: MessageClass) -> Option<Arc<email::Relay>> {
+    fn relay(
+        &self,
+        view: &View,
+        workspace: &str,
+        who: (&Customer, &Execution),
+        owed: &PendingAction,
+    ) -> Option<Arc<email::Relay>> {
+        let class = email::relay_class::of_pending(self, view, workspace, who, owed)?;
         self.relay_for_class(workspace, class)
     }
 

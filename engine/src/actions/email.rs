@@ -14,6 +14,7 @@ pub mod notice;
 pub mod pictures;
 pub mod preview;
 mod relay;
+pub(super) mod relay_class;
 mod reply;
 mod smtp;
 pub mod template;
@@ -137,9 +138,12 @@ pub(super) async fn run(
     attempt: &Attempt,
     relay_for_class: impl Fn(MessageClass) -> Option<Arc<Relay>>,
 ) -> AttemptResult {
-    let class = relay_class(context, attempt);
-    let current_relay =
-        || relay_for_class(class.or_else(|| relay_class(context, attempt)).unwrap_or_default());
+    let class = relay_class::of_attempt(context, attempt);
+    let current_relay = || {
+        relay_for_class(
+            class.or_else(|| relay_class::of_attempt(context, attempt)).unwrap_or_default(),
+        )
+    };
     let skipped =
         || AttemptResult::Skipped { reason: sojourn_journey::reports::tally::NO_RELAY.into() };
     if current_relay().is_none() {
@@ -199,21 +203,6 @@ pub(super) async fn run(
             }
         }
     }
-}
-
-/// The class whose relay carries an attempt; `None` while its definition cannot be read. A journey's
-/// request to confirm a sign-up travels like a form's own.
-fn relay_class(context: &ActionContext, attempt: &Attempt) -> Option<MessageClass> {
-    let (class, has_sign_up) = attempt.with_definition(|defined, customer| {
-        let class = MessageClass::for_relay(&attempt.key.journey, defined, customer);
-        (class, customer.open_sign_ups().next().is_some())
-    })?;
-    let is_request = has_sign_up
-        && matches!(
-            gate::attempt_recipient_kind(context, attempt),
-            Some(RecipientKind::SignUp { .. })
-        );
-    Some(if is_request { MessageClass::Required } else { class })
 }
 
 /// Checks, composes and sends the email. The outer error is an SMTP failure. The inner error is the

@@ -10,11 +10,8 @@ use crate::actions::priority::Priority;
 use crate::request::{CustomerKey, ExecutionKey};
 use crate::shard::leader::outlet::ActionId;
 use futures::FutureExt;
-use sojourn_journey::customers::contact::class::MessageClass;
-use sojourn_journey::customers::contact::message::action_at;
 use sojourn_journey::customers::contact::screen::channel;
 use sojourn_journey::customers::customer::Customer;
-use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::executions::decide::AttemptResult;
 use sojourn_journey::executions::event::Action;
 use sojourn_journey::executions::execution::{Execution, PendingAction};
@@ -45,7 +42,7 @@ impl Scheduler {
             Priority::Normal
         };
 
-        let relay = self.relay(who, (customer, execution), &owed.action);
+        let relay = self.relay(who, (customer, execution), owed);
         let queue = queue_of(who, &owed.action, relay.as_deref(), priority);
         let limiter = match owed.action.kind.destination() {
             Destination::Relay => relay.map(|relay| relay.limiter()),
@@ -96,13 +93,13 @@ impl Scheduler {
         (customer, execution): (&Customer, &Execution),
         owed: &PendingAction,
     ) -> Option<Priority> {
-        let relay_name = |action: &Action| {
+        let relay_name = |action: &PendingAction| {
             self.relay(who, (customer, execution), action).map(|relay| relay.name().to_owned())
         };
         let earlier = execution.owed.iter().filter(|earlier| {
             earlier.number < owed.number
                 && channel(&earlier.action) == channel(&owed.action)
-                && relay_name(&earlier.action) == relay_name(&owed.action)
+                && relay_name(earlier) == relay_name(owed)
         });
         earlier.rev().find_map(|earlier| {
             let action = (who.clone(), ExecutionKey::of(execution), earlier.number);
@@ -116,17 +113,12 @@ impl Scheduler {
         &self,
         who: &CustomerKey,
         (customer, execution): (&Customer, &Execution),
-        action: &Action,
+        owed: &PendingAction,
     ) -> Option<Arc<Relay>> {
-        if !action.kind.goes_to(Destination::Relay) {
+        if !owed.action.kind.goes_to(Destination::Relay) {
             return None;
         }
-        let view = self.context.view();
-        let journey = &execution.journey;
-        let version = execution.version_of(action);
-        let compiled = Catalog::version(view.workspace(&who.workspace)?, journey, version)?;
-        let defined = action_at(&compiled, &action.place)?;
-        self.runner.relay(&who.workspace, MessageClass::for_relay(journey, defined, customer))
+        self.runner.relay(&self.context.view(), &who.workspace, (customer, execution), owed)
     }
 
     /// The queue of an action's endpoint; `None` if the action uses no endpoint, or the endpoint

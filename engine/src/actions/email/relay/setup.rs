@@ -104,10 +104,8 @@ impl Relays {
     /// The relay that carries a class of email for a workspace that is not a sandbox.
     pub(crate) fn choose(&self, workspace: &str, class: MessageClass) -> Option<Arc<Relay>> {
         let current = self.current();
-        match current.named_settings.choose(workspace, class) {
-            Some(chosen) => current.named.get(&chosen.name).cloned(),
-            None => current.real.clone(),
-        }
+        let chosen = current.named_settings.choose(workspace, class);
+        chosen.and_then(|relay| current.named.get(&relay.name)).or(current.real.as_ref()).cloned()
     }
 
     /// The queues and counters of all relays together, which count as failing if any relay is.
@@ -220,30 +218,33 @@ impl Relays {
         current.sandbox =
             Relay::for_sandboxes(real.as_ref())?.inherit_state_from(Some(&*current.sandbox));
         current.real = real.map(|real| real.inherit_state_from(current.real.as_deref()));
-        self.replace_named(current, state)
+        self.replace_named(current, state);
+        Ok(())
     }
 
-    fn replace_named(
-        &self,
-        current: &mut CurrentRelays,
-        state: &CatalogState,
-    ) -> Result<(), String> {
+    /// Saving validates a relay. If one still cannot be built, its email takes the default relay
+    /// rather than being skipped.
+    fn replace_named(&self, current: &mut CurrentRelays, state: &CatalogState) {
         let mut old = std::mem::take(&mut current.named);
         if let Some(default) = &current.real {
             for settings in state.named_relays.all() {
                 let name = &settings.name;
                 let password = self.stored_password(state, &named_password_secret(name));
-                let relay = default.build_named(settings, password)?;
-                current
-                    .named
-                    .insert(name.clone(), relay.inherit_state_from(old.remove(name).as_deref()));
+                match default.build_named(settings, password) {
+                    Ok(relay) => {
+                        let relay = relay.inherit_state_from(old.remove(name).as_deref());
+                        current.named.insert(name.clone(), relay);
+                    }
+                    Err(error) => {
+                        tracing::error!(%error, relay = %name, "cannot use a named relay")
+                    }
+                }
             }
         }
 
         for deleted in old.values() {
             add_counters(&mut current.deleted_counters, &deleted.state());
         }
-        Ok(())
     }
 }
 
