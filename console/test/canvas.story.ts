@@ -2,7 +2,7 @@
 import type { Locator } from "playwright-core";
 import { afterEach, expect, inject, test } from "vitest";
 import { parsePlainValue } from "../src/document";
-import { blankCanvas, button, choose, enter, field, group } from "./canvas";
+import { blankCanvas, button, choose, enter, field, group, startPlainEmail } from "./canvas";
 import { apiOf } from "./server";
 import { releaseAllUsers, type User } from "./user";
 import { runId, send } from "./world";
@@ -68,7 +68,7 @@ test("an abandoned cart journey that emails every three days until purchase is b
   await select("converted");
   await enter(panel, "Name", "Purchased");
   await choose(panel, "Add to actions on entry", "Send email");
-  await enter(panel, "Subject", "Thank you");
+  await startPlainEmail(panel, "Thank you");
   await enter(panel, "Message", "Your order is on its way.");
 
   await button(page, "Test").click();
@@ -135,7 +135,7 @@ test(
     await addBlock("Stage");
     await page.keyboard.type("Registered\n");
     await addBlock("Email");
-    await enter(panel, "Subject", "You are registered");
+    await startPlainEmail(panel, "You are registered");
     await enter(panel, "Message", "Thanks for registering, {{ customer.name }}.\nSee you there!");
     await addBlock("Reminder");
     await enter(panel, "Date field", "vars.starts");
@@ -143,7 +143,7 @@ test(
     await enter(panel, "Time before (2)", "1");
     await choose(panel, "Time before (2): unit", "hours");
     await choose(panel, "Add to reminder actions", "Send email");
-    await enter(panel, "Subject", "Reminder");
+    await startPlainEmail(panel, "Reminder");
     await field(panel, "Insert field").first().selectOption("round");
     await enter(panel, "Message", "We start soon.");
     await card("registered").getByText("1 day and 1 hour before “starts”").waitFor();
@@ -153,7 +153,7 @@ test(
     await enter(panel, "Signal", "webinar.moved");
     await button(panel, "Update starts too").click();
     await choose(panel, "Add to actions on transition", "Send email");
-    await enter(panel, "Subject", "New date");
+    await startPlainEmail(panel, "New date");
     await enter(panel, "Message", "The webinar has moved.");
     await choose(panel, "Recipient", "A colleague");
     await enter(panel, "To", "events@example.com");

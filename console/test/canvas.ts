@@ -16,6 +16,11 @@ export async function enter(scope: Page | Locator, label: string, text: string) 
 export const choose = (scope: Page | Locator, label: string, option: string) =>
   field(scope, label).selectOption({ label: option });
 
+export async function startPlainEmail(scope: Page | Locator, subject: string) {
+  await button(scope, "Write plain text instead").click();
+  await enter(scope, "Subject", subject);
+}
+
 const palette = (page: Page) => page.getByRole("region", { name: "Palette" });
 
 /** Clicks a block of the palette, which may be under "More". */

@@ -11,7 +11,7 @@ import { parseDesign } from "../src/email/blocks/parse";
 import { printDesign } from "../src/email/blocks/print";
 import { parseTemplate, printTemplate } from "../src/email/draft";
 import { sharedBrowser } from "./browser";
-import { addBlock as addStep, button, choose, field, group } from "./canvas";
+import { addBlock as addStep, button, choose, field, group, startPlainEmail } from "./canvas";
 import { htmlPartOf, startRelay } from "./relay";
 import { seededEmail, withoutIds } from "./seeded-email";
 import { type Sojourn, binary, consoleDirectory, startSojournWithRelay } from "./server";
@@ -252,9 +252,13 @@ test(
           .evaluateAll((blocks) => blocks.map(({ dataset }) => dataset.kind).join(" ")),
       );
     await addStep(page, "Email");
+    await button(page, "Design an email…").and(page.locator(":focus")).waitFor();
+    expect(await field(page, "To").isVisible()).toBe(false);
+    await savePicture(page, "builder-new-email");
+    await startPlainEmail(page, "For {{ customer.email }}");
+    await field(page, "Message").fill('Hello <you> {{ customer.first_name | default: "there" }}');
     await button(page, "Design an email…").click();
-    await field(page.getByRole("dialog"), "Subject").fill("For {{ customer.email }}");
-    await page.getByText("First name").click();
+    await page.getByRole("dialog").getByText("First name").click();
     await field(page, "Fallback").fill("friend");
     await savePicture(page, "editor-field");
     await button(page, "Update field").click();
@@ -303,7 +307,7 @@ test(
     await button(page, "Edit email…").waitFor();
     await savePicture(page, "builder-email-step");
     const saved = (await savedText("built", await field(page, "Template").inputValue())).replaceAll(/\n */g, "");
-    expect(saved).toContain('{{ customer.first_name | default: "friend" }}');
+    expect(saved).toContain('Hello &lt;you&gt; {{ customer.first_name | default: "friend" }}');
     expect(saved).toContain(">Shop</mj-button>");
     expect(saved).toContain(
       '{% if customer.name != blank %}</mj-raw><mj-text><h2>News</h2><ol><li>Word</li></ol><p><strong>Bold</strong> and <a href="https://fern.test/?style=1">linked</a></p>' +

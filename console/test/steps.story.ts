@@ -6,7 +6,7 @@ import { createClient } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { afterEach, expect, onTestFinished, test } from "vitest";
 import { Audiences } from "../src/api/audiences/audiences";
-import { blankCanvas, button, choose, enter, field } from "./canvas";
+import { blankCanvas, button, choose, enter, field, startPlainEmail } from "./canvas";
 import { createClock } from "./clock";
 import { type Mail, startRelay } from "./relay";
 import { startServing } from "./server";
@@ -58,7 +58,7 @@ test("a welcome series takes at most 15 clicks and entries, and arrives on days 
   };
   const addEmail = async (subject: string) => {
     await user.click(block("Email"));
-    await enter(panel, "Subject", subject);
+    await startPlainEmail(panel, subject);
     await enter(panel, "Message", "Hello!");
   };
 
@@ -117,10 +117,10 @@ test("a + inserts a step on its arrow, and deleting a step joins its neighbours"
 
   await enter(panel, "Signal", "cart.updated");
   await button(page, "Add an email").click();
-  await enter(panel, "Subject", "Your cart");
+  await startPlainEmail(panel, "Your cart");
   await enter(panel, "Message", "Hello!");
   await insert("after Email 1", "Email");
-  await enter(panel, "Subject", "Still there?");
+  await startPlainEmail(panel, "Still there?");
   await enter(panel, "Message", "Hello!");
   await user.sees(/at the same moment as another email/);
   await plus("after Email 1").click();

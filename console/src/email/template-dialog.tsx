@@ -9,6 +9,7 @@ import { journeyTitle } from "../format/states";
 import { loadDraft, storeDraft } from "./draft";
 import style from "./email.module.css";
 import { languageName, templateTitle, variantsOf } from "./language";
+import type { PlainMessage } from "./plain-message";
 import { TemplateForm } from "./template-form";
 import { OwnJourneyVariables } from "./use-fields";
 import { useSenders } from "./use-senders";
@@ -17,6 +18,7 @@ export interface TemplateDialogProps {
   workspace: string;
   /** A template that does not exist starts as a new email. */
   name: string;
+  plainMessage?: PlainMessage;
   /** The variables of the journey that sends it. */
   variables?: readonly string[];
   onSaved: (name: string) => void;
@@ -37,7 +39,14 @@ function EffectOfSaving({ workspace, name }: { workspace: string; name: string }
   );
 }
 
-export default function TemplateDialog({ workspace, name, variables, onSaved, close }: TemplateDialogProps) {
+export default function TemplateDialog({
+  workspace,
+  name,
+  plainMessage,
+  variables,
+  onSaved,
+  close,
+}: TemplateDialogProps) {
   const [bar, setBar] = useState<HTMLElement | null>(null);
   const [isDiscarding, setDiscarding] = useState(false);
   const finish = () => {
@@ -63,7 +72,14 @@ export default function TemplateDialog({ workspace, name, variables, onSaved, cl
       >
         <div className={style.sheet}>
           <OwnJourneyVariables value={variables}>
-            <TemplateForm workspace={workspace} name={name} bar={bar} saveLabel="Save email" onSaved={finish} />
+            <TemplateForm
+              workspace={workspace}
+              name={name}
+              bar={bar}
+              plainMessage={plainMessage}
+              saveLabel="Save email"
+              onSaved={finish}
+            />
           </OwnJourneyVariables>
         </div>
         <div className={style.toasts}>

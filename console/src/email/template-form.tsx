@@ -22,6 +22,7 @@ import { isLayout, parseTemplate, printTemplate, useDraft, withBodyLine } from "
 import EmailEditor from "./email-editor";
 import style from "./email.module.css";
 import { splitVariantName } from "./language";
+import { type PlainMessage, withPlainMessage } from "./plain-message";
 import { newTemplate, loadStarterContext, type StarterContext } from "./starter";
 
 /** Somebody else saved a new version while this one was being edited. */
@@ -54,6 +55,8 @@ interface TemplateFormProps {
   name: string;
   /** The place for the form's buttons, which stays in view. */
   bar: HTMLElement | null;
+  /** What a new template starts from. */
+  plainMessage?: PlainMessage;
   saveLabel?: string;
   onSaved?: () => void;
 }
@@ -63,11 +66,20 @@ interface TemplateWorkbenchProps extends TemplateFormProps {
   starter: StarterContext;
 }
 
-function TemplateWorkbench({ workspace, name, saved, starter, bar, saveLabel, onSaved }: TemplateWorkbenchProps) {
+function TemplateWorkbench({
+  workspace,
+  name,
+  saved,
+  starter,
+  bar,
+  plainMessage,
+  saveLabel,
+  onSaved,
+}: TemplateWorkbenchProps) {
   const who = useActorFields({ why: false });
   const [draft, keep] = useDraft(workspace, name);
   const begun = { ...parseTemplate(saved?.text ?? ""), revision: saved?.revision ?? 0n };
-  const shown = draft ?? (saved ? begun : newTemplate(starter, name));
+  const shown = draft ?? (saved ? begun : withPlainMessage(newTemplate(starter, name), plainMessage));
   const kind = isLayout(shown) ? "layout" : "template";
   const changed = saved ? printTemplate(shown) !== printTemplate(begun) : true;
   const newer = draft && changed && saved && saved.revision > draft.revision ? saved : undefined;

@@ -161,7 +161,7 @@ export function checkJourney(root: Value): ValidationFinding[] {
     for (const [name, message] of Object.entries(requiredOfAction[kind] ?? {}))
       if (!(kind === "task" && name === "to" && has(["owner"]))) require(key(name), message, kind !== "webhook");
     if (kind === "email" && !has(key("template"))) {
-      require(key("subject"), "Enter a subject, or choose a template.", true);
+      require(key("subject"), has(key("text")) ? "Enter a subject." : "Design the email, or choose a template.", true);
       if (!has(key("html"))) require(key("text"), "Write the message, or choose a template.", true);
     }
   }

@@ -31,7 +31,7 @@ function selectionForPath(text: string, path: Path): DiagramSelection | undefine
   return stage && { stage: stage.name, way: stage.ways.find((w) => !w.deadline && isWithinPath(path, w.path))?.number };
 }
 
-const CONTROL_SELECTOR = ":is(input, select, textarea):not([data-secondary])";
+const CONTROL_SELECTOR = ":is(input, select, textarea, [data-leads]):not([data-secondary])";
 
 /** Focuses the field for a path. In a group of fields, the first blank one is preferred. */
 function focusField(panel: HTMLElement, path: Path) {

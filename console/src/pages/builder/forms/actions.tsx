@@ -22,7 +22,7 @@ import { newAction } from "../gestures";
 import { changeRecordKind, isRecordKind, type RecordKind, recordKeys } from "../record-kinds";
 import { useForm, useValue } from "./context";
 import { EditEmailButton } from "./edit-email";
-import { PlainMessageFields, RecipientFields } from "./email-fields";
+import { PlainMessageFields, RecipientFields, useFoldedEmailFields } from "./email-fields";
 import {
   ChipsField,
   Field,
@@ -133,7 +133,8 @@ function EmailFields({ path }: ActionBodyProps) {
   const has = (name: string) => valueAt(body, [name]) !== undefined;
   const template = textOf(valueAt(body, ["template"]));
   const subject = known.templates.find(({ name }) => name === template)?.subject;
-  const shows = (name: string) => template === "" || has(name);
+  const { foldsAddress, foldsPlainText, showPlainText } = useFoldedEmailFields(path);
+  const shows = (name: string) => (template === "" && !foldsPlainText) || has(name);
   const chooseTemplate = (name: string) => {
     const dropped = (name === "" ? ["with"] : contentKeys).filter(has);
     act((text) => ({
@@ -146,12 +147,16 @@ function EmailFields({ path }: ActionBodyProps) {
   };
   return (
     <>
-      <RecipientFields path={path} />
+      <EditEmailButton
+        path={path}
+        choose={chooseTemplate}
+        writePlainText={foldsPlainText ? showPlainText : undefined}
+      />
       <DropdownField
         path={key("template")}
         label="Template"
         options={[
-          ["", "None: write the message here"],
+          ["", foldsPlainText ? "Or choose a saved email" : "None: write the message here"],
           ...known.templates.map(({ name }) => [name, humaniseId(name)] as const),
         ]}
         choose={chooseTemplate}
@@ -165,11 +170,12 @@ function EmailFields({ path }: ActionBodyProps) {
           )
         }
       />
-      <EditEmailButton template={template} choose={chooseTemplate} />
+      <RecipientFields path={path} foldsAddress={foldsAddress} />
       {shows("subject") && <PersonalisedText path={key("subject")} label="Subject" spellCheck />}
       {shows("text") && <PlainMessageFields path={path} />}
       <TopicField path={path} />
       <AdvancedFields path={path} keys={["html", "with", "reply_to", "required", "only_in_stage", "await"]}>
+        {foldsAddress && <TextValueField path={key("to")} label="To" />}
         {shows("html") && <TextValueField code path={key("html")} label="HTML version" rows={4} />}
         {(template !== "" || has("with")) && (
           <KeyValueFields

@@ -1,17 +1,27 @@
 // Opens an email action's template, or a new one, on top of the builder.
 import { useState } from "react";
 import { Button, Icon, MutedText } from "../../../components";
-import { isMap, valueAt } from "../../../document";
+import { type Path, isMap, textOf, valueAt } from "../../../document";
 import { allActionPaths } from "../../../document/actions";
 import { firstUnusedId, slugify } from "../../../document/ids";
 import { TemplateDialog } from "../../../email";
 import { useRoute } from "../../../routing";
 import { useForm } from "./context";
+import { withoutFooter } from "./email-fields";
 
-export function EditEmailButton({ template, choose }: { template: string; choose: (name: string) => void }) {
+interface EditEmailButtonProps {
+  path: Path;
+  choose: (template: string) => void;
+  /** Offered as the alternative while the email is empty. */
+  writePlainText?: () => void;
+}
+
+export function EditEmailButton({ path, choose, writePlainText }: EditEmailButtonProps) {
   const { workspace } = useRoute();
   const { journey, known, value } = useForm();
   const [openName, setOpenName] = useState<string>();
+  const written = (key: string) => textOf(valueAt(value, [...path, key]));
+  const template = written("template");
   // A computed name stands for several templates.
   if (template.includes("{")) return null;
 
@@ -21,10 +31,20 @@ export function EditEmailButton({ template, choose }: { template: string; choose
   const variables = valueAt(value, ["variables"]);
   return (
     <>
-      <Button needs="journeys.publish" onClick={() => setOpenName(template || freeName)}>
+      <Button
+        needs="journeys.publish"
+        look={writePlainText && "primary"}
+        data-leads={writePlainText && true}
+        onClick={() => setOpenName(template || freeName)}
+      >
         <Icon name="edit" />
         {template ? "Edit email…" : "Design an email…"}
       </Button>
+      {writePlainText && (
+        <Button small look="quiet" onClick={writePlainText}>
+          Write plain text instead
+        </Button>
+      )}
       {senders.length > 1 && (
         <MutedText>{senders.length} steps send this email, so editing it changes them all.</MutedText>
       )}
@@ -32,6 +52,7 @@ export function EditEmailButton({ template, choose }: { template: string; choose
         <TemplateDialog
           workspace={workspace}
           name={openName}
+          plainMessage={{ subject: written("subject"), text: withoutFooter(written("text")) }}
           variables={isMap(variables) ? Object.keys(variables) : []}
           onSaved={(name) => name !== template && choose(name)}
           close={() => setOpenName(undefined)}

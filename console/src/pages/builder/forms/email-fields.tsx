@@ -1,6 +1,8 @@
 // The parts of the email form that decide who gets a message and whether it ends with an unsubscribe link.
+import { useState } from "react";
 import { type Path, textOf, valueAt } from "../../../document";
 import { Checkbox } from "../../../components";
+import { useCan } from "../../../routing/access";
 import { setOrRemove, combineEdits } from "../edits";
 import { useForm, useValue } from "./context";
 import { Field, PersonalisedText, TextValueField } from "./fields";
@@ -11,7 +13,7 @@ const CUSTOMER_ADDRESS = "{{ customer.email }}";
 const UNSUBSCRIBE_LINK = "(unsubscribe:)";
 const UNSUBSCRIBE_FOOTER = `\n\nUnsubscribe ${UNSUBSCRIBE_LINK}`;
 
-const withoutFooter = (text: string) =>
+export const withoutFooter = (text: string) =>
   text.endsWith(UNSUBSCRIBE_FOOTER) ? text.slice(0, -UNSUBSCRIBE_FOOTER.length) : text;
 const withFooter = (text: string) =>
   text === "" || text.includes(UNSUBSCRIBE_LINK) ? text : text + UNSUBSCRIBE_FOOTER;
@@ -42,7 +44,24 @@ function useEmail(path: Path) {
   };
 }
 
-export function RecipientFields({ path }: { path: Path }) {
+/** What the form keeps out of the way. Typing never moves or hides a field. */
+export function useFoldedEmailFields(path: Path) {
+  const [body] = useValue(path);
+  const { to, recipient } = useEmail(path);
+  const has = (key: string) => valueAt(body, [key]) !== undefined;
+  const mayDesign = useCan("journeys.publish");
+  const [hadUsualAddress] = useState(to === CUSTOMER_ADDRESS);
+  const [isPlain, setPlain] = useState(false);
+  if (!isPlain && ["subject", "text", "html"].some(has)) setPlain(true);
+
+  return {
+    foldsAddress: hadUsualAddress && recipient !== "owner" && valueAt(body, ["internal"]) !== true,
+    foldsPlainText: mayDesign && recipient === "customer" && !isPlain && !has("template"),
+    showPlainText: () => setPlain(true),
+  };
+}
+
+export function RecipientFields({ path, foldsAddress }: { path: Path; foldsAddress: boolean }) {
   const { act } = useForm();
   const { to, recipient, required, text } = useEmail(path);
   const set = (key: string, value: string | boolean | undefined) => setOrRemove([...path, key], value);
@@ -75,7 +94,7 @@ export function RecipientFields({ path }: { path: Path }) {
           />
         )}
       </Field>
-      {recipient !== "owner" && (
+      {recipient !== "owner" && !foldsAddress && (
         <TextValueField
           path={[...path, "to"]}
           label="To"
