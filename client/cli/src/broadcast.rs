@@ -252,6 +252,7 @@ async fn preview(
         value["time_zone"] = preview.time_zone.into();
         value["warnings"] = preview.warnings.into();
         value["email"] = sample.email.as_ref().map(sent::email_json).into();
+        value["untracked"] = preview.untracked.into();
         value["email_warnings"] = email_warnings.into();
         output.value(&value);
         return Ok(Exit::Done);
@@ -261,6 +262,9 @@ async fn preview(
         output.talk(sent::email_text(email));
     }
     output.data(reach::reach_table(&counts, "would be contacted"));
+    if preview.untracked {
+        output.talk("opens and clicks would not be tracked");
+    }
     if !content.at.is_empty() {
         output.talk(format_args!("sending would start at {}", show::time(Some(preview.starts_at))));
     }

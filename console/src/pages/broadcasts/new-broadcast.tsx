@@ -78,7 +78,7 @@ function Composer({ place, saved }: { place: NewBroadcastRoute; saved: Broadcast
               <MutedText>You started this email earlier in this tab. To start again, discard it below.</MutedText>
             )}
             <Form workspace={workspace} content={content} choose={choose} />
-            <div className={style.buttons}>
+            <div className={style.buttons} data-sticky={isWriting || undefined}>
               {back}
               <Button look="primary" disabled={index >= furthest} onClick={() => show(broadcastSteps[index + 1])}>
                 Next

@@ -129,6 +129,12 @@ export function ReviewStep({ workspace, draft, revision, content: choices, choos
                 content={{ ...choices, oncePerAddress: false }}
                 zone={read.data?.timeZone ?? "the workspace’s time zone"}
               />
+              {read.data?.untracked && (
+                <>
+                  <dt>Opens and clicks</dt>
+                  <dd>Not tracked, so you can’t resend to non-openers</dd>
+                </>
+              )}
             </dl>
             <Checkbox
               label="Send once per address"

@@ -198,6 +198,7 @@ pub(super) async fn preview(
     let sample = Box::pin(email::sample(api.api.clone(), record)).await?;
     Ok(v1::PreviewBroadcastResponse {
         sample: Some(sample),
+        untracked: !tracking::is_enabled(api, space),
         reach: Some(reach::count(api, call, wanted).await?),
         starts_at,
         time_zone,
