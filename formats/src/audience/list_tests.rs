@@ -209,13 +209,21 @@ fn a_partly_understood_column_gets_a_note_and_applies_if_it_is_about_a_mailing_l
 fn cancelled_means_unsubscribed_in_a_list_from_kit() {
     for file in [
         "first_name,email,created_at,status,tags\nA,a@x.org,,active,\nB,b@x.org,,cancelled,",
-        "Email,First name,Status,Created at\na@x.org,A,active,\nb@x.org,B,cancelled,",
+        "Email,First name,Status,Tags\na@x.org,A,active,\nb@x.org,B,cancelled,",
         "id,first_name,email_address,state,created_at\n1,A,a@x.org,active,\n2,B,b@x.org,cancelled,",
     ] {
         let (rows, notes) = read(file, script_options());
         assert!(!rows[0].contains("Unsubscribed") && rows[1].contains("Unsubscribed"), "{rows:?}");
         assert!(notes.contains("\"cancelled\" is read as a lack of consent"), "{notes}");
     }
+}
+
+#[test]
+fn a_cancelled_plan_in_an_applications_list_is_not_an_opt_out() {
+    let file = "email,first_name,status,plan\na@x.org,A,active,pro\nb@x.org,B,cancelled,pro";
+    let (rows, notes) = read(file, script_options());
+    assert!(!rows[1].contains("Unsubscribed"), "{rows:?}");
+    assert!(notes.contains("\"cancelled\" is not read as"), "{notes}");
 }
 
 #[test]

@@ -17,21 +17,20 @@ const UNCONFIRMED_STATUSES: [&str; 6] = [
 ];
 /// The statuses that mailing lists give their subscribers.
 const SUBSCRIBER_STATUSES: [&str; 3] = ["active", "regular", "subscribed"];
-/// The columns with which Kit's export and its API's list start, in any order.
-const KIT_HEADINGS: [&[&str]; 2] = [
-    &["firstname", "email", "createdat", "status"],
-    &["id", "firstname", "emailaddress", "state", "createdat"],
-];
+/// The standard fields of a subscriber in Kit's export and in its API.
+const KIT_HEADINGS: [&str; 8] =
+    ["id", "firstname", "email", "emailaddress", "createdat", "status", "state", "tags"];
+/// Kit puts at least this many standard fields before any others.
+const KIT_LEADING_COLUMNS: usize = 5;
 const MAX_VALUES_IN_NOTE: usize = 5;
 
 /// Whether the file comes from Kit, where "cancelled" means unsubscribed. In other files, it may
 /// well describe a paid plan.
 pub(super) fn is_kit_export(columns: &[Column]) -> bool {
-    KIT_HEADINGS.iter().any(|expected| {
-        let leading = columns.iter().take(expected.len());
-        let headings = Vec::from_iter(leading.map(|column| squash(&fold(&column.name))));
-        expected.iter().all(|name| headings.iter().any(|heading| heading == name))
-    })
+    let leading = columns.iter().take(KIT_LEADING_COLUMNS);
+    let headings = Vec::from_iter(leading.map(|column| squash(&fold(&column.name))));
+    headings.iter().any(|heading| heading == "firstname")
+        && headings.iter().all(|heading| KIT_HEADINGS.contains(&heading.as_str()))
 }
 
 #[derive(Clone, Copy, Debug)]
