@@ -53,7 +53,16 @@ pub fn config(dir: &Path) -> HostConfig {
     HostConfig { dir: dir.to_owned(), ..HostConfig::default() }
 }
 
+/// A real kill ends sled's background threads, but after [`run_then_kill`] they hold its file lock
+/// until they have finished their work.
+fn wait_until_checkpoints_unlocked(dir: &Path) {
+    if let Ok(file) = std::fs::File::open(dir.join("checkpoints/db")) {
+        file.lock().and_then(|()| file.unlock()).expect("the checkpoints can be locked");
+    }
+}
+
 pub async fn open(dir: &Path) -> Host {
+    wait_until_checkpoints_unlocked(dir);
     Host::open(config(dir)).await.expect("the host opens")
 }
 
@@ -71,6 +80,7 @@ pub async fn open_owned_group(host: &Host, id: GroupId) -> Group {
 
 /// Opens a host with [`SHARD`] on a new ledger, without waiting for ownership.
 pub async fn open_shard(cfg: HostConfig) -> (Host, Group, Arc<Ledger>) {
+    wait_until_checkpoints_unlocked(&cfg.dir);
     let host = Host::open(cfg).await.expect("the host opens");
     let ledger = Ledger::new();
     let group = open_as_sole_voter(&host, SHARD, &ledger).await;
