@@ -124,7 +124,16 @@ test("a drop-off on the map becomes a published journey with a holdout", async (
   await user.sees("Version 1 is live");
   expect(user.clicks).toBe(4);
 
-  await user.open(new URL(user.page.url()).pathname.replace(/\/edit$/, ""));
+  await user.click(user.link("Add those who have already stopped"));
+  await user.click(user.button("Add them to the nudge…"));
+  const add = user.button(/^Add [1-9]\d* customers$/);
+  const stopped = /\d+/.exec(await add.innerText())?.[0] ?? "";
+  expect(await user.barriers()).toEqual([]);
+  if (process.env.PICTURES) await user.page.screenshot({ path: `${process.env.PICTURES}/add-stopped.png` });
+  await user.click(add);
+  await user.page.waitForURL(/journeys\/nudge_/);
+  const journey = new URL(user.page.url()).pathname.split("/").at(-1);
+  expect((await demo.api.journeys.report({ journey })).started).toBe(BigInt(stopped));
   await user.sees("Experiment: Nudge");
   expect(user.errors).toEqual([]);
 });

@@ -1,5 +1,6 @@
 // The list of problems, and the banners below the toolbar.
-import { Link } from "../../routing";
+import { Link, useRoute } from "../../routing";
+import { nudgeOrigin } from "../../routing/nudge-origin";
 import { type Journey, type Stage, humaniseId } from "../../document";
 import { Button, IconButton, Tag } from "../../components";
 import { pluralise } from "../../format/numbers";
@@ -12,6 +13,7 @@ import type { LocatedProblem, ProblemsState } from "./use-problems";
 
 export function PublishedNotice({ response, close }: { response: PublishResponse; close: () => void }) {
   const { journey, version, live, lagging, unchanged, rollout } = response;
+  const map = nudgeOrigin(useRoute().workspace, journey);
   return (
     <div className={style.published} role="status">
       <Tag tone={live ? "good" : "warn"} icon={live ? "check" : "clock"}>
@@ -27,6 +29,7 @@ export function PublishedNotice({ response, close }: { response: PublishResponse
         </span>
       ))}
       <Link to={{ page: "journey", name: journey }}>View journey</Link>
+      {map && <Link to={map}>Add those who have already stopped</Link>}
       <IconButton small icon="close" label="Dismiss" onClick={close} />
     </div>
   );

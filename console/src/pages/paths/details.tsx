@@ -104,7 +104,13 @@ function ActivityDetails({ name, place, ranked: { log }, names, change, progress
         {progress && !progress.goals.includes(name) && (
           <>
             {(log.end_activities[name] ?? 0) > 0 && (
-              <NudgeButton place={place} names={names} step={name} goal={progress.goals[0]} />
+              <NudgeButton
+                place={place}
+                names={names}
+                step={name}
+                lost={{ ends: name, lacks: progress.goals }}
+                goal={progress.goals[0]}
+              />
             )}
             <Button small onClick={() => change({ goal: name })}>
               Make this the goal

@@ -13,7 +13,7 @@ import type { ViewProps } from "./view";
 export const canGenerateJourney = ({ stages, model, messages }: ViewProps["place"]) =>
   (stages ?? model ?? messages) === undefined;
 
-/** Saves the text as a draft under an unused ID, and opens it in the builder, optionally at a stage. */
+/** Saves the text as a draft under an unused ID, and opens it in the builder, optionally at a stage. Returns the ID. */
 export async function openGeneratedJourney(workspace: string, title: string, generated: string, at?: string) {
   const zone = await zoneForNewJourney(workspace);
   const name = await createUnderFreeId(workspace, slugify(title, "journey"), async (journey) => {
@@ -23,6 +23,7 @@ export async function openGeneratedJourney(workspace: string, title: string, gen
     return (await callWrite(Journeys.method.putDraft, request)).saved ? journey : undefined;
   });
   navigate({ page: "builder", workspace, name, at });
+  return name;
 }
 
 const AUDIENCE_WARNING = "the journey and these numbers include customers outside the audience";

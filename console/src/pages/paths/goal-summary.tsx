@@ -66,7 +66,7 @@ function LargestLosses({ place, names, flow, reports: { goal_progress: progress,
         {dropoff[step]?.in_progress === undefined ? "got no further than" : "stopped after"} <b>{names.title(step)}</b>,{" "}
         {formatShare(lost, cases)} of those who reached it.
       </p>
-      <NudgeButton place={place} names={names} step={step} goal={progress.goals[0]} />
+      <NudgeButton place={place} names={names} step={step} lost={lostAt(step)} goal={progress.goals[0]} />
     </div>
   ));
 }

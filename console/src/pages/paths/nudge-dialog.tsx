@@ -1,6 +1,7 @@
 // Explains the journey that nudges the customers who stop at a step, and opens it.
 import { useRef } from "react";
 import { useCan } from "../../routing";
+import { rememberNudgeOrigin } from "../../routing/nudge-origin";
 import { ConfirmDialog, ReadResult } from "../../components";
 import { callWrite } from "../../api";
 import { usePathDraft } from "../../api/analytics/paths";
@@ -11,7 +12,7 @@ import { currentUserName } from "../../format/me";
 import { formatDuration } from "../../format/times";
 import { GenerationWarnings, openGeneratedJourney } from "./generated-journey";
 import { formatShare } from "./names";
-import type { NudgeProps } from "./nudge-button";
+import type { NudgeDialogProps } from "./nudge-button";
 import style from "./paths.module.css";
 
 /** Stands for the email's template until that has been saved and has a name. */
@@ -34,7 +35,7 @@ async function saveNudgeEmail(workspace: string, wanted: string, taken: readonly
   return saved ? name : saveNudgeEmail(workspace, wanted, [...taken, name]);
 }
 
-export default function NudgeDialog({ place, names, step, goal, close }: NudgeProps & { close: () => void }) {
+export default function NudgeDialog({ place, names, step, goal, entrySignal, close }: NudgeDialogProps) {
   const { workspace } = place;
   const title = `Nudge after ${names.title(step)}`;
   // For someone who may not save templates, the journey has the email's text itself.
@@ -44,12 +45,10 @@ export default function NudgeDialog({ place, names, step, goal, close }: NudgePr
 
   const open = async () => {
     if (maySaveTemplate) template.current ||= await saveNudgeEmail(workspace, slugify(title, "nudge"));
-    await openGeneratedJourney(
-      workspace,
-      title,
-      (read.data?.text ?? "").replace(TEMPLATE_PLACEHOLDER, template.current),
-      EMAIL_STAGE,
-    );
+    const text = (read.data?.text ?? "")
+      .replace(TEMPLATE_PLACEHOLDER, template.current)
+      .replace(/^stages:/m, `  - { on: [${entrySignal}] } # for those who had already stopped\nstages:`);
+    rememberNudgeOrigin(workspace, await openGeneratedJourney(workspace, title, text, EMAIL_STAGE), place);
   };
 
   return (
@@ -67,8 +66,8 @@ export default function NudgeDialog({ place, names, step, goal, close }: NudgePr
             <>
               <ol className={style.plan}>
                 <li>
-                  Start when a new or returning customer reaches <b>{names.title(step)}</b>. Those who stopped before
-                  you publish do not enter.
+                  Start when a new or returning customer reaches <b>{names.title(step)}</b>. Once it is published, you
+                  can add those who have already stopped from this map.
                 </li>
                 <li>
                   Wait <b>{formatDuration(Number(nudge.waitSeconds))}</b>.
@@ -94,7 +93,7 @@ export default function NudgeDialog({ place, names, step, goal, close }: NudgePr
         }
       </ReadResult>
       <p className={style.note}>
-        You can edit the email before you publish. The journey needs live signals, rather than imported history.
+        You can edit the email before you publish. Imported history starts no nudge by itself.
       </p>
     </ConfirmDialog>
   );
