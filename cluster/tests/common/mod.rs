@@ -55,7 +55,7 @@ pub fn config(dir: &Path) -> HostConfig {
 
 /// A real kill ends sled's background threads, but after [`run_then_kill`] they hold its file lock
 /// until they have finished their work.
-fn wait_until_checkpoints_unlocked(dir: &Path) {
+pub fn wait_until_checkpoints_unlocked(dir: &Path) {
     if let Ok(file) = std::fs::File::open(dir.join("checkpoints/db")) {
         file.lock().and_then(|()| file.unlock()).expect("the checkpoints can be locked");
     }
