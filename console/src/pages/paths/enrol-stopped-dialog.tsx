@@ -2,9 +2,10 @@
 import { useState } from "react";
 import { navigate } from "../../routing";
 import { ConfirmDialog, ReadResult } from "../../components";
-import { newIdempotencyId, useApiQuery } from "../../api";
+import { useApiQuery } from "../../api";
 import { enrolStoppedCustomers, fetchStoppedCustomers } from "../../api/analytics/stopped-customers";
 import { OperationError, localRefusal } from "../../format/api-error";
+import { newIdempotencyId } from "../../format/ids";
 import { pluralise } from "../../format/numbers";
 import type { NudgeDialogProps } from "./nudge-button";
 import style from "./paths.module.css";
