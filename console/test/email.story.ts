@@ -523,6 +523,8 @@ test("a rejected template shows the error at its field, and Duplicate does not o
   const user = await visit(workspace, "templates");
   await createMarkdownTemplate(user, "Offer copy");
   const input = (label: string) => user.page.getByLabel(label, { exact: true });
+  // Only a template without a layout has a colour of its own.
+  await input("Layout").selectOption("");
   for (const [label, wrong, right] of [
     ["Subject", "{% if %}", "Unsaved"],
     ["Reply to", "nobody", ""],
