@@ -48,7 +48,7 @@ fn flip_bit_at(path: &Path, offset: u64) {
 
 fn reopen(dir: &Path) -> Result<(usize, sojourn_cluster::OpenReport), OpenError> {
     run_then_kill(async {
-        crate::common::wait_until_checkpoints_unlocked(dir);
+        wait_until_checkpoints_unlocked(dir);
         let host = Host::open(small_files(dir)).await?;
         let ledger = Ledger::new();
         let group = host.open_group(SHARD, machine(&ledger), vec![1]).await?;

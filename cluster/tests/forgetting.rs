@@ -57,7 +57,7 @@ fn a_deleted_replica_reopens_empty_and_waits_to_be_added() {
 
     for life in 0..3 {
         run_then_kill(async {
-            crate::common::wait_until_checkpoints_unlocked(&cfg().dir);
+            wait_until_checkpoints_unlocked(&cfg().dir);
             let host = Host::open(cfg()).await.expect("opens");
             let other = open_owned_group(&host, OTHER_GROUP).await;
             let ledger = Ledger::new();
