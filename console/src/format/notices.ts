@@ -4,6 +4,13 @@ import { humaniseId } from "./states";
 /** The signal with which a broadcast or an enrolment starts each member's journey. */
 export const ENROLLED_SIGNAL = "audience.enrolled";
 
+/** The start of the signal types with which Path Finder adds customers to a nudge. */
+export const NUDGE_SIGNAL_PREFIX = "path_finder.nudge.";
+
+/** Whether a warning says that such a signal has never arrived, which is expected until the nudge is published. */
+export const isUnsentNudgeWarning = ({ warning, message }: { warning: boolean; message: string }) =>
+  warning && message.includes(`\`${NUDGE_SIGNAL_PREFIX}`);
+
 /** Undefined for any other type of signal. */
 export function describeNoticeSignal(
   type: string,
@@ -11,6 +18,7 @@ export function describeNoticeSignal(
 ): string | undefined {
   if (type === ENROLLED_SIGNAL) return "Enrolled from an audience";
   if (type === "customer.email_feedback") return "The email provider reported a bounce or complaint";
+  if (type.startsWith(NUDGE_SIGNAL_PREFIX)) return "Added from Path Finder";
   if (type === "customer.imported") return "Imported from a contact list";
   if (/^customer\.\w+\.date\.\w+$/.test(type)) return "Entry date reached";
   const [, audience, change] = /^customer\.(\w+)\.(joined|left)$/.exec(type) ?? [];

@@ -74,7 +74,7 @@ export interface PathSource {
   /** Only the members of this audience. */
   audience?: string;
   /** The keys of the configuration that turn events into steps. A goal keeps its own name. */
-  stepRules?: { repeats?: "merge" | "keep"; step_name?: string; goals?: string };
+  stepRules?: { repeats?: "merge" | "keep"; step_name?: string; goals?: string; hide?: string };
 }
 
 /** The keys of `PathSource.config`. Invalid JSON becomes a filter, which the server rejects with an explanation. */
@@ -97,7 +97,7 @@ function buildReportConfig(whose: PathSource, config: object): string {
     ...config,
     ...(details && { details }),
     ...(where.length > 0 && { where: [base.where ?? [], Object.fromEntries(where)].flat() }),
-    ...(hide.length > 0 && { hide: [base.hide ?? [], hide].flat() }),
+    ...(hide.length > 0 && { hide: [base.hide ?? whose.stepRules?.hide ?? [], hide].flat() }),
     ...(filter.length > 0 && { filter }),
   });
 }

@@ -16,6 +16,7 @@ import type { ProblemMarker } from "../../components/drawing";
 import type { EditorProblem } from "../../components/editor";
 import { Journeys, type Problem as ServerProblem, Problem_Code, call, toApiError } from "../../api";
 import { starterEmails } from "../../email/designs/starter-emails";
+import { isUnsentNudgeWarning } from "../../format/notices";
 import { type ValidationFinding, checkJourney } from "./checks";
 import { checkMissedConversions } from "./steps/missed-conversions";
 import { checkMistimedTests } from "./steps/mistimed-tests";
@@ -150,6 +151,7 @@ function serverProblems({ text, problems, isKey }: ValidationResult): LocatedPro
     const { path, line, column, message, help, warning } = problem;
     const place = formPath(parseProblemPath(path, journey), value, isKey);
     if (own.some((finding) => findingCovers(finding, place.path, problem))) return [];
+    if (isUnsentNudgeWarning(problem)) return [];
     // Publishing saves a starter's emails.
     if (problem.code === Problem_Code.MISSING_TEMPLATE && starterEmails.has(textOf(valueAt(value, place.path))))
       return [];

@@ -6,6 +6,7 @@ import { createUnderFreeId } from "../../api/journeys/journey-ids";
 import { zoneForNewJourney } from "../../api/workspaces/workspaces";
 import { slugify } from "../../document/ids";
 import { currentUserName } from "../../format/me";
+import { NUDGE_SIGNAL_PREFIX } from "../../format/notices";
 import { toSentence } from "../../format/states";
 import type { ViewProps } from "./view";
 
@@ -29,7 +30,9 @@ export async function openGeneratedJourney(workspace: string, title: string, gen
 const AUDIENCE_WARNING = "the journey and these numbers include customers outside the audience";
 
 export function GenerationWarnings({ place, warnings }: Pick<ViewProps, "place"> & { warnings: readonly string[] }) {
-  const all = place.audience === undefined ? warnings : [AUDIENCE_WARNING, ...warnings];
+  // The console hides these signals whether or not there are any.
+  const all = warnings.filter((warning) => !warning.includes(NUDGE_SIGNAL_PREFIX));
+  if (place.audience !== undefined) all.unshift(AUDIENCE_WARNING);
   if (all.length === 0) return null;
   return (
     <Notice tone="warn">

@@ -6,6 +6,7 @@ import { clusterFeatureLevel } from "../../api/access/session";
 import { REORDER_FEATURE_LEVEL } from "../../document/feature-levels";
 import { useCatalogue } from "../../api/signals/catalogue";
 import { slugify } from "../../document/ids";
+import { NUDGE_SIGNAL_PREFIX } from "../../format/notices";
 import { canGenerateJourney } from "./generated-journey";
 import { pathHash } from "./names";
 import type { ViewProps } from "./view";
@@ -32,7 +33,7 @@ export function NudgeButton(props: NudgeProps) {
   const [isOpen, setOpen] = useState(false);
   const mayGenerate = useCan("paths.draft");
   const { workspace, of = "", by = "" } = props.place;
-  const entrySignal = `nudge.${slugify(props.step, "step")}_${pathHash([of, by, props.step])}`;
+  const entrySignal = `${NUDGE_SIGNAL_PREFIX}${slugify(props.step, "step")}_${pathHash([of, by, props.step])}`;
   const journeys = useCatalogue(workspace).data?.types.find(({ type }) => type === entrySignal)?.journeys ?? [];
   const isPublished = journeys.length > 0;
   const dialog = { ...props, entrySignal, close: () => setOpen(false) };

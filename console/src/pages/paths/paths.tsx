@@ -16,6 +16,7 @@ import {
   ReadResult,
   LoadingSkeleton,
 } from "../../components";
+import { NUDGE_SIGNAL_PREFIX } from "../../format/notices";
 import { pluralise } from "../../format/numbers";
 import { formatDate, toMicros, formatDuration } from "../../format/times";
 import { type PathSource, type ReportsResult, usePathReports } from "../../api/analytics/paths";
@@ -156,11 +157,14 @@ const viewComponents: Record<PathView, ComponentType<ViewProps>> = {
   figures: ExploreView,
 };
 
+/** Being added to a nudge is not a step that the customer took. */
+const NUDGE_SIGNALS = `${NUDGE_SIGNAL_PREFIX}*`;
+
 /** How events become steps. Cards count by their own rules, and so must the paths behind their numbers. */
 function stepRulesOf({ view, config, repeats, by, goal }: PathsRoute): PathSource["stepRules"] {
   if (view === "figures" || view === "funnel") return undefined;
   return {
-    ...(config === undefined && { repeats: repeats ? "keep" : "merge" }),
+    ...(config === undefined && { repeats: repeats ? "keep" : "merge", hide: NUDGE_SIGNALS }),
     ...(by !== undefined && { step_name: by, goals: goal }),
   };
 }
@@ -239,6 +243,7 @@ export default function PathsPage({ place: route }: { place: Extract<WorkspaceRo
       </div>
       <PropertyRows place={place} change={change} />
       {read.data?.reports.warnings
+        .filter((warning) => warning.name !== NUDGE_SIGNALS)
         .filter((warning) => warning.affects_filter || warning.kind === "expired_history")
         .map(({ message, affects_filter }) => (
           <Notice key={message} tone="warn">
