@@ -8,7 +8,7 @@ import { supportsTags, useTagSuggestions } from "../../api/customers/tags";
 import { useTopics } from "../../api/messaging/topics";
 import { fieldTypes } from "../../api/signals/field-types";
 import { Templates } from "../../api/messaging/templates";
-import { Button, MoreOptions, Panel, SelectField, TextField } from "../../components";
+import { Button, MoreOptions, Panel, SelectField, TextField, useDeveloperMode } from "../../components";
 import { DurationInput, CommittingInput } from "../../components/conditions/controls";
 import { ConditionRows, type ConditionVocabulary } from "../../components/conditions/rows";
 import { TimeZoneField } from "../../components/time-zone-field";
@@ -69,6 +69,7 @@ interface AudienceFormProps {
 }
 
 export function AudienceForm({ workspace, values, takenIds, edit }: AudienceFormProps) {
+  const isDeveloper = useDeveloperMode();
   const id = useId();
   const topics = useTopics(workspace);
   const known = {
@@ -94,7 +95,7 @@ export function AudienceForm({ workspace, values, takenIds, edit }: AudienceForm
           <TextField
             label="Name"
             placeholder="Dormant Pro customers"
-            hint={`ID: ${takenIds && value("title") === "" ? "follows the name" : value("audience")}`}
+            hint={isDeveloper && `ID: ${takenIds && value("title") === "" ? "follows the name" : value("audience")}`}
             maxLength={100}
             value={value("title")}
             onChange={({ target }) => setTitle(target.value)}

@@ -3,7 +3,7 @@ import { useState } from "react";
 import { navigate } from "../../routing";
 import { call, callWrite, refreshAll } from "../../api";
 import { Templates } from "../../api/messaging/templates";
-import { ConfirmDialog, TextField, useActorFields } from "../../components";
+import { ConfirmDialog, TextField, useActorFields, useDeveloperMode } from "../../components";
 import { slugify } from "../../document/ids";
 import { OperationError, localRefusal } from "../../format/api-error";
 import { humaniseId } from "../../format/states";
@@ -14,6 +14,7 @@ const idTakenError = (name: string) =>
   new OperationError(localRefusal(`The ID ${name} is taken`, "Choose another name."));
 
 export function DuplicateDialog({ workspace, name, close }: { workspace: string; name: string; close: () => void }) {
+  const isDeveloper = useDeveloperMode();
   const who = useActorFields({ why: false });
   const [typed, setTyped] = useState(`${humaniseId(name)} copy`);
   // After a failure, trying again finishes the copy that this dialog started.
@@ -57,7 +58,7 @@ export function DuplicateDialog({ workspace, name, close }: { workspace: string;
         label="Name"
         data-first
         value={typed}
-        hint={`ID: ${copy || "follows the name"}`}
+        hint={isDeveloper && `ID: ${copy || "follows the name"}`}
         onChange={({ target }) => setTyped(target.value)}
       />
       <p>The copy has the saved text, in every language. Nothing sends it yet.</p>

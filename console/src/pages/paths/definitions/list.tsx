@@ -30,6 +30,7 @@ import {
   TextField,
   Time,
   useActorFields,
+  useDeveloperMode,
 } from "../../../components";
 import { slugify } from "../../../document/ids";
 import { OperationError, localRefusal } from "../../../format/api-error";
@@ -143,6 +144,7 @@ function DeleteDialog({ workspace, row: { name, live, draft }, close }: RowDialo
 }
 
 function NewDefinitionDialog({ rows, close }: { rows: readonly DefinitionRow[]; close: () => void }) {
+  const isDeveloper = useDeveloperMode();
   const [typed, setTyped] = useState("");
   const title = typed.trim();
   const name = title === "" ? "" : slugify(title, "paths");
@@ -168,7 +170,7 @@ function NewDefinitionDialog({ rows, close }: { rows: readonly DefinitionRow[]; 
           data-first
           placeholder="e.g. Trial to subscription"
           value={typed}
-          hint={exists ? `A definition with the ID ${name} already exists.` : name && `ID: ${name}`}
+          hint={exists ? `A definition with the ID ${name} already exists.` : name && isDeveloper && `ID: ${name}`}
           onChange={({ target }) => setTyped(target.value)}
         />
       </DialogForm>
