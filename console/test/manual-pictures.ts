@@ -69,7 +69,7 @@ const guidePictures: Record<string, Picture> = {
   },
   "onboarding-timeline.png": {
     address: "customers#email=ada@example.com",
-    prepare: (user) => user.sees(/^Email .* sent$/),
+    prepare: (user) => user.sees(/^Email .* sent/),
     parts: (page) => [panel(page, "Timeline")],
     width: 1440,
   },
@@ -77,7 +77,8 @@ const guidePictures: Record<string, Picture> = {
     address: "paths",
     prepare: ({ page }) => page.locator("[data-settled=true] [data-activity]").first().waitFor(),
     width: 1280,
-    height: 720,
+    height: 780,
+    parts: (page) => [panel(page, "Goal and largest losses"), page.locator("[data-settled=true]")],
   },
   "drop-off-funnel.png": {
     address: "analytics/checkout",
@@ -88,17 +89,6 @@ const guidePictures: Record<string, Picture> = {
 };
 
 const consolePictures: Record<string, Picture> = {
-  "console-template.png": {
-    address: "templates/onboarding_welcome",
-    prepare: async (user) => {
-      await user.button("Use the latest customer").click();
-      await user.page.getByText("sample@example.org").waitFor({ state: "detached" });
-      await user.page.frameLocator("iframe").first().getByText("Choose a time").waitFor();
-    },
-    parts: (page) => [panel(page, "Content"), panel(page, "Preview")],
-    width: 1440,
-    height: 752,
-  },
   "console-audience.png": {
     address: "audiences",
     prepare: async (user) => {
@@ -210,8 +200,8 @@ test("readme", async () => {
   const demo = await startDemo(3_000);
   onTestFinished(() => demo.stop());
   const pictures = [
-    { file: "home.png", address: "", height: 1040, ready: "main svg text" },
-    { file: "path-finder.png", address: "paths", height: 900, ready: "[data-settled=true] [data-activity]" },
+    { file: "home.png", address: "", height: 1040, ready: "main:has(svg text):has-text('Needs attention')" },
+    { file: "path-finder.png", address: "paths", height: 1160, ready: "[data-settled=true] [data-activity]" },
     { file: "builder.png", address: "journeys/webinar/edit#at=registered", height: 1064, ready: "[data-stage]" },
   ];
   for (const { file, address, height, ready } of pictures) {
