@@ -78,7 +78,7 @@ const guidePictures: Record<string, Picture> = {
     prepare: ({ page }) => page.locator("[data-settled=true] [data-activity]").first().waitFor(),
     width: 1280,
     height: 780,
-    parts: (page) => [panel(page, "Goal and largest losses"), page.locator("[data-settled=true]")],
+    parts: (page) => [page.locator("main section")],
   },
   "drop-off-funnel.png": {
     address: "analytics/checkout",
