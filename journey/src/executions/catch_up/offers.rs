@@ -418,10 +418,13 @@ impl<'a> CatchUp<'a> {
         latest_occurrence(self.compiled, times)
     }
 
-    /// Adds events that no signal causes.
+    /// Adds events that no signal causes. The log stores one time for the whole decision, which is
+    /// in the past if its input was imported.
     fn append(&mut self, emit: impl FnOnce(&mut DecisionBuilder<'_>)) {
+        let at = self.events.first().map_or(self.moment.at, |event| event.at);
+        let moment = Moment { at, ..self.moment };
         let mut builder =
-            DecisionBuilder::new(self.compiled, &self.customer, self.state.clone(), self.moment);
+            DecisionBuilder::new(self.compiled, &self.customer, self.state.clone(), moment);
         emit(&mut builder);
         self.events.append(&mut builder.events);
         self.state = builder.state;

@@ -3,6 +3,7 @@
 use super::script::{check_paths, journey, run, without_key};
 use super::{ORDER, TOTAL, with_trigger};
 use crate::helper::compile;
+use sojourn_journey::executions::event::EventKind;
 
 #[test]
 fn a_merge_offers_the_other_records_signals_since_the_start() {
@@ -83,6 +84,18 @@ fn a_queued_signal_is_not_also_offered() {
         &with_trigger("sequence: [$a, $b, $b]"),
         &[("go0 hold a1 b2 resume", "one"), ("pause go0 a1 b2 activate", "one")],
     );
+}
+
+#[test]
+fn a_lost_entry_is_reported_at_the_time_of_the_imported_signal_that_ended_a_held_run() {
+    let script = "placed1 placed3 hold cancelled2,imported resume";
+    let events = run(&journey(ORDER), script).world.events();
+
+    let refusal = events.iter().position(|(_, event)| {
+        matches!(&event.what, EventKind::Refused { reason, .. } if reason.contains("started no run"))
+    });
+    let refusal = refusal.expect("the lost entry is reported");
+    assert_eq!(events[refusal].1.at, events[refusal - 1].1.at);
 }
 
 #[test]
