@@ -375,7 +375,13 @@ async fn collects_mail(nodes: &str) -> Result<()> {
     let cli = Cli::new(&url);
     client.put_template("thanks", THANKS_TEMPLATE, None, "test").await?;
     let published = client.publish(ORDER_JOURNEY, "test").await?;
-    ensure!(published.problems.is_empty(), "{:?}", published.problems);
+    // The inbox counts as a relay, so only the lack of tracking gets warnings.
+    let [opens, clicks] = &published.problems[..] else {
+        anyhow::bail!("expected two warnings: {:?}", published.problems);
+    };
+    ensure_contains(&opens.message, "opens are not tracked")?;
+    ensure_contains(&clicks.message, "clicks are not tracked")?;
+
     for n in 0..8 {
         order(&client, &format!("c{n}"), "a").await?;
     }
