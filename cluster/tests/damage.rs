@@ -190,6 +190,8 @@ fn fill_and_lose_checkpoint(dir: &Path, purge: bool) -> Arc<Mutex<History>> {
 }
 
 fn corrupt_checkpoints(dir: &Path) {
+    wait_until_checkpoints_unlocked(dir);
+
     let mut found = 0;
     for entry in std::fs::read_dir(dir.join("checkpoints")).expect("lists") {
         let path = entry.expect("an entry").path();
