@@ -15,7 +15,7 @@ const IDENTIFIER_HEADING_WORDS: [&str; 27] = [
     "number", "no", "nr", "sku", "ean", "upc", "gtin", "isbn", "ref", "reference", "version", "release", "pin", "ip",
 ];
 /// Word endings that also indicate a code, as in `postcode` or `Kundennummer`.
-const CODE_ENDINGS: [&str; 7] =
+const CODE_COLUMN_SUFFIXES: [&str; 7] =
     ["code", "phone", "telefon", "telefono", "number", "nummer", "version"];
 /// Words that mark a column as an amount when they end its heading. Numeric values alone are not
 /// enough, because they could be codes, versions or lists.
@@ -31,7 +31,7 @@ const MEASURE_WORDS: [&str; 54] = [
 /// Whether a heading in snake case names a code, such as an ID, a postcode or a phone number.
 pub(crate) fn is_code_heading(name: &str) -> bool {
     let is_code_word = |word: &str| {
-        let has_ending = CODE_ENDINGS.iter().any(|ending| word.ends_with(ending));
+        let has_ending = CODE_COLUMN_SUFFIXES.iter().any(|ending| word.ends_with(ending));
         IDENTIFIER_HEADING_WORDS.contains(&word) || (has_ending && word != "conversion")
     };
     // `reference_price` is an amount, but `revenue_code` and `phone_value` are not.

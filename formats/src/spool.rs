@@ -455,7 +455,7 @@ mod tests {
     }
 
     #[test]
-    fn grouping_by_customer_gives_each_row_the_clock_time_it_would_have_ungrouped() {
+    fn grouping_by_customer_preserves_each_rows_simulated_time() {
         let rows = [("a", 5), ("b", 9), ("a", 3), ("b", 1), ("a", 4)];
         let rows: Vec<Row> = (1..)
             .zip(rows)

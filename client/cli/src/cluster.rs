@@ -287,13 +287,13 @@ pub(super) async fn run(
             }
         }
         ClusterCommand::Pause(args) => {
-            return control_change(&client, &args, Control::Pause, output).await;
+            return control_layout_change(&client, &args, Control::Pause, output).await;
         }
         ClusterCommand::Resume(args) => {
-            return control_change(&client, &args, Control::Resume, output).await;
+            return control_layout_change(&client, &args, Control::Resume, output).await;
         }
         ClusterCommand::Cancel(args) => {
-            return control_change(&client, &args, Control::Cancel, output).await;
+            return control_layout_change(&client, &args, Control::Cancel, output).await;
         }
         ClusterCommand::Verify(args) => {
             let response =
@@ -372,7 +372,7 @@ async fn apply_layout_change(
     Ok(Exit::Done)
 }
 
-async fn control_change(
+async fn control_layout_change(
     client: &Client,
     args: &ControlArgs,
     control: Control,

@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn a_period_includes_its_last_day_but_not_its_end_time() {
+    fn a_periods_end_date_is_inclusive_but_an_end_timestamp_is_exclusive() {
         let first = "2026-12-01T00:00:00Z";
         let second = "2026-12-02T00:00:00Z";
         for (text, from, to) in [

@@ -290,7 +290,7 @@ tests:
 ";
 
 #[tokio::test]
-async fn a_nudge_spares_a_buyer_whose_order_is_imported_held_or_merged() {
+async fn no_nudge_is_sent_after_an_imported_held_or_merged_order() {
     let log = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/guides/checkout.csv");
     let command = "path nudge --goal order.placed --step payment.failed --customer user=user --type event --time time";
     let (_, text, _) = run(&Vec::from_iter(command.split(' ').chain([log]))).await;

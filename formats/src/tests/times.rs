@@ -177,7 +177,7 @@ fn a_unix_time_that_a_spreadsheet_has_rounded_is_refused() {
 }
 
 #[test]
-fn a_hook_reads_calendar_digits_in_its_zone_and_refuses_them_without_one() {
+fn a_timestamp_without_separators_needs_the_hooks_time_zone() {
     let body = r#"{"app": "ann", "time": 202603050930}"#;
     let expected = Time::parse("2026-03-05T00:30:00Z").unwrap().0;
     assert_eq!(read_by_pointer(body, "Asia/Tokyo"), Ok(Some(expected)));

@@ -26,7 +26,7 @@ fn bare_value(value: &str) -> &str {
 /// Whether a value of the identifier or attribute `name` identifies nobody.
 pub fn is_placeholder(name: &str, value: &str) -> bool {
     let value = bare_value(value);
-    is_empty_word(value)
+    is_null_placeholder(value)
         || FILLER_VALUES.iter().any(|word| word.eq_ignore_ascii_case(value))
         || (value.starts_with("{{") && value.ends_with("}}"))
         || (name == "email" && !value.contains('@') && !is_hash(value))
@@ -34,7 +34,7 @@ pub fn is_placeholder(name: &str, value: &str) -> bool {
 
 /// Whether a value is a placeholder such as `null` or `0`. With linking on, these are refused even
 /// as a signal's only identifier.
-pub(crate) fn is_empty_word(value: &str) -> bool {
+pub(crate) fn is_null_placeholder(value: &str) -> bool {
     let value = bare_value(value);
     value.bytes().all(|b| matches!(b, b'0' | b'-'))
         || (EMPTY_WORDS.iter()).any(|word| word.eq_ignore_ascii_case(value))

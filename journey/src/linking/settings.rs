@@ -1,6 +1,6 @@
 //! A workspace's identity settings, and how they apply to a signal's identifiers.
 
-use crate::data::placeholder::{is_empty_word, is_placeholder};
+use crate::data::placeholder::{is_null_placeholder, is_placeholder};
 use crate::data::signal::{Identifier, Signal};
 use crate::limits;
 use std::collections::BTreeSet;
@@ -167,7 +167,7 @@ impl Settings {
             // signal reach them, but link nothing.
             let can_be_key = |i: &&Identifier| {
                 self.rank(&i.name).is_some()
-                    && !is_empty_word(&i.value)
+                    && !is_null_placeholder(&i.value)
                     && !self.ignored.contains(i)
             };
             if let Some(key) = sent.iter().find(can_be_key) {

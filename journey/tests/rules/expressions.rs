@@ -154,7 +154,7 @@ fn lint_warns_where_a_division_may_drop_the_fraction() {
 }
 
 #[test]
-fn divisions_are_found_in_variables_and_actions_too() {
+fn the_integer_division_lint_covers_variables_and_actions() {
     let found = problems(
         "journey: check
 entry: [{ on: a.start }]

@@ -95,7 +95,7 @@ fn result(world: &mut World, when: &str) -> String {
 }
 
 #[test]
-fn every_rule_follows_a_late_or_imported_change_after_settle_without_a_message() {
+fn a_late_or_imported_membership_change_applies_after_settle_and_sends_nothing() {
     for journey in every_rule() {
         for history in [false, true] {
             let mut world = started(&journey);
@@ -369,7 +369,7 @@ fn a_run_that_an_edit_ends_while_it_catches_up_keeps_the_event_time_of_its_input
 }
 
 #[test]
-fn an_edit_takes_no_transition_to_an_ordinary_stage() {
+fn editing_an_audience_does_not_move_a_run_to_a_non_final_stage() {
     let mut world = started(&trial("{ to: using, joins: paying }"));
     define_audiences(&mut world, "free");
     assert_eq!(result(&mut world, "9d"), "lost upgrade");

@@ -79,7 +79,7 @@ fn an_edit_is_stored_as_a_map_until_the_upgrade_is_finished() {
 }
 
 #[test]
-fn an_edit_that_does_not_fit_is_reported_and_changes_nothing() {
+fn a_tag_edit_over_the_size_limit_is_reported_and_changes_nothing() {
     let customer = customer_after(&[("1s", r#"["vip"]"#)]);
     let many = Vec::from_iter((0..500).map(|number| format!("tag-{number}")));
     let edit = signal_with_tags("2s", &format!(r#"{{"$add": {many:?}}}"#));

@@ -113,7 +113,7 @@ fn armed_dates_keep_their_times_and_past_ones_do_not_fire() {
 }
 
 #[test]
-fn a_visit_in_progress_gains_only_future_timers() {
+fn an_upgrade_adds_no_overdue_timers_to_the_current_visit() {
     const LOCAL: &str = "at: customer.d, zone: customer.time_zone";
     // The last two columns are the result in a visit from before the upgrade, and in a new one.
     for (way, value, existing, new) in [

@@ -348,7 +348,7 @@ proptest! {
     }
 
     #[test]
-    fn split_funnels_respect_every_window(
+    fn a_funnel_breakdown_applies_each_conversion_window(
         paths in paths(),
         zone in select(&ZONES[..]),
         steps in vec(vec(0..NAMES.len(), 1..4), 2..5),

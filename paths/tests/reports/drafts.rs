@@ -172,7 +172,7 @@ fn steps_named_by_a_property_merge_their_repeats_and_become_stages() {
 }
 
 #[test]
-fn a_query_merges_the_repeats_that_a_hidden_step_separates() {
+fn repeats_merge_when_the_step_between_them_is_hidden() {
     let config = query(json!({ "hide": "ping", "repeats": "merge" }));
     let variants = report::compute("variants", &hourly_log(&["buy ping buy"]), &config).unwrap();
     assert_eq!(variants["top"][0]["path"], json!(["buy"]));

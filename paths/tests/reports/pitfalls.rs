@@ -144,7 +144,7 @@ fn incomplete_funnels_and_cohorts_are_flagged_without_changing_the_basic_reports
 }
 
 #[test]
-fn paths_of_a_definition_end_after_their_last_touchpoint() {
+fn a_defined_paths_end_is_timed_from_its_last_touchpoint() {
     let text = "paths: visits\ntouchpoints: seen\nends: { after: 10d }";
     let definition = Definition::read(text).expect("a definition");
     // The first customer's visits merge into one event, but keep the path open. The second has two

@@ -162,7 +162,7 @@ pub(super) async fn begin(
 }
 
 /// The problems that describe something paused.
-fn pause_problems(status: &v1::ClusterStatus) -> impl Iterator<Item = &v1::HealthProblem> {
+fn problems_about_pauses(status: &v1::ClusterStatus) -> impl Iterator<Item = &v1::HealthProblem> {
     const KINDS: [&str; 3] = ["suspended", "sending_paused", "paused_after_restore"];
     status.problems.iter().filter(|problem| KINDS.contains(&problem.kind.as_str()))
 }
@@ -194,8 +194,8 @@ fn relays(status: &v1::ClusterStatus) -> Vec<String> {
 fn report(status: &v1::ClusterStatus, restore: &v1::RestoreInfo) -> String {
     let mut text =
         format!("restored from {}, as of {}", restore.source, show::time(Some(restore.at)));
-    let pauses =
-        pause_problems(status).map(|problem| format!("{}\n    {}", problem.text, problem.advice));
+    let pauses = problems_about_pauses(status)
+        .map(|problem| format!("{}\n    {}", problem.text, problem.advice));
     for (heading, lines) in [
         ("kept from after the backup", restore.carried.clone()),
         ("set back to the backup", restore.changed.iter().map(changed_text).collect()),
@@ -216,7 +216,8 @@ pub(super) async fn describe(client: &Client, output: &mut Output) -> Result<(),
         return Err(CliError::failure("this cluster was not restored"));
     };
     if output.json() {
-        let pauses = Vec::from_iter(pause_problems(&status).map(super::json::problem_to_json));
+        let pauses =
+            Vec::from_iter(problems_about_pauses(&status).map(super::json::problem_to_json));
         output.value(&serde_json::json!({
             "source": restore.source, "at": crate::json::time_to_json(Some(restore.at)), "carried": restore.carried,
             "lost": possible_losses(restore), "paused": pauses, "relays": relays(&status),
@@ -263,7 +264,7 @@ pub(super) async fn release(
     }
     output.talk(if released { "the hold has ended" } else { "the cluster was not held" });
     let status = client.cluster_status().await.map_err(CliError::from_query)?;
-    for problem in pause_problems(&status) {
+    for problem in problems_about_pauses(&status) {
         output.talk(format_args!("{}\n  {}", problem.text, problem.advice));
     }
     Ok(())

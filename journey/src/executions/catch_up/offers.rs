@@ -418,8 +418,8 @@ impl<'a> CatchUp<'a> {
         latest_occurrence(self.compiled, times)
     }
 
-    /// Adds events that no signal causes. The log stores one time for the whole decision, which is
-    /// in the past if its input was imported.
+    /// Adds events that no signal causes. The log stores one time for all of an execution's events
+    /// in a decision, which is in the past if the input was imported.
     fn append(&mut self, emit: impl FnOnce(&mut DecisionBuilder<'_>)) {
         let at = self.events.first().map_or(self.moment.at, |event| event.at);
         let moment = Moment { at, ..self.moment };

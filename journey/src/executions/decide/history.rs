@@ -87,7 +87,7 @@ impl DecisionBuilder<'_> {
     }
 
     /// Records that imported history has changed the customer. A later row may change them again,
-    /// so conditions are not evaluated until the import sends `ExecutionInput::Wake` or a live
+    /// so conditions are not evaluated until the import sends `TurnInput::Wake` or a live
     /// input arrives.
     pub(super) fn set_wake_marker(&mut self) {
         let is_concerned =

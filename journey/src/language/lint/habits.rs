@@ -40,7 +40,7 @@ pub(super) struct HabitLinter<'a> {
 impl HabitLinter<'_> {
     pub(super) fn check(&self, expression: &Expression, place: &Location, problems: &mut Problems) {
         for path in expression.builtins().iter().chain(expression.mentioned_facts()) {
-            self.check_prefix(path, place, problems);
+            self.check_foreign_prefix(path, place, problems);
             self.check_length(path, place, problems);
             warn_of_impossible_action_status(expression, path, place, problems);
         }
@@ -56,7 +56,7 @@ impl HabitLinter<'_> {
         }
     }
 
-    fn check_prefix(&self, path: &FactPath, place: &Location, problems: &mut Problems) {
+    fn check_foreign_prefix(&self, path: &FactPath, place: &Location, problems: &mut Problems) {
         let text = path.to_string();
         let replacement = FOREIGN_PREFIXES
             .iter()

@@ -87,7 +87,7 @@ fn a_queued_signal_is_not_also_offered() {
 }
 
 #[test]
-fn a_lost_entry_is_reported_at_the_time_of_the_imported_signal_that_ended_a_held_run() {
+fn a_lost_entrys_note_shares_the_time_of_a_held_runs_imported_ending() {
     let script = "placed1 placed3 hold cancelled2,imported resume";
     let events = run(&journey(ORDER), script).world.events();
 

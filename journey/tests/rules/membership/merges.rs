@@ -49,7 +49,7 @@ fn a_merge_keeps_a_pending_notice_only_if_it_still_holds() {
 }
 
 #[test]
-fn merging_two_members_announces_nothing_and_counts_one() {
+fn merging_two_audience_members_sends_no_notice_and_counts_one_member() {
     let mut world = world(IS_PRO);
     world.step("0s", PRO);
     send_from_device(&mut world, PRO);

@@ -36,7 +36,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         Watch => watch::watch, Receiver, ExecutionsRead;
     });
 
-    registry.api.router.read_timelines_with(|api, request| {
+    registry.api.router.set_timeline_reader(|api, request| {
         Box::pin(async move { timeline::read(&api, &CallContext::internal(), &request).await })
     });
 }

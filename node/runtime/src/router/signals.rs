@@ -86,7 +86,7 @@ impl SignalRouter {
     }
 
     /// Tells the router how to read timelines.
-    pub fn read_timelines_with(&self, read: ReadTimeline) {
+    pub fn set_timeline_reader(&self, read: ReadTimeline) {
         let _ = self.timelines.set(read);
     }
 
