@@ -13,7 +13,7 @@ const api = apiOf(inject("server"));
 async function openIntegrations(workspace: string) {
   const user = await User.with(await sharedBrowser(), inject("console"));
   await user.open(`/w/${workspace}/`);
-  await user.click(user.link(/^Integrations$/));
+  await user.go("Signals", "Integrations");
   return { user, page: user.page, dialog: user.page.getByRole("dialog") };
 }
 

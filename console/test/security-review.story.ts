@@ -121,7 +121,7 @@ async function setUpCodes(kim: User) {
 }
 
 async function connectStripe(kim: User) {
-  await kim.link(/^Integrations$/).click();
+  await kim.go("Signals", "Integrations");
   await kim.button(/^Connect Stripe/).click();
   await field(kim, "Token").fill("sk_test_first");
   await checkPage(kim, "connect");
