@@ -124,7 +124,7 @@ export function JourneyEmails({ workspace, text, unsaved = {}, entryData = "{}" 
 
   const unsavedCount = Object.keys(unsaved).length;
   return (
-    <div className={style.review}>
+    <div className={`${style.review} ${style.journey}`}>
       <div>
         <h3>{pluralise(actions.length, "email")}</h3>
         <MutedText>
