@@ -277,10 +277,8 @@ test(
       .toEqual(["1 sent", "0 sent", "0 sent"]);
     await select("registered");
     await expect
-      .poll(async () =>
-        (await group(page, "Email: You are registered").getByRole("definition").allTextContents()).map(Number),
-      )
-      .toEqual([1, 0, 0, 0, 0]);
+      .poll(() => group(page, "Email: You are registered").getByRole("definition").allInnerTexts())
+      .toEqual(["1", "Not tracked", "Not tracked", "0", "0"]);
     expect(await user.barriers()).toEqual([]);
     expect(user.errors).toEqual([]);
   },
