@@ -49,7 +49,7 @@ async function redraw(image: HTMLImageElement, width: number, isPhoto: boolean):
 /** A camera's metadata can hold a location, and a rotation that some mail clients ignore. Redrawing drops both. */
 const hasCameraMetadata = async (file: Blob) => (await file.slice(0, 2 ** 16).text()).includes("Exif\0");
 
-/** A GIF is left alone, because it may be animated. So is a file that is no picture, which the server refuses. */
+/** Skips GIFs, which may be animated, and files that are not images, which the server rejects. */
 export async function scalePicture(file: Blob, maxBytes: number): Promise<ScaledPicture> {
   const image = await decodePicture(file);
   if (!image?.naturalWidth || file.type === "image/gif") return { data: file, width: image?.naturalWidth };

@@ -11,7 +11,7 @@ use crate::language::expr::Expression;
 use crate::language::wait::WaitKind;
 use std::collections::BTreeSet;
 
-/// Each recipient takes one pass over the journey.
+/// The check traverses the whole journey once per recipient.
 const MAX_CHECKED_RECIPIENTS: usize = 16;
 
 pub(super) fn lint(
