@@ -48,7 +48,7 @@ pub fn unhealthy_reason(status: &wire::ClusterStatus, active: usize) -> Option<S
         let layout: BTreeSet<u64> = shard.layout.iter().copied().collect();
         let sound = |voter: &u64| {
             let replica = shard.replicas.iter().find(|r| r.node == *voter);
-            replica.is_some_and(|r| r.role != "closed" && r.history_whole)
+            replica.is_some_and(|r| r.role != "closed" && r.history_whole && !r.behind)
         };
         let whole = shard.owner != 0
             && members.contains(&shard.owner)

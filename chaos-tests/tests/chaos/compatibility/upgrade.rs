@@ -73,14 +73,14 @@ async fn assert_at_level(server: &Server, level: u32) -> Result<()> {
     Ok(())
 }
 
-/// Runs a command until it succeeds. Elections may delay it, but the feature level must never
-/// refuse it.
-async fn run_until_success(cli: &Cli, command: &str) -> Result<()> {
+/// Runs a command until it succeeds, and returns its output. Elections may delay it, but the
+/// feature level must never refuse it.
+async fn run_until_success(cli: &Cli, command: &str) -> Result<String> {
     until(command, HEALTHY_TIMEOUT, async || {
         let output = cli.run(command.split(' ')).await?;
         let stderr = String::from_utf8_lossy(&output.stderr);
         ensure!(!stderr.contains("feature level"), "{command}: {stderr}");
-        Ok(output.status.success().then_some(()))
+        Ok(output.status.success().then(|| String::from_utf8_lossy(&output.stdout).into_owned()))
     })
     .await
 }
@@ -139,7 +139,7 @@ async fn an_upgraded_cluster_stays_at_level_7_until_the_upgrade_is_finished() ->
         Cluster::grow(start_on_fixture("0.1.0+7").await?, 3, Setup::default()).await?;
     let cli = cluster.node(1).commands();
     run_until_success(&cli, PUT_HOOK).await?;
-    let status = cli.expect_exit(0, &["cluster", "status"]).await?;
+    let status = run_until_success(&cli, "cluster status").await?;
     ensure_contains(&status, "sojourn cluster upgrade --finish")?;
     let journey = cluster.node(1).scratch().join("reminder.yaml");
     std::fs::write(&journey, LEVEL_8_JOURNEY)?;
