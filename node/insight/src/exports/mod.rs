@@ -59,6 +59,7 @@ impl ExportsService {
         Ok(v1::StartExportResponse {
             columns: export::columns(selection.table(), level),
             exported_at: position.exported_at,
+            last_erasure_at: last_erasure_time(api, workspace),
             position: position.encode(),
             cursor: Cursor::first(previous.indexes, settled, position, level).encode(),
         })
@@ -86,6 +87,13 @@ impl ExportsService {
             rows: page.rows,
         })
     }
+}
+
+/// When an erasure last removed data from the workspace, or 0.
+fn last_erasure_time(api: &ApiContext, workspace: &str) -> i64 {
+    let catalog = api.catalog.state();
+    let latest = catalog.erasures.erased_until().find(|(name, _)| *name == workspace);
+    latest.map_or(0, |(_, time)| time)
 }
 
 /// Checks a selection and puts its lists in order, so that equal selections compare equal.
