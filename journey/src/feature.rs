@@ -308,6 +308,9 @@ pub enum Feature {
     BroadcastEmails,
     /// A workspace's brand, and the layout `@brand`.
     Brand,
+    /// First times, lifetime value, a property that a funnel's steps share, and credit for every
+    /// conversion, in dashboards.
+    ReportOptions,
 }
 
 impl Feature {
@@ -481,6 +484,9 @@ impl Feature {
             Feature::CompleteForms => (11, "this form setting"),
             Feature::BroadcastEmails => (11, "a broadcast's draft, own email, subject or UTM tags"),
             Feature::Brand => (11, "the workspace's brand"),
+            Feature::ReportOptions => {
+                (11, "first times, lifetime value, or this funnel or attribution option")
+            }
         }
     }
 }
