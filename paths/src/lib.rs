@@ -33,7 +33,7 @@ pub use draft::Draft;
 pub use filter::Filter;
 pub use log::{
     Activity, Case, CaseId, CaseRows, END, Ending, Event, EventValue, Log, LogBuilder,
-    ReservedName, SHARED_SIGNAL_VARIABLE, START,
+    ReservedName, SHARED_SIGNAL_VARIABLE, START, SeenTypes,
 };
 pub use property::Property;
 pub use query::{

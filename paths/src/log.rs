@@ -4,9 +4,12 @@ mod builder;
 mod cases;
 mod names;
 mod rows;
+mod slices;
 
 pub use builder::LogBuilder;
 pub use rows::{CaseRows, EventValue};
+pub(crate) use slices::ActivityNames;
+pub use slices::SeenTypes;
 
 use cases::{CaseColumns, Row};
 use names::{ActivityInterner, ValueInterner};

@@ -17,19 +17,23 @@ mod conformance;
 pub(crate) mod counter;
 mod counts;
 mod drift;
+mod durations;
 mod edges;
 pub(crate) mod flows;
+pub(crate) mod fold;
 pub(crate) mod funnel;
 mod goal_progress;
 mod goals;
 mod intervals;
 pub mod key;
+pub(crate) mod merge;
 mod p_values;
 mod parts;
 mod pivot;
 pub(crate) mod scope;
 mod sessions;
 mod significance;
+mod sliced;
 mod stages;
 pub(crate) mod statistics;
 pub(crate) mod step_names;
@@ -52,6 +56,7 @@ pub use parts::{apply_exclusions, apply_filters};
 use scope::Goals;
 pub(crate) use scope::QueryScope;
 use serde_json::{Map, Value};
+pub use sliced::SlicedReports;
 use std::borrow::Borrow;
 pub use warnings::{Warning, warnings};
 
@@ -114,6 +119,9 @@ pub enum ReportError {
     /// A value in the query is not valid.
     #[error("{0}")]
     Invalid(String),
+    /// A report has not seen every slice yet. [`SlicedReports`] handles this, and never returns it.
+    #[error("the report needs another pass over the log")]
+    NeedsPass,
 }
 
 /// Checks that reports with these comma-separated names exist.
@@ -149,38 +157,26 @@ pub fn compute_with_definition<L: Borrow<Log>>(
     query: &Query,
     mut view: impl FnMut(&Definition) -> L,
 ) -> Result<Value, ReportError> {
-    const WARNINGS_REPORT: &str = key::WARNINGS.name();
     let request = RequestedReports::new(names, query)?;
-
-    let mut groups: Vec<(Definition, Vec<&str>)> = Vec::new();
-    for name in request.names.iter().copied().filter(|name| *name != WARNINGS_REPORT) {
-        let needed = definition.for_query(query, name);
-        match groups.iter_mut().find(|(known, _)| *known == needed) {
-            Some((_, names)) => names.push(name),
-            None => groups.push((needed, vec![name])),
-        }
-    }
-    if groups.is_empty() {
-        groups.push((definition.for_query(query, names), Vec::new()));
-    }
-
-    let has_warnings = request.names.contains(&WARNINGS_REPORT);
     let mut reports = Map::new();
-    let mut warnings = Vec::new();
-    for (definition, mut names) in groups {
-        names.extend(has_warnings.then_some(WARNINGS_REPORT));
+    for (definition, names) in request.group_by_view(definition, query) {
         let log = view(&definition);
-        reports.extend(request.compute(&names, log.borrow(), query)?);
-        if let Some(Value::Array(mut found)) = reports.remove(WARNINGS_REPORT) {
-            found.retain(|warning| !warnings.contains(warning));
-            warnings.extend(found);
-        }
-    }
-
-    if has_warnings {
-        reports.insert(WARNINGS_REPORT.to_owned(), Value::Array(warnings));
+        add_reports(&mut reports, request.compute(&names, log.borrow(), query)?);
     }
     Ok(request.to_response(reports))
+}
+
+const WARNINGS_REPORT: &str = key::WARNINGS.name();
+
+/// Adds the reports of another view, and those of its warnings that are new.
+fn add_reports(all: &mut Map<String, Value>, mut reports: Map<String, Value>) {
+    if let Some(Value::Array(warnings)) = all.get_mut(WARNINGS_REPORT)
+        && let Some(Value::Array(mut found)) = reports.remove(WARNINGS_REPORT)
+    {
+        found.retain(|warning| !warnings.contains(warning));
+        warnings.extend(found);
+    }
+    all.extend(reports);
 }
 
 /// The reports that were requested.
@@ -207,27 +203,66 @@ impl RequestedReports {
         })
     }
 
-    /// Computes some of the reports.
+    /// Groups the reports by the variant of the definition that they need. Each group has its own
+    /// warnings.
+    fn group_by_view(
+        &self,
+        definition: &Definition,
+        query: &Query,
+    ) -> Vec<(Definition, Vec<&'static str>)> {
+        let mut groups: Vec<(Definition, Vec<&str>)> = Vec::new();
+        for name in self.names.iter().copied().filter(|name| *name != WARNINGS_REPORT) {
+            let needed = definition.for_query(query, name);
+            match groups.iter_mut().find(|(known, _)| *known == needed) {
+                Some((_, names)) => names.push(name),
+                None => groups.push((needed, vec![name])),
+            }
+        }
+        if groups.is_empty() {
+            groups.push((definition.for_query(query, WARNINGS_REPORT), Vec::new()));
+        }
+
+        if self.names.contains(&WARNINGS_REPORT) {
+            groups.iter_mut().for_each(|(_, names)| names.push(WARNINGS_REPORT));
+        }
+        groups
+    }
+
+    /// Computes some of the reports on a whole log.
     fn compute(
         &self,
         names: &[&str],
         log: &Log,
         query: &Query,
     ) -> Result<Map<String, Value>, ReportError> {
-        let renamed = step_names::apply(log, query);
-        let parts = FilteredLogs::new(renamed.as_ref().unwrap_or(log), query);
+        self.advance(QueryScope::new(log, query), names, &mut names.to_vec())
+    }
+
+    /// Runs the `unfinished` reports among `names`. Returns those that finish, and leaves those
+    /// that need another pass in `unfinished`.
+    fn advance(
+        &self,
+        scope: QueryScope<'_>,
+        names: &[&str],
+        unfinished: &mut Vec<&str>,
+    ) -> Result<Map<String, Value>, ReportError> {
         let mut reports = Map::new();
-        for name in names {
-            let report = if *name == key::WARNINGS.name() {
-                Some(key::WARNINGS.to_json(&warnings::report(&parts, names, self.all)?))
+        let renamed = step_names::apply(scope.log, scope.query);
+        let parts = FilteredLogs::new(scope.with_whole_log(renamed.as_ref().unwrap_or(scope.log)));
+
+        for name in std::mem::take(unfinished) {
+            let report = if name == WARNINGS_REPORT {
+                let warnings = warnings::report(&parts, names, self.all);
+                warnings.map(|warnings| Some(key::WARNINGS.to_json(&warnings)))
             } else {
-                compute_report(name, parts.scope(name)?)?
+                compute_report(name, parts.scope(name)?.with_namespace(("report", name)))
             };
-            let name = (*name).to_owned();
             match report {
-                Some(report) => drop(reports.insert(name, report)),
-                None if self.all => {}
-                None => return Err(ReportError::Needs { name }),
+                Ok(Some(report)) => drop(reports.insert(name.to_owned(), report)),
+                Ok(None) if self.all => {}
+                Ok(None) => return Err(ReportError::Needs { name: name.to_owned() }),
+                Err(ReportError::NeedsPass) => unfinished.push(name),
+                Err(error) => return Err(error),
             }
         }
         Ok(reports)
@@ -286,7 +321,7 @@ fn compute_report(name: &str, scope: QueryScope<'_>) -> Result<Option<Value>, Re
         DWELL_UNTIL_NEXT => Some(edges::dwell_times(log)),
         DROPOFF => Some(goals::dropoff(scope)),
         IN_PROGRESS => Some(flows::in_progress(scope)),
-        CONVERSION => scope.goals().map(|goals| goals::conversion(log, &goals, query)),
+        CONVERSION => scope.goals().map(|goals| goals::conversion(scope, &goals)).transpose()?,
         GOAL_PROGRESS => Some(goal_progress::report(scope)),
         REWORK => Some(counts::rework(log)),
         BOTTLENECKS => Some(edges::bottlenecks(log)),

@@ -81,6 +81,14 @@ impl CaseColumns {
         self.used.get(activity as usize) == Some(&true)
     }
 
+    #[inline]
+    pub fn mark_used(&mut self, activity: Activity) {
+        if self.used.len() <= activity as usize {
+            self.used.resize(activity as usize + 1, false);
+        }
+        self.used[activity as usize] = true;
+    }
+
     /// The memory that the columns occupy.
     pub fn memory_bytes(&self) -> usize {
         size_of_val(&self.heads[..])
@@ -136,10 +144,7 @@ impl CaseColumns {
     ) {
         let before = self.event_count();
         for step in steps {
-            if self.used.len() <= step.activity as usize {
-                self.used.resize(step.activity as usize + 1, false);
-            }
-            self.used[step.activity as usize] = true;
+            self.mark_used(step.activity);
             self.activities.push(step.activity);
             self.times.push(step.time);
             if self.with_start {

@@ -30,8 +30,17 @@ impl ActivityInterner {
         self.aliases.entry(name.into()).or_insert(activity);
     }
 
-    /// Adds the titles of signal types as aliases, except those that would be ambiguous.
-    pub fn add_titles<'a>(&mut self, titles: impl IntoIterator<Item = (&'a str, &'a str)>) {
+    pub fn intern_all(&mut self, other: &ActivityInterner) {
+        for name in other.numbers.keys() {
+            self.intern(name).expect("an interned name is not reserved");
+        }
+    }
+
+    /// The activities that would be shown under each title.
+    pub fn activities_by_title<'a>(
+        &self,
+        titles: impl IntoIterator<Item = (&'a str, &'a str)>,
+    ) -> BTreeMap<String, Vec<Activity>> {
         let titles: HashMap<&str, &str> = titles.into_iter().collect();
         let mut found: BTreeMap<String, Vec<Activity>> = BTreeMap::new();
         for (name, number) in &self.numbers {
@@ -43,6 +52,12 @@ impl ActivityInterner {
                 numbers.push(*number);
             }
         }
+        found
+    }
+
+    /// Adds the titles of signal types as aliases, except those that would be ambiguous.
+    pub fn add_titles<'a>(&mut self, titles: impl IntoIterator<Item = (&'a str, &'a str)>) {
+        let found = self.activities_by_title(titles);
         // An activity that is shown under a title leaves its own name free for another.
         let renamed: Vec<Activity> = found
             .iter()

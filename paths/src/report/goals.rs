@@ -1,11 +1,11 @@
 //! Conversion and drop-off: which cases reach a goal and when, and where the others end.
 
 use super::counts::{FirstOccurrences, by_name};
-use super::statistics::{share, timings};
+use super::durations::Durations;
+use super::merge::merge_fields;
+use super::statistics::share;
 use super::types::{Conversion, Dropoff};
-use super::{Goals, QueryScope};
-use crate::log::Log;
-use crate::query::Query;
+use super::{Goals, QueryScope, ReportError};
 use std::collections::BTreeMap;
 
 pub(super) fn dropoff(scope: QueryScope<'_>) -> BTreeMap<String, Dropoff> {
@@ -55,23 +55,35 @@ pub(super) fn dropoff(scope: QueryScope<'_>) -> BTreeMap<String, Dropoff> {
     })
 }
 
-pub(super) fn conversion(log: &Log, goals: &Goals, query: &Query) -> Conversion {
-    let mut first = vec![0_u64; log.names().len()];
-    let mut times = Vec::new();
-    let mut cases = 0;
-    log.for_each_case(|case| {
-        cases += u64::from(!case.is_merged());
-        if let Some(at) = goals.conversion_index(case) {
-            first[case.activities[at] as usize] += 1;
-            times.push(case.times[at] - case.times[0]);
-        }
-    });
-    Conversion {
-        goals: query.goals.clone(),
+#[derive(Clone, Default)]
+struct ConversionCounts {
+    cases: u64,
+    first_goal: BTreeMap<String, u64>,
+    times: Durations,
+}
+merge_fields!(ConversionCounts { cases, first_goal, times });
+
+pub(super) fn conversion(scope: QueryScope<'_>, goals: &Goals) -> Result<Conversion, ReportError> {
+    let log = scope.log;
+    let ConversionCounts { cases, first_goal, mut times } = scope.fold("conversions", || {
+        let mut counts = ConversionCounts::default();
+        let mut first = vec![0_u64; log.names().len()];
+        log.for_each_case(|case| {
+            counts.cases += u64::from(!case.is_merged());
+            if let Some(at) = goals.conversion_index(case) {
+                first[case.activities[at] as usize] += 1;
+                counts.times.push(case.times[at] - case.times[0]);
+            }
+        });
+        ConversionCounts { first_goal: by_name(log, first, |n| (n > 0).then_some(n)), ..counts }
+    })?;
+
+    Ok(Conversion {
+        goals: scope.query.goals.clone(),
         cases,
-        converted: times.len() as u64,
-        rate: share(times.len() as u64, cases),
-        first_goal: by_name(log, first, |n| (n > 0).then_some(n)),
-        time_to_convert: timings(&mut times),
-    }
+        converted: times.count(),
+        rate: share(times.count(), cases),
+        first_goal,
+        time_to_convert: times.timings(),
+    })
 }

@@ -209,8 +209,8 @@ pub(super) struct FilteredLogs<'a> {
 }
 
 impl<'a> FilteredLogs<'a> {
-    pub fn new(log: &'a Log, query: &'a Query) -> FilteredLogs<'a> {
-        FilteredLogs { whole: QueryScope::new(log, query), parts: Default::default() }
+    pub fn new(whole: QueryScope<'a>) -> FilteredLogs<'a> {
+        FilteredLogs { whole, parts: Default::default() }
     }
 
     /// The query applied to the log before any filter.
@@ -251,7 +251,7 @@ pub(super) fn with_summed_cases<T>(
         defers_properties: counting.is_some_and(|one| one.counts == Counts::Events),
         ..FilterPlan::new(&query, "attribution")
     };
-    let whole = QueryScope::new(scope.whole, &query);
+    let whole = scope.with_whole_log(scope.whole).with_query(&query);
     let part = FilteredLog::new(whole, how)?;
     let shown = whole.with_log(part.shown.as_ref());
     read(part.selected.as_deref().map_or(shown, |selected| shown.with_selection(selected)))

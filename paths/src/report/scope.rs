@@ -1,6 +1,7 @@
 //! What reports and filters both derive from a query: its cases, the goals, the present time and
 //! where paths end.
 
+use super::fold::Folds;
 use super::{matching_activity_mask, named_activity_mask};
 use crate::filter::{self, Condition};
 use crate::log::{Activity, Case, Ending, Log};
@@ -8,7 +9,7 @@ use crate::query::Query;
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
-/// A query applied to a log.
+/// A query applied to a log, or to one slice of its customers.
 #[derive(Clone, Copy)]
 pub(crate) struct QueryScope<'a> {
     pub log: &'a Log,
@@ -17,25 +18,37 @@ pub(crate) struct QueryScope<'a> {
     /// The log before any filter.
     pub whole: &'a Log,
     pub query: &'a Query,
-    /// The time up to which events are known. Filters don't move it.
-    pub as_of: i64,
+    /// What the other slices have contributed; `None` if the log is not sliced.
+    pub(super) folds: Option<&'a Folds>,
+    /// Separates the labels of one report's folds from those of others.
+    pub(super) namespace: u64,
 }
 
 impl<'a> QueryScope<'a> {
     /// `log` is the whole log, before any filter.
     pub fn new(log: &'a Log, query: &'a Query) -> QueryScope<'a> {
-        let zone = query.zone();
-        let as_of = match query.as_of {
+        QueryScope::of_slice(log, query, None)
+    }
+
+    /// `log` is a slice, before any filter. Without `folds`, it is the only one.
+    pub fn of_slice(log: &'a Log, query: &'a Query, folds: Option<&'a Folds>) -> QueryScope<'a> {
+        QueryScope { log, selected: None, whole: log, query, folds, namespace: 0 }
+    }
+
+    /// The time up to which events are known. Filters don't move it. Unless the query sets it,
+    /// reading it before the first fold is complete may cost a sliced log another pass.
+    pub fn as_of(self) -> i64 {
+        let zone = self.query.zone();
+        let as_of = match self.query.as_of {
             Some(time) => time.to_epoch_micros(&zone),
-            None => log.last_time().unwrap_or_default(),
+            None => self.folds.map_or(self.whole.last_time(), Folds::last_time).unwrap_or_default(),
         };
-        QueryScope {
-            log,
-            selected: None,
-            whole: log,
-            query,
-            as_of: as_of.min(query.during.to_micros_range(&zone).end),
-        }
+        as_of.min(self.query.during.to_micros_range(&zone).end)
+    }
+
+    /// The same query applied to all cases of an unfiltered log.
+    pub fn with_whole_log(self, log: &'a Log) -> QueryScope<'a> {
+        QueryScope { log, selected: None, whole: log, ..self }
     }
 
     /// The same query applied to a part of the log, if there is one.
@@ -94,7 +107,7 @@ impl<'a> QueryScope<'a> {
         ExitRules {
             at: matching_activity_mask(self.log, &ends.at),
             after: ends.after_s.map(|seconds| (seconds * 1e6).round() as i64),
-            as_of: self.as_of,
+            as_of: ends.after_s.map(|_| self.as_of()),
             of_journey: self.query.ends_of_journey,
             hidden: self.hidden_exit_times(&ends.at),
         }
@@ -165,7 +178,8 @@ pub(crate) struct ExitRules {
     at: Vec<bool>,
     after: Option<i64>,
     of_journey: bool,
-    as_of: i64,
+    /// Set only with `after`.
+    as_of: Option<i64>,
     hidden: HashMap<u64, i64>,
 }
 
@@ -194,6 +208,6 @@ impl ExitRules {
             return Some(*time);
         }
         let end = case.last_seen.saturating_add(self.after?);
-        (end < self.as_of).then_some(end)
+        (end < self.as_of?).then_some(end)
     }
 }

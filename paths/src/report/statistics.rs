@@ -64,37 +64,45 @@ pub(super) fn timings(durations: &mut [i64]) -> Timings {
 /// The `median`, `mean` and `p95` of durations, which are null if there are none.
 pub(super) fn spread(durations: &mut [i64]) -> Spread {
     let Timings { median, mean, p95, .. } = timings(durations);
-    Spread { median, mean, p95 }
+    Spread { median, mean, p95, approximate: false }
 }
 
 /// A percentile of sorted durations, in seconds. It is interpolated at rank
 /// `(n - 1) * percent / 100`, counted from 0.
 pub(super) fn quantile(sorted: &[i64], percent: usize) -> Option<f64> {
-    let last = sorted.len().checked_sub(1)?;
+    quantile_by_rank(sorted.len(), percent, &|rank| sorted[rank])
+}
+
+fn quantile_by_rank(count: usize, percent: usize, at_rank: &dyn Fn(usize) -> i64) -> Option<f64> {
+    let last = count.checked_sub(1)?;
     let rank = last * percent;
-    let low = i128::from(sorted[rank / 100]);
-    let high = i128::from(sorted[(rank / 100 + 1).min(last)]);
+    let low = i128::from(at_rank(rank / 100));
+    let high = i128::from(at_rank((rank / 100 + 1).min(last)));
     let hundredths = low * 100 + (high - low) * (rank % 100) as i128;
     Some(micros_to_seconds(divide_rounded(hundredths, 100)))
 }
 
 fn to_timings(durations: &[i64]) -> Timings {
-    let n = durations.len();
-    let (Some(min), Some(max)) = (durations.first(), durations.last()) else {
+    timings_by_rank(durations.len(), sum(durations), &|rank| durations[rank])
+}
+
+/// The statistics of `n` durations, given the duration at each rank.
+pub(super) fn timings_by_rank(n: usize, sum: i128, at_rank: &dyn Fn(usize) -> i64) -> Timings {
+    if n == 0 {
         return Timings::default();
-    };
-    let sum: i128 = durations.iter().map(|d| i128::from(*d)).sum();
-    let nearest = |percent: usize| i128::from(durations[(n * percent).div_ceil(100) - 1]);
+    }
+    let nearest = |percent: usize| i128::from(at_rank((n * percent).div_ceil(100) - 1));
     Timings {
         n: n as u64,
         sum: Some(micros_to_seconds(sum)),
         mean: Some(micros_to_seconds(divide_rounded(sum, n as i128))),
-        min: Some(micros_to_seconds((*min).into())),
-        max: Some(micros_to_seconds((*max).into())),
-        median: quantile(durations, 50),
-        p95: quantile(durations, 95),
+        min: Some(micros_to_seconds(at_rank(0).into())),
+        max: Some(micros_to_seconds(at_rank(n - 1).into())),
+        median: quantile_by_rank(n, 50, at_rank),
+        p95: quantile_by_rank(n, 95, at_rank),
         p50_nr: Some(micros_to_seconds(nearest(50))),
         p95_nr: Some(micros_to_seconds(nearest(95))),
+        approximate: false,
     }
 }
 

@@ -13,6 +13,9 @@ pub struct Spread {
     pub median: Option<f64>,
     pub mean: Option<f64>,
     pub p95: Option<f64>,
+    /// Whether `median` and `p95` are estimates, within 0.2%. Omitted if they are exact.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub approximate: bool,
 }
 
 /// The sum and mean of the query's measure.

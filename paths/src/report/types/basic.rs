@@ -26,6 +26,9 @@ pub struct Timings {
     /// The 95th percentile by nearest rank.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub p95_nr: Option<f64>,
+    /// Whether the medians and percentiles are estimates, within 0.2%. Omitted if they are exact.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub approximate: bool,
 }
 
 /// The size and time span of a log.

@@ -1,0 +1,122 @@
+//! Partial results, which combine over disjoint sets of customers.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::hash::Hash;
+
+/// What a report has counted in some of the customers. The default is the result for none. It must
+/// refer to activities and values by name, because each slice numbers them differently.
+pub(crate) trait Merge: Default {
+    /// Adds the result for other customers. The order of merges must not matter.
+    fn merge(&mut self, other: Self);
+}
+
+/// Implements [`Merge`] for a struct by merging each of its fields. All must be listed.
+macro_rules! merge_fields {
+    ($name:ident { $($field:ident),* $(,)? }) => {
+        impl $crate::report::merge::Merge for $name {
+            fn merge(&mut self, other: Self) {
+                let $name { $($field),* } = other;
+                $($crate::report::merge::Merge::merge(&mut self.$field, $field);)*
+            }
+        }
+    };
+}
+pub(crate) use merge_fields;
+
+macro_rules! merge_by_adding {
+    ($($number:ty),*) => {
+        $(impl Merge for $number {
+            fn merge(&mut self, other: Self) {
+                *self += other;
+            }
+        })*
+    };
+}
+// Floats are left out, because their sum depends on the order.
+merge_by_adding!(u32, u64, usize, i128);
+
+/// Whether something holds in any slice.
+impl Merge for bool {
+    fn merge(&mut self, other: bool) {
+        *self |= other;
+    }
+}
+
+/// The least and the greatest of some values.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) struct Extremes<T>(pub Option<(T, T)>);
+
+impl<T: Ord + Copy> Extremes<T> {
+    pub fn add(&mut self, value: T) {
+        let (min, max) = self.0.unwrap_or((value, value));
+        self.0 = Some((min.min(value), max.max(value)));
+    }
+
+    pub fn min(self) -> Option<T> {
+        self.0.map(|(min, _)| min)
+    }
+
+    pub fn max(self) -> Option<T> {
+        self.0.map(|(_, max)| max)
+    }
+}
+
+impl<T: Ord + Copy + Default> Merge for Extremes<T> {
+    fn merge(&mut self, other: Self) {
+        if let Some((min, max)) = other.0 {
+            self.add(min);
+            self.add(max);
+        }
+    }
+}
+
+impl<T: Merge> Merge for Option<T> {
+    fn merge(&mut self, other: Self) {
+        if let Some(other) = other {
+            self.get_or_insert_default().merge(other);
+        }
+    }
+}
+
+/// Merges the items at the same position, rather than appending.
+impl<T: Merge> Merge for Vec<T> {
+    fn merge(&mut self, other: Self) {
+        self.resize_with(self.len().max(other.len()), T::default);
+        self.iter_mut().zip(other).for_each(|(item, other)| item.merge(other));
+    }
+}
+
+impl<T: Merge> Merge for [T; 2] {
+    fn merge(&mut self, other: Self) {
+        self.iter_mut().zip(other).for_each(|(item, other)| item.merge(other));
+    }
+}
+
+impl<A: Merge, B: Merge> Merge for (A, B) {
+    fn merge(&mut self, other: Self) {
+        self.0.merge(other.0);
+        self.1.merge(other.1);
+    }
+}
+
+impl<K: Ord, V: Merge> Merge for BTreeMap<K, V> {
+    fn merge(&mut self, other: Self) {
+        for (key, value) in other {
+            self.entry(key).or_default().merge(value);
+        }
+    }
+}
+
+impl<K: Hash + Eq, V: Merge> Merge for HashMap<K, V> {
+    fn merge(&mut self, other: Self) {
+        for (key, value) in other {
+            self.entry(key).or_default().merge(value);
+        }
+    }
+}
+
+impl<K: Ord> Merge for BTreeSet<K> {
+    fn merge(&mut self, other: Self) {
+        self.extend(other);
+    }
+}
