@@ -243,6 +243,7 @@ impl TableRequirements {
             columns: self.columns.iter().map(Column::to_wire).collect(),
             stages: self.stages,
             messages: self.messages,
+            since: None,
         }
     }
 }
