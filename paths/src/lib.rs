@@ -37,9 +37,9 @@ pub use log::{
 };
 pub use property::Property;
 pub use query::{
-    After, Attribution, Cohorts, CohortsOf, Columns, Compare, Counts, Drift, EventFilter, Funnel,
-    FunnelMode, GroupBy, Histogram, Model, PathEnds, Pivot, Query, Rank, SplitAt, Unit, Volume,
-    Where,
+    After, Attribution, Cohorts, CohortsOf, Columns, Compare, Counts, Credit, Drift, EventFilter,
+    Funnel, FunnelMode, GroupBy, Histogram, Model, PathEnds, Pivot, Query, Rank, SplitAt, Unit,
+    Volume, Where,
 };
 pub use span::{Moment, Span};
 pub use trace::{Step, Steps, Trace, decode_steps, encode_steps, insert_in_time_order, steps};

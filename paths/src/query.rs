@@ -230,8 +230,21 @@ pub struct Attribution {
     pub channel: Option<Property>,
     /// The most seconds between a touch and the conversion.
     pub window_s: Option<f64>,
+    /// Which conversions a touch can get credit for.
+    pub credit: Credit,
     /// Also counts the cases behind whole conversions, since a case can have several.
     pub count_cases: bool,
+}
+
+/// Which of the conversions that follow a touch it can get credit for.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Credit {
+    /// Only the next one.
+    #[default]
+    Next,
+    /// Every one within the window.
+    Every,
 }
 
 /// The periods in which to count paths that started and ended.

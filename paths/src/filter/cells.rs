@@ -3,6 +3,7 @@
 
 use super::{Condition, Credited, Filter};
 use crate::log::Case;
+use crate::property::Property;
 use crate::query::{
     After, Cohorts, CohortsOf, Counts, EventFilter, Funnel, FunnelMode, GroupBy, SplitAt, Unit,
     one_or_many, time_zone,
@@ -10,7 +11,7 @@ use crate::query::{
 use crate::report::axis::{Axis, AxisCodeMatcher};
 use crate::report::cohorts::CohortTracker;
 use crate::report::counter::{CountedEvent, EventCounter};
-use crate::report::funnel::FunnelMatcher;
+use crate::report::funnel::{AttemptState, FunnelMatcher, groups_by_entry};
 use crate::report::statistics::seconds_to_micros;
 use crate::report::{QueryScope, ReportError};
 use crate::span::Span;
@@ -92,6 +93,9 @@ pub struct Depth {
     /// In `window` mode, the seconds allowed for each step after the first.
     #[serde(default)]
     pub step_windows_s: Vec<Option<f64>>,
+    /// As in the funnel.
+    #[serde(default)]
+    pub same: Option<Property>,
     /// Selects `strict` mode.
     #[serde(default)]
     pub strict: bool,
@@ -104,7 +108,10 @@ pub struct Depth {
     /// The case stopped at this step but can still take the next.
     #[serde(default)]
     pub in_progress: Option<usize>,
-    /// The case stopped at this step and can no longer take the next.
+    /// The case stopped at this step because its execution reached a neutral end.
+    #[serde(default)]
+    pub finished: Option<usize>,
+    /// The case stopped at this step and has dropped off.
     #[serde(default)]
     pub lost: Option<usize>,
     /// The group and period, in a funnel that is split.
@@ -336,14 +343,16 @@ impl Cell {
 
 impl Depth {
     fn condition(&self, scope: QueryScope<'_>) -> Result<Condition, ReportError> {
-        let (depths, progress) = match (self.reached, self.stopped, self.in_progress, self.lost) {
-            (Some(step), None, None, None) => (step..=usize::MAX, None),
-            (None, Some(step), None, None) => (step..=step, None),
-            (None, None, Some(step), None) => (step..=step, Some(true)),
-            (None, None, None, Some(step)) => (step..=step, Some(false)),
+        let named = [self.reached, self.stopped, self.in_progress, self.finished, self.lost];
+        let (depths, state) = match named {
+            [Some(step), None, None, None, None] => (step..=usize::MAX, None),
+            [None, Some(step), None, None, None] => (step..=step, None),
+            [None, None, Some(step), None, None] => (step..=step, Some(AttemptState::InProgress)),
+            [None, None, None, Some(step), None] => (step..=step, Some(AttemptState::Finished)),
+            [None, None, None, None, Some(step)] => (step..=step, Some(AttemptState::Over)),
             _ => {
                 return Err(ReportError::Filter(
-                    "`funnel` needs the number of one step: `reached` or `stopped`, or its two parts, `in_progress` or `lost`",
+                    "`funnel` needs the number of one step: `reached` or `stopped`, or one of its parts, `in_progress`, `finished` or `lost`",
                 ));
             }
         };
@@ -353,6 +362,7 @@ impl Depth {
             window_s: self.window_s,
             step_windows_s: self.step_windows_s.clone(),
             split_at: self.split_at,
+            same: self.same.clone(),
             ..Funnel::default()
         };
         let mode = match (self.strict, funnel.has_window()) {
@@ -360,9 +370,11 @@ impl Depth {
             (false, true) => FunnelMode::Window,
             (false, false) => FunnelMode::Loose,
         };
-        let walker = RefCell::new(FunnelMatcher::new(scope, &funnel, mode)?);
+        let matcher = RefCell::new(FunnelMatcher::new(scope, &funnel, mode)?);
 
-        let axes = axis_matchers(scope, &self.at, &scope.query.zone(), Counts::Events)?;
+        // As in the report, a period's entries are selected before they are grouped.
+        let mut axes = axis_matchers(scope, &self.at, &scope.query.zone(), Counts::Events)?;
+        axes.sort_by_key(|(axis, _)| !axis.is_event_time());
         let split_at = self.split_at;
         let step = depths.start().saturating_sub(1);
         let took = self.took.map(|DurationBin { from_s, to_s }| {
@@ -370,20 +382,30 @@ impl Depth {
         });
 
         Ok(Box::new(move |case| {
-            let mut walker = walker.borrow_mut();
-            let periods = || axes.iter().filter(|(axis, _)| axis.is_event_time());
-            let places = walker.best_attempt(case, |at| {
-                periods().all(|(axis, matches)| matches(axis.group_code(case, at)))
-            });
+            let mut matcher = matcher.borrow_mut();
+            let mut entries = matcher.entry_positions(case);
+            let mut attempt_axes = Vec::new();
+            for (axis, matches) in &axes {
+                if groups_by_entry(axis, split_at, case, &entries) {
+                    entries.retain(|at| matches(axis.group_code(case, *at)));
+                } else {
+                    attempt_axes.push((axis, matches));
+                }
+            }
+            if entries.is_empty() && !axes.is_empty() {
+                return false;
+            }
 
-            let is_here = |(axis, matches): &(Axis, AxisCodeMatcher)| {
-                !places.is_empty() && matches(axis.code_of_steps(case, places, split_at))
-            };
-            let time = places.get(step).map(|at| case.times[*at] - case.times[places[0]]);
-            let matches = depths.contains(&places.len())
-                && axes.iter().all(is_here)
-                && took.as_ref().is_none_or(|took| time.is_some_and(|time| took.contains(&time)));
-            matches && progress.is_none_or(|wanted| wanted == walker.is_in_progress(case))
+            let attempt = matcher.best_attempt(case, &entries);
+            let steps = attempt.steps;
+            let is_in_group = attempt_axes
+                .iter()
+                .all(|(axis, matches)| matches(axis.code_of_steps(case, steps, split_at)));
+            let time = steps.get(step).map(|at| case.times[*at] - case.times[steps[0]]);
+            is_in_group
+                && depths.contains(&steps.len())
+                && took.as_ref().is_none_or(|took| time.is_some_and(|time| took.contains(&time)))
+                && state.is_none_or(|wanted| wanted == attempt.state)
         }))
     }
 }

@@ -3,7 +3,7 @@
 use super::cells::{ContributionFinder, MISSING_GOALS_ERROR};
 use crate::attribution;
 use crate::property::Property;
-use crate::query::{Attribution, one_or_many};
+use crate::query::{Attribution, Credit, one_or_many};
 use crate::report::touches::TouchFinder;
 use crate::report::{QueryScope, ReportError};
 use serde::Deserialize;
@@ -25,6 +25,8 @@ pub struct Credited {
     pub channels: Vec<String>,
     /// The attribution report's `window_s`.
     pub window_s: Option<f64>,
+    /// The attribution report's `credit`.
+    pub credit: Credit,
     /// Gives the channel this share of every conversion that has a touch, as the Markov model does
     /// with their value.
     pub share: Option<f64>,
@@ -41,6 +43,7 @@ impl Credited {
             channels: self.channels.clone(),
             channel: self.by.clone(),
             window_s: self.window_s,
+            credit: self.credit,
             count_cases: false,
         };
         let channels = TouchFinder::new(scope, &options)?.ok_or(MISSING_GOALS_ERROR)?;

@@ -27,7 +27,8 @@ impl Filter {
         let channel = self.credited.iter().flat_map(|credited| &credited.by);
         let named = axes.filter_map(|(by, _)| by.property());
         let variables = self.vars.keys().cloned().map(Property::Variable);
-        named.chain(tested).chain(channel).cloned().chain(variables)
+        let same = self.funnel.iter().flat_map(|depth| &depth.same);
+        named.chain(tested).chain(channel).chain(same).cloned().chain(variables)
     }
 
     /// The steps of its funnel, the start and return events of its cohort, and the event in its

@@ -57,7 +57,9 @@ impl Query {
         let axes = self.pivot_axes().chain(split).filter_map(GroupBy::property);
         let steps = self.event_filters().flat_map(|step| step.where_.properties());
         let channel = self.attribution.iter().flat_map(|options| &options.channel);
+        let same = self.funnel.iter().flat_map(|funnel| &funnel.same);
         axes.chain(steps)
+            .chain(same)
             .chain(channel)
             .chain(&self.step_name)
             .chain(self.where_.properties())

@@ -183,6 +183,7 @@ impl CardPlan {
             set_unless_empty(&mut funnel, "step_windows_s", windows.collect());
         }
         set_unless_empty(&mut funnel, "split_at", json!(self.card.split_at));
+        set_unless_empty(&mut funnel, "same", json!(self.card.same));
         funnel
     }
 
@@ -224,6 +225,7 @@ impl CardPlan {
             touches["channels"] = json!([emails::CLICKED_ACTIVITY]);
         }
         set_unless_empty(&mut touches, "window_s", window_seconds(&self.card.window));
+        set_unless_empty(&mut touches, "credit", json!(self.card.credit));
         touches
     }
 }

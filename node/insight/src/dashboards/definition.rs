@@ -9,7 +9,7 @@ use crate::limits;
 use jiff::{Span, SpanRelativeTo};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
-use sojourn_paths::Property;
+use sojourn_paths::{Credit, Property};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The attribution models that Path Finder computes, with their display names.
@@ -100,6 +100,7 @@ pub(crate) struct Card {
     #[serde(default)]
     pub strict: bool,
     pub split_at: Option<Value>,
+    pub same: Option<String>,
 
     pub periods: Option<u32>,
     pub of: Option<CohortsOf>,
@@ -108,6 +109,7 @@ pub(crate) struct Card {
     pub returning: Option<Step>,
 
     pub model: Option<String>,
+    pub credit: Option<Credit>,
     pub channel: Option<String>,
     #[serde(default, deserialize_with = "names")]
     pub channels: Vec<String>,
@@ -324,8 +326,8 @@ impl Card {
 
     /// The properties that the card groups by or selects events by.
     pub fn selecting_properties(&self) -> BTreeSet<Property> {
-        let groupings =
-            self.axes().chain(self.channel.as_deref()).filter_map(|name| name.parse().ok());
+        let names = self.axes().chain(self.channel.as_deref()).chain(self.same.as_deref());
+        let groupings = names.filter_map(|name| name.parse().ok());
         let tested = self.all_conditions().flat_map(Conditions::properties);
         groupings.chain(tested).collect()
     }

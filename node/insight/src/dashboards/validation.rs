@@ -9,7 +9,7 @@ use super::unit::Unit;
 use super::{filters, formula};
 use crate::limits;
 use sojourn_journey::reports::marks::VariableSources;
-use sojourn_paths::{GroupBy, Property, Query};
+use sojourn_paths::{Credit, GroupBy, Property, Query};
 use sojourn_proto::v1::CardUnit;
 
 /// Whether a period is valid, and whether it has a start, does not depend on the day.
@@ -50,10 +50,10 @@ impl Kind {
             "by" => is_chart || matches!(self, Kind::Funnel | Kind::Cohort | Kind::Emails),
             "split" => is_chart || self == Kind::Funnel,
             "split_at" => self == Kind::Funnel,
-            "steps" | "step_windows" | "strict" => has_steps,
+            "steps" | "step_windows" | "strict" | "same" => has_steps,
             "window" => has_steps || has_value,
             "periods" | "of" | "start" | "return" => self == Kind::Cohort,
-            "model" | "channel" | "channels" => self == Kind::Attribution,
+            "model" | "credit" | "channel" | "channels" => self == Kind::Attribution,
             _ => true,
         }
     }
@@ -85,17 +85,23 @@ impl Card {
             Kind::Funnel | Kind::TimeToConvert => self.validate_funnel(),
             Kind::Emails => self.validate_emails(),
             Kind::Cohort => self.validate_cohort(),
-            Kind::Attribution => {
-                if let Some(channel) = &self.channel {
-                    channel.parse::<Property>().map_err(|why| format!("`channel`: {why}"))?;
-                }
-                let names = ATTRIBUTION_MODELS.map(|(name, _)| name);
-                require(
-                    self.model.as_deref().is_none_or(|m| names.contains(&m)),
-                    &format!("`model` must be one of {}", names.join(", ")),
-                )
-            }
+            Kind::Attribution => self.validate_attribution(),
         }
+    }
+
+    fn validate_attribution(&self) -> Result<(), String> {
+        if let Some(channel) = &self.channel {
+            channel.parse::<Property>().map_err(|why| format!("`channel`: {why}"))?;
+        }
+        require(
+            self.credit != Some(Credit::Every) || self.window.is_some(),
+            "`credit: every` credits a touch with every conversion in its window; add a `window`, such as 7d",
+        )?;
+        let names = ATTRIBUTION_MODELS.map(|(name, _)| name);
+        require(
+            self.model.as_deref().is_none_or(|model| names.contains(&model)),
+            &format!("`model` must be one of {}", names.join(", ")),
+        )
     }
 
     fn validate_source(&self) -> Result<(), String> {
@@ -221,6 +227,12 @@ impl Card {
         require(
             self.by.iter().all(|by| Grain::from_name(by).is_some()),
             "a funnel's `by` must be day, week, month, quarter or year",
+        )?;
+
+        let same = self.same.as_deref().map(str::parse::<Property>);
+        require(
+            matches!(same, None | Some(Ok(Property::Event(_) | Property::Variable(_)))),
+            "`same` must be a field of the events or a variable, such as event.order_id",
         )?;
 
         let split = self.split.as_deref();

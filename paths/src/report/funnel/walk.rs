@@ -1,172 +1,125 @@
-//! Matches the events of one case against the steps of a funnel.
+//! Matches a sequence of events against the steps of a funnel.
 
 use crate::log::Case;
-use crate::query::{Funnel, FunnelMode, GroupBy, SplitAt};
-use crate::report::scope::ExitRules;
+use crate::query::{Funnel, FunnelMode};
+use crate::report::QueryScope;
 use crate::report::values::EventSelector;
-use crate::report::{QueryScope, ReportError};
-use std::cmp::Reverse;
 
-/// The most steps of a funnel that is split, or has windows or conditions for its steps.
-const MAX_STEPS: usize = 100;
-
-/// An attempt at the funnel: the times of its first and its latest step.
+/// The events of a case that an attempt may use, as positions in ascending order.
 #[derive(Clone, Copy)]
-struct Attempt {
+pub(super) struct Candidates<'a> {
+    /// The events that may be the first step. There is at least one.
+    pub entries: &'a [usize],
+    /// The events that may be any step, including the entries.
+    pub events: &'a [usize],
+}
+
+/// The best of several attempts at a funnel: the earliest of those that get furthest.
+#[derive(Default)]
+pub(super) struct BestAttempt {
+    /// The position of the event for each step that it reached.
+    pub steps: Vec<usize>,
+    /// The last time at which any attempt that got as far can take the next step.
+    pub deadline: i64,
+}
+
+impl BestAttempt {
+    pub fn consider(&mut self, steps: &[usize], deadline: i64) {
+        if steps.len() < self.steps.len() {
+            return;
+        }
+        let is_further = steps.len() > self.steps.len();
+        self.deadline = if is_further { deadline } else { deadline.max(self.deadline) };
+        if is_further || steps < self.steps.as_slice() {
+            steps.clone_into(&mut self.steps);
+        }
+    }
+}
+
+/// The times of an attempt's first and latest step.
+#[derive(Clone, Copy)]
+struct AttemptTimes {
     start: i64,
     last: i64,
 }
 
-/// Finds a case's best attempt at a funnel. Its buffers are reused from case to case.
-pub(crate) struct FunnelMatcher {
+/// Applies a funnel's steps, mode and windows. Its buffers are reused from case to case.
+pub(super) struct StepWalker {
     /// The events that match each step.
-    steps: Vec<EventSelector>,
-    /// Whether each event of the current case may start an attempt.
-    starts: Vec<bool>,
+    pub steps: Vec<EventSelector>,
     strict: bool,
     /// In `strict` mode, consecutive events of one activity count as one.
     merges_repeats: bool,
     window: Option<i64>,
     /// The time allowed for each step after the first.
     step_windows: Vec<Option<i64>>,
-    /// `None` if neither a window nor the end of a path tells cases in progress from lost ones.
-    exits: Option<ExitRules>,
-    as_of: i64,
-    /// The positions of the events in the attempt that counts.
-    best: Vec<usize>,
-    /// The positions of the attempt being tried.
-    places: Vec<usize>,
+    /// The positions of the steps that the last search matched.
+    matched: Vec<usize>,
+    /// For each step, the position up to which it has been searched for.
+    cursors: Vec<usize>,
     /// For each step reached, the latest attempt that reached it.
-    attempts: Vec<Attempt>,
-    /// For each step, the matching events from which the case's deepest step can still be reached.
-    /// Used only with step windows.
+    latest: Vec<AttemptTimes>,
+    /// For each step, the matching events from which the deepest step can still be reached. Used
+    /// only with step windows.
     viable: Vec<Vec<usize>>,
 }
 
-impl FunnelMatcher {
-    pub fn new(
-        scope: QueryScope<'_>,
-        options: &Funnel,
-        mode: FunnelMode,
-    ) -> Result<FunnelMatcher, ReportError> {
-        let count = options.steps.len();
-        let windows = options.step_windows_s.len();
-
-        let invalid = |why: String| Err(ReportError::Invalid(format!("funnel: {why}")));
-        if windows > 0 && windows + 1 != count {
-            return invalid(format!(
-                "`step_windows_s` needs one entry for each step after the first, but has {windows} for {count} steps; \
-                 use null for a step without a limit"
-            ));
-        }
-        if options.step_windows_s.iter().flatten().any(|seconds| *seconds < 0.0) {
-            return invalid("`step_windows_s` cannot be negative".to_owned());
-        }
-        let has_conditions = options.steps.iter().any(|step| !step.where_.is_empty());
-        if count > MAX_STEPS
-            && (windows > 0 || has_conditions || options.by.is_some() || options.over.is_some())
-        {
-            return invalid(format!(
-                "`step_windows_s`, `where`, `by` and `over` support at most {MAX_STEPS} steps"
-            ));
-        }
-        if matches!(options.split_at, SplitAt::Step(step) if step > count) {
-            return invalid(format!("`split_at` is beyond the last step, which is {count}"));
-        }
-        if options.split_at != SplitAt::First
-            && !matches!(options.by, None | Some(GroupBy::Property(_)))
-        {
-            return invalid("`split_at` needs a property in `by`, such as event.source".to_owned());
-        }
+impl StepWalker {
+    pub fn new(scope: QueryScope<'_>, options: &Funnel, mode: FunnelMode) -> StepWalker {
         let timed = mode == FunnelMode::Window;
-        if timed && !options.has_window() {
-            return invalid("the mode `window` needs `window_s` or `step_windows_s`".to_owned());
-        }
-
-        let micros = |seconds: &Option<f64>| seconds.map(|seconds| (seconds * 1e6) as i64);
         let step_windows = options.step_windows_s.iter().filter(|_| timed);
         let steps = options.steps.iter().enumerate().map(|(at, step)| match at {
             0 => EventSelector::new(scope.log, step).with_query_conditions(scope),
             _ => EventSelector::new(scope.log, step),
         });
-        Ok(FunnelMatcher {
+        StepWalker {
             steps: steps.collect(),
-            starts: Vec::new(),
             strict: mode == FunnelMode::Strict,
             merges_repeats: scope.query.merges_repeats(),
-            window: micros(&options.window_s).filter(|_| timed),
-            step_windows: step_windows.map(micros).collect(),
-            exits: (timed || scope.query.ends.is_some()).then(|| scope.exit_rules()),
-            as_of: scope.as_of,
-            best: Vec::new(),
-            places: vec![0; count],
-            attempts: Vec::new(),
-            viable: vec![Vec::new(); count],
-        })
-    }
-
-    pub fn window(&self) -> Option<i64> {
-        self.window
-    }
-
-    /// The positions of the events with which a case enters the funnel.
-    pub fn entry_positions(&self, case: &Case<'_>) -> impl Iterator<Item = usize> {
-        (0..case.times.len()).filter(move |at| self.is_entry(case, *at))
-    }
-
-    fn is_entry(&self, case: &Case<'_>, at: usize) -> bool {
-        !case.is_merged() && self.steps.first().is_some_and(|first| first.contains(case, at))
-    }
-
-    fn matches(&self, case: &Case<'_>, step: usize, at: usize) -> bool {
-        if step == 0 { self.starts[at] } else { self.steps[step].contains(case, at) }
-    }
-
-    /// The positions of the events that match the steps, as far as the case got from the entries
-    /// that `counts` accepts.
-    pub fn best_attempt(&mut self, case: &Case<'_>, counts: impl Fn(usize) -> bool) -> &[usize] {
-        self.best.clear();
-        self.starts.clear();
-        for at in 0..case.times.len() {
-            self.starts.push(self.is_entry(case, at) && counts(at));
+            window: options.window_s.filter(|_| timed).map(window_micros),
+            step_windows: step_windows.map(|seconds| seconds.map(window_micros)).collect(),
+            matched: Vec::new(),
+            cursors: vec![0; options.steps.len()],
+            latest: Vec::new(),
+            viable: vec![Vec::new(); options.steps.len()],
         }
-        if !self.starts.contains(&true) {
-            return &self.best;
-        }
+    }
+
+    /// Updates `best` with the attempts among these candidates.
+    pub fn find_attempts(
+        &mut self,
+        case: &Case<'_>,
+        candidates: Candidates<'_>,
+        best: &mut BestAttempt,
+    ) {
         if self.strict {
-            self.match_consecutive(case);
-        } else if self.step_windows.is_empty() {
-            self.match_earliest(case);
-        } else {
-            self.match_latest(case);
-            self.match_earliest_in_step_windows(case);
+            self.find_consecutive_attempts(case, candidates, best);
+            return;
         }
-        &self.best
-    }
 
-    /// Whether the case that was just walked can still take its next step in time.
-    pub fn is_in_progress(&mut self, case: &Case<'_>) -> bool {
-        let depth = self.best.len();
-        let is_open = |exits: &ExitRules| exits.is_open(case);
-        if depth == 0 || depth == self.steps.len() || !self.exits.as_ref().is_some_and(is_open) {
-            return false;
-        }
-        if self.strict {
-            let from = self.unmerged_positions(case, 0).nth_back(depth - 1);
-            return from.is_some_and(|from| self.run(case, from).count() == depth);
-        }
+        self.latest.clear();
+        self.matched.clear();
         if self.step_windows.is_empty() {
-            if self.window.is_none() {
-                return true;
+            self.match_earliest(case, candidates);
+            if self.window.is_some() && self.matched.len() < self.steps.len() {
+                self.match_latest(case, candidates);
             }
-            self.match_latest(case);
+        } else {
+            self.match_latest(case, candidates);
+            self.match_earliest_in_step_windows(case, candidates);
         }
-        let attempt = self.attempts.get(depth - 1);
-        attempt.is_some_and(|attempt| self.deadline(*attempt, depth) >= self.as_of)
+
+        let depth = self.matched.len();
+        let deadline = self.latest.last().map_or(i64::MAX, |times| self.deadline(*times, depth));
+        best.consider(&self.matched, deadline);
+    }
+
+    fn matches(&self, case: &Case<'_>, entries: &[usize], step: usize, at: usize) -> bool {
+        self.steps[step].contains(case, at) && (step > 0 || entries.binary_search(&at).is_ok())
     }
 
     /// The last time at which an attempt can take this step.
-    fn deadline(&self, attempt: Attempt, step: usize) -> i64 {
+    fn deadline(&self, attempt: AttemptTimes, step: usize) -> i64 {
         let end = |from: i64, window: Option<i64>| {
             window.map_or(i64::MAX, |window| from.saturating_add(window))
         };
@@ -174,64 +127,59 @@ impl FunnelMatcher {
         end(attempt.start, self.window).min(end(attempt.last, step_window))
     }
 
-    /// Takes the earliest match of each step. With a window, it tries every start and keeps the
-    /// first of the deepest.
-    fn match_earliest(&mut self, case: &Case<'_>) {
-        let steps = &self.steps;
-        let places = &mut self.places;
-        let matches = |step: usize, at: usize| steps[step].contains(case, at);
-        let length = case.activities.len();
+    /// The first of these events that matches a step.
+    fn find_step(&self, case: &Case<'_>, step: usize, events: &[usize]) -> Option<usize> {
+        events.iter().copied().find(|at| self.steps[step].contains(case, *at))
+    }
 
-        // A later start matches each step no earlier than the previous start did, so no event is
+    /// Takes the earliest match of each step. With a window, it tries every entry and keeps the
+    /// first of the deepest.
+    fn match_earliest(&mut self, case: &Case<'_>, candidates: Candidates<'_>) {
+        // A later entry matches each step no earlier than the previous entry did, so no event is
         // examined twice.
-        places.fill(0);
-        for first in (0..length).filter(|at| self.starts[*at]) {
-            places[0] = first;
+        self.cursors.fill(0);
+        for &entry in candidates.entries {
+            self.cursors[0] = entry;
             let mut depth = 1;
-            let end = self.window.map(|window| case.times[first].saturating_add(window));
-            while depth < steps.len() {
-                let from = places[depth].max(places[depth - 1] + 1);
-                let Some(found) = (from..length).find(|at| matches(depth, *at)) else {
-                    places[depth] = length;
-                    break;
-                };
-                places[depth] = found;
-                if end.is_some_and(|end| case.times[found] > end) {
+            let end = self.window.map(|window| case.times[entry].saturating_add(window));
+            while depth < self.steps.len() {
+                let from = self.cursors[depth].max(self.cursors[depth - 1] + 1);
+                let found = self.find_step(case, depth, positions_from(candidates.events, from));
+                self.cursors[depth] = found.unwrap_or(case.times.len());
+                if found.is_none_or(|found| end.is_some_and(|end| case.times[found] > end)) {
                     break;
                 }
                 depth += 1;
             }
 
-            if depth > self.best.len() {
-                self.best.clear();
-                self.best.extend_from_slice(&places[..depth]);
+            if depth > self.matched.len() {
+                self.cursors[..depth].clone_into(&mut self.matched);
             }
-            if self.window.is_none() || depth == steps.len() {
+            if self.window.is_none() || depth == self.steps.len() {
                 break;
             }
         }
     }
 
     /// Keeps the latest attempt for each step, since it has the most time left in every window.
-    fn match_latest(&mut self, case: &Case<'_>) {
-        let count = self.steps.len();
-        self.attempts.clear();
-        for (at, time) in case.times.iter().enumerate() {
+    fn match_latest(&mut self, case: &Case<'_>, candidates: Candidates<'_>) {
+        for &at in candidates.events {
+            let time = case.times[at];
             // Deepest first, so that one event cannot take two steps.
-            for step in (0..count.min(self.attempts.len() + 1)).rev() {
-                if !self.matches(case, step, at) {
+            for step in (0..self.steps.len().min(self.latest.len() + 1)).rev() {
+                if !self.matches(case, candidates.entries, step, at) {
                     continue;
                 }
-                let start = match step.checked_sub(1).map(|before| self.attempts[before]) {
-                    None => *time,
-                    Some(attempt) if *time <= self.deadline(attempt, step) => attempt.start,
+                let start = match step.checked_sub(1).map(|before| self.latest[before]) {
+                    None => time,
+                    Some(attempt) if time <= self.deadline(attempt, step) => attempt.start,
                     Some(_) => continue,
                 };
-                let attempt = Attempt { start, last: *time };
-                if step == self.attempts.len() {
-                    self.attempts.push(attempt)
+                let attempt = AttemptTimes { start, last: time };
+                if step == self.latest.len() {
+                    self.latest.push(attempt);
                 } else {
-                    self.attempts[step] = attempt;
+                    self.latest[step] = attempt;
                 }
             }
         }
@@ -239,77 +187,83 @@ impl FunnelMatcher {
 
     /// Finds the earliest attempt that reaches the depth found by [`Self::match_latest`].
     /// Successful and failed cases are then both grouped by their earliest qualifying events.
-    fn match_earliest_in_step_windows(&mut self, case: &Case<'_>) {
-        let depth = self.attempts.len();
-        let next = |events: &[usize], at: usize| {
-            let later = events.partition_point(|event| *event <= at);
-            events.get(later).copied()
-        };
+    fn match_earliest_in_step_windows(&mut self, case: &Case<'_>, candidates: Candidates<'_>) {
+        let depth = self.latest.len();
+        let next = |events: &[usize], at: usize| positions_from(events, at + 1).first().copied();
 
         for step in (0..depth).rev() {
-            let mut events = std::mem::take(&mut self.viable[step]);
-            let can_continue = |at: &usize| {
-                let start = case.times[*at];
-                let last = case.times[*at];
-                let deadline = self.deadline(Attempt { start, last }, step + 1);
-                next(&self.viable[step + 1], *at).is_some_and(|to| case.times[to] <= deadline)
+            let mut viable = std::mem::take(&mut self.viable[step]);
+            let can_continue = |at: usize| {
+                let time = case.times[at];
+                let deadline = self.deadline(AttemptTimes { start: time, last: time }, step + 1);
+                next(&self.viable[step + 1], at).is_some_and(|to| case.times[to] <= deadline)
             };
-            let matching = (0..case.times.len()).filter(|at| self.matches(case, step, *at));
-            events.clear();
-            events.extend(matching.filter(|at| step + 1 == depth || can_continue(at)));
-            self.viable[step] = events;
+            let events = candidates.events.iter().copied();
+            let matching = events.filter(|at| self.matches(case, candidates.entries, step, *at));
+            viable.clear();
+            viable.extend(matching.filter(|at| step + 1 == depth || can_continue(*at)));
+            self.viable[step] = viable;
         }
 
-        let Some((starts, later)) = self.viable[..depth].split_first() else {
+        let Some((entries, later)) = self.viable[..depth].split_first() else {
             return;
         };
-        for &start in starts {
-            self.best.clear();
-            self.best.push(start);
-            let mut at = start;
+        for &entry in entries {
+            self.matched.clear();
+            self.matched.push(entry);
+            let mut at = entry;
             for events in later {
                 at = next(events, at).unwrap_or(at);
-                self.best.push(at);
+                self.matched.push(at);
             }
-            if self.window.is_none_or(|window| case.times[at] - case.times[start] <= window) {
+            if self.window.is_none_or(|window| case.times[at] - case.times[entry] <= window) {
                 break;
             }
         }
     }
 
-    /// The positions, starting at this one, of the events that are not merged into the previous
-    /// one.
-    fn unmerged_positions(
-        &self,
+    /// The position after an event and the repeats that are merged into it.
+    fn end_of_repeats(&self, case: &Case<'_>, event: usize) -> usize {
+        let differs =
+            |at: &usize| !self.merges_repeats || case.activities[*at] != case.activities[event];
+        (event + 1..case.times.len()).find(differs).unwrap_or(case.times.len())
+    }
+
+    /// Follows each entry for as long as consecutive events match. Any of several merged events may
+    /// match. An attempt's deadline is the time of the event that interrupts it.
+    fn find_consecutive_attempts(
+        &mut self,
         case: &Case<'_>,
-        from: usize,
-    ) -> impl DoubleEndedIterator<Item = usize> {
-        (from..case.times.len()).filter(move |at| !self.is_merged(case, *at))
-    }
+        candidates: Candidates<'_>,
+        best: &mut BestAttempt,
+    ) {
+        let mut entries = candidates.entries;
+        while let Some(&entry) = entries.first() {
+            let mut next = self.end_of_repeats(case, entry);
+            entries = positions_from(entries, next);
 
-    fn is_merged(&self, case: &Case<'_>, at: usize) -> bool {
-        self.merges_repeats && at > 0 && case.activities[at - 1] == case.activities[at]
+            self.matched.clear();
+            self.matched.push(entry);
+            for step in 1..self.steps.len() {
+                let end = self.end_of_repeats(case, next);
+                let later = positions_from(candidates.events, next);
+                let repeats = &later[..later.partition_point(|at| *at < end)];
+                let Some(found) = self.find_step(case, step, repeats) else {
+                    break;
+                };
+                self.matched.push(found);
+                next = end;
+            }
+            best.consider(&self.matched, case.times.get(next).copied().unwrap_or(i64::MAX));
+        }
     }
+}
 
-    /// The consecutive events, starting at this position, that match the steps. Any of several
-    /// merged events may match.
-    fn run(&self, case: &Case<'_>, from: usize) -> impl Iterator<Item = usize> {
-        self.unmerged_positions(case, from).zip(0..self.steps.len()).map_while(
-            move |(first, step)| {
-                let events = first..case.times.len();
-                events
-                    .take_while(|at| *at == first || self.is_merged(case, *at))
-                    .find(|at| self.matches(case, step, *at))
-            },
-        )
-    }
+pub(super) fn window_micros(seconds: f64) -> i64 {
+    (seconds * 1e6) as i64
+}
 
-    /// Finds the first of the longest runs of consecutive events that match.
-    fn match_consecutive(&mut self, case: &Case<'_>) {
-        let longest =
-            self.unmerged_positions(case, 0).min_by_key(|at| Reverse(self.run(case, *at).count()));
-        let mut best = std::mem::take(&mut self.best);
-        best.extend(self.run(case, longest.unwrap_or_default()));
-        self.best = best;
-    }
+/// The part of an ascending list that is at or after `from`.
+fn positions_from(positions: &[usize], from: usize) -> &[usize] {
+    &positions[positions.partition_point(|at| *at < from)..]
 }

@@ -217,6 +217,10 @@ pub struct FunnelStep {
     #[cfg_attr(test, schemars(extend("nullable" = true)))]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub in_progress: Option<Option<u64>>,
+    /// How many of `dropped` reached a neutral end, and so have not dropped off. Omitted if none
+    /// did.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub finished: Option<u64>,
     pub from_prev: Option<Timings>,
     pub from_first: Option<Timings>,
 }
@@ -231,6 +235,9 @@ pub struct FunnelGroup {
     pub reached: Vec<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub in_progress: Option<Vec<u64>>,
+    /// The executions that stopped at each step by reaching a neutral end. Omitted if none did.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub finished: Option<Vec<u64>>,
     /// A group's own periods, if the query has both `by` and `over`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub periods: Option<Vec<FunnelGroup>>,

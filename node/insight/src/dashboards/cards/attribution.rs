@@ -8,6 +8,7 @@ use crate::dashboards::config::set_unless_empty;
 use crate::dashboards::definition::ATTRIBUTION_MODELS;
 use crate::dashboards::plan::CardPlan;
 use serde_json::{Value, json};
+use sojourn_paths::Credit;
 use sojourn_paths::report::types::Attribution;
 use sojourn_proto::v1::{CardCell, CardHeading, CardHeadingKind, CardResult, CardRow, CardUnit};
 
@@ -101,7 +102,12 @@ pub(super) fn table(plan: &CardPlan, report: &Attribution) -> Table {
         .iter()
         .map(|variable| plain_heading(format!("Sum of {}", strip_property_prefix(variable))));
     let name = ATTRIBUTION_MODELS.iter().find(|(key, _)| *key == model);
+    let window = plan.card.window.as_ref().filter(|_| plan.card.credit == Some(Credit::Every));
+    let credit_note = window.map(|window| {
+        format!("a touch can get credit for every conversion within {window}, and each conversion counts once in the total")
+    });
     let card = CardResult {
+        notes: Vec::from_iter(credit_note),
         metric: format!("Conversions by channel, {} model", name.map_or(model, |(_, name)| *name)),
         row_heading: plan
             .card

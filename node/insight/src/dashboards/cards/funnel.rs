@@ -10,7 +10,7 @@ use super::{
 use crate::dashboards::config::set_unless_empty;
 use crate::dashboards::plan::CardPlan;
 use serde_json::{Value, json};
-use sojourn_paths::report::types::{AxisEntry, Funnel};
+use sojourn_paths::report::types::{AxisEntry, Funnel, FunnelGroup, FunnelStep};
 use sojourn_proto::v1::{CardCell, CardHeading, CardResult, CardRow, CardUnit};
 
 /// The counts of the whole funnel, or of one group.
@@ -18,21 +18,44 @@ struct StepCounts<'a> {
     plan: &'a CardPlan,
     reached: Vec<u64>,
     in_progress: Vec<u64>,
+    finished: Vec<u64>,
     group: Option<&'a Value>,
 }
 
 impl<'a> StepCounts<'a> {
+    fn of_whole_funnel(plan: &'a CardPlan, report: &Funnel) -> StepCounts<'a> {
+        let per_step = |count: fn(&FunnelStep) -> Option<u64>| -> Vec<u64> {
+            let steps = 0..plan.card.steps.len();
+            steps.map(|at| report.steps.get(at).and_then(count).unwrap_or_default()).collect()
+        };
+        StepCounts {
+            plan,
+            reached: per_step(|step| Some(step.reached)),
+            in_progress: per_step(|step| step.in_progress.flatten()),
+            finished: per_step(|step| step.finished),
+            group: None,
+        }
+    }
+
     /// Counts that the report omits are zero, such as those of an empty period, or `in_progress`
     /// without a window.
-    fn new(
+    fn of_group(
         plan: &'a CardPlan,
-        mut reached: Vec<u64>,
-        mut in_progress: Vec<u64>,
+        counts: Option<&FunnelGroup>,
         group: Option<&'a Value>,
     ) -> StepCounts<'a> {
-        reached.resize(plan.card.steps.len(), 0);
-        in_progress.resize(plan.card.steps.len(), 0);
-        StepCounts { plan, reached, in_progress, group }
+        let per_step = |counts: Option<&Vec<u64>>| {
+            let mut counts = counts.cloned().unwrap_or_default();
+            counts.resize(plan.card.steps.len(), 0);
+            counts
+        };
+        StepCounts {
+            plan,
+            reached: per_step(counts.map(|counts| &counts.reached)),
+            in_progress: per_step(counts.and_then(|counts| counts.in_progress.as_ref())),
+            finished: per_step(counts.and_then(|counts| counts.finished.as_ref())),
+            group,
+        }
     }
 
     /// The condition for paths in a `state` at a step, counted from 0.
@@ -68,9 +91,10 @@ impl<'a> StepCounts<'a> {
             return vec![count_cell(stopped, &at_any("stopped"))];
         }
         let waiting: u64 = self.in_progress[steps.clone()].iter().sum();
+        let finished: u64 = self.finished[steps.clone()].iter().sum();
         vec![
             count_cell(waiting, &at_any("in_progress")),
-            count_cell(stopped.saturating_sub(waiting), &at_any("lost")),
+            count_cell(stopped.saturating_sub(waiting + finished), &at_any("lost")),
         ]
     }
 }
@@ -80,10 +104,15 @@ pub(super) fn table(plan: &CardPlan, report: &Funnel) -> Table {
     let steps: Vec<CardHeading> =
         card.steps.iter().map(|step| plain_heading(step_title(plan, step))).collect();
     let last = steps.len() - 1;
-    let reached = report.steps.iter().map(|step| step.reached);
-    let in_progress =
-        report.steps.iter().map(|step| step.in_progress.flatten().unwrap_or_default());
-    let overall = StepCounts::new(plan, reached.collect(), in_progress.collect(), None);
+    let overall = StepCounts::of_whole_funnel(plan, report);
+    let notes = [
+        split_note(plan),
+        repeated_entries_note(plan),
+        same_value_note(plan),
+        neutral_ends_note(overall.finished.iter().sum()),
+    ];
+    let notes: Vec<String> = notes.into_iter().flatten().collect();
+
     // Without a window, only the end of an execution shows that a path will get no further.
     let stopped = match (card.has_window(), &card.stages_of) {
         (true, _) => vec![plain_heading("Still in time"), plain_heading("Dropped off")],
@@ -117,6 +146,7 @@ pub(super) fn table(plan: &CardPlan, report: &Funnel) -> Table {
         let result = CardResult {
             metric,
             row_heading: "Step".to_owned(),
+            notes,
             columns,
             rows: steps.into_iter().enumerate().map(row).collect(),
             ..Default::default()
@@ -142,41 +172,63 @@ pub(super) fn table(plan: &CardPlan, report: &Funnel) -> Table {
     let groups = headings::groups(plan, axis, &entries);
     for group in &groups {
         let found = group.index.map(|at| &found[at]);
-        let reached = found.map(|found| found.reached.clone()).unwrap_or_default();
-        let in_progress = found.and_then(|found| found.in_progress.clone()).unwrap_or_default();
-        let counts = StepCounts::new(plan, reached, in_progress, Some(&group.at));
+        let counts = StepCounts::of_group(plan, found, Some(&group.at));
         rows.push(row(group.heading.clone(), &counts));
     }
     rows.push(row(total_heading(), &overall));
 
-    let repeated = |unit: &String| {
-        format!(
-            "{} count once in each {unit} in which they entered, and once in the total",
-            path_noun(plan).to_lowercase()
-        )
-    };
     let columns = steps.into_iter().chain([plain_heading("Conversion rate")]);
     let result = CardResult {
         metric,
         row_heading: headings::axis_title(axis),
         columns: columns.chain(stopped).collect(),
-        notes: split_note(plan).into_iter().chain(card.by.iter().map(repeated)).collect(),
+        notes,
         rows,
         ..Default::default()
     };
     let keys = (headings::keys_with_total(&groups), AxisKey::ordinals(result.columns.len()));
-    let nobody = StepCounts::new(plan, Vec::new(), Vec::new(), None);
+    let nobody = StepCounts::of_group(plan, None, None);
     Table::new(result, keys, row(total_heading(), &nobody).cells)
+}
+
+/// The property in `split`, if its value can differ from one event to the next.
+fn varying_split_property(plan: &CardPlan) -> Option<&str> {
+    let split = plan.card.split.as_deref();
+    split.filter(|split| split.starts_with("event.") || split.starts_with("vars."))
+}
+
+/// Explains why the rows can add up to more than the total.
+fn repeated_entries_note(plan: &CardPlan) -> Option<String> {
+    let reads_first_step = plan.card.split_at.as_ref().is_none_or(|at| at == "first" || at == 1);
+    let rows = match (&plan.card.by, varying_split_property(plan)) {
+        (Some(unit), _) => format!("in each {unit} in which"),
+        (None, Some(_)) if reads_first_step => "for each value with which".to_owned(),
+        _ => return None,
+    };
+    let paths = path_noun(plan).to_lowercase();
+    Some(format!("{paths} count once {rows} they entered, and once in the total"))
+}
+
+pub(super) fn same_value_note(plan: &CardPlan) -> Option<String> {
+    let property = plan.card.same.as_ref()?;
+    let paths = path_noun(plan).to_lowercase();
+    Some(format!(
+        "all steps must have the same {property}; {paths} with several values count once, by the one that got furthest"
+    ))
+}
+
+fn neutral_ends_note(finished: u64) -> Option<String> {
+    let (noun, verb) = if finished == 1 { ("entry", "is") } else { ("entries", "are") };
+    (finished > 0).then(|| {
+        format!("{finished} {noun} finished at a neutral end before the last step, and {verb} not counted as dropped off")
+    })
 }
 
 /// Says at which step the property in `split` is read.
 fn split_note(plan: &CardPlan) -> Option<String> {
-    let split = plan.card.split.as_deref()?;
-    // These have the same value at every step.
-    if !(split.starts_with("event.") || split.starts_with("vars.")) {
-        return None;
-    }
+    let split = varying_split_property(plan)?;
     Some(match &plan.card.split_at {
+        Some(at) if at == 1 => format!("{split} is read at the first step"),
         Some(Value::Number(step)) => format!(
             "{split} is read at step {step}, so it is not set for paths that stopped earlier"
         ),

@@ -61,6 +61,7 @@ pub(super) fn table(plan: &CardPlan, report: &Funnel) -> Result<Table, String> {
         ),
         row_heading: "Time to convert".to_owned(),
         columns: columns.to_vec(),
+        notes: Vec::from_iter(super::funnel::same_value_note(plan)),
         rows,
         ..Default::default()
     };
