@@ -12,6 +12,10 @@ use tonic::{Request, Status};
 
 /// The size limit for a decoded response, which allows for a full page of the largest executions.
 pub const MAX_RESPONSE_BYTES: usize = 64 << 20;
+/// The metadata key that all attempts of one request share, so that a retry continues a long report.
+pub const REQUEST_ID_HEADER: &str = "sojourn-request-id";
+/// The error reason of a report that is still being read or computed.
+pub const PREPARING_REASON: &str = "preparing";
 
 /// A method of a public service.
 ///

@@ -139,7 +139,7 @@ pub(super) async fn run(
     let missing = |name: &str| CliError::failure(format!("there is no dashboard {name:?}"));
     let client = global.client().await?;
     // The first computation of a dashboard may have to read the workspace's history.
-    let patient = client.with_deadline(DEADLINE_MAX);
+    let patient = crate::options::with_report_progress(&client).with_deadline(DEADLINE_MAX);
 
     match command {
         DashboardCommand::List => {
@@ -179,6 +179,7 @@ pub(super) async fn run(
             let text = args.file.as_deref().map(read_dashboard_file).transpose()?;
             let request = RunDashboardRequest {
                 audience: String::new(),
+                last_result: false,
                 workspace: String::new(),
                 name: args.name.unwrap_or_default(),
                 text: text.unwrap_or_default(),

@@ -3,6 +3,7 @@
 use crate::args;
 use crate::exit::CliError;
 use sojourn_sdk::Client;
+use std::io::Write as _;
 use std::time::Duration;
 
 const HELP_HEADING: &str = "Global options";
@@ -55,6 +56,12 @@ impl GlobalOpts {
                 }
             })
     }
+}
+
+/// Returns a client that waits for long reports, and prints their progress to stderr.
+pub(crate) fn with_report_progress(client: &Client) -> Client {
+    // A closed stderr must not end the command.
+    client.waiting_for_reports(|progress| drop(writeln!(std::io::stderr(), "{progress}")))
 }
 
 /// The name recorded with a change: `--actor`, or else the shell's user name.

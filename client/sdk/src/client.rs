@@ -53,7 +53,11 @@ pub struct Client {
     /// Set once the cluster is known to support history imports, so that the check is not repeated.
     pub(crate) imports_history: Arc<AtomicBool>,
     pub(crate) ordering: Arc<IdentitySettingsCache>,
+    /// Set if calls wait for reports that outlast the deadline.
+    show_report_progress: Option<ProgressCallback>,
 }
+
+type ProgressCallback = Arc<dyn Fn(&str) + Send + Sync>;
 
 impl Client {
     /// Connects to a cluster with the default workspace and deadline. `server` is the address of
@@ -77,6 +81,16 @@ impl Client {
     pub fn with_deadline(&self, deadline: Duration) -> Client {
         let deadline = deadline.clamp(Duration::from_millis(1), DEADLINE_MAX);
         Client { deadline, ..self.clone() }
+    }
+
+    /// Returns a client that waits for path reports, dashboards and experiments for as long as the
+    /// server is working on them. The deadline then applies to each attempt, and `show_progress`
+    /// gets a sentence about the progress after each.
+    pub fn waiting_for_reports(
+        &self,
+        show_progress: impl Fn(&str) + Send + Sync + 'static,
+    ) -> Client {
+        Client { show_report_progress: Some(Arc::new(show_progress)), ..self.clone() }
     }
 
     /// Returns a client that shares this connection but uses another workspace.
@@ -308,7 +322,8 @@ impl Client {
         request: Bytes,
         policy: RetryPolicy,
     ) -> Result<Bytes, Error> {
-        let until = Instant::now() + self.deadline;
+        let mut until = Instant::now() + self.deadline;
+        let request_id = self.show_report_progress.as_ref().and_then(|_| new_request_id());
         let is_repeatable = policy != RetryPolicy::Once;
         let mut attempts = 0;
         let mut unknown = false;
@@ -327,6 +342,9 @@ impl Client {
 
             let mut once = tonic::Request::new(request.clone());
             once.set_timeout(within);
+            if let Some(id) = &request_id {
+                once.metadata_mut().insert(rpc::REQUEST_ID_HEADER, id.clone());
+            }
             let channel = self.nodes.channel(&node);
             let lost =
                 presence::wait_until_unresponsive(channel.clone(), presence::CALL_PROBE_INTERVAL);
@@ -353,6 +371,17 @@ impl Client {
                     Error::new(Code::Deadline, text).unknown()
                 }
             };
+
+            if let Some(show_progress) = &self.show_report_progress
+                && error.cause() == rpc::PREPARING_REASON
+            {
+                show_progress(error.message().trim_end_matches("; try again shortly"));
+                tokio::time::sleep(REPORT_RETRY_DELAY).await;
+                until = Instant::now() + self.deadline;
+                // Only this node has the unfinished work.
+                owner = Some(node);
+                continue;
+            }
 
             unknown |= error.is_unknown();
             let error = if unknown { error.unknown() } else { error };
@@ -419,6 +448,13 @@ impl Client {
 
 /// The time that must remain for another attempt after a rejection. Short deadlines use less.
 const MIN_TIME_FOR_RETRY: Duration = Duration::from_millis(400);
+
+/// The pause before asking again for a report that is being prepared.
+const REPORT_RETRY_DELAY: Duration = Duration::from_millis(100);
+
+fn new_request_id() -> Option<tonic::metadata::AsciiMetadataValue> {
+    uuid::Uuid::now_v7().to_string().parse().ok()
+}
 
 /// The retry policy of a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

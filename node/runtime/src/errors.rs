@@ -103,6 +103,20 @@ pub fn with_reason(code: Code, reason: &str, text: impl Into<String>) -> Status 
     truncated_status(code, &text.into(), details)
 }
 
+/// Asks the caller to repeat a request whose work continues. `progress` becomes its metadata.
+pub fn preparing(text: &str, progress: &[(&str, String)]) -> Status {
+    let entries = progress.iter().map(|(key, value)| ((*key).to_owned(), value.clone()));
+    let metadata: HashMap<String, String> = entries.collect();
+    let reason = sojourn_proto::rpc::PREPARING_REASON;
+    let details = ErrorDetails::with_error_info(reason, ERROR_DOMAIN, metadata);
+    truncated_status(Code::Unavailable, text, details)
+}
+
+/// Whether an error says that the request's work continues.
+pub fn is_preparing(status: &Status) -> bool {
+    reason(status).as_deref() == Some(sojourn_proto::rpc::PREPARING_REASON)
+}
+
 /// Rejects a token, and gives its public ID, if any, for the audit trail.
 pub(crate) fn unauthenticated(reason: &str, text: &str, credential: Option<String>) -> Status {
     let metadata: HashMap<_, _> =

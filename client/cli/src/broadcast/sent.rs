@@ -106,6 +106,7 @@ async fn count_clicks(
     });
     let text = json!({ "dashboard": "links", "cards": [card] }).to_string();
     let request = v1::RunDashboardRequest { text, ..Default::default() };
+    let client = crate::options::with_report_progress(client);
     let mut result = client.run_dashboard(request).await.map_err(CliError::from_query)?;
     output.warn_missing_shards(&result.missing_shards);
 

@@ -24,7 +24,7 @@ pub(super) async fn run(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let client = global.client().await?;
+    let client = crate::options::with_report_progress(&global.client().await?);
     let experiments = client
         .experiments(&args.name, args.split.as_deref())
         .await

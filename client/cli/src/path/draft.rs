@@ -152,7 +152,7 @@ async fn generate_on_server(
         None => request.definition = args.definition.clone().unwrap_or_default(),
     }
 
-    let client = global.client().await?;
+    let client = crate::options::with_report_progress(&global.client().await?);
     let response = client.generate_journey(request).await.map_err(CliError::from_query)?;
     output.warn_missing_shards(&response.missing_shards);
     Ok(response)

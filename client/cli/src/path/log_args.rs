@@ -439,7 +439,7 @@ async fn fetch_from_server(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<Value, CliError> {
-    let client = global.client().await?;
+    let client = crate::options::with_report_progress(&global.client().await?);
     let config = config.to_string();
     let mut asked = format!("{names},{WARNINGS_REPORT}");
     let audience = args.audience.as_deref();

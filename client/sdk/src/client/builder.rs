@@ -180,6 +180,7 @@ impl Builder {
             link_error: trouble,
             imports_history: Arc::default(),
             ordering: Arc::default(),
+            show_report_progress: None,
         }
     }
 }

@@ -20,6 +20,8 @@ use std::time::Instant;
 /// The maximum number of unread customers, and of changed customers, to copy each time the shard's
 /// lock is held.
 const CUSTOMERS_PER_LOCK: usize = 512;
+/// A smaller page copies fewer unread customers at a time, but at least this many.
+const MIN_UNREAD_CUSTOMERS_PER_LOCK: usize = 32;
 
 /// One page of results, by customer hash.
 pub(crate) struct Page<T> {
@@ -116,13 +118,20 @@ pub(crate) fn page<T>(
         cursor: paging.and_then(|paging| paging.cursors.get(&shard).copied()),
         ..Default::default()
     };
+    let page_bytes = match paging.map_or(0, |paging| paging.page_bytes as usize) {
+        0 => TRACE_PAGE_BYTES,
+        requested => requested.min(TRACE_PAGE_BYTES),
+    };
+    let max_unread =
+        (CUSTOMERS_PER_LOCK * page_bytes / TRACE_PAGE_BYTES).max(MIN_UNREAD_CUSTOMERS_PER_LOCK);
+
     let mut records = BTreeMap::new();
     let mut types = Vec::new();
     let mut bytes = 0;
 
     let last_batch = loop {
         let workspace = &request.workspace;
-        let mut batch = take_batch(replica, workspace, page.cursor, &mut types);
+        let mut batch = take_batch(replica, workspace, page.cursor, max_unread, &mut types);
         if batch.restarted {
             records.clear();
             page.replaced.clear();
@@ -142,7 +151,7 @@ pub(crate) fn page<T>(
             history: replica.history().scan(replica.shard()),
         };
         for taken in std::mem::take(&mut batch.slots) {
-            if until.is_some() && bytes >= TRACE_PAGE_BYTES {
+            if until.is_some() && bytes >= page_bytes {
                 page.cursor = Some(taken.before);
                 page.last = false;
                 break;
@@ -160,7 +169,7 @@ pub(crate) fn page<T>(
             }
         }
 
-        let is_full = |until| bytes >= TRACE_PAGE_BYTES || Instant::now() >= until;
+        let is_full = |until| bytes >= page_bytes || Instant::now() >= until;
         if page.last || until.is_some_and(is_full) {
             break batch;
         }
@@ -207,6 +216,7 @@ fn take_batch(
     replica: &impl Replica,
     workspace: &str,
     cursor: Option<v1::TraceCursor>,
+    max_unread: usize,
     types: &mut Vec<String>,
 ) -> SlotBatch {
     let mut state = replica.state().lock();
@@ -244,7 +254,7 @@ fn take_batch(
     let mut slots: Vec<BucketSnapshot> = present.collect();
     if let Some(next) = cursor.next {
         let mut unread = state.buckets.iter_from(Bound::Included(next));
-        slots.extend(unread.by_ref().take(CUSTOMERS_PER_LOCK).map(|(&hash, slot)| {
+        slots.extend(unread.by_ref().take(max_unread).map(|(&hash, slot)| {
             let next = Some(hash);
             take(hash, slot, v1::TraceCursor { next, ..cursor })
         }));

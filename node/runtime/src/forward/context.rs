@@ -6,11 +6,12 @@ use crate::limits;
 use crate::router::RecordLocation;
 use sojourn_cluster::NodeId;
 use sojourn_journey::data::trace_parent::TraceParent;
-use sojourn_proto::v1;
+use sojourn_proto::{rpc, v1};
 use std::time::Duration;
 use tokio::time::Instant;
 use tonic::metadata::{MetadataMap, MetadataValue};
 use tonic::{Extensions, Request, Status};
+use xxhash_rust::xxh3::xxh3_64;
 
 /// The metadata key with the forwarding node's ID, which prevents a second hop. It is trusted only
 /// on the peer port; see [`FromPeer`].
@@ -51,6 +52,8 @@ pub struct CallContext {
     pub record: Option<RecordLocation>,
     /// The request's `traceparent` header.
     pub trace: Option<TraceParent>,
+    /// A hash of the ID that all attempts of the request share, if the caller sent one.
+    pub request_id: Option<u64>,
 }
 
 impl CallContext {
@@ -94,6 +97,7 @@ impl CallContext {
             forwarded,
             record: record.flatten(),
             trace: parse_traceparent(metadata.as_ref()),
+            request_id: metadata.get(rpc::REQUEST_ID_HEADER).map(|id| xxh3_64(id.as_bytes())),
             shard,
         };
         Ok(call.starting_at(Instant::now()))
@@ -112,6 +116,7 @@ impl CallContext {
             shard: None,
             record: None,
             trace: None,
+            request_id: None,
         };
         call.starting_at(now)
     }

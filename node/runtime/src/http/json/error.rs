@@ -4,6 +4,7 @@ use axum::Json;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde_json::json;
+use sojourn_proto::rpc::PREPARING_REASON;
 use tonic::{Code, Status};
 use tonic_types::StatusExt;
 
@@ -15,12 +16,15 @@ pub fn response(status: &Status) -> Response {
     let fields: Vec<_> = (violations.into_iter().flatten())
         .map(|violation| json!({ "field": violation.field, "problem": violation.description }))
         .collect();
-    let body = json!({
+    let mut body = json!({
         "error": status.message(),
         "code": code,
         "reason": details.error_info().map_or("", |info| info.reason.as_str()),
         "fields": fields,
     });
+    if let Some(info) = details.error_info().filter(|info| info.reason == PREPARING_REASON) {
+        body["progress"] = json!(info.metadata);
+    }
 
     let mut response = (http_status, Json(body)).into_response();
     let headers = response.headers_mut();
