@@ -42,6 +42,19 @@ pub trait HistoryCollector {
     fn add_expired(&mut self, kind: &str, time: Time) {
         self.add(kind, time, None);
     }
+
+    /// The event time before which a first pass over a record may skip signals.
+    fn first_pass_start(&self) -> Option<Time> {
+        None
+    }
+
+    /// Whether a record's older signals of this type are still needed after the first pass.
+    fn needs_second_pass(&self, _kind: &str) -> bool {
+        false
+    }
+
+    /// Adds a signal from the second pass, which also repeats those of the first.
+    fn add_from_second_pass(&mut self, _kind: &str, _time: Time, _signal: Option<&Signal>) {}
 }
 
 /// In [`HistoryCollector::wanted`], marks a signal type for which only event times are needed.

@@ -1,5 +1,8 @@
 //! Backfills a customer's `happened`, `count` and `sum` tallies from history when an audience is
 //! added or changed.
+//!
+//! A first pass reads only the measures' periods. The tally of `happened` is shared by all periods,
+//! so it must store the latest match however old. A second pass looks for it if the first found none.
 
 use super::{
     Audience, AudienceKey, Audiences, Measure, Tally, joined_signal_type, left_signal_type,
@@ -7,9 +10,12 @@ use super::{
 use crate::customers::activity::{HistoryCollector, TIMES_ONLY};
 use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
-use crate::data::time::Time;
+use crate::data::time::{Span, Time};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+
+/// How far back the first pass looks for a `happened` without a period.
+const DEFAULT_FIRST_PASS_PERIOD: Span = Span::from_seconds(30 * 86_400);
 
 /// The tallies being computed from a customer's history, and when the customer was first seen.
 #[derive(Clone, Debug, Default)]
@@ -21,6 +27,10 @@ pub struct TallyBackfill {
     /// The earliest time as of which the audiences will be evaluated. Signals that are already
     /// outside a measure's period by then are not counted.
     from: Time,
+    /// Where the first pass starts; `None` to read the whole history at once.
+    first_pass_start: Option<Time>,
+    /// Set if the tallies are only for one verdict, which no signal before the first pass affects.
+    skips_second_pass: bool,
     /// The latest time of each `joined` or `left` signal type. Shows which audiences the customer
     /// left before the upgrade to feature level 10, when quiet changes were not recorded.
     pub(super) notices: BTreeMap<String, Option<Time>>,
@@ -37,19 +47,43 @@ impl Audiences {
         self.start_backfill_where(customer, |_| true)
     }
 
-    /// Like [`Audiences::start_backfill`], but covers only the tallies needed to evaluate one
-    /// audience.
+    /// Like [`Audiences::start_backfill`], but covers only the tallies and the period needed to
+    /// evaluate one audience. The result must not be stored.
     pub fn start_backfill_for(&self, audience: &Audience, customer: &Customer) -> TallyBackfill {
         let record = customer.audiences.record();
+        let measures = audience.measures();
+        let mut fill = self.start_backfill_where(customer, |key| {
+            measures.iter().any(|measure| measure.key == key)
+        });
+
+        let saved_at = self.by_key(audience.key()).map_or(fill.from, |saved| saved.at);
+        let start = first_pass_start(measures.iter(), saved_at);
+        // The verdict depends on whether the customer was known before the period, not on how long.
+        let is_age_known = record.known_since.is_some()
+            || fill.known_since.is_some_and(|known| Some(known) <= start);
+        let has_periods = measures.iter().all(|measure| measure.has_period());
+        if has_periods && is_age_known && !self.is_recount(&fill, customer) {
+            fill.first_pass_start = start;
+            fill.skips_second_pass = true;
+            return fill;
+        }
+
         // If `known_since` is unset, or the record predates the parsing upgrade, the result depends
         // on the earliest signal found for any audience. Backfill every audience, so that the same
         // signals are read.
         if record.known_since.is_none() || !self.is_upgraded_at(record.position) {
             return self.start_backfill(customer);
         }
-        self.start_backfill_where(customer, |key| {
-            audience.measures().iter().any(|measure| measure.key == key)
-        })
+        fill
+    }
+
+    /// Whether a backfill corrects what the record already has, which takes its whole history.
+    fn is_recount(&self, fill: &TallyBackfill, customer: &Customer) -> bool {
+        let position = customer.audiences.record().position;
+        let was_counted = |key: u64| {
+            self.tracked[&key].revision <= position || customer.audiences.tally(key).is_some()
+        };
+        !fill.notices.is_empty() || fill.tallies.iter().any(|(_, tally)| was_counted(tally.key))
     }
 
     fn start_backfill_where(
@@ -90,12 +124,17 @@ impl Audiences {
             [joined_signal_type(&saved.audience.name), left_signal_type(&saved.audience.name)]
         });
 
-        TallyBackfill {
-            notices: notices.map(|kind| (kind, None)).collect(),
-            ..self.start_recount(customer, from.unwrap_or_default(), |measure| {
-                is_wanted(measure.key) && is_new(measure)
-            })
+        let mut fill = self.start_recount(customer, from.unwrap_or_default(), |measure| {
+            is_wanted(measure.key) && is_new(measure)
+        });
+        fill.notices = notices.map(|kind| (kind, None)).collect();
+
+        // Without `known_since`, the earliest signal is needed too.
+        if memberships.record().known_since.is_some() && !self.is_recount(&fill, customer) {
+            let measures = fill.tallies.iter().map(|(measure, _)| measure);
+            fill.first_pass_start = first_pass_start(measures, fill.from);
         }
+        fill
     }
 
     /// Starts a backfill of the `wanted` measures, to be evaluated as of `from` and passed to
@@ -128,6 +167,15 @@ impl Audiences {
     }
 }
 
+/// The start of the longest of the measures' periods at `now`.
+fn first_pass_start<'a>(
+    measures: impl Iterator<Item = &'a Arc<Measure>>,
+    now: Time,
+) -> Option<Time> {
+    let default = now.plus(Span(-DEFAULT_FIRST_PASS_PERIOD.0));
+    measures.map(|measure| measure.period_start(now).unwrap_or(default)).min()
+}
+
 fn earliest_time(customer: &Customer) -> Option<Time> {
     let attributes = customer.attributes.values().map(|a| a.occurred);
     let signals = customer.activity.signals.values().map(|seen| seen.first);
@@ -157,6 +205,28 @@ impl HistoryCollector for TallyBackfill {
                 && merged.is_some_and(|merged| measure.retains_signal_at(merged, self.from))
                 && customer.may_have_merged(&measure.signal_type)
         })
+    }
+
+    fn first_pass_start(&self) -> Option<Time> {
+        self.first_pass_start
+    }
+
+    fn needs_second_pass(&self, signal_type: &str) -> bool {
+        let may_lack_latest = |(measure, tally): &(Arc<Measure>, Tally)| {
+            let latest = tally.slots.first().map(|slot| Time(slot.0));
+            measure.signal_type == signal_type
+                && !measure.is_count_or_sum()
+                && latest < self.first_pass_start
+        };
+        !self.skips_second_pass && self.tallies.iter().any(may_lack_latest)
+    }
+
+    fn add_from_second_pass(&mut self, signal_type: &str, time: Time, signal: Option<&Signal>) {
+        for (measure, tally) in &mut self.tallies {
+            if measure.signal_type == signal_type && !measure.is_count_or_sum() {
+                measure.count_signal(tally, signal, time);
+            }
+        }
     }
 
     fn add_expired(&mut self, signal_type: &str, time: Time) {

@@ -210,8 +210,13 @@ impl Measure {
         if !self.is_count_or_sum() {
             return Time(i64::MIN);
         }
-        let longest = self.period.unwrap_or_default().0.saturating_add(self.slot_width());
-        now.plus(Span(-longest))
+        self.period_start(now).unwrap_or(Time(i64::MIN))
+    }
+
+    /// A lower bound on the event times of the signals that affect the value at `now` or later.
+    pub(super) fn period_start(&self, now: Time) -> Option<Time> {
+        let longest = self.period?.0.saturating_add(self.slot_width());
+        Some(now.plus(Span(-longest)))
     }
 
     /// Whether a tally must still keep a signal that occurred at `time`.
