@@ -72,16 +72,17 @@ impl Store {
         at_most: usize,
         last: u64,
     ) -> Result<Vec<(RunKey, stored::EndedExecution)>, HistoryError> {
-        self.ended_executions_where(shard, (from, to), at_most, |_, index| index <= last)
+        self.ended_executions_where(shard, (from, to), at_most, &|_| true, |_, index| index <= last)
     }
 
     /// Like [`Store::ended_executions`], for the executions whose customer hash and log index
-    /// `is_wanted` accepts.
+    /// `is_wanted` accepts. Those in unwanted slots are not even decoded.
     pub fn ended_executions_where(
         &self,
         shard: u16,
         (from, to): (RunKey, RunKey),
         at_most: usize,
+        is_slot_wanted: &dyn Fn(u64) -> bool,
         is_wanted: impl Fn(u64, u64) -> bool,
     ) -> Result<Vec<(RunKey, stored::EndedExecution)>, HistoryError> {
         let mut all = Vec::new();
@@ -91,8 +92,11 @@ impl Store {
         while all.len() < at_most {
             let next = self.faults.run_read("reading executions", || values.next().transpose())?;
             let Some((key, value)) = next else { break };
-            let ended: stored::EndedExecution = self.decode(&value, 0)?;
             let run = self.run_of(&key)?;
+            if !is_slot_wanted(run.1) {
+                continue;
+            }
+            let ended: stored::EndedExecution = self.decode(&value, 0)?;
             if is_wanted(run.0, ended.index) {
                 all.push((run, ended));
             }

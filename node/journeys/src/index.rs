@@ -5,9 +5,11 @@
 //! again. A background [`job`] does this ahead of time on the shard's owner. Each query first does
 //! whatever is left of the [`IndexPart`] that it needs, so it never sees an outdated row.
 
+mod broadcasts;
 pub(crate) mod job;
 mod table;
 
+pub(crate) use broadcasts::{BroadcastSummary, RecipientGroup};
 pub(crate) use table::{Block, Table};
 
 use crate::customers::texts::{self, TextBlock};
@@ -54,6 +56,8 @@ pub(crate) struct Indexes {
 #[derive(Default)]
 pub(crate) struct Tables {
     pub executions: Table<ExecutionBlock>,
+    /// The ended executions of broadcasts, which have no rows in `executions`.
+    pub broadcasts: BroadcastSummary,
     pub customers: Table<TextBlock>,
     /// Indexed by [`IndexPart`]. `Running` is never behind `Executions`, so it never replaces a
     /// complete set of rows.
@@ -172,6 +176,10 @@ impl Tables {
         progress.stale.first().copied().or(progress.first_uncovered_hash())
     }
 
+    fn bytes(&self) -> usize {
+        self.executions.bytes() + self.broadcasts.bytes() + self.customers.bytes()
+    }
+
     /// Whether every first pass has finished.
     fn is_built(&self) -> bool {
         self.progress.iter().all(|part| part.first_uncovered_hash().is_none())
@@ -198,11 +206,12 @@ impl Tables {
             .map(|_| progress.first_uncovered_hash().map_or_else(reread, IndexWork::Extend))
     }
 
-    fn insert(&mut self, part: IndexPart, batch: Batch) {
+    fn insert(&mut self, part: IndexPart, mut batch: Batch) {
         self.has_failed &= part != self.furthest_behind();
         self.progress[part as usize].advance(&batch);
         if part == IndexPart::Executions {
             self.progress[IndexPart::Running as usize].advance(&batch);
+            self.move_broadcasts_to_summary(&mut batch);
         }
         match part {
             IndexPart::Customers => self.customers.replace(&batch.hashes, batch.customers),
@@ -213,10 +222,28 @@ impl Tables {
         self.version += 1;
     }
 
+    fn move_broadcasts_to_summary(&mut self, batch: &mut Batch) {
+        let ended = batch.executions.extract_if(.., |(_, entry)| entry.is_ended_broadcast);
+        let mut ended = Vec::from_iter(ended).into_iter().peekable();
+
+        // Replacing one customer at a time keeps the summary's blocks as they are.
+        for &hash in &batch.hashes {
+            self.broadcasts.remove(&[hash]);
+            while let Some((customer, entry)) = ended.next_if(|(customer, _)| *customer <= hash) {
+                if customer == hash {
+                    self.broadcasts.add(hash, entry.into_group(&mut self.executions.shared));
+                }
+            }
+        }
+    }
+
     /// Removes the rows that were read before their customer's last change.
     fn remove_outdated(&mut self, part: IndexPart) {
         let progress = &self.progress;
         let stale = |part: IndexPart| Vec::from_iter(progress[part as usize].stale.iter().copied());
+        if part == IndexPart::Executions {
+            self.broadcasts.remove(&stale(part));
+        }
         match part {
             IndexPart::Customers => self.customers.replace(&stale(part), Vec::new()),
             IndexPart::Running | IndexPart::Executions => {
@@ -227,6 +254,7 @@ impl Tables {
 
     fn remove(&mut self, hashes: &[u64]) {
         self.executions.replace(hashes, Vec::new());
+        self.broadcasts.remove(hashes);
         self.customers.replace(hashes, Vec::new());
         self.version += 1;
     }

@@ -86,6 +86,11 @@ impl ExecutionTimes {
         }
     }
 
+    /// The times of an execution that ended as it entered its last stage.
+    pub fn of_ended(started: i64, ended: i64) -> ExecutionTimes {
+        ExecutionTimes { started, entered: ended, ended, exited: ended, due: NEVER }
+    }
+
     /// When the execution ended, either by the event time of the signal that ended it or as
     /// recorded.
     pub fn ended_by(&self, event_time: bool) -> Option<i64> {

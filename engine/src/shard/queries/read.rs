@@ -300,6 +300,16 @@ pub fn ended_executions(
     to: RunKey,
     at_most: usize,
 ) -> Result<Vec<EndedRun>, ReadError> {
+    ended_executions_in_slots(replica, (from, to), at_most, &|_| true)
+}
+
+/// Like [`ended_executions`], for those whose [`slot_hash`] is wanted.
+pub fn ended_executions_in_slots(
+    replica: &impl Replica,
+    (from, to): (RunKey, RunKey),
+    at_most: usize,
+    is_slot_wanted: &dyn Fn(u64) -> bool,
+) -> Result<Vec<EndedRun>, ReadError> {
     // Read the buffer before the store, so that a checkpoint in between can repeat a record but
     // never hide one.
     let (applied, deleted, waiting) = {
@@ -312,9 +322,15 @@ pub fn ended_executions(
     };
 
     let history = replica.history();
-    let stored = history.ended_executions_where(replica.shard(), (from, to), at_most, is_wanted)?;
+    let stored = history.ended_executions_where(
+        replica.shard(),
+        (from, to),
+        at_most,
+        is_slot_wanted,
+        is_wanted,
+    )?;
     let mut all: BTreeMap<RunKey, stored::EndedExecution> = stored.into_iter().collect();
-    for (key, bytes) in waiting {
+    for (key, bytes) in waiting.into_iter().filter(|(key, _)| is_slot_wanted(key.1)) {
         let ended = stored::EndedExecution::decode(bytes)
             .map_err(|e| Unreadable { what: "an ended execution", why: e.to_string() })?;
         if is_wanted(key.0, ended.index) {

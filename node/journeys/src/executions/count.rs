@@ -5,6 +5,7 @@ use super::rows::{Selection, select};
 use super::run_blocking_read;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::filter::FilterableState;
+use sojourn_engine::shard::queries::read::ReadError;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::Status as Stands;
 use sojourn_journey::reports::tally::Sketch;
@@ -79,28 +80,33 @@ pub(crate) fn median_seconds(stage: &v1::StageCount) -> f64 {
     Sketch { zero, buckets }.median()
 }
 
-fn count_selection(found: &Selection<'_>, by_stage: bool) -> v1::CountExecutionsResponse {
-    let mut response =
-        v1::CountExecutionsResponse { at_least: found.is_partial, ..Default::default() };
+fn count_selection(
+    found: &Selection<'_>,
+    by_stage: bool,
+) -> Result<v1::CountExecutionsResponse, ReadError> {
+    let mut response = v1::CountExecutionsResponse::default();
     if !by_stage {
-        found.for_each(|_| response.count += 1);
-        return response;
+        let is_complete = found.count(&[], |_, _, count| response.count += count)?;
+        response.at_least = !is_complete;
+        return Ok(response);
     }
     let now = sojourn_engine::clock::wall();
     let mut groups = vec![StateGroup::default(); found.distinct_states().len()];
-    found.for_each(|row| {
-        let group = &mut groups[row.standing];
-        group.count += 1;
-        if row.times.ended().is_none() {
-            let here = now.since(Time(row.times.entered)).0.max(0);
+    let is_complete = found.count(&[], |state, times, count| {
+        let group = &mut groups[state];
+        group.count += count;
+        if times.ended().is_none() {
+            let here = now.since(Time(times.entered)).0.max(0);
             group.longest = group.longest.max(here);
             group.times.add(here);
         }
-    });
+    })?;
+
+    response.at_least = !is_complete;
     response.count = groups.iter().map(|group| group.count).sum();
     let used = groups.into_iter().zip(found.distinct_states()).filter(|(group, _)| group.count > 0);
     response.stages = sum_by_stage(used.map(|(group, standing)| group.into_proto(standing)));
-    response
+    Ok(response)
 }
 
 /// The executions that have one standing.

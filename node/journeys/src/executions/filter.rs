@@ -46,6 +46,34 @@ impl Filter {
         }
     }
 
+    /// Selects the executions of one journey.
+    pub fn for_journey(workspace: &str, journey: &str) -> Filter {
+        let criteria = Criteria {
+            statuses: Vec::new(),
+            customers: Vec::new(),
+            keys: Vec::new(),
+            condition: None,
+            wire: v1::ExecutionFilter { journeys: vec![journey.to_owned()], ..Default::default() },
+        };
+        Filter { workspace: workspace.to_owned(), parts: vec![criteria] }
+    }
+
+    /// The journeys to which the filter is limited; empty if it can match any.
+    pub fn journeys(&self) -> &[String] {
+        let mut lists = self.parts.iter().map(|part| part.wire.journeys.as_slice());
+        lists.find(|journeys| !journeys.is_empty()).unwrap_or_default()
+    }
+
+    /// The times at which the filter's periods start and end.
+    pub fn period_boundaries(&self) -> Vec<i64> {
+        self.parts
+            .iter()
+            .flat_map(|Criteria { wire, .. }| [&wire.started, &wire.entered, &wire.ended])
+            .flatten()
+            .flat_map(|range| range.from.into_iter().chain(range.to))
+            .collect()
+    }
+
     pub fn covers_workspace(&self, workspace: &str) -> bool {
         self.workspace.is_empty() || self.workspace == workspace
     }

@@ -4,6 +4,7 @@
 use super::filter::{Filter, require_audiences, require_level};
 use super::ordered::{SortOrder, list_ordered};
 use super::read_error_status;
+use super::slots::SlotFilter;
 use crate::limits;
 use prost::Message;
 use sojourn_engine::convert::api::execution_to_proto;
@@ -25,8 +26,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tonic::Status;
 
-/// The number of buckets to examine per lock acquisition.
-const MAX_BUCKETS_PER_LOCK: usize = 1_024;
 /// Ended executions read at once.
 const MAX_ENDED_PER_READ: usize = 1_024;
 /// The time limit for filling a page. After it, a short page is returned with a token to continue.
@@ -230,9 +229,10 @@ fn walk_to(
     each: &mut dyn FnMut(&str, ListPosition, &Execution) -> bool,
 ) -> Result<Option<ListPosition>, ReadError> {
     let mut known: Option<(u64, Arc<Bucket>)> = None;
+    let slot_filter = SlotFilter::new(shard, filter);
     loop {
-        let (slots, next) =
-            copy_slots(shard, after.unwrap_or_default().0..=last_hash, MAX_BUCKETS_PER_LOCK);
+        let remaining = after.unwrap_or_default().0..=last_hash;
+        let (slots, next) = copy_slots(shard, remaining, slot_filter.buckets_per_read());
         let Some(&(first, _)) = slots.first() else { return Ok(None) };
         let last = slots.last().map_or(first, |(hash, _)| *hash);
 
@@ -240,7 +240,9 @@ fn walk_to(
         let mut end = (last, u64::MAX, u32::MAX);
         let mut executions = Vec::new();
         if filter.may_have_ended() {
-            executions = read::ended_executions(shard, lowest, end, MAX_ENDED_PER_READ)?;
+            let hashes = slots.iter().map(|(hash, _)| *hash);
+            executions =
+                slot_filter.read_ended(shard, hashes, (lowest, end), MAX_ENDED_PER_READ)?;
             if executions.len() == MAX_ENDED_PER_READ {
                 // The next iteration reads the rest of these customers.
                 end = executions.last().map_or(end, |e| e.key);
@@ -248,7 +250,9 @@ fn walk_to(
             executions.retain(|e| filter.covers_workspace(&e.workspace));
         }
 
-        let wanted = |place: &ListPosition| after.is_none_or(|a| *place > a) && *place <= end;
+        let wanted = |place: &ListPosition| {
+            after.is_none_or(|a| *place > a) && *place <= end && slot_filter.accepts(place.1)
+        };
         let mut places: HashSet<ListPosition> = executions.iter().map(|e| e.key).collect();
         for (hash, slot) in slots.into_iter().take_while(|(hash, _)| *hash <= end.0) {
             let bucket = slot.open()?.unwrap_or_default();

@@ -11,6 +11,7 @@ mod queries;
 mod refusal;
 mod register;
 pub(crate) mod rows;
+mod slots;
 pub mod target;
 pub mod timeline;
 pub mod watch;

@@ -4,12 +4,14 @@ use super::filter::Filter;
 use super::list::{ListPosition, walk_between};
 use super::rows::{Selection, id_of, select};
 use super::{read_error_status, run_blocking_read};
+use crate::index::RecipientGroup;
 use crate::limits;
 use parking_lot::Mutex;
 use prost::Message;
 use sojourn_engine::convert::api::execution_to_proto;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::filter::ExecutionTimes;
+use sojourn_engine::shard::queries::read::ReadError;
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_node_runtime::context::ApiContext;
@@ -66,6 +68,17 @@ impl SortOrder {
             By::Due => times.due(),
         };
         self.rank(time, place)
+    }
+
+    /// The lowest and highest rank that a group's members with these sorted hashes can have.
+    fn rank_bounds(self, group: &RecipientGroup, hashes: &[u64]) -> (Rank, Rank) {
+        let mut times = [group.earliest_times(), group.latest_times()];
+        if self.descending {
+            times.reverse();
+        }
+        let first = (hashes[0], 0, 0);
+        let last = (hashes[hashes.len() - 1], u64::MAX, u32::MAX);
+        (self.rank_by_times(first, &times[0]), self.rank_by_times(last, &times[1]))
     }
 }
 
@@ -248,37 +261,71 @@ fn lowest_ranks(
     order: SortOrder,
     (after, cutoff): (Option<Rank>, Option<Rank>),
     count: usize,
-) -> Option<Vec<(Rank, u64)>> {
+) -> Result<Option<Vec<(Rank, u64)>>, ReadError> {
     if found.is_partial {
-        return None;
+        return Ok(None);
     }
-    let mut lowest = BinaryHeap::with_capacity(count);
-    let mut bar = cutoff.map_or((true, i64::MAX), |rank| (rank.lacks_time, rank.time));
-    found.for_each(|row| {
+
+    let mut lowest = LowestRanks { heap: BinaryHeap::new(), count, after, cutoff };
+    found.for_each_row(|row| {
         // Most rows are ruled out by their time alone.
         let timed = order.rank_by_times(ListPosition::default(), row.times);
-        if (timed.lacks_time, timed.time) > bar {
-            return;
-        }
-
-        let place = row.id();
-        let one = (Rank { place, ..timed }, row.hash());
-        if after.is_some_and(|after| one.0 <= after) {
-            return;
-        }
-
-        if lowest.len() < count {
-            lowest.push(one);
-            return;
-        }
-        if let Some(mut highest) = lowest.peek_mut().filter(|highest| one < **highest) {
-            *highest = one;
-        }
-        if let Some((highest, _)) = lowest.peek() {
-            bar = (highest.lacks_time, highest.time);
+        if !lowest.is_past_cutoff(timed) {
+            lowest.offer(Rank { place: row.id(), ..timed }, row.hash());
         }
     });
-    Some(lowest.into_vec())
+
+    // Read the most promising groups first, so that they rule out the others.
+    let mut groups = found.candidate_groups();
+    groups.retain(|(group, block)| lowest.may_accept(order.rank_bounds(group, block)));
+    groups.sort_by_cached_key(|(group, block)| order.rank_bounds(group, block).0);
+    for (group, block) in groups {
+        if !lowest.may_accept(order.rank_bounds(group, block)) {
+            break;
+        }
+        if found.is_out_of_time() {
+            return Ok(None);
+        }
+        for hash in group.member_hashes(block) {
+            if lowest.may_accept(order.rank_bounds(group, &[hash]))
+                && let Some((place, times)) = found.read_matching_member(group, hash)?
+            {
+                lowest.offer(order.rank_by_times(place, &times), hash);
+            }
+        }
+    }
+    Ok(Some(lowest.heap.into_vec()))
+}
+
+/// Keeps the `count` lowest ranks above `after`, each with its customer's hash.
+struct LowestRanks {
+    heap: BinaryHeap<(Rank, u64)>,
+    count: usize,
+    after: Option<Rank>,
+    /// No higher rank is needed.
+    cutoff: Option<Rank>,
+}
+
+impl LowestRanks {
+    fn is_past_cutoff(&self, rank: Rank) -> bool {
+        self.cutoff.is_some_and(|cutoff| rank > cutoff)
+    }
+
+    /// Whether any rank within these inclusive bounds would be kept.
+    fn may_accept(&self, (lowest, highest): (Rank, Rank)) -> bool {
+        !self.is_past_cutoff(lowest) && Some(highest) > self.after
+    }
+
+    fn offer(&mut self, rank: Rank, hash: u64) {
+        if !self.may_accept((rank, rank)) {
+            return;
+        }
+        self.heap.push((rank, hash));
+        if self.heap.len() > self.count {
+            self.heap.pop();
+            self.cutoff = self.heap.peek().map(|(highest, _)| *highest);
+        }
+    }
 }
 
 fn incomplete_scan_error(shard: &Shard, filter: &Filter) -> Status {

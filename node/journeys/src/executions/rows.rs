@@ -1,12 +1,14 @@
-//! A compact row for each execution, with the fields that are counted and sorted by.
+//! A compact row for each execution, with the fields that are counted and sorted by. Ended
+//! broadcasts are in a [`BroadcastSummary`] instead, and a [`Selection`] covers both.
 
 use super::filter::Filter;
 use super::list::{ListPosition, walk, walk_between};
 use super::read_error_status;
-use crate::index::{Block, IndexPart, Indexes, Table};
+use crate::index::{Block, BroadcastSummary, IndexPart, Indexes, RecipientGroup, Table};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::filter::{ExecutionTimes, FilterableState};
 use sojourn_engine::shard::queries::read::ReadError;
+use sojourn_journey::customers::broadcast::broadcast_of_journey;
 use sojourn_journey::executions::execution::Execution;
 use std::collections::HashMap;
 use std::ops::{Range, RangeInclusive};
@@ -28,13 +30,25 @@ pub(crate) struct ExecutionEntry {
     id: ListPosition,
     standing: (String, FilterableState<String>),
     times: ExecutionTimes,
+    /// Whether the execution belongs in the [`BroadcastSummary`].
+    pub is_ended_broadcast: bool,
+}
+
+impl ExecutionEntry {
+    pub fn into_group(self, states: &mut DistinctStates) -> RecipientGroup {
+        RecipientGroup::new(states.intern(self.standing), self.id.2, &self.times)
+    }
 }
 
 fn entry(workspace: &str, place: ListPosition, e: &Execution) -> (u64, ExecutionEntry) {
+    let times = ExecutionTimes::from_execution(e);
+    // The summary stores neither deadlines nor IDs from before a merge.
+    let fits_summary = times.ended().is_some() && times.due().is_none() && e.origin.is_none();
     let entry = ExecutionEntry {
+        is_ended_broadcast: fits_summary && broadcast_of_journey(&e.journey).is_some(),
         id: id_of(workspace, place, e),
         standing: (workspace.to_owned(), FilterableState::from_execution(e)),
-        times: ExecutionTimes::from_execution(e),
+        times,
     };
     (place.0, entry)
 }
@@ -58,15 +72,10 @@ impl Block for ExecutionBlock {
     }
 
     fn add(&mut self, hash: u64, entry: ExecutionEntry, known: &mut DistinctStates) {
-        let number =
-            known.numbers.entry(entry.standing).or_insert_with_key(|(workspace, standing)| {
-                known.workspaces.push(workspace.clone());
-                known.all.push(standing.clone());
-                known.all.len() as u32 - 1
-            });
+        let number = known.intern(entry.standing);
         self.hashes.push(hash);
         self.ids.push(entry.id);
-        self.standings.push(*number);
+        self.standings.push(number);
         self.times.push(entry.times);
     }
 
@@ -112,6 +121,17 @@ pub(crate) struct DistinctStates {
     numbers: HashMap<(String, FilterableState<String>), u32>,
 }
 
+impl DistinctStates {
+    /// Returns the number of a workspace's state, and adds the state if it is new.
+    fn intern(&mut self, state: (String, FilterableState<String>)) -> u32 {
+        *self.numbers.entry(state).or_insert_with_key(|(workspace, state)| {
+            self.workspaces.push(workspace.clone());
+            self.all.push(state.clone());
+            self.all.len() as u32 - 1
+        })
+    }
+}
+
 /// An execution's ID as a list position.
 pub(super) fn id_of(workspace: &str, place: ListPosition, execution: &Execution) -> ListPosition {
     let id = execution.origin.as_ref().map(|_| execution.id(workspace));
@@ -121,6 +141,9 @@ pub(super) fn id_of(workspace: &str, place: ListPosition, execution: &Execution)
 /// The executions of one shard that match a filter.
 pub(super) struct Selection<'a> {
     table: &'a Table<ExecutionBlock>,
+    broadcasts: &'a BroadcastSummary,
+    shard: &'a Shard,
+    until: Instant,
     filter: &'a Filter,
     /// Whether time ran out before all executions were read.
     pub is_partial: bool,
@@ -132,16 +155,85 @@ impl Selection<'_> {
         &self.table.shared.all
     }
 
-    /// Visits the matching executions.
-    pub fn for_each(&self, mut visit: impl FnMut(Row<'_>)) {
-        let is_wanted: Vec<bool> = self
-            .distinct_states()
+    /// Whether each of the [distinct states](Self::distinct_states) matches the filter.
+    fn matching_states(&self) -> Vec<bool> {
+        self.distinct_states()
             .iter()
             .zip(&self.table.shared.workspaces)
             .map(|(one, workspace)| {
                 self.filter.covers_workspace(workspace) && self.filter.matches_state(one)
             })
-            .collect();
+            .collect()
+    }
+
+    pub fn is_out_of_time(&self) -> bool {
+        Instant::now() >= self.until
+    }
+
+    /// Counts all matching executions. `add` gets a state, times, and how many executions have
+    /// them. The times of ended executions may be approximate, but are on the right side of each of
+    /// the `boundaries`. Returns whether the count is complete.
+    pub fn count(
+        &self,
+        boundaries: &[i64],
+        mut add: impl FnMut(usize, &ExecutionTimes, u64),
+    ) -> Result<bool, ReadError> {
+        self.for_each_row(|row| add(row.standing, row.times, 1));
+
+        let mut all_boundaries = self.filter.period_boundaries();
+        all_boundaries.extend_from_slice(boundaries);
+        let mut is_complete = !self.is_partial;
+        for (group, block) in self.candidate_groups() {
+            let state = group.state as usize;
+            if !group.is_divided_by(&all_boundaries) {
+                add(state, &group.earliest_times(), group.member_count());
+            } else if self.is_out_of_time() {
+                is_complete = false;
+            } else {
+                for hash in group.member_hashes(block) {
+                    if let Some((_, times)) = self.read_matching_member(group, hash)? {
+                        add(state, &times, 1);
+                    }
+                }
+            }
+        }
+        Ok(is_complete)
+    }
+
+    /// The groups of ended broadcast executions that may match, each with its block's hashes.
+    pub fn candidate_groups(&self) -> Vec<(&RecipientGroup, &[u64])> {
+        let is_wanted = self.matching_states();
+        let boundaries = self.filter.period_boundaries();
+        self.broadcasts
+            .groups()
+            .filter(|(group, _)| is_wanted[group.state as usize])
+            .filter(|(group, _)| {
+                group.is_divided_by(&boundaries)
+                    || self.filter.matches_times(&group.earliest_times())
+            })
+            .collect()
+    }
+
+    /// Reads the ID and exact times of a group's member, if it matches the filter.
+    pub fn read_matching_member(
+        &self,
+        group: &RecipientGroup,
+        hash: u64,
+    ) -> Result<Option<(ListPosition, ExecutionTimes)>, ReadError> {
+        let journey = &self.distinct_states()[group.state as usize].journey;
+        let broadcast = Filter::for_journey(&self.filter.workspace, journey);
+        let mut found = None;
+        walk_between(self.shard, &broadcast, hash..=hash, |_, place, execution| {
+            if execution.run == group.run && self.filter.matches_execution(execution) {
+                found = Some((place, ExecutionTimes::from_execution(execution)));
+            }
+        })?;
+        Ok(found)
+    }
+
+    /// Visits the matching executions, apart from those in [groups](Self::candidate_groups).
+    pub fn for_each_row(&self, mut visit: impl FnMut(Row<'_>)) {
+        let is_wanted = self.matching_states();
         if !is_wanted.contains(&true) {
             return;
         }
@@ -166,7 +258,7 @@ pub(super) fn select<T>(
     shard: &Arc<Shard>,
     filter: &Filter,
     until: Instant,
-    query: impl FnOnce(&Selection<'_>) -> T,
+    query: impl FnOnce(&Selection<'_>) -> Result<T, ReadError>,
 ) -> Result<T, Status> {
     let indexes = Indexes::for_shard(shard);
     let part = if filter.may_have_ended() { IndexPart::Executions } else { IndexPart::Running };
@@ -174,11 +266,15 @@ pub(super) fn select<T>(
     if filter.can_use_index()
         && let Ok(tables) = indexes.refresh_tables(shard, part, until)
     {
-        return Ok(query(&Selection {
+        let selection = Selection {
             table: &tables.executions,
+            broadcasts: &tables.broadcasts,
+            shard,
+            until,
             filter,
             is_partial: tables.first_unread_hash(part).is_some(),
-        }));
+        };
+        return query(&selection).map_err(|e| read_error_status(&e));
     }
 
     let mut table = Table::<ExecutionBlock>::default();
@@ -189,9 +285,13 @@ pub(super) fn select<T>(
         true
     });
     table.blocks.push(rows);
-    Ok(query(&Selection {
+    let selection = Selection {
         table: &table,
+        broadcasts: &BroadcastSummary::default(),
+        shard,
+        until,
         filter,
         is_partial: stopped.map_err(|e| read_error_status(&e))?.is_some(),
-    }))
+    };
+    query(&selection).map_err(|e| read_error_status(&e))
 }

@@ -8,6 +8,7 @@ use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan};
 use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
+use sojourn_engine::shard::queries::read::ReadError;
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::every_shard::every_shard;
@@ -75,8 +76,7 @@ fn count(
     mut all: CountByWeekResponse,
     found: &Selection<'_>,
     by_event_time: bool,
-) -> CountByWeekResponse {
-    all.at_least = found.is_partial;
+) -> Result<CountByWeekResponse, ReadError> {
     // The periods overlap, so count in the slices between their boundaries.
     let mut bounds: Vec<i64> = periods(&mut all).flat_map(|p| [p.from, p.to]).collect();
     bounds.sort_unstable();
@@ -95,19 +95,20 @@ fn count(
         .collect();
 
     let mut counts = vec![vec![ActivityCounts::default(); bounds.len() + 1]; journeys.len()];
-    found.for_each(|row| {
-        let (journey, is_converted) = standings[row.standing];
+    let is_complete = found.count(&bounds, |state, times, count| {
+        let (journey, is_converted) = standings[state];
         let counts = &mut counts[journey];
-        counts[slice(row.times.started)].entered += 1;
-        if let Some(ended) = row.times.ended_by(by_event_time) {
+        counts[slice(times.started)].entered += count;
+        if let Some(ended) = times.ended_by(by_event_time) {
             let counts = &mut counts[slice(ended)];
-            counts.exited += 1;
-            counts.converted += u64::from(is_converted);
+            counts.exited += count;
+            counts.converted += count * u64::from(is_converted);
         }
-        if let Some(due) = row.times.due() {
-            counts[slice(due)].due += 1;
+        if let Some(due) = times.due() {
+            counts[slice(due)].due += count;
         }
-    });
+    })?;
+    all.at_least = !is_complete;
 
     for period in periods(&mut all) {
         let within = slice(period.from)..slice(period.to);
@@ -118,7 +119,7 @@ fn count(
             }
         }
     }
-    all
+    Ok(all)
 }
 
 fn add_counts(period: &mut PeriodCounts, journey: &str, counts: &ActivityCounts) {

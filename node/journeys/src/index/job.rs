@@ -84,7 +84,7 @@ impl Indexer {
             changed += indexes.mark_changed_as_stale(&mut tables);
             stale += tables.backlog();
             built += u64::from(tables.is_built());
-            bytes += (tables.executions.bytes() + tables.customers.bytes()) as u64;
+            bytes += tables.bytes() as u64;
             if tables.first_unread_hash(tables.furthest_behind()).is_some() && !tables.has_failed {
                 behind.push((shard, indexes.clone()));
             }
