@@ -13,6 +13,7 @@ mod erasure;
 mod expiry;
 pub mod fault;
 pub mod index;
+pub mod lower_bound;
 mod receipt_filter;
 mod receipts;
 pub mod receive;
@@ -25,6 +26,7 @@ pub mod store;
 pub mod stream_index;
 #[cfg(test)]
 mod tests;
+mod time_order;
 #[cfg(test)]
 mod transfer_tests;
 mod unmatched;

@@ -11,6 +11,7 @@ mod signals;
 mod state;
 
 use crate::convert::Unreadable;
+use crate::history::lower_bound::is_older_than;
 use crate::limits::MIN_TRUNCATED_TRACE_EVENTS;
 use crate::shard::queries::read::{ReadError, Replica};
 use crate::shard::queries::read_pages::{BatchReader, BucketSnapshot, Page, page};
@@ -26,6 +27,7 @@ use prost::Message;
 use rows::{Row, Values};
 use signals::SignalRowCollector;
 use sojourn_journey::customers::broadcast::{ENROLLED_SIGNAL_TYPE, broadcast_of_journey};
+use sojourn_journey::data::time::Time;
 use sojourn_proto::v1::{self, table_column::Kind};
 use state::{HeaderWriter, Record};
 use std::time::Instant;
@@ -172,7 +174,8 @@ impl<'a> TableReader<'a> {
         {
             self.read_history(&record, taken, pass)?;
         } else {
-            for step in sojourn_paths::steps(record.trace) {
+            let since = self.wanted.since.unwrap_or(i64::MIN);
+            for step in sojourn_paths::steps(record.trace).filter(|step| step.time >= since) {
                 let kind = pass.types.get((step.activity as usize).wrapping_sub(1));
                 let row = Row::Signal {
                     name: kind.map_or(0, |kind| self.names.intern(kind)),
@@ -199,8 +202,18 @@ impl<'a> TableReader<'a> {
         self.executions.clear();
         let mut messages = EmailEventCollector::default();
 
-        let key = (record.identifier.as_bytes(), record.name.as_bytes());
-        pass.visit_decisions(taken, |decision| {
+        let workspace = self.states.workspace;
+        let since = self.wanted.since.map(Time);
+        let mut has_reached_period = false;
+        pass.visit_decisions(taken, since, |decision| {
+            // Once the period has started, an older decision can still continue one of its
+            // executions or emails: history may be imported at any time, and clocks are repaired.
+            has_reached_period = has_reached_period
+                || !since.map_or(Ok(false), |since| is_older_than(decision, since))?;
+            if !has_reached_period {
+                return Ok(());
+            }
+
             let outline = DecisionOutline::read(decision)?;
             // Ignore the decisions before an expiry. They remain on disk only until the next
             // checkpoint.
@@ -209,7 +222,7 @@ impl<'a> TableReader<'a> {
                 self.executions.clear();
                 messages = EmailEventCollector::default();
             }
-            if outline.workspace != self.states.workspace.as_bytes() || outline.customer != key {
+            if !record.owns(workspace, &outline) {
                 return Ok(());
             }
             if self.wanted.messages {
@@ -218,8 +231,12 @@ impl<'a> TableReader<'a> {
             Ok(self.add_decision(taken.hash, decision, &outline)?)
         })?;
 
+        if since.is_some() && messages.needs_earlier_history() {
+            messages = read_all_emails(workspace, record, taken, pass)?;
+        }
+
         self.signals.write(&mut self.rows);
-        for event in messages.finish() {
+        for event in messages.finish(since) {
             Row::Message(&event.encode_to_vec()).write(&mut self.rows);
         }
         self.executions.write(&mut self.rows);
@@ -232,10 +249,17 @@ impl<'a> TableReader<'a> {
         bytes: &[u8],
         outline: &DecisionOutline<'_>,
     ) -> Result<(), Unreadable> {
+        let is_in_period = self.wanted.since.is_none_or(|since| outline.occurred >= since);
+        let is_needed =
+            is_in_period || self.wanted.stages && self.executions.is_continued_by(bytes)?;
+        if !is_needed {
+            return Ok(());
+        }
+
         self.values.clear();
         if let Some(signal) = outline.signal {
             self.columns.evaluate_signal(signal, &mut self.values)?;
-            if outline.is_traced && !enters_broadcast(bytes, signal)? {
+            if is_in_period && outline.is_traced && !enters_broadcast(bytes, signal)? {
                 let name = self.names.intern(wire::field(signal, 3)?.text()?);
                 self.executions.mark_splits(outline.occurred, &mut self.values);
                 self.signals.add(name, outline.occurred, &self.values);
@@ -269,6 +293,27 @@ impl<'a> TableReader<'a> {
         }
         Ok(())
     }
+}
+
+/// Collects the email events in a record's whole history.
+fn read_all_emails(
+    workspace: &str,
+    record: &Record<'_>,
+    taken: &BucketSnapshot,
+    pass: &mut BatchReader<'_>,
+) -> Result<EmailEventCollector, ReadError> {
+    let mut messages = EmailEventCollector::default();
+    pass.visit_decisions(taken, None, |decision| {
+        let outline = DecisionOutline::read(decision)?;
+        if outline.is_expiry {
+            messages = EmailEventCollector::default();
+        }
+        if record.owns(workspace, &outline) {
+            messages.add(decision, outline.signal)?;
+        }
+        Ok(())
+    })?;
+    Ok(messages)
 }
 
 /// Whether a decision affects several executions of the same journey.

@@ -54,6 +54,7 @@ impl Store {
             batch.insert(&self.records, record_key(shard, customer, first.index), pack(records));
         }
         self.index_streamed(batch, shard, customer, records);
+        self.detect_time_repairs(shard, records);
 
         let mut expiries = BTreeMap::new();
         let mut erasures = BTreeMap::new();

@@ -3,14 +3,20 @@
 
 use super::engine::Rows;
 use super::fault::HistoryError;
+use super::lower_bound::was_decided_before;
 use super::store::{FORMAT, Store, read_u64_be, record_key};
 use crate::convert::Unreadable;
 use crate::wire::fields;
 use fjall::KvPair;
+use sojourn_journey::data::time::Time;
 
 const ERROR_CONTEXT: &str = "reading records";
 /// The maximum number of other customers' values to step over. Beyond this, seeking is cheaper.
 const MAX_SKIPPED_VALUES: usize = 32;
+/// Searching for the start of a customer's period costs about as much as reading this many records.
+const RECORDS_PER_SEARCH: usize = 48;
+/// The number of customers from which a scan first estimates the length of their histories.
+const MIN_SAMPLED_CUSTOMERS: usize = 2;
 
 /// A cursor over a shard's records. It may not see records written after its first read.
 pub struct Scan<'a> {
@@ -20,6 +26,9 @@ pub struct Scan<'a> {
     rows: Option<(Rows, u64)>,
     /// The first value that belongs to a later customer, if there is one.
     ahead: Option<KvPair>,
+    /// The customers that were read in full, and their records that a search would have skipped.
+    sampled_customers: usize,
+    skippable_records: usize,
 }
 
 /// A record that is borrowed from the store.
@@ -34,33 +43,73 @@ pub struct ScannedRecord<'a> {
 impl Store {
     /// Starts a scan. Customers can be requested in any order, but ascending hashes are fastest.
     pub fn scan(&self, shard: u16) -> Scan<'_> {
-        Scan { store: self, shard, rows: None, ahead: None }
+        Scan {
+            store: self,
+            shard,
+            rows: None,
+            ahead: None,
+            sampled_customers: 0,
+            skippable_records: 0,
+        }
+    }
+
+    /// The records in a stored value, in log order.
+    pub(super) fn records_in<'a>(
+        &'a self,
+        value: &'a [u8],
+    ) -> Result<impl Iterator<Item = Result<ScannedRecord<'a>, HistoryError>>, HistoryError> {
+        let Some((&FORMAT, packed)) = value.split_first() else {
+            return Err(self.damage_error("found records in an unknown format".to_owned()));
+        };
+        Ok(fields(packed).map(move |record| {
+            let record = record.and_then(|record| unpack(record.bytes));
+            record.map_err(|error| self.damage_error(error.to_string()))
+        }))
     }
 }
 
 impl Scan<'_> {
-    /// Visits the records of a customer hash in log order.
+    /// Visits the records of a customer hash in log order. With `since`, it skips the history
+    /// before that time if histories are long enough for this to be faster.
     ///
     /// # Errors
     /// They cannot be read, or `visit` fails.
     pub fn visit_records<E: From<HistoryError>>(
         &mut self,
         customer: u64,
+        since: Option<Time>,
         mut visit: impl FnMut(ScannedRecord<'_>) -> Result<(), E>,
     ) -> Result<(), E> {
-        self.move_to(customer)?;
-        while let Some((_, value)) = self.ahead.take_if(|row| customer_of(row) == customer) {
-            let Some((&FORMAT, packed)) = value.split_first() else {
-                let why = "found records in an unknown format".to_owned();
-                return Err(self.store.damage_error(why).into());
+        let store = self.store;
+        if let Some(since) = since
+            && self.has_long_histories()
+            && store.is_in_time_order(self.shard)?
+        {
+            let Some(start) = store.find_period_start(self.shard, customer, since)? else {
+                return Ok(());
             };
-            for record in fields(packed) {
-                let record = record.and_then(|record| unpack(record.bytes));
-                visit(record.map_err(|error| self.store.damage_error(error.to_string()))?)?;
+            self.seek(customer, start.key_index)?;
+        } else {
+            self.sampled_customers += 1;
+            self.move_to(customer)?;
+        }
+
+        while let Some((_, value)) = self.ahead.take_if(|row| customer_of(row) == customer) {
+            for record in store.records_in(&value)? {
+                let record = record?;
+                let is_before =
+                    |time| matches!(was_decided_before(record.decision, time), Ok(true));
+                self.skippable_records += usize::from(since.is_some_and(is_before));
+                visit(record)?;
             }
             self.advance()?;
         }
         Ok(())
+    }
+
+    fn has_long_histories(&self) -> bool {
+        self.sampled_customers >= MIN_SAMPLED_CUSTOMERS
+            && self.skippable_records > self.sampled_customers * RECORDS_PER_SEARCH
     }
 
     fn move_to(&mut self, customer: u64) -> Result<(), HistoryError> {
@@ -75,7 +124,13 @@ impl Scan<'_> {
                 self.advance()?;
             }
         }
-        let keys = record_key(self.shard, customer, 0)..=record_key(self.shard, u64::MAX, u64::MAX);
+        self.seek(customer, 0)
+    }
+
+    /// Moves to a customer's first value whose key has at least this log index.
+    fn seek(&mut self, customer: u64, index: u64) -> Result<(), HistoryError> {
+        let keys =
+            record_key(self.shard, customer, index)..=record_key(self.shard, u64::MAX, u64::MAX);
         let open = || Ok(self.store.records.range(keys));
         self.rows = Some((self.store.faults.run_read(ERROR_CONTEXT, open)?, customer));
         self.advance()

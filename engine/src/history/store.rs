@@ -6,7 +6,7 @@
 //! - `receipts-<day>` is one keyspace per day. It maps (shard u16, ID hash of 16 bytes) to (log
 //!   index u64, place u32).
 //! - `marks` maps shard u16 to `stored::HistoryMark`, and has further keys described in
-//!   [`super::receive`].
+//!   [`super::receive`] and `super::time_order`.
 //! - `catalog` holds a copy of the catalog's last checkpoint.
 //!
 //! The other keyspaces are described in [`super::index`].
@@ -17,6 +17,7 @@ use super::engine::{Db, Rows, SimulatedDisk, Space};
 use super::fault::{FaultTracker, HistoryError, open_checked, read_keyspace_list};
 use super::receipt_filter::ReceiptFilters;
 use super::receive::ShardWriter;
+use super::time_order::TimeOrder;
 use super::waiting::Batch;
 use fjall::config::PartitioningPolicy;
 use fjall::{Database, KeyspaceCreateOptions};
@@ -56,6 +57,8 @@ pub struct Store {
     /// The names of all keyspaces, as in the list on disk. Keyspaces are created and dropped under
     /// this lock, so holding it keeps a day from expiring.
     pub(super) names: DiskMutex<BTreeSet<String>>,
+    /// By shard, loaded on first use. This lock is never held during a call to the database.
+    pub(super) time_orders: Mutex<HashMap<u16, TimeOrder>>,
     pub(super) shortened: AtomicU64,
     pub(super) faults: FaultTracker,
 }
@@ -211,6 +214,7 @@ impl Store {
             receipt_filters: ReceiptFilters::default(),
             writers: Mutex::default(),
             names: DiskMutex::new(names),
+            time_orders: Mutex::default(),
             shortened: AtomicU64::new(0),
             faults,
         })
@@ -267,6 +271,7 @@ impl Store {
         }
         let at = mark.meta.as_ref().map_or(0, |meta| meta.last_at);
         self.add_index_entries(&mut batch, shard, (at, has), taken);
+        self.note_time_order(&mut batch, shard, mark.up_to)?;
         batch.insert(&self.marks, shard.to_be_bytes(), mark.encode_to_vec());
 
         self.faults.run_write("writing records", || {

@@ -145,6 +145,19 @@ impl ExecutionRowCollector {
         }
     }
 
+    /// Whether an encoded decision affects an execution that has rows already, or may have some
+    /// under the record that a merge moved it from.
+    pub fn is_continued_by(&self, decision: &[u8]) -> Result<bool, Unreadable> {
+        for encoded in fields(decision).flatten().filter(|field| field.number == 9) {
+            let part = Part::read(encoded.bytes)?;
+            let slot = slot_hash(part.journey, part.instance);
+            if part.origin.is_some() || self.indexes.contains_key(&(slot, part.run)) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// Adds the rows for one execution's events in one decision. `bytes` is an encoded
     /// `stored::Part`.
     pub fn add(

@@ -8,7 +8,9 @@ use crate::messages::{MessageTracker, OWN_SIGNAL_SOURCE, decode_if_relevant};
 use crate::wire::{field, fields, take_bytes};
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::data::signal::FEEDBACK;
+use sojourn_journey::data::time::Time;
 use sojourn_proto::v1::{MessageEvent, message_event::Kind};
+use std::collections::HashSet;
 
 // Protobuf field numbers of event kinds in `v1::Event`, and of the action outcome `skipped`.
 const SETTLED_FIELD: u32 = 21;
@@ -70,8 +72,21 @@ impl EmailEventCollector {
         Ok(())
     }
 
-    /// The events, in log order.
-    pub fn finish(self) -> Vec<MessageEvent> {
+    /// Whether an email's action or execution began before the first decision that was added.
+    pub fn needs_earlier_history(&self) -> bool {
+        let lacks_version = |event: &MessageEvent| {
+            event.version == 0 && matches!(event.kind(), Kind::Sent | Kind::Failed | Kind::Bounced)
+        };
+        self.follower.has_missed_action() || self.events.iter().any(lacks_version)
+    }
+
+    /// The events, in log order, without the emails to which nothing has happened since `since`.
+    pub fn finish(mut self, since: Option<Time>) -> Vec<MessageEvent> {
+        if let Some(since) = since {
+            let recent = self.events.iter().filter(|event| event.time >= since.0);
+            let emails: HashSet<u64> = recent.map(|event| event.email).collect();
+            self.events.retain(|event| emails.contains(&event.email));
+        }
         self.events
     }
 }

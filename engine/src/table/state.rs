@@ -2,6 +2,7 @@
 //! trace of signals.
 
 use super::columns::{Columns, put_stored_value};
+use super::decision::DecisionOutline;
 use super::rows::{Row, Values, put_value};
 use crate::convert::Unreadable;
 use crate::convert::state::customer_from_proto;
@@ -21,6 +22,14 @@ pub(super) struct Record<'a> {
     pub trace: &'a [u8],
     /// Whether the table needs the customer even if they have no events.
     pub is_needed: bool,
+}
+
+impl Record<'_> {
+    /// Whether a decision is this customer's, rather than that of another with the same hash.
+    pub fn owns(&self, workspace: &str, decision: &DecisionOutline<'_>) -> bool {
+        decision.workspace == workspace.as_bytes()
+            && decision.customer == (self.identifier.as_bytes(), self.name.as_bytes())
+    }
 }
 
 /// Writes the header rows that precede a customer's events: key, links and constant columns.

@@ -5,6 +5,7 @@ use crate::convert::signal::signal_from_stored;
 use crate::convert::state::execution_from_proto;
 use crate::convert::value::identifier_from_proto;
 use crate::convert::{Unreadable, require_field};
+use crate::history::lower_bound::is_older_than;
 use crate::history::{HistoryError, Record, RunKey, Store};
 use crate::shard::decision::Decision;
 use crate::shard::replica::customer::{Bucket, CustomerState, Slot, bucket_chain_hash, unpack};
@@ -13,6 +14,7 @@ use bytes::Bytes;
 use prost::Message;
 use sojourn_journey::data::identifier::{ExecutionId, customer_hash, slot_hash};
 use sojourn_journey::data::signal::Signal;
+use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::event::Event;
 use sojourn_journey::executions::execution::Execution;
 use sojourn_proto::stored;
@@ -275,6 +277,27 @@ pub fn records_while(
         }
     }
     Ok(())
+}
+
+/// The log index from which [`records_while`] must read to see everything that is dated `since` or
+/// later; `None` if there is nothing. Older events can still follow it, such as late signals.
+pub fn first_index_since(
+    replica: &impl Replica,
+    customer: u64,
+    since: Time,
+) -> Result<Option<u64>, ReadError> {
+    // Read the buffer before the store, so that a checkpoint in between hides no record.
+    let waiting = replica.state().lock().history_buffer.records(customer);
+    if let Some(start) = replica.history().find_period_start(replica.shard(), customer, since)? {
+        return Ok(Some(start.index));
+    }
+
+    for record in waiting {
+        if !is_older_than(&record.bytes, since)? {
+            return Ok(Some(record.index));
+        }
+    }
+    Ok(None)
 }
 
 /// Identifies one of a customer's executions.

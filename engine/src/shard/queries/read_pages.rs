@@ -11,6 +11,7 @@ use crate::limits::TRACE_PAGE_BYTES;
 use crate::shard::queries::read::{ReadError, Replica};
 use crate::shard::replica::customer::{Slot, packed_chain_hash};
 use bytes::Bytes;
+use sojourn_journey::data::time::Time;
 use sojourn_proto::v1;
 use std::collections::{BTreeMap, HashSet};
 use std::ops::Bound;
@@ -56,10 +57,11 @@ pub(crate) struct BatchReader<'a> {
 }
 
 impl BatchReader<'_> {
-    /// Visits the encoded decisions of a hash in log order.
+    /// Visits the encoded decisions of a hash in log order. It may skip the history before `since`.
     pub fn visit_decisions(
         &mut self,
         taken: &BucketSnapshot,
+        since: Option<Time>,
         mut visit: impl FnMut(&[u8]) -> Result<(), ReadError>,
     ) -> Result<(), ReadError> {
         let indexes = taken.erased_before..=self.applied;
@@ -76,7 +78,8 @@ impl BatchReader<'_> {
                 None => visit(decision),
             }
         };
-        self.history.visit_records(taken.hash, |record| once(record.position, record.decision))?;
+        self.history
+            .visit_records(taken.hash, since, |record| once(record.position, record.decision))?;
         let mut recent = taken.recent.iter();
         recent.try_for_each(|record| once((record.index, record.sub), &record.bytes))
     }

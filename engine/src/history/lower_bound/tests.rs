@@ -1,0 +1,139 @@
+use super::*;
+use crate::history::{HistoryBuffer, Record, SimulatedDisk};
+use prost::Message;
+use sojourn_proto::stored::{self, cause::Cause};
+use sojourn_proto::v1;
+use std::sync::Arc;
+
+const SHARD: u16 = 3;
+const CUSTOMER: u64 = 7;
+
+fn decision(cause: Cause, at: i64, occurred: i64) -> stored::Decision {
+    let cause = Some(stored::Cause { cause: Some(cause) });
+    stored::Decision { at, occurred, cause, ..Default::default() }
+}
+
+fn live(at: i64, occurred: i64) -> stored::Decision {
+    decision(Cause::Signal(v1::Signal::default()), at, occurred)
+}
+
+fn imported(at: i64, occurred: i64) -> stored::Decision {
+    let signal = v1::Signal { history: v1::History::More.into(), ..Default::default() };
+    decision(Cause::Signal(signal), at, occurred)
+}
+
+fn time_repair(at: i64) -> stored::Decision {
+    let change = stored::CustomerChange { rewind_to: Some(at), ..Default::default() };
+    stored::Decision { change: Some(change), ..decision(Cause::Sweep(Default::default()), at, at) }
+}
+
+fn with_event(decision: stored::Decision, imported_at: Option<i64>) -> stored::Decision {
+    let events = vec![v1::Event::default()];
+    let part = stored::Part { events, at: imported_at, ..Default::default() };
+    stored::Decision { parts: vec![part], ..decision }
+}
+
+/// Writes a checkpoint with one log entry for each customer and decision.
+fn write_checkpoint(store: &Store, decisions: impl IntoIterator<Item = (u64, stored::Decision)>) {
+    let mut index = store.history_mark(SHARD).unwrap().map_or(0, |mark| mark.up_to);
+    let mut buffer = HistoryBuffer::default();
+    for (customer, decision) in decisions {
+        index += 1;
+        let bytes = decision.encode_to_vec().into();
+        buffer.push(customer, Record { index, sub: 0, bytes }, None);
+    }
+    let mark = stored::HistoryMark { up_to: index, ..Default::default() };
+    store.write_checkpoint(SHARD, 0, &buffer.take_for_checkpoint(), &mark).unwrap();
+}
+
+fn first_index(store: &Store, since: i64) -> Option<u64> {
+    store.find_period_start(SHARD, CUSTOMER, Time(since)).unwrap().map(|start| start.index)
+}
+
+#[test]
+fn imported_decisions_count_by_their_own_dates_and_live_ones_by_their_arrival() {
+    let timer = || decision(Cause::Timer(Default::default()), 200, 50);
+    for (decision, expected) in [
+        (live(99, 99), true),
+        (live(100, 100), false),
+        (live(200, 50), false),
+        (imported(200, 99), true),
+        (imported(200, 100), false),
+        (with_event(imported(200, 50), Some(50)), true),
+        (with_event(imported(200, 50), Some(100)), false),
+        (with_event(imported(200, 50), None), false),
+        (with_event(timer(), Some(50)), true),
+        (with_event(timer(), None), false),
+    ] {
+        let found = is_older_than(&decision.encode_to_vec(), Time(100));
+        assert_eq!(found.unwrap(), expected, "{decision:?}");
+    }
+}
+
+#[test]
+fn an_import_of_old_signals_does_not_hide_the_recent_ones_before_it() {
+    let store = Store::in_memory(Arc::default()).unwrap();
+    write_checkpoint(&store, [(CUSTOMER, live(10, 10)), (CUSTOMER, live(110, 110))]);
+    write_checkpoint(&store, [(CUSTOMER, imported(200, 20))]);
+    write_checkpoint(&store, [(CUSTOMER, imported(200, 30)), (CUSTOMER, imported(200, 150))]);
+
+    let found = [10, 100, 150, 151].map(|since| first_index(&store, since));
+    assert_eq!(found, [Some(1), Some(2), Some(5), None]);
+}
+
+#[test]
+fn a_shard_with_a_time_repair_is_read_from_the_start_even_after_a_restart() {
+    let disk: Arc<SimulatedDisk> = Arc::default();
+    let store = Store::in_memory(disk.clone()).unwrap();
+    for decision in [live(900, 900), time_repair(20), live(30, 30)] {
+        write_checkpoint(&store, [(CUSTOMER, decision)]);
+    }
+
+    assert_eq!(first_index(&store, 100), Some(0));
+    assert_eq!(first_index(&Store::in_memory(disk).unwrap(), 100), Some(0));
+}
+
+#[test]
+fn history_that_an_earlier_release_wrote_is_checked_once_before_any_is_skipped() {
+    let disk: Arc<SimulatedDisk> = Arc::default();
+    let store = Store::in_memory(disk.clone()).unwrap();
+    write_checkpoint(&store, (0..1_500).map(|customer| (customer, live(10, 10))));
+    // An earlier release advances the mark, but not the note about time order.
+    let mark = stored::HistoryMark { up_to: 2_000, ..Default::default() };
+    let mut batch = store.db.batch();
+    batch.insert(&store.marks, SHARD.to_be_bytes(), mark.encode_to_vec());
+    batch.commit().unwrap();
+
+    let upgraded = Store::in_memory(disk.clone()).unwrap();
+    assert_eq!(first_index(&upgraded, 100), Some(0), "the check takes two steps");
+    assert_eq!(first_index(&upgraded, 100), None);
+
+    write_checkpoint(&upgraded, [(CUSTOMER, live(20, 20))]);
+    assert_eq!(first_index(&Store::in_memory(disk).unwrap(), 100), None);
+}
+
+#[test]
+fn a_scan_of_long_histories_skips_old_values_but_visits_every_recent_one() {
+    let store = Store::in_memory(Arc::default()).unwrap();
+    // Customers with odd hashes are inactive after the time 90.
+    for at in 1..=100 {
+        let active = (0..20).filter(|customer| at <= 90 || customer % 2 == 0);
+        write_checkpoint(&store, active.map(|customer| (customer, live(at, at))));
+    }
+
+    let mut scan = store.scan(SHARD);
+    let mut old_visits = 0;
+    for customer in 0..20 {
+        let mut recent = Vec::new();
+        let visited = scan.visit_records(customer, Some(Time(98)), |record| {
+            match stored::Decision::decode(record.decision).unwrap().at {
+                at @ 98.. => recent.push(at),
+                _ => old_visits += 1,
+            }
+            Ok::<(), HistoryError>(())
+        });
+        visited.unwrap();
+        assert_eq!(recent, if customer % 2 == 0 { vec![98, 99, 100] } else { Vec::new() });
+    }
+    assert!(old_visits < 300, "{old_visits} of 1,870 old decisions were visited");
+}
