@@ -168,6 +168,7 @@ pub(super) async fn run(
 
     match deliver(context, attempt, &relay, action).await {
         Ok(Ok((detail, mut delivery))) => {
+            relay.add_connection_if_needed();
             relay.record_success(turn);
             let detail = match relay.name() {
                 "" => detail,

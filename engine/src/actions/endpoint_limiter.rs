@@ -46,6 +46,8 @@ struct LimiterState {
     queue: PriorityLanes<(u64, Arc<Notify>)>,
     counter: u64,
     running: u32,
+    /// Replaces the endpoint's concurrency, for a relay whose connections vary.
+    concurrency: Option<u32>,
     breaker: Breaker,
     bucket: TokenBucket,
     throttle: Throttle,
@@ -79,11 +81,15 @@ impl LimiterState {
         if endpoint.disabled.is_some() {
             return BreakerDecision::Wait;
         }
-        if self.running
-            >= nonzero_or(endpoint.concurrency, defaults::DEFAULT_MAX_CONCURRENT_ATTEMPTS)
-        {
+        let configured =
+            nonzero_or(endpoint.concurrency, defaults::DEFAULT_MAX_CONCURRENT_ATTEMPTS);
+        if self.running >= self.concurrency.unwrap_or(configured) {
             return BreakerDecision::Wait;
         }
+        self.check_rate_and_breaker(endpoint, now)
+    }
+
+    fn check_rate_and_breaker(&mut self, endpoint: &v1::Endpoint, now: Instant) -> BreakerDecision {
         if let Some(next) = self.throttle.next_start(now) {
             return BreakerDecision::At(next);
         }
@@ -139,6 +145,28 @@ impl EndpointLimiter {
     pub fn count_in_backlog(self: &Arc<Self>) -> BacklogGuard {
         self.queued_in_shards.fetch_add(1, Ordering::Relaxed);
         BacklogGuard(self.clone())
+    }
+
+    /// Changes how many attempts may run at once, without resetting the breaker.
+    pub(super) fn set_concurrency(&self, concurrency: u32) {
+        let mut inner = self.inner.lock();
+        if inner.concurrency.replace(concurrency).is_some_and(|old| old < concurrency) {
+            inner.wake_first();
+        }
+    }
+
+    /// The length of the queue, or 0 if the rate or the breaker is holding it up.
+    pub(super) fn waiting_for_concurrency(&self, endpoint: &v1::Endpoint) -> usize {
+        let mut inner = self.inner.lock();
+        match inner.check_rate_and_breaker(endpoint, Instant::now()) {
+            BreakerDecision::Now => inner.queue.count(),
+            BreakerDecision::At(_) | BreakerDecision::Wait => 0,
+        }
+    }
+
+    /// Whether any attempt is queued or waiting to enter the queue.
+    pub(super) fn has_backlog(&self) -> bool {
+        self.queued_in_shards.load(Ordering::Relaxed) > 0 || self.inner.lock().queue.count() > 0
     }
 
     /// Lowers the rate for a while.

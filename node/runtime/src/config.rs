@@ -212,7 +212,8 @@ pub struct Email {
     /// The host name that this node greets the relay with. Default: the machine's host name. Since
     /// 0.2.
     pub hello: Option<String>,
-    /// The most connections that this node opens to the relay. Default: 8. Since 0.2.
+    /// The most connections that this node opens to the relay. Default: 8, and up to 64 while
+    /// email waits. Since 0.2.
     pub connections: Option<NonZeroU32>,
     /// The longest wait for a reply from the relay. Default: 600. Since 0.2.
     pub timeout_seconds: Option<NonZeroU32>,

@@ -91,7 +91,7 @@ fn relay_to_json(relay: &v1::RelayState) -> Value {
     json!({
         "url": relay.url, "sending": relay.sending, "waiting": relay.waiting, "sent": relay.sent, "bounced": relay.bounced,
         "errors": relay.errors, "failing_since": time_or_null(relay.failing_since.unwrap_or(0)), "error": text_or_null(&relay.error),
-        "name": text_or_null(&relay.name),
+        "name": text_or_null(&relay.name), "emails_per_hour": relay.emails_per_hour,
     })
 }
 

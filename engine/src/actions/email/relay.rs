@@ -1,10 +1,14 @@
-//! An SMTP relay: its settings, its queue, its idle connections and its health. [`Relays`] holds
+//! An SMTP relay: its settings, its queue, its connections and its health. [`Relays`] holds
 //! all of a node's relays.
 
+mod connection_limit;
 mod extra_headers;
+mod growth;
 mod health;
+mod pool;
 mod queue;
 mod setup;
+mod speed;
 
 pub use extra_headers::encode_extra_headers;
 pub(super) use queue::wait_for_turn;
@@ -25,18 +29,21 @@ use lettre::transport::smtp::client::TlsParameters;
 use lettre::transport::smtp::extension::ClientId;
 use lettre::{Address, Message};
 use parking_lot::Mutex;
+use pool::{ConnectionPool, ConnectionSlot, PooledConnection};
 use reqwest::Url;
 use sojourn_cluster::transport::dial::describe_error_chain;
-use sojourn_journey::data::time::{Span, Time};
+use sojourn_journey::data::time::Span;
 use sojourn_proto::v1;
+use speed::SpeedMeter;
 use std::net::IpAddr;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Once, OnceLock};
 use std::time::Duration;
+use tokio::time::Instant;
 
 /// The default wait for the reply to a complete message (RFC 5321, 4.5.3.2.6).
 const DEFAULT_MESSAGE_TIMEOUT_SECONDS: u32 = 600;
-/// The default number of simultaneous connections.
-const DEFAULT_CONNECTIONS: u32 = 8;
+/// How many connections may refuse one email's `MAIL FROM` before its attempt fails.
+const MAX_CONNECTIONS_PER_ATTEMPT: u32 = 6;
 /// The pause before a failing relay is tried again. It is short because all email waits for it.
 const BREAKER_PAUSE_MS: u32 = 5_000;
 /// An idle connection is not reused after this long: a firewall may have dropped it silently.
@@ -71,7 +78,7 @@ pub struct RelayConfig {
     pub rate: f64,
     /// The host name to greet the relay with; empty for the sender's domain.
     pub hello: String,
-    /// The most simultaneous connections; 0 for the default.
+    /// The most simultaneous connections; 0 to adapt to the backlog.
     pub connections: u32,
     /// The longest wait for a reply; 0 for the default.
     pub timeout_seconds: u32,
@@ -93,8 +100,9 @@ pub struct Relay {
     /// The header lines that are added to every message.
     extra_headers: String,
     tls: OnceLock<TlsParameters>,
-    /// Connections that are ready for a message, with the time they were last used.
-    idle: Mutex<Vec<(Connection, Time)>>,
+    pool: ConnectionPool,
+    cleanup_started: Once,
+    speed: Mutex<SpeedMeter>,
     limiter: Arc<EndpointLimiter>,
     /// The relay's limits, in the form that the limiter takes.
     limits: v1::Endpoint,
@@ -213,7 +221,7 @@ impl Relay {
             url,
             secret_env: config.password_env.clone(),
             secret_file: config.password_file.clone(),
-            concurrency: nonzero_or(config.connections, DEFAULT_CONNECTIONS),
+            concurrency: config.connections,
             rate: config.rate,
             breaker_pause_ms: BREAKER_PAUSE_MS,
             ..v1::Endpoint::default()
@@ -227,7 +235,9 @@ impl Relay {
             extra_headers: String::new(),
             from,
             tls: OnceLock::new(),
-            idle: Mutex::default(),
+            pool: ConnectionPool::new(limits.concurrency),
+            cleanup_started: Once::new(),
+            speed: Mutex::default(),
             limiter: Arc::default(),
             limits,
             health: Arc::default(),
@@ -273,24 +283,47 @@ impl Relay {
         self.limiter.clone()
     }
 
+    /// The configured limit on this node's emails per second, if there is one.
+    pub fn rate_limit(&self) -> Option<f64> {
+        Some(self.config.rate).filter(|rate| *rate > 0.0)
+    }
+
     /// An idle connection, or a new one.
-    pub(super) async fn reuse_or_connect(&self) -> Result<Connection, SendError> {
-        let newest = self.idle.lock().pop();
-        if let Some((idle, since)) = newest {
-            let idle_for = clock::wall().since(since);
-            if idle.is_reused && idle_for < MAX_IDLE_WITHOUT_PROBE {
-                return Ok(idle);
-            }
-            if idle_for < MAX_IDLE_TIME
-                && let Some(connection) = idle.probe().await
-            {
-                return Ok(connection);
-            }
-            // Drop the older idle connections too, because probing each dead connection takes
-            // seconds.
-            self.idle.lock().retain(|(_, used)| *used > since);
+    pub(super) async fn reuse_or_connect(&self) -> Result<PooledConnection, SendError> {
+        let Some((idle, since)) = self.pool.take_idle() else {
+            return self.connect_or_borrow(self.pool.reserve_slot()).await;
+        };
+        if idle.smtp.is_reused && clock::wall().since(since) < MAX_IDLE_WITHOUT_PROBE {
+            return Ok(idle);
         }
-        self.connect().await
+
+        let PooledConnection { smtp, slot } = idle;
+        if let Some(smtp) = smtp.probe().await {
+            return Ok(PooledConnection { smtp, slot });
+        }
+        // Drop the older idle connections too, because probing each dead connection takes seconds.
+        self.pool.close_idle_since(since);
+        self.connect_or_borrow(slot).await
+    }
+
+    async fn connect_or_borrow(&self, slot: ConnectionSlot) -> Result<PooledConnection, SendError> {
+        match Box::pin(self.connect()).await {
+            Ok(smtp) => Ok(PooledConnection { smtp, slot }),
+            Err(refusal) => {
+                drop(slot);
+                self.borrow_connection(refusal).await
+            }
+        }
+    }
+
+    /// Replaces a refused connection with another email's. Relays word such refusals in many ways,
+    /// so the only test is whether another connection works.
+    async fn borrow_connection(&self, refusal: SendError) -> Result<PooledConnection, SendError> {
+        let borrowed = self.pool.borrow_after_refusal().await;
+        if borrowed.is_none() {
+            self.pool.forget_limit();
+        }
+        borrowed.ok_or(refusal)
     }
 
     /// Opens a connection. The password is read each time, so it can be rotated.
@@ -325,8 +358,69 @@ impl Relay {
     }
 
     /// Keeps a connection for the next message.
-    pub(super) fn return_to_pool(&self, connection: Connection) {
-        self.idle.lock().push((connection, clock::wall()));
+    pub(super) fn return_to_pool(&self, connection: PooledConnection) {
+        self.pool.put_back(connection);
+    }
+
+    /// Abandons a connection's message, and keeps the connection if it still works.
+    async fn reset_and_return(&self, connection: PooledConnection) {
+        let PooledConnection { smtp, slot } = connection;
+        if let Some(smtp) = smtp.reset().await {
+            self.return_to_pool(PooledConnection { smtp, slot });
+        }
+    }
+
+    /// Closes a connection whose message has failed, unless a new one would be hard to get.
+    async fn release_after_error(&self, mut connection: PooledConnection, error: &SendError) {
+        // Reuse a throttled connection only once, because the relay's limit may apply per
+        // connection.
+        let is_first_throttling =
+            error.fault == SmtpFault::Throttled && !connection.smtp.was_throttled;
+        connection.smtp.was_throttled |= is_first_throttling;
+        if !error.ends_connection() && (is_first_throttling || self.pool.has_borrowers()) {
+            self.reset_and_return(connection).await;
+        }
+    }
+
+    /// Sends `MAIL FROM`, and returns the connection that accepted it and when it was sent. Changing
+    /// connections is safe at this step, because the relay has nothing to deliver yet.
+    async fn start_message(
+        &self,
+        mut connection: PooledConnection,
+        to: &Address,
+        message: &[u8],
+        within: Duration,
+    ) -> Result<(PooledConnection, Instant), SendError> {
+        let mut refusals = 0;
+        loop {
+            let is_reused = connection.smtp.is_reused;
+            let timeout = if is_reused { REUSED_CONNECTION_TIMEOUT } else { within };
+            let started = Instant::now();
+            let reply =
+                connection.smtp.send_mail_from(&self.return_path, to, message, timeout).await;
+            let Err(error) = reply else { return Ok((connection, started)) };
+
+            refusals += 1;
+            let is_about_connection =
+                if is_reused { error.ends_connection() } else { error.fault != SmtpFault::Message };
+            if !is_about_connection || refusals == MAX_CONNECTIONS_PER_ATTEMPT {
+                if refusals > 1 {
+                    self.pool.forget_limit();
+                }
+                self.release_after_error(connection, &error).await;
+                return Err(error);
+            }
+
+            let PooledConnection { smtp, slot } = connection;
+            drop(smtp);
+            connection = if is_reused {
+                // Many relays limit the messages per connection.
+                self.connect_or_borrow(slot).await?
+            } else {
+                drop(slot);
+                self.borrow_connection(error).await?
+            };
+        }
     }
 
     /// Sends a message over `connection`. `proceed` is a final check that runs after `RCPT TO`; if
@@ -334,7 +428,7 @@ impl Relay {
     /// counts from 1.
     pub(super) async fn transfer_message<E>(
         &self,
-        mut connection: Connection,
+        connection: PooledConnection,
         message: &Message,
         attempt: u32,
         proceed: impl Future<Output = Result<(), E>>,
@@ -348,48 +442,27 @@ impl Relay {
         };
 
         let bytes = [self.extra_headers.as_bytes(), message.formatted().as_slice()].concat();
-        let from = &self.return_path;
-        let is_reused = connection.is_reused;
         let within = COMMAND_TIMEOUT.saturating_mul(attempt).min(MAX_COMMAND_TIMEOUT);
-        let is_closing =
-            |error: &SendError| error.fault == SmtpFault::RelayDown || error.code == Some(421);
+        let (mut connection, started) =
+            Box::pin(self.start_message(connection, to, &bytes, within)).await?;
 
         let dialogue = async {
-            let first = if is_reused { REUSED_CONNECTION_TIMEOUT } else { within };
-            match connection.send_mail_from(from, to, &bytes, first).await {
-                // Many relays limit the messages per connection. Nothing has been sent yet, so
-                // starting again is safe.
-                Err(error) if is_reused && is_closing(&error) => {
-                    connection = self.connect().await?;
-                    connection.send_mail_from(from, to, &bytes, within).await?;
-                }
-                started => started?,
-            }
-            connection.send_rcpt_to(to, within).await?;
+            connection.smtp.send_rcpt_to(to, within).await?;
             match proceed.await {
-                Ok(()) => connection.send_data(to, &bytes, within).await.map(Ok),
+                Ok(()) => connection.smtp.send_data(to, &bytes, within).await.map(Ok),
                 Err(objection) => Ok(Err(objection)),
             }
         };
         let result: Result<Result<String, E>, SendError> = dialogue.await;
 
-        let reusable = match result {
-            Ok(Ok(_)) => Some(connection),
-            Ok(Err(_)) => connection.reset().await,
-            // Reuse a throttled connection only once, because the relay's limit may apply per
-            // connection.
-            Err(ref error)
-                if error.fault == SmtpFault::Throttled
-                    && !is_closing(error)
-                    && !connection.was_throttled =>
-            {
-                connection.was_throttled = true;
-                connection.reset().await
+        match result {
+            Ok(Ok(_)) => {
+                let has_backlog = self.limiter.has_backlog();
+                self.speed.lock().record_email(started.elapsed(), has_backlog, Instant::now());
+                self.return_to_pool(connection);
             }
-            Err(_) => None,
-        };
-        if let Some(connection) = reusable {
-            self.return_to_pool(connection);
+            Ok(Err(_)) => Box::pin(self.reset_and_return(connection)).await,
+            Err(ref error) => Box::pin(self.release_after_error(connection, error)).await,
         }
         result
     }

@@ -38,6 +38,11 @@ impl SendError {
     pub fn relay_down(text: impl Into<String>) -> SendError {
         SendError { fault: SmtpFault::RelayDown, text: text.into(), code: None }
     }
+
+    /// Whether the connection cannot be used for another message.
+    pub fn ends_connection(&self) -> bool {
+        self.fault == SmtpFault::RelayDown || self.code == Some(421)
+    }
 }
 
 /// When a connection is encrypted.
@@ -65,7 +70,8 @@ pub(super) struct SmtpServer {
 
 /// A connection on which no reply is outstanding.
 pub(super) struct Connection {
-    smtp: AsyncSmtpConnection,
+    /// Boxed, because its TLS state would enlarge every future that holds a connection.
+    smtp: Box<AsyncSmtpConnection>,
     timeout: Duration,
     /// Whether the connection has started a message before. A relay may close a connection after
     /// any message.
@@ -116,7 +122,7 @@ impl Connection {
         let within = HANDSHAKE_TIMEOUT.min(target.timeout);
         match tokio::time::timeout(within, Box::pin(handshake)).await {
             Ok(smtp) => smtp.map(|smtp| Connection {
-                smtp,
+                smtp: Box::new(smtp),
                 timeout: target.timeout,
                 is_reused: false,
                 was_throttled: false,

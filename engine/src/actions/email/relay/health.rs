@@ -64,7 +64,16 @@ impl Relay {
             errors: health.errors,
             failing_since,
             error,
+            emails_per_hour: self.expected_emails_per_hour(),
         }
+    }
+
+    /// How fast this node would send a backlog; `None` until it has sent an email.
+    fn expected_emails_per_hour(&self) -> Option<u64> {
+        let connections = self.pool.sustainable_concurrency();
+        let measured = self.speed.lock().expected_rate(connections)?;
+        let per_second = measured.min(self.rate_limit().unwrap_or(f64::INFINITY));
+        Some((per_second * 3_600.0).ceil() as u64)
     }
 
     /// Removes the relay's quoted reply from the last error, because it may contain an erased
@@ -108,6 +117,10 @@ impl Relay {
         };
         if is_throttling {
             self.limiter.slow_down();
+        }
+        // Some relays report too many connections only later in a message, with code 432.
+        if is_throttling || error.code == Some(432) {
+            self.pool.back_off();
         }
 
         let is_moving = health.last_sent.is_some_and(|at| at.elapsed() < STUCK_QUEUE_THRESHOLD);

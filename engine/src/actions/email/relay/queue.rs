@@ -19,7 +19,11 @@ pub(in crate::actions::email) async fn wait_for_turn(
     loop {
         let queue = current_relay()?.limiter();
         let relay_of_queue = || current_relay().filter(|relay| Arc::ptr_eq(&relay.limiter, &queue));
-        let limits = || relay_of_queue().map(|relay| relay.limits.clone());
+        let limits = || {
+            let relay = relay_of_queue()?;
+            relay.update_concurrency();
+            Some(relay.limits.clone())
+        };
         let next_check = || tokio::time::sleep(SETTINGS_CHECK_INTERVAL);
 
         let turn = queue.enqueue(priority).acquire_permit(limits, next_check).await;

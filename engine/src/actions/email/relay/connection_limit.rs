@@ -1,0 +1,116 @@
+//! Decides how many connections a node may have to a relay. Callers pass in the time.
+
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// The connections that emails open as they need them, unless `connections` is set.
+const INITIAL_CONNECTIONS: u32 = 8;
+/// The most connections that a backlog leads to, unless `connections` is set.
+const MAX_CONNECTIONS: u32 = 64;
+/// How long after a refusal the relay is asked for more connections again.
+const REFUSAL_PAUSE: Duration = Duration::from_secs(60);
+
+pub(super) struct ConnectionLimit {
+    initial: u32,
+    maximum: u32,
+    refusal: Option<Refusal>,
+}
+
+#[derive(Clone, Copy)]
+struct Refusal {
+    /// The connections that were open when the relay refused another.
+    accepted: u32,
+    retry_at: Instant,
+}
+
+impl ConnectionLimit {
+    /// `configured` is the `connections` setting, or 0 if it is not set.
+    pub fn new(configured: u32) -> ConnectionLimit {
+        let (initial, maximum) = match configured {
+            0 => (INITIAL_CONNECTIONS, MAX_CONNECTIONS),
+            fixed => (fixed, fixed),
+        };
+        ConnectionLimit { initial, maximum, refusal: None }
+    }
+
+    /// The connections that need no backlog to be opened or kept.
+    pub fn baseline(&self) -> u32 {
+        self.initial.min(self.sustainable())
+    }
+
+    /// The connections that a long backlog can count on. Beyond the initial ones, a quarter of the
+    /// relay's limit stays free, because other nodes and programs may share it.
+    pub fn sustainable(&self) -> u32 {
+        let Some(Refusal { accepted, .. }) = self.refusal else { return self.maximum };
+        (accepted * 3 / 4).max(accepted.min(self.initial)).clamp(1, self.maximum)
+    }
+
+    /// The most connections that may be open now.
+    pub fn ceiling(&self, now: Instant) -> u32 {
+        if self.recent_refusal(now).is_some() { self.sustainable() } else { self.maximum }
+    }
+
+    /// Whether another connection may be added. A known limit is approached one connection at a
+    /// time.
+    pub fn allows_another(&self, open: u32, opening: u32, now: Instant) -> bool {
+        open + opening < self.ceiling(now) && (self.refusal.is_none() || opening == 0)
+    }
+
+    pub fn record_refusal(&mut self, accepted: u32, now: Instant) {
+        let retry_at = self.recent_refusal(now).map_or(now + REFUSAL_PAUSE, |last| last.retry_at);
+        self.refusal = Some(Refusal { accepted, retry_at });
+    }
+
+    /// Forgets the relay's limit if it has now accepted more connections than that.
+    pub fn record_acceptance(&mut self, open: u32, now: Instant) {
+        self.refusal.take_if(|refusal| refusal.retry_at <= now && open > refusal.accepted);
+    }
+
+    pub fn forget_refusal(&mut self) {
+        self.refusal = None;
+    }
+
+    fn recent_refusal(&self, now: Instant) -> Option<Refusal> {
+        self.refusal.filter(|refusal| now < refusal.retry_at)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_unset_number_of_connections_grows() {
+        for (configured, expected) in [(0, (8, 64)), (1, (1, 1)), (8, (8, 8)), (200, (200, 200))] {
+            let limit = ConnectionLimit::new(configured);
+            assert_eq!((limit.baseline(), limit.ceiling(Instant::now())), expected);
+        }
+    }
+
+    #[test]
+    fn a_small_limit_is_used_in_full_and_a_large_one_leaves_room_for_others() {
+        let now = Instant::now();
+        for (accepted, expected) in [(1, (1, 1)), (3, (3, 3)), (10, (8, 8)), (40, (8, 30))] {
+            let mut limit = ConnectionLimit::new(0);
+            limit.record_refusal(accepted, now);
+            assert_eq!((limit.baseline(), limit.ceiling(now)), expected);
+        }
+    }
+
+    #[test]
+    fn a_limit_is_remembered_until_the_relay_accepts_more() {
+        let start = Instant::now();
+        let mut limit = ConnectionLimit::new(0);
+        limit.record_refusal(3, start);
+        assert!(!limit.allows_another(3, 0, start));
+
+        let later = start + REFUSAL_PAUSE;
+        assert!(limit.allows_another(3, 0, later));
+        assert!(!limit.allows_another(3, 1, later));
+        limit.record_acceptance(3, later);
+        assert_eq!(limit.baseline(), 3);
+
+        limit.record_acceptance(4, later);
+        assert_eq!((limit.baseline(), limit.sustainable()), (8, 64));
+    }
+}
