@@ -201,7 +201,7 @@ async fn send(client: &Client, args: SendArgs, output: &mut Output) -> Result<Ex
     };
     let content = args.content.apply_to(saved)?;
     let Some(at_most) = args.at_most else {
-        return preview(client, content, output).await;
+        return preview(client, content, args.rate, output).await;
     };
 
     let request = v1::SendBroadcastRequest {
@@ -231,14 +231,47 @@ async fn send(client: &Client, args: SendArgs, output: &mut Output) -> Result<Ex
     })
 }
 
+/// Returns the exact review, after printing an estimate if the workspace is large.
+async fn fetch_review(
+    client: &Client,
+    content: &v1::BroadcastContent,
+    rate: u32,
+    output: &mut Output,
+) -> Result<v1::PreviewBroadcastResponse, CliError> {
+    let mut request = v1::PreviewBroadcastRequest {
+        workspace: String::new(),
+        content: Some(content.clone()),
+        estimate: !output.json(),
+        rate,
+    };
+    loop {
+        let review = retry_until_ready(output, || client.preview_broadcast_with(request.clone()))
+            .await
+            .map_err(CliError::from_query)?;
+        if !request.estimate || review.reach.is_some() {
+            return Ok(review);
+        }
+        reach::report_estimate(review.estimate.as_ref(), "would be contacted", output);
+        request.estimate = false;
+    }
+}
+
+fn describe_duration(duration: &v1::SendingDuration) -> String {
+    let time = show::duration_from_seconds(duration.seconds as f64);
+    if duration.at_least {
+        format!("sending would take at least {time}; the relay's speed is not known yet")
+    } else {
+        format!("sending would take about {time}")
+    }
+}
+
 async fn preview(
     client: &Client,
     content: v1::BroadcastContent,
+    rate: u32,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let preview = retry_until_ready(output, || client.preview_broadcast(content.clone()))
-        .await
-        .map_err(CliError::from_query)?;
+    let preview = Box::pin(fetch_review(client, &content, rate, output)).await?;
     let counts = preview.reach.unwrap_or_default();
     let sample = preview.sample.unwrap_or_default();
     let email_warnings = [sample.warnings, sample.content_warnings].concat();
@@ -254,6 +287,10 @@ async fn preview(
         value["email"] = sample.email.as_ref().map(sent::email_json).into();
         value["untracked"] = preview.untracked.into();
         value["email_warnings"] = email_warnings.into();
+        value["duration"] = preview
+            .duration
+            .map(|time| serde_json::json!({ "seconds": time.seconds, "at_least": time.at_least }))
+            .into();
         output.value(&value);
         return Ok(Exit::Done);
     }
@@ -267,6 +304,9 @@ async fn preview(
     }
     if !content.at.is_empty() {
         output.talk(format_args!("sending would start at {}", show::time(Some(preview.starts_at))));
+    }
+    if let Some(duration) = &preview.duration {
+        output.talk(describe_duration(duration));
     }
     output
         .talk(format_args!("nothing was sent; to send, add --at-most {} or more", counts.members));

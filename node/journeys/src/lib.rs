@@ -15,6 +15,7 @@ pub mod linking;
 pub mod lists;
 mod migrations;
 mod position;
+mod spare_cores;
 pub mod tasks;
 mod tracking;
 mod walk;

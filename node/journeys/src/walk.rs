@@ -3,6 +3,8 @@
 
 use crate::customers::texts;
 use crate::executions::read_error_status;
+use crate::spare_cores;
+use parking_lot::Mutex;
 use prost::Message;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::read::ReadError;
@@ -11,6 +13,7 @@ use sojourn_engine::shard::replica::customer::CustomerState;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::page_token::{self, Hex, PageToken as _};
+use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -19,6 +22,8 @@ use tonic::Status;
 /// A page ends after this time or at this size. Another node's part of it may take as much again.
 const PAGE_TIME_LIMIT: Duration = Duration::from_millis(500);
 pub(crate) const MAX_PAGE_BYTES: usize = 1 << 20;
+/// How many customer hashes a thread takes at a time, when a page is read in parallel.
+const HASHES_PER_CHUNK: usize = 128;
 
 sojourn_node_runtime::page_token! {
     /// The ID of a walk, and the hash of the next customer to examine.
@@ -35,6 +40,8 @@ pub(crate) struct CustomerWalk {
     id: u64,
     /// The hash at which the page starts.
     pub from: u64,
+    /// The last hash that may be visited.
+    last: u64,
     pub until: Instant,
 }
 
@@ -46,14 +53,14 @@ impl CustomerWalk {
         Ok(CustomerWalk {
             id,
             from: token.map_or(0, |token| token.from.0),
+            last: u64::MAX,
             until: Instant::now() + PAGE_TIME_LIMIT.min(call.time_left() / 4),
         })
     }
 
     /// The part of the page that lies in one of `count` shards.
     pub fn in_shard(self, shard: u16, count: u16) -> CustomerWalk {
-        let first = (u128::from(shard) << 64).div_ceil(u128::from(count)) as u64;
-        self.starting_at(first)
+        self.starting_at(first_hash_of_shard(shard, count))
     }
 
     /// The rest of the page, from a hash on.
@@ -102,6 +109,48 @@ impl CustomerWalk {
         Ok((parts, String::new()))
     }
 
+    /// Splits a shard's part of the page into chunks, and reads them on every core until the time is
+    /// up. `read` returns a chunk's result and the token from [`CustomerWalk::visit`]. Returns the
+    /// results in hash order and the next page's token. This blocks.
+    pub fn read_in_parallel<Part: Send>(
+        self,
+        shard: &Shard,
+        read: impl Fn(CustomerWalk) -> Result<(Part, String), Status> + Sync,
+    ) -> Result<(Vec<Part>, String), Status> {
+        let chunk_after = |from: u64| scan::copy_slots(shard, from..=self.last, HASHES_PER_CHUNK).1;
+        if chunk_after(self.from).is_none() {
+            return read(self).map(|(part, token)| (vec![part], token));
+        }
+
+        let unclaimed = Mutex::new(Some(self.from));
+        let claim_chunk = || {
+            let mut unclaimed = unclaimed.lock();
+            let from = unclaimed.filter(|from| *from == self.from || !self.is_out_of_time())?;
+            *unclaimed = chunk_after(from);
+            let last = unclaimed.map_or(self.last, |next| next - 1);
+            Some(CustomerWalk { from, last, ..self })
+        };
+        let results = Mutex::new(BTreeMap::new());
+        spare_cores::run_on_each_core(&|| {
+            while let Some(chunk) = claim_chunk() {
+                let result = read(chunk);
+                results.lock().insert(chunk.from, result);
+            }
+        });
+
+        let mut parts = Vec::new();
+        for result in results.into_inner().into_values() {
+            let (part, token) = result?;
+            parts.push(part);
+            // The next page continues inside this chunk, and so reads the later ones again.
+            if !token.is_empty() {
+                return Ok((parts, token));
+            }
+        }
+        let token = unclaimed.into_inner().map(|next| self.starting_at(next).token());
+        Ok((parts, token.unwrap_or_default()))
+    }
+
     /// Visits a shard's customers until `visit` breaks or the time is up. Returns the next page's
     /// token, which is empty at the end of the shard. This blocks.
     pub fn visit(
@@ -112,7 +161,7 @@ impl CustomerWalk {
         mut visit: impl FnMut(u64, CustomerState) -> Result<ControlFlow<()>, ReadError>,
     ) -> Result<String, Status> {
         let mut is_full = false;
-        for (number, found) in scan::buckets(shard, self.from..=u64::MAX, detail).enumerate() {
+        for (number, found) in scan::buckets(shard, self.from..=self.last, detail).enumerate() {
             let (hash, bucket) = found.map_err(|error| read_error_status(&error))?;
             let has_customers = texts::customers_in(&bucket, workspace).next().is_some();
             if (is_full && has_customers) || (number > 0 && self.is_out_of_time()) {
@@ -131,6 +180,11 @@ impl CustomerWalk {
         }
         Ok(String::new())
     }
+}
+
+/// The lowest customer hash in one of `count` shards.
+pub(crate) fn first_hash_of_shard(shard: u16, count: u16) -> u64 {
+    (u128::from(shard) << 64).div_ceil(u128::from(count)) as u64
 }
 
 /// The share of all customers that come before a page.

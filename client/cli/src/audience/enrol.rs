@@ -52,7 +52,7 @@ pub(super) async fn run(
     }
 
     let command = Command::new(args.who.name(), "");
-    let request = v1::EnrolAudienceRequest {
+    let mut request = v1::EnrolAudienceRequest {
         workspace: String::new(),
         audience: args.name,
         journey: args.journey,
@@ -62,13 +62,21 @@ pub(super) async fn run(
         actor: command.actor,
         rate: args.rate,
         data: data.as_ref().map(Value::to_string).unwrap_or_default().into(),
+        estimate: args.at_most.is_none() && !output.json(),
     };
-    let response = retry_until_ready(output, || client.enrol_audience(request.clone()))
-        .await
-        .map_err(|error| match request.at_most {
+    let response = loop {
+        let response = retry_until_ready(output, || client.enrol_audience(request.clone()))
+            .await
+            .map_err(|error| match request.at_most {
             Some(_) => CliError::from_command(error, &request.id),
             None => CliError::from_query(error),
         })?;
+        if !request.estimate || response.reach.is_some() {
+            break response;
+        }
+        reach::report_estimate(response.estimate.as_ref(), "would be enrolled", output);
+        request.estimate = false;
+    };
 
     let missing =
         signal_data::report_missing_fields(response.journey_fields, data.as_ref(), output);

@@ -13,15 +13,24 @@ use std::path::Path;
 
 /// The number of sample members to show.
 const SAMPLE_MEMBERS: u32 = 5;
+/// Fewer members than this are too few to extrapolate from.
+const MIN_MEMBERS_FOR_ESTIMATE: u64 = 20;
 
 pub(super) async fn run(client: &Client, file: &Path, output: &mut Output) -> Result<(), CliError> {
     let text = read_text_file(file)?;
     let fetch = |token| client.preview_audience(&text, SAMPLE_MEMBERS, token);
     let mut pager = Pager::for_query();
     let mut total = v1::PreviewAudienceResponse::default();
+    let mut wants_estimate = !output.json();
     while let Some(page) = pager.next(fetch).await? {
         report_problems(file, &page.problems, output)?;
+        let progress = page.progress;
         add_page_counts(&mut total, page);
+        if wants_estimate && progress < 1.0 && total.members >= MIN_MEMBERS_FOR_ESTIMATE {
+            wants_estimate = false;
+            let members = count((total.members as f64 / progress) as u64);
+            output.talk(format_args!("estimate: about {members} members; counting exactly"));
+        }
     }
 
     if total.errors > 0 {

@@ -26,6 +26,21 @@ pub(crate) async fn retry_until_ready<T, F: Future<Output = Result<T, Error>>>(
     }
 }
 
+/// Tells the user what to expect while the exact count runs. `reached` is as for [`reach_table`].
+pub(crate) fn report_estimate(
+    estimate: Option<&v1::ReachEstimate>,
+    reached: &str,
+    output: &mut Output,
+) {
+    if let Some(estimate) = estimate {
+        output.talk(format_args!(
+            "estimate: about {} of {} members {reached}; counting exactly",
+            show::count(estimate.reached),
+            show::count(estimate.members)
+        ));
+    }
+}
+
 pub(crate) fn to_json(reach: &v1::AudienceReach) -> Value {
     let row = |one: &v1::AudienceExclusion| json!({ "code": one.code, "reason": one.reason, "count": one.count });
     json!({

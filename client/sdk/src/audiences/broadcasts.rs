@@ -37,11 +37,23 @@ impl Client {
         &self,
         content: v1::BroadcastContent,
     ) -> Result<v1::PreviewBroadcastResponse, Error> {
-        self.require_broadcast_options(&content).await?;
-        let request = v1::PreviewBroadcastRequest {
-            workspace: self.workspace.to_string(),
-            content: Some(content),
-        };
+        let request = v1::PreviewBroadcastRequest { content: Some(content), ..Default::default() };
+        self.preview_broadcast_with(request).await
+    }
+
+    /// Like [`Client::preview_broadcast`], with options such as a quick estimate. The request's
+    /// workspace is replaced by the client's.
+    ///
+    /// # Errors
+    /// As for [`Client::preview_broadcast`].
+    pub async fn preview_broadcast_with(
+        &self,
+        mut request: v1::PreviewBroadcastRequest,
+    ) -> Result<v1::PreviewBroadcastResponse, Error> {
+        request.workspace = self.workspace.to_string();
+        if let Some(content) = &request.content {
+            self.require_broadcast_options(content).await?;
+        }
         let client = self.with_deadline(DEADLINE_MAX);
         client.call_patiently(rpc::audiences::PreviewBroadcast, request).await
     }

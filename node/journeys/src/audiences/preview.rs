@@ -4,9 +4,9 @@ use super::definitions::{UnseenNames, parse};
 use super::membership::{catalog_if_current, member_to_proto, refreshed_if_stale};
 use super::{AudiencesService, audience_index};
 use crate::customers::texts;
-use crate::executions::run_blocking_read;
-use crate::limits;
+use crate::executions::read_error_status;
 use crate::walk::{CustomerWalk, fraction_complete};
+use crate::{limits, spare_cores};
 use sojourn_engine::audience::{fill_from_history, with_current_memberships};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::clock;
@@ -17,6 +17,7 @@ use sojourn_journey::customers::audience::{
     Audience, Audiences, MembershipVerdict, QuietChange, QuietTiming,
 };
 use sojourn_journey::data::reading::ParsingRules;
+use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::decide::{Moment, is_ended_by_edit};
 use sojourn_node_runtime::errors;
@@ -38,6 +39,13 @@ struct DefinitionComparison {
     /// The cluster's feature level.
     level: u32,
     catalog: Option<Arc<CatalogState>>,
+}
+
+/// The preview of a range of customers.
+struct ChunkPreview {
+    counts: v1::PreviewAudienceResponse,
+    /// The hashes and keys of its first members.
+    first_members: Vec<(u64, Identifier)>,
 }
 
 pub(super) async fn preview(
@@ -98,7 +106,8 @@ pub(super) async fn preview(
             v1::PreviewAudienceRequest { samples, page_token: walk.token(), ..request.clone() };
         let here = |shard: Arc<Shard>, _: ReadFreshness| {
             let comparison = comparison.clone();
-            run_blocking_read(move || comparison.preview_shard(&shard, walk, samples as usize))
+            let scan = move || comparison.preview_shard(&shard, walk, samples as usize);
+            async move { spare_cores::run(scan).await? }
         };
         let call = call.for_shard(number);
         let method = rpc::audiences::Preview;
@@ -147,6 +156,38 @@ impl DefinitionComparison {
         walk: CustomerWalk,
         samples: usize,
     ) -> Result<v1::PreviewAudienceResponse, Status> {
+        let (chunks, token) =
+            walk.read_in_parallel(shard, |chunk| self.preview_chunk(shard, chunk, samples))?;
+        let mut page = v1::PreviewAudienceResponse::default();
+        let mut members = Vec::new();
+        for chunk in chunks {
+            merge_page(&mut page, chunk.counts)?;
+            members.extend(chunk.first_members);
+        }
+
+        // The scan may have skipped the attributes that hold the name and consent.
+        for (hash, key) in members.into_iter().take(samples) {
+            let (bucket, _) =
+                read::bucket(shard, hash).map_err(|error| read_error_status(&error))?;
+            let whole = texts::customers_in(&bucket, &self.workspace)
+                .find(|whole| whole.customer.key == key);
+            page.samples.extend(whole.map(|whole| {
+                member_to_proto(self.catalog.as_deref(), &self.workspace, &whole.customer)
+            }));
+        }
+
+        page.next_page_token = token;
+        Ok(page)
+    }
+
+    /// Also returns the token at which to continue, if the time ran out.
+    fn preview_chunk(
+        &self,
+        shard: &Shard,
+        walk: CustomerWalk,
+        samples: usize,
+    ) -> Result<(ChunkPreview, String), Status> {
+        let mut first_members = Vec::new();
         let key = self.audience.key();
         let now = self.now;
         let is_saved = self.before.by_key(key).is_some();
@@ -206,14 +247,8 @@ impl DefinitionComparison {
             }
 
             match verdict {
-                MembershipVerdict::Member if page.samples.len() < samples => {
-                    // The scan may have skipped the attributes that hold the name and consent.
-                    let (bucket, _) = read::bucket(shard, hash)?;
-                    let whole = texts::customers_in(&bucket, &self.workspace)
-                        .find(|whole| whole.customer.key == customer.key);
-                    page.samples.extend(whole.map(|whole| {
-                        member_to_proto(self.catalog.as_deref(), &self.workspace, &whole.customer)
-                    }));
+                MembershipVerdict::Member if first_members.len() < samples => {
+                    first_members.push((hash, customer.key.clone()));
                 }
                 MembershipVerdict::Member | MembershipVerdict::NotMember => {}
                 MembershipVerdict::Unknown(_) => {
@@ -231,7 +266,6 @@ impl DefinitionComparison {
             Ok(ControlFlow::Continue(()))
         })?;
 
-        page.next_page_token = token;
-        Ok(page)
+        Ok((ChunkPreview { counts: page, first_members }, token))
     }
 }

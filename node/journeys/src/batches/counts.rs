@@ -59,7 +59,7 @@ fn request_key(wanted: &CountMembers) -> Vec<u8> {
 
 impl UnfinishedCounts {
     /// Starts or continues a count, and returns each shard's total once all are complete. `ask` has
-    /// a shard count from a hash on.
+    /// a shard count from a hash on. A sample is complete after one answer from each shard.
     pub(super) async fn advance<F: Future<Output = Result<BatchAnswer, String>>>(
         &self,
         wanted: &CountMembers,
@@ -98,6 +98,9 @@ impl UnfinishedCounts {
                 }
                 Err(why) => obstacle = Some(UnfinishedReason::Failed(why)),
             }
+        }
+        if wanted.sample {
+            return obstacle.map_or(Ok(totals), Err);
         }
         if totals.iter().all(|total| total.next.is_none()) {
             return Ok(totals);

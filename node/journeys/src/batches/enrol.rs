@@ -2,6 +2,7 @@
 //! catalog's owner.
 
 use super::change::{check_new_batch, rate_or_default, require_accepting_work};
+use super::estimate::count_or_estimate;
 use super::validate::authorize_sending;
 use super::{BatchesService, reach, read};
 use crate::audiences::live_version;
@@ -22,12 +23,15 @@ use sojourn_proto::stored::{CatalogBatch, catalog_change::Change};
 use sojourn_proto::v1::{self, batch_operation::Enrol};
 use tonic::{Code, Status};
 
-/// An older owner would enrol the members without their data.
-pub(super) async fn check_level(
+/// An older owner would enrol the members without their data, or when asked for an estimate.
+pub(super) async fn check_before_forwarding(
     api: &BatchesService,
     _: &CallContext,
     request: &v1::EnrolAudienceRequest,
 ) -> Result<(), Status> {
+    if request.estimate && request.at_most.is_some() {
+        return Err(invalid_field("estimate", "an estimate enrols nobody; omit it or `at_most`"));
+    }
     if !parse_shared_data(&request.data)?.is_empty() {
         api.require_feature(Feature::ListOptions)?;
     }
@@ -66,8 +70,9 @@ pub(super) async fn enrol(
         require_active(&state, space, &enrol.journey)?;
         data_check?;
         wanted.enrol = Some(enrol);
-        response.reach = Some(reach::count(api, call, wanted).await?);
-        return Ok(response);
+        wanted.sample = request.estimate;
+        let (reach, estimate) = count_or_estimate(api, call, wanted).await?;
+        return Ok(v1::EnrolAudienceResponse { reach, estimate, ..response });
     }
 
     authorize_sending(api, call, rpc::audiences::EnrolAudience::PATH, space)?;

@@ -4,6 +4,7 @@ pub(crate) mod change;
 pub(crate) mod coordinator;
 mod counts;
 mod enrol;
+pub(crate) mod estimate;
 pub(crate) mod preview;
 pub(crate) mod reach;
 pub(crate) mod read;
@@ -23,6 +24,10 @@ service!(BatchesService {
     /// Lets this node scan one shard for a list at a time, which leaves the other processors to
     /// signals.
     scans: std::sync::Arc<tokio::sync::Semaphore>,
+    /// Limits the threads that review members to one for each core.
+    review_threads: std::sync::Arc<tokio::sync::Semaphore>,
+    /// The same for samples, so that an estimate never waits for an exact count.
+    sample_threads: std::sync::Arc<tokio::sync::Semaphore>,
     /// The counts of members that a repeated request continues.
     counts: std::sync::Arc<counts::UnfinishedCounts>,
 });

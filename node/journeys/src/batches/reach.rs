@@ -3,9 +3,9 @@
 
 use super::BatchesService;
 use super::counts::{UnfinishedReason, add_to_reason};
-use super::review::review_members;
+use super::review::{review_members, should_continue};
 use crate::executions::target::run_blocking_read;
-use crate::limits;
+use crate::{limits, spare_cores};
 use sojourn_engine::batch::coordinator::{Cluster, member_limit_error};
 use sojourn_engine::batch::members;
 use sojourn_engine::batch::once::{self, is_once_per_address};
@@ -30,8 +30,7 @@ use tonic::{Code, Status};
 /// How long a request waits for an audience that is being computed.
 const AUDIENCE_READY_TIMEOUT: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// How long a batch's comparison of addresses reads one shard before it lets the node's other scans
-/// run.
+/// How long a review reads one shard before it lets the node's other reviews run.
 const SCAN_TIME_SLICE: Duration = Duration::from_millis(250);
 
 /// A request to count the members of an audience's newest revision.
@@ -79,20 +78,25 @@ pub(super) fn recipients(wanted: &CountMembers) -> Recipients<'_> {
 /// # Errors
 /// A shard did not answer, or the audience is being computed. A partial count is never returned: if
 /// the time runs out, the same request continues it.
-pub(crate) async fn count(
+async fn count(
     api: &BatchesService,
     call: &CallContext,
     wanted: CountMembers,
 ) -> Result<v1::AudienceReach, Status> {
     let answers = gather_shard_counts(api, &wanted, call.time_left()).await?;
-    run_blocking_read(move || {
-        Ok(sum_reach(answers, wanted.broadcast.iter().any(is_once_per_address)))
-    })
-    .await
+    combine_shard_counts(answers, &wanted).await
+}
+
+pub(super) async fn combine_shard_counts(
+    answers: Vec<BatchAnswer>,
+    wanted: &CountMembers,
+) -> Result<v1::AudienceReach, Status> {
+    let once_per_address = wanted.broadcast.iter().any(is_once_per_address);
+    run_blocking_read(move || Ok(sum_reach(answers, once_per_address))).await
 }
 
 /// Collects each shard's count, and fails as [`count`] does.
-async fn gather_shard_counts(
+pub(super) async fn gather_shard_counts(
     api: &BatchesService,
     wanted: &CountMembers,
     within: Duration,
@@ -240,19 +244,24 @@ pub(super) async fn count_in_shard(
 
     // The rest of the time is for answering.
     let until = until - until.saturating_duration_since(Instant::now()) / 4;
-    let Ok(_turn) = tokio::time::timeout_at(until, api.scans.acquire()).await else {
-        return Ok(BatchAnswer { next: Some(wanted.from), ..BatchAnswer::default() });
-    };
-    let until = match wanted.batch {
-        0 => until,
-        _ => until.min(Instant::now() + SCAN_TIME_SLICE),
-    };
+    let threads = if wanted.sample { &api.sample_threads } else { &api.review_threads };
+    let mut answer = BatchAnswer { next: Some(wanted.from), ..BatchAnswer::default() };
 
-    let api = api.api.clone();
-    let wanted = wanted.clone();
-    tokio::task::spawn_blocking(move || review_members(&api, &shard, &wanted, until))
-        .await
-        .map_err(|error| error.to_string())?
+    while let Ok(turn) = tokio::time::timeout_at(until, threads.clone().acquire_owned()).await {
+        let slice_end = until.min(Instant::now() + SCAN_TIME_SLICE);
+        let context = api.api.clone();
+        let shard = shard.clone();
+        let request = wanted.clone();
+        let review = move || {
+            let _turn = turn;
+            review_members(&context, &shard, &request, answer, slice_end)
+        };
+        answer = spare_cores::run(review).await.map_err(|status| status.message().to_owned())??;
+        if !should_continue(wanted, &answer, until) {
+            break;
+        }
+    }
+    Ok(answer)
 }
 
 /// Counts a broadcast's pending emails on one shard. Emails with its template that are being sent

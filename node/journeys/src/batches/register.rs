@@ -1,6 +1,7 @@
 //! Registers the RPCs for batches, and the jobs that coordinate them.
 
 use super::{BatchesService, change, coordinator, enrol, preview, read};
+use crate::spare_cores;
 use sojourn_node_runtime::jobs::Job;
 use sojourn_node_runtime::registry::Registry;
 use sojourn_node_runtime::rpcs;
@@ -12,6 +13,8 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> BatchesService {
     let service = BatchesService {
         api: registry.api.clone(),
         scans: Arc::new(Semaphore::new(1)),
+        review_threads: Arc::new(Semaphore::new(spare_cores::thread_count())),
+        sample_threads: Arc::new(Semaphore::new(spare_cores::thread_count())),
         counts: Arc::default(),
     };
     rpcs!(registry, service.clone() => batches {
@@ -25,7 +28,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> BatchesService {
         ListResults => read::results, CatalogOwner, ExecutionsRead, needs Batches, limit MAX_SMALL_MESSAGE_BYTES;
     });
     rpcs!(registry, service.clone() => audiences {
-        EnrolAudience => enrol::enrol, CatalogOwner, ExecutionsAct, needs Audiences, check enrol::check_level, limit MAX_SMALL_MESSAGE_BYTES;
+        EnrolAudience => enrol::enrol, CatalogOwner, ExecutionsAct, needs Audiences, check enrol::check_before_forwarding, limit MAX_SMALL_MESSAGE_BYTES;
     });
     registry.peer_services.add_service(coordinator::service(&service));
     registry.add_job(Job::restartable("batch_lists", &service, coordinator::list_new_batches));

@@ -35,12 +35,21 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::time::Instant;
 
-/// Reviews the members from `wanted.from` on, until the time is up or the answer is full. This
+/// Whether a shard's answer should take in another page of customers.
+pub(super) fn should_continue(wanted: &CountMembers, answer: &BatchAnswer, until: Instant) -> bool {
+    answer.next.is_some()
+        && !wanted.sample
+        && answer.addresses.len() < limits::MAX_ADDRESSES_PER_REVIEW_PAGE
+        && Instant::now() < until
+}
+
+/// Adds the members from `answer.next` on to the answer, until it is full or the time is up. This
 /// blocks.
 pub(super) fn review_members(
     api: &ApiContext,
     shard: &Shard,
     wanted: &CountMembers,
+    mut answer: BatchAnswer,
     until: Instant,
 ) -> Result<BatchAnswer, String> {
     let broadcast = wanted
@@ -51,10 +60,8 @@ pub(super) fn review_members(
     let list = shard.context.state.lock().batches.get(wanted.batch).cloned();
     let compares_addresses =
         !wanted.only_total && wanted.broadcast.iter().any(once::is_once_per_address);
-    let mut answer = BatchAnswer::default();
-    let mut from = wanted.from;
 
-    loop {
+    while let Some(from) = answer.next {
         let review = |hash: u64,
                       record: &CustomerState,
                       choice: RecipientVerdict|
@@ -106,16 +113,13 @@ pub(super) fn review_members(
 
         // With no time left, this reads one page.
         let audience = (wanted.workspace.as_str(), recipients(wanted));
-        match members::visit_customers(&shard.context, audience, from, Instant::now(), review)? {
-            Some(next)
-                if Instant::now() < until
-                    && answer.addresses.len() < limits::MAX_ADDRESSES_PER_REVIEW_PAGE =>
-            {
-                from = next
-            }
-            next => return Ok(BatchAnswer { next, ..answer }),
+        answer.next =
+            members::visit_customers(&shard.context, audience, from, Instant::now(), review)?;
+        if !should_continue(wanted, &answer, until) {
+            break;
         }
     }
+    Ok(answer)
 }
 
 /// The first events of a member's new execution.

@@ -1,7 +1,9 @@
 //! Previews, sends, reschedules, pauses, resumes and cancels broadcasts, on the catalog's owner.
 
+use super::duration::expected_duration;
 use super::{email, find, read, resend};
 use crate::batches::change::{rate_or_default, require_accepting_work};
+use crate::batches::estimate::count_or_estimate;
 use crate::batches::read::committed_catalog;
 use crate::batches::validate::authorize_sending;
 use crate::batches::{BatchesService, reach};
@@ -192,14 +194,20 @@ pub(super) async fn preview(
     let content = resend::content_with_defaults(&state, space, request.content.as_ref())?;
     let (record, warnings) =
         validate_and_build_record(api, call, &state, space, "preview", &content).await?;
-    let wanted = reach::broadcast_request(&state, &record)?;
+    let entry_rate = rate_or_default(request.rate)?;
+    let mut wanted = reach::broadcast_request(&state, &record)?;
+    wanted.sample = request.estimate;
+
     let starts_at = record.starts_at;
     let time_zone = record.time_zone.clone();
     let sample = Box::pin(email::sample(api.api.clone(), record)).await?;
+    let (reach, estimate) = count_or_estimate(api, call, wanted).await?;
     Ok(v1::PreviewBroadcastResponse {
         sample: Some(sample),
         untracked: !tracking::is_enabled(api, space),
-        reach: Some(reach::count(api, call, wanted).await?),
+        duration: reach.as_ref().and_then(|reach| expected_duration(api, space, reach, entry_rate)),
+        reach,
+        estimate,
         starts_at,
         time_zone,
         warnings,

@@ -3,6 +3,7 @@
 
 mod change;
 mod drafts;
+mod duration;
 mod edit;
 mod email;
 mod job;

@@ -1,0 +1,36 @@
+//! Runs previews and reviews on every core, at a low priority so that signals keep their latency.
+
+use crate::executions::run_blocking_read;
+use sojourn_cluster::background;
+use sojourn_engine::catalog::rehearsal::with_current_rehearsal;
+use std::sync::LazyLock;
+use tonic::Status;
+
+/// The number of threads that a scan may use.
+pub(crate) fn thread_count() -> usize {
+    static CORES: LazyLock<usize> =
+        LazyLock::new(|| std::thread::available_parallelism().map_or(1, usize::from));
+    *CORES
+}
+
+/// Runs `work` on a low-priority thread. Threads that it starts inherit the priority.
+pub(crate) async fn run<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Status> {
+    run_blocking_read(move || {
+        background::run(with_current_rehearsal(work))
+            .map_err(|error| Status::internal(format!("cannot start a thread: {error}")))
+    })
+    .await
+}
+
+/// Runs `worker` on this thread and on one more for each other core. This blocks.
+pub(crate) fn run_on_each_core(worker: &(dyn Fn() + Sync)) {
+    std::thread::scope(|scope| {
+        for _ in 1..thread_count() {
+            // If a thread cannot be started, the others do its share.
+            let _ = std::thread::Builder::new().spawn_scoped(scope, with_current_rehearsal(worker));
+        }
+        worker();
+    });
+}
