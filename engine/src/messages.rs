@@ -11,7 +11,10 @@ mod follow;
 pub(crate) mod provider_id;
 
 pub use delivery::ChannelDelivery;
-pub(crate) use follow::{MessageTracker, decode_if_relevant, may_have_events, replay};
+pub(crate) use follow::{
+    MessageTracker, decode_if_relevant, enters_journey, may_affect_messages, may_have_events,
+    replay,
+};
 
 use crate::catalog::WorkspaceView;
 use crate::catalog::broadcasts::email::template_name;
@@ -186,8 +189,19 @@ pub async fn events_of(
     customer: &Customer,
     until: Instant,
 ) -> Result<Vec<MessageEvent>, ReadError> {
-    let request = PastRequest { messages: true, ..PastRequest::default() };
+    let request = request_all_events();
     Ok(read_customer_history(records, workspace, customer, request, until).await?.messages)
+}
+
+pub fn request_all_events() -> PastRequest {
+    PastRequest { messages: true, ..PastRequest::default() }
+}
+
+/// Requests the events of a broadcast's journey, followed by those of any of its resends. History
+/// is read from where the customer entered the first. The response may also have some events of
+/// other messages, which the caller must ignore.
+pub fn request_broadcast_events(journeys: Vec<String>) -> PastRequest {
+    PastRequest { broadcast_journeys: journeys, ..request_all_events() }
 }
 
 /// Reads the signals and message events that `request` selects from all of a customer's records, on
@@ -227,9 +241,19 @@ pub(crate) async fn all_events(
     workspace: &str,
     customer: &Customer,
 ) -> Result<Vec<MessageEvent>, ReadError> {
+    requested_events(shard, workspace, customer, request_all_events()).await
+}
+
+/// Like [`all_events`], for the events that `request` selects.
+pub(crate) async fn requested_events(
+    shard: &ShardContext,
+    workspace: &str,
+    customer: &Customer,
+    request: PastRequest,
+) -> Result<Vec<MessageEvent>, ReadError> {
     let records = shard.remote.records().ok_or(ReadError::Elsewhere)?;
     let until = Instant::now() + limits::DEFAULT_REQUEST_DEADLINE;
-    events_of(&*records, workspace, customer, until).await
+    Ok(read_customer_history(&*records, workspace, customer, request, until).await?.messages)
 }
 
 /// Combines a customer's events into one record for each message, oldest first.

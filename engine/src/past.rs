@@ -36,6 +36,10 @@ use tokio::time::Instant;
 pub(crate) struct PastSignalScan<C> {
     pub collector: C,
     request: PastRequest,
+    /// The request for the current record's older signals, if the first pass was not enough.
+    second_pass: Option<PastRequest>,
+    /// Whether the first pass has skipped part of the current record's history.
+    has_skipped_older: bool,
     /// The other records that are still to be read.
     others: Vec<Identifier>,
     /// Whether to read only the in-memory trace, even if it no longer has all of the customer's
@@ -58,14 +62,18 @@ impl<C: HistoryCollector> PastSignalScan<C> {
         let needs_merged = collector.needs_merged(customer) || types.contains_key(SENT_SIGNAL);
         let reads_others = (with_expiry || needs_merged) && context.has(Feature::WholeHistory);
         let links = customer.links.linked.iter().filter(|_| reads_others);
+        let since = collector.first_pass_start().map(|start| start.0);
         PastSignalScan {
             collector,
+            second_pass: None,
             request: PastRequest {
+                since,
                 types: types.into_iter().map(|(kind, from)| (kind, from.0)).collect(),
                 with_expiry,
                 ..PastRequest::default()
             },
             others: links.map(|link| link.identifier.clone()).collect(),
+            has_skipped_older: false,
             trace_only: false,
             earliest: None,
             expired_at: None,
@@ -107,7 +115,7 @@ impl<C: HistoryCollector> PastSignalScan<C> {
         if self.trace_only {
             return self.read_trace(context, record).map(drop);
         }
-        while self.add_page(page::read(context, hash, record, &self.request)?)? {}
+        while self.add_page(page::read(context, hash, record, self.next_request())?)? {}
         Ok(())
     }
 
@@ -118,7 +126,7 @@ impl<C: HistoryCollector> PastSignalScan<C> {
         workspace: &str,
     ) -> Result<(), ReadError> {
         while let Some(key) = self.others.last() {
-            let step = Step::Past(self.request.clone());
+            let step = Step::Past(self.next_request().clone());
             let Answer::Past(page) = query_record(context, workspace, key, step).await? else {
                 return Err(ReadError::Elsewhere);
             };
@@ -148,6 +156,16 @@ impl<C: HistoryCollector> PastSignalScan<C> {
         }
     }
 
+    fn next_request(&self) -> &PastRequest {
+        self.second_pass.as_ref().unwrap_or(&self.request)
+    }
+
+    fn second_pass_request(&self) -> Option<PastRequest> {
+        let mut types = self.request.types.clone();
+        types.retain(|kind, _| self.collector.needs_second_pass(kind));
+        (!types.is_empty()).then(|| PastRequest { types, ..PastRequest::default() })
+    }
+
     /// Adds a page, and returns whether its record has more.
     fn add_page(&mut self, page: PastPage) -> Result<bool, ReadError> {
         for past in page.signals {
@@ -156,12 +174,27 @@ impl<C: HistoryCollector> PastSignalScan<C> {
                 continue;
             }
             let signal = past.signal.map(signal_from_stored).transpose()?;
-            self.collector.add(&past.r#type, Time(past.occurred), signal.as_ref());
+            let time = Time(past.occurred);
+            if self.second_pass.is_some() {
+                self.collector.add_from_second_pass(&past.r#type, time, signal.as_ref());
+            } else {
+                self.collector.add(&past.r#type, time, signal.as_ref());
+            }
         }
         self.earliest = self.earliest.into_iter().chain(page.earliest.map(Time)).min();
         self.expired_at = self.expired_at.max(page.expired_at.map(Time));
+
+        if let Some(request) = self.second_pass.take() {
+            self.second_pass = page.next.map(|from| PastRequest { from, ..request });
+            return Ok(page.next.is_some());
+        }
+
         self.request.from = page.next.unwrap_or(0);
-        Ok(page.next.is_some())
+        self.has_skipped_older |= page.omits_older;
+        if page.next.is_none() && std::mem::take(&mut self.has_skipped_older) {
+            self.second_pass = self.second_pass_request();
+        }
+        Ok(page.next.is_some() || self.second_pass.is_some())
     }
 }
 

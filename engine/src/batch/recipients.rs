@@ -4,7 +4,7 @@
 use super::once;
 use crate::audience::with_current_memberships;
 use crate::catalog::WorkspaceView;
-use crate::messages::{all_events, fold_into_records};
+use crate::messages::{fold_into_records, request_broadcast_events, requested_events};
 use crate::past::page;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
@@ -138,7 +138,8 @@ impl<'a> Recipients<'a> {
         let original = space.broadcasts.get(self.resend_of);
         let has_entered = original.is_some_and(|one| once::has_entered(one, &record.customer));
         if self.is_resend() && (choice.is_listed || has_entered) {
-            let found = self.choose_for_resend(space, stored_events(shard, hash, record)?);
+            let events = stored_events(shard, hash, record, self.resend_history_request(space))?;
+            let found = self.choose_for_resend(space, events);
             choice.is_listed &= found.is_listed;
             choice.bars_address = found.bars_address;
         }
@@ -158,8 +159,23 @@ impl<'a> Recipients<'a> {
         if !self.is_resend() {
             return Ok(true);
         }
-        let events = all_events(shard, workspace, customer).await?;
+        let request = self.resend_history_request(shard.view().workspace_or_empty(workspace));
+        let events = requested_events(shard, workspace, customer, request).await?;
         Ok(self.choose_for_resend(shard.view().workspace_or_empty(workspace), events).is_listed)
+    }
+
+    /// Requests the events of the original broadcast and of all its resends.
+    fn resend_history_request(self, space: &WorkspaceView) -> PastRequest {
+        let original = original_broadcast(space, self.resend_of);
+        let mut journeys = vec![journey_name(original)];
+        for (name, broadcast) in &space.broadcasts {
+            if Recipients::for_broadcast(broadcast).is_resend()
+                && original_broadcast(space, name) == original
+            {
+                journeys.push(journey_name(name));
+            }
+        }
+        request_broadcast_events(journeys)
     }
 
     /// Decides from a customer's message events whether they get a resend. They do if the original
@@ -193,20 +209,22 @@ impl<'a> Recipients<'a> {
     }
 }
 
-/// A blocking version of [`all_events`]. For a customer with only one record, it reads history
+/// A blocking version of [`requested_events`]. For a customer with only one record, it reads history
 /// directly instead of starting their actor.
 fn stored_events(
     shard: &ShardContext,
     hash: u64,
     record: &CustomerState,
+    mut request: PastRequest,
 ) -> Result<Vec<MessageEvent>, ReadError> {
     if record.customer.owned_identifiers().count() > 1 {
-        return Handle::current().block_on(all_events(shard, &record.workspace, &record.customer));
+        let read = requested_events(shard, &record.workspace, &record.customer, request);
+        return Handle::current().block_on(read);
     }
     let mut events = Vec::new();
     let mut next = Some(0);
     while let Some(from) = next {
-        let request = PastRequest { messages: true, from, ..PastRequest::default() };
+        request.from = from;
         let page = page::read(shard, hash, record, &request)?;
         events.extend(page.messages);
         next = page.next;

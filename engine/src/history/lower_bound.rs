@@ -86,6 +86,9 @@ pub(crate) struct PeriodStart {
     pub key_index: u64,
 }
 
+/// A predicate on an encoded decision.
+pub(crate) type DecisionTest<'a> = &'a dyn Fn(&[u8]) -> Result<bool, Unreadable>;
+
 impl Store {
     /// Finds where a customer's stored history reaches `since`; `None` if all of it is older. On a
     /// shard whose decisions may be out of time order, this is the start of the history.
@@ -125,6 +128,28 @@ impl Store {
             }
         }
         Ok(start)
+    }
+
+    /// The log index of a customer's last stored decision that passes `test`.
+    pub(crate) fn last_index_where(
+        &self,
+        shard: u16,
+        customer: u64,
+        test: DecisionTest<'_>,
+    ) -> Result<Option<u64>, HistoryError> {
+        let keys = record_key(shard, customer, 0)..=record_key(shard, customer, u64::MAX);
+        let mut values = self.faults.run_read(ERROR_CONTEXT, || Ok(self.records.range(keys)))?;
+        let mut previous =
+            || self.faults.run_read(ERROR_CONTEXT, || values.next_back().transpose());
+        while let Some((_, value)) = previous()? {
+            let records = self.records_in(&value)?.collect::<Result<Vec<_>, _>>()?;
+            for record in records.iter().rev() {
+                if test(record.decision).map_err(|error| self.damage_error(error.to_string()))? {
+                    return Ok(Some(record.position.0));
+                }
+            }
+        }
+        Ok(None)
     }
 }
 

@@ -39,6 +39,10 @@ use tokio::runtime::Handle;
 use xxhash_rust::xxh3::xxh3_64;
 
 const CLICKED_SIGNAL: &str = "email.clicked";
+/// Field numbers of `stored.Decision` and `stored.Part`.
+const PARTS_FIELD: u32 = 9;
+const PART_JOURNEY_FIELD: u32 = 1;
+const PART_EVENTS_FIELD: u32 = 5;
 
 /// Derives message events from one customer record's decisions, in order. The default has no shard,
 /// so it ignores webhooks and calls, and cannot look up a message class that was not recorded.
@@ -55,6 +59,9 @@ pub(crate) struct MessageTracker<'a> {
     signalled: HashSet<u64>,
     /// The customer after their latest merge.
     merged: Option<Arc<Customer>>,
+    /// For each execution, the number from which all of its actions have been seen.
+    first_seen_action: HashMap<ExecutionId, u64>,
+    has_missed_action: bool,
     /// The events of the current decision.
     events: Vec<MessageEvent>,
 }
@@ -144,11 +151,31 @@ impl<'a> MessageTracker<'a> {
             && !self.signalled.contains(&event.email)
     }
 
+    /// Whether an action from before the first added decision has ended or been retried. If it was
+    /// a message, its events are missing, so a replay that started midway must start again earlier.
+    pub fn has_missed_action(&self) -> bool {
+        self.has_missed_action
+    }
+
+    fn check_for_missed_action(&mut self, id: ExecutionId, event: &Event) {
+        match &event.what {
+            EventKind::Action(_) | EventKind::Unrendered { .. } => {
+                self.first_seen_action.entry(id).or_insert(event.number);
+            }
+            EventKind::Settled { action, .. } | EventKind::Retried { action, .. } => {
+                let first_seen = self.first_seen_action.get(&id);
+                self.has_missed_action |= first_seen.is_none_or(|first| action < first);
+            }
+            _ => {}
+        }
+    }
+
     /// Loads the pending and failed messages from an execution's state. This is needed when its
     /// earlier events are in another record's history, or have expired.
     fn load_execution(&mut self, workspace: &str, execution: &Execution) {
         let id = execution.id(workspace);
         self.versions.insert(id, execution.version);
+        self.first_seen_action.insert(id, 0);
         let owed = execution.owed.iter().map(|o| (o.number, o.key, &o.action));
         let failed = execution.failed.iter().map(|f| (f.number, f.key, &f.action));
         for (number, key, action) in owed.chain(failed) {
@@ -194,6 +221,7 @@ impl<'a> MessageTracker<'a> {
         event: &Event,
     ) -> Option<()> {
         let id = decision.execution_id(part);
+        self.check_for_missed_action(id, event);
         let occurs = |message: &MessageEvent, kind: Kind, reason: &str| MessageEvent {
             kind: kind.into(),
             time: event.at.0,
@@ -422,11 +450,28 @@ pub(crate) fn may_have_events(decision: &Decision) -> bool {
         || matches!(&decision.cause, Cause::Signal(sent) if sent.r#type == FEEDBACK || sent.r#type == UNSUBSCRIBED_SIGNAL)
 }
 
-/// Decodes a decision, or returns `None` if a cheap scan of its bytes shows that it cannot affect
-/// any message event. The constants below are paths of protobuf field numbers within
-/// `stored.Decision`.
+/// Decodes a decision, or returns `None` if it cannot affect any message event.
 pub(crate) fn decode_if_relevant(decision: &[u8]) -> Result<Option<Decision>, Unreadable> {
-    const EVENTS_FIELD_PATH: [u32; 2] = [9, 5];
+    let is_relevant = may_affect_messages(decision, &[])?;
+    is_relevant.then(|| Decision::decode(&Bytes::copy_from_slice(decision))).transpose()
+}
+
+/// Whether an encoded decision starts an execution of a journey.
+pub(crate) fn enters_journey(decision: &[u8], journey: &str) -> Result<bool, Unreadable> {
+    const STARTED_FIELD_PATH: [u32; 2] = [PART_EVENTS_FIELD, 10];
+
+    any_field_at(decision, &[PARTS_FIELD], &|part| {
+        Ok(wire::field(part, PART_JOURNEY_FIELD)?.bytes == journey.as_bytes()
+            && any_field_at(part, &STARTED_FIELD_PATH, &|_| Ok(true))?)
+    })
+}
+
+/// Whether an encoded decision may affect the messages of these journeys, or of any if the list is
+/// empty. The constants below are paths of protobuf field numbers within `stored.Decision`.
+pub(crate) fn may_affect_messages(
+    decision: &[u8],
+    journeys: &[String],
+) -> Result<bool, Unreadable> {
     const SIGNAL_TYPE_FIELD_PATH: [u32; 3] = [7, 1, 3];
     const LEFT_EXECUTION_FIELD_PATH: [u32; 3] = [7, 3, 6];
     const LEFT_OUT_FIELD_PATH: [u32; 3] = [7, 6, 4];
@@ -447,7 +492,13 @@ pub(crate) fn decode_if_relevant(decision: &[u8]) -> Result<Option<Decision>, Un
         Ok(false)
     };
 
-    let is_needed = any_field_at(decision, &EVENTS_FIELD_PATH, &is_followed)?
+    let is_followed_part = |part: &[u8]| -> Result<bool, Unreadable> {
+        let journey = wire::field(part, PART_JOURNEY_FIELD)?.bytes;
+        let is_wanted = journeys.is_empty() || journeys.iter().any(|one| one.as_bytes() == journey);
+        Ok(is_wanted && any_field_at(part, &[PART_EVENTS_FIELD], &is_followed)?)
+    };
+
+    let is_needed = any_field_at(decision, &[PARTS_FIELD], &is_followed_part)?
         || exists(&ENGAGEMENT_FIELD_PATH)?
         || exists(&ADOPTION_FIELD_PATH)?
         || exists(&LEFT_EXECUTION_FIELD_PATH)?
@@ -456,7 +507,7 @@ pub(crate) fn decode_if_relevant(decision: &[u8]) -> Result<Option<Decision>, Un
         || any_field_at(decision, &SIGNAL_TYPE_FIELD_PATH, &|kind| {
             Ok([UNSUBSCRIBED_SIGNAL, FEEDBACK, CLICKED_SIGNAL].map(str::as_bytes).contains(&kind))
         })?;
-    is_needed.then(|| Decision::decode(&Bytes::copy_from_slice(decision))).transpose()
+    Ok(is_needed)
 }
 
 /// A predicate on the bytes of a protobuf field.

@@ -6,7 +6,9 @@
 
 use crate::convert::{Unreadable, require_field};
 use crate::limits::MIN_TRUNCATED_TRACE_EVENTS;
-use crate::messages::{MessageTracker, SENT_SIGNAL, signal_about};
+use crate::messages::{
+    MessageTracker, SENT_SIGNAL, enters_journey, may_affect_messages, signal_about,
+};
 use crate::shard::decision::Decision;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::{self, ReadError};
@@ -15,8 +17,10 @@ use crate::wire;
 use prost::Message;
 use sojourn_journey::customers::audience::parse_notice_type;
 use sojourn_journey::customers::notice::is_internal;
+use sojourn_journey::data::time::Time;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{DecisionId, PastPage, PastRequest, PastSignal, cause::Cause};
+use sojourn_proto::v1::{MessageEvent, message_event::Kind};
 
 /// A page ends with the log entry in which it reaches this size.
 const PAGE_BYTES: usize = 256 << 10;
@@ -39,7 +43,8 @@ pub(crate) fn read(
         return read_decisions(context, hash, record, request.from, time);
     }
 
-    let mut page = match (request.from == 0).then(|| from_trace(context, record, request)) {
+    let tries_trace = request.from == 0 && !lacks_messages_in_trace(context, record, request);
+    let mut page = match tries_trace.then(|| from_trace(context, record, request)) {
         Some((page, true)) => page,
         _ => from_history(context, hash, record, request)?,
     };
@@ -98,6 +103,14 @@ fn needs_messages(context: &ShardContext, request: &PastRequest) -> bool {
         || (request.types.contains_key(SENT_SIGNAL) && context.has(Feature::MessageRecords))
 }
 
+fn lacks_messages_in_trace(
+    context: &ShardContext,
+    record: &CustomerState,
+    request: &PastRequest,
+) -> bool {
+    record.last.is_some() && needs_messages(context, request)
+}
+
 /// Starts a page. The first page includes the summary of expired signals.
 fn new_page(record: &CustomerState, request: &PastRequest) -> PastPage {
     let mut page = PastPage::default();
@@ -123,7 +136,7 @@ pub(super) fn from_trace(
     record: &CustomerState,
     request: &PastRequest,
 ) -> (PastPage, bool) {
-    let lacks_messages = record.last.is_some() && needs_messages(context, request);
+    let lacks_messages = lacks_messages_in_trace(context, record, request);
     let mut page = new_page(record, request);
     let state = context.state.lock();
     let wants_none = request.types.is_empty() && !request.all_types;
@@ -164,17 +177,62 @@ fn from_history(
     record: &CustomerState,
     request: &PastRequest,
 ) -> Result<PastPage, ReadError> {
+    let Some(start) = first_needed_index(context, hash, request)? else {
+        return Ok(PastPage { omits_older: true, ..new_page(record, request) });
+    };
+
+    let omits_older = request.since.is_some() && start > record.first_index;
+    let (page, lacks_context) = replay_page(context, hash, record, request, start)?;
+    if omits_older && lacks_context {
+        return Ok(replay_page(context, hash, record, request, 0)?.0);
+    }
+    Ok(PastPage { omits_older, ..page })
+}
+
+/// The log index before which a record has nothing that the request needs; `None` if it has nothing
+/// at all.
+fn first_needed_index(
+    context: &ShardContext,
+    hash: u64,
+    request: &PastRequest,
+) -> Result<Option<u64>, ReadError> {
+    if let Some(since) = request.since {
+        return read::first_index_since(context, hash, Time(since));
+    }
+    let Some(journey) = request.broadcast_journeys.first() else { return Ok(Some(0)) };
+
+    // A customer enters a broadcast only once, so this needs no clock. A record that never entered
+    // it is read in full, because a merge can bring it the email or its opens.
+    let entry =
+        read::last_index_where(context, hash, &|decision| enters_journey(decision, journey))?;
+    Ok(entry.or(Some(0)))
+}
+
+/// Whether a sent message's class depends on a journey version that the replay has not seen.
+fn has_unknown_class(event: &MessageEvent) -> bool {
+    event.kind() == Kind::Sent && event.version == 0 && event.class.is_empty()
+}
+
+/// Reads a page from the decisions at and after the log index `start`. The flag is true if a
+/// message cannot be described without earlier decisions.
+fn replay_page(
+    context: &ShardContext,
+    hash: u64,
+    record: &CustomerState,
+    request: &PastRequest,
+    start: u64,
+) -> Result<(PastPage, bool), ReadError> {
     let mut page = new_page(record, request);
     let mut bytes = 0;
     let mut count = 0;
     let mut previous = 0;
+    let mut lacks_context = false;
 
     let mut follower = needs_messages(context, request).then(|| MessageTracker::new(context));
-    let from = request.from.max(record.history_complete_from());
-    // To collect messages, replay from the start: an action that completes on this page may have
-    // been created on an earlier one.
-    let start = if follower.is_some() { 0 } else { from };
-    let skipped = if follower.is_some() { &[] } else { EFFECT_FIELDS };
+    let from = request.from.max(record.history_complete_from()).max(start);
+    // To collect messages, replay the earlier pages too: an action that completes on this page may
+    // have been created on one of them.
+    let start = if follower.is_some() { start } else { from };
 
     visit_decisions(context, hash, record, start, |index, encoded| {
         if index > previous && (bytes >= PAGE_BYTES || count >= MAX_DECISIONS_PER_PAGE) {
@@ -186,9 +244,12 @@ fn from_history(
             count += 1;
         }
 
-        if follower.is_none() && !may_add_to(&page, request, encoded)? {
+        let needs_effects =
+            follower.is_some() && may_affect_messages(encoded, &request.broadcast_journeys)?;
+        if !needs_effects && !may_add_to(&page, request, encoded)? {
             return Ok(true);
         }
+        let skipped = if needs_effects { &[] } else { EFFECT_FIELDS };
         let decision = Decision::decode(&wire::without_fields(encoded, |field| {
             skipped.contains(&field.number)
         }))?;
@@ -219,6 +280,7 @@ fn from_history(
         };
 
         for event in events.into_iter().flatten() {
+            lacks_context |= has_unknown_class(&event);
             if request.messages {
                 bytes += event.encoded_len();
                 page.messages.push(event);
@@ -248,7 +310,9 @@ fn from_history(
         }
         Ok(true)
     })?;
-    Ok(page)
+
+    lacks_context |= follower.is_some_and(|follower| follower.has_missed_action());
+    Ok((page, lacks_context))
 }
 
 /// Whether an encoded decision has a signal that is wanted, or is the earliest so far. Most have

@@ -17,6 +17,7 @@ use sojourn_engine::history::{RetentionLimits, Store};
 use sojourn_engine::level::ClusterLevel;
 use sojourn_engine::linking::Records;
 use sojourn_engine::linking::route::Router;
+use sojourn_engine::messages::read_customer_history;
 use sojourn_engine::owner::{Shard, ShardParts};
 use sojourn_engine::request::{CustomerInput, CustomerKey, ExecutionKey, Reply};
 use sojourn_engine::shard::decision::Decision;
@@ -271,6 +272,19 @@ impl Engine {
         self.records()
             .into_iter()
             .find(|record| record.pointer().is_none() && record.customer.owns(who))
+    }
+
+    /// Reads the history of all of a customer's records.
+    pub fn read_past(
+        &self,
+        record: &CustomerState,
+        request: stored::PastRequest,
+    ) -> stored::PastPage {
+        let read = async {
+            let until = Instant::now() + DEADLINE;
+            read_customer_history(&*self.records, WORKSPACE, &record.customer, request, until).await
+        };
+        self.runtime.block_on(read).expect("readable history")
     }
 
     /// All decisions in order, decoded from history.

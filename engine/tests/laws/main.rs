@@ -7,6 +7,7 @@ mod engine;
 mod order;
 mod partial;
 mod past;
+mod periods;
 mod script;
 mod simulator;
 mod surroundings;

@@ -21,7 +21,7 @@ const IDLE_PERIOD: Span = Span::from_seconds(3 * DAY);
 const IS_LARGE: &str = "signal.data.total > 50";
 const END_IMPORT: Step = Step::EndHistory { wake: false };
 
-fn customer(number: usize) -> Identifier {
+pub fn customer(number: usize) -> Identifier {
     Identifier::new(IDENTIFIERS[number], "ann").expect("an identifier")
 }
 
@@ -173,7 +173,7 @@ fn definition_timing_does_not_change_results_across_unlinks_and_broadcasts() {
 }
 
 /// Checks that a script gives the same results with its definitions before and after its events.
-fn check_definition_timing(setup: &[Step], generate: impl Fn(&mut Random) -> Vec<Step>) {
+pub fn check_definition_timing(setup: &[Step], generate: impl Fn(&mut Random) -> Vec<Step>) {
     // These imported signups enter the journey afterwards. Their timers reveal the time from which
     // `idle` counts.
     let signups = [0, 1, 2].map(|n| {

@@ -7,7 +7,10 @@ use crate::executions::read_error_status;
 use crate::linking::customer_or_empty;
 use futures::{StreamExt, TryStreamExt, stream};
 use sojourn_engine::convert::value::{identifier_from_proto, identifier_to_proto};
-use sojourn_engine::messages::{events_of, exclusion_message_id, fold_into_records};
+use sojourn_engine::messages::{
+    exclusion_message_id, fold_into_records, read_customer_history, request_all_events,
+    request_broadcast_events,
+};
 use sojourn_journey::customers::broadcast::journey_name;
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::contact::class::MessageClass;
@@ -20,7 +23,7 @@ use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::page_token::{self, PageToken as _};
 use sojourn_node_runtime::service;
 use sojourn_proto::rpc;
-use sojourn_proto::stored::CatalogBroadcast;
+use sojourn_proto::stored::{CatalogBroadcast, PastRequest};
 use sojourn_proto::v1::{self, BatchOutcome, MessageRecord, MessageStatus};
 use tonic::{Code, Status};
 use xxhash_rust::xxh3::xxh3_64;
@@ -28,6 +31,8 @@ use xxhash_rust::xxh3::xxh3_64;
 /// The recipients whose history is read for one page, and at the same time.
 const MAX_RECIPIENTS_PER_PAGE: usize = 64;
 const MAX_CONCURRENT_READS: usize = 16;
+/// How far a shard's clock may be behind the one that dated a broadcast.
+const CLOCK_MARGIN_MICROS: i64 = 3_600_000_000;
 /// After those who entered, a broadcast's list has the members with these results. Each has a
 /// prefix for its page tokens.
 const LEFT_OUT_OUTCOMES: [(&str, BatchOutcome); 3] = [
@@ -112,7 +117,8 @@ impl MessagesService {
         let key = parse_identifier("customer", request.customer.clone())?;
         let from = page_token::read::<Token>(&request.page_token)?
             .map(|token| (token.created_at, token.id));
-        let mut messages = Box::pin(self.messages(&call, space, &key)).await?;
+        let mut messages =
+            Box::pin(self.read_messages(&call, space, &key, request_all_events())).await?;
         if messages.is_empty() {
             // This fails if there is no such customer.
             let lookup = v1::GetCustomerRequest {
@@ -133,15 +139,19 @@ impl MessagesService {
         Ok(v1::ListMessagesResponse { messages, next_page_token: next.encode() })
     }
 
-    async fn messages(
+    async fn read_messages(
         &self,
         call: &CallContext,
         space: &str,
         key: &Identifier,
+        request: PastRequest,
     ) -> Result<Vec<MessageRecord>, Status> {
         let customer = customer_or_empty(&self.api, call, space, key).await?;
-        let events = events_of(&*self.api.router, space, &customer, call.until).await;
-        let mut messages = fold_into_records(events.map_err(|error| read_error_status(&error))?);
+        let history =
+            read_customer_history(&*self.api.router, space, &customer, request, call.until)
+                .await
+                .map_err(|error| read_error_status(&error))?;
+        let mut messages = fold_into_records(history.messages);
         for message in &mut messages {
             message.customer = Some(identifier_to_proto(&customer.key));
         }
@@ -186,7 +196,8 @@ impl MessagesService {
 
         let reads = stream::iter(page.executions).map(|execution| async move {
             let key = identifier_from_proto(execution.customer.clone().unwrap_or_default());
-            let all = Box::pin(self.messages(call, space, &key)).await?;
+            let wanted = request_broadcast_events(vec![execution.journey.clone()]);
+            let all = Box::pin(self.read_messages(call, space, &key, wanted)).await?;
             let own = all.into_iter().rfind(|one| one.execution == execution.id);
             Ok::<_, Status>(own.unwrap_or_else(|| record_without_email(execution)))
         });
@@ -244,7 +255,10 @@ impl MessagesService {
         // History has the full record, except after a cancellation or below feature level 10.
         let reads = stream::iter(Vec::from_iter(messages)).map(|listed| async move {
             let key = identifier_from_proto(listed.customer.clone().unwrap_or_default());
-            let all = Box::pin(self.messages(call, &broadcast.workspace, &key)).await?;
+            let since = Some(broadcast.created_at - CLOCK_MARGIN_MICROS);
+            let wanted = PastRequest { since, ..request_all_events() };
+            let all =
+                Box::pin(self.read_messages(call, &broadcast.workspace, &key, wanted)).await?;
             let own = all.into_iter().find(|one| one.id == exclusion_message_id(broadcast, &key));
             Ok::<_, Status>(own.unwrap_or(listed))
         });
