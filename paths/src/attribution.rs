@@ -1,33 +1,71 @@
 //! Attributes conversions to channels, using fixed rules and a Markov chain.
 
 mod chain;
+mod sum;
 
 use crate::log::{END, START};
 use crate::report::key;
+use crate::report::merge::{Merge, merge_fields};
 use crate::report::types::{AttributedValue, Attribution, Credits, Markov};
 use chain::MarkovSolution;
 use serde::Serializer;
 use serde_json::Value;
 use std::collections::{BTreeMap, HashMap};
+use sum::ExactSum;
 
 /// The maximum number of channels. Solving the Markov chain takes cubic time in this number.
 pub const MAX_CHANNELS: usize = 1_000;
 
-/// Paths of touches, and how often each ended with a conversion or without one.
-#[derive(Default)]
+/// Paths of touches, and how often each ended with a conversion or without one. Only each channel's
+/// totals are kept, so the number of paths does not affect memory.
+#[derive(Clone, Default)]
 pub struct TouchPaths {
     numbers: HashMap<String, usize>,
-    channels: Vec<String>,
-    paths: Vec<Path>,
+    channels: Vec<Channel>,
+    paths: usize,
+    total: Earnings,
+    nulls: ExactSum,
     with_value: bool,
+    /// Whether a channel was rejected because of [`MAX_CHANNELS`].
+    has_too_many_channels: bool,
 }
 
-struct Path {
-    touches: Vec<usize>,
+#[derive(Clone, Default)]
+struct Channel {
+    name: String,
+    /// The channel's credit under each of the [`MODELS`].
+    credits: [Earnings; MODELS.len()],
+    /// How many paths start here.
+    starts: f64,
+    /// How often each channel comes next, by its number.
+    followed_by: Vec<f64>,
+    /// How many paths end here, with a conversion and without one.
     conversions: f64,
     nulls: f64,
-    /// The total value of the conversions.
-    value: f64,
+}
+
+impl Channel {
+    fn add_successor(&mut self, next: usize, times: f64) {
+        if self.followed_by.len() <= next {
+            self.followed_by.resize(next + 1, 0.0);
+        }
+        self.followed_by[next] += times;
+    }
+}
+
+/// Conversions and their value.
+#[derive(Clone, Copy, Default)]
+struct Earnings {
+    conversions: ExactSum,
+    value: ExactSum,
+}
+merge_fields!(Earnings { conversions, value });
+
+impl Earnings {
+    fn add(&mut self, conversions: f64, value: f64) {
+        self.conversions.add(conversions);
+        self.value.add(value);
+    }
 }
 
 /// Why a path was rejected.
@@ -82,40 +120,72 @@ impl TouchPaths {
                 return Err(PathError::Reserved(name.to_owned()));
             }
         }
-        self.add_touches(names, conversions, nulls, value)
+        let touches: Option<Vec<usize>> = names.map(|name| self.register_channel(name)).collect();
+        self.add_touches(&touches.ok_or(PathError::TooMany)?, conversions, nulls, value);
+        Ok(())
     }
 
-    /// Adds a path that has at least one touch.
-    pub(crate) fn add_touches<'a>(
+    /// Returns a channel's number, or `None` if there is no room for another.
+    pub(crate) fn register_channel(&mut self, name: &str) -> Option<usize> {
+        if let Some(number) = self.numbers.get(name) {
+            return Some(*number);
+        }
+        let number = self.channels.len();
+        if number == MAX_CHANNELS {
+            self.has_too_many_channels = true;
+            return None;
+        }
+        self.numbers.insert(name.to_owned(), number);
+        self.channels.push(Channel { name: name.to_owned(), ..Channel::default() });
+        Some(number)
+    }
+
+    pub(crate) fn has_too_many_channels(&self) -> bool {
+        self.has_too_many_channels
+    }
+
+    /// Adds a path of registered channels, unless it is empty.
+    pub(crate) fn add_touches(
         &mut self,
-        names: impl Iterator<Item = &'a str>,
+        touches: &[usize],
         conversions: f64,
         nulls: f64,
         value: f64,
-    ) -> Result<(), PathError> {
-        let mut touches = Vec::new();
-        for name in names {
-            touches.push(match self.numbers.get(name) {
-                Some(number) => *number,
-                None if self.channels.len() == MAX_CHANNELS => return Err(PathError::TooMany),
-                None => {
-                    self.numbers.insert(name.to_owned(), self.channels.len());
-                    self.channels.push(name.to_owned());
-                    self.channels.len() - 1
-                }
-            });
+    ) {
+        let (Some(&first), Some(&last)) = (touches.first(), touches.last()) else {
+            return;
+        };
+        self.paths += 1;
+        self.total.add(conversions, value);
+        self.nulls.add(nulls);
+
+        self.channels[first].starts += conversions + nulls;
+        for two in touches.windows(2) {
+            self.channels[two[0]].add_successor(two[1], conversions + nulls);
         }
-        self.paths.push(Path { touches, conversions, nulls, value });
-        Ok(())
+        self.channels[last].conversions += conversions;
+        self.channels[last].nulls += nulls;
+
+        if conversions == 0.0 && value == 0.0 {
+            return;
+        }
+        for (model, (_, weigh)) in MODELS.iter().enumerate() {
+            let weights = weigh(touches);
+            let sum: f64 = weights.iter().sum();
+            for (touch, weight) in touches.iter().zip(weights).filter(|(_, weight)| *weight > 0.0) {
+                let credit = &mut self.channels[*touch].credits[model];
+                credit.add(conversions * weight / sum, value * weight / sum);
+            }
+        }
     }
 
     /// How many paths there are.
     pub fn len(&self) -> usize {
-        self.paths.len()
+        self.paths
     }
 
     pub fn is_empty(&self) -> bool {
-        self.paths.is_empty()
+        self.paths == 0
     }
 
     /// The result of [`TouchPaths::attribute`] as JSON.
@@ -125,62 +195,86 @@ impl TouchPaths {
 
     /// Attributes the conversions and their value to the channels, by each model.
     pub fn attribute(&self) -> Attribution {
-        let conversions: f64 = self.paths.iter().map(|path| path.conversions).sum();
-        let nulls: f64 = self.paths.iter().map(|path| path.nulls).sum();
-        let chain = MarkovSolution::new(&self.paths, self.channels.len());
-        let mut channels = self.channels.clone();
-        channels.sort_unstable();
+        // Sorted, so that rounding does not depend on the order of the paths.
+        let mut order: Vec<usize> = (0..self.channels.len()).collect();
+        order.sort_unstable_by_key(|number| &self.channels[*number].name);
+        let chain = MarkovSolution::new(&self.channels, &order);
+        let names = order.iter().map(|number| self.channels[*number].name.as_str());
+        let effects: Vec<(&str, f64)> = names.clone().zip(chain.effects).collect();
+
         Attribution {
-            paths: self.paths.len() as u64,
+            paths: self.paths as u64,
             cases: None,
-            conversions,
-            nulls,
-            channels,
-            models: self.credits_by_model(&chain, |path| path.conversions),
+            conversions: self.total.conversions.total(),
+            nulls: self.nulls.total(),
+            channels: names.map(str::to_owned).collect(),
+            models: self.credits_by_model(&effects, |earnings| earnings.conversions.total()),
             markov: Markov {
                 p_conversion: round_to_six_decimals(chain.conversion),
-                removal_effect: self.by_channel_name(&chain.effects),
+                removal_effect: to_rounded_map(effects.iter().copied()),
             },
             unattributed: None,
             value: self.with_value.then(|| AttributedValue {
-                total: round_to_six_decimals(self.paths.iter().map(|path| path.value).sum()),
-                models: self.credits_by_model(&chain, |path| path.value),
+                total: round_to_six_decimals(self.total.value.total()),
+                models: self.credits_by_model(&effects, |earnings| earnings.value.total()),
                 unattributed: None,
             }),
         }
     }
 
-    /// Distributes each path's `amount`, such as its conversions or their value, among the channels
-    /// under every model.
-    fn credits_by_model(&self, chain: &MarkovSolution, amount: fn(&Path) -> f64) -> Credits {
+    /// Each channel's part of an `amount`, which is the conversions or their value, under every
+    /// model.
+    fn credits_by_model(
+        &self,
+        removal_effects: &[(&str, f64)],
+        amount: fn(&Earnings) -> f64,
+    ) -> Credits {
         let mut models = Credits::new();
-        for (name, weights) in MODELS {
-            let mut shares = vec![0.0; self.channels.len()];
-            for path in self.paths.iter().filter(|path| amount(path) != 0.0) {
-                let weights = weights(&path.touches);
-                let sum: f64 = weights.iter().sum();
-                for (touch, weight) in path.touches.iter().zip(weights) {
-                    shares[*touch] += amount(path) * weight / sum;
-                }
-            }
-            models.insert(name.to_owned(), self.by_channel_name(&shares));
+        for (model, (name, _)) in MODELS.into_iter().enumerate() {
+            let channels = self.channels.iter();
+            let parts = channels.map(|one| (one.name.as_str(), amount(&one.credits[model])));
+            models.insert(name.to_owned(), to_rounded_map(parts));
         }
-        let total: f64 = self.paths.iter().map(amount).sum();
-        let effects: f64 = chain.effects.iter().sum();
-        let part = |effect: &f64| if effects > 0.0 { total * effect / effects } else { 0.0 };
-        let parts: Vec<f64> = chain.effects.iter().map(part).collect();
-        models.insert(MARKOV_MODEL.to_owned(), self.by_channel_name(&parts));
+
+        let total = amount(&self.total);
+        let effects: f64 = removal_effects.iter().map(|(_, effect)| effect).sum();
+        let part = |effect: f64| if effects > 0.0 { total * effect / effects } else { 0.0 };
+        let parts = removal_effects.iter().map(|(name, effect)| (*name, part(*effect)));
+        models.insert(MARKOV_MODEL.to_owned(), to_rounded_map(parts));
         models
     }
+}
 
-    /// Maps each channel's name to its rounded entry in `values`.
-    fn by_channel_name(&self, values: &[f64]) -> BTreeMap<String, f64> {
-        self.channels
-            .iter()
-            .zip(values)
-            .map(|(name, value)| (name.clone(), round_to_six_decimals(*value)))
-            .collect()
+/// A log's counts are whole numbers, so adding them as floats is exact.
+impl Merge for TouchPaths {
+    fn merge(&mut self, other: TouchPaths) {
+        self.paths += other.paths;
+        self.total.merge(other.total);
+        self.nulls.merge(other.nulls);
+        self.with_value |= other.with_value;
+        self.has_too_many_channels |= other.has_too_many_channels;
+
+        let numbers = other.channels.iter().map(|channel| self.register_channel(&channel.name));
+        let Some(numbers) = numbers.collect::<Option<Vec<usize>>>() else {
+            return;
+        };
+        for (number, added) in numbers.iter().zip(other.channels) {
+            let channel = &mut self.channels[*number];
+            channel.starts += added.starts;
+            channel.conversions += added.conversions;
+            channel.nulls += added.nulls;
+            for (credit, more) in channel.credits.iter_mut().zip(added.credits) {
+                credit.merge(more);
+            }
+            for (next, times) in numbers.iter().zip(added.followed_by) {
+                channel.add_successor(*next, times);
+            }
+        }
     }
+}
+
+fn to_rounded_map<'a>(values: impl Iterator<Item = (&'a str, f64)>) -> BTreeMap<String, f64> {
+    values.map(|(name, value)| (name.to_owned(), round_to_six_decimals(value))).collect()
 }
 
 const MARKOV_MODEL: &str = "markov_order1";
@@ -215,7 +309,7 @@ const MODELS: [(&str, WeightFn); 6] = [
     // Equal credit for each distinct channel. This is the exact Shapley value if a set of channels
     // is worth the conversions of the paths that use only those channels.
     ("shapley", |path| {
-        let mut known = std::collections::HashSet::new();
+        let mut known = std::collections::BTreeSet::new();
         path.iter().map(|touch| known.insert(*touch)).map(|new| f64::from(u8::from(new))).collect()
     }),
 ];

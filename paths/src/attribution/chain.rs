@@ -1,7 +1,7 @@
 //! A first-order Markov chain from the start, through the touches, to conversion or loss, with the
 //! observed transition probabilities.
 
-use super::Path;
+use super::Channel;
 
 /// The results of solving the Markov chain.
 pub(super) struct MarkovSolution {
@@ -13,23 +13,25 @@ pub(super) struct MarkovSolution {
 }
 
 impl MarkovSolution {
-    pub fn new(paths: &[Path], channels: usize) -> MarkovSolution {
+    /// Solves the chain with its states in this `order` of the channels' numbers, which is also the
+    /// order of `effects`.
+    pub fn new(all: &[Channel], order: &[usize]) -> MarkovSolution {
         // The start state is numbered after the channels.
+        let channels = order.len();
         let size = channels + 1;
         let mut steps = vec![vec![0.0; size]; size];
         let mut converts = vec![0.0; size];
         let mut leaves = vec![0.0; size];
 
-        for path in paths {
-            let all = path.conversions + path.nulls;
-            let mut from = channels;
-            for touch in &path.touches {
-                steps[from][*touch] += all;
-                leaves[from] += all;
-                from = *touch;
+        for (state, number) in order.iter().enumerate() {
+            let channel = &all[*number];
+            for (step, next) in steps[state].iter_mut().zip(order) {
+                *step = channel.followed_by.get(*next).copied().unwrap_or_default();
             }
-            converts[from] += path.conversions;
-            leaves[from] += all;
+            converts[state] = channel.conversions;
+            leaves[state] = steps[state].iter().sum::<f64>() + channel.conversions + channel.nulls;
+            steps[channels][state] = channel.starts;
+            leaves[channels] += channel.starts;
         }
 
         for from in 0..size {

@@ -103,6 +103,28 @@ impl Durations {
         }
     }
 
+    /// The interpolated percentiles in seconds, which are null if there are no durations.
+    pub fn percentiles<const N: usize>(&mut self, percents: [usize; N]) -> [Option<f64>; N] {
+        self.exact.sort_unstable();
+        let count = self.count() as usize;
+        let at_rank = |rank: usize| match &self.sketched {
+            None => self.exact[rank],
+            Some(sketched) => sketched.at_rank(rank as u64),
+        };
+        percents.map(|percent| statistics::quantile_by_rank(count, percent, &at_rank))
+    }
+
+    /// The durations in ascending order, unless a sketch has replaced them.
+    pub fn sorted(&mut self) -> Option<&[i64]> {
+        self.exact.sort_unstable();
+        self.sketched.is_none().then_some(self.exact.as_slice())
+    }
+
+    /// A sketch of the durations that are not negative.
+    pub fn to_sketch(&self) -> Sketch {
+        std::mem::take(&mut self.clone().switch_to_sketch().others)
+    }
+
     pub fn timings(&mut self) -> Timings {
         let Some(sketched) = &self.sketched else {
             return statistics::timings(&mut self.exact);

@@ -1,15 +1,56 @@
 //! Activity durations and waiting times, for logs whose events have start times.
 
 use super::counts::by_name;
-use super::statistics::sort_and_summarise;
+use super::durations::Durations;
+use super::merge::merge_fields;
+use super::statistics::mean;
 use super::types::Intervals;
+use super::{QueryScope, ReportError};
 use crate::log::{Activity, Log};
 use std::collections::BTreeMap;
 
-pub(super) fn report(log: &Log) -> Intervals {
-    let mut service: Vec<Vec<i64>> = vec![Vec::new(); log.names().len()];
-    // A wait is negative if an activity starts before the previous one ends.
-    let mut waits: BTreeMap<(Activity, Activity), Vec<i64>> = BTreeMap::new();
+#[derive(Clone, Default)]
+struct IntervalDurations {
+    /// How long each activity took.
+    service: BTreeMap<String, Durations>,
+    /// By the names of two activities, joined by a unit separator.
+    waits: BTreeMap<String, Waits>,
+}
+merge_fields!(IntervalDurations { service, waits });
+
+/// The waits between two activities. A wait is negative if the second starts before the first ends.
+#[derive(Clone, Default)]
+struct Waits {
+    /// Negative waits count as zero here.
+    clipped: Durations,
+    unclipped_sum: i128,
+    negative: u64,
+}
+merge_fields!(Waits { clipped, unclipped_sum, negative });
+
+pub(super) fn report(scope: QueryScope<'_>) -> Result<Intervals, ReportError> {
+    let durations = scope.fold("intervals", || collect_durations(scope.log))?;
+
+    let mut dfg_wait = BTreeMap::new();
+    let mut overlapping = BTreeMap::new();
+    let mut unclipped_mean = BTreeMap::new();
+    for (name, mut waits) in durations.waits {
+        if let Some(mean) = mean(waits.unclipped_sum, waits.clipped.count()) {
+            unclipped_mean.insert(name.clone(), mean);
+        }
+        if waits.negative > 0 {
+            overlapping.insert(name.clone(), waits.negative);
+        }
+        dfg_wait.insert(name, waits.clipped.timings());
+    }
+
+    let service = durations.service.into_iter().map(|(name, mut all)| (name, all.timings()));
+    Ok(Intervals { service: service.collect(), dfg_wait, overlapping, unclipped_mean })
+}
+
+fn collect_durations(log: &Log) -> IntervalDurations {
+    let mut service = vec![Durations::default(); log.names().len()];
+    let mut waits_by_pair: BTreeMap<(Activity, Activity), Waits> = BTreeMap::new();
     let mut order: Vec<usize> = Vec::new();
 
     log.for_each_case(|case| {
@@ -25,33 +66,18 @@ pub(super) fn report(log: &Log) -> Intervals {
         for two in order.windows(2) {
             let pair = (case.activities[two[0]], case.activities[two[1]]);
             let wait = case.starts[two[1]] - case.times[two[0]];
-            waits.entry(pair).or_default().push(wait);
+            let waits = waits_by_pair.entry(pair).or_default();
+            waits.clipped.push(wait.max(0));
+            waits.unclipped_sum += i128::from(wait);
+            waits.negative += u64::from(wait < 0);
         }
     });
 
-    let mut dfg_wait = BTreeMap::new();
-    let mut overlapping = BTreeMap::new();
-    let mut unclipped = BTreeMap::new();
-    for ((from, to), mut waits) in waits {
-        let name = format!("{}\u{1f}{}", log.name(from), log.name(to));
-        let mean = sort_and_summarise(&mut waits).mean;
-        unclipped.extend(mean.map(|mean| (name.clone(), mean)));
-        let below = waits.iter().filter(|wait| **wait < 0).count();
-        if below > 0 {
-            overlapping.insert(name.clone(), below as u64);
-        }
-        for wait in &mut waits {
-            *wait = (*wait).max(0);
-        }
-        dfg_wait.insert(name, sort_and_summarise(&mut waits));
-    }
-
-    Intervals {
-        service: by_name(log, service, |mut all| {
-            (!all.is_empty()).then(|| sort_and_summarise(&mut all))
-        }),
-        dfg_wait,
-        overlapping,
-        unclipped_mean: unclipped,
+    let waits = waits_by_pair
+        .into_iter()
+        .map(|((from, to), waits)| (format!("{}\u{1f}{}", log.name(from), log.name(to)), waits));
+    IntervalDurations {
+        service: by_name(log, service, |all| (all.count() > 0).then_some(all)),
+        waits: waits.collect(),
     }
 }

@@ -1,5 +1,7 @@
 //! Significance tests for the differences between two groups.
 
+use sojourn_journey::reports::tally::Sketch;
+use std::collections::BTreeSet;
 use std::f64::consts::SQRT_2;
 
 /// The p-value of a G-test (likelihood-ratio test) that two groups have the same distribution of
@@ -27,8 +29,7 @@ pub(super) fn g_test(rows: &[[u64; 2]]) -> f64 {
     }
 }
 
-/// The p-value of a two-sample Kolmogorov-Smirnov test, using Stephens' approximation. Both samples
-/// must be sorted.
+/// The p-value of a two-sample Kolmogorov-Smirnov test. Both samples must be sorted.
 pub(super) fn kolmogorov_smirnov(a: &[i64], b: &[i64]) -> f64 {
     if a.is_empty() || b.is_empty() {
         return 1.0;
@@ -44,8 +45,33 @@ pub(super) fn kolmogorov_smirnov(a: &[i64], b: &[i64]) -> f64 {
         behind += b[behind..].partition_point(|one| *one <= time);
         apart = apart.max((at as f64 / size - behind as f64 / other).abs());
     }
-    let root = libm::sqrt(size * other / (size + other));
-    let scaled = (root + 0.12 + 0.11 / root) * apart;
+    kolmogorov_tail_probability(apart, [size, other])
+}
+
+/// Like [`kolmogorov_smirnov`], for sketches that are not empty. They are compared only at the
+/// bounds of their buckets, so rounding can hide a difference but never create one.
+pub(super) fn kolmogorov_smirnov_of_sketches(sketches: &[Sketch; 2]) -> f64 {
+    let sizes = sketches.each_ref().map(|sketch| sketch.count() as f64);
+    let distance = |seen: [u64; 2]| (seen[0] as f64 / sizes[0] - seen[1] as f64 / sizes[1]).abs();
+    let buckets: BTreeSet<&i32> =
+        sketches.iter().flat_map(|sketch| sketch.buckets.keys()).collect();
+
+    let mut seen = sketches.each_ref().map(|sketch| sketch.zero);
+    let mut largest = distance(seen);
+    for bucket in buckets {
+        for (seen, sketch) in seen.iter_mut().zip(sketches) {
+            *seen += sketch.buckets.get(bucket).unwrap_or(&0);
+        }
+        largest = largest.max(distance(seen));
+    }
+    kolmogorov_tail_probability(largest, sizes)
+}
+
+/// The probability that two samples of one distribution are at least this far apart, by Stephens'
+/// approximation.
+fn kolmogorov_tail_probability(distance: f64, sizes: [f64; 2]) -> f64 {
+    let root = libm::sqrt(sizes[0] * sizes[1] / (sizes[0] + sizes[1]));
+    let scaled = (root + 0.12 + 0.11 / root) * distance;
     if scaled < 0.2 {
         // In this range the series converges slowly, and equals 1 to ten digits.
         return 1.0;

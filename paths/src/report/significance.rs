@@ -1,8 +1,9 @@
 //! Decides whether the difference between two groups is both significant and large enough to
 //! report.
 
+use super::durations::Durations;
 use super::p_values;
-use super::statistics::{share, sort_and_summarise};
+use super::statistics::share;
 
 /// The family-wise significance level: the accepted probability of any false positive among a
 /// report's tests.
@@ -30,9 +31,14 @@ impl SignificanceTests {
         self.add(whole, || p_values::g_test(&[part, rest]))
     }
 
-    pub fn compare_durations(&mut self, times: &[Vec<i64>; 2]) -> Option<usize> {
-        let sizes = [times[0].len() as u64, times[1].len() as u64];
-        self.add(sizes, || p_values::kolmogorov_smirnov(&times[0], &times[1]))
+    pub fn compare_durations(&mut self, durations: &mut [Durations; 2]) -> Option<usize> {
+        let [a, b] = durations;
+        self.add([a.count(), b.count()], || {
+            if let Some((a, b)) = a.sorted().zip(b.sorted()) {
+                return p_values::kolmogorov_smirnov(a, b);
+            }
+            p_values::kolmogorov_smirnov_of_sketches(&[a.to_sketch(), b.to_sketch()])
+        })
     }
 
     /// Runs a test and returns its index, or returns `None` if either group is smaller than
@@ -96,6 +102,6 @@ pub(super) fn shares(part: GroupCounts, whole: GroupCounts) -> [Option<f64>; 2] 
     [0, 1].map(|side| share(part[side], whole[side]))
 }
 
-pub(super) fn medians(times: &mut [Vec<i64>; 2]) -> [Option<f64>; 2] {
-    [0, 1].map(|side| sort_and_summarise(&mut times[side]).median)
+pub(super) fn medians(durations: &mut [Durations; 2]) -> [Option<f64>; 2] {
+    durations.each_mut().map(|durations| durations.timings().median)
 }

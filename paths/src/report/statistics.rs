@@ -67,13 +67,13 @@ pub(super) fn spread(durations: &mut [i64]) -> Spread {
     Spread { median, mean, p95, approximate: false }
 }
 
-/// A percentile of sorted durations, in seconds. It is interpolated at rank
-/// `(n - 1) * percent / 100`, counted from 0.
-pub(super) fn quantile(sorted: &[i64], percent: usize) -> Option<f64> {
-    quantile_by_rank(sorted.len(), percent, &|rank| sorted[rank])
-}
-
-fn quantile_by_rank(count: usize, percent: usize, at_rank: &dyn Fn(usize) -> i64) -> Option<f64> {
+/// A percentile of `count` durations, in seconds. It is interpolated at rank
+/// `(count - 1) * percent / 100`, counted from 0.
+pub(super) fn quantile_by_rank(
+    count: usize,
+    percent: usize,
+    at_rank: &dyn Fn(usize) -> i64,
+) -> Option<f64> {
     let last = count.checked_sub(1)?;
     let rank = last * percent;
     let low = i128::from(at_rank(rank / 100));

@@ -1,15 +1,16 @@
 //! Attributes the conversions in a log to the touches that preceded them.
 
 use super::amounts::{Amount, Measure};
+use super::merge::merge_fields;
 use super::statistics::from_millionths;
 use super::types;
 use super::values::{EventPredicate, PropertyReader};
 use super::{Goals, QueryScope, ReportError, activity_mask_or_all};
-use crate::attribution::TouchPaths;
+use crate::attribution::{PathError, TouchPaths};
 use crate::log::{Case, Log};
 use crate::property::Property;
-use crate::query::{Attribution, Counts, is_event_property};
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use crate::query::{Attribution, Counts, Credit, is_event_property};
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 /// Finds the conversions and the touches of a case. The log must not be cut to the query's
@@ -23,6 +24,7 @@ pub(crate) struct TouchFinder {
     eligible: EventPredicate,
     period: Range<i64>,
     window: i64,
+    credit: Credit,
     is_touch: Vec<bool>,
     source: ChannelSource,
 }
@@ -47,6 +49,11 @@ impl TouchFinder {
         let Some(goals) = scope.goals() else {
             return Ok(None);
         };
+        if options.credit == Credit::Every && options.window_s.is_none() {
+            let text = "attribution: the credit `every` needs `window_s`, the seconds for which a touch counts";
+            return Err(ReportError::Invalid(text.to_owned()));
+        }
+
         let lasting =
             query.where_.0.iter().filter(|(name, _)| !is_event_property(name)).map(
                 |(name, wanted)| EventPredicate::for_property(log, name, wanted, Counts::Events),
@@ -65,6 +72,7 @@ impl TouchFinder {
             eligible: EventPredicate::All(lasting.collect()),
             period: query.during.to_micros_range(&query.zone()),
             window: options.window_s.map_or(i64::MAX, |s| (s * 1e6) as i64),
+            credit: options.credit,
             is_touch: activity_mask_or_all(log, &options.channels),
             source: options.channel.as_ref().map_or(ChannelSource::Activity, source),
         }))
@@ -95,7 +103,7 @@ impl TouchFinder {
     /// value is the last of them.
     pub fn touches(&self, case: &Case<'_>, goal: usize) -> impl Iterator<Item = u32> {
         let end = goal + usize::from(!matches!(self.source, ChannelSource::Activity));
-        self.channels(case, self.lookback_start(case, goal, case.times[goal])..end)
+        self.channels(case, self.lookback_start(case, goal, case.times[goal])..end, Some(goal))
     }
 
     /// The touches of a case that was active in the period but reached no goal in it.
@@ -107,22 +115,35 @@ impl TouchFinder {
             && self.eligible.holds(case, last);
         let end = last + 1;
         counts.then(|| {
-            self.channels(case, self.lookback_start(case, end, self.period.start)..end).collect()
+            self.channels(case, self.lookback_start(case, end, self.period.start)..end, None)
+                .collect()
         })
     }
 
-    /// The first position before `end` that is within the window before `time`, and after any
-    /// previous goal.
+    /// The first position before `end` that is within the window before `time`. If touches get
+    /// credit only for the next conversion, it is also after any previous goal.
     fn lookback_start(&self, case: &Case<'_>, end: usize, time: i64) -> usize {
         let earliest = time.saturating_sub(self.window);
         let start = case.times[..end].partition_point(|time| *time < earliest);
+        if self.credit == Credit::Every {
+            return start;
+        }
         let previous = (start..end).rfind(|event| self.goals.is_reached_at(case, *event));
         previous.map_or(start, |goal| goal + 1)
     }
 
     /// The channel of each touch among these events, as the number of an activity or a value.
-    fn channels(&self, case: &Case<'_>, events: Range<usize>) -> impl Iterator<Item = u32> {
+    /// Goals other than `conversion` are not touches.
+    fn channels(
+        &self,
+        case: &Case<'_>,
+        events: Range<usize>,
+        conversion: Option<usize>,
+    ) -> impl Iterator<Item = u32> {
         let start = events.start;
+        let events = events.filter(move |event| {
+            Some(*event) == conversion || !self.goals.is_reached_at(case, *event)
+        });
         events.filter_map(move |event| {
             let activity = case.activities[event];
             let value = match self.source {
@@ -159,76 +180,84 @@ impl TouchFinder {
     }
 }
 
-/// The cases with one sequence of touches.
-#[derive(Clone, Copy, Default)]
+/// The conversions of a log, and the paths that did not convert.
+#[derive(Clone, Default)]
 struct Outcomes {
-    conversions: u64,
-    nulls: u64,
-    value: i128,
+    paths: TouchPaths,
+    /// The conversions without a touch, and their value in millionths.
+    unattributed: u64,
+    unattributed_value: i128,
+    /// The cases behind whole conversions, by model and channel.
+    cases: BTreeMap<String, BTreeMap<String, u64>>,
 }
+merge_fields!(Outcomes { paths, unattributed, unattributed_value, cases });
 
 pub(super) fn report(
     scope: QueryScope<'_>,
-    channels: &TouchFinder,
+    finder: &TouchFinder,
 ) -> Result<types::Attribution, ReportError> {
-    let mut sequences: HashMap<Vec<u32>, Outcomes> = HashMap::new();
-    let names = channels.channel_names(scope.log);
+    let outcomes = scope.fold("outcomes", || count_outcomes(scope, finder))?;
+    if outcomes.paths.has_too_many_channels() {
+        let why = PathError::TooMany;
+        return Err(ReportError::Invalid(format!(
+            "attribution: {why}, or list some in `channels`"
+        )));
+    }
+
+    let mut report = outcomes.paths.attribute();
+    let counts_cases = scope.query.attribution.iter().any(|options| options.count_cases);
+    report.cases = counts_cases.then_some(outcomes.cases);
+    report.unattributed = Some(outcomes.unattributed);
+    if let Some(value) = &mut report.value {
+        value.unattributed = Some(from_millionths(outcomes.unattributed_value));
+    }
+    Ok(report)
+}
+
+fn count_outcomes(scope: QueryScope<'_>, finder: &TouchFinder) -> Outcomes {
+    let names = finder.channel_names(scope.log);
     let name = |channel: &u32| names[*channel as usize];
-
+    let mut outcomes = Outcomes::default();
     let mut cases: BTreeMap<(&str, &str), u64> = BTreeMap::new();
-    scope.for_each_case(|case| {
-        let mut counted: BTreeSet<(&str, &str)> = BTreeSet::new();
-        for (goal, amount) in channels.conversions(case) {
-            let touches: Vec<u32> = channels.touches(case, goal).collect();
-            let first = touches
-                .first()
-                .map_or(("total", "unattributed"), |touch| ("first_touch", name(touch)));
-            let last = touches.last().map_or(first, |touch| ("last_touch", name(touch)));
-            for key in [("total", "all"), first, last] {
-                *cases.entry(key).or_default() += u64::from(counted.insert(key));
-            }
 
-            let outcomes = sequences.entry(touches).or_default();
-            outcomes.conversions += 1;
-            outcomes.value += amount.number().unwrap_or_default();
+    let mut paths = TouchPaths::new(finder.measure.is_some());
+    let mut numbers: Vec<Option<usize>> = vec![None; names.len()];
+    let mut add_path = |touches: &[u32], conversions: f64, nulls: f64, value: f64| {
+        let registered = touches.iter().filter_map(|touch| {
+            let number = &mut numbers[*touch as usize];
+            *number = number.or_else(|| paths.register_channel(name(touch)));
+            *number
+        });
+        let registered: Vec<usize> = registered.collect();
+        paths.add_touches(&registered, conversions, nulls, value);
+    };
+
+    scope.for_each_case(|case| {
+        let mut counted_in: BTreeSet<(&str, &str)> = BTreeSet::new();
+        for (goal, amount) in finder.conversions(case) {
+            let touches: Vec<u32> = finder.touches(case, goal).collect();
+            let millionths = amount.number().unwrap_or_default();
+            counted_in.insert(("total", "all"));
+            if let Some((first, last)) = touches.first().zip(touches.last()) {
+                counted_in.extend([("first_touch", name(first)), ("last_touch", name(last))]);
+                add_path(&touches, 1.0, 0.0, millionths as f64 / 1e6);
+            } else {
+                counted_in.insert(("total", "unattributed"));
+                outcomes.unattributed += 1;
+                outcomes.unattributed_value += millionths;
+            }
+        }
+        for key in counted_in {
+            *cases.entry(key).or_default() += 1;
         }
 
-        if let Some(touches) = channels.unconverted_touches(case) {
-            sequences.entry(touches).or_default().nulls += 1;
+        if let Some(touches) = finder.unconverted_touches(case) {
+            add_path(&touches, 0.0, 1.0, 0.0);
         }
     });
 
-    let untouched = sequences.remove(&Vec::new()).unwrap_or_default();
-    // Sorted, so that rounding does not depend on the order of the cases.
-    let mut sequences: Vec<_> = sequences.into_iter().collect();
-    sequences.sort_unstable_by(|a, b| a.0.iter().map(name).cmp(b.0.iter().map(name)));
-
-    let mut touches = TouchPaths::new(channels.measure.is_some());
-    let mut paths = 0;
-    for (sequence, found) in sequences {
-        paths += found.conversions + found.nulls;
-        let added = touches.add_touches(
-            sequence.iter().map(name),
-            found.conversions as f64,
-            found.nulls as f64,
-            found.value as f64 / 1e6,
-        );
-        added.map_err(|why| {
-            ReportError::Invalid(format!("attribution: {why}, or list some in `channels`"))
-        })?;
+    for ((model, channel), count) in cases {
+        outcomes.cases.entry(model.to_owned()).or_default().insert(channel.to_owned(), count);
     }
-
-    let mut found = touches.attribute();
-    found.paths = paths;
-    if scope.query.attribution.iter().any(|options| options.count_cases) {
-        let all = found.cases.get_or_insert_default();
-        for ((model, channel), count) in cases {
-            all.entry(model.to_owned()).or_default().insert(channel.to_owned(), count);
-        }
-    }
-    found.unattributed = Some(untouched.conversions);
-    if let Some(value) = &mut found.value {
-        value.unattributed = Some(from_millionths(untouched.value));
-    }
-    Ok(found)
+    Outcomes { paths, ..outcomes }
 }

@@ -2,7 +2,9 @@
 
 use crate::query::Histogram;
 use crate::report::ReportError;
-use crate::report::statistics::{micros_to_seconds, quantile, seconds_to_micros};
+use crate::report::durations::Durations;
+use crate::report::merge::merge_fields;
+use crate::report::statistics::{micros_to_seconds, seconds_to_micros};
 use crate::report::types::{DurationBin, TimeToConvert};
 
 const MAX_BIN_BOUNDS: usize = 100;
@@ -32,46 +34,66 @@ const DEFAULT_BOUNDS_SECONDS: [f64; 17] = [
     365.0 * DAY,
 ];
 
-/// Returns `None` if the histogram is turned off.
-pub(super) fn report(
-    options: &Histogram,
-    durations: &mut [i64],
-) -> Result<Option<TimeToConvert>, ReportError> {
-    let bounds = match options {
-        Histogram::Standard(false) => return Ok(None),
-        Histogram::Standard(true) => &DEFAULT_BOUNDS_SECONDS[..],
-        Histogram::Bounds(bounds) => bounds,
-    };
+/// The times that cases took to convert.
+#[derive(Clone, Default)]
+pub(super) struct ConversionTimes {
+    durations: Durations,
+    /// Counted separately, so that the bins stay exact when the durations become a sketch.
+    cases_per_bin: Vec<u64>,
+}
+merge_fields!(ConversionTimes { durations, cases_per_bin });
 
-    let starts: Vec<i64> =
-        std::iter::once(0).chain(bounds.iter().copied().map(seconds_to_micros)).collect();
-    if bounds.len() > MAX_BIN_BOUNDS || !starts.is_sorted_by(|a, b| a < b) {
-        return Err(ReportError::Invalid(format!(
-            "funnel: `histogram` needs at most {MAX_BIN_BOUNDS} positive bounds, in ascending order"
-        )));
+pub(super) struct Bins {
+    /// The microseconds at which each bin starts.
+    starts: Vec<i64>,
+    /// Whether the empty bins at either end are left out.
+    trims_empty_bins: bool,
+}
+
+impl Bins {
+    /// Returns `None` if the funnel has no histogram.
+    pub fn new(options: Option<&Histogram>) -> Result<Option<Bins>, ReportError> {
+        let bounds = match options {
+            None | Some(Histogram::Standard(false)) => return Ok(None),
+            Some(Histogram::Standard(true)) => &DEFAULT_BOUNDS_SECONDS[..],
+            Some(Histogram::Bounds(bounds)) => bounds,
+        };
+
+        let starts: Vec<i64> =
+            std::iter::once(0).chain(bounds.iter().copied().map(seconds_to_micros)).collect();
+        if bounds.len() > MAX_BIN_BOUNDS || !starts.is_sorted_by(|a, b| a < b) {
+            return Err(ReportError::Invalid(format!(
+                "funnel: `histogram` needs at most {MAX_BIN_BOUNDS} positive bounds, in ascending order"
+            )));
+        }
+        Ok(Some(Bins { starts, trims_empty_bins: matches!(options, Some(Histogram::Standard(_))) }))
+    }
+}
+
+impl ConversionTimes {
+    pub fn add(&mut self, bins: &Bins, micros: i64) {
+        let bin = bins.starts[1..].partition_point(|start| *start <= micros);
+        self.cases_per_bin.resize(bins.starts.len(), 0);
+        self.cases_per_bin[bin] += 1;
+        self.durations.push(micros);
     }
 
-    durations.sort_unstable();
-    let below = |bound: i64| durations.partition_point(|duration| *duration < bound);
-    let mut bins: Vec<DurationBin> = starts
-        .iter()
-        .enumerate()
-        .map(|(at, from)| {
-            let to = starts.get(at + 1).copied();
-            DurationBin {
-                from_s: micros_to_seconds((*from).into()),
-                to_s: to.map(|to| micros_to_seconds(to.into())),
-                cases: (to.map_or(durations.len(), below) - below(*from)) as u64,
-            }
-        })
-        .collect();
+    pub fn into_report(mut self, bins: &Bins) -> TimeToConvert {
+        let rows = bins.starts.iter().enumerate().map(|(at, from)| DurationBin {
+            from_s: micros_to_seconds((*from).into()),
+            to_s: bins.starts.get(at + 1).map(|to| micros_to_seconds((*to).into())),
+            cases: self.cases_per_bin.get(at).copied().unwrap_or_default(),
+        });
+        let mut rows: Vec<DurationBin> = rows.collect();
+        if bins.trims_empty_bins {
+            let is_used = |bin: &DurationBin| bin.cases > 0;
+            rows.truncate(rows.iter().rposition(is_used).map_or(0, |last| last + 1));
+            rows.drain(..rows.iter().position(is_used).unwrap_or_default());
+        }
 
-    if matches!(options, Histogram::Standard(_)) {
-        let is_used = |bin: &DurationBin| bin.cases > 0;
-        bins.truncate(bins.iter().rposition(is_used).map_or(0, |last| last + 1));
-        bins.drain(..bins.iter().position(is_used).unwrap_or_default());
+        let [p25, median, p75, p90, p95] = self.durations.percentiles([25, 50, 75, 90, 95]);
+        let n = self.durations.count();
+        let approximate = self.durations.is_approximate();
+        TimeToConvert { n, p25, median, p75, p90, p95, approximate, bins: rows }
     }
-
-    let [p25, median, p75, p90, p95] = [25, 50, 75, 90, 95].map(|p| quantile(durations, p));
-    Ok(Some(TimeToConvert { n: durations.len() as u64, p25, median, p75, p90, p95, bins }))
 }

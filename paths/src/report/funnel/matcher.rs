@@ -54,7 +54,11 @@ impl FunnelMatcher {
             walker: StepWalker::new(scope, options, mode),
             same: same.map(|property| PropertyReader::new(scope.log, property, Counts::Events)),
             exits: tracks_progress.then(|| scope.exit_rules()),
-            earliest_open_deadline: if mode == FunnelMode::Strict { i64::MAX } else { scope.as_of },
+            earliest_open_deadline: if mode == FunnelMode::Window {
+                scope.as_of()
+            } else {
+                i64::MAX
+            },
             best: BestAttempt::default(),
             events: Vec::new(),
             entries_with_value: Vec::new(),

@@ -189,6 +189,9 @@ pub struct TimeToConvert {
     pub p75: Option<f64>,
     pub p90: Option<f64>,
     pub p95: Option<f64>,
+    /// Whether the percentiles are estimates, within 0.2%. Omitted if they are exact.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub approximate: bool,
     pub bins: Vec<DurationBin>,
 }
 

@@ -25,6 +25,9 @@ pub struct Comparison {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ComparedDuration {
     pub median: [Option<f64>; 2],
+    /// Whether `median` and `p` come from durations that were rounded, by up to 0.2%. Omitted if not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub approximate: bool,
     pub p: Option<f64>,
     pub differs: bool,
 }
@@ -72,6 +75,9 @@ pub struct StepDifference {
     pub median: [Option<f64>; 2],
     pub wait_p: Option<f64>,
     pub wait_differs: bool,
+    /// Whether `median` and `wait_p` come from waits that were rounded, by up to 0.2%. Omitted if not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub approximate: bool,
 }
 
 /// The period from `since` to `until`, compared with the one from `before` to `since`. Older

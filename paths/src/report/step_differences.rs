@@ -1,0 +1,129 @@
+//! Compares how often and how soon one activity follows another, in two groups or periods.
+
+use super::durations::Durations;
+use super::edges::EdgeIndex;
+use super::merge::merge_fields;
+use super::p_values;
+use super::significance::{GroupCounts, SignificanceTests, TestResults, medians, shares};
+use super::types::StepDifference;
+use crate::log::{Activity, Log};
+use std::collections::BTreeMap;
+
+/// A directly-follows pair's counts and waits on both sides of a comparison.
+#[derive(Clone, Default)]
+pub(super) struct StepStats {
+    pub times: GroupCounts,
+    pub cases: GroupCounts,
+    pub waits: [Durations; 2],
+}
+merge_fields!(StepStats { times, cases, waits });
+
+/// The steps that start at one activity, by the name of the next.
+pub(super) type OutgoingSteps = BTreeMap<String, StepStats>;
+
+/// Counts the steps of one slice.
+pub(super) struct StepCounter {
+    index: EdgeIndex,
+    steps: Vec<CountedStep>,
+    current_case: u64,
+}
+
+struct CountedStep {
+    from: Activity,
+    to: Activity,
+    /// The case that was counted last on each side.
+    last_case: GroupCounts,
+    stats: StepStats,
+}
+
+impl StepCounter {
+    pub fn new(log: &Log) -> StepCounter {
+        StepCounter { index: EdgeIndex::new(log.names().len()), steps: Vec::new(), current_case: 0 }
+    }
+
+    pub fn next_case(&mut self) {
+        self.current_case += 1;
+    }
+
+    /// Counts a step of the current case. A step to `__END__` has no wait.
+    pub fn add(&mut self, side: usize, from: Activity, to: Activity, wait: Option<i64>) {
+        let place = self.index.at(from, to);
+        if *place == EdgeIndex::NONE {
+            *place = self.steps.len() as u32;
+            self.steps.push(CountedStep {
+                from,
+                to,
+                last_case: [0; 2],
+                stats: StepStats::default(),
+            });
+        }
+
+        let step = &mut self.steps[*place as usize];
+        step.stats.times[side] += 1;
+        step.stats.cases[side] += u64::from(step.last_case[side] != self.current_case);
+        step.stats.waits[side].extend(wait);
+        step.last_case[side] = self.current_case;
+    }
+
+    /// The steps, by the name of the activity at which they start.
+    pub fn into_named_steps(self, log: &Log) -> BTreeMap<String, OutgoingSteps> {
+        let mut named: BTreeMap<String, OutgoingSteps> = BTreeMap::new();
+        for step in self.steps {
+            let outgoing = named.entry(log.name(step.from).to_owned()).or_default();
+            outgoing.insert(log.name(step.to).to_owned(), step.stats);
+        }
+        named
+    }
+}
+
+/// How often an activity was left on each side.
+pub(super) fn count_departures(outgoing: &OutgoingSteps) -> GroupCounts {
+    [0, 1].map(|side| outgoing.values().map(|step| step.times[side]).sum())
+}
+
+/// A step whose tests have been run, but not yet corrected for multiple comparisons.
+pub(super) struct TestedStep {
+    from: String,
+    to: String,
+    pub stats: StepStats,
+    departures: GroupCounts,
+    share_test: Option<usize>,
+    wait_test: Option<usize>,
+}
+
+/// Runs one test on the distribution of an activity's successors, if `sample_sizes` are large
+/// enough, and one on the waits of each step.
+pub(super) fn test_outgoing_steps(
+    tests: &mut SignificanceTests,
+    from: &str,
+    outgoing: OutgoingSteps,
+    sample_sizes: GroupCounts,
+) -> Vec<TestedStep> {
+    let departures = count_departures(&outgoing);
+    let times: Vec<GroupCounts> = outgoing.values().map(|step| step.times).collect();
+    let share_test = tests.add(sample_sizes, || p_values::g_test(&times));
+    let tested = outgoing.into_iter().map(|(to, mut stats)| {
+        let wait_test = tests.compare_durations(&mut stats.waits);
+        TestedStep { from: from.to_owned(), to, stats, departures, share_test, wait_test }
+    });
+    tested.collect()
+}
+
+impl TestedStep {
+    pub fn into_difference(mut self, results: &TestResults) -> StepDifference {
+        let times = self.stats.times;
+        let median = medians(&mut self.stats.waits);
+        StepDifference {
+            from: self.from,
+            to: self.to,
+            times,
+            share: shares(times, self.departures),
+            share_p: results.p_value(self.share_test),
+            share_differs: results.share_differs(self.share_test, times, self.departures),
+            median,
+            wait_p: results.p_value(self.wait_test),
+            wait_differs: results.time_differs(self.wait_test, &median),
+            approximate: self.stats.waits.iter().any(Durations::is_approximate),
+        }
+    }
+}
