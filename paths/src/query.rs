@@ -2,12 +2,14 @@
 
 mod conditions;
 mod funnel;
+mod lower_bound;
 mod needs;
 mod pivot;
 
 pub use conditions::{EventFilter, Where};
 pub(crate) use conditions::{ValueMatcher, is_event_property};
 pub use funnel::{Funnel, FunnelMode, Histogram, SplitAt};
+pub use lower_bound::is_about_missing_name;
 pub(crate) use needs::CountingRules;
 pub use pivot::{After, Pivot, Rank};
 

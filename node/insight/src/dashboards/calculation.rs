@@ -6,10 +6,11 @@ use super::definition::{Card, Kind, Metric, PeriodOf};
 use super::emails;
 use super::formula::Term;
 use super::plan::{CardPlan, RunContext};
+use super::reading::PlannedReport;
 use super::unit::Unit;
 use sojourn_journey::language::expr::Formula;
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_proto::v1::{CardComparison, CardResult, PathReportRequest};
+use sojourn_proto::v1::{CardComparison, CardResult};
 use std::collections::BTreeSet;
 
 /// Everything that one card needs.
@@ -112,8 +113,8 @@ impl CardCalculation {
         self.current.len() + self.earlier.len()
     }
 
-    pub fn requests(&self) -> Vec<PathReportRequest> {
-        self.current.iter().chain(&self.earlier).map(CardPlan::request).collect()
+    pub fn requests(&self) -> Vec<PlannedReport> {
+        self.current.iter().chain(&self.earlier).map(PlannedReport::for_card).collect()
     }
 
     /// Builds the card from the JSON that each of its [`requests`](CardCalculation::requests)

@@ -5,7 +5,8 @@ use super::definition::{Card, Metric};
 use super::plan::CardPlan;
 
 pub(super) const SENT_ACTIVITY: &str = "email.sent";
-const FAILED_ACTIVITY: &str = "email.failed";
+pub(super) const FAILED_ACTIVITY: &str = "email.failed";
+pub(super) const OPENED_ACTIVITY: &str = "email.opened";
 pub(super) const CLICKED_ACTIVITY: &str = "email.clicked";
 /// The properties that say which email an event is about.
 pub(super) const IDENTIFYING_PROPERTIES: [&str; 6] = [

@@ -18,6 +18,7 @@ mod features;
 mod filters;
 mod formula;
 mod plan;
+mod reading;
 pub(crate) mod recipients;
 mod recording;
 mod register;
@@ -38,6 +39,7 @@ use filters::FilterMenu;
 use jiff::Timestamp;
 use plan::RunContext;
 use prost::Message as _;
+use reading::{PlannedReport, ReportReader};
 use sojourn_engine::catalog::TextKind;
 use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_runtime::context::ApiContext;
@@ -175,15 +177,8 @@ pub(crate) async fn run(
     });
     let (planned, menus) = planned.await?;
 
-    let mut results = Vec::new();
-    for mut reports in request_batches(&planned, &menus) {
-        for report in &mut reports {
-            overrides.audience.clone_into(&mut report.audience);
-        }
-        let request = v1::PathReportsRequest { workspace: workspace.to_owned(), reports };
-        let reports = crate::paths::reports(api, call, request);
-        results.extend(Box::pin(reports).await?.results);
-    }
+    let reader = ReportReader { api, call, workspace, audience: overrides.audience };
+    let results = reader.compute(report_groups(&planned, &menus)).await?;
     run_blocking_read(move || Ok(assemble_response(response, planned, menus, results))).await
 }
 
@@ -194,23 +189,12 @@ fn calculations(planned: &[PlannedCard]) -> impl Iterator<Item = &CardCalculatio
     planned.iter().filter_map(|(_, one)| one.as_ref().ok())
 }
 
-/// The requests of the menus and then of the cards, in as few calls as possible. Those of one card
-/// stay together, so that they see the same events.
-fn request_batches(
-    planned: &[PlannedCard],
-    menus: &[FilterMenu],
-) -> Vec<Vec<v1::PathReportRequest>> {
-    let mut batches: Vec<Vec<_>> = Vec::new();
-    let of_menus = menus.iter().map(|menu| menu.requests.clone());
-    for requests in of_menus.chain(calculations(planned).map(CardCalculation::requests)) {
-        match batches.last_mut() {
-            Some(batch) if batch.len() + requests.len() <= limits::MAX_REPORTS_PER_REQUEST => {
-                batch.extend(requests);
-            }
-            _ => batches.push(requests),
-        }
-    }
-    batches
+/// The reports of each menu, and then those of each card.
+fn report_groups(planned: &[PlannedCard], menus: &[FilterMenu]) -> Vec<Vec<PlannedReport>> {
+    let of_menus = menus.iter().map(|menu| {
+        Vec::from_iter(menu.requests.iter().cloned().map(PlannedReport::on_all_history))
+    });
+    of_menus.chain(calculations(planned).map(CardCalculation::requests)).collect()
 }
 
 /// Adds the filters and cards to a response. `results` has one entry for each of their requests.

@@ -15,6 +15,7 @@ use sojourn_node_runtime::context::ApiContext;
 use sojourn_paths::Property;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use tonic::Status;
 
 /// What all cards of one run share.
@@ -39,6 +40,8 @@ pub(super) struct CardPlan {
     pub card: Card,
     /// The run's setting, with the card's own period if it has one.
     pub context: RunContext,
+    /// The journey in the card's `stages_of`.
+    pub journey: Option<Arc<JourneyView>>,
     /// The titles of a journey's stages.
     titles: BTreeMap<String, String>,
     pub unit: Unit,
@@ -114,6 +117,7 @@ impl CardPlan {
             has_purchases: card.kind == Kind::Emails && card.variable.is_some(),
             card,
             context: setting.clone(),
+            journey: None,
             titles: BTreeMap::new(),
             credits_last_email: false,
             formula_counts_events: false,
@@ -126,6 +130,7 @@ impl CardPlan {
             let journey =
                 journeys::find_published(api, &setting.workspace, name).map_err(status_message)?;
             plan.load_stage_titles(&journey);
+            plan.journey = Some(journey);
         }
         Ok(plan)
     }

@@ -13,8 +13,7 @@ pub(super) fn add_extra_columns(
     needs: &mut TableRequirements,
     catalogue: &ListSignalTypesResponse,
 ) -> bool {
-    let reads_history =
-        needs.stages || needs.messages || !needs.columns.iter().all(Column::is_constant);
+    let reads_history = needs.reads_history();
     let mut found = Vec::new();
     if reads_history {
         let fields = catalogue.types.iter().flat_map(|seen| &seen.data);

@@ -44,6 +44,7 @@ pub(crate) async fn draft(
 
     let columns = columns(&query, None);
     let wanted = LogRequest {
+        since: None,
         source: LogSource::Signals(SignalSource {
             keys: signal_keys(&query),
             conditional_definition: definition

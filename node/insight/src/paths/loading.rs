@@ -175,6 +175,7 @@ pub(crate) async fn load_assignments(
         .collect();
     let wanted = LogRequest {
         source: LogSource::Assigned(journey.to_owned(), split.to_owned()),
+        since: None,
         columns: columns.iter().map(|(_, column)| column.clone()).collect(),
     };
     let RefreshedLog { snapshot, coverage } = load_log(api, call, space, &wanted).await?;

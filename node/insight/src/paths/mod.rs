@@ -136,7 +136,7 @@ impl PathsService {
         call: CallContext,
         request: v1::PathReportsRequest,
     ) -> Result<v1::PathReportsResponse, Status> {
-        reports(self, &call, request).await
+        reports(self, &call, request, &[]).await
     }
 
     pub(crate) async fn traces(

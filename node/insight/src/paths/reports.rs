@@ -4,7 +4,7 @@ use super::PathsService;
 use super::snapshot::{ReportSpec, ViewSpec};
 use super::table::{
     Column, EMAIL_TYPES, LogRequest, LogSource, RefreshedLog, SignalSource, StageSource,
-    upgrading_error,
+    drop_redundant_bounds, upgrading_error,
 };
 use super::{
     definitions, generate, loading, members, parse_definition, parse_query, signal_keys,
@@ -59,7 +59,7 @@ pub(crate) async fn report(
 }
 
 /// Returns several reports. An invalid one gets an error in its place, and doesn't affect the
-/// others.
+/// others. `lower_bounds` has the earliest time that each depends on, as far as that is known.
 ///
 /// # Errors
 /// There are too many, one is not allowed, or the paths cannot be read in time.
@@ -67,6 +67,7 @@ pub(crate) async fn reports(
     api: &PathsService,
     call: &CallContext,
     request: v1::PathReportsRequest,
+    lower_bounds: &[Option<i64>],
 ) -> Result<v1::PathReportsResponse, Status> {
     let space = validate_workspace(&request.workspace)?;
     if request.reports.len() > limits::MAX_REPORTS_PER_REQUEST {
@@ -81,6 +82,7 @@ pub(crate) async fn reports(
     for one in &request.reports {
         all.push(prepare(api, space, one).await);
     }
+    set_lower_bounds(&mut all, lower_bounds);
     let wanted: Vec<&LogRequest> = all.iter().flatten().map(|one| &one.wanted).collect();
     let mut logs = loading::load_logs(api, call, space, &wanted).await?.into_iter();
     let answers = all.into_iter().map(|one| {
@@ -258,8 +260,11 @@ async fn prepare(
         }
     }
 
-    let wanted =
-        LogRequest { source, columns: columns.iter().map(|(_, column)| column.clone()).collect() };
+    let wanted = LogRequest {
+        source,
+        columns: columns.iter().map(|(_, column)| column.clone()).collect(),
+        since: None,
+    };
     if !wanted.requirements().fits_one_pass() {
         return Err(errors::invalid_field("config", "a report can use at most 100 properties"));
     }
@@ -287,6 +292,15 @@ async fn prepare(
         columns,
     };
     Ok(PreparedReport { wanted, question, audience: request.audience.clone() })
+}
+
+fn set_lower_bounds(all: &mut [Result<PreparedReport, Status>], lower_bounds: &[Option<i64>]) {
+    for (prepared, since) in all.iter_mut().zip(lower_bounds) {
+        if let Ok(prepared) = prepared {
+            prepared.wanted.since = *since;
+        }
+    }
+    drop_redundant_bounds(all.iter_mut().flatten().map(|one| &mut one.wanted).collect());
 }
 
 /// The path definition that a request contains or names, if any.

@@ -19,6 +19,7 @@ pub(super) use messages::EMAIL_TYPES;
 pub(crate) use messages::REQUIRED_EMAIL_FIELD;
 pub(super) use source::{
     Column, LogRequest, LogSource, SignalSource, StageSource, TableRequirements,
+    drop_redundant_bounds,
 };
 pub(super) use traces::traces_from_rows;
 

@@ -172,12 +172,35 @@ impl SignalSource {
 pub(in crate::paths) struct LogRequest {
     pub source: LogSource,
     pub columns: BTreeSet<Column>,
+    /// The log may lack the history before this time. Any of it that is there changes no result.
+    pub since: Option<i64>,
+}
+
+/// Removes the lower bounds that would only cause a second pass over history, because another of
+/// the logs needs the same kinds of rows from all of it.
+pub(in crate::paths) fn drop_redundant_bounds(logs: Vec<&mut LogRequest>) {
+    let unbounded: Vec<TableRequirements> =
+        logs.iter().filter(|log| log.since.is_none()).map(|log| log.requirements()).collect();
+    for log in logs {
+        let needs = log.requirements();
+        let has_its_rows = |other: &TableRequirements| {
+            other.reads_history() >= needs.reads_history()
+                && other.stages >= needs.stages
+                && other.messages >= needs.messages
+        };
+        if unbounded.iter().any(has_its_rows) {
+            log.since = None;
+        }
+    }
 }
 
 impl LogRequest {
     pub fn requirements(&self) -> TableRequirements {
-        let mut needs =
-            TableRequirements { columns: self.columns.clone(), ..TableRequirements::default() };
+        let mut needs = TableRequirements {
+            columns: self.columns.clone(),
+            since: self.since,
+            ..TableRequirements::default()
+        };
         match &self.source {
             LogSource::Signals(signals) => {
                 let conditions = signals.conditions().into_iter().map(|(_, column)| column);
@@ -204,11 +227,19 @@ pub(in crate::paths) struct TableRequirements {
     pub columns: BTreeSet<Column>,
     pub stages: bool,
     pub messages: bool,
+    /// The earliest time to read. `None` is all history, and sorts before every time.
+    pub since: Option<i64>,
 }
 
 impl TableRequirements {
+    /// Whether it takes more than the traces and attributes in the customers' records.
+    pub fn reads_history(&self) -> bool {
+        self.stages || self.messages || !self.columns.iter().all(Column::is_constant)
+    }
+
     pub fn covers(&self, other: &TableRequirements) -> bool {
-        self.stages >= other.stages
+        self.since <= other.since
+            && self.stages >= other.stages
             && self.messages >= other.messages
             && self.columns.is_superset(&other.columns)
     }
@@ -220,14 +251,16 @@ impl TableRequirements {
             && self.columns.len() - conditions <= MAX_COLUMNS_PER_KIND
     }
 
-    /// Adds what another needs, unless that would be too much. Returns whether it did.
+    /// Adds what another needs, unless that would be too much, or only one of them needs all
+    /// history. Returns whether it did.
     pub fn try_merge(&mut self, other: &TableRequirements) -> bool {
         let both = TableRequirements {
             columns: &self.columns | &other.columns,
             stages: self.stages || other.stages,
             messages: self.messages || other.messages,
+            since: self.since.min(other.since),
         };
-        let fits = both.fits_one_pass();
+        let fits = both.fits_one_pass() && self.since.is_some() == other.since.is_some();
         if fits {
             *self = both;
         }
@@ -243,7 +276,7 @@ impl TableRequirements {
             columns: self.columns.iter().map(Column::to_wire).collect(),
             stages: self.stages,
             messages: self.messages,
-            since: None,
+            since: self.since,
         }
     }
 }

@@ -34,6 +34,7 @@ pub(in crate::paths) fn traces_from_rows(
     let wanted = LogRequest {
         source: LogSource::Signals(source.clone()),
         columns: variables.iter().cloned().collect(),
+        since: None,
     };
     let mut needs = wanted.requirements();
     needs.stages = !request.journey.is_empty();

@@ -1,0 +1,185 @@
+//! Computes the reports of a dashboard's cards and menus, from as little history as each needs.
+
+use super::definition::{Card, Kind, Metric};
+use super::emails;
+use super::plan::CardPlan;
+use crate::limits;
+use crate::paths::{self, PathsService};
+use serde::Deserialize;
+use sojourn_engine::catalog::JourneyView;
+use sojourn_journey::executions::split::CONVERTED_OUTCOME;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_paths::report::types::WarningRow;
+use sojourn_paths::{Query, is_about_missing_name};
+use sojourn_proto::v1;
+use tonic::Status;
+
+/// A report, and how much history it needs.
+pub(super) struct PlannedReport {
+    request: v1::PathReportRequest,
+    /// The earliest time that it depends on, or `None` for all history.
+    since: Option<i64>,
+    /// The activities and properties whose absence its card does not warn about.
+    optional_names: Vec<String>,
+}
+
+impl PlannedReport {
+    pub fn on_all_history(request: v1::PathReportRequest) -> PlannedReport {
+        PlannedReport { request, since: None, optional_names: Vec::new() }
+    }
+
+    pub fn for_card(plan: &CardPlan) -> PlannedReport {
+        let request = plan.request();
+        let Ok(query) = serde_json::from_str::<Query>(&request.config) else {
+            return PlannedReport::on_all_history(request);
+        };
+
+        let mut optional_names = vec![emails::required_email_property()];
+        if plan.card.kind == Kind::Emails {
+            optional_names.extend(plan.card.axes().map(str::to_owned));
+            optional_names.push(emails::FAILED_ACTIVITY.to_owned());
+            // It takes a sent email to tell whether emails have the property in a condition.
+            if query.where_ == Default::default() {
+                optional_names.push(emails::SENT_ACTIVITY.to_owned());
+            }
+        }
+        PlannedReport { request, since: earliest_needed_time(plan, &query), optional_names }
+    }
+
+    /// Whether a result says that a name is unknown, which may be true only of the period read.
+    fn needs_all_history(&self, result: &v1::PathReportResult) -> bool {
+        #[derive(Deserialize)]
+        struct Warnings {
+            warnings: Vec<WarningRow>,
+        }
+
+        let Some(response) = result.response.as_ref().filter(|_| self.since.is_some()) else {
+            return false;
+        };
+        let Ok(Warnings { warnings }) = serde_json::from_str(&response.report) else {
+            return true;
+        };
+        warnings.iter().any(|warning| {
+            let is_optional = warning.name.iter().any(|name| self.optional_names.contains(name));
+            is_about_missing_name(&warning.kind) && !is_optional
+        })
+    }
+}
+
+/// The query's lower bound, if the card's data source can be read from a given time.
+fn earliest_needed_time(plan: &CardPlan, query: &Query) -> Option<i64> {
+    let card = &plan.card;
+    // In a path definition, where a path starts depends on where the previous one ended.
+    if card.paths.is_some() || may_count_reactions(card) {
+        return None;
+    }
+    match &plan.journey {
+        None => query.earliest_needed_event(),
+        Some(journey) if depends_on_older_executions(journey, card) => None,
+        Some(_) => query.earliest_needed_entry(),
+    }
+}
+
+/// Whether a card may count opens or clicks. They take their properties from an email of any age.
+fn may_count_reactions(card: &Card) -> bool {
+    let reactions = [emails::OPENED_ACTIVITY, emails::CLICKED_ACTIVITY];
+    match card.kind {
+        Kind::Emails => card.activities.iter().any(|name| reactions.contains(&name.as_str())),
+        _ => card.messages,
+    }
+}
+
+/// Whether an execution that a card does not count can still affect it. A migration can rename a
+/// stage that the live version lacks, and stopping an execution as converted gives a goal to a
+/// journey that has none.
+fn depends_on_older_executions(journey: &JourneyView, card: &Card) -> bool {
+    let live = journey.versions.values().find(|version| version.version == journey.live);
+    let Some(live) = live.and_then(|version| version.compiled.as_ref().ok()) else {
+        return true;
+    };
+
+    let keeps_all_stages = journey.versions.values().all(|version| {
+        version.compiled.as_ref().is_ok_and(|compiled| {
+            compiled
+                .stages
+                .iter()
+                .all(|stage| live.stages.iter().any(|kept| kept.name == stage.name))
+        })
+    });
+    let has_goal = live.stages.iter().any(|stage| stage.end.as_deref() == Some(CONVERTED_OUTCOME));
+    !keeps_all_stages || (card.metric() == Metric::Conversion && !has_goal)
+}
+
+/// Computes the reports of one run of a dashboard.
+pub(super) struct ReportReader<'a> {
+    pub api: &'a PathsService,
+    pub call: &'a CallContext,
+    pub workspace: &'a str,
+    /// Empty for all customers.
+    pub audience: &'a str,
+}
+
+impl ReportReader<'_> {
+    /// Returns a result for each report, in order. A group holds the reports of one card or menu,
+    /// which are computed together so that they see the same events.
+    pub async fn compute(
+        &self,
+        groups: Vec<Vec<PlannedReport>>,
+    ) -> Result<Vec<v1::PathReportResult>, Status> {
+        let mut results = self.compute_in_batches(&groups).await?;
+
+        let mut repeated_groups = Vec::new();
+        let mut repeated_positions = Vec::new();
+        let mut start = 0;
+        for mut group in groups {
+            let positions = start..start + group.len();
+            start = positions.end;
+            let own = results.get(positions.clone()).unwrap_or_default();
+            if group.iter().zip(own).any(|(report, result)| report.needs_all_history(result)) {
+                group.iter_mut().for_each(|report| report.since = None);
+                repeated_groups.push(group);
+                repeated_positions.extend(positions);
+            }
+        }
+
+        let repeated = self.compute_in_batches(&repeated_groups).await?;
+        for (position, result) in repeated_positions.into_iter().zip(repeated) {
+            results[position] = result;
+        }
+        Ok(results)
+    }
+
+    async fn compute_in_batches(
+        &self,
+        groups: &[Vec<PlannedReport>],
+    ) -> Result<Vec<v1::PathReportResult>, Status> {
+        let mut results = Vec::new();
+        for (reports, lower_bounds) in self.batches(groups) {
+            let request = v1::PathReportsRequest { workspace: self.workspace.to_owned(), reports };
+            let computed = paths::reports(self.api, self.call, request, &lower_bounds);
+            results.extend(Box::pin(computed).await?.results);
+        }
+        Ok(results)
+    }
+
+    /// Packs whole groups into as few calls as possible.
+    fn batches(&self, groups: &[Vec<PlannedReport>]) -> Vec<Batch> {
+        let mut batches: Vec<Batch> = Vec::new();
+        for group in groups {
+            let reports = group.iter().map(|report| {
+                let audience = self.audience.to_owned();
+                (v1::PathReportRequest { audience, ..report.request.clone() }, report.since)
+            });
+            match batches.last_mut() {
+                Some(batch) if batch.0.len() + group.len() <= limits::MAX_REPORTS_PER_REQUEST => {
+                    batch.extend(reports);
+                }
+                _ => batches.push(reports.unzip()),
+            }
+        }
+        batches
+    }
+}
+
+/// The reports of one call, and the lower bound of each.
+type Batch = (Vec<v1::PathReportRequest>, Vec<Option<i64>>);

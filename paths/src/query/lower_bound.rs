@@ -1,0 +1,135 @@
+//! Works out how much history a query depends on.
+//!
+//! Each rule lists the keys that it has accounted for. A query with any other key depends on all
+//! history, so a new key is safe by default.
+//!
+//! A bound holds for the `pivot`, `funnel` and `attribution` reports and their warnings, without a
+//! path definition. There are two exceptions, because they describe the whole log: a funnel's
+//! `cases`, and the warnings for which [`is_about_missing_name`] holds. A shortened log can have
+//! more of those, so a caller that gets one must ask again with all history.
+
+use super::{Attribution, GroupBy, Pivot, Query};
+use crate::filter::Filter;
+use crate::property::Property;
+use crate::report::statistics::seconds_to_micros;
+use crate::span::Span;
+
+/// Whether a kind of warning says that an activity or a property occurs nowhere in the log.
+pub fn is_about_missing_name(warning_kind: &str) -> bool {
+    ["unknown_activity", "hidden_activity", "unknown_variable", "missing_property"]
+        .contains(&warning_kind)
+}
+
+impl Query {
+    /// In a log with a case for each customer, the time before which events can be left out
+    /// without changing the result. `None` means that all history is needed.
+    pub fn earliest_needed_event(&self) -> Option<i64> {
+        let accounted_for = Query {
+            when: self.when,
+            during: self.during,
+            hide: self.hide.clone(),
+            measure: self.measure.clone(),
+            currency: self.currency.clone(),
+            funnel: self.funnel.clone(),
+            attribution: self.attribution.clone(),
+            ..self.with_only_common_keys()
+        };
+        let ignores_earlier_events = |property: &Property| {
+            matches!(property, Property::Event(_) | Property::Customer(_) | Property::Group { .. })
+        };
+        let sums_own_amounts =
+            self.measured_property().is_none_or(|property| matches!(property, Property::Event(_)));
+        if *self != accounted_for
+            || !self.properties().iter().all(ignores_earlier_events)
+            || !sums_own_amounts
+            || self.counts_activity_pattern()
+        {
+            return None;
+        }
+
+        match (&self.pivot, &self.funnel, &self.attribution) {
+            (None, None, Some(attribution)) => self.earliest_touch(attribution),
+            // Paths are cut to `during` before these reports see them.
+            (Some(_), None, None) | (None, Some(_), None) if self.during.from.is_some() => {
+                self.start_of(self.during)
+            }
+            (Some(pivot), None, None) => self.earliest_counted_event(pivot),
+            (None, Some(funnel), None) if !funnel.by.iter().any(reads_start_of_path) => {
+                self.start_of(self.when)
+            }
+            _ => None,
+        }
+    }
+
+    /// In a log with a case for each execution, the time such that executions that started before
+    /// it can be left out without changing the result. `None` means that all are needed.
+    pub fn earliest_needed_entry(&self) -> Option<i64> {
+        let begun = self.filter.first()?.begun;
+        let accounted_for = Query {
+            filter: vec![Filter { begun, ..Filter::default() }],
+            variables: self.variables.clone(),
+            details: self.details,
+            ..self.with_only_common_keys()
+        };
+        // Sums are not accounted for, because several executions can share one signal's amount.
+        let ranks_by_sum = self.pivot.as_ref()?.rank.iter().any(|rank| rank.measure.is_some());
+        if *self != accounted_for
+            || ranks_by_sum
+            || self.uses_first_times()
+            || self.counts_activity_pattern()
+        {
+            return None;
+        }
+        self.start_of(begun)
+    }
+
+    /// A copy with the keys that both rules account for.
+    fn with_only_common_keys(&self) -> Query {
+        Query {
+            time_zone: self.time_zone.clone(),
+            as_of: self.as_of,
+            where_: self.where_.clone(),
+            exclude: self.exclude.clone(),
+            counts: self.counts,
+            goals: self.goals.clone(),
+            pivot: self.pivot.clone(),
+            ..Query::default()
+        }
+    }
+
+    /// A pattern can match an activity that only older history has, and a warning may name it.
+    fn counts_activity_pattern(&self) -> bool {
+        self.pivot.iter().flat_map(|pivot| &pivot.activities).any(|name| name.ends_with('*'))
+    }
+
+    fn earliest_counted_event(&self, pivot: &Pivot) -> Option<i64> {
+        let reads_whole_paths = pivot.timings != Some(false)
+            || !self.goals.is_empty()
+            || self.pivot_axes().any(reads_start_of_path);
+        if reads_whole_paths {
+            return None;
+        }
+        self.start_of(pivot.after.as_ref().map_or(self.when, |after| after.at))
+    }
+
+    fn earliest_touch(&self, attribution: &Attribution) -> Option<i64> {
+        let window = seconds_to_micros(attribution.window_s?).max(0);
+        self.start_of(self.during)?.checked_sub(window)
+    }
+
+    fn start_of(&self, span: Span) -> Option<i64> {
+        span.from.map(|from| from.to_epoch_micros(&self.zone()))
+    }
+}
+
+fn reads_start_of_path(axis: &GroupBy) -> bool {
+    match axis {
+        GroupBy::First | GroupBy::Begun(_) => true,
+        GroupBy::Activity
+        | GroupBy::Next
+        | GroupBy::Last
+        | GroupBy::Version
+        | GroupBy::Property(_)
+        | GroupBy::Time(_) => false,
+    }
+}
