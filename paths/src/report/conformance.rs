@@ -3,7 +3,8 @@
 use super::align::Aligner;
 use super::statistics::share;
 use super::types::{Alignment, Conformance, ConformanceModel, EdgeCheck, PairCount};
-use super::variants::{Variant, Variants};
+use super::variants::{PathCounts, RankedPaths, Variant};
+use super::{QueryScope, ReportError};
 use crate::log::{Activity, Log};
 use crate::query;
 use std::cmp::Reverse;
@@ -64,8 +65,15 @@ impl Model {
     }
 }
 
-pub(super) fn report(log: &Log, query: &query::Query) -> Conformance {
-    let variants = Variants::new(log);
+pub(super) fn report(scope: QueryScope<'_>) -> Result<Conformance, ReportError> {
+    let names = scope.fold_activity_names();
+    let count_paths = || PathCounts::new(scope.log);
+    let variants = scope.fold_and_finish("paths", count_paths, PathCounts::into_ranked)?;
+    Ok(check_variants(&names?, &variants, scope.query))
+}
+
+/// `log` is used only for the names of the activities.
+fn check_variants(log: &Log, variants: &RankedPaths, query: &query::Query) -> Conformance {
     let (model, shown) = match &query.model {
         Some(given) => {
             let model = Model::from_query(log, given);
@@ -87,16 +95,16 @@ pub(super) fn report(log: &Log, query: &query::Query) -> Conformance {
         model: shown,
         edge_check: edge_check(
             log,
-            &variants,
+            variants,
             &model,
             query.deviations_top.unwrap_or(DEFAULT_DEVIATIONS_LISTED),
         ),
-        alignment: can_align.then(|| alignment(&variants, &model)),
+        alignment: can_align.then(|| alignment(variants, &model)),
     }
 }
 
 /// A case's start, its end and each of its steps count as one check.
-fn edge_check(log: &Log, variants: &Variants, model: &Model, listed: usize) -> EdgeCheck {
+fn edge_check(log: &Log, variants: &RankedPaths, model: &Model, listed: usize) -> EdgeCheck {
     let mut checks = 0;
     let mut violations = 0;
     let mut conforming = 0;
@@ -155,7 +163,7 @@ fn edge_check(log: &Log, variants: &Variants, model: &Model, listed: usize) -> E
     }
 }
 
-fn alignment(variants: &Variants, model: &Model) -> Alignment {
+fn alignment(variants: &RankedPaths, model: &Model) -> Alignment {
     let mut aligner = Aligner::new(model);
     let empty = aligner.cost(&[]);
     let mut costs = Vec::with_capacity(variants.len());
