@@ -133,6 +133,7 @@ impl<'a> ObservedPaths<'a> {
             Some(definition) => definition.for_query(query, "cases").to_path_log(signals),
             None => signals.clone(),
         };
+        let by_activity = report::first_times::apply(&by_activity, query).unwrap_or(by_activity);
         let triggers = StepTriggers::new(source, &by_activity)?;
         let all = report::step_names::apply(&by_activity, query);
         let all = all.unwrap_or_else(|| by_activity.clone());

@@ -32,8 +32,8 @@ pub use definition::Definition;
 pub use draft::Draft;
 pub use filter::Filter;
 pub use log::{
-    Activity, Case, CaseId, CaseRows, END, Ending, Event, EventValue, Log, LogBuilder,
-    ReservedName, SHARED_SIGNAL_VARIABLE, START, SeenTypes,
+    Activity, Case, CaseId, CaseRows, END, EXPIRED_HISTORY_PROPERTY, Ending, Event, EventValue,
+    Log, LogBuilder, ReservedName, SHARED_SIGNAL_VARIABLE, START, SeenTypes,
 };
 pub use property::Property;
 pub use query::{

@@ -6,6 +6,11 @@ use std::str::FromStr;
 /// The longest name, in bytes.
 const MAX_NAME_BYTES: usize = 256;
 
+/// The name of [`Property::FirstTime`] in queries.
+const FIRST_TIME_NAME: &str = "first_time";
+/// Its name in logs, where `first_time` may be a user's variable.
+pub(crate) const FIRST_TIME_KEY: &str = "__FIRST_TIME__";
+
 /// Something that is known about an event or its customer.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Deserialize)]
 #[serde(try_from = "String")]
@@ -23,13 +28,21 @@ pub enum Property {
     },
     /// A variable, whose value lasts until a signal changes it.
     Variable(String),
+    /// Whether the event is its customer's earliest of that activity: `true` or `false`.
+    FirstTime,
 }
 
 impl Property {
+    /// Whether each event has a value of its own, which later events do not inherit.
+    pub fn is_of_event(&self) -> bool {
+        matches!(self, Property::Event(_) | Property::FirstTime)
+    }
+
     /// The name under which [`crate::Log::property_column`] finds it.
     pub fn key(&self) -> String {
         match self {
             Property::Variable(name) => name.clone(),
+            Property::FirstTime => FIRST_TIME_KEY.to_owned(),
             other => other.to_string(),
         }
     }
@@ -42,6 +55,7 @@ impl fmt::Display for Property {
             Property::Customer(attribute) => write!(f, "customer.{attribute}"),
             Property::Group { journey, split } => write!(f, "group.{journey}.{split}"),
             Property::Variable(name) => write!(f, "vars.{name}"),
+            Property::FirstTime => f.write_str(FIRST_TIME_NAME),
         }
     }
 }
@@ -55,6 +69,7 @@ impl FromStr for Property {
             _ if text.len() > MAX_NAME_BYTES => {
                 return Err(format!("a property's name can have at most {MAX_NAME_BYTES} bytes"));
             }
+            None if text == FIRST_TIME_NAME => Some(Property::FirstTime),
             Some((_, "")) | None => None,
             Some(("event", field)) => Some(Property::Event(field.to_owned())),
             Some(("customer", attribute)) => Some(Property::Customer(attribute.to_owned())),
@@ -68,7 +83,7 @@ impl FromStr for Property {
             Some(_) => None,
         };
         property.ok_or_else(|| {
-            format!("{text:?}: expected event.FIELD, customer.ATTRIBUTE, group.JOURNEY.SPLIT or vars.NAME")
+            format!("{text:?}: expected event.FIELD, customer.ATTRIBUTE, group.JOURNEY.SPLIT, vars.NAME or first_time")
         })
     }
 }

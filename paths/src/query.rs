@@ -194,6 +194,8 @@ pub struct Cohorts {
     pub return_: Option<EventFilter>,
     /// Only cases whose start event is in this time range count.
     pub started: Span,
+    /// The events whose `measure` each cohort adds up, from the start event on.
+    pub sum: Option<EventFilter>,
 }
 
 impl Default for Cohorts {
@@ -205,6 +207,7 @@ impl Default for Cohorts {
             start: None,
             return_: None,
             started: Span::default(),
+            sum: None,
         }
     }
 }
@@ -388,6 +391,7 @@ impl TryFrom<String> for GroupBy {
             "first" => Some(GroupBy::First),
             "last" => Some(GroupBy::Last),
             "version" => Some(GroupBy::Version),
+            "first_time" => Some(GroupBy::Property(Property::FirstTime)),
             text if text.contains('.') => return text.parse().map(GroupBy::Property),
             text => match text.strip_prefix("begun_") {
                 Some(text) => unit(text).map(GroupBy::Begun),

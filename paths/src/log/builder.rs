@@ -2,7 +2,7 @@
 
 use super::cases::CaseColumns;
 use super::names::{ActivityInterner, ValueInterner};
-use super::{Activity, Case, CaseId, CaseRows, Ending, Event, Log, ReservedName};
+use super::{Activity, Case, CaseId, CaseRows, Ending, Event, EventValue, Log, ReservedName};
 use crate::trace::{self, Step};
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -278,6 +278,41 @@ impl Log {
             cases.push(row.id, row.path, steps, row.cells, Some(row.last_seen));
         });
         Log::new(activities, self.variables.clone(), self.values.clone(), Arc::new(cases))
+    }
+
+    /// Returns a copy whose events have one more property, which is `true` or `false`. `flags` has
+    /// an entry for each event, in the order of [`Log::for_each_case`].
+    pub(crate) fn with_event_flag(&self, name: &str, flags: &[bool]) -> Log {
+        let mut copy = LogBuilder::with_schema_of(self);
+        let flag_values = ["false", "true"].map(|text| EventValue::own(copy.intern_value(text)));
+
+        // The new column goes between those of events and those of customers.
+        let column = self.event_column_count();
+        for (_, other) in &mut copy.variables {
+            *other += usize::from(*other >= column);
+        }
+        copy.variables.push((name.to_owned(), column));
+        copy.cases.columns += 1;
+        copy.cases.variables += 1;
+        copy.cases.reserve(&[&self.cases]);
+
+        let mut flags = flags.iter();
+        let mut cells = Vec::new();
+        let mut newest = Vec::new();
+        self.for_each_row(|case, row| {
+            cells.clear();
+            for (event, flag) in (0..case.times.len()).zip(&mut flags) {
+                cells.extend_from_slice(case.cells(event));
+                cells.push(flag_values[usize::from(*flag)]);
+            }
+            row.id.values.clone_into(&mut newest);
+            newest.insert(column, 0);
+
+            let id = CaseId { values: &newest, ..row.id };
+            let steps = (0..case.times.len()).map(|at| row.step(at));
+            copy.cases.push(id, row.path, steps, &cells, Some(row.last_seen));
+        });
+        Log::new(self.activities.clone(), copy.variables, copy.values, Arc::new(copy.cases))
     }
 
     /// Returns a copy without the matching events and the values that they set. An execution with a

@@ -16,6 +16,11 @@ impl EventValue {
         EventValue(value | OWN_VALUE_BIT | if is_first && value != 0 { NEW_VALUE_BIT } else { 0 })
     }
 
+    /// A value that the event itself carries.
+    pub(super) fn own(value: u32) -> EventValue {
+        EventValue(value | OWN_VALUE_BIT | NEW_VALUE_BIT)
+    }
+
     pub(super) fn renumber(&mut self, numbers: &[u32]) {
         self.0 = numbers[self.latest() as usize] | self.0 & (OWN_VALUE_BIT | NEW_VALUE_BIT);
     }

@@ -26,7 +26,20 @@ impl Where {
         self.0.iter().map(|(property, _)| property)
     }
 
-    /// Whether it tests a field of the event's own data.
+    /// Reads one entry of `exclude`.
+    ///
+    /// # Errors
+    /// It is not a valid `where`, or tests `first_time`.
+    pub fn parse_exclusion(value: Value) -> Result<Where, String> {
+        let conditions = Where::try_from(value)?;
+        if conditions.properties().any(|property| *property == Property::FirstTime) {
+            let why = "first times are found among the events that `exclude` leaves; test first_time in `where`";
+            return Err(why.to_owned());
+        }
+        Ok(conditions)
+    }
+
+    /// Whether it tests a property of the event itself.
     pub(crate) fn tests_events(&self) -> bool {
         self.properties().any(is_event_property)
     }
@@ -34,12 +47,12 @@ impl Where {
     /// Whether it tests something that can change from one event to the next.
     pub(crate) fn tests_varying_property(&self) -> bool {
         self.properties()
-            .any(|property| matches!(property, Property::Event(_) | Property::Variable(_)))
+            .any(|property| property.is_of_event() || matches!(property, Property::Variable(_)))
     }
 }
 
 pub(crate) fn is_event_property(property: &Property) -> bool {
-    matches!(property, Property::Event(_))
+    property.is_of_event()
 }
 
 impl TryFrom<Value> for Where {
@@ -82,7 +95,7 @@ pub(super) fn alternatives<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Whe
         one => vec![one],
     };
     all.into_iter()
-        .map(|one| Where::try_from(one).map_err(D::Error::custom))
+        .map(|one| Where::parse_exclusion(one).map_err(D::Error::custom))
         .filter(|one| !one.as_ref().is_ok_and(Where::is_empty))
         .collect()
 }

@@ -40,6 +40,12 @@ impl Query {
             .collect()
     }
 
+    /// Whether the query mentions `first_time`, which depends on each customer's whole history,
+    /// whatever the period.
+    pub fn uses_first_times(&self) -> bool {
+        self.properties().contains(&Property::FirstTime)
+    }
+
     /// The fields in which an event may state the currency of its amount, if the query expects one.
     pub(crate) fn currency_fields(&self) -> Vec<Property> {
         let Some(measure) = self.measure.as_ref().filter(|_| self.currency.is_some()) else {
@@ -75,7 +81,7 @@ impl Query {
     fn property(&self, name: &str) -> Property {
         name.parse()
             .ok()
-            .filter(|_| !self.variables.contains_key(name))
+            .filter(|_| name.contains('.') && !self.variables.contains_key(name))
             .unwrap_or_else(|| Property::Variable(name.to_owned()))
     }
 
@@ -83,8 +89,10 @@ impl Query {
     /// pivot table's `after`.
     pub(crate) fn event_filters(&self) -> impl Iterator<Item = &EventFilter> {
         let funnel = self.funnel.iter().flat_map(|funnel| &funnel.steps);
-        let cohorts =
-            self.cohorts.iter().flat_map(|cohorts| cohorts.start.iter().chain(&cohorts.return_));
+        let cohorts = self
+            .cohorts
+            .iter()
+            .flat_map(|cohorts| cohorts.start.iter().chain(&cohorts.return_).chain(&cohorts.sum));
         let after = self.pivot.iter().flat_map(|pivot| &pivot.after);
         funnel.chain(cohorts).chain(after.flat_map(|after| [&after.event, &after.then]))
     }

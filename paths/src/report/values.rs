@@ -24,7 +24,9 @@ impl PropertyReader {
     pub fn new(log: &Log, property: &Property, counts: Counts) -> PropertyReader {
         match (log.property_column(&property.key()), property, counts) {
             (None, ..) => PropertyReader::Unknown,
-            (Some(column), Property::Event(_), _) => PropertyReader::Own(column),
+            (Some(column), Property::Event(_) | Property::FirstTime, _) => {
+                PropertyReader::Own(column)
+            }
             (Some(column), Property::Variable(_), Counts::Events) => PropertyReader::Latest(column),
             (Some(column), ..) => PropertyReader::Newest(column),
         }

@@ -180,6 +180,7 @@ fn property_expressions(query: &Query) -> Result<Vec<(String, String)>, CliError
         let source = match &property {
             Property::Event(_) => Some(property.to_string()),
             Property::Variable(name) => query.variables.get(name).cloned(),
+            Property::FirstTime => None,
             Property::Customer(_) | Property::Group { .. } => {
                 return Err(invalid_config(&format_args!(
                     "only a server knows {property}; for a file, use event.COLUMN or a variable"

@@ -32,8 +32,10 @@ impl Conditions {
 
     /// The conditions in words, such as `amount at least 100, currency EUR`.
     pub fn describe(&self) -> String {
-        let each = self.0.iter().map(|(name, wanted)| {
-            format!("{} {}", strip_property_prefix(name), describe_accepted_values(wanted))
+        let each = self.0.iter().map(|(name, wanted)| match (name.parse(), wanted) {
+            (Ok(Property::FirstTime), Value::Bool(true)) => "first time".to_owned(),
+            (Ok(Property::FirstTime), Value::Bool(false)) => "repeat".to_owned(),
+            _ => format!("{} {}", strip_property_prefix(name), describe_accepted_values(wanted)),
         });
         Vec::from_iter(each).join(", ")
     }
@@ -47,6 +49,7 @@ pub(super) fn parse_exclusions(written: &[Value]) -> Result<Vec<Conditions>, Str
             .filter(|one| !one.is_empty())
             .ok_or("expected properties with their values, such as { event.test: true }")?;
         one.validate()?;
+        sojourn_paths::Where::parse_exclusion(serde_json::json!(one))?;
         if one.properties().any(|property| matches!(property, Property::Variable(_))) {
             return Err("variables belong to single cards; use event.FIELD or customer.ATTRIBUTE"
                 .to_owned());
@@ -85,14 +88,14 @@ pub(super) fn strip_property_prefix(name: &str) -> String {
     match name.parse() {
         Ok(Property::Event(name) | Property::Customer(name) | Property::Variable(name)) => name,
         Ok(Property::Group { split, .. }) => split,
-        Err(_) => name.to_owned(),
+        Ok(Property::FirstTime) | Err(_) => name.to_owned(),
     }
 }
 
 /// The property that the key `variable` names. A variable may be named without its prefix.
 pub(super) fn measured_property(name: &str) -> Property {
-    let bare = |_| Property::Variable(name.to_owned());
-    name.parse().unwrap_or_else(bare)
+    let prefixed = name.parse().ok().filter(|_| name.contains('.'));
+    prefixed.unwrap_or_else(|| Property::Variable(name.to_owned()))
 }
 
 /// The events that count as a step of a funnel, or as the start or return of a cohort.

@@ -6,6 +6,7 @@ use super::emails;
 use super::plan::CardPlan;
 use jiff::Timestamp;
 use serde_json::{Value, json};
+use sojourn_paths::Property;
 use sojourn_paths::report::key;
 use sojourn_proto::v1;
 
@@ -120,7 +121,8 @@ impl CardPlan {
 
     /// Whether an emails card applies a condition on this property to its purchases.
     pub fn applies_to_purchases(&self, name: &str) -> bool {
-        self.has_purchases && name.starts_with("event.") && !emails::is_email_property(name)
+        let is_of_event = name.parse::<Property>().is_ok_and(|property| property.is_of_event());
+        self.has_purchases && is_of_event && !emails::is_email_property(name)
     }
 
     fn pivot_config(&self) -> Value {
@@ -207,6 +209,7 @@ impl CardPlan {
         set_unless_empty(&mut cohorts, "of", json!(card.of));
         set_unless_empty(&mut cohorts, "start", json!(card.start));
         set_unless_empty(&mut cohorts, "return", json!(card.returning));
+        set_unless_empty(&mut cohorts, "sum", json!(card.summed_step()));
         if card.period_of() == PeriodOf::Starts {
             set_unless_empty(&mut cohorts, "started", json!(self.time_range()));
         }

@@ -279,22 +279,26 @@ impl Card {
         self.period_of.unwrap_or(match self.kind {
             Kind::Attribution | Kind::Emails => PeriodOf::Events,
             Kind::Funnel | Kind::TimeToConvert => PeriodOf::Counted,
+            Kind::Cohort => PeriodOf::Starts,
             _ if self.is_about_events() => PeriodOf::Counted,
             _ => PeriodOf::Starts,
         })
     }
 
-    /// Whether the metric counts or sums events, or counts the customers who sent certain signals.
+    /// Whether the metric counts or sums events, or counts the customers who sent certain signals
+    /// or did something for the first time.
     pub fn is_about_events(&self) -> bool {
-        let is_of_event = |property: &Property| matches!(property, Property::Event(_));
+        let properties = self.properties();
         let names_events = !self.activities.is_empty()
             || self.axes().any(|axis| axis == "activity")
-            || self.properties().iter().any(is_of_event);
+            || properties.iter().any(Property::is_of_event);
         match self.metric() {
             Metric::Events => true,
             Metric::Sum | Metric::Mean => names_events,
             Metric::Paths | Metric::Customers => {
-                self.paths.is_none() && self.stages_of.is_none() && !self.activities.is_empty()
+                let reads_signals = self.paths.is_none() && self.stages_of.is_none();
+                reads_signals && !self.activities.is_empty()
+                    || properties.contains(&Property::FirstTime)
             }
             Metric::DropOffs | Metric::Conversion | Metric::Wait | Metric::Duration => false,
         }
@@ -342,6 +346,27 @@ impl Card {
         let mut all = self.selecting_properties();
         all.extend(measured.map(conditions::measured_property));
         all
+    }
+
+    /// Whether the card mentions `first_time` anywhere, including its `filter`.
+    pub fn uses_first_times(&self) -> bool {
+        let filter = serde_json::json!({ "filter": self.filter });
+        self.selecting_properties().contains(&Property::FirstTime)
+            || serde_json::from_value::<Query>(filter).is_ok_and(|query| query.uses_first_times())
+    }
+
+    /// Whether it is a cohort card that adds up an amount.
+    pub fn shows_lifetime_value(&self) -> bool {
+        self.kind == Kind::Cohort && self.metric() == Metric::Sum
+    }
+
+    /// The events that a lifetime value adds up: `return`, or else the activities of `start`.
+    pub fn summed_step(&self) -> Option<Step> {
+        let like_start = || {
+            let names = self.start.as_ref()?.activities();
+            (!names.is_empty()).then(|| Step::Named(ActivityNames::Many(names.to_vec())))
+        };
+        self.returning.clone().or_else(like_start).filter(|_| self.shows_lifetime_value())
     }
 
     /// The title, cut to a length that suits an error message.

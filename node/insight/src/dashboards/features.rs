@@ -10,6 +10,9 @@ use sojourn_paths::Property;
 const CALCULATION_KEYS: [&str; 4] = ["compare", "formula", "terms", "unit"];
 const PROPERTY_KEYS: [&str; 8] =
     ["filters", "where", "split_at", "channel", "of", "start", "return", "messages"];
+const REPORT_OPTION_KEYS: [&str; 2] = ["same", "credit"];
+/// The keys inside a card's `filter` that need [`Feature::ReportOptions`].
+const REPORT_OPTION_FILTER_KEYS: [&str; 5] = ["same", "credit", "finished", "sum", "summed_until"];
 
 /// Older nodes reject a key even if it is empty, which only the dashboard's `text` shows.
 pub(super) fn required_features(dashboard: &Dashboard, text: &str) -> Vec<Feature> {
@@ -26,6 +29,12 @@ pub(super) fn required_features(dashboard: &Dashboard, text: &str) -> Vec<Featur
     };
     let cards = || dashboard.cards.iter();
     let mut needed = Vec::new();
+    if has_any(&REPORT_OPTION_KEYS)
+        || cards().any(uses_report_options)
+        || dashboard.filters.iter().any(|filter| filter.by.parse() == Ok(Property::FirstTime))
+    {
+        needed.push(Feature::ReportOptions);
+    }
     if has_any(&["exclude"]) || file.iter().any(|file| uses_not_or_contains(file, false)) {
         needed.push(Feature::ReportFilters);
     }
@@ -36,6 +45,25 @@ pub(super) fn required_features(dashboard: &Dashboard, text: &str) -> Vec<Featur
         needed.push(Feature::CardCalculations);
     }
     needed
+}
+
+fn uses_report_options(card: &Card) -> bool {
+    card.uses_first_times()
+        || card.shows_lifetime_value()
+        || card.filter.iter().any(has_report_option_key)
+}
+
+fn has_report_option_key(condition: &Value) -> bool {
+    match condition {
+        // The keys of `vars` are the user's own names.
+        Value::Object(entries) => {
+            entries.iter().filter(|(key, _)| *key != "vars").any(|(key, value)| {
+                REPORT_OPTION_FILTER_KEYS.contains(&key.as_str()) || has_report_option_key(value)
+            })
+        }
+        Value::Array(items) => items.iter().any(has_report_option_key),
+        _ => false,
+    }
 }
 
 /// Whether a condition on a property uses `not` or `contains`.

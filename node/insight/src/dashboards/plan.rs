@@ -156,6 +156,12 @@ impl CardPlan {
             || (self.formula_counts_events && self.card.variable.is_none())
     }
 
+    /// Whether the card, or a filter that is selected on its dashboard, mentions `first_time`.
+    pub fn uses_first_times(&self) -> bool {
+        self.card.uses_first_times()
+            || self.context.filters.iter().any(|one| one.property == Property::FirstTime)
+    }
+
     /// Whether the numbers may still change as the selected paths continue, which favours an
     /// earlier period.
     pub fn awaits_later_events(&self) -> bool {

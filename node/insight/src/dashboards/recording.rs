@@ -87,11 +87,12 @@ pub(super) async fn backfill_signal_types(service: paths::PathsService) {
     }
 }
 
-/// A warning if signals that a plan would count have been discarded since its period began.
+/// A warning if signals that a plan would count have been discarded since its period began, or at
+/// any time if it uses first times.
 pub(super) fn discarded_signals_warning(api: &ApiContext, plan: &CardPlan) -> Option<String> {
     let card = Some(&plan.card).filter(|card| reads_signals(card))?;
     let setting = &plan.context;
-    let start = period_start_micros(plan);
+    let start = if plan.uses_first_times() { i64::MIN } else { period_start_micros(plan) };
     let definition = card.paths.as_ref().and_then(|name| {
         let saved = paths::definitions::get(api, &setting.workspace, name).ok()?;
         Definition::read(&saved.text).ok()
@@ -114,9 +115,10 @@ pub(super) fn discarded_signals_warning(api: &ApiContext, plan: &CardPlan) -> Op
     Some(format!("{message}; {help}"))
 }
 
-/// A warning if a plan's period begins before the history that the workspace keeps.
+/// A warning if a plan depends on history that the workspace does not keep.
 pub(super) fn expiry_warning(api: &ApiContext, plan: &CardPlan) -> Option<String> {
-    paths::expiry_warning(api, &plan.context.workspace, period_start_micros(plan))
+    let start = period_start_micros(plan);
+    paths::expiry_warning(api, &plan.context.workspace, start, plan.uses_first_times())
 }
 
 fn period_start_micros(plan: &CardPlan) -> i64 {

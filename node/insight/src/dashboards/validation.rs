@@ -46,7 +46,7 @@ impl Kind {
             "formula" | "terms" => has_metric,
             "activities" => has_metric || self == Kind::Emails,
             "metric" => has_metric || self == Kind::Cohort,
-            "variable" | "unit" => has_metric || has_value,
+            "variable" | "unit" => has_metric || has_value || self == Kind::Cohort,
             "by" => is_chart || matches!(self, Kind::Funnel | Kind::Cohort | Kind::Emails),
             "split" => is_chart || self == Kind::Funnel,
             "split_at" => self == Kind::Funnel,
@@ -148,7 +148,7 @@ impl Card {
             return Ok(());
         }
         let unit = Unit::parse(self.unit.as_ref())?;
-        if matches!(self.kind, Kind::Attribution | Kind::Emails) {
+        if matches!(self.kind, Kind::Attribution | Kind::Emails | Kind::Cohort) {
             return require(
                 self.variable.is_some(),
                 "this card's `unit` is that of its `variable`; add one, or remove `unit`",
@@ -280,8 +280,13 @@ impl Card {
         )?;
         let metric = self.metric();
         require(
-            matches!(metric, Metric::Paths | Metric::Customers | Metric::Conversion),
-            "a cohort card's `metric` must be paths or conversion",
+            matches!(metric, Metric::Paths | Metric::Customers | Metric::Conversion | Metric::Sum),
+            "a cohort card's `metric` must be paths, conversion or sum",
+        )?;
+        self.validate_measure()?;
+        require(
+            metric != Metric::Sum || self.summed_step().is_some(),
+            "a cohort card's sum needs the events to add up; name the purchase in `start` or `return`",
         )?;
 
         let follows_customers =

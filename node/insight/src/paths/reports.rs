@@ -14,7 +14,7 @@ use crate::limits;
 use futures::future::join_all;
 use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::JourneyView;
-use sojourn_engine::catalog::retention::{HISTORY_SETTING, RetentionPeriod};
+use sojourn_engine::catalog::retention::{CUSTOMERS_SETTING, HISTORY_SETTING, RetentionPeriod};
 use sojourn_engine::clock;
 use sojourn_journey::data::time::Span;
 use sojourn_journey::executions::split::CONVERTED_OUTCOME;
@@ -25,7 +25,9 @@ use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::signal_types::titles;
-use sojourn_paths::{Definition, PathEnds, Query, SHARED_SIGNAL_VARIABLE, report};
+use sojourn_paths::{
+    Definition, EXPIRED_HISTORY_PROPERTY, Filter, PathEnds, Query, SHARED_SIGNAL_VARIABLE, report,
+};
 use sojourn_proto::rpc::{self, Rpc};
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -209,7 +211,13 @@ async fn prepare(
             }
             query.ends_of_journey = query.ends.is_none();
             query.ends.get_or_insert_with(|| journey_ends(journey));
-            LogSource::Stages(StageSource::new(journey, request.version, query.details))
+            let mut version = request.version;
+            if version != 0 && query.uses_first_times() {
+                // A customer's first time may be in another version, so select this one afterwards.
+                query.filter.push(Filter { version: vec![version], ..Filter::default() });
+                version = 0;
+            }
+            LogSource::Stages(StageSource::new(journey, version, query.details))
         }
         None => LogSource::Signals(SignalSource {
             keys: signal_keys(&query),
@@ -238,6 +246,9 @@ async fn prepare(
     report::validate_names(report).map_err(|error| super::report_error_status(&error))?;
 
     let mut columns = columns(&query, journey.as_deref());
+    if query.uses_first_times() {
+        columns.push((EXPIRED_HISTORY_PROPERTY.to_owned(), Column::expired_history()));
+    }
     if is_stages && query.measure.is_some() {
         columns.push((SHARED_SIGNAL_VARIABLE.to_owned(), Column::Shared));
     }
@@ -285,7 +296,7 @@ async fn prepare(
         query.during.to_micros_range(&query.zone()).start
     };
     let question = ReportSpec {
-        expiry_warning: expiry_warning(api, space, start),
+        expiry_warning: expiry_warning(api, space, start, query.uses_first_times()),
         report: report.to_owned(),
         query,
         view,
@@ -321,12 +332,30 @@ pub(super) async fn load_definition(
 }
 
 /// A warning if `start`, in microseconds since 1970, is before the history that a workspace keeps.
-pub(crate) fn expiry_warning(api: &ApiContext, space: &str, start: i64) -> Option<String> {
-    let days = RetentionPeriod::saved(&api.catalog.state(), space, HISTORY_SETTING)?.days;
-    let kept = Span::from_seconds(i64::from(days) * 86_400);
-    (start < clock::wall().0 - kept.0).then(|| {
-        format!("the result may be incomplete: this workspace deletes history after {kept}")
-    })
+/// First times depend on all history, and on the customers who were erased as inactive.
+pub(crate) fn expiry_warning(
+    api: &ApiContext,
+    space: &str,
+    start: i64,
+    uses_first_times: bool,
+) -> Option<String> {
+    let retention = |setting: &str| {
+        let days = RetentionPeriod::saved(&api.catalog.state(), space, setting)?.days;
+        Some(Span::from_seconds(i64::from(days) * 86_400))
+    };
+    let history = retention(HISTORY_SETTING);
+    let is_incomplete = history.is_some_and(|kept| start < clock::wall().0 - kept.0);
+    let consequence = match (is_incomplete, uses_first_times) {
+        (false, false) => return None,
+        (true, false) => "the result may be incomplete",
+        (false, true) => "a repeat may count as a first time",
+        (true, true) => "the result may be incomplete, and a repeat may count as a first time",
+    };
+    let cause = match history {
+        Some(kept) => format!("deletes history after {kept}"),
+        None => format!("erases customers who are inactive for {}", retention(CUSTOMERS_SETTING)?),
+    };
+    Some(format!("{consequence}: this workspace {cause}"))
 }
 
 /// Returns the column of each property in a query, by its key. `journey` is set for a report on its

@@ -30,12 +30,19 @@ pub(super) fn is_property(axis: &str) -> bool {
     axis.parse::<Property>().is_ok()
 }
 
+fn is_first_time(axis: &str) -> bool {
+    axis.parse() == Ok(Property::FirstTime)
+}
+
 /// The name of a grouping.
 pub(super) fn axis_title(axis: &str) -> String {
     let unit = |name: &str| match name {
         "weekday" => "day of the week".to_owned(),
         name => name.to_owned(),
     };
+    if is_first_time(axis) {
+        return "First time or repeat".to_owned();
+    }
     if is_property(axis) {
         return strip_property_prefix(axis);
     }
@@ -160,6 +167,8 @@ fn category_heading(plan: &CardPlan, axis: &str, key: &AxisEntry) -> CardHeading
     };
     plain_heading(match axis {
         _ if is_property(axis) && name.is_empty() => "Not set".to_owned(),
+        _ if is_first_time(axis) && name == "true" => "First time".to_owned(),
+        _ if is_first_time(axis) => "Repeat".to_owned(),
         _ if is_property(axis) => name.to_owned(),
         "version" => format!("Version {name}"),
         "hour" | "begun_hour" => format!("{name}:00"),

@@ -185,7 +185,7 @@ fn dropped_paths_warning(plan: &CardPlan) -> Option<String> {
         .all_conditions()
         .flat_map(Conditions::properties)
         .filter(|_| matches!(metric, Metric::Conversion | Metric::DropOffs));
-    let property = filters.chain(own).find(|property| matches!(property, Property::Event(_)))?;
+    let property = filters.chain(own).find(Property::is_of_event)?;
     let event =
         if metric == Metric::DropOffs { "whose last event has" } else { "with an event that has" };
     Some(format!(

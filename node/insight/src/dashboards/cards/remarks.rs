@@ -11,6 +11,9 @@ use sojourn_paths::report::types::WarningRow;
 
 const PERIOD_CUTOFF_WARNING: &str = "events outside the period are ignored, so this card and its filters see only part of some paths";
 
+const FIRST_TIME_NOTE: &str =
+    "a first time is a customer's earliest event of each activity, whatever the period and filters";
+
 const UNTRACKED_WARNING: &str =
     "none of the emails was tracked, so their opens and clicks are unknown";
 
@@ -87,9 +90,13 @@ pub(super) fn add_to_table(table: &mut Table, plan: &CardPlan, mut reported: Vec
         .conditions
         .properties()
         .chain(filters.iter().map(|filter| filter.property.clone()));
-    for property in tested.filter(|property| plan.applies_to_purchases(&property.key())) {
-        card.notes
-            .push(format!("{property} selects only purchases, because emails do not have it"));
+    for property in tested.filter(|property| plan.applies_to_purchases(&property.to_string())) {
+        let reason =
+            if property == Property::FirstTime { "" } else { ", because emails do not have it" };
+        card.notes.push(format!("{property} selects only purchases{reason}"));
+    }
+    if plan.uses_first_times() {
+        card.notes.push(FIRST_TIME_NOTE.to_owned());
     }
     for excluded in &plan.context.exclude {
         let whole = if plan.card.stages_of.is_some() { "entries" } else { "events" };

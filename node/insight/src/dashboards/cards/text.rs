@@ -11,13 +11,13 @@ use std::collections::BTreeMap;
 
 /// Sets the formats of a card's columns and terms, and the texts of its cells.
 pub(in crate::dashboards) fn format_card(card: &mut CardResult, kind: Kind, unit: &Unit) {
-    // On these cards, the unit is that of one column.
-    let value_column = match kind {
-        Kind::Attribution => Some(1),
-        Kind::Emails => Some(REVENUE_COLUMN),
-        _ => None,
+    // On some cards, the unit is only that of the columns with amounts.
+    let has_unit = |column: usize| match kind {
+        Kind::Attribution => column == 1,
+        Kind::Emails => column == REVENUE_COLUMN,
+        Kind::Cohort => column > 0,
+        _ => true,
     };
-    let has_unit = |column: usize| value_column.is_none_or(|only| column == only);
     // Programs read these texts, so cards that use neither keep writing each number on its own.
     let is_plain = *unit == Unit::default() && card.terms.is_empty();
 

@@ -74,7 +74,7 @@ pub(super) fn write_customer_cases(
             writer.rows.end_signal();
         }
         emails.for_each(|email| add_email(writer, email));
-        writer.finish_case(customer.primary_record(), 1, 0);
+        writer.finish_case(customer, 1, 0);
     }
 }
 
@@ -158,7 +158,7 @@ pub(super) fn write_split_assignments(
                 writer.rows.end_signal();
             }
         }
-        writer.finish_case(customer.primary_record(), 1, version);
+        writer.finish_case(customer, 1, version);
     }
 }
 

@@ -39,13 +39,21 @@ impl Column {
         }
     }
 
-    /// Returns `None` for a variable that neither the query nor the journey declares.
+    /// The column that marks records whose history has partly expired. It is requested as an
+    /// attribute, which an owner of an earlier release leaves empty instead of refusing it.
+    pub fn expired_history() -> Column {
+        Column::Attribute(sojourn_paths::EXPIRED_HISTORY_PROPERTY.to_owned())
+    }
+
+    /// Returns `None` for a variable that neither the query nor the journey declares, and for
+    /// `first_time`, which reports work out themselves.
     pub fn for_property(
         property: &Property,
         query: &Query,
         journey: Option<&JourneyView>,
     ) -> Option<Column> {
         Some(match property {
+            Property::FirstTime => return None,
             Property::Event(field) => Column::Field(field.clone()),
             Property::Customer(attribute) => Column::Attribute(attribute.clone()),
             Property::Group { journey, split } => Column::Group(journey.clone(), split.clone()),

@@ -146,7 +146,7 @@ pub(super) fn write_execution_cases(
                 let pieces =
                     adopted.get(&first.id).map_or(std::slice::from_ref(first), Vec::as_slice);
                 write_visits(writer, pieces, source.details);
-                writer.finish_case(customer.primary_record(), path, first.version);
+                writer.finish_case(customer, path, first.version);
             }
         }
     }

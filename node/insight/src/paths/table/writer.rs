@@ -1,6 +1,6 @@
 //! Writes cases to a log, converting the table's names and columns to those of the log.
 
-use super::customers::CustomerRecord;
+use super::customers::Customer;
 use super::records::Records;
 use super::source::{Column, TableRequirements};
 use sojourn_engine::table::rows::{SHARED_SIGNAL_COLUMN, Values};
@@ -26,6 +26,8 @@ pub(super) struct LogWriter<'a> {
     /// The log's activity for each of the table's names that has been used.
     activities: Vec<Option<Activity>>,
     constants: Vec<u32>,
+    /// The table's index of [`Column::expired_history`].
+    expired_column: Option<usize>,
     /// The time of the newest value in each of the events' columns.
     times: Vec<i64>,
 }
@@ -48,6 +50,7 @@ impl<'a> LogWriter<'a> {
             columns: needs.columns.iter().map(position).collect(),
             activities: vec![None; records.names.len()],
             constants: vec![0; constants.len()],
+            expired_column: needs.index(&Column::expired_history()),
             times: vec![i64::MIN; events.len()],
             event_columns: events,
         }
@@ -110,10 +113,16 @@ impl<'a> LogWriter<'a> {
         }
     }
 
-    pub fn finish_case(&mut self, home: CustomerRecord<'_>, path: u32, version: u32) {
+    pub fn finish_case(&mut self, customer: Customer<'_, '_>, path: u32, version: u32) {
+        let home = customer.primary_record();
         if !self.constants.is_empty() {
             self.constants.fill(0);
-            for (column, text) in home.constants() {
+            // History stays on the record where it was written, and expires there.
+            let expiry = self.expired_column.and_then(|wanted| {
+                let mut values = customer.records().flat_map(|record| record.constants());
+                values.find(|(column, _)| *column == wanted)
+            });
+            for (column, text) in home.constants().chain(expiry) {
                 if let Some(column) = self.column(column) {
                     self.constants[column - self.event_columns.len()] = self.log.intern_value(text);
                 }
