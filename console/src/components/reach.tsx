@@ -1,7 +1,7 @@
 // Whom a broadcast or an enrolment would reach, and the ceiling that it is confirmed with.
 import { useState } from "react";
 import { suggestRecipientLimit } from "../document/ceilings";
-import { pluralise, formatNumber } from "../format/numbers";
+import { pluralise, formatNumber, formatPercent } from "../format/numbers";
 import { TextField } from "./field";
 import style from "./reach.module.css";
 
@@ -45,6 +45,26 @@ export function ReachSummary({
       </p>
       <ReasonList title={`${formatNumber(members - reached)} will not ${verb}`} reasons={excluded} />
       <ReasonList title="Worth checking" reasons={notes} />
+    </div>
+  );
+}
+
+/** Stands in for a `ReachSummary` until the exact count arrives. */
+export function EstimatedReach({
+  estimate: { members, reached, sampled },
+  verb,
+  noun = "member",
+}: {
+  estimate: { members: bigint; reached: bigint; sampled: number };
+  verb: string;
+  noun?: string;
+}) {
+  return (
+    <div className={style.reach} role="status">
+      <p className={style.headline}>
+        Estimate: about {formatNumber(reached)} of {pluralise(members, noun)} will {verb}
+      </p>
+      <p>Based on {formatPercent(sampled, 1)} of customers. You can continue when the exact count is ready.</p>
     </div>
   );
 }

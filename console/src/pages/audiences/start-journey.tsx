@@ -1,9 +1,10 @@
 // Starts a journey for an audience's current members, after counting them.
 import { useState } from "react";
 import { navigate } from "../../routing";
-import { call, callWrite, Journeys, useApiQuery, useDebounced, useRead } from "../../api";
+import { call, callWrite, Journeys, useDebounced, useRead } from "../../api";
 import { audienceTitle } from "../../api/audiences/audience-list";
 import { type Audience, Audiences, COUNT_TIMEOUT_MS } from "../../api/audiences/audiences";
+import { useReview, useSampledReview } from "../../api/audiences/review";
 import {
   Checkbox,
   ConfirmDialog,
@@ -13,7 +14,7 @@ import {
   ReadResult,
   useActorFields,
 } from "../../components";
-import { ReachSummary, useRecipientLimit } from "../../components/reach";
+import { EstimatedReach, ReachSummary, useRecipientLimit } from "../../components/reach";
 import { missingFieldsWarning, useSignalData } from "../../components/signal-data";
 import { LiveJourneyEmails } from "../../email/journey-emails";
 import { newIdempotencyId } from "../../format/ids";
@@ -29,12 +30,12 @@ interface EnrolmentChoices {
 
 const withData = (choices: EnrolmentChoices, json: string) => ({ ...choices, data: new TextEncoder().encode(json) });
 
-function useEnrolmentReview(dialogId: string, choices: EnrolmentChoices, json: string) {
-  return useApiQuery(
-    ["enrolment", dialogId, choices.journey, choices.again, json],
-    (signal) => call(Audiences.method.enrolAudience, withData(choices, json), signal, COUNT_TIMEOUT_MS),
-    { every: false, when: choices.journey !== "" },
-  );
+/** The arguments of `useReview` and `useSampledReview`. */
+function reviewQuery(dialogId: string, choices: EnrolmentChoices, json: string) {
+  const key = ["enrolment", dialogId, choices.journey, choices.again, json];
+  const request = (estimate: boolean, signal: AbortSignal) =>
+    call(Audiences.method.enrolAudience, { ...withData(choices, json), estimate }, signal, COUNT_TIMEOUT_MS);
+  return [key, request, choices.journey !== ""] as const;
 }
 
 export function StartJourneyDialog({
@@ -54,10 +55,10 @@ export function StartJourneyDialog({
   const choices = { workspace, audience: audience.name, journey, again };
 
   // The fields come from a review without data, so that they stay in view if a value is refused.
-  const withoutData = useEnrolmentReview(id, { ...choices, again: false }, "{}").data;
+  const withoutData = useSampledReview(...reviewQuery(id, { ...choices, again: false }, "{}")).data;
   const data = useSignalData(withoutData?.journeyFields, withoutData?.timeFields);
   const reviewedJson = useDebounced(data.json, 400);
-  const read = useEnrolmentReview(id, choices, reviewedJson);
+  const { read, estimate } = useReview(...reviewQuery(id, choices, reviewedJson));
   const reach = read.data?.reach;
 
   const ceiling = useRecipientLimit(reach?.members, "If the audience has more members than this, nobody is enrolled.");
@@ -102,6 +103,7 @@ export function StartJourneyDialog({
         checked={again}
         onChange={({ target }) => setAgain(target.checked)}
       />
+      {estimate && <EstimatedReach estimate={estimate} verb="enter" />}
       {journey !== "" && (
         <ReadResult read={read} lines={2}>
           {() =>

@@ -1,9 +1,10 @@
 // The last step of a new broadcast: who will be contacted, who will not and why, and the confirmation.
 import { type ReactNode, useId, useRef, useState } from "react";
 import { navigate } from "../../routing";
-import { call, callWrite, refreshAll, useApiQuery } from "../../api";
+import { call, callWrite, refreshAll } from "../../api";
 import { useAudiences } from "../../api/audiences/audience-list";
-import { Audiences, AudienceState, COUNT_TIMEOUT_MS } from "../../api/audiences/audiences";
+import { Audiences, AudienceState, COUNT_TIMEOUT_MS, type SendingDuration } from "../../api/audiences/audiences";
+import { useReview } from "../../api/audiences/review";
 import {
   announce,
   CliEquivalent,
@@ -19,11 +20,12 @@ import {
   useActorFields,
   useWrite,
 } from "../../components";
-import { ReachSummary, useRecipientLimit } from "../../components/reach";
+import { EstimatedReach, ReachSummary, useRecipientLimit } from "../../components/reach";
 import { OperationError, localRefusal } from "../../format/api-error";
 import { pluralise } from "../../format/numbers";
 import { shellQuote } from "../../format/shell";
 import { toSentence } from "../../format/states";
+import { formatDuration } from "../../format/times";
 import style from "./broadcasts.module.css";
 import { type BroadcastChoices, isBroadcastName, suggestBroadcastName } from "./choices";
 import { requireDraftRevision } from "./drafts";
@@ -61,6 +63,14 @@ function cliCommand(name: string, content: BroadcastChoices, atMost: bigint | un
   return ["sojourn broadcast send", shellQuote(name), ...given].join(" ");
 }
 
+function describeDuration({ seconds, atLeast }: SendingDuration) {
+  const minutes = Math.round(Number(seconds) / 60);
+  const time = formatDuration(minutes * 60);
+  if (!atLeast) return minutes === 0 ? "Less than a minute" : `About ${time}`;
+  const reason = "the relay’s speed has not been measured yet";
+  return minutes === 0 ? `Unknown, because ${reason}` : `At least ${time}; ${reason}`;
+}
+
 interface ReviewStepProps extends StepProps {
   /** The draft's name, which the broadcast keeps so that nobody can send the draft again. */
   draft: string | undefined;
@@ -81,11 +91,13 @@ export function ReviewStep({ workspace, draft, revision, content: choices, choos
     (one) => one.state === AudienceState.COMPUTING && [content.audience, ...content.exclude].includes(one.name),
   );
   // `useId` in the key bypasses the cache, so recipients are recounted whenever this step opens.
-  const read = useApiQuery(
+  const { read, estimate } = useReview(
     ["broadcast review", useId(), oncePerAddress],
-    (signal) => call(Audiences.method.previewBroadcast, { workspace, content }, signal, COUNT_TIMEOUT_MS),
-    { every: false, when: !isComputing },
+    (isSample, signal) =>
+      call(Audiences.method.previewBroadcast, { workspace, content, estimate: isSample }, signal, COUNT_TIMEOUT_MS),
+    !isComputing,
   );
+  const noun = content.audience === "" ? "customer" : "member";
   if (oncePerAddress && read.error?.cause === "earlier_version") setOffered(false);
   const reach = read.error ? undefined : read.data?.reach;
   const isNow = content.at === "";
@@ -129,6 +141,12 @@ export function ReviewStep({ workspace, draft, revision, content: choices, choos
                 content={{ ...choices, oncePerAddress: false }}
                 zone={read.data?.timeZone ?? "the workspace’s time zone"}
               />
+              {read.data?.duration && (
+                <>
+                  <dt>Time to send</dt>
+                  <dd>{describeDuration(read.data.duration)}</dd>
+                </>
+              )}
               {read.data?.untracked && (
                 <>
                   <dt>Opens and clicks</dt>
@@ -149,15 +167,12 @@ export function ReviewStep({ workspace, draft, revision, content: choices, choos
               </Notice>
             )}
             {read.error && read.data && <ErrorBox error={read.error} again={read.again} />}
+            {estimate && <EstimatedReach estimate={estimate} verb="be contacted" noun={noun} />}
             <ReadResult read={read} lines={2}>
               {({ warnings }) =>
                 reach && (
                   <>
-                    <ReachSummary
-                      reach={reach}
-                      verb="be contacted"
-                      noun={content.audience === "" ? "customer" : "member"}
-                    />
+                    <ReachSummary reach={reach} verb="be contacted" noun={noun} />
                     <MutedText>
                       These are today’s numbers. Membership, consent and frequency caps are checked again as each email
                       is sent.
