@@ -32,6 +32,19 @@ pub enum Step {
     End,
 }
 
+/// How the relay refuses a connection beyond its limit.
+#[derive(Clone, Copy, Debug)]
+pub enum ConnectionRefusal {
+    /// It closes the connection without a greeting.
+    HangUp,
+    /// It accepts the connection and never greets.
+    Silence,
+    /// It sends this reply instead of the greeting.
+    Greeting(&'static str),
+    /// It answers this command with this reply.
+    Command(&'static str, &'static str),
+}
+
 impl Mail {
     /// A header's value, or an empty string if it is missing.
     pub fn header(&self, name: &str) -> String {
@@ -69,6 +82,10 @@ struct Inner {
     /// The number of connections that are waiting for a withheld reply.
     waiting: usize,
     hangs_up: bool,
+    connection_limit: Option<(usize, ConnectionRefusal)>,
+    /// The open connections that are within the limit.
+    connections: usize,
+    refused_connections: usize,
     /// The limit on messages per second, and when the latest ones were accepted.
     quota: Option<(usize, Vec<Instant>)>,
 }
@@ -96,7 +113,7 @@ impl MailRelay {
         let task = tokio::spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
                 // Errors from clients that disconnect are ignored.
-                tokio::spawn(serve_smtp_session(stream, shared.clone()));
+                tokio::spawn(serve_connection(stream, shared.clone()));
             }
         });
         Ok(MailRelay { address, inner, task })
@@ -135,6 +152,21 @@ impl MailRelay {
     /// Accepts this many messages in any second and refuses the rest, as Amazon SES does.
     pub fn throttle(&self, per_second: usize) {
         self.inner().quota = Some((per_second, Vec::new()));
+    }
+
+    /// Refuses new connections while this many are open.
+    pub fn limit_connections(&self, limit: usize, refusal: ConnectionRefusal) {
+        self.inner().connection_limit = Some((limit, refusal));
+    }
+
+    /// How many connections are open, apart from refused ones.
+    pub fn open_connections(&self) -> usize {
+        self.inner().connections
+    }
+
+    /// How many connections have exceeded the limit.
+    pub fn refused_connections(&self) -> usize {
+        self.inner().refused_connections
     }
 
     /// Removes all configured rejections.
@@ -178,6 +210,51 @@ impl MailRelay {
     }
 }
 
+impl Inner {
+    fn admit_connection(&mut self) -> Result<(), ConnectionRefusal> {
+        if let Some((limit, refusal)) = self.connection_limit
+            && self.connections >= limit
+        {
+            self.refused_connections += 1;
+            return Err(refusal);
+        }
+        self.connections += 1;
+        Ok(())
+    }
+}
+
+async fn serve_connection(stream: TcpStream, inner: Arc<Mutex<Inner>>) -> Result<()> {
+    let lock = || inner.lock().unwrap_or_else(PoisonError::into_inner);
+    let admission = lock().admit_connection();
+    if let Err(refusal) = admission {
+        return refuse_connection(stream, refusal).await;
+    }
+    let result = serve_smtp_session(stream, inner.clone()).await;
+    lock().connections -= 1;
+    result
+}
+
+async fn refuse_connection(mut stream: TcpStream, refusal: ConnectionRefusal) -> Result<()> {
+    let (from, mut to) = stream.split();
+    let mut lines = BufReader::new(from).lines();
+    let reply = match refusal {
+        ConnectionRefusal::HangUp => return Ok(()),
+        ConnectionRefusal::Silence => {
+            lines.next_line().await?;
+            return Ok(());
+        }
+        ConnectionRefusal::Greeting(reply) => reply,
+        ConnectionRefusal::Command(command, reply) => {
+            to.write_all(b"220 relay of a test\r\n").await?;
+            while lines.next_line().await?.is_some_and(|line| !line.starts_with(command)) {
+                to.write_all(b"250-relay\r\n250 AUTH PLAIN\r\n").await?;
+            }
+            reply
+        }
+    };
+    Ok(to.write_all(format!("{reply}\r\n").as_bytes()).await?)
+}
+
 async fn serve_smtp_session(mut stream: TcpStream, inner: Arc<Mutex<Inner>>) -> Result<()> {
     let lock = || inner.lock().unwrap_or_else(PoisonError::into_inner);
     let refusal = async |step: Step, recipient: &str| {
@@ -205,8 +282,9 @@ async fn serve_smtp_session(mut stream: TcpStream, inner: Arc<Mutex<Inner>>) -> 
         let answer = match word.to_ascii_uppercase().as_str() {
             "EHLO" => {
                 lock().greetings.push(rest.to_owned());
-                "250-relay\r\n250 8BITMIME".to_owned()
+                "250-relay\r\n250-AUTH PLAIN\r\n250 8BITMIME".to_owned()
             }
+            "AUTH" => "235 welcome".to_owned(),
             "MAIL" => refusal(Step::Sender, "").await.unwrap_or_else(|| "250 fine".to_owned()),
             "RCPT" => {
                 let address = rest.trim_start_matches("TO:").trim_matches(['<', '>']);
