@@ -7,21 +7,25 @@
 mod nudge;
 mod replay;
 mod routes;
+mod sliced;
 mod triggers;
 mod write;
 mod yaml;
 
 pub use nudge::Nudge;
 pub use replay::ReplayResult;
+pub use sliced::SlicedDraft;
 
 use crate::definition::Definition;
 use crate::log::Log;
 use crate::query::Query;
-use crate::report::{self, ReportError};
+use crate::report::fold::Folds;
+use crate::report::step_names::StepNamer;
+use crate::report::{self, QueryScope, ReportError, Warning};
 use routes::Routes;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::language::compiled::CompiledJourney;
-use triggers::StepTriggers;
+use triggers::{ObservedNames, StepTriggers};
 use write::DraftWriter;
 
 /// The events that a journey is generated from.
@@ -32,6 +36,30 @@ pub struct DraftSource<'a> {
     pub definition: Option<&'a Definition>,
     /// The query, with the definition's defaults.
     pub query: &'a Query,
+    /// If the signals are a slice: their paths, and what the other slices have contributed.
+    paths: Option<&'a Log>,
+    folds: Option<&'a Folds>,
+}
+
+impl<'a> DraftSource<'a> {
+    pub fn new(signals: &'a Log, definition: Option<&'a Definition>, query: &'a Query) -> Self {
+        DraftSource { signals, definition, query, paths: None, folds: None }
+    }
+
+    fn to_path_log(self) -> Log {
+        match (self.paths, self.definition) {
+            (Some(paths), _) => paths.clone(),
+            (None, Some(definition)) => {
+                definition.for_query(self.query, "cases").to_path_log(self.signals)
+            }
+            (None, None) => self.signals.clone(),
+        }
+    }
+
+    /// The scope in which to fold over the signals, or a log that is derived from them.
+    fn scope(self, log: &'a Log) -> QueryScope<'a> {
+        QueryScope::of_slice(log, self.query, self.folds)
+    }
 }
 
 /// Selects the paths that a draft follows.
@@ -91,22 +119,22 @@ impl Draft {
         order: SignalOrder,
     ) -> Result<Draft, DraftError> {
         let paths = ObservedPaths::new(source)?;
-        let routes = Routes::choose(&paths, along).ok_or(DraftError::NoPaths)?;
-        let writer = DraftWriter::new(&paths, &routes, name, order);
+        let routes = Routes::choose(&paths, along)?.ok_or(DraftError::NoPaths)?;
+        let writer = DraftWriter::new(&paths, &routes, name, order)?;
         let text = writer.to_yaml(&paths.triggers);
         compile(&text)?;
 
         let recorded = source.definition.map(replay::with_recorded_conditions);
         let replayable = DraftSource { definition: recorded.as_ref(), ..source };
-        let triggers = StepTriggers::new(replayable, &paths.by_activity)?;
+        let triggers = StepTriggers::new(replayable, &paths.names)?;
         let journey = compile(&writer.to_yaml(&triggers))?;
-        let replay = replay::replay_sample(&paths, &routes, &writer.stages, journey);
+        let replay = replay::replay_sample(&paths, &routes, &writer.stages, journey)?;
 
         Ok(Draft {
             text,
             paths: routes.chosen.len(),
             customers: routes.customers(),
-            all_customers: paths.selected.case_count() as u64,
+            all_customers: paths.selected_count,
             replay,
             warnings: paths.warnings(&routes.steps),
         })
@@ -116,36 +144,61 @@ impl Draft {
 /// A source's paths as reports show them, and the signals behind their steps.
 struct ObservedPaths<'a> {
     source: DraftSource<'a>,
-    /// Every path, before its steps are named by a property.
-    by_activity: Log,
-    /// Every path.
+    /// Every path in this slice.
     all: Log,
-    /// The paths and steps that the query selects.
+    /// The paths and steps in this slice that the query selects.
     selected: Log,
+    /// The steps of `all` and `selected` in every slice, as logs without cases.
+    all_steps: Log,
+    selected_steps: Log,
+    /// The numbers of their paths in every slice.
+    all_count: u64,
+    selected_count: u64,
+    names: ObservedNames,
+    query_warnings: Vec<Warning>,
     triggers: StepTriggers,
     goals: Vec<String>,
 }
 
 impl<'a> ObservedPaths<'a> {
     fn new(source: DraftSource<'a>) -> Result<ObservedPaths<'a>, DraftError> {
-        let DraftSource { signals, definition, query } = source;
-        let by_activity = match definition {
-            Some(definition) => definition.for_query(query, "cases").to_path_log(signals),
-            None => signals.clone(),
-        };
-        let by_activity = report::first_times::apply(&by_activity, query).unwrap_or(by_activity);
-        let triggers = StepTriggers::new(source, &by_activity)?;
-        let all = report::step_names::apply(&by_activity, query);
-        let all = all.unwrap_or_else(|| by_activity.clone());
-        let selected = report::apply_filters(&all, query)?.unwrap_or_else(|| all.clone());
+        let query = source.query;
+        let by_activity = source.to_path_log();
+        let namer = StepNamer::new(source.scope(&by_activity))?;
+        let all = report::name_steps(source.scope(&by_activity), namer.as_ref());
+        let scope = source.scope(&all);
+        let selected = report::copy_filtered_log(scope)?.unwrap_or_else(|| all.clone());
 
-        let is_goal = report::named_activity_mask(&all, &query.goals);
-        let goals = triggers.steps().filter(|step| match all.find_activity(step) {
+        // These folds share a pass.
+        let names = ObservedNames::new(source, &by_activity, namer.as_ref());
+        let all_steps = scope.with_namespace("all").fold_activity_names();
+        let selected_steps = source.scope(&selected).fold_activity_names();
+        let query_warnings = report::query_warnings(scope.with_namespace("warnings"));
+        let [all_count, selected_count] =
+            scope.fold("paths", || [&all, &selected].map(|log| log.case_count() as u64))?;
+
+        let names = names?;
+        let all_steps = all_steps?;
+        let triggers = StepTriggers::new(source, &names)?;
+        let is_goal = report::named_activity_mask(&all_steps, &query.goals);
+        let goals = triggers.steps().filter(|step| match all_steps.find_activity(step) {
             Some(activity) => is_goal[activity as usize],
             None => query.goals.contains(step),
         });
         let goals = goals.cloned().collect();
-        Ok(ObservedPaths { source, by_activity, all, selected, triggers, goals })
+        Ok(ObservedPaths {
+            source,
+            all,
+            selected,
+            all_steps,
+            selected_steps: selected_steps?,
+            all_count,
+            selected_count,
+            names,
+            query_warnings: query_warnings?,
+            triggers,
+            goals,
+        })
     }
 
     fn is_goal(&self, step: &str) -> bool {
@@ -154,7 +207,7 @@ impl<'a> ObservedPaths<'a> {
 
     /// A step's name for people, which is the title of its signal type if that has one.
     fn title<'s>(&'s self, step: &'s str) -> &'s str {
-        let signals = self.source.signals;
+        let signals = &self.names.signals;
         let titled = signals.aliases().find(|(_, activity)| signals.name(*activity) == step);
         titled.map_or(step, |(title, _)| title)
     }
@@ -162,10 +215,10 @@ impl<'a> ObservedPaths<'a> {
     /// The warnings for a journey that uses these steps.
     fn warnings(&self, steps: &[&str]) -> Vec<String> {
         let query = self.source.query;
-        let of_query = report::warnings(&self.all, query);
-        let mut warnings = Vec::from_iter(of_query.into_iter().map(|warning| warning.message));
+        let of_query = self.query_warnings.iter();
+        let mut warnings = Vec::from_iter(of_query.map(|warning| warning.message.clone()));
 
-        let is_filtered = self.selected.case_count() < self.all.case_count();
+        let is_filtered = self.selected_count < self.all_count;
         if is_filtered || !query.exclude.is_empty() || query.lifecycle.is_some() {
             warnings.push(
                 "the filters do not carry over to the journey; add conditions to limit who enters"

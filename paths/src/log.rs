@@ -277,6 +277,7 @@ impl Log {
     pub fn find_activity(&self, name: &str) -> Option<Activity> {
         match self.names.binary_search_by(|other| (**other).cmp(name)) {
             Ok(at) => Some(at as Activity),
+            Err(_) if self.is_literal_name(name) => None,
             Err(_) => self.aliases.get(name).copied(),
         }
     }

@@ -17,7 +17,7 @@ mod conformance;
 pub(crate) mod counter;
 mod counts;
 mod drift;
-mod durations;
+pub(crate) mod durations;
 mod edges;
 pub(crate) mod flows;
 pub(crate) mod fold;
@@ -30,6 +30,7 @@ pub(crate) mod merge;
 mod p_values;
 mod parts;
 mod pivot;
+mod samples;
 pub(crate) mod scope;
 mod sessions;
 mod significance;
@@ -43,7 +44,7 @@ pub mod types;
 #[cfg(test)]
 mod typescript;
 pub(crate) mod values;
-mod variants;
+pub(crate) mod variants;
 mod volume;
 mod warnings;
 
@@ -52,12 +53,15 @@ use crate::log::{Activity, Log};
 use crate::query::Query;
 pub(crate) use edges::directly_follows_graph;
 use parts::FilteredLogs;
+pub(crate) use parts::copy_filtered_log;
 pub use parts::{apply_exclusions, apply_filters};
 use scope::Goals;
 pub(crate) use scope::QueryScope;
 use serde_json::{Map, Value};
 pub use sliced::SlicedReports;
 use std::borrow::Borrow;
+use step_names::StepNamer;
+pub(crate) use warnings::query_warnings;
 pub use warnings::{Warning, warnings};
 
 /// The names of all reports, in presentation order.
@@ -247,8 +251,11 @@ impl RequestedReports {
         unfinished: &mut Vec<&str>,
     ) -> Result<Map<String, Value>, ReportError> {
         let mut reports = Map::new();
-        let renamed = step_names::apply(scope.log, scope.query);
-        let parts = FilteredLogs::new(scope.with_whole_log(renamed.as_ref().unwrap_or(scope.log)));
+        let named = match StepNamer::new(scope) {
+            Err(ReportError::NeedsPass) => return Ok(reports),
+            namer => name_steps(scope, namer?.as_ref()),
+        };
+        let parts = FilteredLogs::new(scope.with_whole_log(&named));
 
         for name in std::mem::take(unfinished) {
             let report = if name == WARNINGS_REPORT {
@@ -287,9 +294,10 @@ fn is_included_in_all(name: &str, query: &Query) -> bool {
     }
 }
 
-/// All paths, the most frequent first, and how many cases took each.
-pub(crate) fn paths_by_frequency(log: &Log) -> Vec<(Vec<Activity>, u64)> {
-    variants::Variants::new(log).all.into_iter().map(|v| (v.path.into_vec(), v.cases)).collect()
+/// Returns the unfiltered log with the step names that reports and filters see.
+pub(crate) fn name_steps(scope: QueryScope<'_>, namer: Option<&StepNamer<'_>>) -> Log {
+    let named = namer.map_or_else(|| scope.log.clone(), |namer| namer.rename(scope.log));
+    scope.disambiguate_names(named)
 }
 
 /// Computes one report, or returns `None` if the query lacks what it needs.
@@ -305,33 +313,33 @@ fn compute_report(name: &str, scope: QueryScope<'_>) -> Result<Option<Value>, Re
         };
     }
     by_key! {
-        SUMMARY => Some(counts::summary(log)),
+        SUMMARY => Some(counts::summary(scope)?),
         TOTALS => Some(totals::report(scope)?),
-        ACTIVITIES => Some(counts::activities(log)),
-        START_ACTIVITIES => Some(counts::cases_by_boundary_activity(log, <[Activity]>::first)),
-        END_ACTIVITIES => Some(counts::cases_by_boundary_activity(log, <[Activity]>::last)),
-        DFG => Some(directly_follows_graph(log)),
-        VARIANTS => Some(variants::report(log, query.variants_top)),
-        THROUGHPUT => Some(counts::throughput(log)),
-        SANKEY => Some(flows::sankey(log)),
-        SANKEY_COLLAPSED => Some(flows::sankey_collapsed(log)),
-        PATHS_FROM => flows::paths_from(log, query.anchor_from.as_deref()),
-        PATHS_TO => flows::paths_to(log, query.anchor_to.as_deref()),
+        ACTIVITIES => Some(scope.fold(name, || counts::activities(log))?),
+        START_ACTIVITIES => Some(scope.fold(name, || counts::cases_by_boundary_activity(log, <[Activity]>::first))?),
+        END_ACTIVITIES => Some(scope.fold(name, || counts::cases_by_boundary_activity(log, <[Activity]>::last))?),
+        DFG => Some(directly_follows_graph(scope)?),
+        VARIANTS => Some(variants::report(scope)?),
+        THROUGHPUT => Some(scope.fold(name, || counts::case_durations(log))?.timings()),
+        SANKEY => Some(scope.fold(name, || flows::sankey(log))?.into_links()),
+        SANKEY_COLLAPSED => Some(scope.fold(name, || flows::sankey_collapsed(log))?.into_links()),
+        PATHS_FROM => flows::anchored_report(scope, query.anchor_from.as_deref(), flows::paths_from)?,
+        PATHS_TO => flows::anchored_report(scope, query.anchor_to.as_deref(), flows::paths_to)?,
         FUNNEL => query.funnel.as_ref().map(|options| funnel::report(scope, options)).transpose()?,
-        DWELL_UNTIL_NEXT => Some(edges::dwell_times(log)),
-        DROPOFF => Some(goals::dropoff(scope)),
-        IN_PROGRESS => Some(flows::in_progress(scope)),
+        DWELL_UNTIL_NEXT => Some(edges::dwell_times(scope)?),
+        DROPOFF => Some(goals::dropoff(scope)?),
+        IN_PROGRESS => Some(flows::in_progress(scope)?),
         CONVERSION => scope.goals().map(|goals| goals::conversion(scope, &goals)).transpose()?,
-        GOAL_PROGRESS => Some(goal_progress::report(scope)),
-        REWORK => Some(counts::rework(log)),
-        BOTTLENECKS => Some(edges::bottlenecks(log)),
-        EVENTUALLY_FOLLOWS_CASES => counts::eventually_follows(log),
+        GOAL_PROGRESS => Some(goal_progress::report(scope)?),
+        REWORK => Some(scope.fold(name, || counts::rework(log))?),
+        BOTTLENECKS => Some(edges::bottlenecks(scope)?),
+        EVENTUALLY_FOLLOWS_CASES => counts::eventually_follows(scope)?,
         COHORTS => Some(cohorts::CohortTable::new(scope)?.rows(cohorts::reports_unfinished_paths(scope))),
         RETENTION => Some(cohorts::CohortTable::new(scope)?.retention()),
         INCOMPLETE => Some(warnings::incomplete_report(scope)?),
-        STAGES => query.stages.as_ref().map(|rules| stages::report(log, rules)).transpose()?,
-        SESSIONIZE => query.session_gap_s.map(|gap| sessions::report(log, gap)),
-        JOURNEYS => Some(sessions::sample_cases(log)),
+        STAGES => query.stages.as_ref().map(|rules| stages::report(scope, rules)).transpose()?,
+        SESSIONIZE => query.session_gap_s.map(|gap| sessions::report(scope, gap)).transpose()?,
+        JOURNEYS => Some(samples::report(scope)?),
         INTERVAL => log.has_starts().then(|| intervals::report(log)),
         CONFORMANCE => Some(conformance::report(log, query)),
         COMPARE => query.compare.as_ref().map(|options| compare::report(scope, options)).transpose()?,
@@ -366,8 +374,8 @@ fn required_query_keys(report: &str) -> &'static str {
 /// For each activity, whether it has one of these names. A name that no activity has may be a
 /// pattern, such as `shop.*`.
 pub(crate) fn named_activity_mask(log: &Log, names: &[String]) -> Vec<bool> {
-    let patterns =
-        names.iter().filter(|name| name.ends_with('*') && log.find_activity(name).is_none());
+    let is_activity = |name: &str| log.find_activity(name).is_some() || log.is_literal_name(name);
+    let patterns = names.iter().filter(|name| name.ends_with('*') && !is_activity(name));
     let mut chosen = matching_activity_mask(log, &Vec::from_iter(patterns.cloned()));
     for number in names.iter().filter_map(|name| log.find_activity(name)) {
         chosen[number as usize] = true;

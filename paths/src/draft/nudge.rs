@@ -9,15 +9,17 @@ use super::yaml::{DAY_MICROS, HOUR_MICROS, SECOND_MICROS, TIMEOUT_STAGE, round_u
 use super::{DraftError, DraftSource, ObservedPaths, compile};
 use crate::filter;
 use crate::log::Log;
+use crate::report::durations::Durations;
+use crate::report::{QueryScope, ReportError};
 use sojourn_journey::data::time::Span;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The journey waits until this share of those who continue have done so.
-const WAIT_PERCENTILE: usize = 80;
+const WAIT_PERCENTILE: u64 = 80;
 /// The shortest wait, which gives delayed signals time to arrive.
 const MIN_WAIT_MICROS: i64 = HOUR_MICROS;
 /// The experiment counts goals for as long as this share of the real ones took.
-const MEASUREMENT_PERCENTILE: usize = 95;
+const MEASUREMENT_PERCENTILE: u64 = 95;
 const MIN_MEASUREMENT_MICROS: i64 = 7 * DAY_MICROS;
 /// A step that is reported later than this starts no nudge.
 const MAX_ENTRY_AGE_MICROS: i64 = 2 * DAY_MICROS;
@@ -67,7 +69,8 @@ impl Nudge {
     ) -> Result<Nudge, DraftError> {
         let paths = ObservedPaths::new(source)?;
         let refuse = |why: &str| DraftError::Unsuitable(format!("{step:?} {why}"));
-        let found = paths.selected.find_activity(step).map(|found| paths.selected.name(found));
+        let steps = &paths.selected_steps;
+        let found = steps.find_activity(step).map(|found| steps.name(found));
         let found = found.filter(|step| paths.triggers.recognises(step));
         let step = found.ok_or_else(|| refuse("is not a step that a journey can start at"))?;
         if paths.is_goal(step) {
@@ -76,17 +79,25 @@ impl Nudge {
         if paths.goals.is_empty() && !source.query.goals.is_empty() {
             return Err(DraftError::Unsuitable("no signal leads to the goal".to_owned()));
         }
-        let later = later_steps(&paths, step);
+        let later = later_steps(&paths, step)?;
         if later.is_empty() {
             return Err(refuse("is never followed by another step; choose a goal"));
         }
 
-        let waits = sorted_waits(&paths.selected, step, |next| later.contains(next));
+        let scope = source.scope(&paths.selected);
+        let waits_to_continue = || waits_after(scope.log, step, |next| later.contains(next));
+        let waits_to_convert = || waits_after(scope.log, step, |next| paths.is_goal(next));
+        let [mut waits, mut to_goal] = scope
+            .fold("waits", || [waits_to_continue(), waits_to_convert()].map(Durations::from))?;
+        let measurement = percentile(&mut to_goal, MEASUREMENT_PERCENTILE).map_or(0, round_up);
         // A wait of zero comes from dates without a time of day, and says only "the same day".
-        let usual_wait = percentile(&waits, WAIT_PERCENTILE).filter(|micros| *micros > 0);
+        let usual_wait = percentile(&mut waits, WAIT_PERCENTILE).filter(|micros| *micros > 0);
         let wait = usual_wait.map_or(DAY_MICROS, round_up).max(MIN_WAIT_MICROS);
-        let writer = NudgeWriter::new(&paths, step, &later, wait);
-        let text = writer.to_yaml(name, template);
+
+        let count_in_time = || waits_to_continue().iter().filter(|taken| **taken < wait).count();
+        let continued_in_time = scope.fold("continued in time", count_in_time);
+        let writer = NudgeWriter::new(&paths, step, &later, wait)?;
+        let text = writer.to_yaml(name, template, measurement);
         compile(&text)?;
 
         let mut warnings = paths.warnings(&Vec::from_iter(later.iter().copied().chain([step])));
@@ -97,8 +108,8 @@ impl Nudge {
         Ok(Nudge {
             text,
             wait_seconds: (wait / SECOND_MICROS).unsigned_abs(),
-            continued: waits.len() as u64,
-            continued_in_time: waits.partition_point(|taken| *taken < wait) as u64,
+            continued: waits.count(),
+            continued_in_time: continued_in_time? as u64,
             later_steps: later.iter().map(|step| paths.title(step).to_owned()).collect(),
             warnings,
         })
@@ -123,7 +134,7 @@ impl<'a> NudgeWriter<'a> {
         step: &'a str,
         later: &BTreeSet<&str>,
         wait_micros: i64,
-    ) -> NudgeWriter<'a> {
+    ) -> Result<NudgeWriter<'a>, ReportError> {
         let entries = paths.triggers.reaching(step);
         let continuations = paths.triggers.leaving(step, later);
         let goals =
@@ -132,19 +143,17 @@ impl<'a> NudgeWriter<'a> {
         let entry_types = types_of(&entries);
         let goal_types = types_of(&goals);
         let period = wait_micros + MAX_ENTRY_AGE_MICROS;
-        let preceding = usually_preceding_types(paths.source.signals, &entry_types, period);
+        let signals = paths.source.scope(paths.source.signals);
+        let preceding = usually_preceding_types(signals, &entry_types, period)?;
         let ambiguous = types_of(&continuations).into_iter().filter(|kind| {
-            entry_types.contains(kind) || preceding.contains(kind) && !goal_types.contains(kind)
+            entry_types.contains(kind) || preceding.contains(*kind) && !goal_types.contains(kind)
         });
         let ambiguous_types = ambiguous.map(str::to_owned).collect();
-        NudgeWriter { paths, step, wait_micros, entries, goals, continuations, ambiguous_types }
+        Ok(NudgeWriter { paths, step, wait_micros, entries, goals, continuations, ambiguous_types })
     }
 
-    fn to_yaml(&self, name: &str, template: Option<&str>) -> String {
-        let to_goal =
-            sorted_waits(&self.paths.selected, self.step, |next| self.paths.is_goal(next));
-        let measurement = percentile(&to_goal, MEASUREMENT_PERCENTILE).map_or(0, round_up);
-        let deadline = Span(self.wait_micros + measurement.max(MIN_MEASUREMENT_MICROS));
+    fn to_yaml(&self, name: &str, template: Option<&str>, measurement_micros: i64) -> String {
+        let deadline = Span(self.wait_micros + measurement_micros.max(MIN_MEASUREMENT_MICROS));
         let title = format!("Nudge after {}", self.paths.title(self.step));
 
         let mut lines = vec![
@@ -269,18 +278,19 @@ fn types_of<'a>(triggers: impl IntoIterator<Item = &'a Trigger>) -> BTreeSet<&'a
 
 /// The goals, the definition's later stages, and every visible step that anyone took after `step`.
 /// A campaign's signals count only if they are a goal, or `step` is one of them.
-fn later_steps<'a>(paths: &'a ObservedPaths<'_>, step: &str) -> BTreeSet<&'a str> {
+fn later_steps<'a>(
+    paths: &'a ObservedPaths<'_>,
+    step: &str,
+) -> Result<BTreeSet<&'a str>, ReportError> {
     let stages = paths.source.definition.into_iter().flat_map(|definition| &definition.stages);
     let stages = stages.map(|stage| stage.stage.as_str());
     let mut later: BTreeSet<&str> = stages.skip_while(|stage| *stage != step).collect();
     later.extend(paths.goals.iter().map(String::as_str));
 
-    let log = &paths.all;
-    let is_visible = filter::visible_activities(log, paths.source.query);
-    log.for_each_case(|case| {
-        let visible = case.activities.iter().filter(|activity| is_visible[**activity as usize]);
-        later.extend(visible.map(|activity| log.name(*activity)).skip_while(|name| *name != step));
-    });
+    let scope = paths.source.scope(&paths.all);
+    let taken = scope.fold("later steps", || visible_steps_from(scope, step))?;
+    let log = &paths.all_steps;
+    later.extend(log.names().iter().map(|name| &**name).filter(|name| taken.contains(*name)));
 
     let is_campaign = |step: &str| {
         let mut activities =
@@ -289,11 +299,23 @@ fn later_steps<'a>(paths: &'a ObservedPaths<'_>, step: &str) -> BTreeSet<&'a str
     };
     later.retain(|next| !is_campaign(next) || is_campaign(step) || paths.is_goal(next));
     later.remove(step);
-    later
+    Ok(later)
+}
+
+/// The visible steps that anyone took from `step` onwards.
+fn visible_steps_from(scope: QueryScope<'_>, step: &str) -> BTreeSet<String> {
+    let log = scope.log;
+    let is_visible = filter::visible_activities(log, scope.query);
+    let mut taken = BTreeSet::new();
+    log.for_each_case(|case| {
+        let visible = case.activities.iter().filter(|activity| is_visible[**activity as usize]);
+        taken.extend(visible.map(|activity| log.name(*activity)).skip_while(|name| *name != step));
+    });
+    taken.into_iter().map(str::to_owned).collect()
 }
 
 /// How long each path took from first reaching `step` to a later step that `is_awaited`.
-fn sorted_waits(log: &Log, step: &str, is_awaited: impl Fn(&str) -> bool) -> Vec<i64> {
+fn waits_after(log: &Log, step: &str, is_awaited: impl Fn(&str) -> bool) -> Vec<i64> {
     let mut waits = Vec::new();
     log.for_each_case(|case| {
         let mut events = case.activities.iter().map(|activity| log.name(*activity)).zip(case.times);
@@ -303,21 +325,32 @@ fn sorted_waits(log: &Log, step: &str, is_awaited: impl Fn(&str) -> bool) -> Vec
             waits.push(to - from);
         }
     });
-    waits.sort_unstable();
     waits
 }
 
-fn percentile(sorted: &[i64], percent: usize) -> Option<i64> {
-    let rank = (sorted.len() * percent).div_ceil(100);
-    Some(sorted[rank.checked_sub(1)?])
+fn percentile(waits: &mut Durations, percent: u64) -> Option<i64> {
+    let rank = (waits.count() * percent).div_ceil(100);
+    Some(waits.at_rank(rank.checked_sub(1)?))
 }
 
 /// The types that many customers sent in the period before their last entry signal.
-fn usually_preceding_types<'a>(
-    signals: &'a Log,
+fn usually_preceding_types(
+    signals: QueryScope<'_>,
     entry_types: &BTreeSet<&str>,
     period_micros: i64,
-) -> BTreeSet<&'a str> {
+) -> Result<BTreeSet<String>, ReportError> {
+    let count = || count_preceding_types(signals.log, entry_types, period_micros);
+    let (customers, mut counts) = signals.fold("preceding types", count)?;
+    counts.retain(|_, count| *count * 100 > customers * MAX_PRECEDING_SHARE_PERCENT);
+    Ok(counts.into_keys().collect())
+}
+
+/// Counts the customers with an entry signal, and those who sent each type before it.
+fn count_preceding_types(
+    signals: &Log,
+    entry_types: &BTreeSet<&str>,
+    period_micros: i64,
+) -> (u64, BTreeMap<String, u64>) {
     let mut customers = 0;
     let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
     signals.for_each_case(|case| {
@@ -332,6 +365,5 @@ fn usually_preceding_types<'a>(
             *counts.entry(preceding).or_default() += 1;
         }
     });
-    counts.retain(|_, count| *count * 100 > customers * MAX_PRECEDING_SHARE_PERCENT);
-    counts.into_keys().collect()
+    (customers, counts.into_iter().map(|(kind, count)| (kind.to_owned(), count)).collect())
 }

@@ -7,6 +7,8 @@ use super::{DraftSource, ObservedPaths};
 use crate::definition::{CONDITION_SEPARATOR, Definition};
 use crate::log::Case;
 use crate::property::Property;
+use crate::report::ReportError;
+use crate::report::merge::merge_fields;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::testing::replay::{AnonymousSignal, stage_visits};
@@ -14,7 +16,8 @@ use std::collections::{BTreeMap, HashMap};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-/// The most paths that are replayed to check routes, and the most to check conversions.
+/// The most paths that are replayed to check routes, and the most to check conversions. Each
+/// slice may add one.
 const MAX_PATHS_PER_SAMPLE: u64 = 5_000;
 
 /// The result of replaying even samples of customers through a draft.
@@ -35,6 +38,15 @@ pub struct ReplayResult {
     /// The replayed paths that convert in the journey, although they reached no goal.
     pub extra_conversions: u64,
 }
+merge_fields!(ReplayResult {
+    customers,
+    same,
+    stopped,
+    conversions,
+    kept_conversions,
+    conversions_without_entry,
+    extra_conversions
+});
 
 /// A path to replay, and what to expect of it.
 struct SampledPath<'a> {
@@ -63,9 +75,30 @@ pub(super) fn replay_sample(
     routes: &Routes<'_>,
     stages: &BTreeMap<&str, String>,
     journey: CompiledJourney,
+) -> Result<ReplayResult, ReportError> {
+    let scope = paths.source.scope(&paths.selected);
+    let conversions = scope.fold("conversions", || {
+        let mut conversions = 0_u64;
+        scope.for_each_case(|case| conversions += u64::from(last_goal(paths, case).is_some()));
+        conversions
+    })?;
+    scope.fold("replay", || {
+        replay(paths, &sample_paths(paths, routes, conversions), stages, journey)
+    })
+}
+
+/// The position of a selected path's last goal.
+fn last_goal(paths: &ObservedPaths<'_>, case: &Case<'_>) -> Option<usize> {
+    case.activities.iter().rposition(|step| paths.is_goal(paths.selected.name(*step)))
+}
+
+fn replay(
+    paths: &ObservedPaths<'_>,
+    sample: &HashMap<(String, u64), Vec<SampledPath<'_>>>,
+    stages: &BTreeMap<&str, String>,
+    journey: CompiledJourney,
 ) -> ReplayResult {
     let journey = Arc::new(journey);
-    let sample = sample_paths(paths, routes);
     let values = Vec::from_iter(paths.source.signals.values());
     let goal_stages = Vec::from_iter(paths.goals.iter().map(|goal| &stages[goal.as_str()]));
 
@@ -109,20 +142,16 @@ pub(super) fn replay_sample(
 fn sample_paths<'a>(
     paths: &'a ObservedPaths<'_>,
     routes: &Routes<'_>,
+    conversions: u64,
 ) -> HashMap<(String, u64), Vec<SampledPath<'a>>> {
     let log = &paths.selected;
-    let last_goal =
-        |case: &Case<'_>| case.activities.iter().rposition(|step| paths.is_goal(log.name(*step)));
-    let mut conversions = 0;
-    log.for_each_case(|case| conversions += u64::from(last_goal(case).is_some()));
-
     let mut samples_route = even_sampler(routes.customers());
     let mut samples_conversion = even_sampler(conversions);
     let mut sample: HashMap<_, Vec<_>> = HashMap::new();
     log.for_each_case(|case| {
-        let route = route_of(paths, case.activities);
+        let route = route_of(paths, log, case.activities);
         let is_followed = routes.chosen.iter().any(|(chosen, _)| *chosen == route);
-        let goal = last_goal(case);
+        let goal = last_goal(paths, case);
         let before_goal = &case.activities[..goal.unwrap_or_default()];
         let path = SampledPath {
             times: case.times[0]..=case.last_seen,

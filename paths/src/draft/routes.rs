@@ -1,8 +1,9 @@
 //! Chooses the routes that a draft follows. A *route* is a path up to its goal, without repeats.
 
 use super::{ObservedPaths, PathSelection};
-use crate::log::Activity;
-use crate::report;
+use crate::log::{Activity, Log};
+use crate::report::ReportError;
+use crate::report::variants::PathCounts;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,30 +23,24 @@ pub(super) struct Routes<'a> {
 
 impl<'a> Routes<'a> {
     /// Returns `None` if nobody took the selected paths.
-    pub fn choose(paths: &'a ObservedPaths<'_>, along: &PathSelection) -> Option<Routes<'a>> {
-        let mut counts: BTreeMap<Vec<&str>, u64> = BTreeMap::new();
-        for (path, customers) in report::paths_by_frequency(&paths.selected) {
-            *counts.entry(route_of(paths, &path)).or_default() += customers;
-        }
-        let mut chosen = Vec::from_iter(counts.into_iter().filter(|(route, _)| !route.is_empty()));
-        chosen.sort_by_key(|(_, customers)| Reverse(*customers));
-
-        match along {
-            PathSelection::Top(most) => keep_common_routes(&mut chosen, paths, *most),
-            PathSelection::Listed(listed) => {
-                let wanted = Vec::from_iter(listed.iter().filter_map(|names| {
-                    let path = names.iter().map(|name| paths.selected.find_activity(name));
-                    Some(route_of(paths, &path.collect::<Option<Vec<_>>>()?))
-                }));
-                chosen.retain(|(route, _)| wanted.contains(route));
-            }
-        }
+    pub fn choose(
+        paths: &'a ObservedPaths<'_>,
+        along: &PathSelection,
+    ) -> Result<Option<Routes<'a>>, ReportError> {
+        let count = || PathCounts::new(&paths.selected);
+        let select = |counts| select_routes(paths, counts, along);
+        let selected =
+            paths.source.scope(&paths.selected).fold_and_finish("routes", count, select)?;
+        let chosen: Vec<TakenRoute<'a>> = selected
+            .iter()
+            .map(|(route, customers)| (route_of(paths, &paths.selected_steps, route), *customers))
+            .collect();
 
         let mut seen = BTreeSet::new();
         let mut steps = Vec::from_iter(chosen.iter().flat_map(|(route, _)| route).copied());
         steps.retain(|step| !paths.is_goal(step) && seen.insert(*step));
         steps.extend(paths.goals.iter().map(String::as_str));
-        (!chosen.is_empty()).then_some(Routes { chosen, steps })
+        Ok((!chosen.is_empty()).then_some(Routes { chosen, steps }))
     }
 
     pub fn customers(&self) -> u64 {
@@ -74,9 +69,46 @@ impl<'a> Routes<'a> {
     }
 }
 
-/// The route of one of the selected paths. A goal starts no journey, so leading goals are skipped.
-pub(super) fn route_of<'a>(paths: &'a ObservedPaths<'_>, path: &[Activity]) -> Vec<&'a str> {
-    let steps = path.iter().map(|activity| paths.selected.name(*activity));
+/// The routes that `along` asks for, with their steps numbered as in `selected_steps`.
+fn select_routes(
+    paths: &ObservedPaths<'_>,
+    taken: PathCounts,
+    along: &PathSelection,
+) -> Vec<(Vec<Activity>, u64)> {
+    let steps = &paths.selected_steps;
+    let taken = taken.into_ranked();
+    let numbers = Vec::from_iter(taken.names.iter().map(|name| steps.find_activity(name)));
+    let mut counts: BTreeMap<Vec<&str>, u64> = BTreeMap::new();
+    for variant in taken.all {
+        let path = Vec::from_iter(variant.path.iter().filter_map(|step| numbers[*step as usize]));
+        *counts.entry(route_of(paths, steps, &path)).or_default() += variant.cases;
+    }
+    let mut chosen = Vec::from_iter(counts.into_iter().filter(|(route, _)| !route.is_empty()));
+    chosen.sort_by_key(|(_, customers)| Reverse(*customers));
+
+    match along {
+        PathSelection::Top(most) => keep_common_routes(&mut chosen, paths, *most),
+        PathSelection::Listed(listed) => {
+            let wanted = Vec::from_iter(listed.iter().filter_map(|names| {
+                let path = names.iter().map(|name| steps.find_activity(name));
+                Some(route_of(paths, steps, &path.collect::<Option<Vec<_>>>()?))
+            }));
+            chosen.retain(|(route, _)| wanted.contains(route));
+        }
+    }
+
+    let number =
+        |route: &[&str]| route.iter().filter_map(|step| steps.find_activity(step)).collect();
+    chosen.iter().map(|(route, customers)| (number(route), *customers)).collect()
+}
+
+/// The route of one of a log's paths. A goal starts no journey, so leading goals are skipped.
+pub(super) fn route_of<'a>(
+    paths: &ObservedPaths<'_>,
+    log: &'a Log,
+    path: &[Activity],
+) -> Vec<&'a str> {
+    let steps = path.iter().map(|activity| log.name(*activity));
     let recognised = steps.filter(|step| paths.triggers.recognises(step));
     let mut route = Vec::from_iter(recognised.skip_while(|step| paths.is_goal(step)));
     if let Some(goal) = route.iter().position(|step| paths.is_goal(step)) {

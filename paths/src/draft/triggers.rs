@@ -5,6 +5,7 @@ use super::{DraftError, DraftSource};
 use crate::definition::{CONDITION_SEPARATOR, Stage, matches_pattern};
 use crate::log::{END, Log, START};
 use crate::property::Property;
+use crate::report::ReportError;
 use crate::report::step_names::{RARE_VALUES_STEP, StepNamer};
 use sojourn_journey::data::identifier::is_name;
 use sojourn_journey::data::time::Span;
@@ -62,6 +63,40 @@ fn combine(triggers: impl IntoIterator<Item = Trigger>) -> Vec<Trigger> {
 /// condition that selects them.
 type StepOrigins = BTreeMap<String, Option<String>>;
 
+/// The names that occur in any slice. Its logs have no cases.
+pub(super) struct ObservedNames {
+    pub signals: Log,
+    /// The paths' activities, before their steps are named by a property.
+    activities: Log,
+    /// Each step that a property names, with an activity that it replaces.
+    renamed: BTreeSet<(String, String)>,
+}
+
+impl ObservedNames {
+    pub fn new(
+        source: DraftSource<'_>,
+        paths: &Log,
+        namer: Option<&StepNamer<'_>>,
+    ) -> Result<ObservedNames, ReportError> {
+        let signals = source.scope(source.signals).with_namespace("signals").fold_activity_names();
+        let scope = source.scope(paths).with_namespace("activities");
+        let activities = scope.fold_activity_names();
+        let renamed = scope.fold("renamed", || namer.map(|namer| renamed_steps(paths, namer)))?;
+        let renamed = renamed.unwrap_or_default();
+        Ok(ObservedNames { signals: signals?, activities: activities?, renamed })
+    }
+}
+
+fn renamed_steps(paths: &Log, namer: &StepNamer<'_>) -> BTreeSet<(String, String)> {
+    let mut renamed = BTreeSet::new();
+    paths.for_each_case(|case| {
+        for (event, activity) in case.activities.iter().enumerate() {
+            renamed.extend(namer.name(case, event).map(|step| (step, paths.name(*activity))));
+        }
+    });
+    renamed.into_iter().map(|(step, activity)| (step.to_owned(), activity.to_owned())).collect()
+}
+
 /// The triggers of every step that a journey can recognise.
 pub(super) struct StepTriggers {
     by_activity: BTreeMap<String, Vec<Trigger>>,
@@ -69,11 +104,11 @@ pub(super) struct StepTriggers {
 }
 
 impl StepTriggers {
-    /// `paths` has the source's paths before their steps are named by a property.
-    pub fn new(source: DraftSource<'_>, paths: &Log) -> Result<StepTriggers, DraftError> {
-        let mut origins = origins_of_named_steps(source, paths)?;
+    pub fn new(source: DraftSource<'_>, names: &ObservedNames) -> Result<StepTriggers, DraftError> {
+        let paths = &names.activities;
+        let mut origins = origins_of_named_steps(source, names)?;
         let stages = source.definition.map_or(&[][..], |definition| &definition.stages[..]);
-        let recorded = source.signals.names().iter().map(|name| signal_type(name));
+        let recorded = names.signals.names().iter().map(|name| signal_type(name));
         let known_types: BTreeSet<&str> =
             recorded.filter(|kind| ![START, END].contains(kind)).collect();
 
@@ -143,26 +178,19 @@ impl StepTriggers {
 /// The origins of the steps into which the query's `step_name` divides activities.
 fn origins_of_named_steps(
     source: DraftSource<'_>,
-    paths: &Log,
+    names: &ObservedNames,
 ) -> Result<BTreeMap<String, StepOrigins>, DraftError> {
     let mut origins: BTreeMap<String, StepOrigins> = BTreeMap::new();
-    let Some(namer) = StepNamer::new(paths, source.query) else {
+    let Some(property) = &source.query.step_name else {
         return Ok(origins);
     };
-    let Some(Property::Event(field)) = &source.query.step_name else {
+    let Property::Event(field) = property else {
         let why = "name the steps by a field of their events, such as event.page";
         return Err(DraftError::Unsuitable(why.to_owned()));
     };
     let value = field_as_text(field);
 
-    let mut renamed = BTreeSet::new();
-    paths.for_each_case(|case| {
-        for (event, activity) in case.activities.iter().enumerate() {
-            renamed.extend(namer.name(case, event).map(|step| (step, paths.name(*activity))));
-        }
-    });
-
-    for (step, activity) in renamed {
+    for (step, activity) in &names.renamed {
         let has_value = format!("{value} == {}", quoted(step));
         origins.entry(step.to_owned()).or_default().insert(activity.to_owned(), Some(has_value));
 

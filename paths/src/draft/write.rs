@@ -7,8 +7,9 @@ use super::routes::Routes;
 use super::triggers::StepTriggers;
 use super::yaml::{DAY_MICROS, SECOND_MICROS, TIMEOUT_STAGE, round_up, scalar, stage_names};
 use super::{ObservedPaths, SignalOrder};
+use crate::report::merge::Extremes;
 use crate::report::statistics::seconds_to_micros;
-use crate::report::{self, types};
+use crate::report::{self, ReportError, types};
 use sojourn_journey::data::time::Span;
 use std::collections::BTreeMap;
 
@@ -21,6 +22,7 @@ pub(super) struct DraftWriter<'a> {
     name: &'a str,
     order: SignalOrder,
     edges: Vec<types::Edge>,
+    slowest_conversion_micros: i64,
     /// The stage of each step.
     pub stages: BTreeMap<&'a str, String>,
 }
@@ -31,9 +33,20 @@ impl<'a> DraftWriter<'a> {
         routes: &'a Routes<'a>,
         name: &'a str,
         order: SignalOrder,
-    ) -> DraftWriter<'a> {
-        let edges = report::directly_follows_graph(&paths.selected.with_merged_repeats());
-        DraftWriter { paths, routes, name, order, edges, stages: stage_names(&routes.steps) }
+    ) -> Result<DraftWriter<'a>, ReportError> {
+        let without_repeats = paths.selected.with_merged_repeats();
+        let edges = report::directly_follows_graph(paths.source.scope(&without_repeats));
+        let scope = paths.source.scope(&paths.all);
+        let times = scope.fold("conversion times", || conversion_times(paths, routes))?;
+        Ok(DraftWriter {
+            paths,
+            routes,
+            name,
+            order,
+            edges: edges?,
+            slowest_conversion_micros: times.max().unwrap_or_default(),
+            stages: stage_names(&routes.steps),
+        })
     }
 
     pub fn to_yaml(&self, triggers: &StepTriggers) -> String {
@@ -66,7 +79,7 @@ impl<'a> DraftWriter<'a> {
     fn header(&self) -> Vec<String> {
         let routes = self.routes.chosen.len();
         let customers = self.routes.customers();
-        let all = self.paths.selected.case_count() as u64;
+        let all = self.paths.selected_count;
         let percent = (100 * customers + all / 2) / all.max(1);
         let mut lines = vec![
             format!(
@@ -83,7 +96,7 @@ impl<'a> DraftWriter<'a> {
             lines.push(format!("goal: {{ stage: {} }}", self.stages[goal.as_str()]));
         }
         if self.has_goal() {
-            let after = Span(round_up(self.slowest_conversion_micros()).max(MIN_DEADLINE_MICROS));
+            let after = Span(round_up(self.slowest_conversion_micros).max(MIN_DEADLINE_MICROS));
             lines.push(format!(
                 "deadline: {{ after: {after}, move: {TIMEOUT_STAGE} }} # longer than any conversion took"
             ));
@@ -139,26 +152,26 @@ impl<'a> DraftWriter<'a> {
         let micros = followed.filter_map(|edge| edge.timings.p95).map(seconds_to_micros).max()?;
         (micros >= SECOND_MICROS).then(|| Span(round_up(micros)))
     }
+}
 
-    /// The longest time from an entry to the next goal. An execution outlives the end of a path, so
-    /// this follows each customer across their paths.
-    fn slowest_conversion_micros(&self) -> i64 {
-        let log = &self.paths.all;
-        let mut slowest = 0;
-        let mut entered: Option<i64> = None;
-        log.for_each_case(|case| {
-            if case.path == 1 {
-                entered = None;
+/// The range of times from an entry to the next goal. An execution outlives the end of a path, so
+/// this follows each customer across their paths.
+fn conversion_times(paths: &ObservedPaths<'_>, routes: &Routes<'_>) -> Extremes<i64> {
+    let log = &paths.all;
+    let mut times = Extremes::default();
+    let mut entered: Option<i64> = None;
+    log.for_each_case(|case| {
+        if case.path == 1 {
+            entered = None;
+        }
+        for (activity, time) in case.activities.iter().zip(case.times) {
+            let step = log.name(*activity);
+            if paths.is_goal(step) {
+                times.add(time - entered.take().unwrap_or(*time));
+            } else if entered.is_none() && routes.start_at(step) {
+                entered = Some(*time);
             }
-            for (activity, time) in case.activities.iter().zip(case.times) {
-                let step = log.name(*activity);
-                if self.paths.is_goal(step) {
-                    slowest = i64::max(slowest, time - entered.take().unwrap_or(*time));
-                } else if entered.is_none() && self.routes.start_at(step) {
-                    entered = Some(*time);
-                }
-            }
-        });
-        slowest
-    }
+        }
+    });
+    times
 }

@@ -2,7 +2,7 @@
 
 use super::{Activity, END, ReservedName, START};
 use crate::definition::CONDITION_SEPARATOR;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 /// Activities, numbered in order of first appearance.
 #[derive(Clone, Default)]
@@ -10,6 +10,8 @@ pub(super) struct ActivityInterner {
     pub numbers: HashMap<Box<str>, Activity>,
     /// Names that queries may use but reports don't show.
     pub aliases: BTreeMap<Box<str>, Activity>,
+    /// Names that are never read as an alias or a pattern, even if no event here has them.
+    pub literal_names: BTreeSet<Box<str>>,
 }
 
 impl ActivityInterner {

@@ -16,7 +16,25 @@ pub(crate) struct ActivityNames {
 }
 merge_fields!(ActivityNames { names, aliases });
 
+impl ActivityNames {
+    /// The names that a log without their events would read as an alias or a pattern.
+    pub fn ambiguous_names(&self) -> BTreeSet<Box<str>> {
+        let aliases = self.aliases.iter().filter_map(|(alias, _)| self.names.get(alias));
+        self.names.iter().filter(|name| name.ends_with('*')).chain(aliases).cloned().collect()
+    }
+}
+
 impl Log {
+    /// Makes these names mean only their own activity, in this log and in its filtered copies.
+    pub(crate) fn with_literal_names(mut self, names: BTreeSet<Box<str>>) -> Log {
+        self.activities.literal_names = names;
+        self
+    }
+
+    pub(crate) fn is_literal_name(&self, name: &str) -> bool {
+        self.activities.literal_names.contains(name)
+    }
+
     pub(crate) fn activity_names(&self) -> ActivityNames {
         let aliases = self.aliases().map(|(alias, of)| (alias.into(), self.name(of).into()));
         ActivityNames { names: self.names.iter().cloned().collect(), aliases: aliases.collect() }
@@ -24,7 +42,8 @@ impl Log {
 
     /// Returns a log with the same properties and these activities, but no cases or values.
     pub(crate) fn without_cases(&self, names: &ActivityNames) -> Log {
-        let mut activities = ActivityInterner::default();
+        let literal_names = self.activities.literal_names.clone();
+        let mut activities = ActivityInterner { literal_names, ..ActivityInterner::default() };
         let mut cases = CaseColumns::with_schema_of(&self.cases);
         for activity in names.names.iter().filter_map(|name| activities.intern(name).ok()) {
             cases.mark_used(activity);

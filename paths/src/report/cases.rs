@@ -1,5 +1,7 @@
 //! Lists the cases that match a filter.
 
+use super::merge::{FirstRows, merge_fields};
+use super::samples::{CaseOrder, case_order};
 use super::statistics::{format_timestamp, from_millionths, micros_to_seconds};
 use super::totals::count_customers;
 use super::types::{self, Cases};
@@ -16,39 +18,46 @@ const DEFAULT_CASES_LISTED: usize = 100;
 /// The most values of one property in a row.
 const MAX_VALUES_PER_PROPERTY: usize = 5;
 
+#[derive(Clone, Default)]
+struct CaseList {
+    total: u64,
+    customers: u64,
+    /// Ordered by the last event's time, and then as in the log.
+    newest: FirstRows<(Reverse<i64>, CaseOrder), types::Case>,
+}
+merge_fields!(CaseList { total, customers, newest });
+
 /// Lists the most recently active cases, breaking ties by name.
 pub(super) fn report(scope: QueryScope<'_>) -> Result<Cases, ReportError> {
+    let figure = DrillDown::new(scope)?;
+    let CaseList { total, customers, newest } =
+        scope.fold("cases", || list_cases(scope, figure))?;
+    Ok(Cases { total, customers, cases: newest.rows.into_values().collect() })
+}
+
+fn list_cases(scope: QueryScope<'_>, figure: Option<DrillDown<'_>>) -> CaseList {
     let QueryScope { log, query, .. } = scope;
     let listed = query.cases_top.unwrap_or(DEFAULT_CASES_LISTED);
     let part = query.cases_part;
-    let figure = DrillDown::new(scope)?;
 
-    let mut newest: BTreeMap<(Reverse<i64>, usize), types::Case> = BTreeMap::new();
-    let mut number = 0;
+    let mut newest = FirstRows::new(listed);
     log.for_each_case(|case| {
         if part.is_some_and(|(k, n)| fnv1a_hash(case.id.name) % n != k) {
             return;
         }
 
-        number += 1;
-        let place = (Reverse(case.times.last().copied().unwrap_or_default()), number);
-        if newest.len() < listed || newest.last_key_value().is_some_and(|(last, _)| place < *last) {
+        let time = Reverse(case.times.last().copied().unwrap_or_default());
+        let is_newer = newest.rows.last_key_value().is_some_and(|((last, _), _)| time < *last);
+        if is_newer || newest.rows.len() < listed {
             let mut row = to_case_row(log, case);
             if let Some(figure) = &figure {
                 figure.describe(case, &mut row.vars);
             }
-            newest.insert(place, row);
-        }
-        if newest.len() > listed {
-            newest.pop_last();
+            newest.insert((time, case_order(case)), row);
         }
     });
 
-    Ok(Cases {
-        total: log.case_count() as u64,
-        customers: count_customers(log),
-        cases: newest.into_values().collect(),
-    })
+    CaseList { total: log.case_count() as u64, customers: count_customers(log), newest }
 }
 
 /// The pivot cell or attribution credit that the query drills down into. Each listed case shows

@@ -1,40 +1,72 @@
 //! Reports that are counted case by case.
 
-use super::edges;
-use super::statistics::{format_timestamp, share, sort_and_summarise};
-use super::types::{ActivityCounts, PairCount, Rework, Summary, Timings};
-use super::variants::Variants;
+use super::durations::Durations;
+use super::edges::{ByPair, collect_edges};
+use super::merge::{Extremes, merge_fields};
+use super::statistics::{format_timestamp, share};
+use super::types::{ActivityCounts, PairCount, Rework, Summary};
+use super::variants::PathCounts;
+use super::{QueryScope, ReportError};
 use crate::log::{Activity, Log};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// The activity limit for [`eventually_follows`]. More would give too many pairs to read, and the
 /// sets must fit in a `u64`.
 const MAX_EVENTUALLY_FOLLOWS_ACTIVITIES: usize = 60;
 
-pub(super) fn summary(log: &Log) -> Summary {
-    let mut first = None;
-    let mut last = None;
-    let mut ties = 0_u64;
-    let mut most = 0;
-    log.for_each_case(|case| {
-        first = first.into_iter().chain(case.times.first().copied()).min();
-        last = last.into_iter().chain(case.times.last().copied()).max();
-        ties += case.times.windows(2).filter(|two| two[0] == two[1]).count() as u64;
-        most = most.max(case.times.len());
-    });
-    Summary {
-        cases: log.case_count() as u64,
-        events: log.event_count(),
-        // The names include the markers for the start and the end.
-        activities: log.names().len() as u64 - 2,
-        variants: Variants::new(log).len() as u64,
-        dfg_edges: edges::Edges::new(log).len() as u64,
-        first_event: first.and_then(format_timestamp),
-        last_event: last.and_then(format_timestamp),
-        ties_in_case: ties,
-        events_per_case_max: most as u64,
-        events_per_case_mean: share(log.event_count(), log.case_count() as u64),
+#[derive(Default)]
+struct SummaryCounts {
+    cases: u64,
+    events: u64,
+    ties: u64,
+    times: Extremes<i64>,
+    lengths: Extremes<u64>,
+    names: BTreeSet<Box<str>>,
+    paths: PathCounts,
+    edges: BTreeSet<(String, String)>,
+}
+merge_fields!(SummaryCounts { cases, events, ties, times, lengths, names, paths, edges });
+
+impl SummaryCounts {
+    fn new(log: &Log) -> SummaryCounts {
+        let mut counts = SummaryCounts {
+            cases: log.case_count() as u64,
+            events: log.event_count(),
+            names: log.names().iter().cloned().collect(),
+            paths: PathCounts::new(log),
+            edges: collect_edges(log, |_: &mut (), _, _| {}).into_keys().collect(),
+            ..SummaryCounts::default()
+        };
+        log.for_each_case(|case| {
+            counts.times.add(case.times[0]);
+            counts.times.add(case.times[case.times.len() - 1]);
+            counts.ties += case.times.windows(2).filter(|two| two[0] == two[1]).count() as u64;
+            counts.lengths.add(case.times.len() as u64);
+        });
+        counts
     }
+
+    fn into_summary(self) -> Summary {
+        Summary {
+            cases: self.cases,
+            events: self.events,
+            // The names include the markers for the start and the end.
+            activities: self.names.len() as u64 - 2,
+            variants: self.paths.variant_count() as u64,
+            dfg_edges: self.edges.len() as u64,
+            first_event: self.times.min().and_then(format_timestamp),
+            last_event: self.times.max().and_then(format_timestamp),
+            ties_in_case: self.ties,
+            events_per_case_max: self.lengths.max().unwrap_or_default(),
+            events_per_case_mean: share(self.events, self.cases),
+        }
+    }
+}
+
+pub(super) fn summary(scope: QueryScope<'_>) -> Result<Summary, ReportError> {
+    let count = || SummaryCounts::new(scope.log);
+    scope.fold_and_finish("summary", count, SummaryCounts::into_summary).map(Arc::unwrap_or_clone)
 }
 
 /// Maps each activity's name to a value made from its item in `all`, omitting those that have none.
@@ -73,6 +105,8 @@ impl FirstOccurrences {
     }
 }
 
+merge_fields!(ActivityCounts { events, cases });
+
 pub(super) fn activities(log: &Log) -> BTreeMap<String, ActivityCounts> {
     let mut found = vec![(0_u64, 0_u64); log.names().len()];
     let mut distinct = FirstOccurrences::new(log);
@@ -101,11 +135,13 @@ pub(super) fn cases_by_boundary_activity(
     by_name(log, found, |cases| (cases > 0).then_some(cases))
 }
 
-pub(super) fn throughput(log: &Log) -> Timings {
+pub(super) fn case_durations(log: &Log) -> Durations {
     let mut durations = Vec::with_capacity(log.case_count());
     log.for_each_case(|case| durations.push(case.duration()));
-    sort_and_summarise(&mut durations)
+    durations.into()
 }
+
+merge_fields!(Rework { cases_repeating, extra_events, self_loops });
 
 pub(super) fn rework(log: &Log) -> BTreeMap<String, Rework> {
     #[derive(Clone, Default)]
@@ -145,11 +181,25 @@ pub(super) fn rework(log: &Log) -> BTreeMap<String, Rework> {
     })
 }
 
-pub(super) fn eventually_follows(log: &Log) -> Option<Vec<PairCount>> {
-    let size = log.names().len();
-    if size - 2 > MAX_EVENTUALLY_FOLLOWS_ACTIVITIES {
-        return None;
+/// Returns `None` if there are too many activities.
+pub(super) fn eventually_follows(
+    scope: QueryScope<'_>,
+) -> Result<Option<Vec<PairCount>>, ReportError> {
+    let is_small = |log: &Log| log.names().len() - 2 <= MAX_EVENTUALLY_FOLLOWS_ACTIVITIES;
+    let pairs = scope.fold("pairs", || is_small(scope.log).then(|| count_later_pairs(scope.log)));
+    if !is_small(&scope.fold_activity_names()?) {
+        return Ok(None);
     }
+    Ok(pairs?.map(to_pair_counts))
+}
+
+pub(super) fn to_pair_counts(counts: ByPair<u64>) -> Vec<PairCount> {
+    counts.into_iter().map(|((from, to), count)| PairCount(from, to, count)).collect()
+}
+
+/// Counts the cases in which one activity occurs at any point after another.
+fn count_later_pairs(log: &Log) -> ByPair<u64> {
+    let size = log.names().len();
     let mut cases: BTreeMap<(Activity, Activity), u64> = BTreeMap::new();
     // For each activity, a bit set of the activities that follow its first occurrence in the case.
     let mut after = vec![0_u64; size];
@@ -165,10 +215,8 @@ pub(super) fn eventually_follows(log: &Log) -> Option<Vec<PairCount>> {
             }
         }
     });
-    let rows = cases
-        .iter()
-        .map(|((a, b), cases)| PairCount(log.name(*a).to_owned(), log.name(*b).to_owned(), *cases));
-    Some(rows.collect())
+    let name = |activity| log.name(activity).to_owned();
+    cases.into_iter().map(|((from, to), cases)| ((name(from), name(to)), cases)).collect()
 }
 
 fn activities_in_bitset(mut set: u64) -> impl Iterator<Item = Activity> {

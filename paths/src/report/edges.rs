@@ -1,88 +1,58 @@
 //! The directly-follows graph and the durations of its edges.
 
 use super::counts::by_name;
-use super::statistics::{doubled_median, micros_to_seconds, sort_and_summarise, sum};
+use super::durations::Durations;
+use super::merge::merge_fields;
+use super::statistics::micros_to_seconds;
 use super::types::{Bottlenecks, Edge, Timings, Wait};
+use super::{QueryScope, ReportError};
 use crate::log::{Activity, Log};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// The number of edges in each ranking of bottlenecks.
 const MAX_BOTTLENECKS: usize = 20;
 
-/// The directly-follows pairs of a log, sorted by `(from, to)`.
-pub(super) struct Edges {
-    pairs: Vec<EdgeCounts>,
-    /// Maps `(from, to)` to an index in `pairs`.
-    places: EdgeIndex,
+/// A value for each pair of activities, by their names.
+pub(super) type ByPair<V> = BTreeMap<(String, String), V>;
+
+#[derive(Default)]
+struct EdgeWaits {
+    cases: u64,
+    waits: Durations,
+}
+merge_fields!(EdgeWaits { cases, waits });
+
+/// Collects a value for each directly-follows pair. `add` gets each transition's duration, and
+/// whether it is the first on that edge in its case.
+pub(super) fn collect_edges<V: Default>(log: &Log, add: impl Fn(&mut V, i64, bool)) -> ByPair<V> {
+    // Each pair, with the last case that had it.
+    let mut edges: Vec<([Activity; 2], usize, V)> = Vec::new();
+    let mut places = EdgeIndex::new(log.names().len());
+    let mut number = 0;
+    log.for_each_case(|case| {
+        number += 1;
+        for (two, times) in case.activities.windows(2).zip(case.times.windows(2)) {
+            let place = places.at(two[0], two[1]);
+            if *place == EdgeIndex::NONE {
+                *place = edges.len() as u32;
+                edges.push(([two[0], two[1]], 0, V::default()));
+            }
+            let (_, last_case, value) = &mut edges[*place as usize];
+            add(value, times[1] - times[0], std::mem::replace(last_case, number) != number);
+        }
+    });
+
+    let name = |activity| log.name(activity).to_owned();
+    edges.into_iter().map(|([from, to], _, value)| ((name(from), name(to)), value)).collect()
 }
 
-#[derive(Clone, Copy)]
-struct EdgeCounts {
-    from: Activity,
-    to: Activity,
-    events: usize,
-    cases: usize,
-    /// The case that was counted last.
-    last: usize,
-}
-
-impl Edges {
-    pub fn new(log: &Log) -> Edges {
-        let mut pairs: Vec<EdgeCounts> = Vec::new();
-        let mut places = EdgeIndex::new(log.names().len());
-        let mut number = 0;
-        log.for_each_case(|case| {
-            number += 1;
-            for two in case.activities.windows(2) {
-                let place = places.at(two[0], two[1]);
-                if *place == EdgeIndex::NONE {
-                    *place = pairs.len() as u32;
-                    pairs.push(EdgeCounts {
-                        from: two[0],
-                        to: two[1],
-                        events: 0,
-                        cases: 0,
-                        last: 0,
-                    });
-                }
-                let pair = &mut pairs[*place as usize];
-                pair.events += 1;
-                pair.cases += usize::from(pair.last != number);
-                pair.last = number;
-            }
-        });
-        pairs.sort_unstable_by_key(|pair| (pair.from, pair.to));
-        for (at, pair) in (0..).zip(&pairs) {
-            *places.at(pair.from, pair.to) = at;
-        }
-        Edges { pairs, places }
-    }
-
-    pub fn len(&self) -> usize {
-        self.pairs.len()
-    }
-
-    /// The duration of every transition, grouped in the order of `pairs`. Each edge's durations are
-    /// contiguous, as are those of all edges from one activity.
-    fn durations(&mut self, log: &Log) -> Vec<i64> {
-        let mut next = Vec::with_capacity(self.pairs.len());
-        let mut all = 0;
-        for pair in &self.pairs {
-            next.push(all);
-            all += pair.events;
-        }
-        let mut durations = vec![0; all];
-        log.for_each_case(|case| {
-            let pairs = case.activities.windows(2).zip(case.times.windows(2));
-            for (two, times) in pairs {
-                let next = &mut next[*self.places.at(two[0], two[1]) as usize];
-                durations[*next] = times[1] - times[0];
-                *next += 1;
-            }
-        });
-        durations
-    }
+fn collect_waits(log: &Log) -> ByPair<EdgeWaits> {
+    collect_edges(log, |edge: &mut EdgeWaits, wait, is_first_in_case| {
+        edge.cases += u64::from(is_first_in_case);
+        edge.waits.push(wait);
+    })
 }
 
 /// A square matrix that maps a pair of activities to an index, or to [`EdgeIndex::NONE`]. Rows are
@@ -109,79 +79,61 @@ impl EdgeIndex {
     }
 }
 
-/// Splits the first `events` durations off `rest`.
-fn take_durations<'a>(rest: &mut &'a mut [i64], events: usize) -> &'a mut [i64] {
-    let (part, behind) = std::mem::take(rest).split_at_mut(events);
-    *rest = behind;
-    part
-}
-
-pub(crate) fn directly_follows_graph(log: &Log) -> Vec<Edge> {
-    let mut edges = Edges::new(log);
-    let mut durations = edges.durations(log);
-    let mut rest = &mut durations[..];
-    let rows = edges.pairs.iter().map(|pair| Edge {
-        from: log.name(pair.from).to_owned(),
-        to: log.name(pair.to).to_owned(),
-        cases: pair.cases as u64,
-        timings: sort_and_summarise(take_durations(&mut rest, pair.events)),
-    });
-    rows.collect()
-}
-
-pub(super) fn dwell_times(log: &Log) -> BTreeMap<String, Timings> {
-    let mut edges = Edges::new(log);
-    let mut durations = edges.durations(log);
-    let mut events = vec![0; log.names().len()];
-    for pair in &edges.pairs {
-        events[pair.from as usize] += pair.events;
-    }
-    let mut rest = &mut durations[..];
-    let found: Vec<Timings> = events
-        .into_iter()
-        .map(|events| sort_and_summarise(take_durations(&mut rest, events)))
-        .collect();
-    by_name(log, found, |found| (found.n > 0).then_some(found))
-}
-
-pub(super) fn bottlenecks(log: &Log) -> Bottlenecks {
-    struct EdgeWait {
-        pair: EdgeCounts,
-        sum: i128,
-        median_twice: i128,
-    }
-
-    let mut edges = Edges::new(log);
-    let mut durations = edges.durations(log);
-    let mut rest = &mut durations[..];
-    let mut waits: Vec<EdgeWait> = edges
-        .pairs
-        .iter()
-        .map(|pair| {
-            let durations = take_durations(&mut rest, pair.events);
-            durations.sort_unstable();
-            EdgeWait { pair: *pair, sum: sum(durations), median_twice: doubled_median(durations) }
-        })
-        .collect();
-
-    let row = |wait: &EdgeWait, value: i128| {
-        let EdgeCounts { from, to, events, .. } = wait.pair;
-        Wait(
-            log.name(from).to_owned(),
-            log.name(to).to_owned(),
-            events as u64,
-            micros_to_seconds(value),
-        )
+pub(crate) fn directly_follows_graph(scope: QueryScope<'_>) -> Result<Vec<Edge>, ReportError> {
+    let to_rows = |edges: ByPair<EdgeWaits>| {
+        Vec::from_iter(edges.into_iter().map(|((from, to), mut edge)| Edge {
+            from,
+            to,
+            cases: edge.cases,
+            timings: edge.waits.timings(),
+        }))
     };
-    // The sort is stable, so equal waits stay in the order of their names.
-    waits.sort_by_key(|wait| Reverse(wait.sum));
-    let by_total_wait = waits.iter().take(MAX_BOTTLENECKS).map(|w| row(w, w.sum)).collect();
+    scope.fold_and_finish("edges", || collect_waits(scope.log), to_rows).map(Arc::unwrap_or_clone)
+}
 
-    let least = log.case_count().div_ceil(100).max(10);
-    waits.retain(|wait| wait.pair.events >= least);
-    waits.sort_by_key(|wait| (Reverse(wait.median_twice), wait.pair.from, wait.pair.to));
-    let by_median_wait =
-        waits.iter().take(MAX_BOTTLENECKS).map(|w| row(w, w.median_twice / 2)).collect();
+pub(super) fn dwell_times(scope: QueryScope<'_>) -> Result<BTreeMap<String, Timings>, ReportError> {
+    let log = scope.log;
+    let waits = scope.fold("waits", || {
+        let mut waits = vec![Durations::default(); log.names().len()];
+        log.for_each_case(|case| {
+            for (activity, times) in case.activities.iter().zip(case.times.windows(2)) {
+                waits[*activity as usize].push(times[1] - times[0]);
+            }
+        });
+        by_name(log, waits, |waits| (waits.count() > 0).then_some(waits))
+    })?;
+    Ok(waits.into_iter().map(|(name, mut waits)| (name, waits.timings())).collect())
+}
 
-    Bottlenecks { by_total_wait, by_median_wait, min_n_for_median_rank: least as u64 }
+pub(super) fn bottlenecks(scope: QueryScope<'_>) -> Result<Bottlenecks, ReportError> {
+    let count = || (collect_waits(scope.log), scope.case_count());
+    let rank = |(edges, cases)| rank_bottlenecks(edges, cases);
+    scope.fold_and_finish("edges", count, rank).map(Arc::unwrap_or_clone)
+}
+
+fn rank_bottlenecks(mut edges: ByPair<EdgeWaits>, cases: u64) -> Bottlenecks {
+    let min_n_for_median_rank = cases.div_ceil(100).max(10);
+    let mut totals = Vec::new();
+    // Doubling keeps the medians integers.
+    let mut doubled_medians = Vec::new();
+    let mut approximate = false;
+    for (pair, EdgeWaits { waits, .. }) in &mut edges {
+        let count = waits.count();
+        totals.push((Reverse(waits.sum()), pair, count));
+        if count >= min_n_for_median_rank {
+            let [low, high] = [(count - 1) / 2, count / 2].map(|rank| waits.at_rank(rank));
+            doubled_medians.push((Reverse(i128::from(low) + i128::from(high)), pair, count));
+            approximate |= waits.is_approximate();
+        }
+    }
+
+    let [by_total_wait, by_median_wait] =
+        [(totals, 1), (doubled_medians, 2)].map(|(mut ranked, divisor)| {
+            ranked.sort_unstable();
+            ranked.truncate(MAX_BOTTLENECKS);
+            Vec::from_iter(ranked.into_iter().map(|(Reverse(micros), (from, to), count)| {
+                Wait(from.clone(), to.clone(), count, micros_to_seconds(micros / divisor))
+            }))
+        });
+    Bottlenecks { by_total_wait, by_median_wait, min_n_for_median_rank, approximate }
 }

@@ -1,18 +1,35 @@
 //! Step-by-step flows, counted from the start of each case or from a chosen activity.
 
-use super::QueryScope;
+use super::merge::merge_fields;
 use super::types::{AnchoredFlows, InProgress, Link};
+use super::{QueryScope, ReportError};
 use crate::filter::{Condition, Flow, FlowReport};
 use crate::log::{Activity, END, Log};
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 /// The number of steps shown from the start.
 const MAX_SANKEY_STEPS: usize = 10;
 /// The number of steps shown before or after an anchor activity.
 const MAX_STEPS_FROM_ANCHOR: usize = 5;
 
+/// The cases in a flow report, and how many take each link, by step and names.
+#[derive(Clone, Default)]
+pub(super) struct LinkCounts {
+    cases: u64,
+    links: BTreeMap<(usize, String, String), u64>,
+}
+merge_fields!(LinkCounts { cases, links });
+
+impl LinkCounts {
+    pub fn into_links(self) -> Vec<Link> {
+        let links = self.links.into_iter();
+        links.map(|((step, from, to), cases)| Link(step as u64, from, to, cases)).collect()
+    }
+}
+
 /// Counts links between steps.
 struct Flows {
+    cases: u64,
     links: HashMap<(usize, Activity, Activity), u64>,
     /// The marker appended to each path: `__END__`, or `__START__` when following paths backwards.
     end: Activity,
@@ -21,10 +38,11 @@ struct Flows {
 
 impl Flows {
     fn new(end: Activity, steps: usize) -> Flows {
-        Flows { links: HashMap::new(), end, steps }
+        Flows { cases: 0, links: HashMap::new(), end, steps }
     }
 
     fn add(&mut self, path: impl Iterator<Item = Activity>) {
+        self.cases += 1;
         let mut path = path.chain([self.end]).take(self.steps + 1).peekable();
         let mut step = 0;
         while let Some(from) = path.next()
@@ -35,69 +53,75 @@ impl Flows {
         }
     }
 
-    /// The links, sorted by step and then by name, since activity numbers follow name order.
-    fn rows(self, log: &Log) -> Vec<Link> {
-        let mut links: Vec<_> = self.links.into_iter().collect();
-        links.sort_unstable();
-        let rows = links.into_iter().map(|((step, from, to), n)| {
-            Link(step as u64, log.name(from).to_owned(), log.name(to).to_owned(), n)
-        });
-        rows.collect()
+    fn into_counts(self, log: &Log) -> LinkCounts {
+        let name = |activity| log.name(activity).to_owned();
+        let links = self.links.into_iter();
+        let links = links.map(|((step, from, to), cases)| ((step, name(from), name(to)), cases));
+        LinkCounts { cases: self.cases, links: links.collect() }
     }
 }
 
-pub(super) fn sankey(log: &Log) -> Vec<Link> {
+pub(super) fn sankey(log: &Log) -> LinkCounts {
     let mut flows = Flows::new(log.end_marker(), MAX_SANKEY_STEPS);
     log.for_each_case(|case| flows.add(case.activities.iter().copied()));
-    flows.rows(log)
+    flows.into_counts(log)
 }
 
-pub(super) fn sankey_collapsed(log: &Log) -> Vec<Link> {
+pub(super) fn sankey_collapsed(log: &Log) -> LinkCounts {
     let mut flows = Flows::new(log.end_marker(), MAX_SANKEY_STEPS);
     log.for_each_case(|case| {
         let mut last = None;
         let changes = |activity: &Activity| last.replace(*activity) != Some(*activity);
         flows.add(case.activities.iter().copied().filter(changes));
     });
-    flows.rows(log)
+    flows.into_counts(log)
 }
 
-pub(super) fn paths_from(log: &Log, anchor: Option<&str>) -> Option<AnchoredFlows> {
-    let anchor = anchor?;
+pub(super) fn paths_from(log: &Log, anchor: &str) -> LinkCounts {
     let mut flows = Flows::new(log.end_marker(), MAX_STEPS_FROM_ANCHOR);
-    let mut cases = 0;
-    for_each_case_with(log, anchor, |activities, at| {
-        cases += 1;
-        flows.add(activities[at..].iter().copied());
-    });
-    Some(AnchoredFlows { anchor: anchor.to_owned(), cases, links: flows.rows(log) })
+    for_each_case_with(log, anchor, |path, at| flows.add(path[at..].iter().copied()));
+    flows.into_counts(log)
 }
 
-pub(super) fn paths_to(log: &Log, anchor: Option<&str>) -> Option<AnchoredFlows> {
-    let anchor = anchor?;
+pub(super) fn paths_to(log: &Log, anchor: &str) -> LinkCounts {
     let mut flows = Flows::new(log.start_marker(), MAX_STEPS_FROM_ANCHOR);
-    let mut cases = 0;
-    for_each_case_with(log, anchor, |activities, at| {
-        cases += 1;
-        flows.add(activities[..=at].iter().rev().copied());
-    });
-    Some(AnchoredFlows { anchor: anchor.to_owned(), cases, links: flows.rows(log) })
+    for_each_case_with(log, anchor, |path, at| flows.add(path[..=at].iter().rev().copied()));
+    flows.into_counts(log)
+}
+
+/// The report for [`paths_from`] or [`paths_to`], if the query has its anchor.
+pub(super) fn anchored_report(
+    scope: QueryScope<'_>,
+    anchor: Option<&str>,
+    count: fn(&Log, &str) -> LinkCounts,
+) -> Result<Option<AnchoredFlows>, ReportError> {
+    let Some(anchor) = anchor else {
+        return Ok(None);
+    };
+    let counts = scope.fold("links", || count(scope.log, anchor))?;
+    let cases = counts.cases;
+    Ok(Some(AnchoredFlows { anchor: anchor.to_owned(), cases, links: counts.into_links() }))
 }
 
 /// For each link to `__END__`, counts the paths that are still open rather than finished.
-pub(super) fn in_progress(scope: QueryScope<'_>) -> InProgress {
+pub(super) fn in_progress(scope: QueryScope<'_>) -> Result<InProgress, ReportError> {
     let Some(exits) = scope.explicit_exit_rules() else {
-        return InProgress::default();
+        return Ok(InProgress::default());
     };
-    let open = scope.log.select(|case| exits.is_open(case), |_, _| true);
-    let ends = |links: Vec<Link>| links.into_iter().filter(|link| link.2 == END).collect();
-    let anchored = paths_from(&open, scope.query.anchor_from.as_deref());
-    InProgress {
-        cases: Some(open.case_count() as u64),
-        sankey: ends(sankey(&open)),
-        sankey_collapsed: ends(sankey_collapsed(&open)),
-        paths_from: ends(anchored.map(|flows| flows.links).unwrap_or_default()),
-    }
+    let ([plain, collapsed], anchored) = scope.fold("open paths", || {
+        let open = scope.log.select(|case| exits.is_open(case), |_, _| true);
+        let anchored = scope.query.anchor_from.as_ref().map(|anchor| paths_from(&open, anchor));
+        ([sankey(&open), sankey_collapsed(&open)], anchored.unwrap_or_default())
+    })?;
+
+    let links_to_end =
+        |counts: LinkCounts| counts.into_links().into_iter().filter(|link| link.2 == END).collect();
+    Ok(InProgress {
+        cases: Some(plain.cases),
+        sankey: links_to_end(plain),
+        sankey_collapsed: links_to_end(collapsed),
+        paths_from: links_to_end(anchored),
+    })
 }
 
 /// Visits each case that contains the activity `name`, with the position of its first occurrence.

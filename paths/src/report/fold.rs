@@ -53,6 +53,7 @@ pub(crate) struct Folds {
     /// The newest event of the first pass, and whether a report has relied on it.
     last_time: Option<i64>,
     is_last_time_used: Cell<bool>,
+    seen_names: RefCell<ActivityNames>,
     completed_passes: usize,
     /// The cases in this pass, before the current slice and including it.
     earlier_cases: usize,
@@ -192,6 +193,20 @@ impl QueryScope<'_> {
         }
         folds.assumed_facts.insert(key, Box::new(fact.clone()));
         fact
+    }
+
+    /// Makes every name in an unfiltered log mean the same in all slices.
+    pub fn disambiguate_names(self, log: Log) -> Log {
+        let ambiguous = self.fact("ambiguous names", || {
+            let names = log.activity_names();
+            let Some(folds) = self.folds else {
+                return names.ambiguous_names();
+            };
+            let mut seen = folds.seen_names.borrow_mut();
+            seen.merge(names);
+            seen.ambiguous_names()
+        });
+        log.with_literal_names(ambiguous)
     }
 
     /// Returns a log without cases that has the activities and aliases of all slices.

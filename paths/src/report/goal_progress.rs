@@ -1,10 +1,12 @@
 //! Suggests goals, and counts the cases that reach a goal from each step or are lost there.
 
-use super::QueryScope;
 use super::counts::{FirstOccurrences, by_name};
+use super::merge::merge_fields;
 use super::types::{GoalProgress, StepProgress};
+use super::{QueryScope, ReportError};
 use crate::log::Log;
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 const MAX_GOAL_SUGGESTIONS: usize = 100;
 
@@ -23,14 +25,44 @@ const OUTCOME_WORDS: [(i8, &str); 4] = [
     ),
 ];
 
-pub(super) fn report(scope: QueryScope<'_>) -> GoalProgress {
-    let log = scope.log;
-    let suggestions = suggest_goals(log);
+#[derive(Clone, Default)]
+struct ProgressCounts {
+    cases: u64,
+    converted: u64,
+    steps: BTreeMap<String, StepProgress>,
+}
+merge_fields!(ProgressCounts { cases, converted, steps });
+merge_fields!(StepProgress { cases, converted, lost });
+
+/// What suggests that a step is a goal.
+#[derive(Clone, Default)]
+struct GoalEvidence {
+    follows_another: bool,
+    events_leading_to: usize,
+}
+merge_fields!(GoalEvidence { follows_another, events_leading_to });
+
+pub(super) fn report(scope: QueryScope<'_>) -> Result<GoalProgress, ReportError> {
+    let names = scope.fold_activity_names();
+    let suggestions = scope.fold_and_finish("goals", || goal_evidence(scope.log), suggest_goals);
     let mut query = scope.query.clone();
     if query.goals.is_empty() && !query.goals_of_journey {
-        query.goals.extend(suggestions.first().cloned());
+        query.goals.extend(suggestions.clone()?.first().cloned());
     }
-    let scope = scope.with_query(&query);
+    let ProgressCounts { cases, converted, steps } =
+        scope.fold("progress", || count_progress(scope.with_query(&query)))?;
+
+    let names = names?;
+    let shown_name = |goal: &String| match names.find_activity(goal) {
+        Some(activity) => names.name(activity).to_owned(),
+        None => goal.clone(),
+    };
+    let goals = query.goals.iter().map(shown_name).collect();
+    Ok(GoalProgress { goals, suggestions: suggestions?.to_vec(), cases, converted, steps })
+}
+
+fn count_progress(scope: QueryScope<'_>) -> ProgressCounts {
+    let log = scope.log;
     let goals = scope.goals();
     let has_dropped = scope.drop_off_condition();
 
@@ -60,39 +92,31 @@ pub(super) fn report(scope: QueryScope<'_>) -> GoalProgress {
         }
     });
 
-    let shown_name = |goal: &String| match log.find_activity(goal) {
-        Some(activity) => log.name(activity).to_owned(),
-        None => goal.clone(),
-    };
-    GoalProgress {
-        goals: query.goals.iter().map(shown_name).collect(),
-        suggestions,
-        cases,
-        converted,
-        steps: by_name(log, steps, |step| (step.cases > 0).then_some(step)),
-    }
+    let steps = by_name(log, steps, |step| (step.cases > 0).then_some(step));
+    ProgressCounts { cases, converted, steps }
+}
+
+fn goal_evidence(log: &Log) -> BTreeMap<String, GoalEvidence> {
+    let mut steps = vec![GoalEvidence::default(); log.names().len()];
+    log.for_each_case(|case| {
+        for pair in case.activities.windows(2) {
+            steps[pair[1] as usize].follows_another |= pair[0] != pair[1];
+        }
+        if let Some((last, earlier)) = case.activities.split_last() {
+            let leading = earlier.iter().filter(|one| *one != last).count();
+            steps[*last as usize].events_leading_to += leading;
+        }
+    });
+    by_name(log, steps, Some)
 }
 
 /// Ranks the steps that follow another: by how much their names sound like success, and then by
 /// the total length of the paths that end with them.
-fn suggest_goals(log: &Log) -> Vec<String> {
-    let mut follows_another = vec![false; log.names().len()];
-    let mut events_leading_to = vec![0_usize; log.names().len()];
-    log.for_each_case(|case| {
-        for pair in case.activities.windows(2) {
-            follows_another[pair[1] as usize] |= pair[0] != pair[1];
-        }
-        if let Some((last, earlier)) = case.activities.split_last() {
-            events_leading_to[*last as usize] += earlier.iter().filter(|one| *one != last).count();
-        }
-    });
-
-    let names = log.names();
-    let mut ranked = Vec::from_iter((0..names.len()).filter(|step| follows_another[*step]));
-    ranked.sort_by_cached_key(|step| {
-        Reverse((success_score(&names[*step]), events_leading_to[*step]))
-    });
-    ranked.into_iter().take(MAX_GOAL_SUGGESTIONS).map(|step| names[step].to_string()).collect()
+fn suggest_goals(steps: BTreeMap<String, GoalEvidence>) -> Vec<String> {
+    let mut ranked = Vec::from_iter(steps.into_iter().filter(|(_, step)| step.follows_another));
+    ranked
+        .sort_by_cached_key(|(name, step)| Reverse((success_score(name), step.events_leading_to)));
+    ranked.into_iter().take(MAX_GOAL_SUGGESTIONS).map(|(name, _)| name).collect()
 }
 
 /// Turns `OrderPaid` into `Order Paid`.

@@ -8,16 +8,32 @@ use super::types::{Conversion, Dropoff};
 use super::{Goals, QueryScope, ReportError};
 use std::collections::BTreeMap;
 
-pub(super) fn dropoff(scope: QueryScope<'_>) -> BTreeMap<String, Dropoff> {
-    #[derive(Clone, Default)]
-    struct DropoffCounts {
-        cases: u64,
-        ends: u64,
-        lost: u64,
-        in_progress: u64,
-        dropped: u64,
-    }
+#[derive(Clone, Default)]
+struct DropoffCounts {
+    cases: u64,
+    ends: u64,
+    lost: u64,
+    in_progress: u64,
+    dropped: u64,
+}
+merge_fields!(DropoffCounts { cases, ends, lost, in_progress, dropped });
 
+pub(super) fn dropoff(scope: QueryScope<'_>) -> Result<BTreeMap<String, Dropoff>, ReportError> {
+    let has_goals = !scope.query.goals.is_empty();
+    let has_ends = scope.query.ends.is_some();
+    let to_row = |counts: DropoffCounts| Dropoff {
+        cases: counts.cases,
+        ends: counts.ends,
+        rate: share(counts.ends, counts.cases).unwrap_or_default(),
+        lost: has_goals.then_some(counts.lost),
+        in_progress: has_ends.then_some(counts.in_progress),
+        dropped: has_ends.then_some(counts.dropped),
+    };
+    let counts = scope.fold("drop-offs", || count_dropoffs(scope))?;
+    Ok(counts.into_iter().map(|(name, counts)| (name, to_row(counts))).collect())
+}
+
+fn count_dropoffs(scope: QueryScope<'_>) -> BTreeMap<String, DropoffCounts> {
     let log = scope.log;
     let goals = scope.goals();
     let exits = scope.explicit_exit_rules();
@@ -42,17 +58,7 @@ pub(super) fn dropoff(scope: QueryScope<'_>) -> BTreeMap<String, Dropoff> {
         }
     });
 
-    by_name(log, found, |found| {
-        Some(Dropoff {
-            cases: found.cases,
-            ends: found.ends,
-            // An activity that no case has is omitted.
-            rate: share(found.ends, found.cases)?,
-            lost: goals.map(|_| found.lost),
-            in_progress: exits.is_some().then_some(found.in_progress),
-            dropped: exits.is_some().then_some(found.dropped),
-        })
-    })
+    by_name(log, found, |found| (found.cases > 0).then_some(found))
 }
 
 #[derive(Clone, Default)]

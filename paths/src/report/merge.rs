@@ -70,6 +70,39 @@ impl<T: Ord + Copy + Default> Merge for Extremes<T> {
     }
 }
 
+/// A limited number of rows: those with the least keys. No two slices may have the same key.
+#[derive(Clone)]
+pub(crate) struct FirstRows<K, V> {
+    limit: usize,
+    pub rows: BTreeMap<K, V>,
+}
+
+impl<K: Ord, V> FirstRows<K, V> {
+    pub fn new(limit: usize) -> Self {
+        FirstRows { limit, rows: BTreeMap::new() }
+    }
+
+    pub fn insert(&mut self, key: K, row: V) {
+        self.rows.insert(key, row);
+        if self.rows.len() > self.limit {
+            self.rows.pop_last();
+        }
+    }
+}
+
+impl<K: Ord, V> Default for FirstRows<K, V> {
+    fn default() -> Self {
+        FirstRows::new(0)
+    }
+}
+
+impl<K: Ord, V> Merge for FirstRows<K, V> {
+    fn merge(&mut self, other: Self) {
+        self.limit = self.limit.max(other.limit);
+        other.rows.into_iter().for_each(|(key, row)| self.insert(key, row));
+    }
+}
+
 impl<T: Merge> Merge for Option<T> {
     fn merge(&mut self, other: Self) {
         if let Some(other) = other {

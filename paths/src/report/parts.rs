@@ -262,7 +262,13 @@ pub(super) fn with_summed_cases<T>(
 /// # Errors
 /// A condition is not valid.
 pub fn apply_filters(log: &Log, query: &Query) -> Result<Option<Log>, ReportError> {
-    let part = FilteredLog::new(QueryScope::new(log, query), FilterPlan::new(query, "cases"))?;
+    copy_filtered_log(QueryScope::new(log, query))
+}
+
+/// Like [`apply_filters`], for a log that may be a slice.
+pub(crate) fn copy_filtered_log(whole: QueryScope<'_>) -> Result<Option<Log>, ReportError> {
+    let QueryScope { log, query, .. } = whole;
+    let part = FilteredLog::new(whole, FilterPlan::new(query, "cases"))?;
     Ok(match part.selected {
         Some(selected) => Some(copy_selected_cases(part.shown.as_ref().unwrap_or(log), &selected)),
         None => part.shown,

@@ -1,51 +1,44 @@
-//! Splits cases into sessions, and lists sample cases in full.
+//! Splits cases into sessions.
 
-use super::statistics::{format_timestamp, share, sort_and_summarise};
-use super::types::{Sessions, TimedActivity};
+use super::durations::Durations;
+use super::merge::{Extremes, merge_fields};
+use super::statistics::share;
+use super::types::Sessions;
+use super::{QueryScope, ReportError};
 use crate::log::Log;
-use std::collections::BTreeMap;
 
-pub(super) fn report(log: &Log, gap_s: f64) -> Sessions {
-    let gap = (gap_s * 1e6) as i64;
-    let mut durations = Vec::new();
-    let mut most_events = 0;
-    let mut most_sessions = 0;
-    log.for_each_case(|case| {
-        let before = durations.len();
-        for session in case.times.chunk_by(|a, b| b - a <= gap) {
-            most_events = most_events.max(session.len());
-            durations.push(session[session.len() - 1] - session[0]);
-        }
-        most_sessions = most_sessions.max(durations.len() - before);
-    });
-    Sessions {
+#[derive(Clone, Default)]
+struct SessionCounts {
+    events: u64,
+    durations: Durations,
+    events_per_session: Extremes<u64>,
+    sessions_per_case: Extremes<u64>,
+}
+merge_fields!(SessionCounts { events, durations, events_per_session, sessions_per_case });
+
+pub(super) fn report(scope: QueryScope<'_>, gap_s: f64) -> Result<Sessions, ReportError> {
+    let mut counts = scope.fold("sessions", || count_sessions(scope.log, (gap_s * 1e6) as i64))?;
+    let sessions = counts.durations.count();
+    Ok(Sessions {
         gap_s,
-        sessions: durations.len() as u64,
-        events_max: most_events as u64,
-        events_mean: share(log.event_count(), durations.len() as u64),
-        sessions_per_case_max: most_sessions as u64,
-        duration: sort_and_summarise(&mut durations),
-    }
+        sessions,
+        events_max: counts.events_per_session.max().unwrap_or_default(),
+        events_mean: share(counts.events, sessions),
+        sessions_per_case_max: counts.sessions_per_case.max().unwrap_or_default(),
+        duration: counts.durations.timings(),
+    })
 }
 
-/// The first, the middle and the longest case.
-pub(super) fn sample_cases(log: &Log) -> BTreeMap<String, Vec<TimedActivity>> {
-    let mut lengths = Vec::with_capacity(log.case_count());
-    log.for_each_case(|case| lengths.push(case.activities.len()));
-    let longest = lengths.iter().max();
-    let longest = lengths.iter().position(|length| Some(length) == longest);
-    let shown = [Some(0), Some(lengths.len() / 2), longest];
-    let mut journeys = BTreeMap::new();
-    let mut at = 0;
+fn count_sessions(log: &Log, gap_micros: i64) -> SessionCounts {
+    let mut counts = SessionCounts { events: log.event_count(), ..SessionCounts::default() };
     log.for_each_case(|case| {
-        if shown.contains(&Some(at)) {
-            let events =
-                case.activities.iter().zip(case.times).map(|(a, time)| {
-                    TimedActivity(format_timestamp(*time), log.name(*a).to_owned())
-                });
-            journeys.insert(case.title().into_owned(), events.collect());
+        let mut sessions = 0;
+        for session in case.times.chunk_by(|a, b| b - a <= gap_micros) {
+            sessions += 1;
+            counts.events_per_session.add(session.len() as u64);
+            counts.durations.push(session[session.len() - 1] - session[0]);
         }
-        at += 1;
+        counts.sessions_per_case.add(sessions);
     });
-    journeys
+    counts
 }

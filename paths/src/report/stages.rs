@@ -1,8 +1,11 @@
 //! Groups activities into stages, using the query's regular expressions.
 
-use super::ReportError;
-use super::statistics::sort_and_summarise;
-use super::types::{PairCount, Stages, Timings};
+use super::counts::to_pair_counts;
+use super::durations::Durations;
+use super::edges::ByPair;
+use super::merge::merge_fields;
+use super::types::{Stages, Timings};
+use super::{QueryScope, ReportError};
 use crate::log::{END, Log};
 use regex::RegexBuilder;
 use std::collections::BTreeMap;
@@ -12,12 +15,38 @@ const FALLBACK_STAGE: &str = "other";
 /// The maximum size of a compiled regular expression, in bytes.
 const MAX_REGEX_BYTES: usize = 1 << 20;
 
-pub(super) fn report(log: &Log, rules: &[(String, String)]) -> Result<Stages, ReportError> {
-    let (names, stage_of) = map_activities_to_stages(log, rules)?;
+/// The durations are indexed by stage, which the query alone numbers.
+#[derive(Clone, Default)]
+struct StageCounts {
+    visits: Vec<Durations>,
+    /// Each case's total time in a stage.
+    totals: Vec<Durations>,
+    transitions: ByPair<u64>,
+}
+merge_fields!(StageCounts { visits, totals, transitions });
 
-    // For each stage, the duration of every visit, and each case's total time there.
-    let mut visits: Vec<Vec<i64>> = vec![Vec::new(); names.len()];
-    let mut totals: Vec<Vec<i64>> = vec![Vec::new(); names.len()];
+pub(super) fn report(
+    scope: QueryScope<'_>,
+    rules: &[(String, String)],
+) -> Result<Stages, ReportError> {
+    let (names, stage_of) = map_activities_to_stages(scope.log, rules)?;
+    let counts = scope.fold("visits", || count_visits(scope.log, &names, &stage_of))?;
+
+    let by_stage = |all: Vec<Durations>| -> BTreeMap<String, Timings> {
+        let visited = names.iter().zip(all).filter(|(_, durations)| durations.count() > 0);
+        visited.map(|(name, mut durations)| ((*name).to_owned(), durations.timings())).collect()
+    };
+    Ok(Stages {
+        rules: rules.to_vec(),
+        visits: by_stage(counts.visits),
+        per_case_total: by_stage(counts.totals),
+        transitions: to_pair_counts(counts.transitions),
+    })
+}
+
+fn count_visits(log: &Log, names: &[&str], stage_of: &[usize]) -> StageCounts {
+    let mut visits = vec![Durations::default(); names.len()];
+    let mut totals = vec![Durations::default(); names.len()];
     let mut transitions: BTreeMap<(&str, &str), u64> = BTreeMap::new();
     let mut total: Vec<Option<i64>> = vec![None; names.len()];
 
@@ -41,22 +70,9 @@ pub(super) fn report(log: &Log, rules: &[(String, String)]) -> Result<Stages, Re
         }
     });
 
-    let named = |all: Vec<Vec<i64>>| -> BTreeMap<String, Timings> {
-        names
-            .iter()
-            .zip(all)
-            .filter(|(_, all)| !all.is_empty())
-            .map(|(name, mut all)| ((*name).to_owned(), sort_and_summarise(&mut all)))
-            .collect()
-    };
-    let transitions =
-        transitions.into_iter().map(|((a, b), n)| PairCount(a.to_owned(), b.to_owned(), n));
-    Ok(Stages {
-        rules: rules.to_vec(),
-        visits: named(visits),
-        per_case_total: named(totals),
-        transitions: transitions.collect(),
-    })
+    let transitions = transitions.into_iter();
+    let transitions = transitions.map(|((from, to), n)| ((from.to_owned(), to.to_owned()), n));
+    StageCounts { visits, totals, transitions: transitions.collect() }
 }
 
 /// Returns the distinct stage names, and for each activity the index of its stage.

@@ -110,15 +110,6 @@ pub(super) fn sum(durations: &[i64]) -> i128 {
     durations.iter().map(|d| i128::from(*d)).sum()
 }
 
-/// Twice the median of sorted durations. Doubling keeps the result an integer.
-pub(super) fn doubled_median(sorted: &[i64]) -> i128 {
-    let n = sorted.len();
-    if n == 0 {
-        return 0;
-    }
-    i128::from(sorted[(n - 1) / 2]) + i128::from(sorted[n / 2])
-}
-
 /// Formats a time like `2010-12-30T13:32:00.000000Z`, or returns `None` if it is out of range.
 pub(super) fn format_timestamp(micros: i64) -> Option<String> {
     let time = jiff::Timestamp::from_microsecond(micros).ok()?;

@@ -1,21 +1,16 @@
 //! Names the steps of paths by a property, such as a page or a department.
 
-use super::named_activity_mask;
 use super::values::PropertyReader;
+use super::{QueryScope, ReportError, named_activity_mask};
 use crate::log::{Case, Log};
-use crate::query::{Counts, Query};
+use crate::query::Counts;
 use std::cmp::Reverse;
+use std::collections::{HashMap, HashSet};
 
 /// The most values that become steps of their own.
 const MAX_NAMED_STEPS: usize = 500;
 /// The step that stands for all other values.
 pub(crate) const RARE_VALUES_STEP: &str = "(other)";
-
-/// Returns the log with its steps named by the query's `step_name`, if it has one.
-pub(crate) fn apply(log: &Log, query: &Query) -> Option<Log> {
-    let namer = StepNamer::new(log, query)?;
-    Some(log.with_renamed_events(|case, event| namer.name(case, event)))
-}
 
 pub(crate) struct StepNamer<'a> {
     property: PropertyReader,
@@ -26,26 +21,27 @@ pub(crate) struct StepNamer<'a> {
 }
 
 impl<'a> StepNamer<'a> {
-    pub fn new(log: &'a Log, query: &Query) -> Option<StepNamer<'a>> {
-        let property = PropertyReader::new(log, query.step_name.as_ref()?, Counts::Events);
+    /// Returns `None` if the query has no `step_name`.
+    pub fn new(scope: QueryScope<'a>) -> Result<Option<StepNamer<'a>>, ReportError> {
+        let QueryScope { log, query, .. } = scope;
+        let Some(property) = &query.step_name else {
+            return Ok(None);
+        };
+        let property = PropertyReader::new(log, property, Counts::Events);
         let ends = query.ends.iter().flat_map(|ends| &ends.at);
         let needed = Vec::from_iter(query.goals.iter().chain(ends).chain(&query.hide).cloned());
         let keeps_name = named_activity_mask(log, &needed);
 
-        let mut steps = Vec::from_iter(log.values());
-        let mut events = vec![0_u64; steps.len()];
-        log.for_each_case(|case| {
-            for event in 0..case.times.len() {
-                events[property.read(case, event) as usize] += 1;
-            }
-        });
+        let count = || count_events_by_value(log, property);
+        let common = scope.fold_and_finish("step names", count, most_common_values)?;
+        let to_step =
+            |value: &'a str| if common.contains(value) { value } else { RARE_VALUES_STEP };
+        Ok(Some(StepNamer { property, steps: log.values().map(to_step).collect(), keeps_name }))
+    }
 
-        let mut ranked = Vec::from_iter((1..steps.len()).filter(|value| events[*value] > 0));
-        ranked.sort_unstable_by_key(|value| (Reverse(events[*value]), steps[*value]));
-        for rare in ranked.into_iter().skip(MAX_NAMED_STEPS) {
-            steps[rare] = RARE_VALUES_STEP;
-        }
-        Some(StepNamer { property, steps, keeps_name })
+    /// Returns a copy of the log with its steps named.
+    pub fn rename(&self, log: &Log) -> Log {
+        log.with_renamed_events(|case, event| self.name(case, event))
     }
 
     /// An event's step, or `None` if it goes by its activity.
@@ -54,4 +50,21 @@ impl<'a> StepNamer<'a> {
         let keeps_name = value == 0 || self.keeps_name[case.activities[event] as usize];
         (!keeps_name).then(|| self.steps[value as usize])
     }
+}
+
+fn count_events_by_value(log: &Log, property: PropertyReader) -> HashMap<String, u64> {
+    let mut events = vec![0_u64; log.values().count()];
+    log.for_each_case(|case| {
+        for event in 0..case.times.len() {
+            events[property.read(case, event) as usize] += 1;
+        }
+    });
+    let used = log.values().zip(events).filter(|(value, events)| !value.is_empty() && *events > 0);
+    used.map(|(value, events)| (value.to_owned(), events)).collect()
+}
+
+fn most_common_values(events: HashMap<String, u64>) -> HashSet<String> {
+    let mut ranked = Vec::from_iter(events.into_iter().map(|(value, n)| (Reverse(n), value)));
+    ranked.sort_unstable();
+    ranked.into_iter().take(MAX_NAMED_STEPS).map(|(_, value)| value).collect()
 }

@@ -1,65 +1,109 @@
 //! Variants: the distinct activity sequences, and the number of cases with each.
 
-use super::statistics::{share, sort_and_summarise};
-use super::types;
-use crate::log::{Activity, Log};
+use super::durations::Durations;
+use super::merge::Merge;
+use super::statistics::share;
+use super::{QueryScope, ReportError, types};
+use crate::log::{Activity, Case, Log};
 use sha2::{Digest as _, Sha256};
 use std::collections::HashMap;
+use std::sync::Arc;
 
 /// The default number of variants to list.
 const DEFAULT_VARIANTS_LISTED: usize = 200;
 
-/// All variants, most frequent first. Ties are ordered lexicographically by activity name.
-pub(super) struct Variants {
-    pub all: Vec<Variant>,
-    /// For each case, the index of its variant in `all`.
-    pub of_case: Vec<u32>,
+/// A partial result for each distinct path.
+#[derive(Clone, Default)]
+pub(crate) struct ByPath<V> {
+    /// The name of each activity number in `paths`.
+    names: Vec<Box<str>>,
+    paths: HashMap<Box<[Activity]>, V>,
 }
 
-pub(super) struct Variant {
+/// The number of cases that took each path.
+pub(crate) type PathCounts = ByPath<u64>;
+
+impl<V: Default> ByPath<V> {
+    fn collect(log: &Log, add: impl Fn(&mut V, &Case<'_>)) -> ByPath<V> {
+        let mut paths: HashMap<Box<[Activity]>, V> = HashMap::new();
+        log.for_each_case(|case| match paths.get_mut(case.activities) {
+            Some(value) => add(value, case),
+            None => add(paths.entry(case.activities.into()).or_default(), case),
+        });
+        ByPath { names: log.names().to_vec(), paths }
+    }
+
+    /// Ranks the paths, and returns their values in the same order.
+    fn rank_by(self, cases: impl Fn(&V) -> u64) -> (RankedPaths, Vec<V>) {
+        let mut names = self.names.clone();
+        names.sort_unstable();
+        let sorted_number = |name| names.partition_point(|other| other < name) as Activity;
+        let numbers = Vec::from_iter(self.names.iter().map(sorted_number));
+
+        let mut ranked = Vec::from_iter(self.paths.into_iter().map(|(path, value)| {
+            (Variant { path: renumber(path, &numbers), cases: cases(&value) }, value)
+        }));
+        ranked.sort_unstable_by(|(a, _), (b, _)| {
+            b.cases.cmp(&a.cases).then_with(|| a.path.cmp(&b.path))
+        });
+        let (all, values) = ranked.into_iter().unzip();
+        (RankedPaths { names, all }, values)
+    }
+}
+
+impl PathCounts {
+    pub fn new(log: &Log) -> PathCounts {
+        ByPath::collect(log, |cases: &mut u64, _| *cases += 1)
+    }
+
+    pub fn variant_count(&self) -> usize {
+        self.paths.len()
+    }
+
+    pub fn into_ranked(self) -> RankedPaths {
+        self.rank_by(|cases| *cases).0
+    }
+}
+
+impl<V: Merge> Merge for ByPath<V> {
+    fn merge(&mut self, other: Self) {
+        let known: HashMap<Box<str>, Activity> = self.names.iter().cloned().zip(0..).collect();
+        let numbers = Vec::from_iter(other.names.into_iter().map(|name| {
+            known.get(&name).copied().unwrap_or_else(|| {
+                self.names.push(name);
+                self.names.len() as Activity - 1
+            })
+        }));
+        for (path, value) in other.paths {
+            self.paths.entry(renumber(path, &numbers)).or_default().merge(value);
+        }
+    }
+}
+
+fn renumber(mut path: Box<[Activity]>, numbers: &[Activity]) -> Box<[Activity]> {
+    path.iter_mut().for_each(|activity| *activity = numbers[*activity as usize]);
+    path
+}
+
+/// All variants, most frequent first. Ties are ordered lexicographically by activity name.
+pub(crate) struct RankedPaths {
+    /// The activities' names, numbered as in a log of all the cases.
+    pub names: Vec<Box<str>>,
+    pub all: Vec<Variant>,
+}
+
+pub(crate) struct Variant {
     pub path: Box<[Activity]>,
     pub cases: u64,
 }
 
-impl Variants {
-    pub fn new(log: &Log) -> Variants {
-        let mut places: HashMap<Box<[Activity]>, u32> = HashMap::new();
-        let mut cases: Vec<u64> = Vec::new();
-        let mut of_case = Vec::with_capacity(log.case_count());
-        log.for_each_case(|case| {
-            let place = match places.get(case.activities) {
-                Some(place) => *place,
-                None => {
-                    let place = cases.len() as u32;
-                    places.insert(case.activities.into(), place);
-                    cases.push(0);
-                    place
-                }
-            };
-            cases[place as usize] += 1;
-            of_case.push(place);
-        });
+impl RankedPaths {
+    pub fn case_count(&self) -> u64 {
+        self.all.iter().map(|variant| variant.cases).sum()
+    }
 
-        let mut all: Vec<(Variant, u32)> = places
-            .into_iter()
-            .map(|(path, place)| {
-                let cases = cases[place as usize];
-                (Variant { path, cases }, place)
-            })
-            .collect();
-        all.sort_unstable_by(|(a, _), (b, _)| {
-            b.cases.cmp(&a.cases).then_with(|| a.path.cmp(&b.path))
-        });
-
-        let mut sorted = vec![0; all.len()];
-        for (new, (_, old)) in (0..).zip(&all) {
-            sorted[*old as usize] = new;
-        }
-        for place in &mut of_case {
-            *place = sorted[*place as usize];
-        }
-
-        Variants { all: all.into_iter().map(|(variant, _)| variant).collect(), of_case }
+    fn name(&self, activity: Activity) -> &str {
+        &self.names[activity as usize]
     }
 
     pub fn len(&self) -> usize {
@@ -68,7 +112,7 @@ impl Variants {
 
     /// How many of the most frequent variants are needed to cover 80% of the cases.
     pub fn count_covering_80_percent(&self) -> usize {
-        let all: u64 = self.all.iter().map(|variant| variant.cases).sum();
+        let all = self.case_count();
         let mut covered = 0;
         let enough = self.all.iter().position(|variant| {
             covered += variant.cases;
@@ -79,14 +123,14 @@ impl Variants {
 
     /// The SHA-256 of a text with one line per variant, giving its number of cases and its
     /// activities.
-    fn hash(&self, log: &Log) -> String {
+    fn hash(&self) -> String {
         let mut hash = Sha256::new();
         for variant in &self.all {
             hash.update(variant.cases.to_string());
             let mut before = "\t";
             for activity in &variant.path {
                 hash.update(before);
-                hash.update(log.name(*activity));
+                hash.update(self.name(*activity));
                 before = "\u{1f}";
             }
             hash.update("\n");
@@ -95,30 +139,31 @@ impl Variants {
     }
 }
 
-pub(super) fn report(log: &Log, listed: Option<usize>) -> types::Variants {
-    let variants = Variants::new(log);
-    let listed = listed.unwrap_or(DEFAULT_VARIANTS_LISTED).min(variants.len());
+pub(super) fn report(scope: QueryScope<'_>) -> Result<types::Variants, ReportError> {
+    let listed = scope.query.variants_top.unwrap_or(DEFAULT_VARIANTS_LISTED);
+    let add_duration = |all: &mut Durations, case: &Case<'_>| all.push(case.duration());
+    let count = || ByPath::collect(scope.log, add_duration);
+    let report = scope.fold_and_finish("variants", count, |paths| to_report(paths, listed))?;
+    Ok(Arc::unwrap_or_clone(report))
+}
 
-    let mut durations = vec![Vec::new(); listed];
-    let mut number = 0;
-    log.for_each_case(|case| {
-        if let Some(durations) = durations.get_mut(variants.of_case[number] as usize) {
-            durations.push(case.duration());
-        }
-        number += 1;
-    });
+fn to_report(paths: ByPath<Durations>, listed: usize) -> types::Variants {
+    let (variants, mut durations) = paths.rank_by(Durations::count);
+    durations.truncate(listed);
 
+    let cases = variants.case_count();
     let mut covered = 0;
     let top = variants.all.iter().zip(durations).map(|(variant, mut durations)| {
         covered += variant.cases;
-        let times = sort_and_summarise(&mut durations);
+        let times = durations.timings();
         // Every variant has a case, so none of these is missing.
         types::Variant {
-            path: variant.path.iter().map(|activity| log.name(*activity).to_owned()).collect(),
+            path: variant.path.iter().map(|activity| variants.name(*activity).to_owned()).collect(),
             count: variant.cases,
-            cum_share: share(covered, log.case_count() as u64).unwrap_or_default(),
+            cum_share: share(covered, cases).unwrap_or_default(),
             mean: times.mean.unwrap_or_default(),
             median: times.median.unwrap_or_default(),
+            approximate: times.approximate,
         }
     });
 
@@ -126,7 +171,7 @@ pub(super) fn report(log: &Log, listed: Option<usize>) -> types::Variants {
         total: variants.len() as u64,
         singletons: variants.all.iter().filter(|v| v.cases == 1).count() as u64,
         needed_for_80pct_cases: variants.count_covering_80_percent() as u64,
-        sha256: variants.hash(log),
+        sha256: variants.hash(),
         top: top.collect(),
     }
 }

@@ -45,7 +45,7 @@ fn query(config: Value) -> Query {
 
 fn draft_of(signals: &Log, definition: Option<&Definition>, config: Value) -> Option<Draft> {
     let query = definition.iter().fold(query(config), |query, one| one.apply_defaults(query));
-    let source = DraftSource { signals, definition, query: &query };
+    let source = DraftSource::new(signals, definition, &query);
     match Draft::new(source, "draft", &PathSelection::Top(3), SignalOrder::EventTime) {
         Err(sojourn_paths::draft::DraftError::NoPaths) => None,
         other => Some(other.unwrap()),
@@ -199,7 +199,8 @@ fn a_goal_is_suggested_from_names_in_camel_case() {
 #[test]
 fn a_nudge_waits_a_day_if_the_log_has_only_dates() {
     let log = log_of(&[vec![("lead", 0), ("won", 0)], vec![("lead", 24)]]);
-    let source = DraftSource { signals: &log, definition: None, query: &Query::default() };
+    let without_goal = Query::default();
+    let source = DraftSource::new(&log, None, &without_goal);
     assert_eq!(Nudge::new(source, "nudge", "lead", None).unwrap().wait_seconds, 86_400);
 }
 
@@ -208,7 +209,7 @@ fn a_nudge_waits_a_day_if_the_log_has_only_dates() {
 fn nudged_customers(signals: &[(&str, i64, Option<i64>)]) -> usize {
     let log = hourly_log(&["view cart address paid", "view cart view", "view cart email.opened"]);
     let query = query(json!({ "goals": "paid" }));
-    let source = DraftSource { signals: &log, definition: None, query: &query };
+    let source = DraftSource::new(&log, None, &query);
     let nudge = Nudge::new(source, "nudge", "cart", None).unwrap();
     assert_eq!(nudge.wait_seconds, 7_200);
 

@@ -132,8 +132,7 @@ async fn generate_from_file<T>(
     let config = args.config_with_model(global).await?;
     let (opened, definition) =
         args.read_events_and_definition(path, config, ActivityNaming::Types, output)?;
-    let source =
-        DraftSource { signals: &opened.log, definition: definition.as_ref(), query: &opened.query };
+    let source = DraftSource::new(&opened.log, definition.as_ref(), &opened.query);
     generate(source).map_err(|error| match error {
         DraftError::Query(error) => invalid_config(&error),
         other => CliError::failure(other.to_string()),

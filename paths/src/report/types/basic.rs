@@ -49,7 +49,7 @@ pub struct Summary {
 }
 
 /// How often an activity occurs.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ActivityCounts {
     pub events: u64,
@@ -90,6 +90,9 @@ pub struct Variant {
     pub cum_share: f64,
     pub mean: f64,
     pub median: f64,
+    /// Whether `median` is an estimate, within 0.2%. Omitted if it is exact.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub approximate: bool,
 }
 
 /// `[step, from, to, cases]`.
@@ -180,7 +183,7 @@ pub struct StepProgress {
 }
 
 /// How often cases repeat an activity.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Rework {
     pub cases_repeating: u64,
@@ -196,6 +199,9 @@ pub struct Bottlenecks {
     pub by_median_wait: Vec<Wait>,
     /// How often an edge must occur to be ranked by its median.
     pub min_n_for_median_rank: u64,
+    /// Whether `by_median_wait` is ranked by estimates, within 0.2%. Omitted if they are exact.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub approximate: bool,
 }
 
 /// `[from, to, times, seconds]`.

@@ -1,0 +1,61 @@
+//! Generates a journey from signals that are too many for memory.
+
+use super::{DraftError, DraftSource};
+use crate::definition::Definition;
+use crate::log::Log;
+use crate::query::Query;
+use crate::report::ReportError;
+use crate::report::fold::Folds;
+
+/// Calls [`super::Draft::new`] or [`super::Nudge::new`], always with the same options.
+type Generator<'a, T> = &'a dyn Fn(DraftSource<'_>) -> Result<T, DraftError>;
+
+/// A draft or nudge that is generated in passes, like [`crate::report::SlicedReports`].
+pub struct SlicedDraft<'a> {
+    definition: Option<&'a Definition>,
+    query: &'a Query,
+    folds: Folds,
+}
+
+impl<'a> SlicedDraft<'a> {
+    pub fn new(definition: Option<&'a Definition>, query: &'a Query) -> SlicedDraft<'a> {
+        SlicedDraft { definition, query, folds: Folds::default() }
+    }
+
+    /// Counts the signals of some customers.
+    ///
+    /// # Errors
+    /// Those of `generate`.
+    pub fn add_slice<T>(
+        &mut self,
+        signals: &Log,
+        generate: Generator<'_, T>,
+    ) -> Result<(), DraftError> {
+        let paths = DraftSource::new(signals, self.definition, self.query).to_path_log();
+        self.folds.start_slice(&paths);
+        self.advance(signals, &paths, generate).map(drop)
+    }
+
+    /// Ends a pass. Returns the journey, or `None` if it needs another pass.
+    ///
+    /// # Errors
+    /// Those of `generate`.
+    pub fn finish_pass<T>(&mut self, generate: Generator<'_, T>) -> Result<Option<T>, DraftError> {
+        let empty = self.folds.finish_pass();
+        let generated = self.advance(&empty, &empty, generate)?;
+        Ok(generated.filter(|_| !self.folds.has_assumptions()))
+    }
+
+    fn advance<T>(
+        &self,
+        signals: &Log,
+        paths: &Log,
+        generate: Generator<'_, T>,
+    ) -> Result<Option<T>, DraftError> {
+        let source = DraftSource::new(signals, self.definition, self.query);
+        match generate(DraftSource { paths: Some(paths), folds: Some(&self.folds), ..source }) {
+            Err(DraftError::Query(ReportError::NeedsPass)) => Ok(None),
+            generated => generated.map(Some),
+        }
+    }
+}
