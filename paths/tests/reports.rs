@@ -6,6 +6,8 @@ mod analytics;
 mod drafts;
 #[path = "reports/figures.rs"]
 mod figures;
+#[path = "reports/lower_bounds.rs"]
+mod lower_bounds;
 #[path = "reports/pitfalls.rs"]
 mod pitfalls;
 #[path = "reports/properties.rs"]

@@ -11,6 +11,7 @@ mod periods;
 mod script;
 mod simulator;
 mod surroundings;
+mod table_bounds;
 
 // The generators are shared with the property tests of the `journey` crate, which use more of them.
 #[allow(dead_code)]

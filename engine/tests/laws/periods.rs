@@ -63,7 +63,7 @@ fn events_with_broadcasts(random: &mut Random) -> Vec<Step> {
     steps
 }
 
-fn events_with_commands(random: &mut Random) -> Vec<Step> {
+pub fn events_with_commands(random: &mut Random) -> Vec<Step> {
     let mut steps = events_with_broadcasts(random);
     let migration = Migration { from: 1, to: 2, ..Migration::default() };
     let who = customer(random.below(3));
@@ -110,7 +110,7 @@ fn click_any_email(engine: &Engine, record: &CustomerState, random: &mut Random)
 }
 
 /// Performs a script, with deliveries, clicks and checkpoints between its steps.
-fn engine_after(steps: &[Step]) -> Engine {
+pub fn engine_after(steps: &[Step]) -> Engine {
     let mut engine = Engine::start();
     readers().iter().for_each(|step| perform(&mut engine, step));
     perform(&mut engine, &Step::Publish("j", JOURNEY.to_owned()));

@@ -1,6 +1,7 @@
 //! Dashboards: their files, the numbers on their cards, and their email reports.
 
 mod calculations;
+mod lower_bounds;
 mod properties;
 
 use crate::access::people::invitation;

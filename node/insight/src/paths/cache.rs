@@ -102,7 +102,7 @@ impl PathCache {
 
                 let workspace = key.workspace.as_str();
                 let columns = needs.columns.len();
-                tracing::debug!(workspace, columns, "loading an event table");
+                tracing::debug!(workspace, columns, since = needs.since, "loading an event table");
                 let table = Arc::new(Table::new(key.clone(), needs, has_extras));
                 tokio::spawn(evict_when_idle(Arc::downgrade(&self.tables), Arc::downgrade(&table)));
                 table

@@ -307,11 +307,20 @@ async fn prepare(
 
 fn set_lower_bounds(all: &mut [Result<PreparedReport, Status>], lower_bounds: &[Option<i64>]) {
     for (prepared, since) in all.iter_mut().zip(lower_bounds) {
-        if let Ok(prepared) = prepared {
+        if let Ok(prepared) = prepared
+            && !has_shared_title(&prepared.question.view.titles)
+        {
             prepared.wanted.since = *since;
         }
     }
     drop_redundant_bounds(all.iter_mut().flatten().map(|one| &mut one.wanted).collect());
+}
+
+/// Whether two signal types have the same title. A report shows it only if one of them has never
+/// occurred, which takes all history to tell.
+fn has_shared_title(titles: &[v1::TypeTitle]) -> bool {
+    let mut seen = std::collections::HashSet::new();
+    !titles.iter().all(|one| seen.insert(&one.title))
 }
 
 /// The path definition that a request contains or names, if any.
