@@ -7,6 +7,7 @@ mod choices;
 mod connections;
 mod enrolment;
 mod estimates;
+mod index;
 mod own_email;
 mod pace;
 mod review;
