@@ -189,19 +189,19 @@ pub async fn events_of(
     customer: &Customer,
     until: Instant,
 ) -> Result<Vec<MessageEvent>, ReadError> {
-    let request = request_all_events();
+    let request = all_events_request();
     Ok(read_customer_history(records, workspace, customer, request, until).await?.messages)
 }
 
-pub fn request_all_events() -> PastRequest {
+pub fn all_events_request() -> PastRequest {
     PastRequest { messages: true, ..PastRequest::default() }
 }
 
 /// Requests the events of a broadcast's journey, followed by those of any of its resends. History
 /// is read from where the customer entered the first. The response may also have some events of
 /// other messages, which the caller must ignore.
-pub fn request_broadcast_events(journeys: Vec<String>) -> PastRequest {
-    PastRequest { broadcast_journeys: journeys, ..request_all_events() }
+pub fn broadcast_events_request(journeys: Vec<String>) -> PastRequest {
+    PastRequest { broadcast_journeys: journeys, ..all_events_request() }
 }
 
 /// Reads the signals and message events that `request` selects from all of a customer's records, on
@@ -241,7 +241,7 @@ pub(crate) async fn all_events(
     workspace: &str,
     customer: &Customer,
 ) -> Result<Vec<MessageEvent>, ReadError> {
-    requested_events(shard, workspace, customer, request_all_events()).await
+    requested_events(shard, workspace, customer, all_events_request()).await
 }
 
 /// Like [`all_events`], for the events that `request` selects.

@@ -4,7 +4,7 @@
 use super::once;
 use crate::audience::with_current_memberships;
 use crate::catalog::WorkspaceView;
-use crate::messages::{fold_into_records, request_broadcast_events, requested_events};
+use crate::messages::{broadcast_events_request, fold_into_records, requested_events};
 use crate::past::page;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
@@ -175,7 +175,7 @@ impl<'a> Recipients<'a> {
                 journeys.push(journey_name(name));
             }
         }
-        request_broadcast_events(journeys)
+        broadcast_events_request(journeys)
     }
 
     /// Decides from a customer's message events whether they get a resend. They do if the original

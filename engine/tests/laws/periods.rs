@@ -8,7 +8,7 @@ use crate::random::Random;
 use crate::script::{self, Operation, Step, WORKSPACE, object};
 use serde_json::json;
 use sojourn_engine::messages::{
-    SENT_SIGNAL, fold_into_records, request_all_events, request_broadcast_events, signal_about,
+    SENT_SIGNAL, all_events_request, broadcast_events_request, fold_into_records, signal_about,
 };
 use sojourn_engine::request::{CustomerInput, ExecutionKey};
 use sojourn_engine::shard::replica::customer::CustomerState;
@@ -96,7 +96,7 @@ fn deliver_pending_emails(engine: &Engine, record: &CustomerState) {
 }
 
 fn click_any_email(engine: &Engine, record: &CustomerState, random: &mut Random) {
-    let mut sent = engine.read_past(record, request_all_events()).messages;
+    let mut sent = engine.read_past(record, all_events_request()).messages;
     sent.retain(|event| event.kind() == Kind::Sent);
     if sent.is_empty() {
         return;
@@ -167,11 +167,11 @@ fn reading_one_period_or_broadcast_agrees_with_replaying_the_whole_history() {
             }
 
             let messages =
-                fold_into_records(engine.read_past(record, request_all_events()).messages);
+                fold_into_records(engine.read_past(record, all_events_request()).messages);
             for step in steps {
                 let Step::Broadcast(name) = step else { continue };
                 let journey = journey_name(name);
-                let request = request_broadcast_events(vec![journey.clone()]);
+                let request = broadcast_events_request(vec![journey.clone()]);
                 let bounded = fold_into_records(engine.read_past(record, request).messages);
                 skipped_messages +=
                     compare_reads(bounded, messages.clone(), |one| one.journey == journey)?;

@@ -8,8 +8,8 @@ use crate::linking::customer_or_empty;
 use futures::{StreamExt, TryStreamExt, stream};
 use sojourn_engine::convert::value::{identifier_from_proto, identifier_to_proto};
 use sojourn_engine::messages::{
-    exclusion_message_id, fold_into_records, read_customer_history, request_all_events,
-    request_broadcast_events,
+    all_events_request, broadcast_events_request, exclusion_message_id, fold_into_records,
+    read_customer_history,
 };
 use sojourn_journey::customers::broadcast::journey_name;
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;
@@ -118,7 +118,7 @@ impl MessagesService {
         let from = page_token::read::<Token>(&request.page_token)?
             .map(|token| (token.created_at, token.id));
         let mut messages =
-            Box::pin(self.read_messages(&call, space, &key, request_all_events())).await?;
+            Box::pin(self.read_messages(&call, space, &key, all_events_request())).await?;
         if messages.is_empty() {
             // This fails if there is no such customer.
             let lookup = v1::GetCustomerRequest {
@@ -196,7 +196,7 @@ impl MessagesService {
 
         let reads = stream::iter(page.executions).map(|execution| async move {
             let key = identifier_from_proto(execution.customer.clone().unwrap_or_default());
-            let wanted = request_broadcast_events(vec![execution.journey.clone()]);
+            let wanted = broadcast_events_request(vec![execution.journey.clone()]);
             let all = Box::pin(self.read_messages(call, space, &key, wanted)).await?;
             let own = all.into_iter().rfind(|one| one.execution == execution.id);
             Ok::<_, Status>(own.unwrap_or_else(|| record_without_email(execution)))
@@ -256,7 +256,7 @@ impl MessagesService {
         let reads = stream::iter(Vec::from_iter(messages)).map(|listed| async move {
             let key = identifier_from_proto(listed.customer.clone().unwrap_or_default());
             let since = Some(broadcast.created_at - CLOCK_MARGIN_MICROS);
-            let wanted = PastRequest { since, ..request_all_events() };
+            let wanted = PastRequest { since, ..all_events_request() };
             let all =
                 Box::pin(self.read_messages(call, &broadcast.workspace, &key, wanted)).await?;
             let own = all.into_iter().find(|one| one.id == exclusion_message_id(broadcast, &key));
