@@ -37,6 +37,7 @@ mod significance;
 mod sliced;
 mod stages;
 pub(crate) mod statistics;
+mod step_differences;
 pub(crate) mod step_names;
 mod totals;
 pub(crate) mod touches;
@@ -340,10 +341,10 @@ fn compute_report(name: &str, scope: QueryScope<'_>) -> Result<Option<Value>, Re
         STAGES => query.stages.as_ref().map(|rules| stages::report(scope, rules)).transpose()?,
         SESSIONIZE => query.session_gap_s.map(|gap| sessions::report(scope, gap)).transpose()?,
         JOURNEYS => Some(samples::report(scope)?),
-        INTERVAL => log.has_starts().then(|| intervals::report(log)),
-        CONFORMANCE => Some(conformance::report(log, query)),
+        INTERVAL => log.has_starts().then(|| intervals::report(scope)).transpose()?,
+        CONFORMANCE => Some(conformance::report(scope)?),
         COMPARE => query.compare.as_ref().map(|options| compare::report(scope, options)).transpose()?,
-        DRIFT => query.drift.as_ref().map(|options| drift::report(scope, options)),
+        DRIFT => query.drift.as_ref().map(|options| drift::report(scope, options)).transpose()?,
         PIVOT => query.pivot.as_ref().map(|options| pivot::report(scope, options)).transpose()?,
         ATTRIBUTION => touches::TouchFinder::new(scope, &query.attribution.clone().unwrap_or_default())?
             .map(|channels| touches::report(scope, &channels))
