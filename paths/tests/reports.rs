@@ -2,10 +2,14 @@
 
 #[path = "reports/analytics.rs"]
 mod analytics;
+#[path = "reports/campaigns.rs"]
+mod campaigns;
 #[path = "reports/drafts.rs"]
 mod drafts;
 #[path = "reports/figures.rs"]
 mod figures;
+#[path = "reports/funnel_laws.rs"]
+mod funnel_laws;
 #[path = "reports/lower_bounds.rs"]
 mod lower_bounds;
 #[path = "reports/pitfalls.rs"]

@@ -211,7 +211,9 @@ def attempts(card: Json, where: list[Json], each: str = "s0.id") -> str:
         joins += f" and s{k}.t - s{k - 1}.t <= {seconds(limit)}" if (limit := limits[k]) else ""
     values, times, numbers = ([f"s{k}.{name}" for k in range(len(steps))] for name in ("value", "t", "n"))
     at = card.get("split_at", "first")
-    chosen = values if at == "first" else values[::-1] if at == "last" else [values[at - 1]]
+    # By default, later steps supply the value only if none of the path's first steps has one.
+    fallbacks = [f"if(count(s0.value) over (partition by s0.id) = 0, {later}, null)" for later in values[1:]]
+    chosen = [values[0], *fallbacks] if at == "first" else values[::-1] if at == "last" else [values[at - 1]]
     group = f"coalesce({', '.join(chosen)}, 'Not set')" if "." in split else axis(split or None, "then")
     group = f"label('{card['by']}', local(s0.t))" if "by" in card else group
     # The only windows that are still open are those of decades.
@@ -236,7 +238,8 @@ def funnel(ledger: Ledger, card: Json, where: list[Json]) -> Table:
             cells[row, "Dropped off"] = count(lost)
 
     if "split" in card or "by" in card:
-        groups = attempts(card, where, "s0.id, g" if "by" in card else "s0.id")
+        reads_first_step = card.get("split_at", "first") in ("first", 1)
+        groups = attempts(card, where, "s0.id, g" if "by" in card else "s0.id, s0.value" if reads_first_step else "s0.id")
         for row, in_progress, lost, *steps in ledger.rows(f"""
             select r, list(id) filter (reached < {last} and {is_waiting}),
                 list(id) filter (reached < {last} and not {is_waiting}),

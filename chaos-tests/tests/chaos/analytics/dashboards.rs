@@ -174,6 +174,8 @@ async fn files_are_validated_and_listed_in_order() -> Result<()> {
         ("type: funnel, steps: [{ was: a }]", "`is` and `where`"),
         ("type: funnel, steps: [a], split_at: last", "name one"),
         ("type: funnel, steps: [a], split: event.a, split_at: 2", "from 1 to 1"),
+        ("type: funnel, steps: [a, b], same: order", "event.order_id"),
+        ("type: attribution, credit: every", "add a `window`"),
         ("type: time_to_convert, steps: [a]", "2 to 20"),
         ("type: attribution, channel: source", "`channel`"),
         ("type: emails, paths: p", "does not apply"),
