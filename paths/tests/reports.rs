@@ -24,6 +24,8 @@ mod revenue;
 mod sample;
 #[path = "reports/shops.rs"]
 mod shops;
+#[path = "reports/slices.rs"]
+mod slices;
 #[path = "reports/snapshots.rs"]
 mod snapshots;
 
