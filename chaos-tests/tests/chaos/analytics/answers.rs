@@ -31,6 +31,8 @@ cards:
   - { title: Revenue, type: pivot, metric: sum, variable: event.amount, activities: paid, by: month, split: event.source }
   - { title: Buyers, type: number, metric: customers, activities: paid, where: { event.amount: { min: 20 } } }
   - { title: Checkout, type: funnel, steps: [cart, paid], window: 7d, by: month }
+  - { title: Sources, type: funnel, steps: [cart, paid], split: event.source, same: event.source }
+  - { title: Repeats, type: attribution, goals: paid, channels: cart, channel: event.source, window: 30d, credit: every }
   - { title: Time, type: time_to_convert, steps: [cart, paid] }
   - { title: Retention, type: cohort, by: month, start: paid, return: paid }
   - { title: Channels, type: attribution, goals: paid, channel: event.source, variable: event.amount }
@@ -129,6 +131,60 @@ async fn a_card_depends_neither_on_when_it_was_saved_nor_on_how_events_arrived()
             ensure!(found == expected, "{name}: {found}\nexpected {expected}");
         }
     }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn campaign_cards_count_each_mailing_and_a_neutral_end_is_no_drop_off() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let client = server.client()?;
+    let journey = "
+journey: offer
+entry: [{ on: invited }]
+stages:
+  - { stage: open, transitions: [{ to: won, on: accepted }, { to: lost, on: refused }, { to: done, on: moved }] }
+  - { stage: won, end: converted }
+  - { stage: lost, end: lost }
+  - { stage: done, end: neutral }";
+    publish(&client, journey).await?;
+    client.publish_paths("paths: shop\ntouchpoints: [mailed, paid]", "", "test").await?;
+
+    for answer in ["accepted", "refused", "moved"] {
+        for kind in ["invited", answer] {
+            send(&client, signal(kind, &format!("{answer}-{kind}"), &format!("crm={answer}")))
+                .await?;
+        }
+    }
+    let events = [
+        ("crm=ann", "mailed", "spring"),
+        ("crm=bob", "mailed", "spring"),
+        ("crm=ann", "mailed", "easter"),
+        ("crm=ann", "paid", "spring"),
+        ("crm=ann", "paid", "spring"),
+    ];
+    for (day, (who, kind, campaign)) in (1..).zip(events) {
+        let time: Timestamp = format!("2026-03-0{day}T12:00Z").parse()?;
+        let event = signal(kind, &format!("day-{day}"), who).time(time);
+        send(&client, event.data(&json!({ "campaign": campaign, "amount": 10 }))?).await?;
+    }
+
+    let cards = "
+dashboard: campaigns
+cards:
+  - { title: Any purchase, type: funnel, steps: [mailed, paid], split: event.campaign }
+  - { title: Own coupon, type: funnel, steps: [mailed, paid], split: event.campaign, same: event.campaign }
+  - { title: Revenue, type: attribution, goals: paid, channels: mailed, channel: event.campaign, variable: event.amount, model: last_touch, window: 7d, credit: every }
+  - { title: Offers, type: funnel, stages_of: offer, steps: [open, won], split: version }";
+    let found = values(&client, cards).await?;
+
+    // Mailed, paid, the rate and no further yet, for spring, Easter and both.
+    let half = [2.0, 1.0, 0.5, 1.0];
+    assert_eq!(found[0], json!([half, [1.0, 1.0, 1.0, 0.0], half].concat()));
+    assert_eq!(found[1], json!([half, [1.0, 0.0, 0.0, 1.0], half].concat()));
+    // Easter was the last mailing before both purchases.
+    assert_eq!(found[2], json!([2.0, 20.0, 2.0, 20.0]));
+    // Entered, won, the rate, in progress and dropped off.
+    assert_eq!(found[3], json!([3.0, 1.0, 1.0 / 3.0, 0.0, 1.0].repeat(2)));
     Ok(())
 }
 
