@@ -18,9 +18,29 @@ pub const MAX_CACHED_LOGS_PER_TABLE: usize = 64;
 pub const MAX_CACHED_REPORTS_PER_LOG: usize = 64;
 /// Cached results of path definitions per log. One definition can have three.
 pub const MAX_CACHED_VIEWS_PER_LOG: usize = 4;
-/// How long a node remembers that a table was too large.
-pub const MAX_OVERSIZED_TABLE_RETRY_DELAY: std::time::Duration =
-    std::time::Duration::from_secs(300);
+/// Tables that a node keeps on disk for one workspace.
+pub const MAX_SPILLED_TABLES_PER_WORKSPACE: usize = 4;
+/// The rows in one slice of a table that does not fit in memory. Its last customer may exceed it.
+pub const MAX_SLICE_BYTES: usize = 16 << 20;
+/// The smallest page of rows that a node requests from a shard.
+pub const MIN_TABLE_PAGE_BYTES: usize = 16 << 10;
+/// How soon a request with an ID is told the progress of its report.
+pub const REPORT_PROGRESS_INTERVAL: std::time::Duration = std::time::Duration::from_secs(5);
+/// How long an unfinished report, or its result, waits for a retry.
+pub const MAX_REPORT_RETRY_GAP: std::time::Duration = std::time::Duration::from_secs(120);
+/// The same for a request with an ID, whose sender retries at once.
+pub const MAX_REPORT_RETRY_GAP_WITH_ID: std::time::Duration = std::time::Duration::from_secs(30);
+/// Reports on a node that wait for a retry. A further one cancels the oldest.
+pub const MAX_PARKED_REPORTS: usize = 64;
+/// How long one attempt may take to compute a scheduled report.
+pub const MAX_SCHEDULED_REPORT_DURATION: std::time::Duration =
+    std::time::Duration::from_secs(2 * 3_600);
+/// Bytes of the last results of dashboards that a node keeps.
+pub const MAX_LAST_RESULTS_BYTES: usize = 32 << 20;
+/// The age of the oldest last result that it returns.
+pub const MAX_LAST_RESULT_AGE_MICROS: i64 = 26 * 3_600 * 1_000_000;
+/// How long after a table has failed a workspace's new tables get only the columns that they need.
+pub const NARROW_TABLES_PERIOD: std::time::Duration = std::time::Duration::from_secs(300);
 /// How long a node waits to read a table again after an error, or after meeting a node of an
 /// earlier release.
 pub const MAX_FAILED_TABLE_RETRY_DELAY: std::time::Duration = std::time::Duration::from_secs(30);

@@ -100,10 +100,10 @@ impl DeliveryJob {
             return Ok(());
         };
 
-        let call = CallContext::internal().with_timeout(limits::MAX_REQUEST_DEADLINE);
-        let dashboard = (self.workspace.as_str(), self.name.as_str());
-        let rendered = render(&self.api, &call, dashboard, RunOverrides::default(), report.due_at);
-        let message = match Box::pin(rendered).await {
+        let rendering = self.render_without_deadline(report.due_at);
+        let rendered = tokio::time::timeout(limits::MAX_SCHEDULED_REPORT_DURATION, rendering).await;
+        let too_slow = |_| Err(Status::deadline_exceeded("computing the report took too long"));
+        let message = match rendered.unwrap_or_else(too_slow) {
             Ok(rendered)
                 if rendered.is_complete || report.attempts > MAX_ATTEMPTS_AWAITING_SHARDS =>
             {
@@ -128,6 +128,21 @@ impl DeliveryJob {
         };
         futures::stream::iter(pending).for_each_concurrent(MAX_CONCURRENT_DELIVERIES, each).await;
         Ok(())
+    }
+
+    /// Renders the report, and starts again whenever an erasure interrupts that.
+    async fn render_without_deadline(&self, at: jiff::Timestamp) -> Result<RenderedEmail, Status> {
+        let dashboard = (self.workspace.as_str(), self.name.as_str());
+        loop {
+            let api = self.api.without_deadline(&self.workspace);
+            let call = CallContext::internal().with_timeout(limits::MAX_REQUEST_DEADLINE);
+            match Box::pin(render(&api, &call, dashboard, RunOverrides::default(), at)).await {
+                Err(status) if errors::is_preparing(&status) => {
+                    tokio::time::sleep(POLL_INTERVAL).await;
+                }
+                rendered => return rendered,
+            }
+        }
     }
 
     /// Sends a report to one recipient, or records why there is nothing to send.

@@ -17,6 +17,7 @@ mod emails;
 mod features;
 mod filters;
 mod formula;
+mod last_results;
 mod plan;
 mod reading;
 pub(crate) mod recipients;

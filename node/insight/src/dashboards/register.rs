@@ -8,12 +8,19 @@ use sojourn_node_runtime::registry::Registry;
 use sojourn_node_runtime::rpcs;
 
 pub(crate) fn register(registry: &mut Registry<'_>, paths: PathsService) {
+    let service = DashboardsService {
+        api: registry.api.clone(),
+        paths: paths.clone(),
+        last_results: Default::default(),
+    };
+    let last_results = service.last_results.clone();
+    registry.caches.add(move |workspace| last_results.clear_workspace(workspace));
+
     registry.add_job(Job::restartable("scheduled_reports", &paths, delivery::run));
-    registry.add_job(Job::restartable("dashboard_warming", &paths, warming::run));
+    registry.add_job(Job::restartable("dashboard_warming", &service, warming::run));
     registry.add_job(Job::restartable("dashboard_types", &paths, recording::backfill_signal_types));
     registry.subscriptions.add(recipients::subscriptions);
-    let api = registry.api.clone();
-    rpcs!(registry, DashboardsService { api, paths } => dashboards {
+    rpcs!(registry, service => dashboards {
         Put => DashboardsService::put, CatalogOwner, ReportsWrite, needs Dashboards;
         List => DashboardsService::list, Receiver, ReportsRead, limit MAX_SMALL_MESSAGE_BYTES;
         Delete => DashboardsService::delete, CatalogOwner, ReportsWrite, needs Dashboards, limit MAX_SMALL_MESSAGE_BYTES;

@@ -2,11 +2,14 @@
 //! has them.
 
 use crate::dashboards::definition::Dashboard;
+use crate::dashboards::last_results::{LastResults, ResultKey};
 use crate::dashboards::schedule::{Schedule, Timing};
 use crate::dashboards::{self, RunOverrides, delivery, features, recipients, recording};
 use crate::limits;
 use crate::notify;
+use crate::paths::{PathsService, authorize_audience, run_resumable};
 use futures::future::join_all;
+use prost::Message as _;
 use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::{CatalogState, SavedTexts, TextKind};
 use sojourn_journey::feature::Feature;
@@ -18,19 +21,22 @@ use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_node_runtime::revised::{TextId, delete_revised, put_revised};
 use sojourn_node_runtime::service;
+use sojourn_proto::rpc::{self, Rpc as _};
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{CatalogDraft, DraftChange};
 use sojourn_proto::v1;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
-use tonic::Status;
+use tonic::{Code, Status};
 
 /// How long a save waits for the shards to start recording its signal types.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(2);
 
 service!(DashboardsService {
     /// Computes the cards.
-    paths: crate::paths::PathsService,
+    paths: PathsService,
+    last_results: Arc<LastResults>,
 });
 
 /// A stored dashboard with its position.
@@ -170,21 +176,59 @@ impl DashboardsService {
     pub(super) async fn run(
         &self,
         call: CallContext,
-        request: v1::RunDashboardRequest,
+        mut request: v1::RunDashboardRequest,
     ) -> Result<v1::RunDashboardResponse, Status> {
-        let space = validate_workspace(&request.workspace)?;
+        let space = validate_workspace(&request.workspace)?.to_owned();
+        request.workspace.clone_from(&space);
         if request.name.is_empty() && request.text.is_empty() {
             let why = "give the name of a saved dashboard, or its text";
             return Err(errors::invalid_field("name", why));
         }
-        let text = if request.text.is_empty() {
+        if request.text.is_empty() {
             let access = self.api.catalog.access();
-            call.caller.require(&access, Permission::ReportsRead, space)?;
-            dashboards::saved_text(&self.api, space, &request.name)?
-        } else {
-            request.text.clone()
-        };
-        let dashboard = dashboards::parse(text).await?;
+            call.caller.require(&access, Permission::ReportsRead, &space)?;
+            request.text = dashboards::saved_text(&self.api, &space, &request.name)?;
+        }
+        authorize_audience(
+            &self.paths,
+            &call,
+            rpc::dashboards::Run::PATH,
+            &space,
+            &request.audience,
+        )?;
+        if request.last_result {
+            return self.last_result(&request).await;
+        }
+
+        let service = self.clone();
+        run_resumable(&self.paths, &call, &space, request.encode_to_vec(), move |paths| {
+            Box::pin(async move { service.compute_and_keep_result(&paths, &call, request).await })
+        })
+        .await
+    }
+
+    async fn last_result(
+        &self,
+        request: &v1::RunDashboardRequest,
+    ) -> Result<v1::RunDashboardResponse, Status> {
+        let dashboard = dashboards::parse(request.text.clone()).await?;
+        let key = ResultKey::new(&self.api, request, &dashboard.dashboard);
+        key.and_then(|key| self.last_results.get(&key)).ok_or_else(|| {
+            let text = "this node has no earlier result of the dashboard; omit `last_result`";
+            errors::with_reason(Code::NotFound, "no_last_result", text)
+        })
+    }
+
+    /// Computes the dashboard in a request's text. If it is a saved one, this becomes its last
+    /// result.
+    pub(super) async fn compute_and_keep_result(
+        &self,
+        paths: &PathsService,
+        call: &CallContext,
+        request: v1::RunDashboardRequest,
+    ) -> Result<v1::RunDashboardResponse, Status> {
+        let dashboard = dashboards::parse(request.text.clone()).await?;
+        let key = ResultKey::new(&self.api, &request, &dashboard.dashboard);
         let overrides = RunOverrides {
             period: &request.period,
             time_zone: &request.time_zone,
@@ -192,7 +236,38 @@ impl DashboardsService {
             filters: &request.filters,
             ..Default::default()
         };
-        dashboards::run(&self.paths, &call, space, dashboard, overrides, dashboards::now()).await
+
+        let now = dashboards::now();
+        let response =
+            dashboards::run(paths, call, &request.workspace, dashboard, overrides, now).await?;
+        if let Some(key) = key {
+            self.last_results.insert(&self.api, key, now.as_microsecond(), &response);
+        }
+        Ok(response)
+    }
+
+    /// Renders a dashboard's email, and leaves part of the call's time for sending it.
+    async fn render_email(
+        &self,
+        call: &CallContext,
+        space: &str,
+        request: v1::SendDashboardRequest,
+    ) -> Result<delivery::RenderedEmail, Status> {
+        let call = call.with_timeout(call.time_left() * 3 / 4);
+        let workspace = space.to_owned();
+        run_resumable(&self.paths, &call, space, request.encode_to_vec(), move |paths| {
+            Box::pin(async move {
+                let overrides = RunOverrides {
+                    period: &request.period,
+                    time_zone: &request.time_zone,
+                    filters: &request.filters,
+                    ..Default::default()
+                };
+                let dashboard = (workspace.as_str(), request.name.as_str());
+                delivery::render(&paths, &call, dashboard, overrides, dashboards::now()).await
+            })
+        })
+        .await
     }
 
     pub(super) async fn send(
@@ -208,20 +283,7 @@ impl DashboardsService {
         let approved = schedule.map(|one| one.guests).unwrap_or_default();
         recipients::authorize(&api.catalog.access(), &call.caller, space, &to, &approved)?;
 
-        let overrides = RunOverrides {
-            period: &request.period,
-            time_zone: &request.time_zone,
-            filters: &request.filters,
-            ..Default::default()
-        };
-        let rendered = Box::pin(delivery::render(
-            &self.paths,
-            &call,
-            (space, name),
-            overrides,
-            dashboards::now(),
-        ))
-        .await?;
+        let rendered = self.render_email(&call, space, request.clone()).await?;
         api.require_sending(space, "the dashboard")?;
 
         let message = &rendered.message;

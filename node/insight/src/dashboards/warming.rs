@@ -1,20 +1,20 @@
 //! Computes the saved dashboards once after a node starts, so that their first reader does not wait
 //! for history to be read.
 
-use super::RunOverrides;
+use super::service::DashboardsService;
 use crate::limits;
-use crate::paths::PathsService;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::workspaces;
+use sojourn_proto::v1;
 use std::time::Duration;
 use tonic::{Code, Status};
 
 /// Leaves the node time to catch up first. It is also the pause before another attempt.
 const WARM_UP_DELAY: Duration = Duration::from_secs(30);
-/// A large workspace can take longer to read than one request may last.
+/// An erasure or a change of owner can interrupt an attempt.
 const MAX_ATTEMPTS: u32 = 3;
 
-pub(super) async fn run(api: PathsService) {
+pub(super) async fn run(api: DashboardsService) {
     tokio::time::sleep(WARM_UP_DELAY).await;
     let saved: Vec<(String, String)> = {
         let state = api.catalog.state();
@@ -39,12 +39,18 @@ pub(super) async fn run(api: PathsService) {
     }
 }
 
-async fn warm_dashboard(api: &PathsService, workspace: &str, name: &str) -> Result<(), Status> {
+async fn warm_dashboard(
+    api: &DashboardsService,
+    workspace: &str,
+    name: &str,
+) -> Result<(), Status> {
     workspaces::require_open(api, workspace)?;
-    let dashboard = super::parse(super::saved_text(api, workspace, name)?).await?;
+    let request = v1::RunDashboardRequest {
+        workspace: workspace.to_owned(),
+        text: super::saved_text(api, workspace, name)?,
+        ..Default::default()
+    };
     let call = CallContext::internal().with_timeout(limits::MAX_REQUEST_DEADLINE);
-    let overrides = RunOverrides::default();
-    let now = super::now();
-    let result = super::run(api, &call, workspace, dashboard, overrides, now).await;
-    result.map(drop)
+    let paths = api.paths.without_deadline(workspace);
+    api.compute_and_keep_result(&paths, &call, request).await.map(drop)
 }

@@ -1,16 +1,17 @@
 //! Computes the metrics of a split from its customers' signals.
 
-use crate::paths::{PathsService, load_assignments};
+use crate::paths::{PathsService, load_assignments, run_resumable};
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::convert::split::difference_to_proto;
 use sojourn_journey::executions::split::Metric;
 use sojourn_journey::reports::experiment::metric::MetricSample;
+use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_paths::{Case, Log};
 use sojourn_proto::v1;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::{Instant, timeout_at};
 use tonic::Status;
 
 /// The longest that a report waits for its metrics. The history goes on loading afterwards.
@@ -48,14 +49,56 @@ pub(super) fn without_results(metric: &Metric) -> v1::ExperimentMetric {
 
 /// Adds the results of the experiments' metrics, or the reason that they are unavailable, in time
 /// for the call's deadline.
+///
+/// # Errors
+/// They are still being computed, and the request has an ID, so its sender will try again.
 pub(super) async fn add_results(
+    paths: &PathsService,
+    call: &CallContext,
+    space: &str,
+    journey: Arc<JourneyView>,
+    experiments: &mut Vec<v1::Experiment>,
+) -> Result<(), Status> {
+    let call = call.with_timeout(METRICS_TIMEOUT.min(call.time_left() * 3 / 4));
+    let splits = Vec::from_iter(experiments.iter().map(|experiment| &experiment.split));
+    let request = format!("{} {splits:?}", journey.name).into_bytes();
+
+    let workspace = space.to_owned();
+    let mut measured = experiments.clone();
+    let measuring = run_resumable(paths, &call, space, request, move |paths| {
+        Box::pin(async move {
+            compute_all_metrics(&paths, &call, &workspace, &journey, &mut measured).await;
+            Ok(measured)
+        })
+    });
+
+    match measuring.await {
+        Ok(measured) => *experiments = measured,
+        Err(status) if call.request_id.is_some() && errors::is_preparing(&status) => {
+            return Err(status);
+        }
+        Err(status) => {
+            for experiment in experiments {
+                set_metrics_error(experiment, status.message());
+            }
+        }
+    }
+    Ok(())
+}
+
+fn set_metrics_error(experiment: &mut v1::Experiment, error: &str) {
+    for period in experiment.periods.iter_mut().filter(|period| !period.metrics.is_empty()) {
+        error.clone_into(&mut period.metrics_error);
+    }
+}
+
+async fn compute_all_metrics(
     paths: &PathsService,
     call: &CallContext,
     space: &str,
     journey: &JourneyView,
     experiments: &mut [v1::Experiment],
 ) {
-    let deadline = Instant::now() + METRICS_TIMEOUT.min(call.time_left() * 3 / 4);
     // Asking for the expressions of all splits each time lets them share one pass over the history.
     let defined = experiments.iter().flat_map(|experiment| {
         experiment
@@ -73,16 +116,13 @@ pub(super) async fn add_results(
         }
         let measuring =
             Box::pin(compute_period_metrics(paths, call, space, journey, experiment, &expressions));
-        let error = match timeout_at(deadline, measuring).await {
-            Ok(Ok(periods)) => {
-                experiment.periods = periods;
-                continue;
+        let measured = paths.progress.timeout_unless_resumable(call.until, measuring).await;
+        match measured {
+            Some(Ok(periods)) => experiment.periods = periods,
+            Some(Err(status)) => set_metrics_error(experiment, status.message()),
+            None => {
+                set_metrics_error(experiment, "the history is still being read; try again shortly");
             }
-            Ok(Err(status)) => status.message().to_owned(),
-            Err(_) => "the history is still being read; try again shortly".to_owned(),
-        };
-        for period in experiment.periods.iter_mut().filter(|period| !period.metrics.is_empty()) {
-            period.metrics_error.clone_from(&error);
         }
     }
 }
@@ -97,12 +137,10 @@ async fn compute_period_metrics(
     expressions: &[String],
 ) -> Result<Vec<v1::ExperimentPeriod>, Status> {
     let split = &experiment.split;
-    let mut periods = experiment.periods.clone();
-    let metrics: Vec<Vec<Metric>> = experiment
-        .periods
-        .iter()
-        .map(|period| period_metrics(journey, split, period).to_vec())
-        .collect();
+    let mut periods = Vec::new();
+    for period in &experiment.periods {
+        periods.push(PeriodTotals::new(period, period_metrics(journey, split, period)));
+    }
 
     let found = load_assignments(paths, call, space, &journey.name, split, expressions).await?;
     if !found.missing_shards.is_empty() {
@@ -111,17 +149,13 @@ async fn compute_period_metrics(
         ));
     }
 
-    let work = move || {
-        for (period, metrics) in periods.iter_mut().zip(&metrics) {
-            if metrics.is_empty() {
-                continue;
-            }
-            compare_groups(&found.log, period, metrics);
-            period.metrics_warning = warnings(period, found.dropped).join("; ");
-        }
-        Ok(periods)
-    };
-    paths.cache.compute_with_permit(call, work).await
+    let dropped = found.dropped;
+    let counting = found.fold(paths, call, periods, |periods, slice| {
+        periods.iter_mut().for_each(|period| period.add_slice(slice));
+    });
+    let periods = counting.await?;
+    let compare = move || Ok(periods.into_iter().map(|one| one.into_results(dropped)).collect());
+    paths.compute_with_permit(call, compare).await
 }
 
 /// The reasons not to rely on a period's metrics. `dropped` is the number of signals that the log
@@ -158,36 +192,72 @@ fn warnings(period: &v1::ExperimentPeriod, dropped: u64) -> Vec<String> {
 }
 
 /// One group's results on one metric.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Default)]
 struct GroupTotals {
-    sample: MetricSample,
+    /// The number of customers with each amount, by its bits. Rounding then does not depend on the
+    /// order in which customers are read.
+    customers_by_amount: BTreeMap<u64, u64>,
     signals: u64,
     without_amount: u64,
 }
 
-fn compare_groups(log: &Log, period: &mut v1::ExperimentPeriod, metrics: &[Metric]) {
-    let values: Vec<&str> = log.values().collect();
-    let group_column = log.property_column("group");
-    let readers: Vec<_> =
-        (metrics.iter()).map(|metric| MetricReader::new(log, &values, metric)).collect();
-    let mut counts = vec![vec![GroupTotals::default(); period.groups.len()]; metrics.len()];
-    log.for_each_case(|case| {
-        if !period.versions.contains(&case.id.version) {
-            return;
+impl GroupTotals {
+    fn sample(&self) -> MetricSample {
+        let mut sample = MetricSample::default();
+        for (bits, customers) in &self.customers_by_amount {
+            (0..*customers).for_each(|_| sample.add(f64::from_bits(*bits)));
         }
-        let name = group_column.map(|column| values[case.value(0, column).latest() as usize]);
-        let mut groups = period.groups.iter();
-        if let Some(group) = groups.position(|group| Some(group.group.as_str()) == name) {
-            for (reader, counts) in readers.iter().zip(&mut counts) {
-                reader.add(case, &mut counts[group]);
-            }
-        }
-    });
-    for (metric, counts) in period.metrics.iter_mut().zip(&counts) {
-        metric.groups = group_results(&period.groups, counts);
+        sample
     }
-    let behind = period.metrics.iter().filter(|metric| is_outperformed(metric, &period.winner));
-    period.winner_behind_on = behind.map(|metric| metric.title.clone()).collect();
+}
+
+/// A period, and what its customers have contributed to its metrics so far.
+struct PeriodTotals {
+    period: v1::ExperimentPeriod,
+    metrics: Vec<Metric>,
+    /// By metric, and then by group.
+    totals: Vec<Vec<GroupTotals>>,
+}
+
+impl PeriodTotals {
+    fn new(period: &v1::ExperimentPeriod, metrics: &[Metric]) -> PeriodTotals {
+        let totals = vec![vec![GroupTotals::default(); period.groups.len()]; metrics.len()];
+        PeriodTotals { period: period.clone(), metrics: metrics.to_vec(), totals }
+    }
+
+    fn add_slice(&mut self, log: &Log) {
+        let values: Vec<&str> = log.values().collect();
+        let group_column = log.property_column("group");
+        let readers: Vec<_> =
+            self.metrics.iter().map(|metric| MetricReader::new(log, &values, metric)).collect();
+        log.for_each_case(|case| {
+            if !self.period.versions.contains(&case.id.version) {
+                return;
+            }
+            let name = group_column.map(|column| values[case.value(0, column).latest() as usize]);
+            let mut groups = self.period.groups.iter();
+            if let Some(group) = groups.position(|group| Some(group.group.as_str()) == name) {
+                for (reader, totals) in readers.iter().zip(&mut self.totals) {
+                    reader.add(case, &mut totals[group]);
+                }
+            }
+        });
+    }
+
+    fn into_results(self, dropped: u64) -> v1::ExperimentPeriod {
+        let mut period = self.period;
+        if self.metrics.is_empty() {
+            return period;
+        }
+        for (metric, totals) in period.metrics.iter_mut().zip(&self.totals) {
+            metric.groups = group_results(&period.groups, totals);
+        }
+
+        let behind = period.metrics.iter().filter(|metric| is_outperformed(metric, &period.winner));
+        period.winner_behind_on = behind.map(|metric| metric.title.clone()).collect();
+        period.metrics_warning = warnings(&period, dropped).join("; ");
+        period
+    }
 }
 
 /// Reads one metric from the cases of a log.
@@ -245,7 +315,7 @@ impl<'a> MetricReader<'a> {
                 None => counts.without_amount += 1,
             }
         }
-        counts.sample.add(total);
+        *counts.customers_by_amount.entry(f64::to_bits(total)).or_default() += 1;
     }
 }
 
@@ -254,17 +324,19 @@ fn group_results(
     counts: &[GroupTotals],
 ) -> Vec<v1::ExperimentMetricGroup> {
     let baseline = groups.iter().position(|group| group.baseline);
+    let baseline = baseline.map(|index| counts[index].sample());
     let result = |(group, own): (&v1::ExperimentGroup, &GroupTotals)| {
+        let sample = own.sample();
         let difference = baseline
             .filter(|_| !group.baseline)
-            .and_then(|at| own.sample.difference(&counts[at].sample, groups.len() - 1));
+            .and_then(|baseline| sample.difference(&baseline, groups.len() - 1));
         v1::ExperimentMetricGroup {
             group: group.group.clone(),
-            customers: own.sample.customers(),
+            customers: sample.customers(),
             signals: own.signals,
             without_amount: own.without_amount,
-            total: own.sample.total(),
-            mean: own.sample.mean(),
+            total: sample.total(),
+            mean: sample.mean(),
             difference: difference.map(difference_to_proto),
         }
     };

@@ -52,7 +52,8 @@ impl ExperimentsService {
         let mut experiments: Vec<_> =
             names.into_iter().map(|name| report(space, &journey, name, &counters)).collect();
         if !request.skip_metrics {
-            metrics::add_results(&self.paths, &call, space, &journey, &mut experiments).await;
+            metrics::add_results(&self.paths, &call, space, journey.clone(), &mut experiments)
+                .await?;
         }
         Ok(v1::GetExperimentsResponse { experiments })
     }

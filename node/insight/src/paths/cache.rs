@@ -1,37 +1,32 @@
 //! The event tables that a node keeps between reports, within its memory limit.
 
-use super::table::{RefreshError, Table, TableKey, TableRequirements};
-use super::{background, extras};
+use super::extras;
+use super::table::{RefreshError, SpillDirectory, Table, TableKey, TableRequirements};
 use crate::limits;
 use parking_lot::Mutex;
-use sojourn_node_runtime::errors;
-use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::config::Config;
 use sojourn_node_runtime::signal_types::SignalTypes;
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Weak};
 use tokio::sync::Semaphore;
-use tokio::time::{Instant, sleep_until, timeout_at};
-use tonic::{Code, Status};
+use tokio::time::{Instant, sleep_until};
 
 /// Tables and when each was last used, the most recent first.
 type Tables = Mutex<Vec<(Instant, Arc<Table>)>>;
 
-/// A table that was too large or could not be read.
+/// A table that could not be read.
 struct FailedLoad {
     at: Instant,
     key: TableKey,
     needs: TableRequirements,
-    /// Why its rows could not be read, unless only its logs were too large.
-    failure: Option<RefreshError>,
+    failure: RefreshError,
 }
 
 impl FailedLoad {
     /// Returns the failure if reading these needs would only repeat it.
     fn failure_for(&self, needs: &TableRequirements) -> Option<RefreshError> {
-        self.failure.clone().filter(|failure| match failure {
-            RefreshError::TooLarge(_) => needs.covers(&self.needs),
-            _ => *needs == self.needs && self.at.elapsed() < limits::MAX_FAILED_TABLE_RETRY_DELAY,
-        })
+        let is_recent = self.at.elapsed() < limits::MAX_FAILED_TABLE_RETRY_DELAY;
+        (is_recent && *needs == self.needs).then(|| self.failure.clone())
     }
 }
 
@@ -41,7 +36,8 @@ pub struct PathCache {
     refusals: Mutex<Vec<FailedLoad>>,
     /// The workspaces that are too large for [extra columns](super::extras).
     without_extras: Mutex<HashSet<String>>,
-    permits: Arc<Semaphore>,
+    pub(super) permits: Arc<Semaphore>,
+    pub(super) spill_directory: SpillDirectory,
     /// `reports.memory_bytes`.
     pub(super) memory_bytes: usize,
     /// When a node last turned out to be unable to send rows.
@@ -49,8 +45,15 @@ pub struct PathCache {
 }
 
 impl PathCache {
-    pub(super) fn new(memory_bytes: u64) -> PathCache {
+    pub(super) fn new(config: &Config) -> PathCache {
+        let memory_bytes = config.reports.memory_bytes();
+        let spill_directory = SpillDirectory {
+            path: config.data.dir.clone(),
+            // Stay well clear of the level at which the node rejects signals.
+            reserved_bytes: config.limits.disk_free_min.saturating_mul(2),
+        };
         PathCache {
+            spill_directory,
             tables: Arc::default(),
             refusals: Mutex::default(),
             without_extras: Mutex::default(),
@@ -70,7 +73,7 @@ impl PathCache {
         catalogue: &SignalTypes,
     ) -> Result<Arc<Table>, RefreshError> {
         let mut refusals = self.refusals.lock();
-        refusals.retain(|refusal| refusal.at.elapsed() < limits::MAX_OVERSIZED_TABLE_RETRY_DELAY);
+        refusals.retain(|refusal| refusal.at.elapsed() < limits::NARROW_TABLES_PERIOD);
         let mut refused = refusals.iter().filter(|refusal| refusal.key == *key);
         let narrow = refused.clone().next().is_some();
         if let Some(failure) = refused.find_map(|refusal| refusal.failure_for(needs)) {
@@ -82,15 +85,18 @@ impl PathCache {
             .iter()
             .enumerate()
             .filter(|(_, (_, table))| table.key == *key && table.needs.covers(needs))
-            .min_by_key(|(_, (_, table))| !table.is_loaded());
+            .filter(|(_, (_, table))| !table.is_too_slow_for(needs))
+            .min_by_key(|(_, (_, table))| (!table.is_loaded(), table.is_spilled()));
         let table = match best.map(|(at, _)| at) {
             Some(at) => all.remove(at).1,
             None => {
                 let mut needs = needs.clone();
                 let mut has_extras = false;
                 all.retain(|(_, other)| {
-                    let is_taken_over =
-                        other.key == *key && !narrow && needs.try_merge(&other.needs);
+                    let is_taken_over = other.key == *key
+                        && !narrow
+                        && !other.is_too_slow_for(&needs)
+                        && needs.try_merge(&other.needs);
                     has_extras |= is_taken_over && other.has_extras;
                     !is_taken_over || other.is_loaded()
                 });
@@ -115,11 +121,8 @@ impl PathCache {
     }
 
     /// Drops a table, and remembers not to load it again soon.
-    pub(super) fn evict_and_back_off(&self, table: &Arc<Table>, failure: Option<RefreshError>) {
+    pub(super) fn evict_and_back_off(&self, table: &Arc<Table>, failure: RefreshError) {
         self.remove(table);
-        if failure.is_none() {
-            self.stop_adding_extras(table);
-        }
         let mut refusals = self.refusals.lock();
         refusals.retain(|other| other.key != table.key || other.needs != table.needs);
         refusals.push(FailedLoad {
@@ -135,6 +138,11 @@ impl PathCache {
         let mut all = self.tables.lock();
         self.without_extras.lock().insert(workspace.to_owned());
         all.retain(|(_, table)| table.key.workspace != workspace || !table.has_extras);
+    }
+
+    pub(super) fn evict_spilled_tables(&self, workspace: &str) {
+        let mut all = self.tables.lock();
+        all.retain(|(_, table)| table.key.workspace != workspace || !table.is_spilled());
     }
 
     /// Notes that a table did not fit. Reloading it with extra columns would only fail again, or
@@ -157,7 +165,9 @@ impl PathCache {
             } else {
                 other.key.workspace == table.key.workspace && table.key.fallback.is_none()
             };
-            !is_covered || Arc::ptr_eq(other, table)
+            let is_faster =
+                (table.is_spilled() && !other.is_spilled()) || table.is_too_slow_for(&other.needs);
+            !is_covered || is_faster || Arc::ptr_eq(other, table)
         });
     }
 
@@ -178,11 +188,23 @@ impl PathCache {
             .collect()
     }
 
+    /// The memory that all tables occupy.
+    pub(super) fn used_bytes(&self) -> usize {
+        self.tables.lock().iter().map(|(_, table)| table.memory_bytes()).sum()
+    }
+
+    pub(super) fn spilled_tables(&self) -> Vec<Arc<Table>> {
+        let all = self.tables.lock();
+        all.iter().map(|(_, table)| table).filter(|table| table.is_spilled()).cloned().collect()
+    }
+
     /// Frees memory until the rest fits the limit: first unused logs, and then tables, the least
     /// recently used first. A table that is being read stays, or two reports could evict each
     /// other's for ever.
     pub(super) fn trim_to_memory_limit(&self) {
         let mut all = self.tables.lock();
+        evict_surplus_spilled_tables(&mut all);
+
         let is_full = |all: &[(Instant, Arc<Table>)]| {
             all.iter().map(|(_, table)| table.memory_bytes()).sum::<usize>() > self.memory_bytes
         };
@@ -198,27 +220,19 @@ impl PathCache {
             }
         }
     }
+}
 
-    /// Runs a computation in the background once a permit is free.
-    pub(crate) async fn compute_with_permit<T: Send + 'static>(
-        &self,
-        call: &CallContext,
-        work: impl FnOnce() -> Result<T, Status> + Send + 'static,
-    ) -> Result<T, Status> {
-        let permit = timeout_at(call.until, self.permits.clone().acquire_owned())
-            .await
-            .ok()
-            .and_then(Result::ok)
-            .ok_or_else(|| {
-                let text = "too many path reports are running; try again";
-                errors::with_reason(Code::Unavailable, "overloaded", text)
-            })?;
-        background::run(move || {
-            let _permit = permit;
-            work()
-        })
-        .await?
-    }
+/// Keeps only the most recently used of each workspace's spilled tables.
+fn evict_surplus_spilled_tables(all: &mut Vec<(Instant, Arc<Table>)>) {
+    let mut counts: HashMap<String, usize> = HashMap::new();
+    all.retain(|(_, table)| {
+        if !table.is_spilled() {
+            return true;
+        }
+        let count = counts.entry(table.key.workspace.clone()).or_default();
+        *count += 1;
+        *count <= limits::MAX_SPILLED_TABLES_PER_WORKSPACE || table.is_refreshing()
+    });
 }
 
 /// Drops a table once it has been unused for long enough.

@@ -1,9 +1,10 @@
 //! Generates a journey from paths, and derives the expected paths from a journey.
 
 use super::PathsService;
+use super::passes::fold_slices;
 use super::reports::{columns, load_definition};
-use super::snapshot::ViewSpec;
-use super::table::{LogRequest, LogSource, RefreshedLog, SignalSource};
+use super::snapshot::{Snapshot, ViewSpec};
+use super::table::{Column, LoadedLog, LogRequest, LogSource, RefreshedLog, SignalSource};
 use super::{loading, parse_query, report_error_status, signal_keys, validate_variables};
 use sojourn_engine::catalog::JourneyView;
 use sojourn_journey::feature::Feature;
@@ -12,9 +13,12 @@ use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::signal_types::titles;
-use sojourn_paths::Model;
-use sojourn_paths::draft::{Draft, DraftError, DraftSource, Nudge, PathSelection, SignalOrder};
+use sojourn_paths::draft::{
+    Draft, DraftError, DraftSource, Nudge, PathSelection, SignalOrder, SlicedDraft,
+};
+use sojourn_paths::{Definition, Log, Model, Query, SeenTypes};
 use sojourn_proto::v1;
+use std::sync::Arc;
 use tonic::{Code, Status};
 
 /// The default number of paths that a draft follows.
@@ -54,7 +58,7 @@ pub(crate) async fn draft(
         }),
         columns: columns.iter().map(|(_, column)| column.clone()).collect(),
     };
-    let RefreshedLog { snapshot, coverage } = loading::load_log(api, call, space, &wanted).await?;
+    let RefreshedLog { log, coverage } = loading::load_log(api, call, space, &wanted).await?;
     let view = ViewSpec {
         titles: titles::list(api, space).titles.into(),
         show_titles: false,
@@ -66,24 +70,104 @@ pub(crate) async fn draft(
     let order = if can_reorder { SignalOrder::EventTime } else { SignalOrder::Arrival };
 
     let used_definition = definition.is_some();
-    let generate = move || {
-        let signals = snapshot.view(&view, &columns);
-        let source =
-            DraftSource { signals: &signals, definition: definition.as_deref(), query: &query };
-        let name = if request.journey.is_empty() { "draft" } else { request.journey.as_str() };
-        let generated = match &request.nudge {
-            Some(options) => generate_nudge(source, name, options),
-            None => generate_draft(source, name, &request, order),
-        };
-        generated.map_err(|error| draft_error_status(&error))
+    let spec = Box::new(DraftSpec { request, definition, query, view, columns, order });
+    let generated = match log {
+        LoadedLog::InMemory(snapshot) => {
+            api.compute_with_permit(call, move || spec.generate_in_memory(&snapshot)).await?
+        }
+        sliced => generate_in_slices(api, call, sliced, spec).await?,
     };
-    let generated = api.cache.compute_with_permit(call, generate).await?;
     Ok(v1::PathDraftResponse {
         missing_shards: coverage.missing_shards,
         dropped: coverage.dropped,
         used_definition,
         ..generated
     })
+}
+
+/// Everything that determines a generated journey, apart from the log.
+struct DraftSpec {
+    request: v1::PathDraftRequest,
+    definition: Option<Arc<Definition>>,
+    query: Query,
+    view: ViewSpec,
+    columns: Vec<(String, Column)>,
+    order: SignalOrder,
+}
+
+impl DraftSpec {
+    fn generate(&self, source: DraftSource<'_>) -> Result<v1::PathDraftResponse, DraftError> {
+        let request = &self.request;
+        let name = if request.journey.is_empty() { "draft" } else { request.journey.as_str() };
+        match &request.nudge {
+            Some(options) => generate_nudge(source, name, options),
+            None => generate_draft(source, name, request, self.order),
+        }
+    }
+
+    fn generate_in_memory(&self, snapshot: &Snapshot) -> Result<v1::PathDraftResponse, Status> {
+        let signals = snapshot.view(&self.view, &self.columns);
+        let source = DraftSource::new(&signals, self.definition.as_deref(), &self.query);
+        self.generate(source).map_err(|error| draft_error_status(&error))
+    }
+
+    fn start_sliced_draft(&self) -> SlicedDraft {
+        SlicedDraft::new(self.definition.as_deref(), &self.query)
+    }
+}
+
+/// A journey that is being generated from slices.
+struct UnfinishedDraft {
+    spec: Box<DraftSpec>,
+    partial: SlicedDraft,
+    seen_types: SeenTypes,
+    has_seen_all_types: bool,
+}
+
+impl UnfinishedDraft {
+    fn add_slice(&mut self, slice: Log) -> Result<(), Status> {
+        let spec = &self.spec;
+        let snapshot = Snapshot::new(self.seen_types.share_with(&slice));
+        let signals = snapshot.view(&spec.view, &spec.columns);
+        let added = self.partial.add_slice(&signals, &|source| spec.generate(source));
+        added.map_err(|error| draft_error_status(&error))
+    }
+
+    /// Returns the journey, or `None` if it needs another pass.
+    fn finish_pass(&mut self) -> Result<Option<v1::PathDraftResponse>, Status> {
+        let spec = &self.spec;
+        let is_first_pass = !std::mem::replace(&mut self.has_seen_all_types, true);
+        if is_first_pass && self.seen_types.has_ambiguous_names(spec.view.titles_by_type()) {
+            self.partial = spec.start_sliced_draft();
+            return Ok(None);
+        }
+        let finished = self.partial.finish_pass(&|source| spec.generate(source));
+        finished.map_err(|error| draft_error_status(&error))
+    }
+}
+
+async fn generate_in_slices(
+    api: &PathsService,
+    call: &CallContext,
+    log: LoadedLog,
+    spec: Box<DraftSpec>,
+) -> Result<v1::PathDraftResponse, Status> {
+    let mut draft = Box::new(UnfinishedDraft {
+        partial: spec.start_sliced_draft(),
+        spec,
+        seen_types: SeenTypes::default(),
+        has_seen_all_types: false,
+    });
+    loop {
+        let pass =
+            fold_slices(api, call, log.clone(), draft, |draft, slice| draft.add_slice(slice));
+        let mut visited = pass.await?;
+        let finish_pass = move || Ok((visited.finish_pass()?, visited));
+        match api.compute_with_permit(call, finish_pass).await? {
+            (Some(response), _) => return Ok(response),
+            (None, unfinished) => draft = unfinished,
+        }
+    }
 }
 
 fn draft_error_status(error: &DraftError) -> Status {

@@ -1,18 +1,24 @@
 //! Provides the logs that a request needs, from as few tables as possible.
 
 use super::PathsService;
+use super::passes::fold_slices;
+use super::snapshot::column_indexes;
 use super::table::{
-    Column, LogRequest, LogSource, RefreshError, RefreshedLog, TableKey, TableRequirements,
-    TraceFallback, is_permanent_error,
+    Column, LoadedLog, LogRequest, LogSource, RefreshError, RefreshedLog, Table, TableKey,
+    TableRequirements, TraceFallback, is_permanent_error,
 };
 use crate::limits;
 use futures::future::try_join_all;
 use sojourn_node_journeys::linking::is_linking_enabled;
-use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_paths::Log;
+use std::sync::Arc;
+use std::time::Duration;
 use tokio::time::Instant;
-use tonic::{Code, Status};
+use tonic::Status;
+
+const DISK_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+const SPILL_FILE_SCRUB_INTERVAL: Duration = Duration::from_secs(6 * 3_600);
 
 /// The logs that one table provides.
 struct TableGroup {
@@ -44,7 +50,6 @@ pub(super) async fn load_logs(
     }
     found.map_err(|failure| match failure {
         RefreshError::NoRows => super::table::upgrading_error(),
-        RefreshError::TooLarge(bytes) => too_large_error(bytes, api.cache.memory_bytes),
         RefreshError::NoRoomForExtras => Status::internal("a table kept its extra columns"),
         RefreshError::Other(status) => status,
     })
@@ -113,11 +118,8 @@ async fn refresh(
     let catalogue = &api.shards.signal_types;
     let table = api.cache.get_or_create_table(&group.key, &group.needs, catalogue)?;
     let found = table.refresh(api, call, group.wanted.clone()).await;
-    let is_refused = match &found {
-        Err(RefreshError::TooLarge(_)) => true,
-        Err(RefreshError::Other(status)) => is_permanent_error(status),
-        Ok(_) | Err(RefreshError::NoRows | RefreshError::NoRoomForExtras) => false,
-    };
+    let is_refused =
+        matches!(&found, Err(RefreshError::Other(status)) if is_permanent_error(status));
     if !is_refused || table.needs == group.needs {
         return found;
     }
@@ -127,20 +129,31 @@ async fn refresh(
     narrow.refresh(api, call, group.wanted).await
 }
 
-fn too_large_error(bytes: usize, limit: usize) -> Status {
-    let text = format!(
-        "these reports need about {} MiB of memory, but `reports.memory_bytes` allows {} MiB; raise it, or use fewer properties",
-        bytes.div_ceil(1 << 20),
-        limit >> 20
-    );
-    errors::with_reason(Code::OutOfRange, "too_large", text)
-}
-
 /// Removes erased customers from a workspace's tables in the background. A table that cannot be
 /// refreshed is dropped.
 pub(super) fn purge_erased_customers(api: &PathsService, workspace: &str) {
-    let tables = api.cache.workspace_tables(workspace).into_iter();
-    for table in tables.filter(|table| table.note_erasure()) {
+    api.parked.cancel_workspace(workspace);
+    scrub_in_background(api, api.cache.workspace_tables(workspace));
+}
+
+/// Drops the spilled tables when the disk runs low, and regularly clears their files of expired
+/// history.
+pub(super) async fn maintain_spill_files(api: PathsService) {
+    let mut scrubbed_at = Instant::now();
+    loop {
+        tokio::time::sleep(DISK_CHECK_INTERVAL).await;
+        let tables = api.cache.spilled_tables();
+        if api.membership.disk.free_bytes() < api.cache.spill_directory.reserved_bytes {
+            tables.iter().for_each(|table| api.cache.remove(table));
+        } else if scrubbed_at.elapsed() >= SPILL_FILE_SCRUB_INTERVAL {
+            scrubbed_at = Instant::now();
+            scrub_in_background(&api, tables);
+        }
+    }
+}
+
+fn scrub_in_background(api: &PathsService, tables: Vec<Arc<Table>>) {
+    for table in tables.into_iter().filter(|table| table.note_erasure()) {
         let api = api.clone();
         tokio::spawn(async move {
             if !table.scrub_erased_customers(&api, CallContext::internal()).await {
@@ -152,11 +165,32 @@ pub(super) fn purge_erased_customers(api: &PathsService, workspace: &str) {
 
 /// The customers whom a split counts.
 pub(crate) struct AssignmentLog {
-    /// Each case starts with the assignment and continues with the signals since. Its version is
-    /// that of the assignment. The variables are `group` and the requested expressions.
-    pub log: Log,
+    log: LoadedLog,
+    columns: Vec<(String, Column)>,
     pub missing_shards: Vec<u32>,
     pub dropped: u64,
+}
+
+impl AssignmentLog {
+    /// Calls `add_slice` for each slice of the customers, and returns the final state.
+    ///
+    /// Each case starts with the assignment and continues with the signals since. Its version is
+    /// that of the assignment. The variables are `group` and the requested expressions.
+    pub async fn fold<S: Send + 'static>(
+        self,
+        api: &PathsService,
+        call: &CallContext,
+        state: S,
+        add_slice: fn(&mut S, &Log),
+    ) -> Result<S, Status> {
+        let parts = (state, self.columns, add_slice);
+        let folded =
+            fold_slices(api, call, self.log, parts, |(state, columns, add_slice), slice| {
+                add_slice(state, &slice.with_variables(column_indexes(&slice, columns)));
+                Ok(())
+            });
+        Ok(folded.await?.0)
+    }
 }
 
 /// Returns the customers whom a split counts, with the values of expressions in their signals.
@@ -178,9 +212,10 @@ pub(crate) async fn load_assignments(
         since: None,
         columns: columns.iter().map(|(_, column)| column.clone()).collect(),
     };
-    let RefreshedLog { snapshot, coverage } = load_log(api, call, space, &wanted).await?;
+    let RefreshedLog { log, coverage } = load_log(api, call, space, &wanted).await?;
     Ok(AssignmentLog {
-        log: snapshot.log.with_variables(snapshot.column_indexes(&columns)),
+        log,
+        columns,
         missing_shards: coverage.missing_shards,
         dropped: coverage.dropped,
     })

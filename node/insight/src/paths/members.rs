@@ -3,6 +3,7 @@
 //! request.
 
 use super::snapshot::Snapshot;
+use super::table::LoadedLog;
 use super::{PathsService, background};
 use crate::limits;
 use futures::FutureExt as _;
@@ -14,7 +15,7 @@ use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
-use tokio::time::{sleep, timeout_at};
+use tokio::time::sleep;
 use tonic::{Code, Status};
 
 /// The hashes of an audience's members.
@@ -35,9 +36,9 @@ pub(super) async fn load(
 ) -> Result<Members, Status> {
     api.require_feature(Feature::Audiences)?;
     let reading = start_loading(api, space, audience)?;
-    timeout_at(call.until, reading).await.unwrap_or_else(|_| {
+    api.progress.timeout_unless_resumable(call.until, reading).await.unwrap_or_else(|| {
         let text = format!("the members of {audience} are still being read; try again shortly");
-        Err(errors::with_reason(Code::Unavailable, "preparing", text))
+        Err(errors::preparing(&text, &[]))
     })
 }
 
@@ -76,11 +77,19 @@ fn start_loading(api: &PathsService, space: &str, audience: &str) -> Result<Memb
     Ok(reading)
 }
 
-/// Returns a snapshot with only the members' paths.
+/// Returns a log with only the members' paths.
 pub(super) async fn restrict_to_members(
-    all: Arc<Snapshot>,
+    log: LoadedLog,
     members: Members,
-) -> Result<Arc<Snapshot>, Status> {
-    let narrow = move || all.log.with_replaced_cases(|key| !members.contains(&key), |_| {});
-    background::run(move || Arc::new(Snapshot::new(narrow()))).await
+) -> Result<LoadedLog, Status> {
+    match log {
+        LoadedLog::InMemory(all) => {
+            let narrow = move || all.log.with_replaced_cases(|key| !members.contains(&key), |_| {});
+            background::run(move || LoadedLog::InMemory(Arc::new(Snapshot::new(narrow())))).await
+        }
+        LoadedLog::Sliced(mut sliced) => {
+            sliced.members = Some(members);
+            Ok(LoadedLog::Sliced(sliced))
+        }
+    }
 }

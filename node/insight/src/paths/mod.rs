@@ -9,9 +9,13 @@ pub(crate) mod generate;
 mod joined;
 mod loading;
 mod members;
+mod passes;
+mod progress;
 mod register;
 mod reports;
+mod resumable;
 mod scan;
+mod sliced_reports;
 mod snapshot;
 mod table;
 mod values;
@@ -20,9 +24,12 @@ pub(crate) use register::register;
 
 pub use cache::PathCache;
 pub(crate) use loading::load_assignments;
-pub(crate) use reports::{expiry_warning, report, reports};
+pub(crate) use progress::last_erasure_time;
+pub(crate) use reports::{authorize_audience, expiry_warning, reports};
+pub(crate) use resumable::run_resumable;
 pub(crate) use table::REQUIRED_EMAIL_FIELD;
 
+use prost::Message as _;
 use sojourn_journey::reports::marks::{Conditions, VariableSources};
 use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_runtime::errors;
@@ -31,9 +38,10 @@ use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
 use sojourn_paths::report::ReportError;
 use sojourn_paths::{Definition, Query};
+use sojourn_proto::rpc::{self, Rpc as _};
 use sojourn_proto::v1;
 use std::sync::Arc;
-use tonic::Status;
+use tonic::{Code, Status};
 
 /// The standard key of an activity's lifecycle transition in event logs.
 const LIFECYCLE_KEY: &str = "lifecycle:transition";
@@ -43,6 +51,10 @@ service!(PathsService {
     cache: Arc<PathCache>,
     /// The members of the audiences that reports are limited to.
     members: Arc<members::MemberLists>,
+    /// The long reports that await a retry.
+    parked: Arc<resumable::ParkedWork>,
+    /// Each request works with its own copy of the service, which has that request's progress.
+    progress: Arc<progress::Progress>,
 });
 
 /// Parses a definition and its stages' conditions, which can be slow.
@@ -123,12 +135,43 @@ pub(crate) fn parse_query(config: &str) -> Result<Query, Status> {
 }
 
 impl PathsService {
+    /// Returns the service for one of this node's own reports, which ignores deadlines.
+    pub(crate) fn without_deadline(&self, workspace: &str) -> PathsService {
+        let progress = progress::Progress::new(self, workspace);
+        progress.make_resumable();
+        PathsService { progress: Arc::new(progress), ..self.clone() }
+    }
+
+    /// Runs a computation in the background once a permit is free.
+    pub(crate) async fn compute_with_permit<T: Send + 'static>(
+        &self,
+        call: &CallContext,
+        work: impl FnOnce() -> Result<T, Status> + Send + 'static,
+    ) -> Result<T, Status> {
+        let waiting = self.cache.permits.clone().acquire_owned();
+        let acquired = self.progress.timeout_unless_resumable(call.until, waiting).await;
+        let Some(Ok(permit)) = acquired else {
+            let text = "too many path reports are running; try again";
+            return Err(errors::with_reason(Code::Unavailable, "overloaded", text));
+        };
+        background::run(move || {
+            let _permit = permit;
+            work()
+        })
+        .await?
+    }
+
     pub(crate) async fn report(
         &self,
         call: CallContext,
         request: v1::PathReportRequest,
     ) -> Result<v1::PathReportResponse, Status> {
-        report(self, &call, request).await
+        let space = validate_workspace(&request.workspace)?.to_owned();
+        authorize_audience(self, &call, rpc::paths::Report::PATH, &space, &request.audience)?;
+        run_resumable(self, &call, &space, request.encode_to_vec(), move |api| {
+            Box::pin(async move { reports::report(&api, &call, request).await })
+        })
+        .await
     }
 
     pub(crate) async fn reports(
@@ -136,7 +179,14 @@ impl PathsService {
         call: CallContext,
         request: v1::PathReportsRequest,
     ) -> Result<v1::PathReportsResponse, Status> {
-        reports(self, &call, request, &[]).await
+        let space = validate_workspace(&request.workspace)?.to_owned();
+        for one in &request.reports {
+            authorize_audience(self, &call, rpc::paths::Reports::PATH, &space, &one.audience)?;
+        }
+        run_resumable(self, &call, &space, request.encode_to_vec(), move |api| {
+            Box::pin(async move { reports(&api, &call, request, &[]).await })
+        })
+        .await
     }
 
     pub(crate) async fn traces(
@@ -174,7 +224,11 @@ impl PathsService {
         call: CallContext,
         request: v1::PathDraftRequest,
     ) -> Result<v1::PathDraftResponse, Status> {
-        generate::draft(self, &call, request).await
+        let space = validate_workspace(&request.workspace)?.to_owned();
+        run_resumable(self, &call, &space, request.encode_to_vec(), move |api| {
+            Box::pin(async move { generate::draft(&api, &call, request).await })
+        })
+        .await
     }
 
     pub(crate) async fn list_definitions(

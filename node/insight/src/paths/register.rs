@@ -1,6 +1,7 @@
-//! Registers Path Finder's RPCs.
+//! Registers Path Finder's RPCs, job and metrics.
 
 use super::{PathCache, PathsService, definitions, drafts, loading};
+use sojourn_node_runtime::jobs::Job;
 use sojourn_node_runtime::registry::Registry;
 use sojourn_node_runtime::rpcs;
 use std::sync::Arc;
@@ -8,7 +9,9 @@ use std::sync::Arc;
 pub(crate) fn register(registry: &mut Registry<'_>) -> PathsService {
     let service = PathsService {
         api: registry.api.clone(),
-        cache: Arc::new(PathCache::new(registry.config.reports.memory_bytes())),
+        cache: Arc::new(PathCache::new(registry.config)),
+        parked: Default::default(),
+        progress: Default::default(),
         members: Default::default(),
     };
     rpcs!(registry, service.clone() => paths {
@@ -23,6 +26,19 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> PathsService {
         PutDefinitionDraft => drafts::put, CatalogOwner, PathsDraft, needs PathDefinitions;
         ListDefinitionDrafts => PathsService::list_definition_drafts, Receiver, PathsRead;
     });
+    registry.add_job(Job::restartable("report_files", &service, loading::maintain_spill_files));
+
+    let cache = service.cache.clone();
+    registry.add_metrics(move |scrape| {
+        let help = "Memory used by the event tables of path reports and dashboards";
+        scrape.add(&[], &[("sojourn_report_table_bytes", help, cache.used_bytes() as u64)]);
+        let help = "Event tables that exceed the report memory and are kept on disk";
+        scrape.add(
+            &[],
+            &[("sojourn_report_tables_spilled", help, cache.spilled_tables().len() as u64)],
+        );
+    });
+
     let api = service.clone();
     registry.caches.add(move |workspace| loading::purge_erased_customers(&api, workspace));
     service

@@ -1,9 +1,11 @@
 //! Validates requests for reports, and answers them from the event table.
 
 use super::PathsService;
-use super::snapshot::{ReportSpec, ViewSpec};
+use super::passes::fold_slices;
+use super::sliced_reports::compute_sliced_reports;
+use super::snapshot::{ReportSpec, Snapshot, ViewSpec};
 use super::table::{
-    Column, EMAIL_TYPES, LogRequest, LogSource, RefreshedLog, SignalSource, StageSource,
+    Column, EMAIL_TYPES, LoadedLog, LogRequest, LogSource, RefreshedLog, SignalSource, StageSource,
     drop_redundant_bounds, upgrading_error,
 };
 use super::{
@@ -28,7 +30,6 @@ use sojourn_node_runtime::signal_types::titles;
 use sojourn_paths::{
     Definition, EXPIRED_HISTORY_PROPERTY, Filter, PathEnds, Query, SHARED_SIGNAL_VARIABLE, report,
 };
-use sojourn_proto::rpc::{self, Rpc};
 use sojourn_proto::v1;
 use std::sync::Arc;
 use tonic::{Code, Status};
@@ -44,27 +45,34 @@ struct PreparedReport {
     audience: String,
 }
 
-/// Returns one report.
+/// A report whose log is ready.
+struct LoadedReport {
+    log: LoadedLog,
+    question: ReportSpec,
+    /// The response, apart from the report itself.
+    response: v1::PathReportResponse,
+}
+
+/// Returns one report. Call [`authorize_audience`] first.
 ///
 /// # Errors
-/// The request is invalid or not allowed, or the paths cannot be read in time.
-pub(crate) async fn report(
+/// The request is invalid, or the paths cannot be read in time.
+pub(super) async fn report(
     api: &PathsService,
     call: &CallContext,
     request: v1::PathReportRequest,
 ) -> Result<v1::PathReportResponse, Status> {
     let space = validate_workspace(&request.workspace)?;
-    authorize(api, call, rpc::paths::Report::PATH, space, &request)?;
     let prepared = prepare(api, space, &request).await?;
-    let current = loading::load_log(api, call, space, &prepared.wanted).await?;
-    compute_response(api, call, space, prepared, current).await
+    compute_responses(api, call, space, vec![Ok(prepared)]).await?.remove(0)
 }
 
 /// Returns several reports. An invalid one gets an error in its place, and doesn't affect the
 /// others. `lower_bounds` has the earliest time that each depends on, as far as that is known.
+/// Call [`authorize_audience`] for each first.
 ///
 /// # Errors
-/// There are too many, one is not allowed, or the paths cannot be read in time.
+/// There are too many, or the paths cannot be read in time.
 pub(crate) async fn reports(
     api: &PathsService,
     call: &CallContext,
@@ -76,30 +84,16 @@ pub(crate) async fn reports(
         let text = format!("request at most {} reports at a time", limits::MAX_REPORTS_PER_REQUEST);
         return Err(errors::invalid_field("reports", text));
     }
-    for one in &request.reports {
-        authorize(api, call, rpc::paths::Reports::PATH, space, one)?;
-    }
 
     let mut all = Vec::new();
     for one in &request.reports {
         all.push(prepare(api, space, one).await);
     }
     set_lower_bounds(&mut all, lower_bounds);
-    let wanted: Vec<&LogRequest> = all.iter().flatten().map(|one| &one.wanted).collect();
-    let mut logs = loading::load_logs(api, call, space, &wanted).await?.into_iter();
-    let answers = all.into_iter().map(|one| {
-        let one = one.map(|prepared| (prepared, logs.next()));
-        async move {
-            let (prepared, current) = one?;
-            let current = current.ok_or_else(|| Status::internal("a report has no log"))?;
-            compute_response(api, call, space, prepared, current).await
-        }
-    });
-    let answers: Vec<_> = answers.collect();
 
     let mut results = Vec::new();
     let mut remaining = limits::MAX_REPORT_BYTES;
-    for answer in join_all(answers).await {
+    for answer in compute_responses(api, call, space, all).await? {
         let answer = match answer {
             Ok(response) if response.report.len() <= remaining => {
                 remaining -= response.report.len();
@@ -122,14 +116,14 @@ pub(crate) async fn reports(
 
 /// Checks that the caller may list an audience's members, because a report that is limited to them
 /// reveals who they are.
-fn authorize(
+pub(crate) fn authorize_audience(
     api: &PathsService,
     call: &CallContext,
     rpc: &str,
     space: &str,
-    request: &v1::PathReportRequest,
+    audience: &str,
 ) -> Result<(), Status> {
-    if request.audience.is_empty() {
+    if audience.is_empty() {
         return Ok(());
     }
     let access = api.catalog.access();
@@ -139,13 +133,93 @@ fn authorize(
         .map_err(|status| record_refusal(api, caller, rpc, space, status))
 }
 
-async fn compute_response(
+/// Loads the reports' logs together, and returns the response or error of each report.
+async fn compute_responses(
+    api: &PathsService,
+    call: &CallContext,
+    space: &str,
+    all: Vec<Result<PreparedReport, Status>>,
+) -> Result<Vec<Result<v1::PathReportResponse, Status>>, Status> {
+    let wanted: Vec<&LogRequest> = all.iter().flatten().map(|one| &one.wanted).collect();
+    let mut logs = loading::load_logs(api, call, space, &wanted).await?.into_iter();
+    let mut attaching = Vec::new();
+    for prepared in all {
+        let log = if prepared.is_ok() { logs.next() } else { None };
+        attaching.push(async move {
+            let prepared = prepared?;
+            let log = log.ok_or_else(|| Status::internal("a report has no log"))?;
+            attach_log(api, call, space, prepared, log).await
+        });
+    }
+    let loaded = join_all(attaching).await;
+
+    let mut sliced = Vec::new();
+    let mut in_memory = Vec::new();
+    for LoadedReport { log, question, .. } in loaded.iter().flatten() {
+        match log.clone() {
+            LoadedLog::Sliced(log) => sliced.push((*log, question.clone())),
+            LoadedLog::InMemory(snapshot) => {
+                in_memory.push(compute_in_memory(api, call, snapshot, question.clone()));
+            }
+        }
+    }
+    let mut in_memory = join_all(in_memory).await.into_iter();
+    let mut sliced = compute_sliced_reports(api, call, sliced).await?.into_iter();
+
+    let responses = loaded.into_iter().map(|one| {
+        let LoadedReport { log, response, .. } = one?;
+        let computed = match log {
+            LoadedLog::InMemory(_) => in_memory.next(),
+            LoadedLog::Sliced(_) => sliced.next(),
+        };
+        let report = computed.ok_or_else(|| Status::internal("a report was not computed"))??;
+        Ok(v1::PathReportResponse { report, ..response })
+    });
+    Ok(responses.collect())
+}
+
+async fn compute_in_memory(
+    api: &PathsService,
+    call: &CallContext,
+    snapshot: Arc<Snapshot>,
+    question: ReportSpec,
+) -> Result<String, Status> {
+    match snapshot.cached_report(&question) {
+        Some(report) => report,
+        None => api.compute_with_permit(call, move || snapshot.report(&question)).await,
+    }
+}
+
+/// Whether any event of a log has this activity.
+async fn has_activity(
+    api: &PathsService,
+    call: &CallContext,
+    log: &LoadedLog,
+    name: &str,
+) -> Result<bool, Status> {
+    match log {
+        LoadedLog::InMemory(snapshot) => Ok(snapshot.log.find_activity(name).is_some()),
+        LoadedLog::Sliced(sliced) if !sliced.may_have_activity(name) => Ok(false),
+        LoadedLog::Sliced(_) => {
+            let search = (name.to_owned(), false);
+            let searched =
+                fold_slices(api, call, log.clone(), search, |(name, is_found), slice| {
+                    *is_found |= slice.find_activity(name).is_some();
+                    Ok(())
+                });
+            Ok(searched.await?.1)
+        }
+    }
+}
+
+/// Limits a report's log to its audience, and completes its goals from the log.
+async fn attach_log(
     api: &PathsService,
     call: &CallContext,
     space: &str,
     PreparedReport { wanted, mut question, audience }: PreparedReport,
-    RefreshedLog { mut snapshot, coverage }: RefreshedLog,
-) -> Result<v1::PathReportResponse, Status> {
+    RefreshedLog { mut log, coverage }: RefreshedLog,
+) -> Result<LoadedReport, Status> {
     let (journey, names_events) = match wanted.source {
         LogSource::Stages(stages) => (stages.journey, false),
         source => (String::new(), source != LogSource::Signals(SignalSource::default())),
@@ -158,8 +232,8 @@ async fn compute_response(
     let query = &mut question.query;
     for exit in EXIT_STATUSES.map(|how| format!("{how}: {CONVERTED_OUTCOME}")) {
         if query.goals_of_journey
-            && snapshot.log.find_activity(&exit).is_some()
             && !query.goals.contains(&exit)
+            && has_activity(api, call, &log, &exit).await?
         {
             query.goals.push(exit);
         }
@@ -167,20 +241,17 @@ async fn compute_response(
 
     if !audience.is_empty() {
         let members = members::load(api, call, space, &audience).await?;
-        snapshot = members::restrict_to_members(snapshot, members).await?;
+        log = members::restrict_to_members(log, members).await?;
     }
-    let report = match snapshot.cached_report(&question) {
-        Some(report) => report?,
-        None => api.cache.compute_with_permit(call, move || snapshot.report(&question)).await?,
-    };
 
-    Ok(v1::PathReportResponse {
-        report,
+    let response = v1::PathReportResponse {
+        report: String::new(),
         positions: coverage.positions,
         missing_shards: coverage.missing_shards,
         dropped: if journey.is_empty() { coverage.dropped } else { 0 },
         journey,
-    })
+    };
+    Ok(LoadedReport { log, question, response })
 }
 
 async fn prepare(

@@ -45,10 +45,16 @@ pub(super) struct ReportSpec {
 }
 
 /// The most recently requested results. Concurrent requests for one key compute it once.
-struct RecentResults<K, V>(Mutex<VecDeque<(K, Arc<OnceLock<V>>)>>);
+pub(super) struct RecentResults<K, V>(Mutex<VecDeque<(K, Arc<OnceLock<V>>)>>);
+
+impl<K, V> Default for RecentResults<K, V> {
+    fn default() -> Self {
+        RecentResults(Mutex::default())
+    }
+}
 
 impl<K: PartialEq + Clone, V> RecentResults<K, V> {
-    fn slot(&self, key: &K, capacity: usize) -> Arc<OnceLock<V>> {
+    pub fn slot(&self, key: &K, capacity: usize) -> Arc<OnceLock<V>> {
         let mut all = self.0.lock();
         let known = all.iter().position(|(other, _)| other == key);
         let entry =
@@ -59,7 +65,7 @@ impl<K: PartialEq + Clone, V> RecentResults<K, V> {
         slot
     }
 
-    fn memory_bytes(&self, size: impl Fn(&V) -> usize) -> usize {
+    pub fn memory_bytes(&self, size: impl Fn(&V) -> usize) -> usize {
         let all = self.0.lock();
         all.iter().filter_map(|(_, slot)| slot.get()).map(size).sum()
     }
@@ -67,11 +73,7 @@ impl<K: PartialEq + Clone, V> RecentResults<K, V> {
 
 impl Snapshot {
     pub fn new(log: Log) -> Snapshot {
-        Snapshot {
-            log,
-            views: RecentResults(Mutex::default()),
-            reports: RecentResults(Mutex::default()),
-        }
+        Snapshot { log, views: RecentResults::default(), reports: RecentResults::default() }
     }
 
     /// Returns a constructor for a snapshot of the same events with more columns. It keeps only the
@@ -96,33 +98,17 @@ impl Snapshot {
     pub fn report(&self, question: &ReportSpec) -> Result<String, Status> {
         let slot = self.reports.slot(question, limits::MAX_CACHED_REPORTS_PER_LOG);
         let report = slot.get_or_init(|| {
-            let ReportSpec { report, query, view, columns, expiry_warning } = question;
+            let ReportSpec { report, query, view, columns, .. } = question;
             let found = match &view.definition {
                 None => report::compute(report, &self.view(view, columns), query),
-                Some(definition) => report::compute_with_definition(report, definition, query, |needed| {
-                    let definition = Some(Arc::new(needed.clone()));
-                    self.view(&ViewSpec { definition, ..view.clone() }, columns)
-                }),
+                Some(definition) => {
+                    report::compute_with_definition(report, definition, query, |needed| {
+                        self.view_with_definition(question, Some(needed))
+                    })
+                }
             };
-            let mut found = found.map_err(|error| report_error_status(&error))?;
-
-            let warnings = match report.as_str() {
-                "warnings" => Some(&mut found),
-                _ => found.get_mut("warnings"),
-            };
-            if let Some(Value::Array(warnings)) = warnings {
-                warnings.extend(self.unknown_exclusion_warnings(view));
-                warnings.extend(expiry_warning.iter().map(|message| {
-                    json!({ "kind": "expired_history", "message": message, "affects_filter": false })
-                }));
-            }
-
-            let text = found.to_string();
-            if text.len() > limits::MAX_REPORT_BYTES {
-                let text = "the report is larger than 15 MiB; request one report instead of all, or fewer variants (`variants_top`)";
-                return Err(errors::with_reason(Code::OutOfRange, "too_large", text));
-            }
-            Ok(text)
+            let found = found.map_err(|error| report_error_status(&error))?;
+            question.to_json(found, || self.unknown_exclusion_warnings(view))
         });
         report.clone()
     }
@@ -130,36 +116,81 @@ impl Snapshot {
     /// Warns about properties in `exclude` that nothing has. Reports cannot, because they see only
     /// the remaining events.
     fn unknown_exclusion_warnings(&self, view: &ViewSpec) -> Vec<Value> {
-        let (exclude, columns) = &view.exclude;
-        let each = exclude.iter().flat_map(|one| {
-            let query = Query { where_: one.clone(), ..Query::default() };
-            report::warnings(&self.log.with_variables(self.column_indexes(columns)), &query)
-        });
+        let queries = view.exclusion_queries();
+        let each =
+            queries.flat_map(|query| report::warnings(&self.with_exclusion_columns(view), &query));
         each.map(|warning| json!(warning)).collect()
     }
 
-    /// Finds the index of each named column in the log.
-    pub fn column_indexes(&self, columns: &[(String, Column)]) -> Vec<(String, usize)> {
-        let index = |(name, column): &(String, Column)| {
-            Some((name.clone(), self.log.property_column(&column.key())?))
-        };
-        columns.iter().filter_map(index).collect()
+    /// Returns all events, with the properties that the view's exclusions test.
+    pub fn with_exclusion_columns(&self, view: &ViewSpec) -> Log {
+        self.log.with_variables(column_indexes(&self.log, &view.exclude.1))
+    }
+
+    /// Returns the log as a report sees it with a variant of its definition. This blocks.
+    pub fn view_with_definition(&self, question: &ReportSpec, variant: Option<&Definition>) -> Log {
+        let definition = variant.cloned().map(Arc::new);
+        self.view(&ViewSpec { definition, ..question.view.clone() }, &question.columns)
     }
 
     /// Returns the log as a query sees it. This blocks.
     pub fn view(&self, view: &ViewSpec, columns: &[(String, Column)]) -> Log {
-        let variables = self.column_indexes(columns);
+        let variables = column_indexes(&self.log, columns);
         if view.definition.is_none() && view.prefixes.is_empty() && view.exclude.0.is_empty() {
             return view.apply(&self.log).with_variables(variables);
         }
         let slot = self.views.slot(view, limits::MAX_CACHED_VIEWS_PER_LOG);
-        let tested = || self.log.with_variables(self.column_indexes(&view.exclude.1));
+        let tested = || self.with_exclusion_columns(view);
         slot.get_or_init(|| view.apply(&report::apply_exclusions(&tested(), &view.exclude.0)))
             .with_variables(variables)
     }
 }
 
+/// Finds the index of each named column in a log.
+pub(super) fn column_indexes(log: &Log, columns: &[(String, Column)]) -> Vec<(String, usize)> {
+    let index = |(name, column): &(String, Column)| {
+        Some((name.clone(), log.property_column(&column.key())?))
+    };
+    columns.iter().filter_map(index).collect()
+}
+
+impl ReportSpec {
+    /// Adds the server's own warnings to a computed report, and serialises it.
+    pub fn to_json(
+        &self,
+        mut report: Value,
+        exclusion_warnings: impl FnOnce() -> Vec<Value>,
+    ) -> Result<String, Status> {
+        let warnings = match self.report.as_str() {
+            "warnings" => Some(&mut report),
+            _ => report.get_mut("warnings"),
+        };
+        if let Some(Value::Array(warnings)) = warnings {
+            warnings.extend(exclusion_warnings());
+            warnings.extend(self.expiry_warning.iter().map(|message| {
+                json!({ "kind": "expired_history", "message": message, "affects_filter": false })
+            }));
+        }
+
+        let text = report.to_string();
+        if text.len() > limits::MAX_REPORT_BYTES {
+            let text = "the report is larger than 15 MiB; request one report instead of all, or fewer variants (`variants_top`)";
+            return Err(errors::with_reason(Code::OutOfRange, "too_large", text));
+        }
+        Ok(text)
+    }
+}
+
 impl ViewSpec {
+    pub fn titles_by_type(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.titles.iter().map(|one| (&*one.r#type, &*one.title))
+    }
+
+    /// A query for each condition in `exclude`, whose warnings are about that condition.
+    pub fn exclusion_queries(&self) -> impl Iterator<Item = Query> {
+        self.exclude.0.iter().map(|one| Query { where_: one.clone(), ..Query::default() })
+    }
+
     /// Returns [`ViewSpec::exclude`] for a query with these columns.
     pub fn exclusion(
         query: &Query,
@@ -171,7 +202,7 @@ impl ViewSpec {
     }
 
     fn apply(&self, log: &Log) -> Log {
-        let titles = || self.titles.iter().map(|t| (&*t.r#type, &*t.title));
+        let titles = || self.titles_by_type();
         let selected = (!self.prefixes.is_empty()).then(|| {
             let titles: HashMap<&str, &str> = titles().collect();
             log.with_only_activities(|name| {

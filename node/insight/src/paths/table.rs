@@ -1,6 +1,9 @@
 //! The event table: a node's copy of a workspace's events, from which it builds the logs that
 //! reports read. It is brought up to date by reading only the customers who changed. Decision
 //! record 19 explains the design.
+//!
+//! A table that outgrows the node's report memory is *spilled*: its rows move to a temporary file,
+//! and its logs are built one slice of customers at a time.
 
 mod customers;
 mod early_signals;
@@ -9,7 +12,9 @@ mod logs;
 mod messages;
 mod records;
 mod signals;
+mod slices;
 mod source;
+mod spill_file;
 mod stages;
 mod traces;
 mod writer;
@@ -17,26 +22,35 @@ mod writer;
 pub(super) use fallback::{TraceFallback, upgrading_error};
 pub(super) use messages::EMAIL_TYPES;
 pub(crate) use messages::REQUIRED_EMAIL_FIELD;
+pub(super) use slices::SlicedLog;
 pub(super) use source::{
     Column, LogRequest, LogSource, SignalSource, StageSource, TableRequirements,
     drop_redundant_bounds,
 };
+pub(super) use spill_file::SpillDirectory;
 pub(super) use traces::traces_from_rows;
 
+use super::progress::still_reading_error;
 use super::snapshot::Snapshot;
 use super::{PathsService, background, scan};
+use crate::limits;
 use logs::{LogCache, TableContents};
 use records::Records;
+use slices::TableSlices;
 use sojourn_cluster::ring::shard_of;
 use sojourn_engine::catalog::View;
-use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;
+use spill_file::{SpillFile, spill_error_status};
+use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::Relaxed};
 use tokio::sync::{Mutex, OwnedMutexGuard, oneshot};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::Instant;
 use tonic::{Code, Status};
+
+/// One page from every shard takes at most this fraction of the report memory.
+const PAGES_MEMORY_DIVISOR: usize = 8;
 
 /// Tables with the same key differ only in what they have read.
 #[derive(Clone, PartialEq, Eq)]
@@ -59,6 +73,7 @@ pub(super) struct Table {
     record_bytes: AtomicUsize,
     percent_read: AtomicU64,
     is_loaded: AtomicBool,
+    is_spilled: AtomicBool,
     awaits_scrub: AtomicBool,
 }
 
@@ -66,12 +81,27 @@ pub(super) struct Table {
 struct TableState {
     paging: v1::TracePaging,
     records: Records,
+    /// The slices of a spilled table, unless its records have changed since.
+    slices: Option<Arc<TableSlices>>,
+}
+
+impl TableState {
+    fn memory_bytes(&self) -> usize {
+        self.records.memory_bytes() + self.slices.as_ref().map_or(0, |slices| slices.memory_bytes())
+    }
+}
+
+/// A log that is ready for reports.
+#[derive(Clone)]
+pub(super) enum LoadedLog {
+    InMemory(Arc<Snapshot>),
+    Sliced(Box<SlicedLog>),
 }
 
 /// A log as of one refresh.
 #[derive(Clone)]
 pub(super) struct RefreshedLog {
-    pub snapshot: Arc<Snapshot>,
+    pub log: LoadedLog,
     pub coverage: RefreshCoverage,
 }
 
@@ -90,8 +120,6 @@ pub(super) struct RefreshCoverage {
 pub(super) enum RefreshError {
     /// A node sent traces instead of rows.
     NoRows,
-    /// It needs about this many bytes, which is more than the limit.
-    TooLarge(usize),
     /// With its extra columns, it would leave too little memory for logs and other tables.
     NoRoomForExtras,
     Other(Status),
@@ -114,6 +142,7 @@ impl Table {
             record_bytes: AtomicUsize::new(0),
             percent_read: AtomicU64::new(0),
             is_loaded: AtomicBool::new(false),
+            is_spilled: AtomicBool::new(false),
             awaits_scrub: AtomicBool::new(false),
         }
     }
@@ -132,6 +161,19 @@ impl Table {
         self.is_loaded.load(Relaxed)
     }
 
+    pub fn is_spilled(&self) -> bool {
+        self.is_spilled.load(Relaxed)
+    }
+
+    /// Whether it is spilled and has a longer period than is needed, which alone may fit in memory.
+    pub fn is_too_slow_for(&self, needs: &TableRequirements) -> bool {
+        self.is_spilled() && self.needs.since < needs.since
+    }
+
+    pub fn percent_read(&self) -> u64 {
+        self.percent_read.load(Relaxed)
+    }
+
     pub fn drop_unused_logs(&self) {
         self.logs.drop_unused();
     }
@@ -144,6 +186,11 @@ impl Table {
         call: &CallContext,
         wanted: Vec<LogRequest>,
     ) -> Result<Vec<RefreshedLog>, RefreshError> {
+        api.progress.track_table(self);
+        if self.is_spilled() {
+            api.progress.make_resumable();
+        }
+
         let refreshed = async {
             let state = self.state.clone().lock_owned().await;
             let (sender, result) = oneshot::channel();
@@ -157,18 +204,19 @@ impl Table {
                 };
                 let logs = match table.read_until_current(&api, call, state, is_wanted).await {
                     Ok((state, coverage)) => table.build_logs(&api, state, coverage, wanted).await,
-                    Err(failure) => {
-                        table.evict_after_failure(&api, &failure);
-                        Err(failure)
-                    }
+                    Err(failure) => Err(failure),
                 };
+                if let Err(failure) = &logs {
+                    table.evict_after_failure(&api, failure);
+                }
                 drop(sender.send(logs));
             });
             let lost = |_| Status::internal("reading the paths failed unexpectedly");
             result.await.map_err(lost)?
         };
-        let refreshed = timeout_at(call.response_deadline(), refreshed).await;
-        refreshed.unwrap_or_else(|_| Err(self.still_loading_error().into()))
+        let refreshed =
+            api.progress.timeout_unless_resumable(call.response_deadline(), refreshed).await;
+        refreshed.unwrap_or_else(|| Err(still_reading_error(self.percent_read()).into()))
     }
 
     /// Drops a table that cannot be read, so that reports that need less of it get one of their
@@ -180,7 +228,7 @@ impl Table {
                 api.cache.evict_tables_with_extras(&self.key.workspace)
             }
             RefreshError::Other(status) if !is_permanent_error(status) => {}
-            _ => api.cache.evict_and_back_off(self, Some(failure.clone())),
+            _ => api.cache.evict_and_back_off(self, failure.clone()),
         }
     }
 
@@ -209,8 +257,10 @@ impl Table {
         let scrubbed = background::run(move || {
             table.logs.update_all(table.contents(&state, &catalog));
             state.records.prune_stale_connections();
+            state.slices = None;
+            state.records.spilled.as_mut().map_or(Ok(()), SpillFile::compact)
         });
-        let is_scrubbed = scrubbed.await.is_ok();
+        let is_scrubbed = matches!(scrubbed.await, Ok(Ok(())));
         api.cache.trim_to_memory_limit();
         is_scrubbed && coverage.missing_shards.is_empty()
     }
@@ -221,14 +271,6 @@ impl Table {
             needs: &self.needs,
             workspace: catalog.workspace_or_empty(&self.key.workspace),
         }
-    }
-
-    fn still_loading_error(&self) -> Status {
-        let percent = self.percent_read.load(Relaxed);
-        let text = format!(
-            "the paths for this report are still being read ({percent}% done); try again shortly"
-        );
-        errors::with_reason(Code::Unavailable, "preparing", text)
     }
 
     /// Reads pages until every shard that has an owner is exact.
@@ -247,6 +289,8 @@ impl Table {
         request.workspace.clone_from(&self.key.workspace);
         // Without links, traces leave out repeated values.
         state.paging.links = self.key.links || self.key.fallback.is_some();
+        let memory_limit = api.cache.memory_bytes;
+        state.paging.page_bytes = page_bytes(memory_limit, count);
 
         while is_wanted() {
             // With too little time, a shard would seem to have no owner.
@@ -277,40 +321,76 @@ impl Table {
 
             if pages.iter().any(has_changes) {
                 let table = self.clone();
-                state = background::run(move || {
-                    // If the update fails halfway, the next refresh starts from the beginning.
-                    state.paging.cursors.clear();
-                    table.update(&mut state.records, pages, count);
-                    state
-                })
-                .await?;
+                let directory = api.cache.spill_directory.clone();
+                let update = move |records: &mut Records| {
+                    table.apply_pages(records, pages, count)?;
+                    if records.spilled.is_some() { records.spill(&directory) } else { Ok(()) }
+                };
+                state = self.change_records(state, update).await?;
             }
 
             let percent = percent_read(&paging, count);
-            let bytes = state.records.memory_bytes();
+            let bytes = state.memory_bytes();
             state.paging = paging;
             self.percent_read.store(percent, Relaxed);
             self.record_bytes.store(bytes, Relaxed);
 
             let expected = bytes.saturating_mul(100) / percent.max(1) as usize;
-            if self.has_extras && expected > api.cache.memory_bytes / 2 {
+            if self.has_extras && expected > memory_limit / 2 {
                 return Err(RefreshError::NoRoomForExtras);
             }
-            api.cache.trim_to_memory_limit();
-            if bytes > api.cache.memory_bytes {
-                // Logs take about as much again, and as much once more while they are updated.
-                return Err(RefreshError::TooLarge(expected.saturating_mul(3)));
+            // The first pages say little about the size of the rest.
+            if !self.is_spilled() && bytes > memory_limit / 2 && expected > memory_limit {
+                state = self.spill(api, state).await?;
             }
+            api.cache.trim_to_memory_limit();
 
             if is_exact {
                 self.is_loaded.store(true, Relaxed);
                 return Ok((state, coverage));
             }
         }
-        Err(self.still_loading_error().into())
+        Err(still_reading_error(self.percent_read()).into())
     }
 
-    fn update(&self, records: &mut Records, pages: Vec<v1::ShardTraces>, count: u16) {
+    /// Changes the records on a background thread. If that fails halfway, the table is left empty,
+    /// and the next refresh starts from the beginning.
+    async fn change_records(
+        &self,
+        mut state: OwnedMutexGuard<TableState>,
+        change: impl FnOnce(&mut Records) -> io::Result<()> + Send + 'static,
+    ) -> Result<OwnedMutexGuard<TableState>, Status> {
+        let TableState { paging, mut records, .. } = std::mem::take(&mut *state);
+        let changed = background::run(move || change(&mut records).map(|()| records)).await;
+        let changed = changed.and_then(|records| records.map_err(spill_error_status));
+        let is_spilled = changed.as_ref().is_ok_and(|records| records.spilled.is_some());
+        self.is_spilled.store(is_spilled, Relaxed);
+
+        state.records = changed.inspect_err(|_| self.logs.clear())?;
+        state.paging = paging;
+        self.record_bytes.store(state.memory_bytes(), Relaxed);
+        Ok(state)
+    }
+
+    /// Moves the rows to a temporary file, where they stay until the table is dropped.
+    async fn spill(
+        &self,
+        api: &PathsService,
+        state: OwnedMutexGuard<TableState>,
+    ) -> Result<OwnedMutexGuard<TableState>, Status> {
+        let workspace = self.key.workspace.as_str();
+        tracing::info!(workspace, "an event table exceeds reports.memory_bytes; moving it to disk");
+        self.logs.clear();
+        let directory = api.cache.spill_directory.clone();
+        self.change_records(state, move |records| records.spill(&directory)).await
+    }
+
+    fn apply_pages(
+        &self,
+        records: &mut Records,
+        pages: Vec<v1::ShardTraces>,
+        count: u16,
+    ) -> io::Result<()> {
         let restarted: Vec<u32> =
             pages.iter().filter(|shard| is_first_page(shard)).map(shard_number).collect();
         let mut changed: Vec<u64> = pages
@@ -320,10 +400,10 @@ impl Table {
             .collect();
         if !restarted.is_empty() {
             let is_restarted = |hash: &u64| restarted.contains(&shard_of(*hash, count).0.into());
-            changed.extend(records.all.keys().copied().filter(is_restarted));
+            changed.extend(records.hashes().filter(is_restarted));
         }
         for hash in &changed {
-            records.remove(*hash);
+            records.remove(*hash)?;
         }
         for mut shard in pages {
             if let Some(fallback) = &self.key.fallback {
@@ -331,69 +411,96 @@ impl Table {
             }
             let page = shard.table.unwrap_or_default();
             changed.extend(&page.hashes);
-            records.add(shard.types, page);
+            records.add(shard.types, page)?;
         }
         self.logs.invalidate(&changed, records);
+        Ok(())
     }
 
+    /// Returns the logs in memory if they fit there, and otherwise in slices.
     async fn build_logs(
         self: &Arc<Self>,
         api: &PathsService,
-        state: OwnedMutexGuard<TableState>,
+        mut state: OwnedMutexGuard<TableState>,
         coverage: RefreshCoverage,
         wanted: Vec<LogRequest>,
     ) -> Result<Vec<RefreshedLog>, RefreshError> {
-        let mut needs = TableRequirements::default();
-        let is_wider =
-            wanted.iter().all(|one| needs.try_merge(&one.requirements())) && needs != self.needs;
-
-        let known: Option<Vec<_>> =
+        let mut snapshots: Option<Vec<_>> =
             wanted.iter().map(|one| self.logs.get_if_current(one)).collect();
-        let snapshots = match known {
-            Some(snapshots) => snapshots,
-            None => {
-                let table = self.clone();
-                let catalog = api.catalog.newest_view();
-                background::run(move || {
-                    let contents = table.contents(&state, &catalog);
-                    wanted.into_iter().map(|one| table.logs.build(one, contents)).collect()
-                })
-                .await?
-            }
-        };
-
-        let sizes = snapshots.iter().map(|snapshot| snapshot.log.memory_bytes());
-        // An update, a definition or a filter copies one log.
-        let copy = sizes.clone().max().unwrap_or(0);
-        let logs = sizes.sum::<usize>() + copy;
-        let needed = self.record_bytes.load(Relaxed) + logs;
-        if needed > api.cache.memory_bytes {
-            self.logs.clear();
-            if is_wider && logs < api.cache.memory_bytes {
-                api.cache.evict_and_back_off(self, None);
-            }
-            return Err(RefreshError::TooLarge(needed));
+        if snapshots.is_none() && !self.is_spilled() {
+            let table = self.clone();
+            let catalog = api.catalog.newest_view();
+            let memory_limit = api.cache.memory_bytes;
+            let wanted = wanted.clone();
+            (snapshots, state) = background::run(move || {
+                let contents = table.contents(&state, &catalog);
+                let built = table.logs.build_within_limit(wanted, contents, memory_limit);
+                (built, state)
+            })
+            .await?;
         }
 
-        if coverage.missing_shards.is_empty() {
+        let missing = &coverage.missing_shards;
+        let mut logs = Vec::new();
+        match snapshots {
+            Some(snapshots) => {
+                drop(state);
+                for all in snapshots {
+                    let available = without_missing_shards(all, missing, api.shards.count());
+                    logs.push(LoadedLog::InMemory(available.await?));
+                }
+            }
+            None if self.has_extras => return Err(RefreshError::NoRoomForExtras),
+            None => logs = self.sliced_logs(api, state, missing, wanted).await?,
+        }
+
+        if missing.is_empty() {
             api.cache.evict_superseded_by(self);
         }
         api.cache.trim_to_memory_limit();
-
-        let mut all = Vec::new();
-        for snapshot in snapshots {
-            all.push(RefreshedLog {
-                snapshot: without_missing_shards(
-                    snapshot,
-                    &coverage.missing_shards,
-                    api.shards.count(),
-                )
-                .await?,
-                coverage: coverage.clone(),
-            });
-        }
-        Ok(all)
+        Ok(logs.into_iter().map(|log| RefreshedLog { log, coverage: coverage.clone() }).collect())
     }
+
+    /// Spills the table if necessary, and returns logs that read its current records.
+    async fn sliced_logs(
+        &self,
+        api: &PathsService,
+        mut state: OwnedMutexGuard<TableState>,
+        missing_shards: &[u32],
+        wanted: Vec<LogRequest>,
+    ) -> Result<Vec<LoadedLog>, Status> {
+        api.progress.make_resumable();
+        if !self.is_spilled() {
+            state = self.spill(api, state).await?;
+        }
+
+        let needs = self.needs.clone();
+        let memory_limit = api.cache.memory_bytes;
+        let divided = background::run(move || {
+            let TableState { records, slices, .. } = &mut *state;
+            let file = records.spilled.as_ref()?;
+            let divide = || Arc::new(TableSlices::new(records, file, &needs, memory_limit));
+            Some(slices.get_or_insert_with(divide).clone())
+        });
+        let table = divided.await?.ok_or_else(|| Status::internal("a table was not spilled"))?;
+
+        let to_log = |wanted| SlicedLog {
+            table: table.clone(),
+            wanted,
+            catalog: api.catalog.newest_view(),
+            workspace: self.key.workspace.clone(),
+            shard_count: api.shards.count(),
+            missing_shards: missing_shards.to_vec(),
+            members: None,
+        };
+        Ok(wanted.into_iter().map(|one| LoadedLog::Sliced(Box::new(to_log(one)))).collect())
+    }
+}
+
+/// The size of the pages to request from each shard.
+fn page_bytes(memory_limit: usize, shard_count: u16) -> u32 {
+    let share = memory_limit / PAGES_MEMORY_DIVISOR / usize::from(shard_count.max(1));
+    u32::try_from(share.max(limits::MIN_TABLE_PAGE_BYTES)).unwrap_or(u32::MAX)
 }
 
 /// Whether trying again would fail in the same way.

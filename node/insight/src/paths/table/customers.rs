@@ -203,7 +203,7 @@ mod tests {
         }
 
         let mut records = Records::default();
-        records.add(Vec::new(), page);
+        records.add(Vec::new(), page).expect("records in memory need no disk");
         let customers = Customers::new(records.all.iter().map(|(hash, record)| (*hash, record)));
         let names = customers
             .iter()

@@ -11,7 +11,7 @@ use crate::limits;
 use crate::paths::snapshot::Snapshot;
 use parking_lot::Mutex;
 use sojourn_engine::catalog::WorkspaceView;
-use sojourn_paths::LogBuilder;
+use sojourn_paths::{Log, LogBuilder};
 use std::collections::HashSet;
 use std::sync::Arc;
 
@@ -81,17 +81,34 @@ impl LogCache {
         }
     }
 
+    /// Returns up-to-date logs, or `None` as soon as they and the records exceed the limit. This
+    /// blocks.
+    pub fn build_within_limit(
+        &self,
+        wanted: Vec<LogRequest>,
+        contents: TableContents<'_>,
+        memory_limit: usize,
+    ) -> Option<Vec<Arc<Snapshot>>> {
+        let mut used_bytes = contents.records.memory_bytes();
+        // An update, a definition or a filter copies one log.
+        let mut copy_bytes = 0;
+        let build = |one| {
+            let snapshot = self.build(one, contents);
+            used_bytes += snapshot.log.memory_bytes();
+            copy_bytes = snapshot.log.memory_bytes().max(copy_bytes);
+            (used_bytes + copy_bytes <= memory_limit).then_some(snapshot)
+        };
+        wanted.into_iter().map(build).collect()
+    }
+
     /// Returns an up-to-date log. This blocks.
-    pub fn build(&self, mut wanted: LogRequest, contents: TableContents<'_>) -> Arc<Snapshot> {
+    fn build(&self, mut wanted: LogRequest, contents: TableContents<'_>) -> Arc<Snapshot> {
         if let Some(snapshot) = self.get_if_current(&wanted) {
             return snapshot;
         }
 
         let records = contents.records;
-        let renames = match &wanted.source {
-            LogSource::Stages(source) => stages::find_renamed_stages(records, source),
-            _ => Renames::new(),
-        };
+        let renames = renamed_stages(&wanted, records);
 
         let is_same = |built: &mut CachedLog| built.wanted.source == wanted.source;
         let old = self.0.lock().extract_if(.., is_same).next();
@@ -118,13 +135,7 @@ impl LogCache {
                 };
                 old.with_replaced_cases(|key| affected.contains(&key), add)
             }
-            None => {
-                let mut log = empty_builder(&wanted);
-                let customers =
-                    Customers::new(records.all.iter().map(|(hash, record)| (*hash, record)));
-                write_cases(&mut log, &wanted, &renames, &customers, contents);
-                log.build()
-            }
+            None => build_log(&wanted, contents),
         };
         let snapshot = Arc::new(match widen {
             Some(widen) => widen(log),
@@ -142,6 +153,22 @@ impl LogCache {
             changed: HashSet::new(),
         });
         snapshot
+    }
+}
+
+/// Builds a log of all the records. This blocks.
+pub(super) fn build_log(wanted: &LogRequest, contents: TableContents<'_>) -> Log {
+    let records = contents.records;
+    let customers = Customers::new(records.all.iter().map(|(hash, record)| (*hash, record)));
+    let mut log = empty_builder(wanted);
+    write_cases(&mut log, wanted, &renamed_stages(wanted, records), &customers, contents);
+    log.build()
+}
+
+fn renamed_stages(wanted: &LogRequest, records: &Records) -> Renames {
+    match &wanted.source {
+        LogSource::Stages(source) => stages::find_renamed_stages(records, source),
+        _ => Renames::new(),
     }
 }
 

@@ -1,14 +1,16 @@
 //! The rows of a workspace's records, as their shards sent them, and which records belong together.
 
+use super::spill_file::{SpillDirectory, SpillFile};
 use sojourn_engine::hashing::HashMap;
 use sojourn_engine::table::rows::{Row, Rows};
 use sojourn_proto::v1;
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::sync::Arc;
 
 /// The rows of one hash.
 pub(super) struct Record {
-    bytes: Box<[u8]>,
+    pub bytes: Box<[u8]>,
     /// The index in [`Records::names`] of each name on its page.
     pub names: Arc<[u32]>,
     /// Whether the rows belong to a single customer key, as they do unless hashes collide.
@@ -54,7 +56,9 @@ pub(super) struct StageMapping {
 
 /// All records of a table.
 pub(super) struct Records {
+    /// The records that are in memory. A spilled table has none between refreshes.
     pub all: HashMap<u64, Record>,
+    pub spilled: Option<SpillFile>,
     /// Signal types, journeys and stages. The first stands for the types that had no number.
     pub names: Vec<String>,
     numbers: HashMap<String, u32>,
@@ -70,6 +74,7 @@ impl Default for Records {
     fn default() -> Records {
         Records {
             all: HashMap::default(),
+            spilled: None,
             names: vec!["(other types)".to_owned()],
             numbers: HashMap::default(),
             mappings: BTreeMap::new(),
@@ -85,13 +90,53 @@ impl Records {
         self.row_bytes
             + size_of::<(u64, Record)>() * self.all.capacity()
             + 28 * self.connections.len()
+            + self.spilled.as_ref().map_or(0, SpillFile::memory_bytes)
     }
 
-    pub fn remove(&mut self, hash: u64) {
-        let Some(record) = self.all.remove(&hash) else {
-            return;
+    /// Copies the names and mappings, which a slice needs to interpret its records.
+    pub fn clone_without_rows(&self) -> Records {
+        Records { names: self.names.clone(), mappings: self.mappings.clone(), ..Records::default() }
+    }
+
+    /// The hashes of all records, in memory or on disk.
+    pub fn hashes(&self) -> impl Iterator<Item = u64> {
+        let spilled = self.spilled.iter().flat_map(|file| file.locations.keys());
+        self.all.keys().chain(spilled).copied()
+    }
+
+    /// Moves the records that are in memory to disk. This blocks, and an error loses records.
+    pub fn spill(&mut self, directory: &SpillDirectory) -> io::Result<()> {
+        let file = match &mut self.spilled {
+            Some(file) => file,
+            none => none.insert(SpillFile::create(directory)?),
         };
-        self.row_bytes -= record.bytes.len();
+        let mut records = Vec::from_iter(std::mem::take(&mut self.all));
+        self.row_bytes = 0;
+        // This keeps each page's records together, so that they share their list of names.
+        records.sort_unstable_by_key(|(hash, _)| *hash);
+        file.append(records.into_iter().map(Ok))?;
+        if file.is_mostly_obsolete() {
+            file.compact()?;
+        }
+        Ok(())
+    }
+
+    /// Removes a record, wherever it is. This blocks.
+    pub fn remove(&mut self, hash: u64) -> io::Result<()> {
+        if let Some(record) = self.all.remove(&hash) {
+            self.row_bytes -= record.bytes.len();
+            self.subtract_mappings(&record);
+        } else if let Some(file) = &mut self.spilled
+            && let Some(location) = file.remove(hash)
+            && !self.mappings.is_empty()
+        {
+            let record = file.reader.read(location)?;
+            self.subtract_mappings(&record);
+        }
+        Ok(())
+    }
+
+    fn subtract_mappings(&mut self, record: &Record) {
         for mapping in record.mappings() {
             if self.mappings.get_mut(&mapping).is_some_and(|count| {
                 *count -= 1;
@@ -103,11 +148,11 @@ impl Records {
     }
 
     /// Adds or replaces the records on a page.
-    pub fn add(&mut self, names: Vec<String>, page: v1::TablePage) {
+    pub fn add(&mut self, names: Vec<String>, page: v1::TablePage) -> io::Result<()> {
         let numbers = names.into_iter().map(|name| self.intern_name(name));
         let names: Arc<[u32]> = std::iter::once(0).chain(numbers).collect();
         for (hash, bytes) in page.hashes.into_iter().zip(page.rows) {
-            self.remove(hash);
+            self.remove(hash)?;
             self.row_bytes += bytes.len();
             // Rows that share a page's buffer are copied, so that an erased customer's rows don't
             // outlive their record.
@@ -116,6 +161,7 @@ impl Records {
             self.index_record(hash, &mut record);
             self.all.insert(hash, record);
         }
+        Ok(())
     }
 
     fn intern_name(&mut self, name: String) -> u32 {
@@ -163,7 +209,10 @@ impl Records {
     /// Drops the connections between records that are gone. Update the logs first, because that
     /// needs them.
     pub fn prune_stale_connections(&mut self) {
-        let exists = |hash| self.all.contains_key(&hash);
+        let exists = |hash: u64| {
+            self.all.contains_key(&hash)
+                || self.spilled.as_ref().is_some_and(|file| file.locations.contains_key(&hash))
+        };
         self.connections.retain(|&(a, b)| exists(a) || exists(b));
     }
 }

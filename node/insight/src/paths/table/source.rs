@@ -176,7 +176,7 @@ impl SignalSource {
 }
 
 /// A log that a report needs.
-#[derive(Clone)]
+#[derive(Clone, PartialEq)]
 pub(in crate::paths) struct LogRequest {
     pub source: LogSource,
     pub columns: BTreeSet<Column>,

@@ -1,0 +1,138 @@
+//! How far a request's work has come, and whether it may outlast the request's deadline.
+
+use super::table::Table;
+use parking_lot::Mutex;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use std::sync::{Arc, Weak};
+use tokio::sync::watch;
+use tokio::time::{Instant, timeout_at};
+use tonic::Status;
+
+/// The progress of one request's work.
+#[derive(Default)]
+pub struct Progress {
+    workspace: String,
+    /// The workspace's [`last_erasure_time`] when the work started.
+    last_erasure: i64,
+    is_resumable: watch::Sender<bool>,
+    counts: Mutex<ProgressCounts>,
+}
+
+#[derive(Default)]
+struct ProgressCounts {
+    tables: Vec<Weak<Table>>,
+    passes_started: usize,
+    slices_in_pass: usize,
+    slices_done: usize,
+}
+
+impl Progress {
+    pub(super) fn new(api: &ApiContext, workspace: &str) -> Progress {
+        Progress {
+            workspace: workspace.to_owned(),
+            last_erasure: last_erasure_time(api, workspace),
+            ..Progress::default()
+        }
+    }
+
+    /// Lets the work continue past the deadline, for a retry to collect.
+    pub(super) fn make_resumable(&self) {
+        self.is_resumable.send_replace(true);
+    }
+
+    pub(super) fn is_resumable(&self) -> bool {
+        *self.is_resumable.borrow()
+    }
+
+    pub(super) async fn wait_until_resumable(&self) {
+        let mut changes = self.is_resumable.subscribe();
+        // This cannot fail while `self` has the sender.
+        drop(changes.wait_for(|is_resumable| *is_resumable).await);
+    }
+
+    /// Awaits `work`. Returns `None` at the deadline, unless the request is resumable by then.
+    pub(crate) async fn timeout_unless_resumable<T>(
+        &self,
+        deadline: Instant,
+        work: impl Future<Output = T>,
+    ) -> Option<T> {
+        let mut work = Box::pin(work);
+        if let Ok(result) = timeout_at(deadline, &mut work).await {
+            return Some(result);
+        }
+        if self.is_resumable() { Some(work.await) } else { None }
+    }
+
+    /// Includes the reading of a table in the progress.
+    pub(super) fn track_table(&self, table: &Arc<Table>) {
+        self.counts.lock().tables.push(Arc::downgrade(table));
+    }
+
+    pub(super) fn start_pass(&self, slice_count: usize) {
+        let mut counts = self.counts.lock();
+        counts.tables.clear();
+        counts.passes_started += 1;
+        counts.slices_in_pass = slice_count;
+        counts.slices_done = 0;
+    }
+
+    pub(super) fn count_slice(&self) {
+        self.counts.lock().slices_done += 1;
+    }
+
+    /// Fails if the node is stopping, or if the work may include someone who has been erased since.
+    pub(super) fn check_not_interrupted(&self, api: &ApiContext) -> Result<(), Status> {
+        if api.closing.is_cancelled() {
+            return Err(Status::unavailable("the node is stopping; try another"));
+        }
+        if self.predates_erasure(api) {
+            return Err(restart_after_erasure_error());
+        }
+        Ok(())
+    }
+
+    pub(super) fn predates_erasure(&self, api: &ApiContext) -> bool {
+        last_erasure_time(api, &self.workspace) != self.last_erasure
+    }
+
+    /// The error that reports the progress, and asks the caller to try again.
+    pub(super) fn to_status(&self) -> Status {
+        let counts = self.counts.lock();
+        let tables = counts.tables.iter().filter_map(Weak::upgrade);
+        let unread = tables.filter(|table| !table.is_loaded());
+        if let Some(percent) = unread.map(|table| table.percent_read()).min() {
+            return still_reading_error(percent);
+        }
+
+        let pass = counts.passes_started.max(1);
+        let percent = (100 * counts.slices_done / counts.slices_in_pass.max(1)).min(99);
+        let text = format!(
+            "the report is still being computed, in pass {pass} ({percent}% done); try again shortly"
+        );
+        let progress = [
+            ("step", "computing".to_owned()),
+            ("pass", pass.to_string()),
+            ("percent", percent.to_string()),
+        ];
+        errors::preparing(&text, &progress)
+    }
+}
+
+pub(super) fn still_reading_error(percent: u64) -> Status {
+    let text = format!(
+        "the paths for this report are still being read ({percent}% done); try again shortly"
+    );
+    errors::preparing(&text, &[("step", "reading".to_owned()), ("percent", percent.to_string())])
+}
+
+pub(super) fn restart_after_erasure_error() -> Status {
+    errors::preparing("a customer was erased, so the report must restart; try again shortly", &[])
+}
+
+/// When an erasure last removed data from a workspace, or 0 if none has.
+pub(crate) fn last_erasure_time(api: &ApiContext, workspace: &str) -> i64 {
+    let state = api.catalog.state();
+    let found = state.erasures.erased_until().find(|(name, _)| *name == workspace);
+    found.map_or(0, |(_, time)| time)
+}

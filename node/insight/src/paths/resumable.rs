@@ -1,0 +1,162 @@
+//! Lets long work outlast its request, so that a retry continues it.
+//!
+//! Work is *resumable* if its request has an ID, or if it uses a spilled table. When its caller
+//! stops waiting, it is *parked*, and keeps running. The same caller's next identical request takes
+//! it over. Each result is delivered once, so a request that follows an answer is always current.
+
+use super::PathsService;
+use super::progress::{Progress, restart_after_erasure_error};
+use crate::limits;
+use futures::future::BoxFuture;
+use parking_lot::Mutex;
+use sojourn_node_runtime::forward::context::CallContext;
+use std::any::{Any, TypeId};
+use std::sync::Arc;
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep_until};
+use tonic::Status;
+
+/// A response of any type, so that one list can hold all parked work.
+type AnyResult = Result<Box<dyn Any + Send>, Status>;
+
+/// What all attempts of one request have in common.
+#[derive(PartialEq)]
+struct RequestKey {
+    workspace: String,
+    principal: u64,
+    request_id: Option<u64>,
+    response_type: TypeId,
+    request: Vec<u8>,
+}
+
+/// A request's task, which is cancelled when this is dropped.
+struct Work {
+    key: RequestKey,
+    progress: Arc<Progress>,
+    task: JoinHandle<AnyResult>,
+}
+
+impl Drop for Work {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}
+
+/// The work that awaits a retry and when each expires, the oldest first.
+#[derive(Default)]
+pub struct ParkedWork(Mutex<Vec<(Instant, Work)>>);
+
+impl ParkedWork {
+    fn take(&self, key: &RequestKey) -> Option<Work> {
+        let mut all = self.0.lock();
+        let index = all.iter().position(|(_, work)| work.key == *key)?;
+        Some(all.remove(index).1)
+    }
+
+    fn park(self: &Arc<Self>, work: Work) {
+        let Ok(runtime) = tokio::runtime::Handle::try_current() else { return };
+        let lifetime = match work.key.request_id {
+            Some(_) => limits::MAX_REPORT_RETRY_GAP_WITH_ID,
+            None => limits::MAX_REPORT_RETRY_GAP,
+        };
+        let expiry = Instant::now() + lifetime;
+
+        let mut all = self.0.lock();
+        if all.len() >= limits::MAX_PARKED_REPORTS {
+            all.remove(0);
+        }
+        all.push((expiry, work));
+
+        let parked = self.clone();
+        runtime.spawn(async move {
+            sleep_until(expiry).await;
+            parked.0.lock().retain(|(other, _)| *other > expiry);
+        });
+    }
+
+    /// Cancels a workspace's work, and drops its uncollected results.
+    pub(super) fn cancel_workspace(&self, workspace: &str) {
+        self.0.lock().retain(|(_, work)| work.key.workspace != workspace);
+    }
+}
+
+/// Parks unfinished work when an attempt ends, which it also does if the caller disconnects.
+struct Attempt<'a> {
+    api: &'a PathsService,
+    unfinished: Option<Work>,
+}
+
+impl Drop for Attempt<'_> {
+    fn drop(&mut self) {
+        if let Some(work) = self.unfinished.take()
+            && work.progress.is_resumable()
+            && !work.progress.predates_erasure(self.api)
+        {
+            self.api.parked.park(work);
+        }
+    }
+}
+
+/// Returns the result of the work that `start` creates, or of an earlier attempt's. `request` must
+/// encode everything that the caller chose. Check permissions first, since a retry skips `start`.
+///
+/// # Errors
+/// The work fails, or is unfinished at the deadline, in which case the reason is `preparing`.
+pub(crate) async fn run_resumable<T: Send + 'static>(
+    api: &PathsService,
+    call: &CallContext,
+    workspace: &str,
+    request: Vec<u8>,
+    start: impl FnOnce(PathsService) -> BoxFuture<'static, Result<T, Status>>,
+) -> Result<T, Status> {
+    let key = RequestKey {
+        workspace: workspace.to_owned(),
+        principal: call.caller.principal,
+        request_id: call.request_id,
+        response_type: TypeId::of::<T>(),
+        request,
+    };
+    let work = api.parked.take(&key).unwrap_or_else(|| {
+        let progress = Arc::new(Progress::new(api, workspace));
+        if call.request_id.is_some() {
+            progress.make_resumable();
+        }
+        let typed = start(PathsService { progress: progress.clone(), ..api.clone() });
+        let untyped: BoxFuture<'static, AnyResult> =
+            Box::pin(async { Ok(Box::new(typed.await?) as Box<dyn Any + Send>) });
+        Work { key, progress, task: tokio::spawn(untyped) }
+    });
+
+    let response = wait_for_work(api, call, work).await?;
+    response.downcast::<T>().map(|response| *response).map_err(|_| unexpected_failure())
+}
+
+async fn wait_for_work(api: &PathsService, call: &CallContext, work: Work) -> AnyResult {
+    let deadline = match call.request_id {
+        Some(_) => call.until.min(Instant::now() + limits::REPORT_PROGRESS_INTERVAL),
+        None => call.until,
+    };
+    let progress = work.progress.clone();
+    let time_to_respond = async {
+        sleep_until(deadline).await;
+        progress.wait_until_resumable().await;
+    };
+
+    let mut attempt = Attempt { api, unfinished: None };
+    let task = &mut attempt.unfinished.insert(work).task;
+    let finished = tokio::select! {
+        biased;
+        finished = task => finished,
+        () = time_to_respond => return Err(progress.to_status()),
+    };
+    drop(attempt.unfinished.take());
+
+    if progress.is_resumable() && progress.predates_erasure(api) {
+        return Err(restart_after_erasure_error());
+    }
+    finished.map_err(|_| unexpected_failure())?
+}
+
+fn unexpected_failure() -> Status {
+    Status::internal("the report failed unexpectedly")
+}
