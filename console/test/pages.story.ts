@@ -114,7 +114,8 @@ test("everything is reachable by keyboard, and the focus is always visible", asy
   await user.button("Move…").waitFor();
   const names: string[] = [];
   // Each attribute has a button, and they come before those of the journey.
-  while (names.length < 60 && !["Move…", "Pause…", "Stop…"].every((name) => names.includes(name))) {
+  const hasReachedActions = () => ["Move…", "Pause…", "Stop…"].every((name) => names.includes(name));
+  while (names.length < 32 || (names.length < 60 && !hasReachedActions())) {
     await user.page.keyboard.press("Tab");
     const { name, seen } = await user.page.evaluate(() => {
       const element = document.activeElement as HTMLElement;
@@ -196,7 +197,7 @@ test("Home, the diagram and the builder stay within their download budgets", asy
   expect(await load([...first, ...page("home")])).toBeLessThan(220_000);
   // React Flow accounts for most of this page's size.
   expect(await load(page("journey"))).toBeLessThan(116_000);
-  expect(await load(page("paths"))).toBeLessThan(40_000);
+  expect(await load(page("paths"))).toBeLessThan(35_000);
   expect(await load(page("builder"))).toBeLessThan(208_000);
 });
 

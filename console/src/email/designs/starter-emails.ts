@@ -48,7 +48,7 @@ export const starterEmails: ReadonlyMap<string, StarterEmail> = new Map(
     cart_price_drop: {
       subject: `The ${ITEM} is now cheaper`,
       title: "The price has dropped",
-      message: `Good news: the <strong>${ITEM}</strong> in your cart costs less than when you chose it.`,
+      message: `Good news: the <strong>${ITEM}</strong> in your cart is down to {{ vars.price | money }}.`,
       action: "Return to the shop",
       opensWebsite: true,
     },
@@ -150,6 +150,8 @@ export const starterDesign = ({ subject, title, message, details, action, opensW
   ],
 });
 
-/** What follows the greeting on a cluster without MJML. It leaves out the details, because Liquid may be missing too. */
-export const starterMarkdown = ({ message, action, opensWebsite }: StarterEmail, { website }: DesignValues) =>
-  `${message.replaceAll(/<\/?strong>/g, "**")}\n\n[${action}](${opensWebsite ? website : ""}){.button}`;
+/** What follows the greeting on a cluster without MJML. Liquid may be missing too, so it has no details and no `money`. */
+export function starterMarkdown({ message, action, opensWebsite }: StarterEmail, { website }: DesignValues) {
+  const paragraph = message.replaceAll(/<\/?strong>/g, "**").replaceAll(" | money", "");
+  return `${paragraph}\n\n[${action}](${opensWebsite ? website : ""}){.button}`;
+}

@@ -23,8 +23,6 @@ import { type PathSource, type ReportsResult, usePathReports } from "../../api/a
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { type LogReports, rankActivities } from "./choose";
 import { PathConditions, PropertyRows } from "./conditions";
-import { CustomersView } from "./customers";
-import { FlowView } from "./flowview";
 import { MapView } from "./map";
 import { describePathCount } from "./names";
 import style from "./paths.module.css";
@@ -32,9 +30,11 @@ import { SourcePicker } from "./source";
 import { useNames } from "./use-names";
 import { VariantsView } from "./variants";
 import type { ViewProps } from "./view";
-import { WaitsView } from "./waits";
 
 // The less common views load when they are opened, which keeps the page small.
+const CustomersView = lazy(async () => ({ default: (await import("./customers")).CustomersView }));
+const FlowView = lazy(async () => ({ default: (await import("./flowview")).FlowView }));
+const WaitsView = lazy(async () => ({ default: (await import("./waits")).WaitsView }));
 const CompareView = lazy(async () => ({ default: (await import("./compareview")).CompareView }));
 const ConformanceView = lazy(async () => ({ default: (await import("./conformanceview")).ConformanceView }));
 const FunnelView = lazy(async () => ({ default: (await import("./funnelview")).FunnelView }));
@@ -70,6 +70,9 @@ const rareViews: typeof viewTabs = [
 
 /** The number of paths to request when rare ones are included. */
 const PATH_LIMIT_WITH_RARE = 5_000;
+
+/** The kinds of warning that concern every view. */
+const generalWarnings = new Set(["expired_history", "uncertain_first_times", "approximate_percentiles"]);
 
 /** Percentages are unreliable below this many customers. */
 const MIN_RELIABLE_CUSTOMERS = 30;
@@ -244,7 +247,7 @@ export default function PathsPage({ place: route }: { place: Extract<WorkspaceRo
       <PropertyRows place={place} change={change} />
       {read.data?.reports.warnings
         .filter((warning) => warning.name !== NUDGE_SIGNALS)
-        .filter((warning) => warning.affects_filter || warning.kind === "expired_history")
+        .filter((warning) => warning.affects_filter || generalWarnings.has(warning.kind))
         .map(({ message, affects_filter }) => (
           <Notice key={message} tone="warn">
             {affects_filter ? "Check the filters" : "Note"}: {message}

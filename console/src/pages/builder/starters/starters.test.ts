@@ -10,6 +10,9 @@ test("the starter journeys send exactly the starter emails", () => {
 });
 
 test("every starter template has a form that needs no Liquid", () => {
-  for (const email of starterEmails.values())
-    expect(email.subject + starterMarkdown(email, { greeting: "", website: "" })).not.toMatch(/\{%|\| (?!default:)/);
+  const texts = [...starterEmails.values()].map(
+    (email) => `${email.subject}\n${starterMarkdown(email, { greeting: "", website: "" })}`,
+  );
+  expect(texts.join()).toContain("is down to {{ vars.price }}");
+  for (const text of texts) expect(text).not.toMatch(/^Language:|\{%|\| (?!default:)/m);
 });
