@@ -1,11 +1,13 @@
 // Areas of a page, and their empty, loading and error states.
 import { type ReactNode, useId } from "react";
 import type { ApiError } from "../format/api-error";
+import type { ReportProgress } from "../format/progress";
+import { toMicros } from "../format/times";
 import { Button } from "./button";
 import { DeveloperOnly } from "./developer-mode";
 import { Icon, type IconName } from "./icon";
 import style from "./panel.module.css";
-import { CopyableCommand, LoadingSkeleton } from "./text";
+import { CopyableCommand, LoadingSkeleton, Time } from "./text";
 
 export function Panel({
   title,
@@ -91,9 +93,32 @@ export function EmptyState({
 }
 
 interface LoadState<T> {
+  /** When the data was current, in milliseconds since 1970. It is 0 for data that was kept from another request. */
+  at?: number;
+  progress?: ReportProgress;
   data: T | undefined;
   error: ApiError | undefined;
   again: () => void;
+}
+
+/** The progress of a long report, and the age of the data that is shown in the meantime. */
+export function ProgressNote({ progress, data, at }: LoadState<unknown>) {
+  if (!progress) return null;
+  const { step, percent } = progress;
+  const age = at ? (
+    <span>
+      Last computed: <Time at={toMicros(at)} />
+    </span>
+  ) : (
+    <span>The numbers below are from before your change.</span>
+  );
+  return (
+    <p className={style.progress}>
+      <progress aria-label={step} max={100} value={percent} />
+      <span>{percent === undefined ? `${step}…` : `${step}: ${percent}%`}</span>
+      {data !== undefined && age}
+    </p>
+  );
 }
 
 /** Renders the data of a read, a placeholder while it loads, or the error if it never succeeded. */
@@ -106,7 +131,15 @@ export function ReadResult<T>({
   lines?: number;
   children: (data: T) => ReactNode;
 }) {
-  if (read.data !== undefined) return children(read.data);
-  if (read.error) return <ErrorBox error={read.error} again={read.again} />;
-  return <LoadingSkeleton lines={lines} />;
+  const placeholder = read.error ? (
+    <ErrorBox error={read.error} again={read.again} />
+  ) : (
+    <LoadingSkeleton lines={lines} />
+  );
+  return (
+    <>
+      <ProgressNote {...read} />
+      {read.data === undefined ? placeholder : children(read.data)}
+    </>
+  );
 }

@@ -18,6 +18,13 @@ async fn default_cards_answer_a_managers_questions() -> Result<()> {
     check("shop/questions.py").await
 }
 
+#[tokio::test]
+#[ignore = "slow"]
+async fn the_questions_that_the_console_offers_match_sql_written_from_their_sentences() -> Result<()>
+{
+    check("shop/offered.py").await
+}
+
 async fn check(file: &str) -> Result<()> {
     let Some(mut script) = python(file) else {
         return Ok(());

@@ -1,8 +1,8 @@
 // Dashboards and their computed cards. docs/measure/analytics.md describes the keys.
 import type { PropertyConditions } from "../../routing/conditions";
-import { call } from "../core/client";
 import { type Dashboard, Dashboards } from "../generated/sojourn/v1/dashboards_pb";
-import { type ApiQueryOptions, queryKeyOf, queryClient, useApiQuery, useRead } from "../core/read";
+import { type ApiQueryOptions, queryClient, useRead } from "../core/read";
+import { useLongReport } from "./long-reports";
 
 export * from "../generated/sojourn/v1/dashboards_pb";
 
@@ -67,11 +67,13 @@ export interface Card extends MeasureTerm {
   window?: string;
   step_windows?: readonly (string | null)[];
   strict?: boolean;
+  same?: string;
   periods?: number;
   of?: "customers" | "paths";
   start?: EventStep;
   return?: EventStep;
   model?: string;
+  credit?: "next" | "every";
   channels?: readonly string[];
   channel?: string;
 }
@@ -98,8 +100,10 @@ export const parseDashboardDefinition = ({ definition }: Dashboard): DashboardDe
 
 export const useDashboards = (workspace: string) => useRead(Dashboards.method.list, { workspace }, { every: 15_000 });
 
-interface CardsRequest {
+export interface CardsRequest {
   workspace: string;
+  /** The file of the saved dashboard that has these cards and settings. The server keeps its last result. */
+  savedText?: string;
   cards: readonly Card[];
   period?: string;
   timeZone?: string;
@@ -110,20 +114,19 @@ interface CardsRequest {
   audience?: string;
 }
 
-/** Computes cards in one call. They are returned with the result, so that a result is never shown for other cards. */
-export function useCards(
-  { workspace, cards, period, timeZone, compare, filters, selections, exclude, audience }: CardsRequest,
-  options: ApiQueryOptions = {},
-) {
-  const text = JSON.stringify({ dashboard: "cards", compare, filters, exclude, cards });
-  const request = { workspace, text, period, timeZone, filters: selections, audience };
-  const run = async (signal: AbortSignal) => ({
-    cards,
-    result: await call(Dashboards.method.run, request, signal, 30_000),
-  });
-  return useApiQuery(queryKeyOf(Dashboards.method.run, request), run, { every: 30_000, ...options });
+export function toRunRequest(run: CardsRequest) {
+  const { workspace, cards, period, timeZone, compare, filters, selections, exclude, audience } = run;
+  const text = run.savedText ?? JSON.stringify({ dashboard: "cards", compare, filters, exclude, cards });
+  return { workspace, text, period, timeZone, filters: selections, audience };
 }
 
-/** Reloads the list after a change. Cards are recomputed only if they have changed. */
+/** Computes cards in one call. They are returned with the result, so that a result is never shown for other cards. */
+export const useCards = (run: CardsRequest, options: ApiQueryOptions = {}) =>
+  useLongReport(Dashboards.method.run, toRunRequest(run), (result) => ({ cards: run.cards, result }), {
+    every: 30_000,
+    ...options,
+  });
+
+/** Reloads the list after a change. A dashboard is recomputed only if its file has changed. */
 export const refreshDashboards = () =>
   queryClient.invalidateQueries({ queryKey: [Dashboards.typeName, Dashboards.method.list.name] });

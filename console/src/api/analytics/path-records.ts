@@ -1,22 +1,21 @@
 // Every row of a list of paths, for saving it as a file.
 import { Code, ConnectError } from "@connectrpc/connect";
 import { OperationError } from "../../format/api-error";
-import { call } from "../core/client";
 import { toApiError } from "../core/errors";
 import { Paths } from "../generated/sojourn/v1/paths_pb";
 import type { Case, Reports } from "../path-reports";
+import { waitForReport } from "./long-reports";
 import { reportRequest, type PathSource } from "./paths";
 
 /** Paths per request, which keeps a report well below the server's size limit. */
 const PATHS_PER_REQUEST = 10_000;
-const TIMEOUT_MS = 60_000;
 /** A limit that no list reaches. */
 export const NO_ROW_LIMIT = 1_000_000_000;
 
 /** One report, which unlike those on a page fails if a shard is unavailable. Rejects with `OperationError`. */
 export async function fetchCompleteReport<K extends keyof Reports>(whose: PathSource, name: K, config: object) {
   try {
-    const answer = await call(Paths.method.report, reportRequest(whose, [name], config), undefined, TIMEOUT_MS);
+    const answer = await waitForReport(Paths.method.report, reportRequest(whose, [name], config));
     if (answer.missingShards.length > 0)
       throw new ConnectError("some shards are unavailable, so the file would be incomplete", Code.Unavailable);
     return JSON.parse(answer.report) as Reports[K];

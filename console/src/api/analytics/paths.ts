@@ -1,10 +1,10 @@
 // Requests Path Finder reports. Their types are generated into path-reports.ts, and docs/reference/path-reports.md explains them.
 import { parseCondition, parseFilterConditions, parseTimeRange, startOfCurrentHour } from "../../routing/conditions";
 import { isUnfinished, parsePropertyConditions } from "../../routing/conditions";
-import { call } from "../core/client";
-import { Paths } from "../generated/sojourn/v1/paths_pb";
+import { type PathReportResponse, Paths } from "../generated/sojourn/v1/paths_pb";
 import type { Reports } from "../path-reports";
-import { type ApiQueryOptions, type ReadState, queryKeyOf, useApiQuery, useRead } from "../core/read";
+import { type ApiQueryOptions, useRead } from "../core/read";
+import { type ReportState, useLongReport } from "./long-reports";
 
 export interface ReportsResult<K extends keyof Reports> {
   reports: Pick<Reports, K>;
@@ -13,12 +13,6 @@ export interface ReportsResult<K extends keyof Reports> {
 }
 
 const REFRESH_INTERVAL_MS = 30_000;
-
-/**
- * The timeout of a report, in milliseconds. The server spends most of it waiting for any shard without an owner, so it
- * starts short and is raised only after a report has timed out.
- */
-let REPORT_TIMEOUT_MS = 10_000;
 
 interface ReportRequest {
   workspace: string;
@@ -31,17 +25,6 @@ interface ReportRequest {
   model: string;
   messages: boolean;
   audience: string;
-}
-
-async function fetchReports(request: ReportRequest, signal: AbortSignal) {
-  const begun = Date.now();
-  try {
-    return await call(Paths.method.report, request, signal, REPORT_TIMEOUT_MS);
-  } catch (error) {
-    // The report timed out, so give later requests more time.
-    if (!signal.aborted && Date.now() - begun >= REPORT_TIMEOUT_MS) REPORT_TIMEOUT_MS = 60_000;
-    throw error;
-  }
 }
 
 /** Selects the paths that a report covers. The default is all recorded paths. */
@@ -124,16 +107,19 @@ export function usePathReports<K extends keyof Reports>(
   names: readonly K[],
   config: object = {},
   options: ApiQueryOptions = {},
-): ReadState<ReportsResult<K>> {
+): ReportState<ReportsResult<K>> {
   const request = reportRequest(whose, names, config);
-  const read = async (signal: AbortSignal) => {
-    const { report, missingShards, dropped } = await fetchReports(request, signal);
+  const parse = ({ report, missingShards, dropped }: PathReportResponse) => {
     const json = JSON.parse(report) as Reports;
     // The server returns a single report directly, and several as an object keyed by name.
     const reports = (names.length === 1 ? { [names[0] ?? ""]: json } : json) as Pick<Reports, K>;
     return { reports, missingShards: missingShards.length, dropped };
   };
-  return useApiQuery(queryKeyOf(Paths.method.report, request), read, { every: REFRESH_INTERVAL_MS, ...options });
+  return useLongReport(Paths.method.report, request, parse, {
+    every: REFRESH_INTERVAL_MS,
+    timeout: 10_000,
+    ...options,
+  });
 }
 
 /** A journey along these paths, or the most frequent ones if there are none; or one that nudges those who stop. */
@@ -147,8 +133,7 @@ export function usePathDraft(whose: PathSource, goal: string | undefined, kind: 
     config: buildReportConfig(whose, { goals: goal }),
     ...kind,
   };
-  const read = (signal: AbortSignal) => call(Paths.method.draft, request, signal, 60_000);
-  return useApiQuery(queryKeyOf(Paths.method.draft, request), read, { every: false, when });
+  return useLongReport(Paths.method.draft, request, (draft) => draft, { every: false, when });
 }
 
 /** The path definitions that are published, by name. */

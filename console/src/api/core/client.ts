@@ -27,11 +27,12 @@ export async function call<I extends DescMessage, O extends DescMessage>(
   request: MessageInitShape<I>,
   signal?: AbortSignal,
   wait = DEFAULT_TIMEOUT_MS,
+  headers?: HeadersInit,
 ): Promise<MessageShape<O>> {
   const missing = missingPermission(method, request);
   if (missing) throw new ConnectError(`you lack the permission ${missing}`, Code.PermissionDenied);
   try {
-    const response = await transport.unary(method, signal, wait, undefined, request);
+    const response = await transport.unary(method, signal, wait, headers, request);
     markConnected();
     return response.message;
   } catch (error) {

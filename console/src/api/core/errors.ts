@@ -5,6 +5,7 @@ import { type ApiError, OperationError, localRefusal } from "../../format/api-er
 
 interface ErrorDetails {
   reason?: string;
+  metadata: Map<string, string>;
   retryAfter?: number;
   fields: { field: string; description: string }[];
 }
@@ -20,10 +21,21 @@ function readMessage(bytes: Uint8Array, read: FieldReader) {
   }
 }
 
+function readMapEntry(bytes: Uint8Array) {
+  const entry: [key: string, value: string] = ["", ""];
+  readMessage(bytes, (reader, field) => {
+    if (field > entry.length) return false;
+    entry[field - 1] = reader.string();
+    return true;
+  });
+  return entry;
+}
+
 function readErrorInfo(bytes: Uint8Array, details: ErrorDetails) {
   readMessage(bytes, (reader, field) => {
-    if (field !== 1) return false;
-    details.reason = reader.string();
+    if (field === 1) details.reason = reader.string();
+    else if (field === 3) details.metadata.set(...readMapEntry(reader.bytes()));
+    else return false;
     return true;
   });
 }
@@ -58,8 +70,8 @@ function readBadRequest(bytes: Uint8Array, details: ErrorDetails) {
   });
 }
 
-function decodeErrorDetails(error: ConnectError): ErrorDetails {
-  const details: ErrorDetails = { fields: [] };
+export function decodeErrorDetails(error: ConnectError): ErrorDetails {
+  const details: ErrorDetails = { metadata: new Map(), fields: [] };
   for (const detail of error.details) {
     if (!("type" in detail)) continue;
     if (detail.type === "google.rpc.ErrorInfo") readErrorInfo(detail.value, details);
@@ -82,6 +94,7 @@ const textsByReason: Record<string, ErrorText> = {
   behind: { title: "This node has not caught up", advice: "Try again in a moment, or use another node." },
   busy: { title: "Another change is in progress", advice: "Nothing was changed. Try again in a moment." },
   computing: { title: "The audience is still being computed", advice: "Nothing was changed. Try again in a moment." },
+  preparing: { title: "The report is still being computed", advice: "Try again in a moment." },
   unreadable: {
     title: "Stored data cannot be read",
     advice: "A file on this node is damaged. See the repair guide in the documentation.",

@@ -7,6 +7,13 @@ export * from "../generated/sojourn/v1/catalogue_pb";
 export const useCatalogue = (workspace: string, every = 15_000): ReadState<ListSignalTypesResponse> =>
   useRead(SignalCatalogue.method.listTypes, { workspace }, { every });
 
+/** A catalogue path as it is written in a property: `cart["Due date"]` becomes `cart.Due date`. */
+export const fieldName = (path: string) =>
+  path.replaceAll(
+    /\[("(?:[^"\\]|\\.)*")\]/g,
+    (_, key: string, at: number) => `${at > 0 ? "." : ""}${JSON.parse(key) as string}`,
+  );
+
 /** A field as an expression names it: `customer.plan`, `signal.data["Due date"]`. */
 export const fieldExpression = (root: "customer" | "signal.data", path: string) =>
   path.startsWith("[") ? `${root}${path}` : `${root}.${path}`;

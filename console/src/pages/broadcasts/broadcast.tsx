@@ -24,6 +24,7 @@ import { type BroadcastChoices, withSubject } from "./choices";
 import { DuplicateButton, supportsOwnEmails } from "./drafts";
 import { EditEmailPage } from "./edit-email";
 import { RecipientsPanel } from "./recipients";
+import { RevenuePanel } from "./revenue";
 import { EmailPanel, LinksPanel } from "./sent-email";
 import { ContentRows, BroadcastProgress, StateTag } from "./status";
 import { isDateTime, TimeFields } from "./steps";
@@ -237,7 +238,10 @@ function BroadcastResults({ broadcast }: { broadcast: Broadcast }) {
 function BroadcastDetails({ workspace, broadcast }: Props) {
   const { name, note, missingShards, content, timeZone, atMost, createdAt, actor, endedAt } = broadcast;
   const mayList = useCan("executions.read");
-  const showsLinks = useCan("paths.read") && supportsOwnEmails() && !!broadcast.counts?.clicked;
+  const mayReadPaths = useCan("paths.read");
+  const mayReadSignals = useCan("signals.read");
+  const showsRevenue = useCan("reports.read") && mayReadSignals && mayReadPaths && !!broadcast.counts?.sent;
+  const showsLinks = mayReadPaths && supportsOwnEmails() && !!broadcast.counts?.clicked;
   return (
     <>
       {note !== "" && <Notice tone="warn">{toSentence(note)}</Notice>}
@@ -245,6 +249,7 @@ function BroadcastDetails({ workspace, broadcast }: Props) {
         <Notice tone="warn">The counts are incomplete: {pluralise(missingShards.length, "shard")} unavailable.</Notice>
       )}
       <BroadcastResults broadcast={broadcast} />
+      {showsRevenue && <RevenuePanel workspace={workspace} broadcast={broadcast} />}
       {showsLinks && <LinksPanel workspace={workspace} broadcast={broadcast} />}
       {mayList && !!broadcast.listed && <RecipientsPanel workspace={workspace} name={name} />}
       <div className={style.columns}>

@@ -2,7 +2,8 @@
 import { Link, recordsRoute } from "../../routing";
 import { type Column, Panel, MutedText, ReadResult, Table } from "../../components";
 import { toMicros, formatDateTime, toDate } from "../../format/times";
-import { call, useApiQuery } from "../../api";
+import { useApiQuery } from "../../api";
+import { waitForReport } from "../../api/analytics/long-reports";
 import { type PathDefinition, Paths } from "../../api/generated/sojourn/v1/paths_pb";
 import type { CountByWeekResponse } from "../../api/generated/sojourn/v1/weeks_pb";
 import type { Volume } from "../../api/path-reports";
@@ -38,7 +39,7 @@ async function loadRows(
   const now = { as_of: new Date(Date.now() - (Date.now() % 60_000)).toISOString() };
   const config = JSON.stringify({ ...now, volume: { ranges } });
   const reports = definitions.map(({ name }) => ({ report: "volume", definition: name, config }));
-  const { results } = await call(Paths.method.reports, { workspace, reports }, signal, 30_000);
+  const { results } = await waitForReport(Paths.method.reports, { workspace, reports }, { signal });
   return definitions.map(({ name, title }, at): DefinitionRow => {
     const { response, error } = results[at] ?? {};
     if (!response) return { name, title, error };

@@ -1,10 +1,11 @@
 // The results of a journey's splits: one panel each, with earlier periods folded away.
-import { type Column, Notice, Panel, MutedText, Table, ErrorBox } from "../../components";
+import { type Column, Notice, Panel, ProgressNote, MutedText, Table, ErrorBox } from "../../components";
 import { formatDecimal, formatList, pluralise, formatNumber } from "../../format/numbers";
 import { humaniseId } from "../../format/states";
 import { formatDate } from "../../format/times";
 import { useRead } from "../../api";
 import { type ExperimentGroup, type ExperimentPeriod, Experiments } from "../../api/analytics/experiments";
+import { useLongReport } from "../../api/analytics/long-reports";
 import { ExperimentMetrics, BaselineComparison, isMeasured } from "./experiment-metrics";
 import style from "./experiments.module.css";
 
@@ -126,11 +127,15 @@ export default function ExperimentPanels({ workspace, journey }: { workspace: st
   // Metrics are computed from history, so the counts are shown without waiting for them.
   const periodsRead = read.data?.experiments.flatMap(({ periods }) => periods) ?? [];
   const hasMetrics = periodsRead.some(({ metrics }) => metrics.length > 0);
-  const full = useRead(Experiments.method.get, { workspace, journey }, { every: 10_000, when: hasMetrics });
+  const full = useLongReport(Experiments.method.get, { workspace, journey }, (response) => response, {
+    every: 10_000,
+    when: hasMetrics,
+  });
   if (!read.data) return read.error && <ErrorBox error={read.error} again={read.again} />;
   const { experiments } = hasMetrics && full.data && !full.error ? full.data : read.data;
   return experiments.map(({ split, periods }) => (
     <Panel key={split} title={`Experiment: ${humaniseId(split)}`}>
+      <ProgressNote {...full} />
       {periods.toReversed().map((period, index) => (
         <details key={period.versions[0]} className={style.details} open={period.current || index === 0}>
           <summary>

@@ -17,9 +17,9 @@ export function FunnelView({ place: route, ranked, names, change }: ViewProps) {
   const card = routeToCard("Funnel", place);
   const known = { workspace, activities: ranked.activities, names, properties: useProperties(workspace, [card]) };
   const edit = (next: Partial<Card>) => {
-    const { steps, window, step_windows, strict, by, split, split_at } = { ...card, ...next };
+    const { steps, window, step_windows, strict, same, by, split, split_at } = { ...card, ...next };
     const variables = withRequiredVariables(card, referencedProperties(next), known.properties);
-    const funnel = JSON.stringify({ steps, window, step_windows, strict, by, split, split_at, variables });
+    const funnel = JSON.stringify({ steps, window, step_windows, strict, same, by, split, split_at, variables });
     change({ funnel, step: undefined, within: undefined, mode: undefined });
   };
   return (

@@ -1,7 +1,6 @@
 // Chooses the field of the events that names the steps, such as a page or a department.
 import { Picker } from "../../components";
-import { useCatalogue } from "../../api/signals/catalogue";
-import { fieldName } from "./analytics/properties";
+import { fieldName, useCatalogue } from "../../api/signals/catalogue";
 import type { ViewProps } from "./view";
 
 export default function StepNamePicker({ place, change }: Pick<ViewProps, "place" | "change">) {

@@ -9,7 +9,7 @@ import { pluralise } from "../../../format/numbers";
 import { toSentence } from "../../../format/states";
 import { formatReportPeriod, localiseDates } from "../../../format/times";
 import style from "./analytics.module.css";
-import { hasSteps, isProperty, isTime } from "./cards";
+import { hasSteps, isLifetimeValue, isProperty, isTime } from "./cards";
 import {
   CardTable,
   PeriodChange,
@@ -311,7 +311,7 @@ function CardBody({ asTable, ...of }: ComputedCard & { asTable?: boolean }) {
   if (asTable || !isDrawn(card)) {
     return (
       <>
-        {card.type === "cohort" && <RetentionCurve {...of} />}
+        {card.type === "cohort" && !isLifetimeValue(card) && <RetentionCurve {...of} />}
         <CardTable {...of} />
         {hasIncomplete && <p className={style.note}>* Incomplete period.</p>}
       </>

@@ -1,5 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
+import { fieldName } from "../../../api/signals/catalogue";
 import { type Card, CardCellSchema, CardResultSchema, CardUnit } from "../../../api/analytics/dashboards";
 import { normaliseCard, missingChoices, toShortestStep } from "./cards";
 import { exportColumns } from "./cells";
@@ -8,7 +9,7 @@ import { formatSelections, parseSelections } from "./filters";
 import { formatChange, formatWithUnit } from "./formats";
 import { renameTerm } from "./measure-fields";
 import { routeToCard } from "./places";
-import { fieldName, parsePropertyInput } from "./properties";
+import { parsePropertyInput } from "./properties";
 
 const revenue: Card = {
   title: "Revenue",

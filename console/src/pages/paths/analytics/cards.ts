@@ -98,12 +98,18 @@ export const periodOptions: LabelledOptions = [
 ];
 
 export const isTime = (axis = "") => timeUnits.some(([unit]) => axis === unit || axis === `begun_${unit}`);
+/** The property that is true for a customer's first event of each activity. It is the only one without a prefix. */
+export const FIRST_TIME = "first_time";
 export const axisVariable = (axis = "") => (axis.startsWith("vars.") ? axis.slice(5) : undefined);
 export const isProperty = (axis = "") => /^(event|customer|group|vars)\./.test(axis);
 /** A card's `variable` as a property. */
 export const measuredProperty = (variable: string | undefined) =>
   variable === undefined || isProperty(variable) ? variable : `vars.${variable}`;
-export const canSplitFunnel = (axis: string) => isProperty(axis) || ["first", "last", "version"].includes(axis);
+/** Whether a property is a field or variable, whose value can differ between a customer's events. */
+export const isEventData = (property = "") => /^(event|vars)\./.test(property);
+export const isPropertyAxis = (axis = "") => isProperty(axis) || axis === FIRST_TIME;
+export const isLifetimeValue = ({ type, metric }: Card) => type === "cohort" && metric === "sum";
+export const canSplitFunnel = (axis: string) => isPropertyAxis(axis) || ["first", "last", "version"].includes(axis);
 export const hasEmails = ({ type, messages }: Card) => type === "emails" || messages === true;
 export const hasSteps = ({ type }: Card) => type === "funnel" || type === "time_to_convert";
 
@@ -160,6 +166,7 @@ export const referencedProperties = (card: Partial<Card>) => [
   ...collectConditions(card).map(([property]) => property),
   card.by,
   card.split,
+  card.same,
   card.channel,
 ];
 
@@ -168,6 +175,7 @@ const isCount = ({ metric = "paths" }: MeasureTerm) => ["paths", "customers", "e
 /** The units that a card can have. Rates and times have their own. */
 export function allowedUnits(card: Card): "any" | "suffix" | "none" {
   if (card.type === "attribution" || card.type === "emails") return card.variable ? "any" : "none";
+  if (isLifetimeValue(card)) return "any";
   if (!hasMetric(card)) return "none";
   if (card.terms || isMeasured(card)) return "any";
   return isCount(card) ? "suffix" : "none";
@@ -231,25 +239,34 @@ function pickTypeKeys(card: Card): Partial<Card> {
       const funnel = {
         steps,
         strict,
+        same: card.same,
         window: strict ? undefined : window,
         step_windows: limits && steps?.slice(1).map((_, at) => limits[at] ?? null),
       };
       if (card.type === "time_to_convert") return funnel;
       if (split === undefined || !canSplitFunnel(split)) return { ...funnel, by: period };
       const isStep = typeof card.split_at !== "number" || card.split_at <= (steps?.length ?? 0);
-      return { ...funnel, split, split_at: isProperty(split) && isStep ? card.split_at : undefined };
+      return { ...funnel, split, split_at: isPropertyAxis(split) && isStep ? card.split_at : undefined };
     }
     case "cohort":
       return {
         by: by === "day" || by === "month" ? by : "week",
-        metric: metric === "conversion" ? metric : undefined,
+        metric: metric === "conversion" || metric === "sum" ? metric : undefined,
+        variable: metric === "sum" ? variable : undefined,
         periods: card.periods,
         of: card.paths ? card.of : undefined,
         start: card.start,
         return: metric === "conversion" ? undefined : card.return,
       };
     case "attribution":
-      return { model: card.model, channel: card.channel, channels: card.channels, window, variable };
+      return {
+        model: card.model,
+        credit: card.credit,
+        channel: card.channel,
+        channels: card.channels,
+        window,
+        variable,
+      };
     case "emails":
       return {
         by: card.by === "journey" ? card.by : period,
@@ -284,6 +301,7 @@ export const missingChoices = (card: Card): string[] => [
   ...(card.type === "funnel" && !card.steps?.length ? ["a step"] : []),
   ...(measuredTerms(card).some((term) => isMeasured(term) && !term.variable) ? ["a property"] : []),
   ...(card.type === "time_to_convert" && (card.steps?.length ?? 0) < 2 ? ["two steps"] : []),
+  ...(card.credit === "every" && !card.window ? ["a time to look back"] : []),
   ...(card.type === "emails" && card.variable && !card.activities ? ["a purchase"] : []),
   ...(collectConditions(card).some(([, wanted]) => isUnfinished(wanted)) ? ["a value for each condition"] : []),
   ...(card.terms && !card.formula?.trim() ? ["a formula"] : []),

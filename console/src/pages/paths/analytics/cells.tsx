@@ -14,7 +14,7 @@ import { type Column, MutedText, Table } from "../../../components";
 import { pluralise, formatNumber } from "../../../format/numbers";
 import { hourLabel, formatReportPeriod, localiseDates } from "../../../format/times";
 import style from "./analytics.module.css";
-import { hasMetric } from "./cards";
+import { hasMetric, isLifetimeValue } from "./cards";
 import { formatChange, formatCardValue } from "./formats";
 import { recordsRouteForNumber } from "./places";
 
@@ -182,12 +182,23 @@ export function exportColumns({ columns, terms, comparison }: CardResult, at: nu
 
 export const shareStyle = (share: number) => ({ "--share": Math.max(0, share) }) as CSSProperties;
 
+/** Puts the largest value first. The remainder and the total stay at the end. */
+function rankByLastColumn(rows: readonly CardRow[]): CardRow[] {
+  const isNamed = ({ heading }: CardRow) => heading?.kind === CardHeadingKind.VALUE;
+  const size = ({ cells }: CardRow) => cells.at(-1)?.value ?? 0;
+  return [...rows.filter(isNamed).toSorted((a, b) => size(b) - size(a)), ...rows.filter((row) => !isNamed(row))];
+}
+
 export function CardTable(of: ComputedCard) {
   const { card, result, untitled = result } = of;
   const mark = (heading: CardHeading | undefined, axis?: string) =>
     `${formatHeading(heading, axis)}${heading?.incomplete ? "*" : ""}`;
+  // A cohort's periods follow its size and, for lifetime value, its total and average.
+  const firstPeriod = isLifetimeValue(card) ? 3 : 1;
   const isShaded = (row: CardRow, at: number) =>
-    card.type === "cohort" ? at > 0 : hasMetric(card) && !isTotal(row.heading) && !isTotal(result.columns[at]);
+    card.type === "cohort"
+      ? at >= firstPeriod
+      : hasMetric(card) && !isTotal(row.heading) && !isTotal(result.columns[at]);
   const valueOf = (cell: CardCell | undefined) => cell?.value ?? 0;
   const highest = result.rows.reduce(
     (most, row) => Math.max(most, ...row.cells.map((cell, at) => (isShaded(row, at) ? valueOf(cell) : 0))),
@@ -223,7 +234,8 @@ export function CardTable(of: ComputedCard) {
   // An activity at which every path ends has no time until the next one.
   const hasNumber = ({ value, previous, terms }: CardCell) =>
     (value ?? previous?.value) !== undefined || terms.length > 0;
-  const rows = result.rows.filter(
+  const isValueByChannel = card.type === "attribution" && card.variable !== undefined;
+  const rows = (isValueByChannel ? rankByLastColumn(result.rows) : result.rows).filter(
     ({ heading, cells }) => heading?.kind !== CardHeadingKind.VALUE || cells.some(hasNumber),
   );
   const places = new Map(result.rows.map((row, at) => [row, String(at)]));

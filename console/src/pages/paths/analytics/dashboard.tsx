@@ -28,7 +28,8 @@ import { EmailDialog } from "./email";
 import { formatSelections, parseSelections } from "./filters";
 import { CardGrid } from "./grid";
 import { PeriodFields, ZoneField } from "./period";
-import { DeleteDashboardDialog, NewDashboardButtons, DashboardSettingsDialog } from "./settings";
+import { QuestionsPanel } from "./question-dialog";
+import { createDashboard, DeleteDashboardDialog, NewDashboardButtons, DashboardSettingsDialog } from "./settings";
 import { AnalyticsTabs, useSavedReports } from "./tabs";
 
 type AnalyticsRoute = Extract<WorkspaceRoute, { page: "analytics" }>;
@@ -56,6 +57,7 @@ function DashboardView({
   const [isEditing, setEditing] = useState(false);
   const [warning, setWarning] = useState("");
   const when = { period: place.period ?? defaults.period ?? "all", timeZone: place.zone ?? defaults.time_zone };
+  const settings = { workspace, ...when, compare: defaults.compare, exclude: defaults.exclude };
   const show = (next: Partial<AnalyticsRoute>) => navigate({ ...place, name: dashboard.name, ...next }, true);
   const close = () => setOpen(undefined);
   const common = { workspace, dashboard, close };
@@ -63,6 +65,7 @@ function DashboardView({
   // If this card is unchanged, save on top of the latest revision, so that edits to other cards cause no conflict.
   const saveCard = ({ card, at, from }: Extract<OpenDialog, { at: number }>, edit: DashboardEdit) =>
     saveEdit(workspace, JSON.stringify(cards[at]) === JSON.stringify(card) ? dashboard : from, edit);
+  const saveNewCard = (card: Card) => saveEdit(workspace, dashboard, { add: card });
   const { run, error } = useWrite((edit: DashboardEdit) => saveEdit(workspace, dashboard, edit));
   const move = (at: number, to: number) => run({ move: at, to });
   const addCard = (
@@ -139,6 +142,7 @@ function DashboardView({
       {hasFailed && (
         <Notice tone="warn">The latest email report has not reached every recipient. Select Email for details.</Notice>
       )}
+      {cards.length === 0 && <QuestionsPanel settings={settings} save={saveNewCard} />}
       {cards.length === 0 ? (
         <Panel>
           <EmptyState title="No cards yet" action={addCard}>
@@ -147,11 +151,9 @@ function DashboardView({
         </Panel>
       ) : (
         <CardGrid
-          workspace={workspace}
+          {...settings}
+          savedText={dashboard.text}
           cards={cards}
-          {...when}
-          compare={defaults.compare}
-          exclude={defaults.exclude}
           filters={filters}
           selections={selections}
           select={(next) => show({ filter: formatSelections(next) })}
@@ -160,16 +162,11 @@ function DashboardView({
       )}
       {(open?.dialog === "add" || open?.dialog === "edit") && (
         <CardEditor
-          workspace={workspace}
-          {...when}
-          compare={defaults.compare}
-          exclude={defaults.exclude}
+          settings={settings}
           filtered={filters?.map(({ by }) => by) ?? []}
           initial={open.card}
           isNew={open.dialog === "add"}
-          save={(card) =>
-            "at" in open ? saveCard(open, { replace: open.at, card }) : saveEdit(workspace, dashboard, { add: card })
-          }
+          save={(card) => ("at" in open ? saveCard(open, { replace: open.at, card }) : saveNewCard(card))}
           close={close}
         />
       )}
@@ -203,6 +200,7 @@ export default function AnalyticsPage({ place }: { place: AnalyticsRoute }) {
   useEffect(() => {
     if (hasOnlySaved && name === undefined) navigate({ page: "dashboard" }, true);
   }, [hasOnlySaved, name]);
+  const createOverview = (card: Card) => createDashboard(workspace, all, "Overview", { period: "all", cards: [card] });
   const createButtons = <NewDashboardButtons workspace={workspace} />;
   return (
     <Page
@@ -211,6 +209,9 @@ export default function AnalyticsPage({ place }: { place: AnalyticsRoute }) {
       actions={read.data && (dashboard || name !== undefined) && createButtons}
     >
       <AnalyticsTabs place={place} current={dashboard?.name} />
+      {read.data && !dashboard && name === undefined && (
+        <QuestionsPanel settings={{ workspace }} save={createOverview} />
+      )}
       <ReadResult read={read} lines={8}>
         {() =>
           dashboard ? (

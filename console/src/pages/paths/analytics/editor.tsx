@@ -1,13 +1,8 @@
 // The dialog that adds or edits a card, with a live preview.
 import { useState } from "react";
+import { useCan } from "../../../routing";
 import { Journeys, useRead } from "../../../api";
-import {
-  type Card,
-  type ComparisonPeriod,
-  type MeasureTerm,
-  useCards,
-  type PropertyConditions,
-} from "../../../api/analytics/dashboards";
+import type { Card, MeasureTerm } from "../../../api/analytics/dashboards";
 import { usePathDefinitions } from "../../../api/analytics/paths";
 import {
   Checkbox,
@@ -17,14 +12,13 @@ import {
   MutedText,
   Panel,
   SelectField,
-  ReadResult,
   TextField,
 } from "../../../components";
 import { formatList } from "../../../format/numbers";
 import { journeyTitle } from "../../../format/states";
 import { ConditionDescription } from "../conditions";
 import style from "./analytics.module.css";
-import { CardView } from "./card-view";
+import { CardPreview, type DashboardSettings } from "./card-preview";
 import {
   countsStarts,
   normaliseCard,
@@ -38,6 +32,8 @@ import {
 import { ActivitiesField, AddActivitySelect, type FormProps, toOptions, useSourceVocabulary } from "./fields";
 import { CompareField, PeriodFields } from "./period";
 import { withRequiredVariables } from "./properties";
+import { QuestionDialog, QuestionList } from "./question-dialog";
+import type { Question } from "./questions";
 import { TypeFields } from "./type-fields";
 import { WhereFields, WhereRows } from "./where-fields";
 
@@ -145,31 +141,19 @@ const whereHints: Partial<Record<Card["type"], string>> = {
 };
 
 interface CardEditorProps {
-  workspace: string;
+  settings: DashboardSettings;
   initial: Card;
   isNew: boolean;
-  period: string | undefined;
-  timeZone: string | undefined;
-  compare: ComparisonPeriod | undefined;
-  exclude: readonly PropertyConditions[] | undefined;
   /** The properties of the dashboard's filters. */
   filtered: readonly string[];
   save: (card: Card) => Promise<void>;
   close: () => void;
 }
 
-export function CardEditor({
-  workspace,
-  initial,
-  isNew,
-  period,
-  timeZone,
-  compare,
-  exclude,
-  filtered,
-  save,
-  close,
-}: CardEditorProps) {
+export function CardEditor({ settings, initial, isNew, filtered, save, close }: CardEditorProps) {
+  const { workspace } = settings;
+  const offersQuestions = useCan("signals.read") && initial.title === "";
+  const [question, setQuestion] = useState<Question>();
   const [draft, setDraft] = useState(initial);
   const card = normaliseCard(draft, filtered);
   const known = useSourceVocabulary(workspace, card);
@@ -180,13 +164,22 @@ export function CardEditor({
       ...next,
     });
   const needs = missingChoices(card);
-  const preview = useCards(
-    { workspace, cards: [{ ...card, title: "Preview", wide: undefined }], period, timeZone, compare, exclude },
-    { when: needs.length === 0, every: false, keep: 2 },
-  );
   const form = { card, known, change };
   // Steps and start events have conditions of their own.
   const hasOwnWhere = hasSteps(card) || card.type === "cohort";
+
+  if (question) {
+    // Cancelling returns to this editor, with its draft and the other questions.
+    const saveAndClose = (answer: Card) => save(answer).then(close);
+    return (
+      <QuestionDialog
+        question={question}
+        settings={settings}
+        save={saveAndClose}
+        close={() => setQuestion(undefined)}
+      />
+    );
+  }
   return (
     <ConfirmDialog
       wide
@@ -197,6 +190,13 @@ export function CardEditor({
       act={() => save({ ...card, title: card.title.trim() })}
       done={isNew ? "Card added" : "Card saved"}
     >
+      {offersQuestions && (
+        <>
+          <h3>Start from a question</h3>
+          <QuestionList choose={setQuestion} />
+          <h3>Or build your own</h3>
+        </>
+      )}
       <ChoiceGroup label="Card type" value={card.type} options={cardTypes} choose={(type) => change({ type })} />
       <div className={style.fields}>
         <TextField
@@ -268,22 +268,7 @@ export function CardEditor({
         {needs.length > 0 ? (
           <p className={style.nothing}>Choose {formatList(needs)} to see the card.</p>
         ) : (
-          <ReadResult read={preview}>
-            {({
-              cards: [shown],
-              result: {
-                cards: [result],
-              },
-            }) =>
-              shown &&
-              result && (
-                // Following a link would discard the draft.
-                <div inert>
-                  <CardView card={shown} result={result} />
-                </div>
-              )
-            }
-          </ReadResult>
+          <CardPreview card={card} settings={settings} />
         )}
       </Panel>
     </ConfirmDialog>

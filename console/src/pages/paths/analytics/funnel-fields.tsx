@@ -4,7 +4,7 @@ import type { Card, EventStep } from "../../../api/analytics/dashboards";
 import { Button, IconButton, SelectField } from "../../../components";
 import { moveStep } from "../funnel";
 import style from "./analytics.module.css";
-import { calendarUnits, canSplitFunnel, isProperty, stepPartsOf, toShortestStep } from "./cards";
+import { calendarUnits, canSplitFunnel, FIRST_TIME, isEventData, stepPartsOf, toShortestStep } from "./cards";
 import { PropertySelect, Select } from "./choosers";
 import { AddActivitySelect, axisOptions, type FormProps, type SourceVocabulary, TimeWindowField } from "./fields";
 import { AddPropertyCondition, WhereRows } from "./where-fields";
@@ -96,7 +96,7 @@ function SplitFields({ card, known, change }: FormProps) {
         ]}
       />
       {/* Attributes and groups are the same at every step. */}
-      {isProperty(card.split) && (/^(event|vars)\./.test(card.split ?? "") || card.split_at !== undefined) && (
+      {(isEventData(card.split) || card.split === FIRST_TIME || card.split_at !== undefined) && (
         <Select
           label="Take the value from"
           none="The first step that has it"
@@ -115,6 +115,10 @@ function SplitFields({ card, known, change }: FormProps) {
   );
 }
 
+/** The properties that steps can have in common. Other menus hide IDs, but here they are the usual choice. */
+const sharedPropertyOptions = ({ properties }: SourceVocabulary) =>
+  properties.filter(({ value }) => isEventData(value)).map((one) => ({ ...one, isRare: one.from !== undefined }));
+
 export function FunnelFields(props: FormProps) {
   const { card, known, change } = props;
   const { steps = [] } = card;
@@ -129,6 +133,14 @@ export function FunnelFields(props: FormProps) {
           add={(name) => change({ steps: [...steps, name] })}
         />
         {card.type === "funnel" && <SplitFields {...props} />}
+        <PropertySelect
+          label="Same in every step"
+          none="Only the customer"
+          hint="Such as the order or the campaign."
+          value={card.same}
+          set={(same) => change({ same })}
+          options={sharedPropertyOptions(known)}
+        />
         <SelectField
           label="Between steps"
           value={card.strict ? "strict" : ""}

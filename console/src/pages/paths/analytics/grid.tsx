@@ -1,14 +1,9 @@
 // Lays out cards, which are computed together.
 import { type ReactNode, useState } from "react";
-import {
-  type Card,
-  type ComparisonPeriod,
-  type Filter,
-  type FilterSelection,
-  useCards,
-  type PropertyConditions,
-} from "../../../api/analytics/dashboards";
+import { type CardsRequest, type FilterSelection, useCards } from "../../../api/analytics/dashboards";
+import { useLastResult } from "../../../api/analytics/last-result";
 import { Button, Panel, ReadResult, ErrorBox } from "../../../components";
+import { toDate } from "../../../format/times";
 import style from "./analytics.module.css";
 import { CardView, isDrawn, OmissionNotes, ZoneNote } from "./card-view";
 import type { ComputedCard } from "./cells";
@@ -31,15 +26,20 @@ function CardPanel({ title, tools, ...of }: ComputedCard & { title: ReactNode; t
   );
 }
 
-interface CardGridProps {
-  workspace: string;
-  cards: readonly Card[];
-  period: string | undefined;
-  timeZone: string | undefined;
-  compare?: ComparisonPeriod;
-  filters?: readonly Filter[];
-  selections?: FilterSelection[];
-  exclude?: readonly PropertyConditions[];
+/** The computed cards or, while they are slow to come, the dashboard's last result. */
+function useCardsOrLastResult(run: CardsRequest): ReturnType<typeof useCards> {
+  const read = useCards(run, { keep: 2 });
+  const last = useLastResult(run, read.at === 0 && !read.error);
+  if (!last) return read;
+  return {
+    ...read,
+    data: { cards: run.cards, result: last },
+    at: toDate(last.computedAt).getTime(),
+    progress: read.progress ?? { step: "Refreshing" },
+  };
+}
+
+interface CardGridProps extends CardsRequest {
   select?: (selections: FilterSelection[]) => void;
   /** A card's heading, if it is more than its title. */
   title?: (at: number) => ReactNode;
@@ -50,7 +50,7 @@ interface CardGridProps {
 }
 
 export function CardGrid({ title, tools, namesZone, select, ...run }: CardGridProps) {
-  const read = useCards(run, { keep: 2 });
+  const read = useCardsOrLastResult(run);
   const { filters = [], selections = [] } = run;
   return (
     <>

@@ -1,13 +1,13 @@
 // The properties that cards can group, filter and sum by, such as `event.amount`.
 import { Journeys, useRead } from "../../../api";
-import { fieldExpression, type SignalField, useCatalogue } from "../../../api/signals/catalogue";
+import { fieldExpression, fieldName, type SignalField, useCatalogue } from "../../../api/signals/catalogue";
 import type { Card } from "../../../api/analytics/dashboards";
 import { useJourneys } from "../../../api/journeys/journey";
 import { usePathDefinitions } from "../../../api/analytics/paths";
 import { useDeveloperMode } from "../../../components";
 import { firstUnusedId, slugify } from "../../../document/ids";
 import { journeyTitle } from "../../../format/states";
-import { hasEmails, isProperty } from "./cards";
+import { FIRST_TIME, hasEmails, isProperty } from "./cards";
 
 export interface PropertyOption {
   value: string;
@@ -28,13 +28,6 @@ const isInternalField = (type: string, path: string) =>
 
 /** Whether a field seems to differ in almost every event or customer, so that it makes no useful groups. */
 const isIdentifying = (property: string) => /[._ ](id|uuid|to|email|phone|(first|last)_name)$/i.test(property);
-
-/** A catalogue path as it is written in a property: `cart["Due date"]` becomes `cart.Due date`. */
-export const fieldName = (path: string) =>
-  path.replaceAll(
-    /\[("(?:[^"\\]|\\.)*")\]/g,
-    (_, key: string, at: number) => `${at > 0 ? "." : ""}${JSON.parse(key) as string}`,
-  );
 
 /** A typed name without a prefix is a field of the event. */
 export const parsePropertyInput = (text: string) => (isProperty(text) ? text : `event.${text}`);
@@ -101,6 +94,7 @@ export function useProperties(workspace: string, cards: readonly Card[]): Proper
   const declared = Object.fromEntries(cards.flatMap((card) => Object.entries(card.variables ?? {})));
   const taken = [...variables, ...ofJourney];
   const all = [
+    { value: FIRST_TIME, label: "First time or repeat", group: "History" },
     ...(cards.some(hasEmails) ? emailFields : []).map((name) => toProperty("Email fields", `event.${name}`)),
     ...fields.map((path) => toProperty("Event fields", `event.${fieldName(path)}`)),
     ...distinctFieldPaths(catalogue?.attributes ?? []).map((path) =>

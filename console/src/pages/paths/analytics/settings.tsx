@@ -17,6 +17,7 @@ import { bindInput } from "../../../components/submit";
 import { firstUnusedId, slugify } from "../../../document/ids";
 import { currentUserName } from "../../../format/me";
 import style from "./analytics.module.css";
+import { FIRST_TIME } from "./cards";
 import { saveEdit } from "./edits";
 import { emailDashboard } from "./email-dashboard";
 import { toOptions } from "./fields";
@@ -116,7 +117,8 @@ export function DashboardSettingsDialog({
   const [filters, setFilters] = useState(definition.filters ?? []);
   const properties = undeclaredProperties(useProperties(workspace, definition.cards));
   const [exclude, setExclude] = useState(definition.exclude ?? []);
-  const known = { workspace, properties: properties.filter(({ value }) => !value.startsWith("vars.")) };
+  const excludable = properties.filter(({ value }) => !value.startsWith("vars.") && value !== FIRST_TIME);
+  const known = { workspace, properties: excludable };
   const isIncomplete = exclude.some((one) => Object.values(one).some(isUnfinished));
   const act = async () => {
     const trimmed = filters.map((filter) => ({ ...filter, title: filter.title.trim() }));

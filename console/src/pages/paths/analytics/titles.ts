@@ -3,7 +3,7 @@ import { useRoute } from "../../../routing";
 import { type Card, type CardHeading, CardHeadingKind, type CardResult } from "../../../api/analytics/dashboards";
 import { useTitles } from "../../../api/journeys/titles";
 import { broadcastTitle, humaniseId, isGeneratedJourney } from "../../../format/states";
-import { hasEmails } from "./cards";
+import { FIRST_TIME, hasEmails } from "./cards";
 
 type JourneyTitle = (journey: string) => string;
 
@@ -17,8 +17,15 @@ function messageTitle(message: string): string {
   return isId(message) ? humaniseId(message) : message;
 }
 
-function emailValueTitle(property: string | undefined, value: string, journeyTitle: JourneyTitle): string {
+const firstTimeTitles = new Map([
+  ["true", "First time"],
+  ["false", "Repeat"],
+]);
+
+function propertyValueTitle(property: string | undefined, value: string, journeyTitle: JourneyTitle): string {
   switch (property) {
+    case FIRST_TIME:
+      return firstTimeTitles.get(value) ?? value;
     case "event.journey":
       return isId(value) ? journeyTitle(value) : value;
     case "event.broadcast":
@@ -38,7 +45,7 @@ function emailValueTitle(property: string | undefined, value: string, journeyTit
 
 /** Gives the title of each of a property's values. Values that share a title also show their IDs. */
 export function valueTitles(property: string | undefined, values: readonly string[], journeyTitle: JourneyTitle) {
-  const titleOf = (value: string) => emailValueTitle(property, value, journeyTitle);
+  const titleOf = (value: string) => propertyValueTitle(property, value, journeyTitle);
   const titles = [...new Set(values)].map(titleOf);
   return (value: string) => {
     const title = titleOf(value);
@@ -49,7 +56,8 @@ export function valueTitles(property: string | undefined, values: readonly strin
 
 export const useJourneyTitle = (): JourneyTitle => useTitles(useRoute().workspace).journey;
 
-function rowProperty({ type, by }: Card): string | undefined {
+function rowProperty({ type, by, channel }: Card): string | undefined {
+  if (type === "attribution") return channel;
   if (type !== "emails") return by;
   if (by === "journey") return "event.journey";
   return by === undefined || by === "message" ? "event.full_name" : by;

@@ -5,6 +5,8 @@ import style from "./analytics.module.css";
 import {
   calendarUnits,
   hasSteps,
+  isEventData,
+  isLifetimeValue,
   isTime,
   attributionModels,
   stepPartsOf,
@@ -61,14 +63,16 @@ function MetricFields(props: FormProps) {
 interface EventFieldsProps extends FormProps {
   label: string;
   step: "start" | "return";
+  /** The label shown when no activity is selected. */
+  none?: string;
 }
 
-function EventFields({ card, known, change, label, step }: EventFieldsProps) {
+function EventFields({ card, known, change, label, step, none = "Any event" }: EventFieldsProps) {
   const parts = stepPartsOf(card[step]);
   const set = (next: Partial<FunnelStepFields>) => change({ [step]: toShortestStep({ ...parts, ...next }) });
   return (
     <fieldset className={`${style.event} ${style.fields}`} aria-label={label}>
-      <ActivitiesField label={label} none="Any event" known={known} value={parts.is} set={(is) => set({ is })} />
+      <ActivitiesField label={label} none={none} known={known} value={parts.is} set={(is) => set({ is })} />
       <WhereFields card={card} known={known} value={parts.where} set={(where) => set({ where })} />
     </fieldset>
   );
@@ -81,7 +85,7 @@ const cohortPeriods = [
 ] as const;
 
 function CohortFields(props: FormProps) {
-  const { card, change } = props;
+  const { card, known, change } = props;
   return (
     <div className={style.fields}>
       <SelectField label="Cohorts by" value={card.by} onChange={({ target }) => change({ by: target.value })}>
@@ -94,7 +98,18 @@ function CohortFields(props: FormProps) {
       >
         <option value="paths">Share that returns</option>
         <option value="conversion">Share that converts</option>
+        <option value="sum">Lifetime value</option>
       </SelectField>
+      {isLifetimeValue(card) && (
+        <AmountField
+          label="Amount"
+          none="Choose a property…"
+          known={known}
+          value={card.variable}
+          set={(variable) => change({ variable })}
+        />
+      )}
+      <UnitFields {...props} />
       {card.metric === "conversion" && <GoalsField {...props} />}
       <TextField
         label={`${cohortPeriods.find(([period]) => period === card.by)?.[2]} to follow`}
@@ -117,7 +132,10 @@ function CohortFields(props: FormProps) {
         />
       )}
       <EventFields {...props} label="Start event" step="start" />
-      {card.metric !== "conversion" && <EventFields {...props} label="Return event" step="return" />}
+      {isLifetimeValue(card) && (
+        <EventFields {...props} label="Events to add up" step="return" none="Same as the start" />
+      )}
+      {card.metric === undefined && <EventFields {...props} label="Return event" step="return" />}
     </div>
   );
 }
@@ -133,7 +151,7 @@ function AttributionFields(props: FormProps) {
         hint={card.channel && "A touch is an event that has this property."}
         value={card.channel}
         set={(channel) => change({ channel })}
-        options={known.properties.filter(({ value }) => /^(event|vars)\./.test(value))}
+        options={known.properties.filter(({ value }) => isEventData(value))}
       />
       <ActivitiesField
         label="Touches"
@@ -149,6 +167,13 @@ function AttributionFields(props: FormProps) {
       >
         {toOptions(attributionModels.filter(([model]) => model !== "shapley" || model === card.model))}
       </SelectField>
+      <Select
+        label="Credit a touch with"
+        none="The next conversion only"
+        value={card.credit === "every" ? card.credit : undefined}
+        set={(credit) => change(credit ? { credit: "every", window: card.window ?? "7d" } : { credit: undefined })}
+        options={[{ value: "every", label: "Every conversion in the window" }]}
+      />
       <TimeWindowField label="Look back" value={card.window} set={(window) => change({ window })} />
       <AmountField
         label="Value of a conversion"

@@ -9,7 +9,7 @@ import {
 } from "../../../api/analytics/dashboards";
 import { Chip, IconButton, SelectField, TextField } from "../../../components";
 import style from "./analytics.module.css";
-import { hasEmails, sourceKeysOf } from "./cards";
+import { FIRST_TIME, hasEmails, sourceKeysOf } from "./cards";
 import { SelectWithCustomValue, PropertySelect } from "./choosers";
 import { type SourceVocabulary, toOptions } from "./fields";
 import { propertyLabel } from "./properties";
@@ -124,42 +124,86 @@ function splitCondition(wanted: PropertyConditions[string]): {
   return { isNegated, values: [inner].flat() };
 }
 
+const FirstTimeField = ({
+  label,
+  isFirst,
+  set,
+}: {
+  label: string;
+  isFirst: boolean;
+  set: (isFirst: boolean) => void;
+}) => (
+  <SelectField
+    label={label}
+    hint="For this customer and activity."
+    value={String(isFirst)}
+    onChange={({ target }) => set(target.value === "true")}
+  >
+    <option value="true">First time</option>
+    <option value="false">Repeat</option>
+  </SelectField>
+);
+
+interface ConditionFieldsProps extends Pick<WhereProps, "card" | "known"> {
+  label: string;
+  property: string;
+  wanted: PropertyConditions[string];
+  set: (wanted: PropertyConditions[string]) => void;
+}
+
+function ConditionFields({ card, known, label, property, wanted, set }: ConditionFieldsProps) {
+  if (property === FIRST_TIME && typeof wanted === "boolean")
+    return <FirstTimeField label={label} isFirst={wanted} set={set} />;
+
+  const { isNegated, values, text, range } = splitCondition(wanted);
+  const put = (next: PropertyConditions[string], negates = isNegated) => set(negates ? { not: next } : next);
+  const choose = (operator: string) =>
+    put(
+      operator === "range" ? {} : operator.endsWith("text") ? { contains: text ?? "" } : (values ?? []),
+      operator.startsWith("not"),
+    );
+  return (
+    <>
+      <SelectField
+        label={label}
+        value={`${isNegated ? "not " : ""}${range ? "range" : values ? "values" : "text"}`}
+        onChange={({ target }) => choose(target.value)}
+      >
+        {toOptions(operatorOptions)}
+      </SelectField>
+      {range && <RangeFields range={range} set={put} />}
+      {text !== undefined && (
+        <TextField label="Text" value={text} onChange={({ target }) => put({ contains: target.value })} />
+      )}
+      {values && (
+        <PropertyValuesField
+          card={card}
+          known={known}
+          property={property}
+          values={values}
+          set={(next) => put(next.length === 1 ? (next[0] ?? null) : next)}
+        />
+      )}
+    </>
+  );
+}
+
 /** A row for each condition. One without values or limits is unfinished, and keeps its card from being computed. */
 export function WhereRows({ card, known, value = {}, set }: WhereProps) {
   const entries = Object.entries(value);
   return entries.map(([property, wanted], at) => {
     const label = known.properties.find((one) => one.value === property)?.label ?? propertyLabel(property);
-    const { isNegated, values, text, range } = splitCondition(wanted);
-    const put = (next: PropertyConditions[string], negates = isNegated) =>
-      set({ ...value, [property]: negates ? { not: next } : next });
-    const choose = (operator: string) =>
-      put(
-        operator === "range" ? {} : operator.endsWith("text") ? { contains: text ?? "" } : (values ?? []),
-        operator.startsWith("not"),
-      );
     return (
       <fieldset key={property} className={style.condition} aria-label={`Where ${label}`}>
         <div className={style.fields}>
-          <SelectField
+          <ConditionFields
+            card={card}
+            known={known}
             label={label}
-            value={`${isNegated ? "not " : ""}${range ? "range" : values ? "values" : "text"}`}
-            onChange={({ target }) => choose(target.value)}
-          >
-            {toOptions(operatorOptions)}
-          </SelectField>
-          {range && <RangeFields range={range} set={put} />}
-          {text !== undefined && (
-            <TextField label="Text" value={text} onChange={({ target }) => put({ contains: target.value })} />
-          )}
-          {values && (
-            <PropertyValuesField
-              card={card}
-              known={known}
-              property={property}
-              values={values}
-              set={(next) => put(next.length === 1 ? (next[0] ?? null) : next)}
-            />
-          )}
+            property={property}
+            wanted={wanted}
+            set={(next) => set({ ...value, [property]: next })}
+          />
         </div>
         <IconButton
           small
@@ -171,6 +215,8 @@ export function WhereRows({ card, known, value = {}, set }: WhereProps) {
     );
   });
 }
+
+const initialCondition = (property: string) => (property === FIRST_TIME ? true : []);
 
 interface AddProps {
   label?: string;
@@ -193,7 +239,11 @@ export const AddPropertyCondition = ({
     none="Add a condition…"
     value={undefined}
     set={(property) =>
-      property && set({ ...value, [property]: Object.hasOwn(value, property) ? (value[property] ?? null) : [] })
+      property &&
+      set({
+        ...value,
+        [property]: Object.hasOwn(value, property) ? (value[property] ?? null) : initialCondition(property),
+      })
     }
     options={known.properties.filter((one) => !Object.hasOwn(value, one.value))}
   />

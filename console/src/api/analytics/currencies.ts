@@ -1,0 +1,43 @@
+// Keeps a ready-made report to one currency, because amounts are never converted.
+import { localRefusal } from "../../format/api-error";
+import { type Card, CardHeadingKind, useCards } from "./dashboards";
+
+export type CurrencyKeys = Pick<Card, "where" | "unit">;
+
+export const isCurrencyProperty = (property: string) => /\.currency(.?code)?$/i.test(property);
+
+/** The keys of a card whose amounts are in this currency. With a `property`, the card leaves out all other amounts. */
+export function currencyKeys(currency: string | undefined, property: string | undefined): CurrencyKeys {
+  if (currency === undefined) return {};
+  const isCode = /^[a-z]{3}$/i.test(currency);
+  return {
+    ...(property && { where: { [property]: currency } }),
+    unit: isCode ? { currency: currency.toUpperCase() } : { suffix: currency },
+  };
+}
+
+/** The values of a purchase's currency property, most frequent first. They are `undefined` until they are known. */
+export function useCurrencies(
+  workspace: string,
+  purchase = "",
+  property: string | undefined,
+  period: string | undefined,
+) {
+  const card: Card = {
+    title: "Currencies",
+    type: "bar",
+    metric: "events",
+    activities: [purchase],
+    by: property,
+    where: { [property ?? ""]: { not: null } },
+  };
+  const read = useCards({ workspace, cards: [card], period }, { every: false, when: property !== undefined });
+  if (property === undefined) return { currencies: [] };
+
+  const result = read.data?.result.cards[0];
+  if (result?.error) return { error: localRefusal("The currencies could not be read", result.error) };
+  const currencies = result?.rows
+    .toSorted((a, b) => (b.cells[0]?.value ?? 0) - (a.cells[0]?.value ?? 0))
+    .flatMap(({ heading }) => (heading?.kind === CardHeadingKind.VALUE ? [heading.label] : []));
+  return { currencies, error: read.error };
+}

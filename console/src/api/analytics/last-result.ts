@@ -1,0 +1,30 @@
+// A saved dashboard's last result, which stands in while the current one is computed.
+import { useEffect, useState } from "react";
+import { useRead } from "../core/read";
+import { type CardsRequest, Dashboards, toRunRequest } from "./dashboards";
+
+/** A dashboard that loads within this time never shows old numbers. */
+const DELAY_MS = 1_500;
+
+/** Whether a condition has been true for `DELAY_MS`. */
+function useIsProlonged(condition: boolean): boolean {
+  const [hasElapsed, setElapsed] = useState(false);
+  useEffect(() => {
+    if (!condition) return undefined;
+    const timer = setTimeout(() => setElapsed(true), DELAY_MS);
+    return () => {
+      clearTimeout(timer);
+      setElapsed(false);
+    };
+  }, [condition]);
+  return condition && hasElapsed;
+}
+
+/** The last result for the same period and filters, if the server has one and the current result is slow to come. */
+export function useLastResult(run: CardsRequest, isWaiting: boolean) {
+  const isWanted = useIsProlonged(isWaiting && run.savedText !== undefined);
+  const request = { ...toRunRequest(run), lastResult: true };
+  const { data, error } = useRead(Dashboards.method.run, request, { when: isWanted, every: false });
+  // An earlier release ignores `lastResult`, and its response has no time.
+  return isWanted && !error && data?.computedAt ? data : undefined;
+}
