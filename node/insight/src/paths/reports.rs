@@ -31,6 +31,7 @@ use sojourn_paths::{
     Definition, EXPIRED_HISTORY_PROPERTY, Filter, PathEnds, Query, SHARED_SIGNAL_VARIABLE, report,
 };
 use sojourn_proto::v1;
+use std::collections::HashSet;
 use std::sync::Arc;
 use tonic::{Code, Status};
 
@@ -89,7 +90,9 @@ pub(crate) async fn reports(
     for one in &request.reports {
         all.push(prepare(api, space, one).await);
     }
-    set_lower_bounds(&mut all, lower_bounds);
+    if !lower_bounds.is_empty() && !has_ambiguous_title(api, space) {
+        set_lower_bounds(&mut all, lower_bounds);
+    }
 
     let mut results = Vec::new();
     let mut remaining = limits::MAX_REPORT_BYTES;
@@ -378,20 +381,23 @@ async fn prepare(
 
 fn set_lower_bounds(all: &mut [Result<PreparedReport, Status>], lower_bounds: &[Option<i64>]) {
     for (prepared, since) in all.iter_mut().zip(lower_bounds) {
-        if let Ok(prepared) = prepared
-            && !has_shared_title(&prepared.question.view.titles)
-        {
+        if let Ok(prepared) = prepared {
             prepared.wanted.since = *since;
         }
     }
     drop_redundant_bounds(all.iter_mut().flatten().map(|one| &mut one.wanted).collect());
 }
 
-/// Whether two signal types have the same title. A report shows it only if one of them has never
-/// occurred, which takes all history to tell.
-fn has_shared_title(titles: &[v1::TypeTitle]) -> bool {
-    let mut seen = std::collections::HashSet::new();
-    !titles.iter().all(|one| seen.insert(&one.title))
+/// Whether a signal type's title is also another's title or name. A report shows such a title only
+/// if the other type has never occurred, which takes all history to tell.
+fn has_ambiguous_title(api: &PathsService, space: &str) -> bool {
+    let titles = titles::list(api, space).titles;
+    if titles.is_empty() {
+        return false;
+    }
+    let types = api.shards.signal_types.types(space).types;
+    let mut taken: HashSet<&str> = types.iter().map(|seen| seen.r#type.as_str()).collect();
+    titles.iter().any(|one| one.title != one.r#type && !taken.insert(&one.title))
 }
 
 /// The path definition that a request contains or names, if any.

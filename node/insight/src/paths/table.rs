@@ -165,9 +165,12 @@ impl Table {
         self.is_spilled.load(Relaxed)
     }
 
-    /// Whether it is spilled and has a longer period than is needed, which alone may fit in memory.
+    /// Whether a table of only the needed period is worth loading instead. It may fit in memory
+    /// when this one does not, and a table for the last week must not grow for as long as it is used.
     pub fn is_too_slow_for(&self, needs: &TableRequirements) -> bool {
-        self.is_spilled() && self.needs.since < needs.since
+        (self.is_spilled() && self.needs.since < needs.since)
+            || self.needs.has_much_longer_period(needs, sojourn_engine::clock::wall().0)
+                < needs.since
     }
 
     pub fn percent_read(&self) -> u64 {

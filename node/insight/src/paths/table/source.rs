@@ -10,6 +10,8 @@ use std::sync::Arc;
 
 /// The most columns of each kind that a shard reads in one pass.
 const MAX_COLUMNS_PER_KIND: usize = 100;
+/// Periods up to this length count as equally short, so that they share a table.
+const SHORT_PERIOD_MICROS: i64 = 7 * 86_400_000_000;
 
 /// A value that the table holds for each signal, execution or customer.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -250,6 +252,12 @@ impl TableRequirements {
             && self.stages >= other.stages
             && self.messages >= other.messages
             && self.columns.is_superset(&other.columns)
+    }
+
+    /// Whether both have a lower bound, and this one reaches more than twice as far back from `now`.
+    pub fn has_much_longer_period(&self, other: &TableRequirements, now: i64) -> bool {
+        let length = |since: i64| now.saturating_sub(since).max(SHORT_PERIOD_MICROS);
+        self.since.zip(other.since).is_some_and(|(own, other)| length(own) / 2 > length(other))
     }
 
     /// Whether a shard can read all of it in one pass.
