@@ -202,10 +202,15 @@ pub(super) async fn preview(
     let time_zone = record.time_zone.clone();
     let sample = Box::pin(email::sample(api.api.clone(), record)).await?;
     let (reach, estimate) = count_or_estimate(api, call, wanted).await?;
+    let duration = match &reach {
+        // With local times, the recipients' time zones decide when sending ends.
+        Some(reach) if !content.local => expected_duration(api, space, reach, entry_rate),
+        _ => None,
+    };
     Ok(v1::PreviewBroadcastResponse {
         sample: Some(sample),
         untracked: !tracking::is_enabled(api, space),
-        duration: reach.as_ref().and_then(|reach| expected_duration(api, space, reach, entry_rate)),
+        duration,
         reach,
         estimate,
         starts_at,

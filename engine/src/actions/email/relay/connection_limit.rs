@@ -53,7 +53,12 @@ impl ConnectionLimit {
     /// Whether another connection may be added. A known limit is approached one connection at a
     /// time.
     pub fn allows_another(&self, open: u32, opening: u32, now: Instant) -> bool {
-        open + opening < self.ceiling(now) && (self.refusal.is_none() || opening == 0)
+        open + opening < self.sustainable() || (opening == 0 && open < self.ceiling(now))
+    }
+
+    /// Whether a refusal has left fewer connections than the initial ones.
+    pub fn is_below_initial(&self) -> bool {
+        self.sustainable() < self.initial
     }
 
     pub fn record_refusal(&mut self, accepted: u32, now: Instant) {

@@ -168,7 +168,8 @@ impl ConnectionPool {
         state.backlog_streak =
             if waiting == 0 { 0 } else { state.backlog_streak.saturating_add(1) };
 
-        let should_open = state.backlog_streak >= EMAILS_BEFORE_GROWTH
+        let has_lasted = state.backlog_streak >= EMAILS_BEFORE_GROWTH;
+        let should_open = (has_lasted || state.limit.is_below_initial())
             && waiting > state.opening as usize + state.idle.len()
             && !state.is_extra_refused
             && state.limit.allows_another(self.open_count(), state.opening, Instant::now());
