@@ -14,4 +14,5 @@ mod path_cache;
 mod path_reports;
 mod paths;
 mod shop;
+mod slices;
 mod weeks;

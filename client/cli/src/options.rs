@@ -58,8 +58,15 @@ impl GlobalOpts {
     }
 }
 
-/// Returns a client that waits for long reports, and prints their progress to stderr.
+/// Returns a client that waits for long reports, and prints their progress to stderr. A command
+/// with an explicit `--deadline` gives up instead.
 pub(crate) fn with_report_progress(client: &Client) -> Client {
+    // The public `GlobalOpts::deadline` cannot tell its default from an explicit value.
+    let mut arguments = std::env::args_os();
+    if arguments.any(|argument| argument.to_string_lossy().starts_with("--deadline")) {
+        return client.clone();
+    }
+
     // A closed stderr must not end the command.
     client.waiting_for_reports(|progress| drop(writeln!(std::io::stderr(), "{progress}")))
 }

@@ -310,7 +310,8 @@ stages:
 ";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_execution_has_its_own_values_and_a_table_must_fit_in_memory() -> Result<()> {
+async fn an_execution_has_its_own_values_even_if_its_customer_exceeds_the_report_memory()
+-> Result<()> {
     let limit = Setup::default().env("SOJOURN_REPORTS__MEMORY_BYTES", "65536");
     let server = Server::start(limit).await?;
     let client = server.client()?;
@@ -356,16 +357,10 @@ async fn an_execution_has_its_own_values_and_a_table_must_fit_in_memory() -> Res
         let data = json!({ "order": 1, "note": format!("{number:0900}") });
         send(&client, order("shop.delivered", number, data)?).await?;
     }
-    let config = json!({ "pivot": { "rows": "event.note" } }).to_string();
-    let refusal = client
-        .path_report("pivot", &config, Paths::All)
-        .await
-        .err()
-        .context("the notes cannot fit")?
-        .to_string();
-    ensure!(
-        refusal.contains("need about 1 MiB") && refusal.contains("reports.memory_bytes"),
-        "{refusal}"
-    );
+    let config = json!({ "where": { "event.note": format!("{:0900}", 50) } }).to_string();
+    let summary: Value =
+        serde_json::from_str(&client.path_report("summary", &config, Paths::All).await?.report)?;
+    ensure!(summary["events"] == 106, "{summary}");
+    ensure!(server.gauge("sojourn_report_tables_spilled").await? == 1);
     by_carrier().await
 }

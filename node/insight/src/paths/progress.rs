@@ -87,7 +87,8 @@ impl Progress {
             return Err(Status::unavailable("the node is stopping; try another"));
         }
         if self.predates_erasure(api) {
-            return Err(restart_after_erasure_error());
+            let text = "a customer was erased, so the report must restart; try again shortly";
+            return Err(errors::preparing(text, &[]));
         }
         Ok(())
     }
@@ -124,10 +125,6 @@ pub(super) fn still_reading_error(percent: u64) -> Status {
         "the paths for this report are still being read ({percent}% done); try again shortly"
     );
     errors::preparing(&text, &[("step", "reading".to_owned()), ("percent", percent.to_string())])
-}
-
-pub(super) fn restart_after_erasure_error() -> Status {
-    errors::preparing("a customer was erased, so the report must restart; try again shortly", &[])
 }
 
 /// When an erasure last removed data from a workspace, or 0 if none has.

@@ -5,7 +5,7 @@
 //! it over. Each result is delivered once, so a request that follows an answer is always current.
 
 use super::PathsService;
-use super::progress::{Progress, restart_after_erasure_error};
+use super::progress::Progress;
 use crate::limits;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
@@ -116,7 +116,9 @@ pub(crate) async fn run_resumable<T: Send + 'static>(
         response_type: TypeId::of::<T>(),
         request,
     };
-    let work = api.parked.take(&key).unwrap_or_else(|| {
+    // A response may include a customer who is erased during its attempt, but not before.
+    let parked = api.parked.take(&key).filter(|work| !work.progress.predates_erasure(api));
+    let work = parked.unwrap_or_else(|| {
         let progress = Arc::new(Progress::new(api, workspace));
         if call.request_id.is_some() {
             progress.make_resumable();
@@ -150,10 +152,6 @@ async fn wait_for_work(api: &PathsService, call: &CallContext, work: Work) -> An
         () = time_to_respond => return Err(progress.to_status()),
     };
     drop(attempt.unfinished.take());
-
-    if progress.is_resumable() && progress.predates_erasure(api) {
-        return Err(restart_after_erasure_error());
-    }
     finished.map_err(|_| unexpected_failure())?
 }
 

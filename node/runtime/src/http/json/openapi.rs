@@ -94,6 +94,11 @@ fn error_schema() -> Value {
             "error": text("A message for people. Its wording can change."),
             "code": text("The gRPC status code, such as NOT_FOUND."),
             "reason": text("A more specific cause for programs, or an empty string."),
+            "progress": {
+                "type": "object",
+                "description": "With the reason `preparing`, the report's `step`, `pass` and `percent`, if known.",
+                "additionalProperties": { "type": "string" },
+            },
             "fields": { "type": "array", "items": {
                 "type": "object",
                 "required": ["field", "problem"],
