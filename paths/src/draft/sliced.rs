@@ -11,15 +11,19 @@ use crate::report::fold::Folds;
 type Generator<'a, T> = &'a dyn Fn(DraftSource<'_>) -> Result<T, DraftError>;
 
 /// A draft or nudge that is generated in passes, like [`crate::report::SlicedReports`].
-pub struct SlicedDraft<'a> {
-    definition: Option<&'a Definition>,
-    query: &'a Query,
+pub struct SlicedDraft {
+    definition: Option<Definition>,
+    query: Query,
     folds: Folds,
 }
 
-impl<'a> SlicedDraft<'a> {
-    pub fn new(definition: Option<&'a Definition>, query: &'a Query) -> SlicedDraft<'a> {
-        SlicedDraft { definition, query, folds: Folds::default() }
+impl SlicedDraft {
+    pub fn new(definition: Option<&Definition>, query: &Query) -> SlicedDraft {
+        SlicedDraft {
+            definition: definition.cloned(),
+            query: query.clone(),
+            folds: Folds::default(),
+        }
     }
 
     /// Counts the signals of some customers.
@@ -31,7 +35,7 @@ impl<'a> SlicedDraft<'a> {
         signals: &Log,
         generate: Generator<'_, T>,
     ) -> Result<(), DraftError> {
-        let paths = DraftSource::new(signals, self.definition, self.query).to_path_log();
+        let paths = DraftSource::new(signals, self.definition.as_ref(), &self.query).to_path_log();
         self.folds.start_slice(&paths);
         self.advance(signals, &paths, generate).map(drop)
     }
@@ -52,7 +56,7 @@ impl<'a> SlicedDraft<'a> {
         paths: &Log,
         generate: Generator<'_, T>,
     ) -> Result<Option<T>, DraftError> {
-        let source = DraftSource::new(signals, self.definition, self.query);
+        let source = DraftSource::new(signals, self.definition.as_ref(), &self.query);
         match generate(DraftSource { paths: Some(paths), folds: Some(&self.folds), ..source }) {
             Err(DraftError::Query(ReportError::NeedsPass)) => Ok(None),
             generated => generated.map(Some),

@@ -167,7 +167,7 @@ fn random_config(random: &mut Random) -> Value {
         "split_at": [null, "last", 1],
         "over": [null, "month"],
         "same": [null, null, "event.source"],
-        "histogram": [null, 5],
+        "histogram": [null, true, [DAY, 3 * DAY]],
     });
     let attribution = json!({
         "channel": [null, "event.source", "event.page"],
