@@ -43,9 +43,11 @@ pub fn read_table_page(
     wanted: &v1::TableRequest,
     until: Option<Instant>,
 ) -> Result<v1::ShardTraces, ReadError> {
-    let reads_signals =
-        |column: &v1::TableColumn| matches!(column.kind, Some(Kind::Value(_) | Kind::Condition(_)));
-    let with_history = wanted.stages || wanted.messages || wanted.columns.iter().any(reads_signals);
+    let needs_history = |column: &v1::TableColumn| match &column.kind {
+        Some(Kind::Attribute(name)) => name == sojourn_paths::EXPIRED_HISTORY_PROPERTY,
+        kind => matches!(kind, Some(Kind::Value(_) | Kind::Condition(_))),
+    };
+    let with_history = wanted.stages || wanted.messages || wanted.columns.iter().any(needs_history);
 
     // Create the reader lazily. Compiling its expressions is slow, and most requests are
     // incremental and find no changed customers.
@@ -205,6 +207,7 @@ impl<'a> TableReader<'a> {
         let workspace = self.states.workspace;
         let since = self.wanted.since.map(Time);
         let mut has_reached_period = false;
+        let mut has_expired_history = false;
         pass.visit_decisions(taken, since, |decision| {
             // Once the period has started, an older decision can still continue one of its
             // executions or emails: history may be imported at any time, and clocks are repaired.
@@ -215,6 +218,7 @@ impl<'a> TableReader<'a> {
             }
 
             let outline = DecisionOutline::read(decision)?;
+            has_expired_history |= outline.is_expiry || outline.is_partial_expiry;
             // Ignore the decisions before an expiry. They remain on disk only until the next
             // checkpoint.
             if outline.is_expiry {
@@ -235,6 +239,11 @@ impl<'a> TableReader<'a> {
             messages = read_all_emails(workspace, record, taken, pass)?;
         }
 
+        if let Some(column) = self.columns.expired_history.filter(|_| has_expired_history) {
+            self.values.clear();
+            rows::put_value(&mut self.values, column, "true");
+            Row::Constants(Values(&self.values)).write(&mut self.rows);
+        }
         self.signals.write(&mut self.rows);
         for event in messages.finish(since) {
             Row::Message(&event.encode_to_vec()).write(&mut self.rows);

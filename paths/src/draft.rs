@@ -47,13 +47,14 @@ impl<'a> DraftSource<'a> {
     }
 
     fn to_path_log(self) -> Log {
-        match (self.paths, self.definition) {
-            (Some(paths), _) => paths.clone(),
+        let paths = match (self.paths, self.definition) {
+            (Some(paths), _) => return paths.clone(),
             (None, Some(definition)) => {
                 definition.for_query(self.query, "cases").to_path_log(self.signals)
             }
             (None, None) => self.signals.clone(),
-        }
+        };
+        report::first_times::apply(&paths, self.query).unwrap_or(paths)
     }
 
     /// The scope in which to fold over the signals, or a log that is derived from them.

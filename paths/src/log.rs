@@ -11,6 +11,7 @@ pub use rows::{CaseRows, EventValue};
 pub(crate) use slices::ActivityNames;
 pub use slices::SeenTypes;
 
+use crate::property::FIRST_TIME_KEY;
 use cases::{CaseColumns, Row};
 use names::{ActivityInterner, ValueInterner};
 use std::borrow::Cow;
@@ -27,6 +28,11 @@ pub const END: &str = "__END__";
 /// The variable that identifies a signal which moved several executions, so that sums can count its
 /// amount once.
 pub const SHARED_SIGNAL_VARIABLE: &str = "__SIGNAL__";
+/// The customer property that has a value if some of the customer's history has expired.
+pub const EXPIRED_HISTORY_PROPERTY: &str = "__EXPIRED_HISTORY__";
+/// The properties that lists of cases do not show.
+const INTERNAL_PROPERTIES: [&str; 3] =
+    [SHARED_SIGNAL_VARIABLE, EXPIRED_HISTORY_PROPERTY, FIRST_TIME_KEY];
 
 /// How an execution has ended. Stage names cannot tell, because a stage may be an end in only some
 /// versions.
@@ -306,7 +312,8 @@ impl Log {
     ) -> impl Iterator<Item = (&'a str, &'a str)> {
         self.variables.iter().filter_map(move |(name, variable)| {
             let at = (*id.values.get(*variable)? as usize).checked_sub(1)?;
-            (name != SHARED_SIGNAL_VARIABLE).then(|| (name.as_str(), &*self.values.texts[at]))
+            let is_shown = !INTERNAL_PROPERTIES.contains(&name.as_str());
+            is_shown.then(|| (name.as_str(), &*self.values.texts[at]))
         })
     }
 

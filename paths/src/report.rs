@@ -19,6 +19,7 @@ mod counts;
 mod drift;
 pub(crate) mod durations;
 mod edges;
+pub(crate) mod first_times;
 pub(crate) mod flows;
 pub(crate) mod fold;
 pub(crate) mod funnel;
@@ -252,6 +253,8 @@ impl RequestedReports {
         unfinished: &mut Vec<&str>,
     ) -> Result<Map<String, Value>, ReportError> {
         let mut reports = Map::new();
+        let marked = first_times::apply(scope.log, scope.query);
+        let scope = scope.with_whole_log(marked.as_ref().unwrap_or(scope.log));
         let named = match StepNamer::new(scope) {
             Err(ReportError::NeedsPass) => return Ok(reports),
             namer => name_steps(scope, namer?.as_ref()),

@@ -7,6 +7,7 @@ use crate::wire::field;
 use prost::Message;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::reports::marks::{Conditions, VariableSources, text_of};
+use sojourn_paths::EXPIRED_HISTORY_PROPERTY;
 use sojourn_paths::definition::matches_pattern;
 use sojourn_proto::v1::{self, table_column::Kind};
 
@@ -22,6 +23,8 @@ pub(super) struct Columns<'a> {
     pub variables: Vec<(usize, &'a str)>,
     pub attributes: Vec<(usize, &'a str)>,
     pub splits: Vec<(usize, &'a v1::TableSplit)>,
+    /// The column that marks the records which have lost history to retention.
+    pub expired_history: Option<usize>,
 }
 
 impl<'a> Columns<'a> {
@@ -40,6 +43,9 @@ impl<'a> Columns<'a> {
                     found.condition_types.push((index, &condition.types));
                 }
                 Some(Kind::Variable(name)) => found.variables.push((index, name)),
+                Some(Kind::Attribute(name)) if name == EXPIRED_HISTORY_PROPERTY => {
+                    found.expired_history = Some(index);
+                }
                 Some(Kind::Attribute(name)) => found.attributes.push((index, name)),
                 Some(Kind::Split(split)) => found.splits.push((index, split)),
                 None => {

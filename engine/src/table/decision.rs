@@ -16,6 +16,8 @@ pub(crate) struct DecisionOutline<'a> {
     pub changes_customer: bool,
     pub is_traced: bool,
     pub is_expiry: bool,
+    /// Whether retention deleted only the older part of the history.
+    pub is_partial_expiry: bool,
 }
 
 impl<'a> DecisionOutline<'a> {
@@ -32,6 +34,7 @@ impl<'a> DecisionOutline<'a> {
                     Some(cause) if cause.number == 1 => found.signal = Some(cause.bytes),
                     Some(cause) if cause.number == 7 => {
                         found.is_expiry = field(cause.bytes, 1)?.value != 0;
+                        found.is_partial_expiry = field(cause.bytes, 3)?.value != 0;
                     }
                     _ => {}
                 },

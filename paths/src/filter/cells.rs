@@ -135,7 +135,7 @@ pub struct DurationBin {
     pub to_s: Option<f64>,
 }
 
-/// A number in the `cohorts` or `retention` report. The first six keys are those of the query's
+/// A number in the `cohorts` or `retention` report. The keys before `in` are those of the query's
 /// `cohorts`.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -153,6 +153,8 @@ pub struct CohortCell {
     pub return_: Option<EventFilter>,
     /// The range of all start events.
     pub started: Span,
+    /// The events whose amounts a list of the cases adds up.
+    pub sum: Option<EventFilter>,
     /// The range of the start events in this row, or in this period's average.
     #[serde(rename = "in")]
     pub in_: Span,
@@ -160,6 +162,8 @@ pub struct CohortCell {
     pub active_in: Option<usize>,
     /// The case converts in this period.
     pub converted_in: Option<usize>,
+    /// The last period that `sum` covers. By default, it covers all.
+    pub summed_until: Option<usize>,
     /// Whether the case converts at all.
     pub converted: Option<bool>,
 }
@@ -282,6 +286,8 @@ impl Cell {
         let counting = scope.query.cell_counting_rules(self);
         let metric = self.metric;
         let axes = axis_matchers(scope, &self.at, &zone, counting.counts)?;
+        let (properties, other_axes): (Vec<_>, Vec<_>) =
+            axes.into_iter().partition(|(axis, _)| axis.is_varying_property());
         let counter = EventCounter::new(scope, counting)?;
 
         let is_amount = matches!(metric, Metric::Value | Metric::Mean);
@@ -290,13 +296,18 @@ impl Cell {
         }
 
         Ok(Box::new(move |case| {
-            let is_here = |counted: &CountedEvent| {
+            let matches_all = |axes: &[(Axis, AxisCodeMatcher)], counted: &CountedEvent| {
                 axes.iter()
                     .all(|(axis, matches)| matches(axis.group_code(case, counted.located_by)))
             };
+            let is_here = |counted: &CountedEvent| {
+                matches_all(&properties, counted) && matches_all(&other_axes, counted)
+            };
+            // Properties are tested first, because merged repeats have a wait for each value.
             let mut waited = 0;
             let mut events = counter
                 .counted_events(case)
+                .filter(|counted| matches_all(&properties, counted))
                 .filter(|counted| match metric {
                     Metric::Ended | Metric::Dropped => counted.event + 1 == case.times.len(),
                     Metric::Wait => {
@@ -304,7 +315,7 @@ impl Cell {
                     }
                     _ => true,
                 })
-                .filter(is_here);
+                .filter(|counted| matches_all(&other_axes, counted));
             if !is_amount {
                 return events.map(|counted| (counted.located_by, None)).collect();
             }
@@ -415,21 +426,45 @@ impl CohortCell {
         self.converted.is_some() || self.converted_in.is_some()
     }
 
+    fn tracker(&self, scope: QueryScope<'_>) -> Result<CohortTracker, ReportError> {
+        let options = Cohorts {
+            period: self.period.unwrap_or(Cohorts::default().period),
+            start: self.start.clone(),
+            return_: self.return_.clone(),
+            started: self.started,
+            sum: self.sum.clone(),
+            ..Cohorts::default()
+        };
+        CohortTracker::new(scope, &options)
+    }
+
+    /// Finds the events of a case that the cell's `sum` adds up.
+    pub(crate) fn contribution_finder(
+        &self,
+        scope: QueryScope<'_>,
+    ) -> Result<ContributionFinder, ReportError> {
+        let tracker = self.tracker(scope)?;
+        let last_period = self.summed_until.unwrap_or(usize::MAX);
+        Ok(Box::new(move |case| {
+            let Some(start) = tracker.find_start(case) else {
+                return Vec::new();
+            };
+            let amounts = tracker.amounts(case, start).into_iter();
+            amounts
+                .filter(|(event, _)| {
+                    tracker.periods_since_start(case, start, *event) <= last_period
+                })
+                .map(|(event, amount)| (event, amount.number()))
+                .collect()
+        }))
+    }
+
     fn condition(&self, scope: QueryScope<'_>) -> Result<Condition, ReportError> {
         if self.uses_goals() && scope.query.goals.is_empty() {
             return Err(MISSING_GOALS_ERROR);
         }
 
-        let defaults = Cohorts::default();
-        let options = Cohorts {
-            period: self.period.unwrap_or(defaults.period),
-            start: self.start.clone(),
-            return_: self.return_.clone(),
-            started: self.started,
-            ..defaults
-        };
-        let follower = CohortTracker::new(scope, &options)?;
-
+        let follower = self.tracker(scope)?;
         let times = self.in_.to_micros_range(&scope.query.zone());
         let active_in = self.active_in;
         let converted_in = self.converted_in;

@@ -35,7 +35,10 @@ impl Filter {
     /// cell's `after`.
     pub(super) fn steps(&self) -> impl Iterator<Item = &EventFilter> {
         let funnel = self.funnel.iter().flat_map(|depth| &depth.steps);
-        let cohort = self.cohort.iter().flat_map(|cell| cell.start.iter().chain(&cell.return_));
+        let cohort = self
+            .cohort
+            .iter()
+            .flat_map(|cell| cell.start.iter().chain(&cell.return_).chain(&cell.sum));
         let after = self.cell.iter().flat_map(|cell| &cell.after);
         funnel.chain(cohort).chain(after.flat_map(|after| [&after.event, &after.then]))
     }

@@ -2,11 +2,13 @@
 //! order of the cases.
 
 use super::counter::EventCounter;
+use super::merge::merge_fields;
 use super::parts::with_summed_cases;
 use super::scope::case_hash;
 use super::statistics::{from_millionths, mean};
+use super::totals::DistinctCounter;
 use super::types::{AmountRule, Amounts};
-use super::values::{EventPredicate, PropertyReader, activities_with_values};
+use super::values::{EventPredicate, PropertyReader, activities_with_values, mask_of_names};
 use super::{QueryScope, ReportError, activity_mask_or_all};
 use crate::filter;
 use crate::log::{Case, SHARED_SIGNAL_VARIABLE};
@@ -100,12 +102,11 @@ impl Measure {
             // in which no order has an amount, orders would inherit earlier amounts and count them
             // again.
             (Property::Variable(_), Some(column)) if per_event => {
-                carries =
-                    activities_with_values(scope.whole, &[PropertyReader::Own(column)]).remove(0);
-                for (own, name) in adds_own.iter_mut().zip(scope.log.names()) {
-                    let activity = scope.whole.find_activity(name);
-                    *own = activity.is_some_and(|activity| carries[activity as usize]);
-                }
+                let carriers = scope.fact(&format!("activities that carry {property}"), || {
+                    activities_with_values(scope.whole, &[PropertyReader::Own(column)]).remove(0)
+                });
+                carries = mask_of_names(scope.whole, &carriers);
+                adds_own = mask_of_names(scope.log, &carriers);
             }
             _ => {}
         }
@@ -288,6 +289,7 @@ pub(super) struct AmountAudit {
     pub texts: u64,
     pub repeated: u64,
 }
+merge_fields!(AmountAudit { own, missing, carried, empty, texts, repeated });
 
 impl AmountAudit {
     pub fn add(&mut self, measure: &Measure, case: &Case<'_>, event: usize, amount: Amount) {
@@ -310,17 +312,6 @@ impl AmountAudit {
         self.own > self.missing || self.carried > 0
     }
 
-    pub fn merge(self, other: AmountAudit) -> AmountAudit {
-        AmountAudit {
-            own: self.own + other.own,
-            missing: self.missing + other.missing,
-            carried: self.carried + other.carried,
-            empty: self.empty + other.empty,
-            texts: self.texts + other.texts,
-            repeated: self.repeated + other.repeated,
-        }
-    }
-
     pub fn rule(self) -> AmountRule {
         match (self.own, self.carried) {
             (0, 0) if self.empty > 0 => AmountRule::Carried,
@@ -334,25 +325,25 @@ impl AmountAudit {
 /// A running total of amounts.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Sum {
-    /// The number of cases that added an amount, and the last of them.
-    cases: u32,
-    last_case: u32,
+    /// The cases that added an amount.
+    cases: DistinctCounter,
     amounts: u64,
     sum: i128,
 }
+merge_fields!(Sum { cases, amounts, sum });
 
 impl Sum {
     /// Adds an amount. Cases must be numbered from 1, and each case's amounts must be added
     /// consecutively.
     pub fn add(&mut self, amount: i128, case: u32) {
-        self.cases += u32::from(std::mem::replace(&mut self.last_case, case) != case);
+        self.cases.add(case);
         self.amounts += 1;
         self.sum += amount;
     }
 
     pub fn amounts(self) -> Amounts {
         Amounts {
-            n: self.cases.into(),
+            n: self.cases.count(),
             sum: from_millionths(self.sum),
             mean: mean(self.sum, self.amounts),
         }

@@ -9,6 +9,7 @@ use super::values::PropertyReader;
 use super::{QueryScope, ReportError};
 use crate::filter::ContributionFinder;
 use crate::log::{Case, Log};
+use crate::property::Property;
 use crate::query::Counts;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -60,7 +61,7 @@ fn list_cases(scope: QueryScope<'_>, figure: Option<DrillDown<'_>>) -> CaseList 
     CaseList { total: log.case_count() as u64, customers: count_customers(log), newest }
 }
 
-/// The pivot cell or attribution credit that the query drills down into. Each listed case shows
+/// The pivot cell, cohort sum or credit that the query drills down into. Each listed case shows
 /// only the events that were counted there, so that the listed amounts add up to the reported
 /// number.
 struct DrillDown<'a> {
@@ -77,7 +78,13 @@ impl<'a> DrillDown<'a> {
             Some(cell) => {
                 Some((cell.contribution_finder(scope), query.cell_counting_rules(cell).counts))
             }
-            None => Some((filter.credited.as_ref()?.contribution_finder(scope), Counts::Events)),
+            None => {
+                let finder = match filter.cohort.as_ref().filter(|cohort| cohort.sum.is_some()) {
+                    Some(cohort) => cohort.contribution_finder(scope),
+                    None => filter.credited.as_ref()?.contribution_finder(scope),
+                };
+                Some((finder, Counts::Events))
+            }
         });
         let Some((shares, counts)) = found else {
             return Ok(None);
@@ -85,6 +92,7 @@ impl<'a> DrillDown<'a> {
         let properties = query
             .properties()
             .into_iter()
+            .filter(|one| *one != Property::FirstTime)
             .map(|one| (one.key(), PropertyReader::new(log, &one, counts)));
         Ok(Some(DrillDown {
             shares: shares?,

@@ -1,13 +1,18 @@
 //! Cohorts: cases grouped by the period of their start event, and followed through later periods.
 
+use super::amounts::{Amount, Measure};
+use super::counter::EventCounter;
+use super::merge::merge_fields;
 use super::scope::Goals;
-use super::statistics::{format_timestamp, share};
-use super::types::{self, RetentionPeriod};
+use super::statistics::{format_timestamp, from_millionths, share};
+use super::types::{self, CohortValue, RetentionPeriod};
 use super::values::EventSelector;
 use super::{QueryScope, ReportError};
 use crate::calendar::Calendar;
 use crate::log::Case;
-use crate::query::{Cohorts, Unit};
+use crate::property::Property;
+use crate::query::{Cohorts, Counts, EventFilter, Query, Unit};
+use crate::span::Span;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -21,6 +26,8 @@ pub(crate) struct CohortTracker {
     started: Range<i64>,
     returns: Option<EventSelector>,
     goals: Option<Goals>,
+    /// Selects the events in the cohorts' `sum`.
+    summed: Option<EventCounter>,
 }
 
 /// A case's start event.
@@ -46,6 +53,7 @@ impl CohortTracker {
             started: options.started.to_micros_range(&zone),
             returns: options.return_.as_ref().map(|step| EventSelector::new(log, step)),
             goals: scope.goals(),
+            summed: options.sum.as_ref().map(|sum| summed_events(scope, sum)).transpose()?,
         })
     }
 
@@ -58,7 +66,7 @@ impl CohortTracker {
     }
 
     /// The number of periods from the start to an event.
-    fn periods_since_start(&self, case: &Case<'_>, start: CohortStart, event: usize) -> usize {
+    pub fn periods_since_start(&self, case: &Case<'_>, start: CohortStart, event: usize) -> usize {
         (self.calendar.period(case.times[event]) - start.period).max(0) as usize
     }
 
@@ -84,13 +92,109 @@ impl CohortTracker {
             (start.event..case.times.len()).find(|event| goals.is_reached_at(case, *event))?;
         Some(self.periods_since_start(case, start, goal))
     }
+
+    /// The property that the cohorts add up, if any.
+    pub fn measure(&self) -> Option<&Measure> {
+        self.summed.as_ref()?.measure.as_ref()
+    }
+
+    /// The position and amount of each summed event, from the start on.
+    pub fn amounts(&self, case: &Case<'_>, start: CohortStart) -> Vec<(usize, Amount)> {
+        let mut amounts = Vec::new();
+        if let Some(summed) = &self.summed {
+            summed.for_each_amount(case, |counted, amount| {
+                amounts.extend((counted.event >= start.event).then_some((counted.event, amount)));
+            });
+        }
+        amounts
+    }
 }
 
+/// Selects the events that cohorts add up. The query's `where` applies to them as to any sum, so
+/// that it can choose a currency. Its period and `first_time` say only when a case starts.
+fn summed_events(scope: QueryScope<'_>, sum: &EventFilter) -> Result<EventCounter, ReportError> {
+    if scope.query.measure.is_none() {
+        let why = "cohorts: `sum` needs `measure`, the property to add up";
+        return Err(ReportError::Invalid(why.to_owned()));
+    }
+    let mut query = Query {
+        when: Span::default(),
+        filter: Vec::new(),
+        counts: Some(Counts::Events),
+        ..scope.query.clone()
+    };
+    query.where_.0.retain(|(property, _)| *property != Property::FirstTime);
+    query.where_.0.extend_from_slice(&sum.where_.0);
+
+    let mut counting = query.totals_counting_rules();
+    counting.activities = sum.names();
+    EventCounter::new(scope.with_query(&query), counting)
+}
+
+#[derive(Clone, Default)]
 struct Cohort {
     size: u64,
     converted: u64,
     converted_in: Vec<u64>,
     active_in: Vec<u64>,
+    /// In millionths. The last entry is for all periods after the table's.
+    amount_in: Vec<i128>,
+}
+merge_fields!(Cohort { size, converted, converted_in, active_in, amount_in });
+
+impl Cohort {
+    fn value(&self) -> CohortValue {
+        let mut total = 0;
+        let mut cumulative = Vec::new();
+        for amount in &self.amount_in {
+            total += amount;
+            cumulative.push(from_millionths(total));
+        }
+        CohortValue { sum: cumulative.pop().unwrap_or_default(), cumulative }
+    }
+}
+
+/// Counts each cohort for `width` periods. The keys are the numbers of their first periods.
+fn count_cohorts(
+    scope: QueryScope<'_>,
+    tracker: &CohortTracker,
+    width: usize,
+) -> BTreeMap<i64, Cohort> {
+    let mut cohorts = BTreeMap::new();
+    scope.for_each_case(|case| {
+        let Some(start) = tracker.find_start(case) else {
+            return;
+        };
+        let cohort = cohorts.entry(start.period).or_insert_with(|| Cohort {
+            size: 0,
+            converted: 0,
+            converted_in: vec![0; width],
+            active_in: vec![0; width],
+            amount_in: vec![0; width + 1],
+        });
+        cohort.size += 1;
+
+        let mut uncounted = 0;
+        for age in tracker.active_periods(case, start).take_while(|age| *age < width) {
+            if age >= uncounted {
+                cohort.active_in[age] += 1;
+                uncounted = age + 1;
+            }
+        }
+
+        if let Some(age) = tracker.conversion_period(case, start) {
+            cohort.converted += 1;
+            if let Some(converted) = cohort.converted_in.get_mut(age) {
+                *converted += 1;
+            }
+        }
+
+        for (event, amount) in tracker.amounts(case, start) {
+            let age = tracker.periods_since_start(case, start, event);
+            cohort.amount_in[age.min(width)] += amount.number().unwrap_or_default();
+        }
+    });
+    cohorts
 }
 
 /// The cohorts, by the number of their first period.
@@ -112,51 +216,22 @@ pub(super) fn reports_unfinished_paths(scope: QueryScope<'_>) -> bool {
 impl<'a> CohortTable<'a> {
     pub fn new(scope: QueryScope<'a>) -> Result<CohortTable<'a>, ReportError> {
         let options = scope.query.cohorts.clone().unwrap_or_default();
-        let follower = CohortTracker::new(scope, &options)?;
+        let tracker = CohortTracker::new(scope, &options)?;
         let width = options.periods + 1;
-
-        let mut cohorts = BTreeMap::new();
-        scope.for_each_case(|case| {
-            let Some(start) = follower.find_start(case) else {
-                return;
-            };
-            let cohort = cohorts.entry(start.period).or_insert_with(|| Cohort {
-                size: 0,
-                converted: 0,
-                converted_in: vec![0; width],
-                active_in: vec![0; width],
-            });
-            cohort.size += 1;
-
-            let mut uncounted = 0;
-            for age in follower.active_periods(case, start).take_while(|age| *age < width) {
-                if age >= uncounted {
-                    cohort.active_in[age] += 1;
-                    uncounted = age + 1;
-                }
-            }
-
-            if let Some(age) = follower.conversion_period(case, start) {
-                cohort.converted += 1;
-                if let Some(converted) = cohort.converted_in.get_mut(age) {
-                    *converted += 1;
-                }
-            }
-        });
-
-        Ok(CohortTable { scope, calendar: follower.calendar, unit: options.period, width, cohorts })
+        let cohorts = scope.fold("cohorts", || count_cohorts(scope, &tracker, width))?;
+        Ok(CohortTable { scope, calendar: tracker.calendar, unit: options.period, width, cohorts })
     }
 
     /// How many of a cohort's periods are over.
     fn complete_periods(&self, first: i64) -> usize {
-        let over = self.calendar.period(self.scope.as_of) - first;
+        let over = self.calendar.period(self.scope.as_of()) - first;
         over.clamp(0, self.width as i64) as usize
     }
 
     /// How many of a cohort's periods are over or in progress.
     fn started_periods(&self, first: i64) -> usize {
         let query = self.scope.query;
-        let last = self.scope.as_of.min(query.during.to_micros_range(&query.zone()).end - 1);
+        let last = self.scope.as_of().min(query.during.to_micros_range(&query.zone()).end - 1);
         (self.calendar.period(last) + 1 - first).clamp(0, self.width as i64) as usize
     }
 
@@ -207,10 +282,12 @@ impl<'a> CohortTable<'a> {
     fn row(&self, first: i64, cohort: &Cohort, with_progress: bool) -> types::Cohort {
         let query = self.scope.query;
         let has_goals = !query.goals.is_empty();
+        let has_sum = query.cohorts.as_ref().is_some_and(|options| options.sum.is_some());
         let mut row = types::Cohort {
             cohort: self.calendar.period_label(first),
             size: cohort.size,
             converted: has_goals.then_some(cohort.converted),
+            value: has_sum.then(|| cohort.value()),
             ..types::Cohort::default()
         };
 
@@ -220,7 +297,9 @@ impl<'a> CohortTable<'a> {
             Unit::Month => (&mut row.active_in_month, &mut row.converted_in_month),
             Unit::Quarter => (&mut row.active_in_quarter, &mut row.converted_in_quarter),
             Unit::Year => (&mut row.active_in_year, &mut row.converted_in_year),
-            Unit::Hour | Unit::Weekday => unreachable!("`Follower::new` rejects recurring periods"),
+            Unit::Hour | Unit::Weekday => {
+                unreachable!("`CohortTracker::new` rejects recurring periods")
+            }
         };
         *active_in = Some(cohort.active_in.clone());
         *converted_in = has_goals.then(|| cohort.converted_in.clone());

@@ -262,7 +262,8 @@ pub(super) fn with_summed_cases<T>(
 /// # Errors
 /// A condition is not valid.
 pub fn apply_filters(log: &Log, query: &Query) -> Result<Option<Log>, ReportError> {
-    copy_filtered_log(QueryScope::new(log, query))
+    let marked = super::first_times::apply(log, query);
+    copy_filtered_log(QueryScope::new(marked.as_ref().unwrap_or(log), query))
 }
 
 /// Like [`apply_filters`], for a log that may be a slice.

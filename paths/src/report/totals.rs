@@ -2,44 +2,83 @@
 
 use super::amounts::{Amount, Sum};
 use super::counter::EventCounter;
-use super::statistics::{from_millionths, share, spread};
+use super::durations::Durations;
+use super::merge::{Extremes, Merge, merge_fields};
+use super::statistics::{from_millionths, share};
 use super::types::{TotalAmounts, Totals};
 use super::{QueryScope, ReportError};
 use crate::log::{Case, Log};
 
+#[derive(Clone, Default)]
+struct TotalCounts {
+    cases: u32,
+    customers: u32,
+    events: u64,
+    converted: u64,
+    merged: u64,
+    durations: Durations,
+    sum: Sum,
+    amounts: Extremes<i128>,
+    not_numeric: u64,
+}
+merge_fields!(TotalCounts {
+    cases,
+    customers,
+    events,
+    converted,
+    merged,
+    durations,
+    sum,
+    amounts,
+    not_numeric
+});
+
 pub(super) fn report(scope: QueryScope<'_>) -> Result<Totals, ReportError> {
     let counter = EventCounter::new(scope, scope.query.totals_counting_rules())?;
+    let mut counts = scope.fold("totals", || count_totals(scope, &counter))?;
+
+    let has_goals = !scope.query.goals.is_empty();
+    let cases = u64::from(counts.cases);
+    Ok(Totals {
+        cases,
+        customers: counts.customers.into(),
+        events: counts.events,
+        duration: counts.durations.spread(),
+        converted: has_goals.then_some(counts.converted),
+        conversion: has_goals.then(|| share(counts.converted, cases - counts.merged)),
+        value: counter.measure.map(|_| TotalAmounts {
+            amounts: counts.sum.amounts(),
+            min: counts.amounts.min().map(from_millionths),
+            max: counts.amounts.max().map(from_millionths),
+            not_numeric: counts.not_numeric,
+        }),
+    })
+}
+
+fn count_totals(scope: QueryScope<'_>, counter: &EventCounter) -> TotalCounts {
     let goals = scope.goals();
-
-    let mut durations = Vec::new();
+    let mut counts = TotalCounts::default();
     let mut customers = CustomerNumbering::default();
-    let mut events = 0_u64;
-    let mut converted = 0_u64;
-    let mut not_numeric = 0_u64;
-    let mut sum = Sum::default();
-    let mut merged = 0;
-    let mut range: Option<(i128, i128)> = None;
-
     scope.for_each_case(|case| {
-        let counted = counter.counted_events(case).count() as u64;
-        if counted == 0 {
+        let events = counter.counted_events(case).count() as u64;
+        if events == 0 {
             return;
         }
 
-        events += counted;
-        customers.number(case);
-        durations.push(counter.duration(case));
-        merged += u64::from(case.is_merged());
+        counts.cases += 1;
+        counts.customers = customers.number(case);
+        counts.events += events;
+        counts.durations.push(counter.duration(case));
+        counts.merged += u64::from(case.is_merged());
         if let Some(goals) = &goals {
-            converted += u64::from(goals.conversion_index(case).is_some());
+            counts.converted += u64::from(goals.conversion_index(case).is_some());
         }
 
         let mut add = |amount: Amount| {
-            not_numeric += u64::from(amount == Amount::Text);
+            counts.not_numeric += u64::from(amount == Amount::Text);
             if let Some(amount) = amount.number() {
-                sum.add(amount, durations.len() as u32);
-                let (min, max) = range.unwrap_or((amount, amount));
-                range = Some((min.min(amount), max.max(amount)));
+                counts.sum.add(amount, counts.cases);
+                counts.amounts.add(amount);
             }
         };
         match counter.path_amount(case) {
@@ -47,22 +86,34 @@ pub(super) fn report(scope: QueryScope<'_>) -> Result<Totals, ReportError> {
             None => counter.for_each_amount(case, |_, amount| add(amount)),
         }
     });
+    counts
+}
 
-    let cases = durations.len() as u64;
-    Ok(Totals {
-        cases,
-        customers: customers.count.into(),
-        events,
-        duration: spread(&mut durations),
-        converted: goals.is_some().then_some(converted),
-        conversion: goals.map(|_| share(converted, cases - merged)),
-        value: counter.measure.map(|_| TotalAmounts {
-            amounts: sum.amounts(),
-            min: range.map(|(min, _)| from_millionths(min)),
-            max: range.map(|(_, max)| from_millionths(max)),
-            not_numeric,
-        }),
-    })
+/// Counts the distinct numbers in an ascending sequence that starts at 1.
+#[derive(Clone, Copy, Default)]
+pub(super) struct DistinctCounter {
+    count: u32,
+    last: u32,
+}
+
+impl DistinctCounter {
+    /// Returns whether the number is new.
+    pub fn add(&mut self, number: u32) -> bool {
+        let is_new = std::mem::replace(&mut self.last, number) != number;
+        self.count += u32::from(is_new);
+        is_new
+    }
+
+    pub fn count(self) -> u64 {
+        self.count.into()
+    }
+}
+
+/// The numbers stand for cases or customers, and no two slices share one.
+impl Merge for DistinctCounter {
+    fn merge(&mut self, other: DistinctCounter) {
+        self.count += other.count;
+    }
 }
 
 /// Numbers customers from 1, relying on their paths being adjacent in a log.

@@ -5,6 +5,7 @@ use super::{QueryScope, named_activity_mask};
 use crate::log::{Case, Log};
 use crate::property::Property;
 use crate::query::{Counts, EventFilter, ValueMatcher, Where};
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 /// Reads the number of a property's value at an event. Number 0 means unknown.
@@ -141,12 +142,20 @@ pub(super) fn accepted_activities(log: &Log, filter: &EventFilter) -> Vec<bool> 
     }
 }
 
-/// For each of these readers and each activity, whether any event of the activity has a value.
-pub(super) fn activities_with_values(log: &Log, readers: &[PropertyReader]) -> Vec<Vec<bool>> {
-    let mut carriers = vec![vec![false; log.names().len()]; readers.len()];
+/// For each activity, whether its own name is one of these.
+pub(super) fn mask_of_names(log: &Log, names: &BTreeSet<Box<str>>) -> Vec<bool> {
+    log.names().iter().map(|name| names.contains(name)).collect()
+}
+
+/// For each of these readers, the activities of which any event has a value.
+pub(super) fn activities_with_values(
+    log: &Log,
+    readers: &[PropertyReader],
+) -> Vec<BTreeSet<Box<str>>> {
     if readers.is_empty() {
-        return carriers;
+        return Vec::new();
     }
+    let mut carriers = vec![vec![false; log.names().len()]; readers.len()];
     log.for_each_case(|case| {
         for (carries, reader) in carriers.iter_mut().zip(readers) {
             for (event, activity) in case.activities.iter().enumerate() {
@@ -154,5 +163,10 @@ pub(super) fn activities_with_values(log: &Log, readers: &[PropertyReader]) -> V
             }
         }
     });
-    carriers
+
+    let to_names = |mask: Vec<bool>| -> BTreeSet<Box<str>> {
+        let carrying = log.names().iter().zip(mask).filter(|(_, carries)| *carries);
+        carrying.map(|(name, _)| name.clone()).collect()
+    };
+    carriers.into_iter().map(to_names).collect()
 }

@@ -8,11 +8,12 @@ use super::parts::FilteredLogs;
 use super::statistics::format_timestamp;
 use super::types::{Incomplete, WarningRow};
 use super::{
-    QueryScope, ReportError, cohorts, funnel, matching_activity_mask, named_activity_mask,
+    QueryScope, ReportError, cohorts, first_times, funnel, matching_activity_mask,
+    named_activity_mask,
 };
 use crate::filter::{self, Filter};
 use crate::log::Log;
-use crate::query::{EventFilter, Query};
+use crate::query::{EventFilter, Funnel, Query};
 use serde::Serialize;
 use std::collections::BTreeMap;
 
@@ -57,80 +58,131 @@ pub(super) fn report(
     names: &[&str],
     all: bool,
 ) -> Result<Vec<WarningRow>, ReportError> {
-    let QueryScope { whole, query, .. } = parts.unfiltered();
+    let whole = parts.unfiltered();
     let is_alone = names.len() == 1;
     if is_alone {
         // Validate the filter here, since no other report was requested that would do so.
         parts.scope("totals")?;
     }
 
-    let mut found = warnings(whole, query);
-    let is_wanted = |name: &str| is_alone || names.contains(&name);
-    let has_attribution = names.contains(&"attribution");
-    for warning in amounts::warnings(parts, is_wanted, has_attribution)? {
-        if !found.contains(&warning) {
-            found.push(warning);
+    let mut checks = vec![query_warnings(whole), amounts::warnings(parts, names)];
+
+    // `all` needs no warnings about unfinished paths, because it has the `incomplete` report.
+    if let Some(options) = whole.query.funnel.as_ref().filter(|_| names.contains(&"funnel")) {
+        let scope = parts.scope("funnel")?;
+        checks.push(late_group_warnings(scope, options));
+        checks.push(missing_same_value_warnings(scope, options));
+        if !all && options.has_window() && !funnel::reports_unfinished_paths(whole, options) {
+            checks.push(in_progress_warnings(scope, options));
         }
     }
-
-    if let Some(options) = query.funnel.as_ref().filter(|_| names.contains(&"funnel")) {
-        let count = funnel::count_late_grouped_cases(parts.scope("funnel")?, options)?;
-        if count > 0 {
-            let message = format!(
-                "{} no group until after the first step; paths that dropped off sooner are in no group, so the groups' \
-                 rates may be too high",
-                count_have_phrase(count, "path")
-            );
-            found.push(Warning::new("late_groups", message));
-        }
+    if !all && names.contains(&"cohorts") && !cohorts::reports_unfinished_paths(whole) {
+        checks.push(incomplete_period_warnings(parts.scope("cohorts")?));
     }
 
-    // Skip the following warnings for `all`, whose `incomplete` report gives the same information.
-    let is_named = |name: &str| !all && names.contains(&name);
-    let timed = query.funnel.as_ref().filter(|options| options.has_window());
-    if let Some(options) = timed.filter(|options| {
-        is_named("funnel") && !funnel::reports_unfinished_paths(parts.unfiltered(), options)
-    }) {
-        let count: u64 =
-            funnel::in_progress_per_step(parts.scope("funnel")?, options)?.iter().sum();
-        if count > 0 {
-            let message = format!(
-                "`dropped` includes paths that are still within the funnel's window ({count}); the `incomplete` report \
-                 counts them by step"
-            );
-            found.push(Warning::new("in_progress", message));
-        }
-    }
+    Ok(combine_checks(checks)?.into_iter().map(WarningRow::from).collect())
+}
 
-    if is_named("cohorts") && !cohorts::reports_unfinished_paths(parts.unfiltered()) {
-        let incomplete = cohorts::CohortTable::new(parts.scope("cohorts")?)?.incomplete_cohorts();
-        if let Some(first) = incomplete.keys().next() {
-            let message = format!(
-                "the cohorts from {first} onwards include months that were not over at the last event; the `incomplete` \
-                 report says how many are complete"
-            );
-            found.push(Warning::new("incomplete_periods", message));
-        }
-    }
+/// The warnings that one check has found.
+type CheckResult = Result<Vec<Warning>, ReportError>;
 
-    Ok(found.into_iter().map(WarningRow::from).collect())
+/// Lists each warning once. Since all checks have run before an error is returned, their folds
+/// share a pass.
+fn combine_checks(checks: Vec<CheckResult>) -> CheckResult {
+    let mut found = Vec::new();
+    for check in checks {
+        let mut warnings = check?;
+        warnings.retain(|warning| !found.contains(warning));
+        found.extend(warnings);
+    }
+    Ok(found)
+}
+
+fn warn_if_any(count: u64, kind: &'static str, message: String) -> Vec<Warning> {
+    Vec::from_iter((count > 0).then(|| Warning::new(kind, message)))
+}
+
+fn late_group_warnings(scope: QueryScope<'_>, options: &Funnel) -> CheckResult {
+    let count = funnel::count_late_grouped_cases(scope, options)?;
+    let message = format!(
+        "{} no group until after the first step; paths that dropped off sooner are in no group, so the groups' \
+         rates may be too high",
+        count_have_phrase(count, "path")
+    );
+    Ok(warn_if_any(count, "late_groups", message))
+}
+
+fn missing_same_value_warnings(scope: QueryScope<'_>, options: &Funnel) -> CheckResult {
+    let Some(same) = &options.same else {
+        return Ok(Vec::new());
+    };
+    let count = funnel::count_cases_without_same_value(scope, options)?;
+    let message = format!(
+        "{} no {same} at the first step, and so cannot take the next",
+        count_have_phrase(count, "path")
+    );
+    Ok(warn_if_any(count, "missing_same_value", message))
+}
+
+fn in_progress_warnings(scope: QueryScope<'_>, options: &Funnel) -> CheckResult {
+    let count: u64 = funnel::in_progress_per_step(scope, options)?.iter().sum();
+    let message = format!(
+        "`dropped` includes paths that are still within the funnel's window ({count}); the `incomplete` report \
+         counts them by step"
+    );
+    Ok(warn_if_any(count, "in_progress", message))
+}
+
+fn incomplete_period_warnings(scope: QueryScope<'_>) -> CheckResult {
+    let incomplete = cohorts::CohortTable::new(scope)?.incomplete_cohorts();
+    let Some(first) = incomplete.keys().next() else {
+        return Ok(Vec::new());
+    };
+    let message = format!(
+        "the cohorts from {first} onwards include months that were not over at the last event; the `incomplete` \
+         report says how many are complete"
+    );
+    Ok(vec![Warning::new("incomplete_periods", message)])
 }
 
 /// The `incomplete` report: what is too early to judge in the funnel and the cohorts.
 pub(super) fn incomplete_report(scope: QueryScope<'_>) -> Result<Incomplete, ReportError> {
     let timed = scope.query.funnel.as_ref().filter(|options| options.has_window());
+    let has_cases = scope.fold("has cases", || scope.case_count() > 0);
+    let cohorts = cohorts::CohortTable::new(scope);
+    let funnel = timed.map(|options| funnel::in_progress_per_step(scope, options));
     Ok(Incomplete {
-        as_of: format_timestamp(scope.as_of).filter(|_| scope.case_count() > 0),
-        cohorts: cohorts::CohortTable::new(scope)?.incomplete_cohorts(),
-        funnel: timed.map(|options| funnel::in_progress_per_step(scope, options)).transpose()?,
+        cohorts: cohorts?.incomplete_cohorts(),
+        funnel: funnel.transpose()?,
+        as_of: has_cases?.then(|| format_timestamp(scope.as_of())).flatten(),
     })
 }
 
 /// Warns about the activities and properties in a query that match nothing in a log.
 pub fn warnings(log: &Log, query: &Query) -> Vec<Warning> {
-    let mut found = activity_warnings(log, query);
-    found.extend(properties::warnings(log, query));
-    found
+    // Folds over a whole log cannot fail.
+    query_warnings(QueryScope::new(log, query)).unwrap_or_default()
+}
+
+/// Like [`warnings`], for an unfiltered log that may be sliced.
+pub(crate) fn query_warnings(scope: QueryScope<'_>) -> Result<Vec<Warning>, ReportError> {
+    let scope = scope.with_namespace("query warnings");
+    let QueryScope { log, query, .. } = scope;
+    let activities = scope.fold_activity_names();
+    let coverage = scope.fold("properties", || properties::PropertyCoverage::new(log, query));
+    let expired = scope.fold("expired", || first_times::count_customers_with_expired_history(log));
+
+    let activities = activities?;
+    let mut found = activity_warnings(&activities, query);
+    found.extend(coverage?.warnings(&activities, query));
+
+    let expired = expired?;
+    let message = format!(
+        "{} history that has expired, so what counts as their first time may be a repeat",
+        count_have_phrase(expired, "customer")
+    );
+    found.extend(warn_if_any(expired, "uncertain_first_times", message));
+    Ok(found)
 }
 
 fn activity_warnings(log: &Log, query: &Query) -> Vec<Warning> {

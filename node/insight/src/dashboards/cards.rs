@@ -8,6 +8,7 @@ mod formula;
 mod funnel;
 mod headings;
 mod histogram;
+mod lifetime_value;
 mod pivot;
 mod previous;
 mod remarks;
@@ -43,6 +44,9 @@ pub(super) fn table_from_report(plan: &CardPlan, json: &str) -> Result<Table, St
         }
         Kind::Funnel => funnel::table(plan, &single_funnel(&reports)?),
         Kind::TimeToConvert => histogram::table(plan, &single_funnel(&reports)?)?,
+        Kind::Cohort if plan.card.shows_lifetime_value() => {
+            lifetime_value::table(plan, &read_report(&key::RETENTION, &reports)?)?
+        }
         Kind::Cohort => cohort::table(plan, &read_report(&key::RETENTION, &reports)?)?,
         Kind::Attribution => attribution::table(plan, &read_report(&key::ATTRIBUTION, &reports)?),
     };

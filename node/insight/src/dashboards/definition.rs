@@ -9,7 +9,7 @@ use crate::limits;
 use jiff::{Span, SpanRelativeTo};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
-use sojourn_paths::{Credit, Property};
+use sojourn_paths::{Credit, Property, Query};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The attribution models that Path Finder computes, with their display names.

@@ -286,6 +286,19 @@ pub struct Cohort {
     /// The number of periods that are over or in progress. Present with `bounds`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub started: Option<usize>,
+    /// Present if the query's `cohorts` has `sum`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub value: Option<CohortValue>,
+}
+
+/// The sum of the query's measure over a cohort's cases, from their start events on.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct CohortValue {
+    /// Includes the amounts after the last period.
+    pub sum: f64,
+    /// The sum up to the end of each period.
+    pub cumulative: Vec<f64>,
 }
 
 impl Cohort {

@@ -1,58 +1,75 @@
 //! Warns about the amounts that sums leave out or may count twice.
 
-use super::{Warning, count_have_phrase};
+use super::{CheckResult, Warning, combine_checks, count_have_phrase};
 use crate::log::Case;
-use crate::query::{CountingRules, GroupBy};
+use crate::query::{Cohorts, CountingRules, GroupBy};
+use crate::report::QueryScope;
 use crate::report::amounts::{Amount, AmountAudit, Measure};
+use crate::report::cohorts::CohortTracker;
 use crate::report::counter::EventCounter;
+use crate::report::counts::by_name;
+use crate::report::merge::{Merge as _, merge_fields};
 use crate::report::parts::FilteredLogs;
+use crate::report::totals::CustomerNumbering;
 use crate::report::touches::TouchFinder;
-use crate::report::{QueryScope, ReportError};
 use std::collections::BTreeSet;
 
-/// `is_wanted` says whether a report was requested.
-pub(super) fn warnings(
-    parts: &FilteredLogs<'_>,
-    is_wanted: impl Fn(&str) -> bool,
-    has_attribution: bool,
-) -> Result<Vec<Warning>, ReportError> {
+/// The most currencies that a warning names.
+const MAX_LISTED_CURRENCIES: usize = 5;
+
+/// `names` are the reports that were requested, including the warnings.
+pub(super) fn warnings(parts: &FilteredLogs<'_>, names: &[&str]) -> CheckResult {
     let query = parts.unfiltered().query;
-    let mut found = Vec::new();
-    let name = query.measure.as_deref().unwrap_or_default();
+    if query.measure.is_none() {
+        return Ok(Vec::new());
+    }
+    let is_wanted = |report: &str| names.len() == 1 || names.contains(&report);
+    let scope_of =
+        |report: &str| parts.scope(report).map(|scope| scope.with_namespace(("amounts", report)));
 
-    let pivot = query.pivot.as_ref().map(|_| ("pivot", query.pivot_counting_rules()));
-    let sums = pivot.into_iter().chain([("totals", query.totals_counting_rules())]);
-    for (report, counting) in
-        sums.filter(|(report, _)| query.measure.is_some() && is_wanted(report))
+    let mut checks = Vec::new();
+    if query.pivot.is_some() && is_wanted("pivot") {
+        let by_activity = query.pivot_axes().any(|by| *by == GroupBy::Activity);
+        checks.push(sum_warnings(scope_of("pivot")?, query.pivot_counting_rules(), by_activity));
+    }
+    if is_wanted("totals") {
+        checks.push(sum_warnings(scope_of("totals")?, query.totals_counting_rules(), false));
+    }
+    if names.contains(&"attribution") {
+        checks.push(conversion_warnings(scope_of("attribution")?));
+    }
+    if let Some(options) = &query.cohorts
+        && (names.contains(&"cohorts") || names.contains(&"retention"))
     {
-        let scope = parts.scope(report)?;
-        let counter = EventCounter::new(scope, counting)?;
-        let Some(measure) = &counter.measure else {
-            continue;
-        };
-
-        let by_activity =
-            report == "pivot" && query.pivot_axes().any(|by| *by == GroupBy::Activity);
-        found.extend(if counter.sums_events {
-            event_sum_warnings(scope, (&counter, measure), counting, by_activity)
-        } else {
-            path_sum_warnings(scope, &counter, measure, name)
-        });
-
-        found.extend(currency_warning(scope, |case, summed| {
-            if counter.path_amount(case).and_then(Amount::number).is_some() {
-                summed.extend(counter.counted_events(case).next().map(|_| case.times.len() - 1));
-            }
-            counter.for_each_amount(case, |one, amount| {
-                summed.extend(amount.number().map(|_| one.event))
-            });
-        }));
+        checks.push(cohort_warnings(scope_of("cohorts")?, options));
     }
+    combine_checks(checks)
+}
 
-    if has_attribution {
-        found.extend(conversion_warnings(parts.scope("attribution")?, name)?);
-    }
-    Ok(found)
+/// The warnings for a pivot table or the totals.
+fn sum_warnings(
+    scope: QueryScope<'_>,
+    counting: CountingRules<'_>,
+    by_activity: bool,
+) -> CheckResult {
+    let counter = EventCounter::new(scope, counting)?;
+    let Some(measure) = &counter.measure else {
+        return Ok(Vec::new());
+    };
+
+    let amounts = if counter.sums_events {
+        event_sum_warnings(scope, (&counter, measure), counting, by_activity)
+    } else {
+        path_sum_warnings(scope, &counter, measure)
+    };
+    let currencies = currency_warnings(scope, |case, summed| {
+        if counter.path_amount(case).and_then(Amount::number).is_some() {
+            summed.extend(counter.counted_events(case).next().map(|_| case.times.len() - 1));
+        }
+        counter
+            .for_each_amount(case, |one, amount| summed.extend(amount.number().map(|_| one.event)));
+    });
+    combine_checks(vec![amounts, currencies])
 }
 
 fn event_sum_warnings(
@@ -60,24 +77,24 @@ fn event_sum_warnings(
     (counter, measure): (&EventCounter, &Measure),
     counting: CountingRules<'_>,
     by_activity: bool,
-) -> Vec<Warning> {
+) -> CheckResult {
     let name = scope.query.measure.as_deref().unwrap_or_default();
-    let mut audits = vec![AmountAudit::default(); scope.log.names().len()];
-    scope.for_each_case(|case| {
-        counter.for_each_amount(case, |one, amount| {
-            audits[case.activities[one.event] as usize].add(measure, case, one.event, amount);
+    let mut audits = scope.fold("audits", || {
+        let mut audits = vec![AmountAudit::default(); scope.log.names().len()];
+        scope.for_each_case(|case| {
+            counter.for_each_amount(case, |one, amount| {
+                audits[case.activities[one.event] as usize].add(measure, case, one.event, amount);
+            });
         });
-    });
+        by_name(scope.log, audits, Some)
+    })?;
 
     // Activities that never have an amount deserve a warning only if the query lists them.
     let is_named = !counting.activities.is_empty();
-    let (audits, activities): (Vec<AmountAudit>, Vec<&str>) = audits
-        .into_iter()
-        .zip(scope.log.names())
-        .filter(|(audit, _)| is_named || audit.has_values())
-        .map(|(audit, activity)| (audit, &**activity))
-        .unzip();
-    let audit = audits.into_iter().fold(AmountAudit::default(), AmountAudit::merge);
+    audits.retain(|_, audit| is_named || audit.has_values());
+    let activities = Vec::from_iter(audits.keys());
+    let mut audit = AmountAudit::default();
+    audits.values().for_each(|one| audit.merge(*one));
 
     let mut found = audit_warnings(audit, name, is_named);
     if !is_named
@@ -91,7 +108,7 @@ fn event_sum_warnings(
         );
         found.push(Warning::new("several_activities", message).with_subject(name, false));
     }
-    found
+    Ok(found)
 }
 
 fn audit_warnings(audit: AmountAudit, name: &str, is_named: bool) -> Vec<Warning> {
@@ -137,17 +154,23 @@ fn audit_warnings(audit: AmountAudit, name: &str, is_named: bool) -> Vec<Warning
     found
 }
 
-fn path_sum_warnings(
-    scope: QueryScope<'_>,
-    counter: &EventCounter,
-    measure: &Measure,
-    name: &str,
-) -> Vec<Warning> {
+/// The paths whose amounts are doubtful.
+#[derive(Clone, Default)]
+struct PathAudit {
+    texts: u64,
+    /// The paths with several conversions.
+    repeats: u64,
+    inherited: u64,
+}
+merge_fields!(PathAudit { texts, repeats, inherited });
+
+fn audit_paths(scope: QueryScope<'_>, counter: &EventCounter, measure: &Measure) -> PathAudit {
     let goals = scope.goals();
     let mut texts = 0_u64;
     let mut repeats = 0_u64;
     let mut inherited = 0_u64;
-    let mut previous = (0, None);
+    let mut customers = CustomerNumbering::default();
+    let mut previous = ((0, 0), None);
 
     scope.for_each_case(|case| {
         if counter.counted_events(case).next().is_none() {
@@ -163,11 +186,23 @@ fn path_sum_warnings(
         // A variable keeps its value from one of a customer's paths to the next, so a sum can count
         // one order twice.
         let amount = amount.number();
-        let (path, earlier) = std::mem::replace(&mut previous, (case.path, amount));
+        let customer = customers.number(case);
+        let (path, earlier) = std::mem::replace(&mut previous, ((customer, case.path), amount));
         // If a filter has removed the previous path, its value is unknown.
-        let is_new = case.path == 1 || path + 1 == case.path && earlier != amount;
+        let is_new = case.path <= 1 || path == (customer, case.path - 1) && earlier != amount;
         inherited += u64::from(amount.is_some() && !is_new && conversions == 0);
     });
+    PathAudit { texts, repeats, inherited }
+}
+
+fn path_sum_warnings(
+    scope: QueryScope<'_>,
+    counter: &EventCounter,
+    measure: &Measure,
+) -> CheckResult {
+    let name = scope.query.measure.as_deref().unwrap_or_default();
+    let PathAudit { texts, repeats, inherited } =
+        scope.fold("paths", || audit_paths(scope, counter, measure))?;
 
     let mut found = Vec::new();
     if texts > 0 {
@@ -186,46 +221,78 @@ fn path_sum_warnings(
         );
         found.push(Warning::new("inherited_values", message).with_subject(name, false));
     }
-    found
+    Ok(found)
 }
 
-fn conversion_warnings(scope: QueryScope<'_>, name: &str) -> Result<Vec<Warning>, ReportError> {
+fn conversion_warnings(scope: QueryScope<'_>) -> CheckResult {
     let options = scope.query.attribution.clone().unwrap_or_default();
     let channels = TouchFinder::new(scope, &options)?;
     let Some(channels @ TouchFinder { measure: Some(measure), .. }) = &channels else {
         return Ok(Vec::new());
     };
-    let mut audit = AmountAudit::default();
-    scope.for_each_case(|case| {
-        for (goal, amount) in channels.conversions(case) {
-            audit.add(measure, case, goal, amount);
-        }
+    listed_amount_warnings(scope, measure, |case| channels.conversions(case))
+}
+
+fn cohort_warnings(scope: QueryScope<'_>, options: &Cohorts) -> CheckResult {
+    let tracker = CohortTracker::new(scope, options)?;
+    let Some(measure) = tracker.measure() else {
+        return Ok(Vec::new());
+    };
+    listed_amount_warnings(scope, measure, |case| {
+        tracker.find_start(case).map(|start| tracker.amounts(case, start)).unwrap_or_default()
+    })
+}
+
+/// `list_amounts` returns the position and amount of each event that a case adds to a sum.
+fn listed_amount_warnings(
+    scope: QueryScope<'_>,
+    measure: &Measure,
+    list_amounts: impl Fn(&Case<'_>) -> Vec<(usize, Amount)>,
+) -> CheckResult {
+    let name = scope.query.measure.as_deref().unwrap_or_default();
+    let audit = scope.fold("audit", || {
+        let mut audit = AmountAudit::default();
+        scope.for_each_case(|case| {
+            for (event, amount) in list_amounts(case) {
+                audit.add(measure, case, event, amount);
+            }
+        });
+        audit
     });
-    let mut found = audit_warnings(audit, name, true);
-    found.extend(currency_warning(scope, |case, summed| {
-        summed.extend(
-            channels
-                .conversions(case)
-                .into_iter()
-                .filter_map(|(goal, amount)| amount.number().map(|_| goal)),
-        );
-    }));
-    Ok(found)
+    let currencies = currency_warnings(scope, |case, summed| {
+        let amounts = list_amounts(case).into_iter();
+        summed.extend(amounts.filter_map(|(event, amount)| amount.number().map(|_| event)));
+    });
+    combine_checks(vec![audit.map(|audit| audit_warnings(audit, name, true)), currencies])
 }
 
 /// Warns about amounts that are not in the query's `currency`. `find` lists the events of a case
 /// that added one.
-fn currency_warning(
+fn currency_warnings(
     scope: QueryScope<'_>,
     find: impl Fn(&Case<'_>, &mut Vec<usize>),
-) -> Option<Warning> {
-    let QueryScope { log, query, .. } = scope;
-    let expected = query.currency.as_ref()?;
+) -> CheckResult {
+    let measure = scope.query.measure.as_deref().unwrap_or_default();
     // A measure such as `amount_usd` has been converted already.
-    if has_word(query.measure.as_ref()?, expected) {
-        return None;
-    }
+    let Some(expected) = scope.query.currency.as_ref().filter(|code| !has_word(measure, code))
+    else {
+        return Ok(Vec::new());
+    };
 
+    let others = scope.fold("currencies", || find_other_currencies(scope, expected, find))?;
+    let listed = Vec::from_iter(others.into_iter().take(MAX_LISTED_CURRENCIES)).join(", ");
+    let message = format!(
+        "amounts in {listed} are counted as {expected} without being converted; select one currency with `where`"
+    );
+    Ok(Vec::from_iter((!listed.is_empty()).then(|| Warning::new("other_currencies", message))))
+}
+
+fn find_other_currencies(
+    scope: QueryScope<'_>,
+    expected: &str,
+    find: impl Fn(&Case<'_>, &mut Vec<usize>),
+) -> BTreeSet<String> {
+    let QueryScope { log, query, .. } = scope;
     let columns: Vec<usize> = query
         .currency_fields()
         .into_iter()
@@ -249,11 +316,7 @@ fn currency_warning(
         }
     });
 
-    let listed = Vec::from_iter(others.into_iter().take(5)).join(", ");
-    let message = format!(
-        "amounts in {listed} are counted as {expected} without being converted; select one currency with `where`"
-    );
-    (!listed.is_empty()).then(|| Warning::new("other_currencies", message))
+    others.into_iter().take(MAX_LISTED_CURRENCIES).map(str::to_owned).collect()
 }
 
 /// Whether a name in snake case or camel case contains a word, ignoring case.

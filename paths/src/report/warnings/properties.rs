@@ -6,13 +6,16 @@ use crate::filter::Filter;
 use crate::log::Log;
 use crate::property::Property;
 use crate::query::{Counts, EventFilter, GroupBy, Query, is_event_property};
-use crate::report::values::{PropertyReader, accepted_activities, activities_with_values};
+use crate::report::merge::merge_fields;
+use crate::report::values::{
+    PropertyReader, accepted_activities, activities_with_values, mask_of_names,
+};
 use crate::report::{activity_mask_or_all, named_activity_mask};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-/// Considers only the properties that the query uses, because a definition may have many more.
-pub(super) fn warnings(log: &Log, query: &Query) -> Vec<Warning> {
-    // Each property, and whether the selection of cases depends on it.
+/// Each property that the query reads from the data, and whether the selection of cases depends on
+/// it. A definition may declare many more.
+fn used_properties(query: &Query) -> BTreeMap<Property, bool> {
     let reported = query.reported_properties();
     let mut used: BTreeMap<Property, bool> = reported.map(|name| (name, false)).collect();
     let selecting = query
@@ -22,49 +25,76 @@ pub(super) fn warnings(log: &Log, query: &Query) -> Vec<Warning> {
         .flat_map(Filter::properties)
         .chain(query.where_.properties().cloned());
     used.extend(selecting.map(|name| (name, true)));
+    used.remove(&Property::FirstTime);
+    used
+}
 
-    let reader = |property: &Property| PropertyReader::new(log, property, Counts::Events);
-    let readers: Vec<PropertyReader> = used.keys().map(reader).collect();
-    // A variable may get its value only after the last event of a path.
-    let mut has_newest = vec![false; readers.len()];
-    if !used.keys().all(is_event_property) {
-        log.for_each_case(|case| {
-            for (has_value, reader) in has_newest.iter_mut().zip(&readers) {
-                if let PropertyReader::Latest(column) | PropertyReader::Newest(column) = reader {
-                    *has_value |= PropertyReader::Newest(*column).read(case, 0) != 0;
+/// Where a log has values, for each of the [`used_properties`].
+#[derive(Clone, Default)]
+pub(super) struct PropertyCoverage {
+    /// Whether any case has a newest value.
+    has_newest: Vec<bool>,
+    /// The activities whose events have values.
+    carriers: Vec<BTreeSet<Box<str>>>,
+}
+merge_fields!(PropertyCoverage { has_newest, carriers });
+
+impl PropertyCoverage {
+    pub fn new(log: &Log, query: &Query) -> PropertyCoverage {
+        let used = used_properties(query);
+        let reader = |property: &Property| PropertyReader::new(log, property, Counts::Events);
+        let readers: Vec<PropertyReader> = used.keys().map(reader).collect();
+        // A variable may get its value only after the last event of a path.
+        let mut has_newest = vec![false; readers.len()];
+        if !used.keys().all(is_event_property) {
+            log.for_each_case(|case| {
+                for (has_value, reader) in has_newest.iter_mut().zip(&readers) {
+                    if let PropertyReader::Latest(column) | PropertyReader::Newest(column) = reader
+                    {
+                        *has_value |= PropertyReader::Newest(*column).read(case, 0) != 0;
+                    }
                 }
-            }
-        });
-    }
-
-    let carriers = activities_with_values(log, &readers);
-    let expected = expected_properties(log, query);
-    let found = used.iter().enumerate().filter_map(|(at, (property, in_filter))| {
-        let name = property.key();
-        if has_newest[at] || carriers[at].contains(&true) {
-            let message = expected
-                .iter()
-                .filter(|one| one.property == property)
-                .find_map(|one| one.problem(log, &carriers[at]))
-                .filter(|_| readers[at].is_per_event())?;
-            return Some(Warning::new("missing_property", message).with_subject(&name, *in_filter));
+            });
         }
 
-        let message = match (property, readers[at]) {
-            (Property::Event(_), _) => {
-                format!("no event in this report has the property {name}; check its name")
+        PropertyCoverage { has_newest, carriers: activities_with_values(log, &readers) }
+    }
+
+    /// `log` provides only the activities and the declared properties.
+    pub fn warnings(&self, log: &Log, query: &Query) -> Vec<Warning> {
+        let used = used_properties(query);
+        let expected = expected_properties(log, query);
+        let found = used.iter().enumerate().filter_map(|(at, (property, in_filter))| {
+            let name = property.key();
+            let reader = PropertyReader::new(log, property, Counts::Events);
+            let carries = mask_of_names(log, &self.carriers[at]);
+            if self.has_newest[at] || carries.contains(&true) {
+                let message = expected
+                    .iter()
+                    .filter(|one| one.property == property)
+                    .find_map(|one| one.problem(log, &carries))
+                    .filter(|_| reader.is_per_event())?;
+                return Some(
+                    Warning::new("missing_property", message).with_subject(&name, *in_filter),
+                );
             }
-            (Property::Variable(_), PropertyReader::Unknown) => {
-                format!("there is no variable called {name:?}; define it in `variables`")
-            }
-            (Property::Variable(_), _) => {
-                format!("no path has a value for the variable {name:?}; check its expression")
-            }
-            _ => format!("no customer has the property {name}; check its name"),
-        };
-        Some(Warning::new("unknown_variable", message).with_subject(&name, *in_filter))
-    });
-    found.collect()
+
+            let message = match (property, reader) {
+                (Property::Event(_), _) => {
+                    format!("no event in this report has the property {name}; check its name")
+                }
+                (Property::Variable(_), PropertyReader::Unknown) => {
+                    format!("there is no variable called {name:?}; define it in `variables`")
+                }
+                (Property::Variable(_), _) => {
+                    format!("no path has a value for the variable {name:?}; check its expression")
+                }
+                _ => format!("no customer has the property {name}; check its name"),
+            };
+            Some(Warning::new("unknown_variable", message).with_subject(&name, *in_filter))
+        });
+        found.collect()
+    }
 }
 
 /// A property that the query reads from the events of certain activities.
@@ -142,7 +172,9 @@ fn expected_properties<'a>(log: &Log, query: &'a Query) -> Vec<ExpectedProperty<
                 *any |= own;
             }
             let event = format!("event of step {number}");
-            expect(tested(step, number == 1), activities, &event);
+            let mut properties = tested(step, number == 1);
+            properties.extend(funnel.same.iter().filter(|_| number > 1));
+            expect(properties, activities, &event);
         }
 
         let split = funnel.by.iter().filter_map(GroupBy::property);
@@ -152,6 +184,9 @@ fn expected_properties<'a>(log: &Log, query: &'a Query) -> Vec<ExpectedProperty<
     if let Some(cohorts) = &query.cohorts {
         if let Some(start) = &cohorts.start {
             expect(tested(start, true), accepted_activities(log, start), "start event");
+        }
+        if let Some(sum) = &cohorts.sum {
+            expect(tested(sum, true), accepted_activities(log, sum), "summed event");
         }
         if let Some(again) = &cohorts.return_ {
             expect(tested(again, false), accepted_activities(log, again), "return event");

@@ -12,18 +12,18 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 use sojourn_paths::Property;
 use sojourn_paths::report::types::{Cohort, Retention};
-use sojourn_proto::v1::{CardCell, CardHeadingKind, CardResult, CardRow};
+use sojourn_proto::v1::{CardCell, CardHeading, CardHeadingKind, CardResult, CardRow};
 
 /// A cohort's counts and bounds for the periods that have started.
-struct CohortProgress<'a> {
-    size: u64,
-    counts: &'a [u64],
+pub(super) struct CohortProgress<'a> {
+    pub size: u64,
+    pub counts: &'a [u64],
     bounds: &'a [Option<String>],
-    complete: usize,
+    pub complete: usize,
 }
 
 impl<'a> CohortProgress<'a> {
-    fn new(cohort: &'a Cohort, metric: Metric) -> Result<CohortProgress<'a>, &'static str> {
+    pub fn new(cohort: &'a Cohort, metric: Metric) -> Result<CohortProgress<'a>, &'static str> {
         let counts = match metric {
             Metric::Conversion => Some(cohort.conversions_per_period().ok_or(NO_GOAL_ERROR)?),
             _ => cohort.active_per_period(),
@@ -42,10 +42,21 @@ impl<'a> CohortProgress<'a> {
             _ => Err("the cohorts report does not describe its periods"),
         }
     }
+
+    pub fn heading(&self, plan: &CardPlan) -> CardHeading {
+        let start = self.bounds[0].as_ref().and_then(|time| time.parse::<Timestamp>().ok());
+        let day = plan.context.zone.to_datetime(start.unwrap_or_default()).date();
+        let grain = Grain::from_name(plan.cohort_unit()).unwrap_or(Grain::Week);
+        headings::period_heading(plan, grain, day)
+    }
+
+    /// The condition that selects the cohort's members.
+    pub fn membership_condition(&self, plan: &CardPlan) -> Value {
+        membership_condition(plan, json!({ "from": self.bounds[0], "to": self.bounds[1] }))
+    }
 }
 
 pub(super) fn table(plan: &CardPlan, report: &Retention) -> Result<Table, String> {
-    let unit = plan.cohort_unit();
     let metric = plan.card.metric();
     let cohorts = report
         .cohorts
@@ -55,8 +66,7 @@ pub(super) fn table(plan: &CardPlan, report: &Retention) -> Result<Table, String
     let periods = cohorts.iter().map(|cohort| cohort.counts.len()).max().unwrap_or_default();
 
     let row = |cohort: &CohortProgress<'_>| {
-        let bounds = cohort.bounds;
-        let members = membership_condition(plan, json!({ "from": bounds[0], "to": bounds[1] }));
+        let members = cohort.membership_condition(plan);
         let cell = |at: usize| match cohort.counts.get(at) {
             Some(paths) => CardCell {
                 incomplete: at >= cohort.complete,
@@ -64,22 +74,28 @@ pub(super) fn table(plan: &CardPlan, report: &Retention) -> Result<Table, String
             },
             None => CardCell::default(),
         };
-        let start =
-            bounds[0].as_ref().and_then(|time| time.parse::<Timestamp>().ok()).unwrap_or_default();
-        let day = plan.context.zone.to_datetime(start).date();
-        let grain = Grain::from_name(unit).unwrap_or(Grain::Week);
         let cells =
             std::iter::once(count_cell(cohort.size, &members)).chain((0..periods).map(cell));
-        CardRow {
-            heading: Some(headings::period_heading(plan, grain, day)),
-            cells: cells.collect(),
-        }
+        CardRow { heading: Some(cohort.heading(plan)), cells: cells.collect() }
     };
 
     let mut rows: Vec<CardRow> = cohorts.iter().map(row).collect();
-    let mut notes = Vec::new();
     if !rows.is_empty() {
         rows.push(average_row(plan, report, periods));
+    }
+    Ok(table_from_rows(plan, metric_label(plan), &[path_noun(plan)], rows))
+}
+
+/// Adds the headings and notes. Each row has the `leading_columns`, and then one for each period.
+pub(super) fn table_from_rows(
+    plan: &CardPlan,
+    metric: String,
+    leading_columns: &[&str],
+    rows: Vec<CardRow>,
+) -> Table {
+    let unit = plan.cohort_unit();
+    let mut notes = Vec::new();
+    if !rows.is_empty() {
         notes.push(format!("the average for each {unit} pools the cohorts that have completed it"));
     }
     if plan.card.paths.is_some() && plan.card.of == Some(CohortsOf::Paths) {
@@ -97,18 +113,20 @@ pub(super) fn table(plan: &CardPlan, report: &Retention) -> Result<Table, String
         }
     }
 
+    let width = rows.first().map_or(leading_columns.len(), |row| row.cells.len());
+    let periods = width - leading_columns.len();
     let later =
         (0..periods).map(|at| plain_heading(format!("{} {at}", headings::axis_title(unit))));
-    let keys = (AxisKey::ordinals(rows.len()), AxisKey::ordinals(1 + periods));
+    let keys = (AxisKey::ordinals(rows.len()), AxisKey::ordinals(width));
     let card = CardResult {
-        metric: metric_label(plan),
+        metric,
         row_heading: headings::axis_title(&format!("begun_{unit}")),
-        columns: std::iter::once(plain_heading(path_noun(plan))).chain(later).collect(),
+        columns: leading_columns.iter().copied().map(plain_heading).chain(later).collect(),
         rows,
         notes,
         ..Default::default()
     };
-    Ok(Table::new(card, keys, Vec::new()))
+    Table::new(card, keys, Vec::new())
 }
 
 fn metric_label(plan: &CardPlan) -> String {
@@ -152,7 +170,7 @@ fn average_row(plan: &CardPlan, report: &Retention, periods: usize) -> CardRow {
 }
 
 /// The condition for those whose start event is in a time range.
-fn membership_condition(plan: &CardPlan, range: Value) -> Value {
+pub(super) fn membership_condition(plan: &CardPlan, range: Value) -> Value {
     let mut cohort = plan.cohorts_config();
     set_unless_empty(&mut cohort, "in", range);
     json!({ "cohort": cohort })

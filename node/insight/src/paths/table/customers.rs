@@ -62,12 +62,12 @@ impl<'a> CustomerRecord<'a> {
         self.rows().take_while(is_head)
     }
 
-    pub fn constants(self) -> Values<'a> {
-        let constants = self.header_rows().find_map(|row| match row {
-            Row::Constants(values) => Some(values),
-            _ => None,
-        });
-        constants.unwrap_or_default()
+    /// The values that belong to the whole record, each with its column.
+    pub fn constants(self) -> impl Iterator<Item = (usize, &'a str)> {
+        self.header_rows().flat_map(|row| match row {
+            Row::Constants(values) => values,
+            _ => Values::default(),
+        })
     }
 }
 
