@@ -301,13 +301,14 @@ fn find_other_currencies(
     let texts: Vec<&str> = log.values().collect();
     let mut summed = Vec::new();
     let mut others = BTreeSet::<&str>::new();
+    let since = query.earliest_needed_event();
 
     scope.for_each_case(|case| {
         find(case, &mut summed);
         for event in summed.drain(..) {
-            let mut stated = columns
-                .iter()
-                .map(|column| texts[case.value(event, *column).latest() as usize].trim());
+            let mut stated = columns.iter().map(|column| {
+                texts[latest_value_since(case, event, *column, since) as usize].trim()
+            });
             others.extend(
                 stated
                     .find(|text| !text.is_empty())
@@ -317,6 +318,18 @@ fn find_other_currencies(
     });
 
     others.into_iter().take(MAX_LISTED_CURRENCIES).map(str::to_owned).collect()
+}
+
+/// A column's latest value at an event, or 0 if no event has carried one from `since` on. The
+/// history before a query's lower bound may not have been read, so it must not count.
+fn latest_value_since(case: &Case<'_>, event: usize, column: usize, since: Option<i64>) -> u32 {
+    let latest = case.value(event, column).latest();
+    let Some(since) = since.filter(|_| latest != 0) else {
+        return latest;
+    };
+    let mut recent = (0..=event).rev().take_while(|at| case.times[*at] >= since);
+    let is_recent = recent.any(|at| case.value(at, column).uninherited_value() != 0);
+    if is_recent { latest } else { 0 }
 }
 
 /// Whether a name in snake case or camel case contains a word, ignoring case.
