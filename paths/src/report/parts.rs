@@ -261,12 +261,6 @@ pub(super) fn with_summed_cases<T>(
 ///
 /// # Errors
 /// A condition is not valid.
-pub fn apply_filters(log: &Log, query: &Query) -> Result<Option<Log>, ReportError> {
-    let marked = super::first_times::apply(log, query);
-    copy_filtered_log(QueryScope::new(marked.as_ref().unwrap_or(log), query))
-}
-
-/// Like [`apply_filters`], for a log that may be a slice.
 pub(crate) fn copy_filtered_log(whole: QueryScope<'_>) -> Result<Option<Log>, ReportError> {
     let QueryScope { log, query, .. } = whole;
     let part = FilteredLog::new(whole, FilterPlan::new(query, "cases"))?;

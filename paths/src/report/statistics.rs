@@ -1,6 +1,6 @@
 //! Converts integer totals to seconds and shares, with at most six decimal places.
 
-use super::types::{Spread, Timings};
+use super::types::Timings;
 
 /// Converts microseconds to the nearest `f64` number of seconds.
 pub(super) fn micros_to_seconds(micros: i128) -> f64 {
@@ -36,14 +36,8 @@ fn divide_rounded(value: i128, by: i128) -> i128 {
     (2 * value + by).div_euclid(2 * by)
 }
 
-/// Sorts the durations and returns their statistics.
-pub(super) fn sort_and_summarise(durations: &mut [i64]) -> Timings {
-    durations.sort_unstable();
-    to_timings(durations)
-}
-
-/// Like [`sort_and_summarise`], but in linear time: it selects only the ranks that it needs instead
-/// of sorting.
+/// The statistics of durations. It takes linear time, because it selects only the ranks that it
+/// needs instead of sorting.
 pub(super) fn timings(durations: &mut [i64]) -> Timings {
     if let Some(last) = durations.len().checked_sub(1) {
         // Nearest-rank percentiles need no extra selection, since each is one of the two ranks used
@@ -59,12 +53,6 @@ pub(super) fn timings(durations: &mut [i64]) -> Timings {
         }
     }
     to_timings(durations)
-}
-
-/// The `median`, `mean` and `p95` of durations, which are null if there are none.
-pub(super) fn spread(durations: &mut [i64]) -> Spread {
-    let Timings { median, mean, p95, .. } = timings(durations);
-    Spread { median, mean, p95, approximate: false }
 }
 
 /// A percentile of `count` durations, in seconds. It is interpolated at rank
@@ -120,6 +108,11 @@ pub(super) fn format_timestamp(micros: i64) -> Option<String> {
 mod tests {
     use super::*;
     use serde_json::json;
+
+    fn sort_and_summarise(durations: &mut [i64]) -> Timings {
+        durations.sort_unstable();
+        to_timings(durations)
+    }
 
     #[test]
     fn interpolated_and_nearest_rank_quantiles_match_the_textbook() {

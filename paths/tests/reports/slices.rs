@@ -140,7 +140,7 @@ fn random_selection(random: &mut Random) -> Value {
         "filter": filters,
         "goals": [null, "paid", "paid", ["paid", "refund"]],
         "measure": ["amount", "event.amount"],
-        "currency": [null, "event.currency"],
+        "currency": [null, "EUR"],
         "as_of": [null, "2026-03-10"],
         "during": [null, null, { "from": "2026-01-15", "to": "2026-03-01" }],
         "where": [null, null, null, { "customer.plan": "pro" }, { "first_time": true }],
