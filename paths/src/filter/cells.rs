@@ -394,7 +394,7 @@ impl Depth {
 
         Ok(Box::new(move |case| {
             let mut matcher = matcher.borrow_mut();
-            let mut entries = matcher.entry_positions(case);
+            let mut entries = Vec::from_iter(matcher.entry_positions(case));
             let mut attempt_axes = Vec::new();
             for (axis, matches) in &axes {
                 if groups_by_entry(axis, split_at, case, &entries) {

@@ -1,58 +1,35 @@
 //! Funnels: how far cases get through a sequence of steps, in total, by group and over time.
 
+mod breakdown;
 mod histogram;
+mod matcher;
+mod step_counts;
 mod walk;
 
-use super::axis::{Axis, AxisLayout, AxisTally};
-use super::pivot::MAX_COLUMNS;
-use super::statistics::{micros_to_seconds, share, timings};
-use super::types::{self, AxisEntry, FunnelGroup, FunnelStep};
+use super::axis::Axis;
+use super::durations::Durations;
+use super::merge::merge_fields;
+use super::statistics::{micros_to_seconds, share};
+use super::types::{self, FunnelStep};
 use super::values::PropertyReader;
 use super::{QueryScope, ReportError};
-use crate::log::Case;
-use crate::query::{self, Funnel, FunnelMode, GroupBy};
-pub(crate) use walk::FunnelMatcher;
+use crate::query::{Counts, Funnel, FunnelMode};
+use breakdown::Breakdown;
+pub(crate) use breakdown::groups_by_entry;
+use histogram::{Bins, ConversionTimes};
+pub(crate) use matcher::{AttemptState, FunnelMatcher};
+use step_counts::StepCounts;
 
-/// For each step, the cases that got no further, and those among them that still have time.
-#[derive(Clone)]
-struct StepCounts {
-    stopped: Vec<u64>,
-    in_progress: Option<Vec<u64>>,
+/// The whole funnel, in which each case counts once.
+#[derive(Clone, Default)]
+struct FunnelTotals {
+    cases: u64,
+    counts: StepCounts,
+    /// For each step, the times since the previous step and since the first.
+    waits: Vec<[Durations; 2]>,
+    conversion_times: ConversionTimes,
 }
-
-impl StepCounts {
-    fn new(steps: usize, with_progress: bool) -> StepCounts {
-        StepCounts { stopped: vec![0; steps], in_progress: with_progress.then(|| vec![0; steps]) }
-    }
-
-    fn add(&mut self, step: usize, is_in_progress: bool) {
-        self.stopped[step] += 1;
-        if let Some(in_progress) = &mut self.in_progress {
-            in_progress[step] += u64::from(is_in_progress);
-        }
-    }
-
-    fn reached(&self) -> Vec<u64> {
-        let mut reached = self.stopped.clone();
-        for step in (1..reached.len()).rev() {
-            reached[step - 1] += reached[step];
-        }
-        reached
-    }
-
-    /// Combines the counts with the entry of their group or period.
-    fn to_funnel_group(&self, entry: &AxisEntry) -> FunnelGroup {
-        let reached = self.reached();
-        let ends = reached.last().zip(reached.first());
-        FunnelGroup {
-            entry: entry.clone(),
-            conversion: ends.and_then(|(last, first)| share(*last, *first)),
-            reached,
-            in_progress: self.in_progress.clone(),
-            periods: None,
-        }
-    }
-}
+merge_fields!(FunnelTotals { cases, counts, waits, conversion_times });
 
 pub(super) fn report(
     scope: QueryScope<'_>,
@@ -65,7 +42,95 @@ pub(super) fn report(
         }
         None => vec![FunnelMode::Loose, FunnelMode::Strict],
     };
-    modes.into_iter().map(|mode| compute_for_mode(scope, options, mode)).collect()
+    // Run every mode before looking for errors, so that they share their passes.
+    let compute =
+        |mode: FunnelMode| compute_for_mode(scope.with_namespace(mode as u8), options, mode);
+    Vec::from_iter(modes.into_iter().map(compute)).into_iter().collect()
+}
+
+fn compute_for_mode(
+    scope: QueryScope<'_>,
+    options: &Funnel,
+    mode: FunnelMode,
+) -> Result<types::Funnel, ReportError> {
+    let mut matcher = FunnelMatcher::new(scope, options, mode)?;
+    let bins = Bins::new(options.histogram.as_ref())?;
+    let breakdown = Breakdown::lay_out(scope, options, &mut matcher)?;
+    let (totals, breakdown_counts) = scope.fold("counts", || {
+        let totals = count_totals(scope, options, &mut matcher, bins.as_ref());
+        (totals, breakdown.count(scope, &mut matcher))
+    })?;
+
+    let with_progress = match mode {
+        FunnelMode::Window => reports_unfinished_paths(scope, options),
+        FunnelMode::Loose | FunnelMode::Strict => scope.query.ends.is_some(),
+    };
+    let window = options.window_s.filter(|_| mode == FunnelMode::Window).map(walk::window_micros);
+    Ok(types::Funnel {
+        mode,
+        window_s: window.map(|window| micros_to_seconds(window.into())),
+        cases: totals.cases,
+        steps: to_funnel_steps(options, &totals.counts, totals.waits, with_progress),
+        groups: breakdown.group_rows(&breakdown_counts, with_progress),
+        periods: breakdown.period_rows(&breakdown_counts, with_progress),
+        time_to_convert: bins.map(|bins| totals.conversion_times.into_report(&bins)),
+    })
+}
+
+fn count_totals(
+    scope: QueryScope<'_>,
+    options: &Funnel,
+    matcher: &mut FunnelMatcher,
+    bins: Option<&Bins>,
+) -> FunnelTotals {
+    let step_count = options.steps.len();
+    let mut totals = FunnelTotals {
+        cases: scope.case_count(),
+        counts: StepCounts::new(step_count),
+        waits: vec![Default::default(); step_count],
+        conversion_times: ConversionTimes::default(),
+    };
+    matcher.for_each_entered_case(scope, |matcher, case, entries| {
+        let attempt = matcher.best_attempt(case, entries);
+        totals.counts.add(attempt);
+
+        let start = case.times[attempt.steps[0]];
+        for (two, [from_prev, from_first]) in attempt.steps.windows(2).zip(&mut totals.waits[1..]) {
+            from_prev.push(case.times[two[1]] - case.times[two[0]]);
+            from_first.push(case.times[two[1]] - start);
+        }
+        if let Some((bins, last)) = bins.zip(attempt.steps.get(step_count - 1)) {
+            totals.conversion_times.add(bins, case.times[*last] - start);
+        }
+    });
+    totals
+}
+
+fn to_funnel_steps(
+    options: &Funnel,
+    counts: &StepCounts,
+    waits: Vec<[Durations; 2]>,
+    with_progress: bool,
+) -> Vec<FunnelStep> {
+    let reached = counts.reached();
+    let rows = waits.into_iter().enumerate().map(|(at, waits)| {
+        let [from_prev, from_first] = waits.map(|mut waits| (at > 0).then(|| waits.timings()));
+        let has_next = at + 1 < reached.len();
+        FunnelStep {
+            step: options.steps[at].names().to_vec(),
+            reached: reached[at],
+            rate_from_first: share(reached[at], reached[0]),
+            rate_from_prev: at
+                .checked_sub(1)
+                .and_then(|before| share(reached[at], reached[before])),
+            dropped: has_next.then_some(counts.stopped[at]),
+            in_progress: with_progress.then_some(has_next.then_some(counts.in_progress[at])),
+            finished: (counts.finished[at] > 0).then_some(counts.finished[at]),
+            from_prev,
+            from_first,
+        }
+    });
+    rows.collect()
 }
 
 /// Whether the report includes `in_progress`. Queries without these options omit it, for backward
@@ -84,15 +149,10 @@ pub(super) fn in_progress_per_step(
     scope: QueryScope<'_>,
     options: &Funnel,
 ) -> Result<Vec<u64>, ReportError> {
-    let mut walker = FunnelMatcher::new(scope, options, FunnelMode::Window)?;
-    let mut counts = vec![0; options.steps.len()];
-    scope.for_each_case(|case| {
-        let depth = walker.best_attempt(case, |_| true).len();
-        if walker.is_in_progress(case) {
-            counts[depth - 1] += 1;
-        }
-    });
-    Ok(counts)
+    let mut matcher = FunnelMatcher::new(scope, options, FunnelMode::Window)?;
+    scope.fold("cases within the funnel's window", || {
+        count_totals(scope, options, &mut matcher, None).counts.in_progress
+    })
 }
 
 /// Counts the cases whose `by` property was set only after the first step. They inflate their
@@ -102,220 +162,45 @@ pub(super) fn count_late_grouped_cases(
     options: &Funnel,
 ) -> Result<u64, ReportError> {
     let zone = scope.query.zone();
-    let axis = options.by.as_ref().map(|by| Axis::new(scope, by, &zone, query::Counts::Events));
-    let Some(axis @ Axis::Property(PropertyReader::Own(_) | PropertyReader::Latest(_))) = axis
-    else {
+    let axis = options.by.as_ref().map(|by| Axis::new(scope, by, &zone, Counts::Events));
+    let Some(axis) = axis.filter(Axis::is_varying_property) else {
         return Ok(0);
     };
-    let mode = options.mode.unwrap_or(FunnelMode::Loose);
-    let mut walker = FunnelMatcher::new(scope, options, mode)?;
-    let mut count = 0;
-    scope.for_each_case(|case| {
-        if walker.entry_positions(case).all(|at| axis.group_code(case, at) != 0) {
-            return;
-        }
-        let places = walker.best_attempt(case, |_| true);
-        let starts_unknown = places.first().is_some_and(|at| axis.group_code(case, *at) == 0);
-        count +=
-            u64::from(starts_unknown && axis.code_of_steps(case, places, options.split_at) != 0);
-    });
-    Ok(count)
+
+    let mut matcher =
+        FunnelMatcher::new(scope, options, options.mode.unwrap_or(FunnelMode::Loose))?;
+    scope.fold("late-grouped cases", || {
+        let mut count = 0;
+        matcher.for_each_entered_case(scope, |matcher, case, entries| {
+            if groups_by_entry(&axis, options.split_at, case, entries) {
+                return;
+            }
+            let steps = matcher.best_attempt(case, entries).steps;
+            let starts_unknown = axis.group_code(case, steps[0]) == 0;
+            let has_group = axis.code_of_steps(case, steps, options.split_at) != 0;
+            count += u64::from(starts_unknown && has_group);
+        });
+        count
+    })
 }
 
-fn compute_for_mode(
+/// Counts the cases that cannot take a second step, because none of their first steps has the
+/// property in `same`.
+pub(super) fn count_cases_without_same_value(
     scope: QueryScope<'_>,
     options: &Funnel,
-    mode: FunnelMode,
-) -> Result<types::Funnel, ReportError> {
-    let mut walker = FunnelMatcher::new(scope, options, mode)?;
-    let zone = scope.query.zone();
-    let axes = [options.by.clone(), options.over.map(GroupBy::Time)];
-    let [by, over] =
-        axes.map(|by| by.map(|by| Axis::new(scope, &by, &zone, query::Counts::Events)));
-
-    let with_progress = match mode {
-        FunnelMode::Window => reports_unfinished_paths(scope, options),
-        FunnelMode::Loose | FunnelMode::Strict => scope.query.ends.is_some(),
-    };
-    let empty = StepCounts::new(options.steps.len(), with_progress);
-    let mut total = empty.clone();
-    let mut durations = Vec::new();
-    let grouping = by.as_ref().filter(|axis| !axis.is_event_time());
-    let mut overall = Vec::new();
-    // For each step, the times since the previous step and since the first.
-    let mut waits = vec![[Vec::new(), Vec::new()]; options.steps.len()];
-
-    scope.for_each_case(|case| {
-        let places = walker.best_attempt(case, |_| true);
-        let Some(&first) = places.first() else {
-            return;
-        };
-
-        for (two, [from_prev, from_first]) in places.windows(2).zip(&mut waits[1..]) {
-            from_prev.push(case.times[two[1]] - case.times[two[0]]);
-            from_first.push(case.times[two[1]] - case.times[first]);
-        }
-        let step = places.len() - 1;
-        if options.histogram.is_some() && places.len() == options.steps.len() {
-            durations.push(case.times[places[step]] - case.times[first]);
-        }
-
-        let group = grouping.map(|axis| axis.code_of_steps(case, places, options.split_at));
-        let is_in_progress = with_progress && walker.is_in_progress(case);
-        total.add(step, is_in_progress);
-        overall.extend(group.map(|code| (code, step, is_in_progress)));
-    });
-
-    let mut found = types::Funnel {
-        mode,
-        window_s: walker.window().map(|window| micros_to_seconds(window.into())),
-        cases: scope.case_count(),
-        steps: to_funnel_steps(options, &total, waits),
-        groups: None,
-        periods: None,
-        time_to_convert: match &options.histogram {
-            Some(bins) => histogram::report(bins, &mut durations)?,
-            None => None,
-        },
+) -> Result<u64, ReportError> {
+    let Some(property) = &options.same else {
+        return Ok(0);
     };
 
-    let mut splitter =
-        BreakdownCounter { scope, walker, split_at: options.split_at, empty, overall };
-    let over = over.map(|axis| splitter.lay_out_axis(axis, None));
-    let by = by.map(|axis| splitter.lay_out_axis(axis, over.as_ref()));
-    found.periods = over.as_ref().map(|over| to_funnel_groups(over, &splitter.count(&[over])));
-    found.groups = by.as_ref().map(|by| to_funnel_groups(by, &splitter.count(&[by])));
-    if let Some(by) = &by
-        && let Some(over) = &over
-        && let Some(groups) = &mut found.groups
-    {
-        let counts = splitter.count(&[by, over]);
-        for (group, counts) in groups.iter_mut().zip(counts.chunks(over.1.entries.len().max(1))) {
-            group.periods = Some(to_funnel_groups(over, counts));
-        }
-    }
-    Ok(found)
-}
-
-fn to_funnel_steps(
-    options: &Funnel,
-    counts: &StepCounts,
-    waits: Vec<[Vec<i64>; 2]>,
-) -> Vec<FunnelStep> {
-    let reached = counts.reached();
-    let rows = waits.into_iter().enumerate().map(|(at, waits)| {
-        let [from_prev, from_first] = waits.map(|mut waits| (at > 0).then(|| timings(&mut waits)));
-        let has_next = at + 1 < reached.len();
-        let in_progress = counts.in_progress.as_ref();
-        FunnelStep {
-            step: options.steps[at].names().to_vec(),
-            reached: reached[at],
-            rate_from_first: share(reached[at], reached[0]),
-            rate_from_prev: at
-                .checked_sub(1)
-                .and_then(|before| share(reached[at], reached[before])),
-            dropped: has_next.then_some(counts.stopped[at]),
-            in_progress: in_progress.map(|counts| has_next.then_some(counts[at])),
-            from_prev,
-            from_first,
-        }
-    });
-    rows.collect()
-}
-
-/// The groups or the periods of a funnel.
-type BreakdownAxis = (Axis, AxisLayout);
-
-fn to_funnel_groups((_, layout): &BreakdownAxis, counts: &[StepCounts]) -> Vec<FunnelGroup> {
-    layout.entries.iter().zip(counts).map(|(entry, counts)| counts.to_funnel_group(entry)).collect()
-}
-
-/// The position of a group and period in a table that is stored row by row.
-fn breakdown_cell_index(sides: &[&BreakdownAxis], code: impl Fn(&Axis) -> i64) -> usize {
-    sides
-        .iter()
-        .fold(0, |row, (axis, layout)| row * layout.entries.len() + layout.entry_index(code(axis)))
-}
-
-/// Counts a case once in each period in which it entered, so that later attempts never change an
-/// earlier period.
-struct BreakdownCounter<'a> {
-    scope: QueryScope<'a>,
-    walker: FunnelMatcher,
-    split_at: query::SplitAt,
-    empty: StepCounts,
-    /// Each case's best attempt overall: its group's code, its last step and whether it is in
-    /// progress. Empty unless the funnel is split by something other than event time.
-    overall: Vec<(i64, usize, bool)>,
-}
-
-impl BreakdownCounter<'_> {
-    /// Visits a case's best attempt in each of its periods, and says whether that is in progress.
-    fn for_each_attempt(
-        &mut self,
-        sides: &[&BreakdownAxis],
-        mut visit: impl FnMut(&Case<'_>, &[usize], bool),
-    ) {
-        let times = Vec::from_iter(sides.iter().copied().filter(|(axis, _)| axis.is_event_time()));
-        let mut period_of = Vec::new();
-        let mut periods = Vec::new();
-        let mut steps = Vec::new();
-        let walker = &mut self.walker;
-        self.scope.for_each_case(|case| {
-            period_of.resize(case.times.len(), 0);
-            for at in walker.entry_positions(case) {
-                period_of[at] = breakdown_cell_index(&times, |axis| axis.group_code(case, at));
-                periods.push(period_of[at]);
-            }
-            periods.sort_unstable();
-            periods.dedup();
-            for period in periods.drain(..) {
-                walker.best_attempt(case, |at| period_of[at] == period).clone_into(&mut steps);
-                visit(case, &steps, walker.is_in_progress(case));
-            }
+    let reader = PropertyReader::new(scope.log, property, Counts::Events);
+    let mut matcher = FunnelMatcher::new(scope, options, FunnelMode::Loose)?;
+    scope.fold("cases without the shared value", || {
+        let mut count = 0;
+        matcher.for_each_entered_case(scope, |_, case, entries| {
+            count += u64::from(entries.iter().all(|at| reader.read(case, *at) == 0));
         });
-    }
-
-    /// Lays out the codes that occur on an axis, overall or in any of the `periods`.
-    fn lay_out_axis(&mut self, axis: Axis, periods: Option<&BreakdownAxis>) -> BreakdownAxis {
-        let mut tally = AxisTally::new(&axis);
-        let mut number = 0;
-        let split_at = self.split_at;
-        if axis.is_event_time() {
-            self.scope
-                .for_each_case(|case| tally.add_events(case, self.walker.entry_positions(case), 0));
-        } else {
-            for &(code, ..) in &self.overall {
-                number += 1;
-                tally.add(code, number);
-            }
-            if let Some(periods) = periods {
-                self.for_each_attempt(&[periods], |case, steps, _| {
-                    number += 1;
-                    tally.add(axis.code_of_steps(case, steps, split_at), number);
-                });
-            }
-        }
-        let layout = tally.layout(self.scope, MAX_COLUMNS);
-        (axis, layout)
-    }
-
-    fn count(&mut self, sides: &[&BreakdownAxis]) -> Vec<StepCounts> {
-        let size = sides.iter().map(|(_, layout)| layout.entries.len()).product();
-        let mut counts = vec![self.empty.clone(); size];
-        let split_at = self.split_at;
-        if let [(axis, layout)] = sides
-            && !axis.is_event_time()
-        {
-            for &(code, step, is_in_progress) in &self.overall {
-                counts[layout.entry_index(code)].add(step, is_in_progress);
-            }
-            return counts;
-        }
-        self.for_each_attempt(sides, |case, steps, is_in_progress| {
-            let at = breakdown_cell_index(sides, |axis| axis.code_of_steps(case, steps, split_at));
-            counts[at].add(steps.len() - 1, is_in_progress);
-        });
-        counts
-    }
+        count
+    })
 }

@@ -66,11 +66,25 @@ impl FunnelMatcher {
     }
 
     /// The positions of the events with which a case enters the funnel.
-    pub fn entry_positions(&self, case: &Case<'_>) -> Vec<usize> {
-        let Some(first) = self.walker.steps.first().filter(|_| !case.is_merged()) else {
-            return Vec::new();
-        };
-        (0..case.times.len()).filter(|at| first.contains(case, *at)).collect()
+    pub fn entry_positions(&self, case: &Case<'_>) -> impl Iterator<Item = usize> {
+        let first = self.walker.steps.first().filter(|_| !case.is_merged());
+        (0..case.times.len()).filter(move |at| first.is_some_and(|first| first.contains(case, *at)))
+    }
+
+    /// Visits each case that enters the funnel, with its [`Self::entry_positions`].
+    pub fn for_each_entered_case(
+        &mut self,
+        scope: QueryScope<'_>,
+        mut visit: impl FnMut(&mut FunnelMatcher, &Case<'_>, &[usize]),
+    ) {
+        let mut entries = Vec::new();
+        scope.for_each_case(|case| {
+            entries.clear();
+            entries.extend(self.entry_positions(case));
+            if !entries.is_empty() {
+                visit(self, case, &entries);
+            }
+        });
     }
 
     /// The earliest of the attempts that get furthest from `entries`, which are some of the case's
