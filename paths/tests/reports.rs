@@ -8,6 +8,8 @@ mod campaigns;
 mod drafts;
 #[path = "reports/figures.rs"]
 mod figures;
+#[path = "reports/first_times.rs"]
+mod first_times;
 #[path = "reports/funnel_laws.rs"]
 mod funnel_laws;
 #[path = "reports/lower_bounds.rs"]
@@ -28,6 +30,8 @@ mod shops;
 mod slices;
 #[path = "reports/snapshots.rs"]
 mod snapshots;
+#[path = "reports/split_rows.rs"]
+mod split_rows;
 
 use proptest::collection::vec;
 use proptest::prelude::*;

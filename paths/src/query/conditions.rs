@@ -77,6 +77,12 @@ impl TryFrom<Value> for Where {
                 let wanted = ValueMatcher::parse(&value).ok_or_else(|| {
 format!("where: {name}: expected a value, a list of values, or `min` and `max`, `not` or `contains`")
 })?;
+                if property == Property::FirstTime
+                    && !wanted.accepts("true")
+                    && !wanted.accepts("false")
+                {
+                    return Err(format!("where: {name}: expected true or false"));
+                }
                 conditions.push((property, wanted));
             }
         }

@@ -113,3 +113,27 @@ fn is_new_condition(condition: &Value) -> bool {
 fn is_new_axis(axis: &str) -> bool {
     axis.contains('.') && !axis.starts_with("vars.")
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn new_report_options_need_their_feature_but_users_names_that_resemble_them_do_not() {
+        for (keys, is_needed) in [
+            ("type: bar, by: first_time", true),
+            ("type: funnel, steps: [{ is: paid, where: { first_time: true } }]", true),
+            ("type: number, filter: { not: { where: { first_time: true } } }", true),
+            ("type: cohort, start: paid, metric: sum, variable: event.amount", true),
+            ("type: funnel, steps: [paid], same: null", true),
+            ("type: attribution, credit: next", true),
+            ("type: number, filter: { funnel: { steps: [paid], finished: 1 } }", true),
+            ("type: bar, by: event.first_time, metric: sum, variable: first_time", false),
+            ("type: number, filter: { vars: { credit: 1, first_time: true } }", false),
+        ] {
+            let text = format!("{{ dashboard: sales, cards: [{{ title: Card, {keys} }}] }}");
+            let needed = required_features(&Dashboard::read(&text).expect(keys), &text);
+            assert_eq!(needed.contains(&Feature::ReportOptions), is_needed, "{keys}");
+        }
+    }
+}

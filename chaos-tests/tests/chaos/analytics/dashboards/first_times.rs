@@ -1,0 +1,128 @@
+//! Cards that tell new customers from returning ones.
+
+use super::rows;
+use crate::customers::merges::{link_identifiers, parse_identifier, signal};
+use crate::privacy::growth::keep_history;
+use crate::support::{ensure_contains, publish, send};
+use anyhow::{Result, ensure};
+use jiff::Timestamp;
+use serde_json::json;
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::wait::until;
+use sojourn_client::wire::{CardResult, RunDashboardRequest};
+use sojourn_client::{Client, Command, History, Signal};
+use std::time::Duration;
+
+const BUYERS: &str = "
+dashboard: buyers
+period: 2020-03-01..2020-03-31
+cards:
+  - { title: Revenue, type: bar, metric: sum, variable: event.total, activities: shop.paid, by: first_time }
+  - { title: Again, type: funnel, steps: [{ is: shop.paid, where: { first_time: true } }, shop.paid], window: 30d }
+  - { title: Value, type: cohort, by: month, periods: 1, start: shop.paid, metric: sum, variable: event.total,
+      unit: { currency: EUR, decimals: 0 } }
+";
+
+async fn run(client: &Client, dashboard: &str) -> Result<Vec<CardResult>> {
+    let request = RunDashboardRequest { text: dashboard.to_owned(), ..Default::default() };
+    let cards = client.run_dashboard(request).await?.cards;
+    ensure!(cards.iter().all(|card| card.error.is_empty()), "{cards:?}");
+    Ok(cards)
+}
+
+fn order(identifiers: &str, day: &str, total: u32) -> Result<Signal> {
+    let time: Timestamp = format!("2020-{day}T12:00:00Z").parse()?;
+    let data = json!({ "total": total });
+    Ok(signal("shop.paid", &total.to_string(), identifiers).time(time).data(&data)?)
+}
+
+async fn open_shop(setup: Setup) -> Result<(Server, Client)> {
+    let server = Server::start(setup).await?;
+    let client = server.client()?;
+    link_identifiers(&client).await?;
+    client.put_dashboard(BUYERS, Some(0), "test").await?;
+    Ok((server, client))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn first_orders_follow_merges_imports_and_erasures_from_before_the_period() -> Result<()> {
+    let (_server, client) = open_shop(Setup::default()).await?;
+    for (who, day, total) in [
+        ("crm=ann", "03-20", 20),
+        ("crm=ann", "03-05", 10),
+        ("crm=ann", "04-02", 30),
+        ("crm=bob", "03-07", 100),
+        ("crm=cyd", "03-08", 200),
+        ("visitor=guest", "01-15", 5),
+    ] {
+        send(&client, order(who, day, total)?).await?;
+    }
+    let cards = run(&client, BUYERS).await?;
+    assert_eq!(rows(&cards[0]), ["First time: 310", "Repeat: 20", "All: 330"]);
+    ensure!(cards[0].warnings.is_empty(), "{:?}", cards[0].warnings);
+    let reached = cards[1].rows.iter().map(|row| row.cells[0].text.as_str());
+    assert_eq!(Vec::from_iter(reached), ["3", "1"]);
+    assert_eq!(rows(&cards[2])[0], "2020-03: 3, €360, €120, €110, €120");
+
+    send(&client, signal("shop.login", "login", "crm=bob visitor=guest")).await?;
+    send(&client, order("crm=cyd", "02-01", 7)?.history(History::Last)).await?;
+    let cards = run(&client, BUYERS).await?;
+    assert_eq!(rows(&cards[0]), ["Repeat: 320", "First time: 10", "All: 330"]);
+    assert_eq!(rows(&cards[2])[1], "All: 1, €60, €60, €30, €60");
+
+    let command = Command::new("ann", "test");
+    client.erase_customer(&parse_identifier("crm=ann"), &command, Default::default()).await?;
+    assert_eq!(rows(&run(&client, BUYERS).await?[0]), ["Repeat: 300", "All: 300"]);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_card_on_one_version_knows_the_first_times_in_other_versions() -> Result<()> {
+    let (_server, client) = open_shop(Setup::default()).await?;
+    let journey = "{ journey: thanks, title: TITLE, entry: [{ on: shop.paid }], reentry: { mode: after_exit },
+        stages: [{ stage: paid, end: converted }] }";
+    for (title, day, total) in [("One", "03-01", 1), ("Two", "03-02", 2)] {
+        publish(&client, &journey.replace("TITLE", title)).await?;
+        send(&client, order("crm=ann", day, total)?).await?;
+    }
+    let card = "{ title: Entries, type: bar, stages_of: thanks, version: 2, by: first_time }";
+    let cards = run(&client, &format!("{{ dashboard: thanks, cards: [{card}] }}")).await?;
+    assert_eq!(rows(&cards[0]), ["Repeat: 1", "All: 1"]);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn first_times_stay_uncertain_after_a_merged_records_history_has_expired() -> Result<()> {
+    let (server, client) = open_shop(Setup::default().with_faults()).await?;
+    send(&client, order("visitor=guest", "01-15", 5)?).await?;
+    server.faults()?.skip(Duration::from_hours(40 * 24))?;
+    let has_old_history = async || -> Result<bool> {
+        let counts = client.preview_history_retention(30).await?.counts;
+        Ok(counts.is_some_and(|counts| counts.history.is_some()))
+    };
+    until("the order is old", HEALTHY_TIMEOUT, async || Ok(has_old_history().await?.then_some(())))
+        .await?;
+    keep_history(&client, 30).await?;
+    until(
+        "it has expired",
+        HEALTHY_TIMEOUT,
+        async || Ok((!has_old_history().await?).then_some(())),
+    )
+    .await?;
+
+    send(&client, order("crm=ann", "03-05", 10)?).await?;
+    send(&client, order("crm=bob", "03-07", 100)?).await?;
+    send(&client, signal("shop.login", "login", "crm=bob visitor=guest")).await?;
+    let warnings = run(&client, BUYERS).await?[0].warnings.join("\n");
+    ensure_contains(
+        &warnings,
+        "a repeat may count as a first time: this workspace deletes history",
+    )?;
+
+    server.commands().expect_exit(0, &["customer", "history-retention", "off"]).await?;
+    let expected = "1 customer has history that has expired, so what counts as their first time may be a repeat";
+    assert_eq!(run(&client, BUYERS).await?[0].warnings, [expected]);
+    Ok(())
+}
