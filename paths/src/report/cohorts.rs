@@ -9,7 +9,7 @@ use super::types::{self, CohortValue, RetentionPeriod};
 use super::values::EventSelector;
 use super::{QueryScope, ReportError};
 use crate::calendar::Calendar;
-use crate::log::Case;
+use crate::log::{Case, SHARED_SIGNAL_VARIABLE};
 use crate::property::Property;
 use crate::query::{Cohorts, Counts, EventFilter, Query, Unit};
 use crate::span::Span;
@@ -98,12 +98,15 @@ impl CohortTracker {
         self.summed.as_ref()?.measure.as_ref()
     }
 
-    /// The position and amount of each summed event, from the start on.
+    /// The position and amount of each summed event from the time of the start on. A file with only
+    /// dates does not say which of a day's events came first, so equal times count in any order.
     pub fn amounts(&self, case: &Case<'_>, start: CohortStart) -> Vec<(usize, Amount)> {
         let mut amounts = Vec::new();
         if let Some(summed) = &self.summed {
             summed.for_each_amount(case, |counted, amount| {
-                amounts.extend((counted.event >= start.event).then_some((counted.event, amount)));
+                if case.times[counted.event] >= case.times[start.event] {
+                    amounts.push((counted.event, amount));
+                }
             });
         }
         amounts
@@ -117,6 +120,12 @@ fn summed_events(scope: QueryScope<'_>, sum: &EventFilter) -> Result<EventCounte
         let why = "cohorts: `sum` needs `measure`, the property to add up";
         return Err(ReportError::Invalid(why.to_owned()));
     }
+    // Executions in different cohorts can share one signal's amount.
+    if scope.log.property_column(SHARED_SIGNAL_VARIABLE).is_some() {
+        let why = "cohorts: `sum` needs signals or a path definition, not a journey's stages";
+        return Err(ReportError::Invalid(why.to_owned()));
+    }
+
     let mut query = Query {
         when: Span::default(),
         filter: Vec::new(),

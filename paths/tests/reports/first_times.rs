@@ -118,6 +118,14 @@ fn lifetime_value_accumulates_by_month_and_its_total_includes_later_months() {
 }
 
 #[test]
+fn lifetime_value_includes_an_order_at_the_time_of_the_start_but_no_earlier_one() {
+    let log = log("ann paid 01-01 amount=1\nann paid 01-02 amount=20\nann visit 01-02");
+    let mut config = lifetime_value();
+    config["cohorts"]["start"] = json!("visit");
+    assert_eq!(compute_reports("cohorts", &log, config)[0]["value"]["sum"], 20.0);
+}
+
+#[test]
 fn lifetime_value_warns_about_other_currencies_until_one_is_selected() {
     let mut config = lifetime_value();
     config["currency"] = json!("EUR");

@@ -73,6 +73,9 @@ pub(crate) struct Card {
     /// If the card stands for a term of a formula, that term's `where`.
     #[serde(skip)]
     pub term_conditions: Conditions,
+    /// Whether a filter of the dashboard selects first times or repeats in this run.
+    #[serde(skip)]
+    pub has_first_time_filter: bool,
     #[serde(default, deserialize_with = "names")]
     pub goals: Vec<String>,
     #[serde(default)]
@@ -333,7 +336,8 @@ impl Card {
         let names = self.axes().chain(self.channel.as_deref()).chain(self.same.as_deref());
         let groupings = names.filter_map(|name| name.parse().ok());
         let tested = self.all_conditions().flat_map(Conditions::properties);
-        groupings.chain(tested).collect()
+        let filtered = self.has_first_time_filter.then_some(Property::FirstTime);
+        groupings.chain(tested).chain(filtered).collect()
     }
 
     /// The same properties, and those that the card measures.

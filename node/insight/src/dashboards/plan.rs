@@ -122,6 +122,8 @@ impl CardPlan {
             credits_last_email: false,
             formula_counts_events: false,
         };
+        plan.card.has_first_time_filter =
+            setting.filters.iter().any(|one| one.property == Property::FirstTime);
         if let Some(period) = &plan.card.period {
             let today = setting.zone.to_datetime(setting.now).date();
             plan.context.period = Period::read(period, today)?;
@@ -154,12 +156,6 @@ impl CardPlan {
         self.card.metric() == Metric::Events
             || self.credits_last_email
             || (self.formula_counts_events && self.card.variable.is_none())
-    }
-
-    /// Whether the card, or a filter that is selected on its dashboard, mentions `first_time`.
-    pub fn uses_first_times(&self) -> bool {
-        self.card.uses_first_times()
-            || self.context.filters.iter().any(|one| one.property == Property::FirstTime)
     }
 
     /// Whether the numbers may still change as the selected paths continue, which favours an

@@ -92,7 +92,7 @@ pub(super) async fn backfill_signal_types(service: paths::PathsService) {
 pub(super) fn discarded_signals_warning(api: &ApiContext, plan: &CardPlan) -> Option<String> {
     let card = Some(&plan.card).filter(|card| reads_signals(card))?;
     let setting = &plan.context;
-    let start = if plan.uses_first_times() { i64::MIN } else { period_start_micros(plan) };
+    let start = if card.uses_first_times() { i64::MIN } else { period_start_micros(plan) };
     let definition = card.paths.as_ref().and_then(|name| {
         let saved = paths::definitions::get(api, &setting.workspace, name).ok()?;
         Definition::read(&saved.text).ok()
@@ -118,7 +118,7 @@ pub(super) fn discarded_signals_warning(api: &ApiContext, plan: &CardPlan) -> Op
 /// A warning if a plan depends on history that the workspace does not keep.
 pub(super) fn expiry_warning(api: &ApiContext, plan: &CardPlan) -> Option<String> {
     let start = period_start_micros(plan);
-    paths::expiry_warning(api, &plan.context.workspace, start, plan.uses_first_times())
+    paths::expiry_warning(api, &plan.context.workspace, start, plan.card.uses_first_times())
 }
 
 fn period_start_micros(plan: &CardPlan) -> i64 {

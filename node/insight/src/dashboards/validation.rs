@@ -288,6 +288,10 @@ impl Card {
             metric != Metric::Sum || self.summed_step().is_some(),
             "a cohort card's sum needs the events to add up; name the purchase in `start` or `return`",
         )?;
+        require(
+            metric != Metric::Sum || self.stages_of.is_none(),
+            "a cohort card's sum needs signals or a path definition; remove `stages_of`",
+        )?;
 
         let follows_customers =
             metric == Metric::Customers || self.of == Some(CohortsOf::Customers);

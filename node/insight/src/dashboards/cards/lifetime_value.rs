@@ -4,9 +4,10 @@ use super::cohort::{CohortProgress, membership_condition, table_from_rows};
 use super::table::Table;
 use super::{cell, count_cell, drill_down_records, path_noun, step_title, total_heading};
 use crate::dashboards::conditions::strip_property_prefix;
-use crate::dashboards::definition::Metric;
+use crate::dashboards::definition::{CohortsOf, Metric};
 use crate::dashboards::plan::CardPlan;
 use serde_json::{Value, json};
+use sojourn_paths::Property;
 use sojourn_paths::report::types::{CohortValue, Retention};
 use sojourn_proto::v1::{CardCell, CardRow, CardUnit};
 
@@ -25,10 +26,10 @@ pub(super) fn table(plan: &CardPlan, report: &Retention) -> Result<Table, String
         rows.push(pooled_row(plan, report, &cohorts));
     }
 
-    let member = match path_noun(plan) {
-        "Entries" => "entry",
-        "Paths" => "path",
-        _ => "customer",
+    let member = if plan.card.paths.is_some() && plan.card.of == Some(CohortsOf::Paths) {
+        "path"
+    } else {
+        "customer"
     };
     let variable = strip_property_prefix(plan.card.variable.as_deref().unwrap_or_default());
     let unit = plan.cohort_unit();
@@ -38,6 +39,15 @@ pub(super) fn table(plan: &CardPlan, report: &Retention) -> Result<Table, String
     table.card.notes.extend(plan.card.summed_step().map(|step| {
         format!("the sums cover “{}” from each {member}'s start on", step_title(plan, &step))
     }));
+
+    let filters = plan.context.filters.iter().map(|one| one.property.clone());
+    for property in plan.card.conditions.properties().chain(filters) {
+        if matches!(property, Property::Event(_) | Property::Variable(_)) {
+            table.card.notes.push(format!(
+                "only amounts with the selected {property} are added; to add all, put the condition in `start`"
+            ));
+        }
+    }
     Ok(table)
 }
 

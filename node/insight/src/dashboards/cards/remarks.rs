@@ -95,7 +95,7 @@ pub(super) fn add_to_table(table: &mut Table, plan: &CardPlan, mut reported: Vec
             if property == Property::FirstTime { "" } else { ", because emails do not have it" };
         card.notes.push(format!("{property} selects only purchases{reason}"));
     }
-    if plan.uses_first_times() {
+    if plan.card.uses_first_times() {
         card.notes.push(FIRST_TIME_NOTE.to_owned());
     }
     for excluded in &plan.context.exclude {
