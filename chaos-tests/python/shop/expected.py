@@ -211,8 +211,8 @@ def attempts(card: Json, where: list[Json], each: str = "s0.id") -> str:
         joins += f" and s{k}.t - s{k - 1}.t <= {seconds(limit)}" if (limit := limits[k]) else ""
     values, times, numbers = ([f"s{k}.{name}" for k in range(len(steps))] for name in ("value", "t", "n"))
     at = card.get("split_at", "first")
-    # By default, later steps supply the value only if none of the path's first steps has one.
-    fallbacks = [f"if(count(s0.value) over (partition by s0.id) = 0, {later}, null)" for later in values[1:]]
+    # By default, later steps supply the value only if no first step has one.
+    fallbacks = [f"if(count(s0.value) over () = 0, {later}, null)" for later in values[1:]]
     chosen = [values[0], *fallbacks] if at == "first" else values[::-1] if at == "last" else [values[at - 1]]
     group = f"coalesce({', '.join(chosen)}, 'Not set')" if "." in split else axis(split or None, "then")
     group = f"label('{card['by']}', local(s0.t))" if "by" in card else group

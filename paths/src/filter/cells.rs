@@ -11,7 +11,7 @@ use crate::query::{
 use crate::report::axis::{Axis, AxisCodeMatcher};
 use crate::report::cohorts::CohortTracker;
 use crate::report::counter::{CountedEvent, EventCounter};
-use crate::report::funnel::{AttemptState, FunnelMatcher, groups_by_entry};
+use crate::report::funnel::{AttemptState, FunnelMatcher, groups_by_entry, resolve_split_at};
 use crate::report::statistics::seconds_to_micros;
 use crate::report::{QueryScope, ReportError};
 use crate::span::Span;
@@ -383,10 +383,9 @@ impl Depth {
         };
         let matcher = RefCell::new(FunnelMatcher::new(scope, &funnel, mode)?);
 
-        // As in the report, a period's entries are selected before they are grouped.
-        let mut axes = axis_matchers(scope, &self.at, &scope.query.zone(), Counts::Events)?;
-        axes.sort_by_key(|(axis, _)| !axis.is_event_time());
-        let split_at = self.split_at;
+        let axes = axis_matchers(scope, &self.at, &scope.query.zone(), Counts::Events)?;
+        let split_steps = self.at.iter().map(|(by, _)| resolve_split_at(scope, &funnel, by));
+        let axes = Vec::from_iter(axes.into_iter().zip(split_steps));
         let step = depths.start().saturating_sub(1);
         let took = self.took.map(|DurationBin { from_s, to_s }| {
             from_s.map_or(i64::MIN, seconds_to_micros)..to_s.map_or(i64::MAX, seconds_to_micros)
@@ -395,12 +394,9 @@ impl Depth {
         Ok(Box::new(move |case| {
             let mut matcher = matcher.borrow_mut();
             let mut entries = Vec::from_iter(matcher.entry_positions(case));
-            let mut attempt_axes = Vec::new();
-            for (axis, matches) in &axes {
-                if groups_by_entry(axis, split_at, case, &entries) {
+            for ((axis, matches), split_at) in &axes {
+                if groups_by_entry(axis, *split_at) {
                     entries.retain(|at| matches(axis.group_code(case, *at)));
-                } else {
-                    attempt_axes.push((axis, matches));
                 }
             }
             if entries.is_empty() && !axes.is_empty() {
@@ -409,9 +405,9 @@ impl Depth {
 
             let attempt = matcher.best_attempt(case, &entries);
             let steps = attempt.steps;
-            let is_in_group = attempt_axes
-                .iter()
-                .all(|(axis, matches)| matches(axis.code_of_steps(case, steps, split_at)));
+            let is_in_group = axes.iter().all(|((axis, matches), split_at)| {
+                matches(axis.code_of_steps(case, steps, *split_at))
+            });
             let time = steps.get(step).map(|at| case.times[*at] - case.times[steps[0]]);
             is_in_group
                 && depths.contains(&steps.len())

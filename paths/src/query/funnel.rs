@@ -103,7 +103,7 @@ pub enum FunnelMode {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "Value")]
 pub enum SplitAt {
-    /// The first step or, if a case never has a value there, the first later step that has one.
+    /// The first step or, if no case has a value there, the first later step that has one.
     #[default]
     First,
     /// The last step that has a value.

@@ -15,7 +15,7 @@ use super::values::PropertyReader;
 use super::{QueryScope, ReportError};
 use crate::query::{Counts, Funnel, FunnelMode};
 use breakdown::Breakdown;
-pub(crate) use breakdown::groups_by_entry;
+pub(crate) use breakdown::{groups_by_entry, resolve_split_at};
 use histogram::{Bins, ConversionTimes};
 pub(crate) use matcher::{AttemptState, FunnelMatcher};
 use step_counts::StepCounts;
@@ -161,23 +161,26 @@ pub(super) fn count_late_grouped_cases(
     scope: QueryScope<'_>,
     options: &Funnel,
 ) -> Result<u64, ReportError> {
-    let zone = scope.query.zone();
-    let axis = options.by.as_ref().map(|by| Axis::new(scope, by, &zone, Counts::Events));
-    let Some(axis) = axis.filter(Axis::is_varying_property) else {
+    let Some(by) = &options.by else {
         return Ok(0);
     };
+    let axis = Axis::new(scope, by, &scope.query.zone(), Counts::Events);
+    let split_at = resolve_split_at(scope, options, by);
+    if !axis.is_varying_property() || groups_by_entry(&axis, split_at) {
+        return Ok(0);
+    }
 
     let mut matcher =
         FunnelMatcher::new(scope, options, options.mode.unwrap_or(FunnelMode::Loose))?;
     scope.fold("late-grouped cases", || {
         let mut count = 0;
         matcher.for_each_entered_case(scope, |matcher, case, entries| {
-            if groups_by_entry(&axis, options.split_at, case, entries) {
+            if entries.iter().all(|at| axis.group_code(case, *at) != 0) {
                 return;
             }
             let steps = matcher.best_attempt(case, entries).steps;
             let starts_unknown = axis.group_code(case, steps[0]) == 0;
-            let has_group = axis.code_of_steps(case, steps, options.split_at) != 0;
+            let has_group = axis.code_of_steps(case, steps, split_at) != 0;
             count += u64::from(starts_unknown && has_group);
         });
         count

@@ -33,6 +33,26 @@ fn a_split_funnel_counts_a_customer_in_every_campaign_that_they_got() {
 }
 
 #[test]
+fn a_later_step_supplies_a_property_that_no_first_step_in_the_period_has() {
+    let log = log("
+        ann visit 01-01 currency=USD
+        bob visit 03-01\nbob paid 03-02 currency=EUR
+        cat visit 03-01");
+    let steps = ["visit", "paid"];
+    let mut config = json!({ "funnel": { "steps": steps, "by": "event.currency" }, "when": { "from": "2026-03-01" } });
+    let found = compute_reports("funnel,warnings", &log, config.clone());
+
+    let rows =
+        list(&found["funnel"][0]["groups"]).iter().map(|row| json!([row["key"], row["reached"]]));
+    assert_eq!(rows.collect::<Value>(), json!([["", [1, 0]], ["EUR", [1, 1]]]));
+    assert_eq!(warning_summaries(&found), ["late_groups: 1 path"]);
+
+    config["filter"] =
+        json!({ "funnel": { "steps": steps, "reached": 1, "at": [["event.currency", "EUR"]] } });
+    assert_eq!(case_names(&compute_reports("cases", &log, config)), ["bob"]);
+}
+
+#[test]
 fn a_funnel_with_same_pairs_neither_different_values_nor_missing_ones() {
     let log = log("
         ann mailed 03-01 source=a\nann mailed 03-02 source=b\nann paid 03-05 source=b

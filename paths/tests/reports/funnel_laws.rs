@@ -124,17 +124,12 @@ proptest! {
         mut query in funnel_queries(),
         property in select(vec!["event.source", "vars.source"]),
         same in select(vec![None, None, Some("event.source")]),
-        by_default in any::<bool>(),
+        split_at in select(vec![Value::Null, json!(1)]),
     ) {
         query["funnel"]["same"] = json!(same);
-        if by_default {
-            // The default reads later steps only if the first has no value.
-            let complete = lines.lines().filter(|line| !line.contains("visit") || line.contains('='));
-            let log = log(&Vec::from_iter(complete).join("\n"));
-            assert_rows_equal_filtered_funnels(&log, &query, property, Value::Null);
-        } else {
-            assert_rows_equal_filtered_funnels(&log(&lines), &query, property, json!(1));
-        }
+        // The default would read later steps if no visit had a source.
+        let log = log(&format!("c0 visit 02-01 source=ads\n{lines}"));
+        assert_rows_equal_filtered_funnels(&log, &query, property, split_at);
     }
 
     #[test]

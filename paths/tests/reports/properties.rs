@@ -96,7 +96,7 @@ fn a_funnel_is_split_by_a_value_at_its_steps() {
         cat visit 01-01 source=mail");
 
     for (split_at, expected) in [
-        (Value::Null, json!({ "ads": [1, 1], "app": [1, 1], "mail": [2, 0] })),
+        (Value::Null, json!({ "ads": [1, 1], "": [1, 1], "mail": [2, 0] })),
         (json!("last"), json!({ "app": [2, 2], "mail": [1, 0] })),
         (json!(1), json!({ "ads": [1, 1], "": [1, 1], "mail": [2, 0] })),
         (json!(2), json!({ "app": [2, 2], "": [1, 0] })),

@@ -11,24 +11,43 @@ use crate::report::axis::{Axis, AxisKeys, AxisLayout, AxisTally, EntryFinder};
 use crate::report::merge::merge_fields;
 use crate::report::pivot::MAX_COLUMNS;
 use crate::report::types::FunnelGroup;
+use crate::report::values::{EventSelector, PropertyReader};
 use crate::report::{QueryScope, ReportError};
 use std::sync::Arc;
 
+/// The step at which a funnel reads `by`. The default becomes step 1 if that has the property
+/// anywhere in the period, so that a group never mixes cases that entered with its value and cases
+/// that got it only by continuing. Filters have no influence.
+pub(crate) fn resolve_split_at(scope: QueryScope<'_>, options: &Funnel, by: &GroupBy) -> SplitAt {
+    let (SplitAt::First, Some(property), Some(first_step)) =
+        (options.split_at, by.property(), options.steps.first())
+    else {
+        return options.split_at;
+    };
+
+    let first_step_has_value = scope.fact(&format!("{property} at {first_step:?}"), || {
+        let QueryScope { whole, query, .. } = scope;
+        let reader = PropertyReader::new(whole, property, Counts::Events);
+        let selector = EventSelector::new(whole, first_step);
+        let periods = [query.when, query.during].map(|span| span.to_micros_range(&query.zone()));
+        let mut found = false;
+        whole.for_each_case(|case| {
+            let has_value = |at: usize| {
+                selector.contains(case, at)
+                    && reader.read(case, at) != 0
+                    && periods.iter().all(|period| period.contains(&case.times[at]))
+            };
+            found = found || (0..case.times.len()).any(has_value);
+        });
+        found
+    });
+    if first_step_has_value { SplitAt::Step(1) } else { SplitAt::First }
+}
+
 /// Whether each of a case's entries decides its own row on an axis. Otherwise, the case is only in
-/// the row of its best attempt.
-pub(crate) fn groups_by_entry(
-    axis: &Axis,
-    split_at: SplitAt,
-    case: &Case<'_>,
-    entries: &[usize],
-) -> bool {
-    match (axis, split_at) {
-        (Axis::Time(_), _) | (Axis::Property(_), SplitAt::Step(1)) => true,
-        (Axis::Property(reader), SplitAt::First) => {
-            entries.iter().any(|at| reader.read(case, *at) != 0)
-        }
-        _ => false,
-    }
+/// the row of its best attempt. `split_at` must come from [`resolve_split_at`].
+pub(crate) fn groups_by_entry(axis: &Axis, split_at: SplitAt) -> bool {
+    matches!((axis, split_at), (Axis::Time(_), _) | (Axis::Property(_), SplitAt::Step(1)))
 }
 
 /// The groups and periods of a funnel, either of which may be absent.
@@ -60,7 +79,8 @@ impl Breakdown {
         let by = options.by.as_ref().map(to_axis);
         let over = options.over.map(|unit| to_axis(&GroupBy::Time(unit)));
 
-        let split_at = options.split_at;
+        let split_at =
+            options.by.as_ref().map_or(options.split_at, |by| resolve_split_at(scope, options, by));
         let mut fold_rows = |label: &str, axis: Axis, periods: Option<&Axis>| {
             let layout = scope.fold_and_finish(
                 label,
@@ -120,7 +140,7 @@ impl Breakdown {
         let Some(groups) = &self.groups else {
             return;
         };
-        if groups_by_entry(&groups.axis, groups.split_at, case, entries) {
+        if groups_by_entry(&groups.axis, groups.split_at) {
             groups.divide_entries(case, entries, |group, entries| {
                 visit(group, matcher.best_attempt(case, entries));
             });
@@ -200,7 +220,7 @@ fn tally_keys(
     matcher.for_each_entered_case(scope, |matcher, case, entries| {
         let mut add_keys = |entries: &[usize]| {
             number += 1;
-            if groups_by_entry(axis, split_at, case, entries) {
+            if groups_by_entry(axis, split_at) {
                 tally.add_events(case, entries.iter().copied(), number);
             } else {
                 let steps = matcher.best_attempt(case, entries).steps;
