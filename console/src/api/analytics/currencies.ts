@@ -4,14 +4,19 @@ import { type Card, CardHeadingKind, useCards } from "./dashboards";
 
 export type CurrencyKeys = Pick<Card, "where" | "unit">;
 
-export const isCurrencyProperty = (property: string) => /\.currency(.?code)?$/i.test(property);
+const parentOf = (property: string) => property.slice(0, property.lastIndexOf(".") + 1);
 
-/** The keys of a card whose amounts are in this currency. With a `property`, the card leaves out all other amounts. */
-export function currencyKeys(currency: string | undefined, property: string | undefined): CurrencyKeys {
-  if (currency === undefined) return {};
+/** The property that has an amount's currency: the one beside it, or else the nearest above it. */
+export const findCurrencyProperty = (amount: string, properties: readonly string[]) =>
+  properties
+    .filter((property) => /\.currency(.?code)?$/i.test(property) && amount.startsWith(parentOf(property)))
+    .toSorted((a, b) => parentOf(b).length - parentOf(a).length)[0];
+
+/** The keys of a card that adds only this currency. If no other is in use, amounts without a currency count too. */
+export function currencyKeys(currency: string, property: string, isOnlyCurrency = false): CurrencyKeys {
   const isCode = /^[a-z]{3}$/i.test(currency);
   return {
-    ...(property && { where: { [property]: currency } }),
+    where: { [property]: isOnlyCurrency ? [currency, null] : currency },
     unit: isCode ? { currency: currency.toUpperCase() } : { suffix: currency },
   };
 }

@@ -1,6 +1,7 @@
 // A saved dashboard's last result, which stands in while the current one is computed.
-import { useEffect, useState } from "react";
-import { useRead } from "../core/read";
+import { useEffect, useId, useState } from "react";
+import { call } from "../core/client";
+import { useApiQuery } from "../core/read";
 import { type CardsRequest, Dashboards, toRunRequest } from "./dashboards";
 
 /** A dashboard that loads within this time never shows old numbers. */
@@ -24,7 +25,12 @@ function useIsProlonged(condition: boolean): boolean {
 export function useLastResult(run: CardsRequest, isWaiting: boolean) {
   const isWanted = useIsProlonged(isWaiting && run.savedText !== undefined);
   const request = { ...toRunRequest(run), lastResult: true };
-  const { data, error } = useRead(Dashboards.method.run, request, { when: isWanted, every: false });
+  // `useId` in the key bypasses the cache, which may hold a result that the server has dropped after an erasure.
+  const { data, error } = useApiQuery(
+    ["last result", useId(), request],
+    (signal) => call(Dashboards.method.run, request, signal),
+    { when: isWanted, every: false },
+  );
   // An earlier release ignores `lastResult`, and its response has no time.
   return isWanted && !error && data?.computedAt ? data : undefined;
 }

@@ -16,6 +16,7 @@ export interface RoleOption {
 
 interface RoleDefinition {
   label: string;
+  hint?: string;
   /** For a field, the roles whose signals must have it. */
   fieldOf?: readonly SignalRole[];
   /** Names that suggest this role, best first. */
@@ -33,6 +34,7 @@ export const signalRoles: Record<SignalRole, RoleDefinition> = {
   },
   amount: {
     label: "Amount field",
+    hint: "In whole units, such as dollars. Cents are not converted.",
     fieldOf: ["purchase"],
     usualNames: [/^event\.(revenue|amount|total)$/i, /\.(amount|total|amount.?paid|total.?price|value)$/i],
   },

@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { useCatalogue } from "../signals/catalogue";
 import { useSignalTitles } from "../signals/signal-titles";
-import { currencyKeys, isCurrencyProperty, useCurrencies } from "./currencies";
+import { currencyKeys, findCurrencyProperty, useCurrencies } from "./currencies";
 import {
   completeChoices,
   propertiesOfSignal,
@@ -46,24 +46,31 @@ export function useSignalChoices(workspace: string, roles: readonly SignalRole[]
   const choices = completeChoices(roles, types, chosen);
   const selects = roles.map((role) => ({
     label: signalRoles[role].label,
+    hint: signalRoles[role].hint,
     value: choices[role],
     options: roleOptions(role, types, choices).map(({ value, label }) => ({ value, label: titles.of(label) })),
     set: (value: string) => choose({ [role]: value }),
   }));
 
-  const property = choices.amount && propertiesOfSignal(types, choices.purchase).find(isCurrencyProperty);
+  const property = choices.amount && findCurrencyProperty(choices.amount, propertiesOfSignal(types, choices.purchase));
   const { currencies, error } = useCurrencies(workspace, choices.purchase, property, period);
   const currency = currencies?.find((code) => code === chosen.currency) ?? currencies?.[0];
   const hasSeveral = currencies !== undefined && currencies.length > 1;
   if (hasSeveral) {
     const options = currencies.map((value) => ({ value, label: value }));
-    selects.push({ label: "Currency", value: currency, options, set: (value) => choose({ currency: value }) });
+    selects.push({
+      label: "Currency",
+      hint: "Amounts in another currency, or without one, are left out.",
+      value: currency,
+      options,
+      set: (value) => choose({ currency: value }),
+    });
   }
 
   return {
     selects,
     choices,
-    inCurrency: currencyKeys(currency, hasSeveral ? property : undefined),
+    inCurrency: currency && property ? currencyKeys(currency, property, !hasSeveral) : {},
     isLoaded: catalogue.data !== undefined && currencies !== undefined,
     isComplete: roles.every((role) => choices[role] !== undefined),
     error: catalogue.error ?? error,

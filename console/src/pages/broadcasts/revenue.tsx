@@ -20,6 +20,7 @@ const periodSinceCreation = ({ createdAt }: Broadcast) =>
 
 function formatColumnTotal({ columns, rows }: CardResult, label: string): string {
   const at = columns.findIndex((column) => column.label === label);
+  if (at < 0) return "–";
   const { decimals = 0, currency, suffix = "" } = columns[at]?.format ?? {};
   return `${formatFixed(rows.at(-1)?.cells[at]?.value ?? 0, decimals, currency)} ${suffix}`.trim();
 }

@@ -98,7 +98,9 @@ function CohortFields(props: FormProps) {
       >
         <option value="paths">Share that returns</option>
         <option value="conversion">Share that converts</option>
-        <option value="sum">Lifetime value</option>
+        <option value="sum" disabled={card.stages_of !== undefined}>
+          Lifetime value
+        </option>
       </SelectField>
       {isLifetimeValue(card) && (
         <AmountField
