@@ -80,11 +80,6 @@ impl Axis {
         }
     }
 
-    /// Whether it groups events by their own time.
-    pub fn is_event_time(&self) -> bool {
-        matches!(self, Axis::Time(_))
-    }
-
     pub fn group_code(&self, case: &Case<'_>, at: usize) -> i64 {
         let activities = case.activities;
         i64::from(match self {
