@@ -9,7 +9,7 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 
 from chdb.session import Session
 from sojourn import Signal
-from support import Case, blocks
+from support import Case, blocks, free_addresses, is_listening
 
 PAGE = "measure/clickhouse.md"
 VIEW, CART, ORDER = "web.page.viewed", "shop.cart.updated", "shop.order.placed"
@@ -57,7 +57,7 @@ class ClickHouse(Case):
     def setUp(self):
         super().setUp()
         self.sojourn("workspace update default --record-everything true")
-        self.sojourn("identity put user email visitor --yes")
+        self.sojourn("identity put user email visitor")
 
         self.session = self.enterContext(Session(str(self.folder / "clickhouse")))
         self.session.query("create database shop")
@@ -87,13 +87,14 @@ class ClickHouse(Case):
         text = f"dashboard: shop\ntime_zone: Europe/Amsterdam\ncards:\n  - {blocks(PAGE, heading)[0]}"
         [card] = self.client.request("dashboards/run", {"text": text})["cards"]
         self.assertEqual(card["error"], "")
-        return [[cell["value"] for cell in row["cells"]] for row in card["rows"] if "TOTAL" not in row["heading"]["kind"]]
+        return [[cell.get("value") for cell in row["cells"]] for row in card["rows"] if "TOTAL" not in row["heading"]["kind"]]
 
     def assert_queries_equal_cards(self):
         revenue = [round(row[0], 6) for row in self.card("Revenue") if row[0]]
         self.assertEqual([amount for _, amount in self.answer("Revenue") if amount], revenue)
         self.assertEqual(self.answer("A funnel"), [[row[0] for row in self.card("A funnel")]])
-        cohorts = [[size, [round(size * share) for share in shares]] for size, *shares in self.card("Retention")]
+        # The card leaves the months after the last signal empty.
+        cohorts = [[size, [round(size * (share or 0)) for share in shares]] for size, *shares in self.card("Retention")]
         self.assertEqual([row[1:] for row in self.answer("Retention")], cohorts)
 
     def test_a_visitor_who_logs_in_and_orders_twice_is_one_repeat_buyer(self):
@@ -121,7 +122,8 @@ class ClickHouse(Case):
         self.client.send_batch(shopping(2))
         orders = "".join(f"email{person}@example.com,2025-11-05T10:00:00Z,{person}\n" for person in range(15, 35))
         (self.folder / "orders.csv").write_text(f"email,at,total\n{orders}")
-        self.sojourn(f"signal import orders.csv --customer email=email --time at --type-const {ORDER} --data total --history --yes")
+        mapping = f"--customer email=email --time at --type-const {ORDER} --data total"
+        self.sojourn(f"signal import orders.csv {mapping} --history --yes")
         for person, name in enumerate(["email", "visitor"] * 3):
             self.sojourn(f"customer unlink {name}={name}{person}@example.com --reason mistake")
         self.assertEqual(self.load(), UPDATED)
@@ -150,15 +152,20 @@ class ClickHouse(Case):
         self.assertEqual(stored, [["user2@example.com"], ["visitor2@example.com"]])
         self.assert_queries_equal_cards()
 
-    def test_a_position_from_another_cluster_causes_a_reload(self):
+    def test_a_restore_removes_the_signals_that_came_after_its_backup(self):
         self.client.send(ORDER, customer=identifiers(1, "user"), data={"total": 10}, time=NEW_YEAR)
+        self.sojourn("backup now --to backups")
+        self.client.send(ORDER, customer=identifiers(1, "user"), data={"total": 5}, time=NEW_YEAR)
         self.load()
         self.assertEqual(self.load("--reload"), RELOADED)
+        self.assertEqual(self.answer("Revenue"), [["2026-01-01", 15]])
 
-        # A restored cluster has a new identity, as this one does.
-        with_new_cluster = Case()
-        self.addCleanup(with_new_cluster.doCleanups)
-        with_new_cluster.setUp()
-        self.env["SOJOURN_URL"] = with_new_cluster.env["SOJOURN_URL"]
+        self.sojourn("restore backups --data restored")
+        grpc, http = free_addresses()
+        arguments = f"dev --data restored --listen {grpc} --http {http} --peer 127.0.0.1:0"
+        self.until(self.start(os.environ["SOJOURN_BIN"], *arguments.split()), lambda: is_listening(grpc))
+        self.env |= {"SOJOURN_SERVER": f"http://{grpc}", "SOJOURN_URL": f"http://{http}"}
+        self.sojourn("cluster begin-restored --yes")
+
         self.assertEqual(self.load(), RELOADED)
-        self.assertEqual(self.answer("Revenue"), [])
+        self.assertEqual(self.answer("Revenue"), [["2026-01-01", 10]])
