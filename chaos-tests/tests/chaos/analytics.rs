@@ -10,6 +10,7 @@ mod exports;
 mod exports_under_load;
 mod extra_columns;
 mod goals;
+mod neutral_ends;
 mod path_cache;
 mod path_reports;
 mod paths;
