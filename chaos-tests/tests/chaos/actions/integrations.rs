@@ -151,6 +151,8 @@ async fn a_text_messages_record_has_the_providers_id_even_if_it_is_not_awaited()
     bench.call("twice", "+15550100003").await?;
     let records = bench.run(0, "customer messages id=+15550100003 --json").await?;
     ensure!(records.matches("\"SM00000001\"").count() == 2, "{records}");
+    let export = bench.run(0, "customer export id=+15550100003").await?;
+    ensure!(export.matches(r#""provider_id":"SM00000001""#).count() == 2, "{export}");
     Ok(())
 }
 

@@ -206,10 +206,10 @@ pub(super) fn decision_lines(decision: &Decision) -> Vec<String> {
     let mut lines = Vec::new();
     match &decision.cause {
         Cause::Signal(sent) => lines.push(signal_line(decision.at, sent)),
-        Cause::Action(cause)
-            if !cause.delivery.is_empty() && ChannelDelivery::read(&cause.delivery).is_none() =>
-        {
-            let head = json!({ "kind": "email", "at": at, "execution": cause.execution, "action_number": cause.action });
+        Cause::Action(cause) if !matches!(&cause.delivery[..], b"" | b"{}") => {
+            let is_email = ChannelDelivery::read(&cause.delivery).is_none();
+            let kind = if is_email { "email" } else { "message" };
+            let head = json!({ "kind": kind, "at": at, "execution": cause.execution, "action_number": cause.action });
             lines.push(append_raw_json(&head, &[("details", &cause.delivery[..])]));
         }
         Cause::Sweep(_) => lines.extend(exclusion_event(decision).map(|email| {
