@@ -9,6 +9,7 @@ use crate::batches::validate::authorize_sending;
 use crate::batches::{BatchesService, reach};
 use crate::journeys::JourneysService;
 use crate::{limits, tracking};
+use sojourn_engine::actions::email::content_checks::content_warnings;
 use sojourn_engine::actions::email::template::is_layout;
 use sojourn_engine::batch::recipients::Recipients;
 use sojourn_engine::catalog::CatalogState;
@@ -148,6 +149,7 @@ async fn validate_and_build_record(
         .filter(|w| w.path.contains(".enter") && w.code != Some(ProblemCode::MissingTemplate));
     let mut warnings = Vec::from_iter(warnings.map(|warning| warning.message));
     warnings.extend(resend_warning);
+    warnings.extend(content_warnings(&[subject.as_str()], ""));
     warnings.extend(email::subject_warning(api, space, content));
     warnings.extend(tracking::recipient_warnings(api, space, content));
 

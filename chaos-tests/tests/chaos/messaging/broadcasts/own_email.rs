@@ -121,6 +121,13 @@ async fn a_draft_with_its_own_email_is_sent_counted_by_link_and_resent_with_a_ne
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_review_warns_about_sample_text_in_a_replaced_subject() -> Result<()> {
+    let (_shop, cli) = open_shop_with_members(setup(), 1).await?;
+    let review = run(&cli, 0, &format!("{SEND_COMMAND} --subject [Replace:offer]")).await?;
+    ensure_contains(&review, "\"[Replace:offer]\" is sample text")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_untracked_broadcast_keeps_what_it_sent_and_conditions_on_its_opens_warn() -> Result<()>
 {
     let (shop, cli) = open_shop_with_members(setup(), 2).await?;
