@@ -1,5 +1,11 @@
 import { expect, test } from "vitest";
-import { currencyKeys, findCurrencyProperty } from "./currencies";
+import { currencyKeys, findCurrencyProperty, withSenderUnit } from "./currencies";
+
+test("Stripe's cents are not shown as dollars", () => {
+  const keys = currencyKeys("usd", "event.currency");
+  expect(withSenderUnit(keys, "stripe.invoice.paid").unit).toEqual({ suffix: "USD cents" });
+  expect(withSenderUnit(keys, "shop.paid").unit).toEqual({ currency: "USD" });
+});
 
 test("an amount takes the nearest currency, and never that of another object", () => {
   const properties = ["event.coupon.currency", "event.currency", "event.price.currency_code"];

@@ -21,6 +21,14 @@ export function currencyKeys(currency: string, property: string, isOnlyCurrency 
   };
 }
 
+/** Stripe sends amounts in a currency's smallest unit, such as cents, so they must not get its symbol. */
+export function withSenderUnit(keys: CurrencyKeys, purchase = ""): CurrencyKeys {
+  if (!purchase.startsWith("stripe.") || typeof keys.unit !== "object" || !keys.unit.currency) return keys;
+  const { currency } = keys.unit;
+  const { maximumFractionDigits } = new Intl.NumberFormat("en", { style: "currency", currency }).resolvedOptions();
+  return { ...keys, unit: { suffix: `${currency} ${maximumFractionDigits === 2 ? "cents" : "minor units"}` } };
+}
+
 /** The values of a purchase's currency property, most frequent first. They are `undefined` until they are known. */
 export function useCurrencies(
   workspace: string,

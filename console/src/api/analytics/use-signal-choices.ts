@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { useCatalogue } from "../signals/catalogue";
 import { useSignalTitles } from "../signals/signal-titles";
-import { currencyKeys, findCurrencyProperty, useCurrencies } from "./currencies";
+import { currencyKeys, findCurrencyProperty, useCurrencies, withSenderUnit } from "./currencies";
 import {
   completeChoices,
   propertiesOfSignal,
@@ -70,7 +70,8 @@ export function useSignalChoices(workspace: string, roles: readonly SignalRole[]
   return {
     selects,
     choices,
-    inCurrency: currency && property ? currencyKeys(currency, property, !hasSeveral) : {},
+    inCurrency:
+      currency && property ? withSenderUnit(currencyKeys(currency, property, !hasSeveral), choices.purchase) : {},
     isLoaded: catalogue.data !== undefined && currencies !== undefined,
     isComplete: roles.every((role) => choices[role] !== undefined),
     error: catalogue.error ?? error,
