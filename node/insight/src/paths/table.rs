@@ -170,7 +170,6 @@ impl Table {
     pub fn is_too_slow_for(&self, needs: &TableRequirements) -> bool {
         (self.is_spilled() && self.needs.since < needs.since)
             || self.needs.has_much_longer_period(needs, sojourn_engine::clock::wall().0)
-                < needs.since
     }
 
     pub fn percent_read(&self) -> u64 {
