@@ -301,7 +301,7 @@ fn is_included_in_all(name: &str, query: &Query) -> bool {
 /// Returns the unfiltered log with the step names that reports and filters see.
 pub(crate) fn name_steps(scope: QueryScope<'_>, namer: Option<&StepNamer<'_>>) -> Log {
     let named = namer.map_or_else(|| scope.log.clone(), |namer| namer.rename(scope.log));
-    scope.disambiguate_names(named)
+    scope.disambiguate_names("ambiguous steps", named)
 }
 
 /// Computes one report, or returns `None` if the query lacks what it needs.

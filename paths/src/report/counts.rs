@@ -5,10 +5,10 @@ use super::edges::{ByPair, collect_edges};
 use super::merge::{Extremes, merge_fields};
 use super::statistics::{format_timestamp, share};
 use super::types::{ActivityCounts, PairCount, Rework, Summary};
-use super::variants::PathCounts;
+use super::variants::count_by_path_hash;
 use super::{QueryScope, ReportError};
 use crate::log::{Activity, Log};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 /// The activity limit for [`eventually_follows`]. More would give too many pairs to read, and the
@@ -23,7 +23,7 @@ struct SummaryCounts {
     times: Extremes<i64>,
     lengths: Extremes<u64>,
     names: BTreeSet<Box<str>>,
-    paths: PathCounts,
+    paths: HashMap<u128, u64>,
     edges: BTreeSet<(String, String)>,
 }
 merge_fields!(SummaryCounts { cases, events, ties, times, lengths, names, paths, edges });
@@ -34,7 +34,7 @@ impl SummaryCounts {
             cases: log.case_count() as u64,
             events: log.event_count(),
             names: log.names().iter().cloned().collect(),
-            paths: PathCounts::new(log),
+            paths: count_by_path_hash(log),
             edges: collect_edges(log, |_: &mut (), _, _| {}).into_keys().collect(),
             ..SummaryCounts::default()
         };
@@ -53,7 +53,7 @@ impl SummaryCounts {
             events: self.events,
             // The names include the markers for the start and the end.
             activities: self.names.len() as u64 - 2,
-            variants: self.paths.variant_count() as u64,
+            variants: self.paths.len() as u64,
             dfg_edges: self.edges.len() as u64,
             first_event: self.times.min().and_then(format_timestamp),
             last_event: self.times.max().and_then(format_timestamp),

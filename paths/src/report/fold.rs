@@ -53,7 +53,7 @@ pub(crate) struct Folds {
     /// The newest event of the first pass, and whether a report has relied on it.
     last_time: Option<i64>,
     is_last_time_used: Cell<bool>,
-    seen_names: RefCell<ActivityNames>,
+    seen_names: RefCell<HashMap<&'static str, ActivityNames>>,
     completed_passes: usize,
     /// The cases in this pass, before the current slice and including it.
     earlier_cases: usize,
@@ -195,14 +195,16 @@ impl QueryScope<'_> {
         fact
     }
 
-    /// Makes every name in an unfiltered log mean the same in all slices.
-    pub fn disambiguate_names(self, log: Log) -> Log {
-        let ambiguous = self.fact("ambiguous names", || {
+    /// Makes every name in an unfiltered log mean the same in all slices. `label` is that of a
+    /// [`Self::fact`].
+    pub fn disambiguate_names(self, label: &'static str, log: Log) -> Log {
+        let ambiguous = self.fact(label, || {
             let names = log.activity_names();
             let Some(folds) = self.folds else {
                 return names.ambiguous_names();
             };
-            let mut seen = folds.seen_names.borrow_mut();
+            let mut seen_by_label = folds.seen_names.borrow_mut();
+            let seen = seen_by_label.entry(label).or_default();
             seen.merge(names);
             seen.ambiguous_names()
         });

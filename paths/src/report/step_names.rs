@@ -30,7 +30,8 @@ impl<'a> StepNamer<'a> {
         let property = PropertyReader::new(log, property, Counts::Events);
         let ends = query.ends.iter().flat_map(|ends| &ends.at);
         let needed = Vec::from_iter(query.goals.iter().chain(ends).chain(&query.hide).cloned());
-        let keeps_name = named_activity_mask(log, &needed);
+        let unambiguous = scope.disambiguate_names("ambiguous activities", log.clone());
+        let keeps_name = named_activity_mask(&unambiguous, &needed);
 
         let count = || count_events_by_value(log, property);
         let common = scope.fold_and_finish("step names", count, most_common_values)?;

@@ -56,10 +56,6 @@ impl PathCounts {
         ByPath::collect(log, |cases: &mut u64, _| *cases += 1)
     }
 
-    pub fn variant_count(&self) -> usize {
-        self.paths.len()
-    }
-
     pub fn into_ranked(self) -> RankedPaths {
         self.rank_by(|cases| *cases).0
     }
@@ -83,6 +79,25 @@ impl<V: Merge> Merge for ByPath<V> {
 fn renumber(mut path: Box<[Activity]>, numbers: &[Activity]) -> Box<[Activity]> {
     path.iter_mut().for_each(|activity| *activity = numbers[*activity as usize]);
     path
+}
+
+/// Counts the cases by a 128-bit hash of their path, which is the same in every slice. Unlike
+/// [`PathCounts`], it needs no more memory for long paths.
+pub(super) fn count_by_path_hash(log: &Log) -> HashMap<u128, u64> {
+    const MULTIPLIER: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835;
+    let name_hashes = Vec::from_iter(log.names().iter().map(|name| {
+        let digest = Sha256::digest(name.as_bytes());
+        u128::from_le_bytes(std::array::from_fn(|index| digest[index]))
+    }));
+    let add_step = |hash: u128, activity: &Activity| {
+        (hash ^ name_hashes[*activity as usize]).wrapping_mul(MULTIPLIER).rotate_left(67)
+    };
+
+    let mut cases: HashMap<u128, u64> = HashMap::new();
+    log.for_each_case(|case| {
+        *cases.entry(case.activities.iter().fold(0, add_step)).or_default() += 1
+    });
+    cases
 }
 
 /// All variants, most frequent first. Ties are ordered lexicographically by activity name.

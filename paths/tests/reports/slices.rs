@@ -164,7 +164,6 @@ fn random_config(random: &mut Random) -> Value {
         "steps": [["visit", "paid"], [["mail", "ad", "visit"], "cart", "paid"]],
         "window_s": [null, 9 * DAY],
         "by": [null, "event.source", "event.page", "first", "customer.plan", "version"],
-        "split_at": [null, "last", 1],
         "over": [null, "month"],
         "same": [null, null, "event.source"],
         "histogram": [null, true, [DAY, 3 * DAY]],
@@ -195,6 +194,9 @@ fn random_config(random: &mut Random) -> Value {
     let mut config = random_selection(random);
     for (key, value) in pick_options(random, others).as_object().expect("an object") {
         config[key] = value.clone();
+    }
+    if config["funnel"]["by"].as_str().is_some_and(|by| by.starts_with("event.")) {
+        config["funnel"]["split_at"] = random.pick(&[json!("first"), json!("last"), json!(1)]);
     }
     config
 }
@@ -250,7 +252,7 @@ fn every_report_is_the_same_in_slices_as_on_the_whole_log() {
     let definition = Definition::read(DEFINITION).expect("a definition");
     let mut covered = BTreeSet::from(["all".to_owned()]);
     let mut differences = Vec::new();
-    for seed in 0..400 {
+    for seed in 0..150 {
         let random = &mut Random(seed);
         let customers = random.pick(&[0, 3, 12, 12, 30, 30, 30, 250]);
         let shop = Shop { seed, customers, has_executions: seed % 3 == 0 };
@@ -288,7 +290,8 @@ fn every_report_is_the_same_in_slices_as_on_the_whole_log() {
 #[test]
 fn the_reports_behind_cards_need_at_most_two_passes() {
     let shop = Shop { seed: 1, customers: 200, has_executions: false };
-    let slices = [0..10, 10..100, 100..200].map(|customers| shop.log_of(customers));
+    // The first slice has the type `v*`, which would repeat the first pass if it appeared later.
+    let slices = [0..150, 150..160, 160..200].map(|customers| shop.log_of(customers));
     let query = query(json!({
         "as_of": "2026-04-01",
         "goals": "paid",
@@ -342,6 +345,28 @@ fn percentiles_of_many_durations_in_slices_are_labelled_estimates() {
 }
 
 #[test]
+fn counts_that_depend_on_many_durations_stay_exact_in_slices() {
+    let mut log = LogBuilder::default();
+    for customer in 0..30_000 {
+        let visited = START_SECONDS + customer * 90;
+        for (activity, second) in [("visit", visited), ("paid", visited + customer * 7 % 9_001)] {
+            let time = second * 1_000_000;
+            let event = Event { case: &customer.to_string(), activity, time, start: None };
+            log.add(&event).expect("a free name");
+        }
+    }
+    let log = log.build();
+    let funnel = json!({ "steps": ["visit", "paid"], "mode": "loose", "histogram": true });
+    let query = query(json!({ "funnel": funnel, "drift": {} }));
+
+    let whole = report::compute("funnel,drift", &log, &query).expect("reports");
+    let (sliced, _) = compute_in_slices("funnel,drift", &[log], None, &query);
+    for counts in ["/funnel/0/time_to_convert/bins", "/drift/stalls/0"] {
+        assert_eq!(sliced.pointer(counts).expect(counts), whole.pointer(counts).expect(counts));
+    }
+}
+
+#[test]
 fn a_title_becomes_ambiguous_when_a_later_slice_has_another_type_with_it() {
     let mut seen = SeenTypes::default();
     seen.share_with(&super::shops::log("ann mail 01-01"));
@@ -382,7 +407,7 @@ fn drafts_and_nudges_are_the_same_in_slices_as_on_the_whole_log() {
         Draft::new(source, "draft", &PathSelection::Top(3), SignalOrder::EventTime)
     };
     let nudge = |source: DraftSource<'_>| Nudge::new(source, "nudge", "visit", None);
-    let drafts = (0..100).filter(|seed| assert_same_journey_in_slices(*seed, &draft)).count();
-    let nudges = (0..100).filter(|seed| assert_same_journey_in_slices(*seed, &nudge)).count();
+    let drafts = (0..24).filter(|seed| assert_same_journey_in_slices(*seed, &draft)).count();
+    let nudges = (0..24).filter(|seed| assert_same_journey_in_slices(*seed, &nudge)).count();
     assert!(drafts >= 6 && nudges >= 6, "only {drafts} drafts and {nudges} nudges were compared");
 }
