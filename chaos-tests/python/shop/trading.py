@@ -199,7 +199,7 @@ def trade_for_a_week(server: Server, clock: Clock, inbox: Inbox, week: int, cust
     name = f"news-{week}"
 
     def broadcast() -> Json:
-        return dict(server.call("audiences/get-broadcast", {"name": name})["broadcast"])
+        return server.call("audiences/get-broadcast", {"name": name})
 
     clock.advance(6 * DAY)
     send_signals(server, signals_of_week(week, customers, clock.now()))

@@ -21,6 +21,7 @@ from trading import DAY, SHARDS, Clock, Inbox, prepare, restore_copy
 from truth import Json
 
 MIB = 1 << 20
+INDEX_ROW_BYTES = 80
 CARDS = """
 cards:
   - { title: Revenue, type: number, metric: sum, variable: event.total, activities: shop.order.placed }
@@ -122,7 +123,7 @@ class Shop:
 
     def review_resend(self, server: Server) -> None:
         name = f"news-{self.weeks}"
-        opened = int(server.call("audiences/get-broadcast", {"name": name})["broadcast"]["counts"]["opened"])
+        opened = int(server.call("audiences/get-broadcast", {"name": name})["counts"]["opened"])
         review = server.call("audiences/preview-broadcast?timeout=60", {"content": {"resend_of": name}})
         expect("recipients of the resend", int(review["reach"]["members"]), self.customers - opened)
 
@@ -138,9 +139,9 @@ class Shop:
             wait_for("the indexes", lambda: metric(server, "sojourn_shards_indexed") == SHARDS)
             figures["Starting and indexing: µs of CPU"] = meter.cpu() * 1e6
             figures["Indexes: bytes"] = metric(server, "sojourn_index_bytes")
-            figures["Executions of the cart journey"] = int(
-                server.call("executions/count", {"filter": {"journeys": ["cart"]}})["count"]
-            )
+            carts = int(server.call("executions/count", {"filter": {"journeys": ["cart"]}})["count"])
+            figures["Executions of the cart journey"] = carts
+            figures["Indexes without those executions: bytes"] = figures["Indexes: bytes"] - carts * INDEX_ROW_BYTES
 
             for name, ask in {
                 "The latest newsletter's recipients": self.list_recipients,
