@@ -244,7 +244,16 @@ pub(super) async fn count_in_shard(
 
     // The rest of the time is for answering.
     let until = until - until.saturating_duration_since(Instant::now()) / 4;
-    let threads = if wanted.sample { &api.sample_threads } else { &api.review_threads };
+    // A count that sending waits for takes one core at the normal priority, so that a busy node
+    // still starts its broadcasts.
+    let is_for_sending = wanted.only_total || wanted.batch != 0;
+    let threads = if is_for_sending {
+        &api.scans
+    } else if wanted.sample {
+        &api.sample_threads
+    } else {
+        &api.review_threads
+    };
     let mut answer = BatchAnswer { next: Some(wanted.from), ..BatchAnswer::default() };
 
     while let Ok(turn) = tokio::time::timeout_at(until, threads.clone().acquire_owned()).await {
@@ -256,7 +265,12 @@ pub(super) async fn count_in_shard(
             let _turn = turn;
             review_members(&context, &shard, &request, answer, slice_end)
         };
-        answer = spare_cores::run(review).await.map_err(|status| status.message().to_owned())??;
+        let reviewed = if is_for_sending {
+            run_blocking_read(move || Ok(review())).await
+        } else {
+            spare_cores::run(review).await
+        };
+        answer = reviewed.map_err(|status| status.message().to_owned())??;
         if !should_continue(wanted, &answer, until) {
             break;
         }
