@@ -119,10 +119,15 @@ test("a drop-off on the map becomes a published journey with a holdout", async (
   expect(await user.barriers()).toEqual([]);
   await user.click(user.button("Open journey"));
   await user.sees("No problems");
+  await user.sees("Added from Path Finder");
+  const savedNudges = async () =>
+    (await demo.api.templates.list({})).templates.filter(({ name }) => name.startsWith("nudge_after"));
+  expect(await savedNudges()).toEqual([]);
   await user.click(user.button("Publish…"));
   await user.click(user.page.getByRole("dialog").getByRole("button", { name: "Publish", exact: true }));
   await user.sees("Version 1 is live");
   expect(user.clicks).toBe(4);
+  expect(await savedNudges()).toHaveLength(1);
 
   await user.click(user.link("Add those who have already stopped"));
   await user.click(user.button("Add them to the nudge…"));

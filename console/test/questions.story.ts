@@ -51,7 +51,8 @@ async function openShop(name: string) {
 
   const user = await User.with(browser, inject("console"));
   const dialog = user.page.getByRole("dialog");
-  const choose = (field: string, label: string) => dialog.getByLabel(field, { exact: true }).selectOption({ label });
+  const choose = (field: string, label: string) =>
+    dialog.getByRole("combobox", { name: field, exact: true }).selectOption({ label });
   return { workspace, user, dialog, choose };
 }
 

@@ -12,6 +12,7 @@ export function Dialog({
   close,
   wide,
   fullWindow,
+  fullHeight,
   children,
 }: {
   title: ReactNode;
@@ -19,6 +20,8 @@ export function Dialog({
   wide?: boolean;
   /** The first child takes the height that is left. */
   fullWindow?: boolean;
+  /** Keeps the fields and buttons in place while more content loads. */
+  fullHeight?: boolean;
   children: ReactNode;
 }) {
   const dialog = useRef<HTMLDialogElement>(null);
@@ -37,6 +40,7 @@ export function Dialog({
     <dialog
       ref={dialog}
       className={`${style.dialog} ${wide ? style.wide : ""} ${fullWindow ? style.full : ""}`}
+      data-full-height={fullHeight}
       aria-labelledby={id}
       onCancel={(event) => {
         // Closing a file picker or another dialog inside this one also fires the event.
@@ -68,6 +72,7 @@ interface ConfirmDialogProps {
   verb: string;
   danger?: boolean;
   wide?: boolean;
+  fullHeight?: boolean;
   /** False disables the submit button. */
   ready?: boolean;
   /** The required inputs that are still missing. */
@@ -86,6 +91,7 @@ export function ConfirmDialog({
   verb,
   danger,
   wide,
+  fullHeight,
   ready = true,
   needs = [],
   close,
@@ -99,7 +105,7 @@ export function ConfirmDialog({
     close();
   });
   return (
-    <Dialog title={title} close={close} wide={wide}>
+    <Dialog title={title} close={close} wide={wide} fullHeight={fullHeight}>
       <DialogForm
         onSubmit={submit}
         buttons={

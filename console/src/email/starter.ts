@@ -7,7 +7,7 @@ import { Workspaces } from "../api/workspaces/workspaces";
 import { FIRST_NAME_PATTERN, FULL_NAME_PATTERN } from "../format/person";
 import { blankDesign, type Design, type DesignValues } from "./designs/designs";
 import { mjmlDocument } from "./designs/markup";
-import { starterDesign, starterEmails, starterMarkdown } from "./designs/starter-emails";
+import { findStarterEmail, starterDesign, starterMarkdown } from "./designs/starter-emails";
 import { DEFAULT_COLOUR, type Draft, joinLayout } from "./draft";
 
 const LIQUID_FEATURE_LEVEL = 9;
@@ -74,7 +74,7 @@ export function markdownTemplate({ attributes, company }: StarterContext, subjec
 
 /** The email of a starter journey if one has this name, and otherwise only a greeting. */
 export function newTemplate(context: StarterContext, name = ""): Draft {
-  const starter = starterEmails.get(name);
+  const starter = findStarterEmail(name);
   return supportsBrand()
     ? designedTemplate(context, starter ? starterDesign(starter) : blankDesign)
     : markdownTemplate(context, starter?.subject, starter && starterMarkdown(starter, designValues(context)));

@@ -2,6 +2,7 @@
 import { useMemo } from "react";
 import type { Journey } from "../../document/model";
 import { titledJourney, withSignalTitles } from "../../document/signal-titles";
+import { describeNoticeSignal, NUDGE_SIGNAL_PREFIX } from "../../format/notices";
 import { call } from "../core/client";
 import { useApiQuery } from "../core/read";
 
@@ -35,8 +36,18 @@ export function useSignalTitles(workspace: string) {
   );
 }
 
+/** Titles for the signals with which Path Finder adds customers to this journey. */
+const nudgeTitles = ({ entry }: Journey) =>
+  entry
+    .flatMap(({ signals = [] }) => signals)
+    .filter((type) => type.startsWith(NUDGE_SIGNAL_PREFIX))
+    .map((type) => [type, describeNoticeSignal(type) ?? type] as const);
+
 /** The journey with signal titles in its labels. */
 export function useTitledJourney(workspace: string, journey: Journey | undefined) {
   const byType = useTitlesByType(workspace);
-  return useMemo(() => journey && titledJourney(journey, byType), [journey, byType]);
+  return useMemo(
+    () => journey && titledJourney(journey, new Map([...nudgeTitles(journey), ...byType])),
+    [journey, byType],
+  );
 }

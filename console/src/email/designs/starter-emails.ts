@@ -9,7 +9,8 @@ interface StarterEmail {
   message: string;
   /** A block that follows the message. */
   details?: string;
-  action: string;
+  /** The label of the button, if there is one. */
+  action?: string;
   /** Whether the company's website will do as the button's link. Otherwise the author has to enter one. */
   opensWebsite?: boolean;
 }
@@ -137,6 +138,16 @@ export const starterEmails: ReadonlyMap<string, StarterEmail> = new Map(
   }),
 );
 
+const nudgeEmail: StarterEmail = {
+  subject: "Can we help?",
+  title: "Can we help?",
+  message: "You can pick up where you left off at any time. If something got in the way, just reply to this email.",
+};
+
+/** The ready-made email for a template's name: that of a starter journey, or of a nudge from Path Finder. */
+export const findStarterEmail = (name: string) =>
+  name.startsWith("nudge_after") ? nudgeEmail : starterEmails.get(name);
+
 export const starterDesign = ({ subject, title, message, details, action, opensWebsite }: StarterEmail): Design => ({
   title,
   subject,
@@ -145,7 +156,7 @@ export const starterDesign = ({ subject, title, message, details, action, opensW
       heading(1, title),
       text([greeting, message]),
       ...(details ? [details] : []),
-      button(action, opensWebsite ? website : "", { align: "left" }),
+      ...(action ? [button(action, opensWebsite ? website : "", { align: "left" })] : []),
     ]),
   ],
 });
@@ -153,5 +164,6 @@ export const starterDesign = ({ subject, title, message, details, action, opensW
 /** What follows the greeting on a cluster without MJML. Liquid may be missing too, so it has no details and no `money`. */
 export function starterMarkdown({ message, action, opensWebsite }: StarterEmail, { website }: DesignValues) {
   const paragraph = message.replaceAll(/<\/?strong>/g, "**").replaceAll(" | money", "");
+  if (!action) return paragraph;
   return `${paragraph}\n\n[${action}](${opensWebsite ? website : ""}){.button}`;
 }

@@ -70,6 +70,7 @@ export function StartJourneyDialog({
   };
   return (
     <ConfirmDialog
+      fullHeight={journey !== ""}
       wide
       title={`Start a journey for ${audienceTitle(audience)}`}
       verb={reach ? `Enrol ${pluralise(reach.reached, "member")}` : "Enrol members"}

@@ -30,6 +30,15 @@ const requiredOfAction: Record<string, Record<string, string>> = {
   tag: CHOOSE_ENDPOINT,
 };
 
+/** The names that a condition compares `execution.stage` with, and that are not stages of the journey. */
+function unknownStagesIn(condition: string, root: Value): string[] {
+  const comparisons = condition.match(/\bexecution\.stage\s*(?:[=!]=\s*["']\w+["']|in\s*\[[^\]]*\])/g) ?? [];
+  const named = comparisons.flatMap((comparison) => comparison.match(/(?<=["'])\w+(?=["'])/g) ?? []);
+  const exists = (name: string) =>
+    itemPaths(root, ["stages"]).some((stage) => valueAt(root, [...stage, "stage"]) === name);
+  return named.filter((name) => !exists(name));
+}
+
 export function checkJourney(root: Value): ValidationFinding[] {
   const findings: ValidationFinding[] = [];
   const has = (path: Path) => valueAt(root, path) !== undefined;
@@ -52,6 +61,13 @@ export function checkJourney(root: Value): ValidationFinding[] {
       .find((missing) => missing !== undefined);
     if (/\bin_audience\(\s*\)/.test(textOf(valueAt(root, path))))
       findings.push({ path, message: "Choose an audience.", warning: false, blank: true });
+    for (const name of unknownStagesIn(textOf(valueAt(root, path)), root))
+      findings.push({
+        path,
+        message: `This condition names the stage “${name}”, which does not exist.`,
+        warning: true,
+        blank: false,
+      });
     if (part) findings.push({ path, message: `Enter a ${part} for each condition.`, warning: false, blank: true });
   };
   const rule = (path: Path) => {

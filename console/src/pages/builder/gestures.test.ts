@@ -167,3 +167,14 @@ test("a new transition of any kind is reported until it is filled in", () => {
   ]);
   expect(checkJourney(parsePlainValue(colourExample) ?? null).filter(({ warning }) => !warning)).toEqual([]);
 });
+
+test("a condition that names a deleted stage gets a warning", () => {
+  const findings = checkJourney({
+    entry: [{ on: "a" }],
+    exit: [{ when: `execution.stage in ["done", 'gone'] && vars.plan == "pro"` }],
+    stages: [{ stage: "done", end: "converted" }],
+  });
+  expect(findings).toMatchObject([
+    { message: "This condition names the stage “gone”, which does not exist.", warning: true },
+  ]);
+});

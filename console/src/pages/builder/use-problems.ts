@@ -15,7 +15,7 @@ import { isActionKind } from "../../document/actions";
 import type { ProblemMarker } from "../../components/drawing";
 import type { EditorProblem } from "../../components/editor";
 import { Journeys, type Problem as ServerProblem, Problem_Code, call, toApiError } from "../../api";
-import { starterEmails } from "../../email/designs/starter-emails";
+import { findStarterEmail } from "../../email/designs/starter-emails";
 import { isUnsentNudgeWarning } from "../../format/notices";
 import { type ValidationFinding, checkJourney } from "./checks";
 import { checkMissedConversions } from "./steps/missed-conversions";
@@ -153,7 +153,7 @@ function serverProblems({ text, problems, isKey }: ValidationResult): LocatedPro
     if (own.some((finding) => findingCovers(finding, place.path, problem))) return [];
     if (isUnsentNudgeWarning(problem)) return [];
     // Publishing saves a starter's emails.
-    if (problem.code === Problem_Code.MISSING_TEMPLATE && starterEmails.has(textOf(valueAt(value, place.path))))
+    if (problem.code === Problem_Code.MISSING_TEMPLATE && findStarterEmail(textOf(valueAt(value, place.path))))
       return [];
     const span = line === 0 ? undefined : wordAt(text, line, column);
     return [locateProblem(text, { ...place, ...span, message, help, warning, blank: false }, index)];

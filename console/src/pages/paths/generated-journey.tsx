@@ -15,11 +15,16 @@ export const canGenerateJourney = ({ stages, model, messages }: ViewProps["place
   (stages ?? model ?? messages) === undefined;
 
 /** Saves the text as a draft under an unused ID, and opens it in the builder, optionally at a stage. Returns the ID. */
-export async function openGeneratedJourney(workspace: string, title: string, generated: string, at?: string) {
+export async function openGeneratedJourney(
+  workspace: string,
+  title: string,
+  textForId: (journey: string) => string,
+  at?: string,
+) {
   const zone = await zoneForNewJourney(workspace);
   const name = await createUnderFreeId(workspace, slugify(title, "journey"), async (journey) => {
     const header = `journey: "${journey}"\ntitle: ${JSON.stringify(title)}${zone ? `\nzone: ${zone}` : ""}`;
-    const text = generated.replace(/^journey: .*(?:\ntitle: .*)?/m, () => header);
+    const text = textForId(journey).replace(/^journey: .*(?:\ntitle: .*)?/m, () => header);
     const request = { workspace, journey, text, expectedRevision: 0n, actor: currentUserName() };
     return (await callWrite(Journeys.method.putDraft, request)).saved ? journey : undefined;
   });

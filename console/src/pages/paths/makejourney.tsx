@@ -46,7 +46,7 @@ export function MakeJourneyDialog({ place, ranked, names, paths, close }: MakeJo
       ready={read.data !== undefined}
       needs={title.trim() === "" ? ["a name"] : []}
       close={close}
-      act={() => openGeneratedJourney(place.workspace, title.trim(), read.data?.text ?? "")}
+      act={() => openGeneratedJourney(place.workspace, title.trim(), () => read.data?.text ?? "")}
       done="Draft saved"
     >
       <TextField data-first label="Journey name" value={title} onChange={({ target }) => setTitle(target.value)} />

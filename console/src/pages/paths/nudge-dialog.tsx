@@ -1,39 +1,21 @@
 // Explains the journey that nudges the customers who stop at a step, and opens it.
-import { useRef } from "react";
 import { useCan } from "../../routing";
 import { rememberNudgeOrigin } from "../../routing/nudge-origin";
 import { ConfirmDialog, ReadResult } from "../../components";
-import { callWrite } from "../../api";
+import { useRead } from "../../api";
 import { usePathDraft } from "../../api/analytics/paths";
 import { Templates } from "../../api/messaging/templates";
-import { firstUnusedId, slugify } from "../../document/ids";
-import { newEmailText } from "../../email/new-email";
-import { currentUserName } from "../../format/me";
+import { firstUnusedId } from "../../document/ids";
 import { formatDuration } from "../../format/times";
 import { GenerationWarnings, openGeneratedJourney } from "./generated-journey";
 import { formatShare } from "./names";
 import type { NudgeDialogProps } from "./nudge-button";
 import style from "./paths.module.css";
 
-/** Stands for the email's template until that has been saved and has a name. */
+/** Stands for the email's template until the journey has an ID. */
 const TEMPLATE_PLACEHOLDER = "unsaved_nudge_email";
 /** The generated journey's stage that sends the email. */
 const EMAIL_STAGE = "nudged";
-
-/** Saves a new email in the workspace's brand, and returns its name. */
-async function saveNudgeEmail(workspace: string, wanted: string, taken: readonly string[] = []): Promise<string> {
-  const name = firstUnusedId(wanted, taken);
-  const text = await newEmailText(workspace, {
-    subject: "Can we help?",
-    paragraphs: [
-      "You can pick up where you left off at any time.",
-      "If something got in the way, just reply to this email.",
-    ],
-  });
-  const request = { workspace, name, text, expectedRevision: 0n, actor: currentUserName() };
-  const { saved } = await callWrite(Templates.method.put, request);
-  return saved ? name : saveNudgeEmail(workspace, wanted, [...taken, name]);
-}
 
 export default function NudgeDialog({ place, names, step, goal, entrySignal, close }: NudgeDialogProps) {
   const { workspace } = place;
@@ -41,21 +23,23 @@ export default function NudgeDialog({ place, names, step, goal, entrySignal, clo
   // For someone who may not save templates, the journey has the email's text itself.
   const maySaveTemplate = useCan("journeys.publish");
   const read = usePathDraft(place, goal, { nudge: { step, template: maySaveTemplate ? TEMPLATE_PLACEHOLDER : "" } });
-  const template = useRef("");
+  const saved = useRead(Templates.method.list, { workspace }, { when: maySaveTemplate });
+  const takenNames = saved.data?.templates.map(({ name }) => name) ?? [];
 
-  const open = async () => {
-    if (maySaveTemplate) template.current ||= await saveNudgeEmail(workspace, slugify(title, "nudge"));
-    const text = (read.data?.text ?? "")
-      .replace(TEMPLATE_PLACEHOLDER, template.current)
+  // The template is named after the journey. Like a starter's, it is saved only when it is edited or published.
+  const textForId = (journey: string) =>
+    (read.data?.text ?? "")
+      .replace(TEMPLATE_PLACEHOLDER, firstUnusedId(journey, takenNames))
       .replace(/^stages:/m, `  - { on: [${entrySignal}] } # for those who had already stopped\nstages:`);
-    rememberNudgeOrigin(workspace, await openGeneratedJourney(workspace, title, text, EMAIL_STAGE), place);
+  const open = async () => {
+    rememberNudgeOrigin(workspace, await openGeneratedJourney(workspace, title, textForId, EMAIL_STAGE), place);
   };
 
   return (
     <ConfirmDialog
       title={title}
       verb="Open journey"
-      ready={read.data?.nudge !== undefined}
+      ready={read.data?.nudge !== undefined && (!maySaveTemplate || saved.data !== undefined)}
       close={close}
       act={open}
       done="Draft saved"

@@ -3,7 +3,7 @@ import { call, callWrite, refreshAll } from "../../../api";
 import { Templates } from "../../../api/messaging/templates";
 import { parsePlainValue, type Value } from "../../../document";
 import { journeyEmails } from "../../../document/emails";
-import { starterEmails } from "../../../email/designs/starter-emails";
+import { findStarterEmail } from "../../../email/designs/starter-emails";
 import { printTemplate } from "../../../email/draft";
 import { loadStarterContext, newTemplate } from "../../../email/starter";
 import { localRefusal, OperationError } from "../../../format/api-error";
@@ -13,7 +13,10 @@ import { currentUserName } from "../../../format/me";
 export function unsavedStarterEmails(journey: Value, saved: readonly { name: string }[]) {
   const names = new Set(journeyEmails(journey).map(({ template }) => template));
   for (const { name } of saved) names.delete(name);
-  return [...starterEmails].flatMap(([name, { subject }]) => (names.has(name) ? [{ name, subject }] : []));
+  return [...names].flatMap((name) => {
+    const email = findStarterEmail(name);
+    return email ? [{ name, subject: email.subject }] : [];
+  });
 }
 
 /** The texts of a journey's unsaved starter emails, by name. */

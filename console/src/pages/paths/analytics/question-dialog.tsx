@@ -37,6 +37,7 @@ export function QuestionDialog({
   return (
     <ConfirmDialog
       wide
+      fullHeight
       title={question.title}
       verb="Add card"
       ready={card !== undefined}
