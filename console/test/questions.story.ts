@@ -172,6 +172,17 @@ test("a broadcast's page and the questions about campaigns count the purchases t
   await expectTexts(dialog.locator('[aria-label*="paid"][aria-label*="Later"]'), ["1 (33.3%)"]);
 });
 
+test("the campaign that converts best is named even if it is too small for the chart", slow, async () => {
+  const { workspace, user } = await openShop("best");
+  const ignored = [..."abcde"].flatMap((campaign) =>
+    ["di", "ed", "flo"].map((name) => event(name, "mailed", 20, { campaign })),
+  );
+  await send(api, [...ignored, event("di", "mailed", 20, { campaign: "vip" })], workspace);
+  await user.open(`/w/${workspace}/analytics`);
+  await user.button("Which campaign converts best?").click();
+  await user.sees("Highest rate in the table: spring, with 100% of 2.");
+});
+
 const protobufField = (number: number, ...parts: (string | Uint8Array)[]) =>
   new BinaryWriter()
     .tag(number, WireType.LengthDelimited)

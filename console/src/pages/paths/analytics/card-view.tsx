@@ -1,11 +1,11 @@
 // Draws a computed card as its type asks, or as a table.
 import { Link } from "../../../routing";
-import { CardHeadingKind, CardUnit, type RunDashboardResponse } from "../../../api/analytics/dashboards";
+import { CardHeadingKind, type CardRow, CardUnit, type RunDashboardResponse } from "../../../api/analytics/dashboards";
 import { Explanation, Notice, MutedText, glossaryLines } from "../../../components";
 import { seriesColourStyle, Legend, type Series } from "../../../components/chart/axes";
 import { BarChart } from "../../../components/chart/bars";
 import { LineChart } from "../../../components/chart/lines";
-import { pluralise } from "../../../format/numbers";
+import { formatNumber, formatPercent, pluralise } from "../../../format/numbers";
 import { toSentence } from "../../../format/states";
 import { formatReportPeriod, localiseDates } from "../../../format/times";
 import style from "./analytics.module.css";
@@ -169,6 +169,20 @@ function FunnelChart(of: ComputedCard) {
   );
 }
 
+/** Names the group that converts best, which may be too small to be in the chart. */
+function BestGroupNote({ groups, lastStep }: { groups: readonly CardRow[]; lastStep: number }) {
+  const countAt = ({ cells }: CardRow, step: number) => cells[step]?.value ?? 0;
+  const rate = (row: CardRow) => countAt(row, lastStep) / (countAt(row, 0) || 1);
+  const [best] = groups.toSorted((a, b) => rate(b) - rate(a));
+  if (!best || lastStep === 0 || rate(best) === 0) return null;
+  return (
+    <p className={style.note}>
+      Highest rate in the table: {formatHeading(best.heading)}, with {formatPercent(rate(best), 1)} of{" "}
+      {formatNumber(countAt(best, 0))}.
+    </p>
+  );
+}
+
 /** A split funnel has a row for each group and starts with a column for each step. Bars are shares of the group's first step. */
 function SplitFunnel(of: ComputedCard) {
   const { card, result } = of;
@@ -207,6 +221,7 @@ function SplitFunnel(of: ComputedCard) {
         ))}
       </dl>
       <Legend names={shown.map(({ heading }) => formatHeading(heading))} />
+      {shown.length < named.length && <BestGroupNote groups={named} lastStep={steps.length - 1} />}
       {shown.length < groups.length && <TruncationNote />}
     </>
   );
