@@ -150,7 +150,8 @@ class ClickHouse(Case):
         self.assertEqual(self.load(), RELOADED)
         stored = self.query("select distinct customer from merge(currentDatabase(), '^(signals|merges)') order by customer")
         self.assertEqual(stored, [["user2@example.com"], ["visitor2@example.com"]])
-        self.assert_queries_equal_cards()
+        self.assertEqual(self.answer("Revenue"), [["2026-01-01", 2]])
+        self.assertEqual(self.answer("A funnel"), [[1, 0, 0]])
 
     def test_a_restore_removes_the_signals_that_came_after_its_backup(self):
         self.client.send(ORDER, customer=identifiers(1, "user"), data={"total": 10}, time=NEW_YEAR)
