@@ -17,20 +17,24 @@ pub(crate) fn thread_count() -> usize {
 pub(crate) async fn run<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Status> {
-    run_blocking_read(move || {
-        background::run(with_current_rehearsal(work))
-            .map_err(|error| Status::internal(format!("cannot start a thread: {error}")))
-    })
-    .await
+    run_blocking_read(move || run_at_low_priority(work)).await
 }
 
-/// Runs `worker` on this thread and on one more for each other core. This blocks.
-pub(crate) fn run_on_each_core(worker: &(dyn Fn() + Sync)) {
-    std::thread::scope(|scope| {
-        for _ in 1..thread_count() {
-            // If a thread cannot be started, the others do its share.
-            let _ = std::thread::Builder::new().spawn_scoped(scope, with_current_rehearsal(worker));
-        }
-        worker();
-    });
+/// Runs `worker` on one low-priority thread for each core. This blocks.
+pub(crate) fn run_on_each_core(worker: &(dyn Fn() + Sync)) -> Result<(), Status> {
+    run_at_low_priority(|| {
+        std::thread::scope(|scope| {
+            for _ in 1..thread_count() {
+                // If a thread cannot be started, the others do its share.
+                let _ =
+                    std::thread::Builder::new().spawn_scoped(scope, with_current_rehearsal(worker));
+            }
+            worker();
+        });
+    })
+}
+
+fn run_at_low_priority<T: Send>(work: impl FnOnce() -> T + Send) -> Result<T, Status> {
+    background::run(with_current_rehearsal(work))
+        .map_err(|error| Status::internal(format!("cannot start a thread: {error}")))
 }

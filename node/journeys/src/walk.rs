@@ -24,6 +24,9 @@ const PAGE_TIME_LIMIT: Duration = Duration::from_millis(500);
 pub(crate) const MAX_PAGE_BYTES: usize = 1 << 20;
 /// How many customer hashes a thread takes at a time, when a page is read in parallel.
 const HASHES_PER_CHUNK: usize = 128;
+/// Up to this many hashes are read directly. On a busy node, waiting for a spare core would take
+/// longer than reading them.
+const MAX_HASHES_READ_DIRECTLY: usize = 1_024;
 
 sojourn_node_runtime::page_token! {
     /// The ID of a walk, and the hash of the next customer to examine.
@@ -117,8 +120,9 @@ impl CustomerWalk {
         shard: &Shard,
         read: impl Fn(CustomerWalk) -> Result<(Part, String), Status> + Sync,
     ) -> Result<(Vec<Part>, String), Status> {
-        let chunk_after = |from: u64| scan::copy_slots(shard, from..=self.last, HASHES_PER_CHUNK).1;
-        if chunk_after(self.from).is_none() {
+        let hash_after =
+            |from: u64, count: usize| scan::copy_slots(shard, from..=self.last, count).1;
+        if hash_after(self.from, MAX_HASHES_READ_DIRECTLY).is_none() {
             return read(self).map(|(part, token)| (vec![part], token));
         }
 
@@ -126,7 +130,7 @@ impl CustomerWalk {
         let claim_chunk = || {
             let mut unclaimed = unclaimed.lock();
             let from = unclaimed.filter(|from| *from == self.from || !self.is_out_of_time())?;
-            *unclaimed = chunk_after(from);
+            *unclaimed = hash_after(from, HASHES_PER_CHUNK);
             let last = unclaimed.map_or(self.last, |next| next - 1);
             Some(CustomerWalk { from, last, ..self })
         };
@@ -136,7 +140,7 @@ impl CustomerWalk {
                 let result = read(chunk);
                 results.lock().insert(chunk.from, result);
             }
-        });
+        })?;
 
         let mut parts = Vec::new();
         for result in results.into_inner().into_values() {

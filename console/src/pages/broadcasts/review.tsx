@@ -143,7 +143,7 @@ export function ReviewStep({ workspace, draft, revision, content: choices, choos
               />
               {read.data?.duration && (
                 <>
-                  <dt>Time to send</dt>
+                  <dt>Duration</dt>
                   <dd>{describeDuration(read.data.duration)}</dd>
                 </>
               )}

@@ -4,9 +4,9 @@ use super::definitions::{UnseenNames, parse};
 use super::membership::{catalog_if_current, member_to_proto, refreshed_if_stale};
 use super::{AudiencesService, audience_index};
 use crate::customers::texts;
-use crate::executions::read_error_status;
+use crate::executions::{read_error_status, run_blocking_read};
+use crate::limits;
 use crate::walk::{CustomerWalk, fraction_complete};
-use crate::{limits, spare_cores};
 use sojourn_engine::audience::{fill_from_history, with_current_memberships};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::clock;
@@ -106,8 +106,7 @@ pub(super) async fn preview(
             v1::PreviewAudienceRequest { samples, page_token: walk.token(), ..request.clone() };
         let here = |shard: Arc<Shard>, _: ReadFreshness| {
             let comparison = comparison.clone();
-            let scan = move || comparison.preview_shard(&shard, walk, samples as usize);
-            async move { spare_cores::run(scan).await? }
+            run_blocking_read(move || comparison.preview_shard(&shard, walk, samples as usize))
         };
         let call = call.for_shard(number);
         let method = rpc::audiences::Preview;

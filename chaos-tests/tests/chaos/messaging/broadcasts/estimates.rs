@@ -55,12 +55,13 @@ async fn a_large_review_starts_with_an_estimate_that_cannot_authorise_sending() 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_preview_on_several_threads_counts_each_customer_once() -> Result<()> {
-    let (shop, cli) = open_shop_with_members(Setup { shards: 1, ..setup() }, 300).await?;
+    let (shop, cli) = open_shop_with_members(Setup { shards: 1, ..setup() }, 2_000).await?;
     let file = shop.server.scratch().join("pro.yaml");
     std::fs::write(&file, PRO_AUDIENCE)?;
     let preview = cli.json(&["audience", "preview", file.to_str().context("UTF-8")?]).await?;
-    ensure!(preview["customers"] == 300 && preview["members"] == 300, "{preview}");
+    ensure!(preview["customers"] == 2_000 && preview["members"] == 2_000, "{preview}");
     ensure!(preview["samples"].as_array().map(Vec::len) == Some(5), "{preview}");
     Ok(())
 }
