@@ -117,6 +117,8 @@ export interface AxisEntry {
 
 /** The edges with the longest waits. */
 export interface Bottlenecks {
+  /** Whether `by_median_wait` is ranked by estimates, within 0.2%. Omitted if they are exact. */
+  approximate?: boolean;
   by_median_wait: Wait[];
   by_total_wait: Wait[];
   /** How often an edge must occur to be ranked by its median. */
@@ -171,6 +173,16 @@ export interface Cohort {
   size: number;
   /** The number of periods that are over or in progress. Present with `bounds`. */
   started?: number;
+  /** Present if the query's `cohorts` has `sum`. */
+  value?: CohortValue;
+}
+
+/** The sum of the query's measure over a cohort's cases, from their start events on. */
+export interface CohortValue {
+  /** The sum up to the end of each period. */
+  cumulative: number[];
+  /** Includes the amounts after the last period. */
+  sum: number;
 }
 
 /** The cases in two groups that have an activity. */
@@ -184,6 +196,8 @@ export interface ComparedActivity {
 
 /** The median duration of the cases in two groups. */
 export interface ComparedDuration {
+  /** Whether `median` and `p` come from durations that were rounded, by up to 0.2%. Omitted if not. */
+  approximate?: boolean;
   differs: boolean;
   median: readonly [number | null, number | null];
   p: number | null;
@@ -199,6 +213,8 @@ export interface ComparedShare {
 
 /** A step in two groups, with the cases that took it. */
 export interface ComparedStep {
+  /** Whether `median` and `wait_p` come from waits that were rounded, by up to 0.2%. Omitted if not. */
+  approximate?: boolean;
   cases: readonly [number, number];
   from: string;
   median: readonly [number | null, number | null];
@@ -301,6 +317,8 @@ export interface DurationBin {
 
 /** An edge of the directly-follows graph, with the times between its two activities. */
 export interface Edge {
+  /** Whether the medians and percentiles are estimates, within 0.2%. Omitted if they are exact. */
+  approximate?: boolean;
   cases: number;
   from: string;
   max?: number;
@@ -345,6 +363,8 @@ export interface Funnel {
 /** The counts of one group or period, for each step of a funnel. */
 export interface FunnelGroup {
   conversion: number | null;
+  /** The executions that stopped at each step by reaching a neutral end. Omitted if none did. */
+  finished?: number[];
   /** The start of a period that doesn't recur, or null if the time is out of range. */
   from?: string | null;
   in_progress?: number[];
@@ -368,6 +388,8 @@ export type FunnelMode = "loose" | "window" | "strict";
 export interface FunnelStep {
   /** The cases that got no further. Null for the last step. */
   dropped: number | null;
+  /** How many of `dropped` reached a neutral end, and so have not dropped off. Omitted if none did. */
+  finished?: number;
   from_first: Timings | null;
   from_prev: Timings | null;
   /** How many of `dropped` can still take the next step. Null for the last step. */
@@ -520,6 +542,8 @@ export interface Sessions {
 
 /** Typical durations in seconds, which are null if there are none. */
 export interface Spread {
+  /** Whether `median` and `p95` are estimates, within 0.2%. Omitted if they are exact. */
+  approximate?: boolean;
   mean: number | null;
   median: number | null;
   p95: number | null;
@@ -547,6 +571,8 @@ export interface Stall {
 
 /** How often and how soon one activity follows another, in two groups or periods. */
 export interface StepDifference {
+  /** Whether `median` and `wait_p` come from waits that were rounded, by up to 0.2%. Omitted if not. */
+  approximate?: boolean;
   from: string;
   median: readonly [number | null, number | null];
   /** The share of all steps after `from`. */
@@ -586,6 +612,8 @@ export interface Summary {
 
 /** The seconds from a funnel's first step to its last. The percentiles are null if no case got that far. */
 export interface TimeToConvert {
+  /** Whether the percentiles are estimates, within 0.2%. Omitted if they are exact. */
+  approximate?: boolean;
   bins: DurationBin[];
   median: number | null;
   n: number;
@@ -600,6 +628,8 @@ export type TimedActivity = readonly [string | null, string];
 
 /** Statistics of durations, in seconds. Without any durations, only `n` is present. */
 export interface Timings {
+  /** Whether the medians and percentiles are estimates, within 0.2%. Omitted if they are exact. */
+  approximate?: boolean;
   max?: number;
   mean?: number;
   median?: number;
@@ -641,6 +671,8 @@ export interface Totals {
 
 /** A sequence of activities, with the number and duration of the cases that took it. */
 export interface Variant {
+  /** Whether `median` is an estimate, within 0.2%. Omitted if it is exact. */
+  approximate?: boolean;
   count: number;
   /** The share of cases that took this variant or one listed before it. */
   cum_share: number;
