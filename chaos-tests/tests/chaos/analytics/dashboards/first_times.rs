@@ -54,7 +54,7 @@ async fn first_orders_follow_merges_imports_and_erasures_from_before_the_period(
         ("crm=ann", "04-02", 30),
         ("crm=bob", "03-07", 100),
         ("crm=cyd", "03-08", 200),
-        ("visitor=guest", "01-15", 5),
+        ("visitor=v1042", "01-15", 5),
     ] {
         send(&client, order(who, day, total)?).await?;
     }
@@ -65,7 +65,7 @@ async fn first_orders_follow_merges_imports_and_erasures_from_before_the_period(
     assert_eq!(Vec::from_iter(reached), ["3", "1"]);
     assert_eq!(rows(&cards[2])[0], "2020-03: 3, €360, €120, €110, €120");
 
-    send(&client, signal("shop.login", "login", "crm=bob visitor=guest")).await?;
+    send(&client, signal("shop.login", "login", "crm=bob visitor=v1042")).await?;
     send(&client, order("crm=cyd", "02-01", 7)?.history(History::Last)).await?;
     let cards = run(&client, BUYERS).await?;
     assert_eq!(rows(&cards[0]), ["Repeat: 320", "First time: 10", "All: 330"]);
@@ -96,7 +96,7 @@ async fn a_card_on_one_version_knows_the_first_times_in_other_versions() -> Resu
 #[ignore = "slow"]
 async fn first_times_stay_uncertain_after_a_merged_records_history_has_expired() -> Result<()> {
     let (server, client) = open_shop(Setup::default().with_faults()).await?;
-    send(&client, order("visitor=guest", "01-15", 5)?).await?;
+    send(&client, order("visitor=v1042", "01-15", 5)?).await?;
     server.faults()?.skip(Duration::from_hours(40 * 24))?;
     let has_old_history = async || -> Result<bool> {
         let counts = client.preview_history_retention(30).await?.counts;
@@ -114,7 +114,7 @@ async fn first_times_stay_uncertain_after_a_merged_records_history_has_expired()
 
     send(&client, order("crm=ann", "03-05", 10)?).await?;
     send(&client, order("crm=bob", "03-07", 100)?).await?;
-    send(&client, signal("shop.login", "login", "crm=bob visitor=guest")).await?;
+    send(&client, signal("shop.login", "login", "crm=bob visitor=v1042")).await?;
     let warnings = run(&client, BUYERS).await?[0].warnings.join("\n");
     ensure_contains(
         &warnings,
