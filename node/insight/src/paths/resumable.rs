@@ -2,7 +2,7 @@
 //!
 //! Work is *resumable* if its request has an ID, or if it uses a spilled table. When its caller
 //! stops waiting, it is *parked*, and keeps running. The same caller's next identical request takes
-//! it over. Each result is delivered once, so a request that follows an answer is always current.
+//! it over. An answer ends all of a request's attempts, so the request after it is current.
 
 use super::PathsService;
 use super::progress::Progress;
@@ -11,7 +11,8 @@ use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use sojourn_node_runtime::forward::context::CallContext;
 use std::any::{Any, TypeId};
-use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::sync::{Arc, Weak};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until};
 use tonic::Status;
@@ -29,9 +30,15 @@ struct RequestKey {
     request: Vec<u8>,
 }
 
+/// A request across its attempts. If they overlap, each starts its own work.
+struct Request {
+    key: RequestKey,
+    is_answered: AtomicBool,
+}
+
 /// A request's task, which is cancelled when this is dropped.
 struct Work {
-    key: RequestKey,
+    request: Arc<Request>,
     progress: Arc<Progress>,
     task: JoinHandle<AnyResult>,
 }
@@ -42,26 +49,48 @@ impl Drop for Work {
     }
 }
 
-/// The work that awaits a retry and when each expires, the oldest first.
+/// The work that awaits a retry.
 #[derive(Default)]
-pub struct ParkedWork(Mutex<Vec<(Instant, Work)>>);
+pub struct ParkedWork {
+    /// Each with the time at which it expires, the oldest first.
+    waiting: Mutex<Vec<(Instant, Work)>>,
+    /// The requests that have work, whether or not it is parked.
+    requests: Mutex<Vec<Weak<Request>>>,
+}
 
 impl ParkedWork {
-    fn take(&self, key: &RequestKey) -> Option<Work> {
-        let mut all = self.0.lock();
-        let index = all.iter().position(|(_, work)| work.key == *key)?;
+    /// Returns the unanswered request with this key, or else a new one.
+    fn find_or_add_request(&self, key: RequestKey) -> Arc<Request> {
+        let mut all = self.requests.lock();
+        all.retain(|request| request.upgrade().is_some_and(|one| !one.is_answered.load(SeqCst)));
+        let known = all.iter().filter_map(Weak::upgrade).find(|request| request.key == key);
+        known.unwrap_or_else(|| {
+            let request = Arc::new(Request { key, is_answered: AtomicBool::new(false) });
+            all.push(Arc::downgrade(&request));
+            request
+        })
+    }
+
+    fn mark_answered(&self, request: &Arc<Request>) {
+        request.is_answered.store(true, SeqCst);
+        self.waiting.lock().retain(|(_, work)| !Arc::ptr_eq(&work.request, request));
+    }
+
+    fn take(&self, request: &Arc<Request>) -> Option<Work> {
+        let mut all = self.waiting.lock();
+        let index = all.iter().position(|(_, work)| Arc::ptr_eq(&work.request, request))?;
         Some(all.remove(index).1)
     }
 
     fn park(self: &Arc<Self>, work: Work) {
         let Ok(runtime) = tokio::runtime::Handle::try_current() else { return };
-        let lifetime = match work.key.request_id {
+        let lifetime = match work.request.key.request_id {
             Some(_) => limits::MAX_REPORT_RETRY_GAP_WITH_ID,
             None => limits::MAX_REPORT_RETRY_GAP,
         };
         let expiry = Instant::now() + lifetime;
 
-        let mut all = self.0.lock();
+        let mut all = self.waiting.lock();
         if all.len() >= limits::MAX_PARKED_REPORTS {
             all.remove(0);
         }
@@ -70,13 +99,13 @@ impl ParkedWork {
         let parked = self.clone();
         runtime.spawn(async move {
             sleep_until(expiry).await;
-            parked.0.lock().retain(|(other, _)| *other > expiry);
+            parked.waiting.lock().retain(|(other, _)| *other > expiry);
         });
     }
 
     /// Cancels a workspace's work, and drops its uncollected results.
     pub(super) fn cancel_workspace(&self, workspace: &str) {
-        self.0.lock().retain(|(_, work)| work.key.workspace != workspace);
+        self.waiting.lock().retain(|(_, work)| work.request.key.workspace != workspace);
     }
 }
 
@@ -90,6 +119,7 @@ impl Drop for Attempt<'_> {
     fn drop(&mut self) {
         if let Some(work) = self.unfinished.take()
             && work.progress.is_resumable()
+            && !work.request.is_answered.load(SeqCst)
             && !work.progress.predates_erasure(self.api)
         {
             self.api.parked.park(work);
@@ -116,8 +146,10 @@ pub(crate) async fn run_resumable<T: Send + 'static>(
         response_type: TypeId::of::<T>(),
         request,
     };
+    let request = api.parked.find_or_add_request(key);
+
     // A response may include a customer who is erased during its attempt, but not before.
-    let parked = api.parked.take(&key).filter(|work| !work.progress.predates_erasure(api));
+    let parked = api.parked.take(&request).filter(|work| !work.progress.predates_erasure(api));
     let work = parked.unwrap_or_else(|| {
         let progress = Arc::new(Progress::new(api, workspace));
         if call.request_id.is_some() {
@@ -126,7 +158,7 @@ pub(crate) async fn run_resumable<T: Send + 'static>(
         let typed = start(PathsService { progress: progress.clone(), ..api.clone() });
         let untyped: BoxFuture<'static, AnyResult> =
             Box::pin(async { Ok(Box::new(typed.await?) as Box<dyn Any + Send>) });
-        Work { key, progress, task: tokio::spawn(untyped) }
+        Work { request, progress, task: tokio::spawn(untyped) }
     });
 
     let response = wait_for_work(api, call, work).await?;
@@ -151,7 +183,9 @@ async fn wait_for_work(api: &PathsService, call: &CallContext, work: Work) -> An
         finished = task => finished,
         () = time_to_respond => return Err(progress.to_status()),
     };
-    drop(attempt.unfinished.take());
+    if let Some(work) = attempt.unfinished.take() {
+        api.parked.mark_answered(&work.request);
+    }
     finished.map_err(|_| unexpected_failure())?
 }
 

@@ -215,11 +215,11 @@ async fn neither_slices_nor_lower_bounds_change_a_result() -> Result<()> {
 async fn unlink_and_erase(client: &Client) -> Result<()> {
     // The execution stays with the account, although it started on the visitor's record.
     let time: Timestamp = "2020-03-23T00:00:00Z".parse()?;
-    send(client, signal("shop.cart", "alone", "visitor=guest").time(time)).await?;
-    send(client, signal("shop.paid", "linked", "crm=host visitor=guest").time(time)).await?;
+    send(client, signal("shop.cart", "alone", "visitor=v9999").time(time)).await?;
+    send(client, signal("shop.paid", "linked", "crm=host visitor=v9999").time(time)).await?;
 
     let command = || Command::new("ann", "test");
-    client.unlink(&parse_identifier("visitor=guest"), &command()).await?;
+    client.unlink(&parse_identifier("visitor=v9999"), &command()).await?;
     client.erase_customer(&parse_identifier("crm=c1"), &command(), Default::default()).await?;
     Ok(())
 }
