@@ -109,7 +109,7 @@ async fn a_sliced_dashboard_reaches_an_impatient_caller_a_command_and_an_email()
 async fn a_last_result_needs_permission_and_the_same_choices_and_ends_with_an_erasure() -> Result<()>
 {
     let cluster = GuardedCluster::start().await?;
-    let client = cluster.admin()?;
+    let client = cluster.admin()?.with_deadline(Duration::from_secs(60));
     record_sales(&client).await?;
     let last = RunDashboardRequest { last_result: true, ..sales_request() };
     let error_code = async |client: &Client, request: &RunDashboardRequest| {
