@@ -4,6 +4,7 @@ use crate::executions::run_blocking_read;
 use sojourn_cluster::background;
 use sojourn_engine::catalog::rehearsal::with_current_rehearsal;
 use std::sync::LazyLock;
+use tokio::runtime::Handle;
 use tonic::Status;
 
 /// The number of threads that a scan may use.
@@ -27,14 +28,24 @@ pub(crate) fn run_on_each_core(worker: &(dyn Fn() + Sync)) -> Result<(), Status>
             for _ in 1..thread_count() {
                 // If a thread cannot be started, the others do its share.
                 let _ =
-                    std::thread::Builder::new().spawn_scoped(scope, with_current_rehearsal(worker));
+                    std::thread::Builder::new().spawn_scoped(scope, with_callers_context(worker));
             }
             worker();
         });
     })
 }
 
+/// Carries the caller's runtime and rehearsal over to another thread. Reading a merged customer's
+/// other records needs the runtime.
+fn with_callers_context<T>(work: impl FnOnce() -> T) -> impl FnOnce() -> T {
+    let runtime = Handle::current();
+    with_current_rehearsal(move || {
+        let _entered = runtime.enter();
+        work()
+    })
+}
+
 fn run_at_low_priority<T: Send>(work: impl FnOnce() -> T + Send) -> Result<T, Status> {
-    background::run(with_current_rehearsal(work))
+    background::run(with_callers_context(work))
         .map_err(|error| Status::internal(format!("cannot start a thread: {error}")))
 }
