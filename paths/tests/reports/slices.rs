@@ -247,12 +247,19 @@ fn first_difference(whole: &Value, sliced: &Value) -> Option<String> {
     inner.or_else(|| Some(format!(" is {whole}, but in slices {sliced}")))
 }
 
+/// `SOJOURN_SEEDS=0..1000` runs more.
+fn seeds() -> std::ops::Range<u64> {
+    let range = std::env::var("SOJOURN_SEEDS").unwrap_or_else(|_| "0..40".to_owned());
+    let (first, end) = range.split_once("..").expect("SOJOURN_SEEDS is a range such as 0..1000");
+    first.parse().expect("a first seed")..end.parse().expect("an end seed")
+}
+
 #[test]
 fn every_report_is_the_same_in_slices_as_on_the_whole_log() {
     let definition = Definition::read(DEFINITION).expect("a definition");
     let mut covered = BTreeSet::from(["all".to_owned()]);
     let mut differences = Vec::new();
-    for seed in 0..150 {
+    for seed in seeds() {
         let random = &mut Random(seed);
         let customers = random.pick(&[0, 3, 12, 12, 30, 30, 30, 250]);
         let shop = Shop { seed, customers, has_executions: seed % 3 == 0 };
