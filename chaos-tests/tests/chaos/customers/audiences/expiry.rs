@@ -14,6 +14,7 @@ use sojourn_chaos_tests::invariants::records;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::restore::{check_hashes_match, restore_server};
 use sojourn_chaos_tests::wait::until;
+use sojourn_client::wire::RunDashboardRequest;
 use sojourn_client::{Client, Identifier};
 use std::time::Duration;
 
@@ -47,6 +48,61 @@ async fn expire(client: &Client) -> Result<()> {
 
 async fn exported(cli: &Cli, table: &str) -> Result<String> {
     cli.expect_exit(0, &["export", table, "--json"]).await
+}
+
+/// The revenue and the entries into the journey `member` in a period, as their cards show them.
+async fn revenue_and_entries(client: &Client, period: &str) -> Result<Vec<String>> {
+    let text = "dashboard: shop\ncards:
+- { title: Revenue, type: number, metric: sum, variable: event.total, activities: shop.order }
+- { title: Entries, type: number, stages_of: member }";
+    let request = RunDashboardRequest {
+        text: text.to_owned(),
+        period: period.to_owned(),
+        ..Default::default()
+    };
+
+    let mut figures = Vec::new();
+    for card in client.run_dashboard(request).await?.cards {
+        ensure!(card.error.is_empty(), "{}: {}", card.title, card.error);
+        figures.push(card.rows[0].cells[0].text.clone());
+    }
+    Ok(figures)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn cards_that_read_only_their_period_lose_expired_signals_and_keep_recent_ones() -> Result<()>
+{
+    let mut server = Server::start(Setup::default().with_faults()).await?;
+    let client = server.client()?;
+    publish(&client, &journey("member", "on: shop.order", "web.left")).await?;
+    let order = |who: &str, total: u32| {
+        signal("shop.order", &customer(who), &total.to_string()).data(&json!({ "total": total }))
+    };
+    send(&client, order("ann", 100)?).await?;
+    send(&client, order("bo", 200)?).await?;
+    send(&client, event("web.left", "bo")).await?;
+
+    server.faults()?.skip(40 * DAY)?;
+    send(&client, order("ann", 1)?).await?;
+    send(&client, order("cy", 2)?).await?;
+    assert_eq!(revenue_and_entries(&client, "7d").await?, ["3", "1"]);
+    assert_eq!(revenue_and_entries(&client, "60d").await?, ["303", "3"]);
+
+    // Ann's execution is still running, so her entry outlasts the order that caused it.
+    let check_after_expiry = async |client: &Client| {
+        assert_eq!(revenue_and_entries(client, "7d").await?, ["3", "1"]);
+        assert_eq!(revenue_and_entries(client, "60d").await?, ["3", "2"]);
+        // This comes last, because its table would also serve the shorter periods.
+        assert_eq!(revenue_and_entries(client, "all").await?, ["3", "2"]);
+        anyhow::Ok(())
+    };
+    expire(&client).await?;
+    check_after_expiry(&client).await?;
+
+    server.stop().await?;
+    server.restart().await?;
+    check_after_expiry(&server.client()?).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
