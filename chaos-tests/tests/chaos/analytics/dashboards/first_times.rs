@@ -2,6 +2,7 @@
 
 use super::rows;
 use crate::customers::merges::{link_identifiers, parse_identifier, signal};
+use crate::journeys::batches::words;
 use crate::privacy::growth::keep_history;
 use crate::support::{ensure_contains, publish, send};
 use anyhow::{Result, ensure};
@@ -9,6 +10,7 @@ use jiff::Timestamp;
 use serde_json::json;
 use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::restore::restore_server;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::wire::{CardResult, RunDashboardRequest};
 use sojourn_client::{Client, Command, History, Signal};
@@ -89,6 +91,46 @@ async fn a_card_on_one_version_knows_the_first_times_in_other_versions() -> Resu
     let card = "{ title: Entries, type: bar, stages_of: thanks, version: 2, by: first_time }";
     let cards = run(&client, &format!("{{ dashboard: thanks, cards: [{card}] }}")).await?;
     assert_eq!(rows(&cards[0]), ["Repeat: 1", "All: 1"]);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn first_times_survive_a_renamed_stage_and_a_restore_with_a_hold() -> Result<()> {
+    let journey = "{ journey: orders, entry: [{ on: shop.paid }], reentry: { mode: after_exit },
+        stages: [{ stage: open, transitions: [{ to: done, on: shop.sent }] }, { stage: done, end: done }] }";
+    let entries = "{ dashboard: orders, cards: [
+        { title: Entries, type: bar, stages_of: orders, activities: packing, by: first_time }] }";
+    let one_of_each = ["Repeat: 1", "First time: 1", "All: 2"];
+
+    let (server, client) = open_shop(Setup::default()).await?;
+    publish(&client, journey).await?;
+    send(&client, order("crm=ann", "03-05", 10)?).await?;
+    let shipment = signal("shop.sent", "sent", "crm=ann").time("2020-03-06T12:00:00Z".parse()?);
+    send(&client, shipment).await?;
+    send(&client, order("crm=ann", "03-20", 20)?).await?;
+
+    // Only the second execution is migrated, but the first was in the same stage.
+    publish(&client, &journey.replace("open", "packing")).await?;
+    let migrate =
+        "journey migrate orders --from 1 --to 2 --map open=packing --reason test --yes --wait";
+    server.commands().expect_exit(0, &words(migrate)).await?;
+    assert_eq!(rows(&run(&client, entries).await?[0]), one_of_each);
+
+    let backups = server.scratch().join("backups").display().to_string();
+    server.commands().expect_exit(0, &["backup", "now", "--to", &backups]).await?;
+    let (restored, _) = restore_server(&backups, Setup::default()).await?;
+    restored.commands().expect_exit(0, &words("cluster begin-restored --hold")).await?;
+    let client = restored.client()?;
+
+    // The shop resends an order that the backup has, and an earlier one that it lacks.
+    send(&client, order("crm=ann", "03-05", 10)?).await?;
+    assert_eq!(rows(&run(&client, entries).await?[0]), one_of_each);
+    send(&client, order("crm=ann", "03-01", 5)?).await?;
+    let revenue = ["Repeat: 30", "First time: 5", "All: 35"];
+    assert_eq!(rows(&run(&client, BUYERS).await?[0]), revenue);
+    restored.commands().expect_exit(0, &words("cluster release")).await?;
+    assert_eq!(rows(&run(&client, BUYERS).await?[0]), revenue);
     Ok(())
 }
 
