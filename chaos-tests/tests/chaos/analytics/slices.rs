@@ -45,8 +45,13 @@ async fn record_sales(client: &Client) -> Result<()> {
     try_join_all((0..30).map(|person| pay(client, format!("crm=c{person}"), 7))).await.map(drop)
 }
 
+/// Its time zone keeps it apart from the runs of commands and of the node's warm-up.
 fn sales_request() -> RunDashboardRequest {
-    RunDashboardRequest { name: "sales".to_owned(), ..Default::default() }
+    RunDashboardRequest {
+        name: "sales".to_owned(),
+        time_zone: "UTC".to_owned(),
+        ..Default::default()
+    }
 }
 
 fn revenue_and_buyers(result: &RunDashboardResponse) -> Result<(f64, f64)> {

@@ -192,3 +192,35 @@ async fn wait_for_work(api: &PathsService, call: &CallContext, work: Work) -> An
 fn unexpected_failure() -> Status {
     Status::internal("the report failed unexpectedly")
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn key(principal: u64) -> RequestKey {
+        RequestKey {
+            workspace: "shop".to_owned(),
+            principal,
+            request_id: None,
+            response_type: TypeId::of::<()>(),
+            request: Vec::new(),
+        }
+    }
+
+    #[tokio::test]
+    async fn parked_work_goes_only_to_a_retry_of_the_same_callers_unanswered_request() {
+        let parked = Arc::new(ParkedWork::default());
+        let request = parked.find_or_add_request(key(1));
+        let task = tokio::spawn(std::future::pending::<AnyResult>());
+        parked.park(Work { request: request.clone(), progress: Arc::default(), task });
+
+        let retry = |principal| parked.take(&parked.find_or_add_request(key(principal)));
+        assert!(retry(2).is_none());
+        let work = retry(1).expect("the parked work");
+
+        // An overlapping attempt gets its answer first.
+        parked.mark_answered(&request);
+        parked.park(work);
+        assert!(retry(1).is_none());
+    }
+}
