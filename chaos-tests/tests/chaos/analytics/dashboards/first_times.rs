@@ -121,6 +121,7 @@ async fn first_times_survive_a_renamed_stage_and_a_restore_with_a_hold() -> Resu
     server.commands().expect_exit(0, &["backup", "now", "--to", &backups]).await?;
     let (restored, _) = restore_server(&backups, Setup::default()).await?;
     restored.commands().expect_exit(0, &words("cluster begin-restored --hold")).await?;
+    restored.wait_until_ready().await?;
     let client = restored.client()?;
 
     // The shop resends an order that the backup has, and an earlier one that it lacks.
