@@ -106,7 +106,7 @@ async function setUpCodes(kim: User) {
   await field(kim, "Your password").fill(password);
   await inDialog(kim, "Turn on").click();
   await inDialog(kim, "Done").click();
-  await kim.link(/^People$/).click();
+  await kim.link(/^Access$/).click();
   await kim.button("Edit policy…").click();
   await kim.page.getByRole("checkbox", { name: /Require one-time codes/ }).check();
   await inDialog(kim, "Save policy").click();
