@@ -40,10 +40,13 @@ pub fn restores_erased_person(
     let Some(record) = record.filter(|record| !unconfirmed::is_unconfirmed(record)) else {
         return true;
     };
-    let of_record: Vec<Erasure> = fields::from_customer(record)
-        .flat_map(|field| requested_erasures(catalog, workspace, &field))
-        .collect();
-    !of_row.iter().all(|erasure| of_record.contains(erasure))
+
+    // Judge the row together with the record, whose email address may show that it is someone else.
+    let mut record_fields = Vec::from_iter(fields::from_customer(record));
+    let before_row = erasures_of_same_person(catalog, workspace, &record_fields);
+    record_fields.extend(row_fields);
+    let after_row = erasures_of_same_person(catalog, workspace, &record_fields);
+    of_row.iter().any(|erasure| after_row.contains(erasure) && !before_row.contains(erasure))
 }
 
 /// The requested erasures of the person whom these fields describe.

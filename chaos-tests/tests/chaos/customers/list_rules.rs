@@ -1,6 +1,7 @@
 //! The rules that imports, enrolments from a file and enrolments from an audience share.
 
 use crate::cluster::handovers::wait_until_all_settled;
+use crate::customers::merges::{link_identifiers, signal};
 use crate::privacy::growth::keep_history;
 use crate::support::mailing::with_relay;
 use crate::support::mailing::{Shop, eventually};
@@ -141,6 +142,45 @@ async fn a_colleague_who_shares_an_erased_persons_phone_number_is_imported() -> 
         let file = csv_file(server, &format!("member,email,phone\n2,{email},+447700900123"))?;
         expect_exit(server, exit, &format!("{IMPORT_BY_MEMBER} {file}")).await?;
         expect_exit(server, exit, "customer show member=2").await?;
+    }
+
+    // Bo's record has the number now, but that does not mean that Ann has come back.
+    for (email, exit) in [("ann@x.org", 1), ("ann.old@x.org", 1), ("", 0)] {
+        let file = csv_file(server, &format!("member,email,phone\n2,{email},+447700900123"))?;
+        expect_exit(server, exit, &format!("{IMPORT_BY_MEMBER} {file}")).await?;
+        ensure_contains(&expect_exit(server, 0, "customer show member=2").await?, "bo@x.org")?;
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_colleague_is_told_apart_from_an_erased_person_after_a_merge_and_a_restore() -> Result<()>
+{
+    let server = Server::start(Setup::default()).await?;
+    let client = server.client()?;
+    link_identifiers(&client).await?;
+    for (key, attributes) in [
+        ("crm=1", json!({ "email": "ann@x.org" })),
+        ("visitor=v1", json!({ "phone": "+447700900123" })),
+    ] {
+        send(&client, signal("club.joined", key, key).attributes(&attributes)?).await?;
+    }
+    send(&client, signal("club.login", "login", "crm=1 visitor=v1")).await?;
+    expect_exit(&server, 0, "customer erase crm=1 --reason request --yes").await?;
+
+    let backups = server.scratch().join("backups").display().to_string();
+    expect_exit(&server, 0, &format!("backup now --to {backups}")).await?;
+    let (restored, _) = restore_server(&backups, Setup::default()).await?;
+    expect_exit(&restored, 0, "cluster begin-restored").await?;
+    restored.wait_until_ready().await?;
+
+    let import = "customer import --column crm=key --column email=attribute --yes";
+    for server in [&server, &restored] {
+        for (email, exit) in [("", 1), ("bo@x.org", 0), ("ann@x.org", 1)] {
+            let file = csv_file(server, &format!("crm,email,phone\n2,{email},+447700900123"))?;
+            let output = expect_exit(server, exit, &format!("{import} {file}")).await?;
+            ensure!(output.contains("was erased") == (exit == 1), "{email}: {output}");
+        }
     }
     Ok(())
 }
