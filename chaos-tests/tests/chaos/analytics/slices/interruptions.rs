@@ -10,12 +10,13 @@ use crate::support::{ensure_contains, publish, send, until_execution};
 use anyhow::{Result, ensure};
 use futures::future::try_join_all;
 use jiff::{SignedDuration, Timestamp};
+use serde_json::json;
 use sojourn_chaos_tests::process::Server;
 use sojourn_chaos_tests::restore::restore_server;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::wire::dashboards_client::DashboardsClient;
 use sojourn_client::wire::{DashboardSchedule, RunDashboardRequest};
-use sojourn_client::{Client, Command};
+use sojourn_client::{Client, Command, Signal};
 use std::time::Duration;
 
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -136,6 +137,10 @@ async fn a_resumed_report_leaves_out_a_customer_who_was_erased_after_its_pass_st
     // A pass can take milliseconds or seconds, depending on the machine and the build.
     let mut timeouts = [10, 30, 100].map(Duration::from_millis);
     until("a pass is in progress", TIMEOUT, async || {
+        // Without a new payment, a cached result would answer the attempt, and no pass would start.
+        let free_order = Signal::new("shop.paid").customer("crm", "c1");
+        send(&client, free_order.data(&json!({ "total": 0 }))?).await?;
+
         timeouts.rotate_right(1);
         let unfinished = attempt(timeouts[0]).await?.err();
         Ok(unfinished.filter(|status| is_in_pass(status.message())))
