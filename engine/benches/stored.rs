@@ -35,6 +35,7 @@ fn signal(kind: &str) -> Signal {
         history: false,
         trace: None,
         address_time: None,
+        edit_lists: false,
     }
 }
 

@@ -72,6 +72,7 @@ fn new_signal(id: &str, kind: &str, data: BTreeMap<String, Value>) -> Signal {
         history: false,
         trace: None,
         address_time: None,
+        edit_lists: false,
     }
 }
 

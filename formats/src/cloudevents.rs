@@ -140,6 +140,9 @@ impl EventRows {
         if let Some(attributes) = event.get(ATTRIBUTES_EXTENSION) {
             signal.wire.attributes = parse_customer_attributes(attributes)?.into();
         }
+        if let Some(flag) = event.get(EDIT_LISTS_EXTENSION) {
+            signal.wire.edit_lists = parse_edit_lists(flag)?;
+        }
         if let Some(trace) = event.get("traceparent").and_then(Value::as_str) {
             signal = signal.traceparent(trace);
         }
@@ -171,6 +174,14 @@ pub(super) fn check_mapping(mapping: &Mapping) -> Result<(), String> {
 
 /// The extension attribute that sets attributes of the customer.
 const ATTRIBUTES_EXTENSION: &str = "customerattributes";
+/// The extension attribute that sets the signal's `edit_lists`.
+const EDIT_LISTS_EXTENSION: &str = "editlists";
+
+/// Accepts a Boolean, or its text, which is how a header carries it.
+fn parse_edit_lists(value: &Value) -> Result<bool, RowError> {
+    let flag = value.as_bool().or_else(|| value.as_str()?.to_ascii_lowercase().parse().ok());
+    flag.ok_or_else(|| RowError::new(EDIT_LISTS_EXTENSION, "expected true or false"))
+}
 
 /// Accepts an object, or its JSON text, because CloudEvents libraries allow only scalar extension
 /// attributes.

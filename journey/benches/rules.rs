@@ -41,6 +41,7 @@ fn signal(kind: &str, data: &[(&str, &str)]) -> Signal {
         history: false,
         trace: None,
         address_time: None,
+        edit_lists: false,
     }
 }
 

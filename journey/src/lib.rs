@@ -68,6 +68,7 @@
 //!     history: false,
 //!     trace: None,
 //!     address_time: None,
+//!     edit_lists: false,
 //! };
 //! let customer = Customer::new(ann.clone());
 //!

@@ -83,6 +83,7 @@ pub fn language(data: &[u8]) {
                     history: false,
                     trace: None,
                     address_time: None,
+                    edit_lists: false,
                 });
             }
         }

@@ -6,6 +6,7 @@ use super::exit::{CliError, Exit};
 use super::{GlobalOpts, Output, args, import, title, unmatched};
 use crate::period::TimeArg;
 use jiff::tz::TimeZone;
+use sojourn_journey::feature::Feature;
 use sojourn_sdk::{Error, Fate, Identifier, Outcome, Part, Receipt, Signal};
 
 /// `sojourn signal …`.
@@ -46,6 +47,9 @@ pub struct SendArgs {
     /// Customer attributes to set, as a JSON object
     #[arg(long, value_name = "JSON")]
     attributes: Option<String>,
+    /// Read `$add` and `$remove` in an attribute as changes to a list, such as the customer's tags
+    #[arg(long, requires = "attributes")]
+    edit_lists: bool,
     /// Signal ID, used to detect duplicates [default: a new ID]
     #[arg(long)]
     id: Option<String>,
@@ -88,12 +92,18 @@ async fn send(args: SendArgs, global: &GlobalOpts, output: &mut Output) -> Resul
     if let Some(attributes) = &args.attributes {
         signal = signal.attributes(&parse_object_flag("attributes", attributes)?)?;
     }
+    if args.edit_lists {
+        signal = signal.edit_lists();
+    }
     if let Some(time) = args.time {
         signal = signal.time(time.resolve(&TimeZone::UTC));
     }
 
     let id = signal.signal_id().to_owned();
     let client = global.client().await?;
+    if args.edit_lists {
+        client.require_feature(Feature::Tags, "edit lists").await?;
+    }
     match client.send(signal).await.map_err(|e| send_error(&id, e))? {
         Outcome::Done(receipt) => {
             if output.json() {

@@ -330,6 +330,7 @@ pub(super) fn convert_unvalidated(signal: &Signal) -> Result<theirs::Signal, Row
         history: false,
         trace: None,
         address_time: None,
+        edit_lists: wire.edit_lists,
     })
 }
 

@@ -43,6 +43,13 @@ class Sending(Case):
         [execution] = self.client.executions("counter", customer=customer, status="completed")
         self.assertEqual((execution.stage, execution.outcome, execution.ended_at), ("done", "finished", ended.at))
 
+    def test_a_list_is_edited_only_on_request(self) -> None:
+        customer, attributes = {"id": "tagged"}, {"tags": {"$add": ["vip"]}}
+        stored = self.client.send("crm.synced", customer=customer, attributes=attributes)
+        self.assertIn("read as a whole value", "".join(stored.notes))
+        edited = self.client.send("crm.synced", customer=customer, attributes=attributes, edit_lists=True)
+        self.assertNotIn("read as a whole value", "".join(edited.notes))
+
     def test_values_that_would_be_misread_are_never_sent(self) -> None:
         mistakes: list[dict[str, Any]] = [
             {"time": datetime(2026, 3, 1)},

@@ -142,6 +142,14 @@ impl Signal {
         Ok(self)
     }
 
+    /// Makes attributes such as `{"$add": ["vip"], "$remove": ["trial"]}` change a list's items,
+    /// instead of being stored as maps. Use it only once the cluster is at feature level 11:
+    /// servers up to 0.4.0 ignore it.
+    pub fn edit_lists(mut self) -> Signal {
+        self.wire.edit_lists = true;
+        self
+    }
+
     /// Tells the server to refuse the signal if its customer was erased at or after `time`. Pass
     /// the time at which you read the customer's identifier, so that the signal cannot recreate
     /// someone who has been erased since.

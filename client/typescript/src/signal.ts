@@ -14,6 +14,8 @@ export type SignalFields<Data = object> = {
   customer: Customer;
   /** Values to merge into the customer's record. */
   attributes?: object | undefined;
+  /** Whether `$add` and `$remove` in an attribute change a list, such as the customer's tags. */
+  editLists?: boolean | undefined;
   /** A signal with the same source and ID takes effect only once. The default is a random ID. */
   id?: string | number | bigint | undefined;
   /** When the event happened. The default is when it arrives. */
@@ -37,6 +39,8 @@ export interface EncodedSignal {
 
 export function encodeSignal(signal: Signal, defaultSource: string | undefined): EncodedSignal {
   const { type, time, data, attributes, traceparent } = signal;
+  // Earlier servers do not know this field.
+  const editLists = signal.editLists || undefined;
   const source = signal.source || defaultSource;
   if (!source) throw new TypeError("a signal needs a source; pass one to the client or to the signal");
   if (time !== undefined && !(time instanceof Date)) throw new TypeError(`time must be a Date, not ${typeof time}`);
@@ -48,7 +52,7 @@ export function encodeSignal(signal: Signal, defaultSource: string | undefined):
   );
   // Only the content is repaired, because replacing a character could make two IDs or identifiers equal.
   const keys = toJson({ id, source, identifiers });
-  const content = wellFormed(toJson({ type: type ?? null, time, data, attributes, traceparent }));
+  const content = wellFormed(toJson({ type: type ?? null, time, data, attributes, editLists, traceparent }));
   return { id, lanes, json: `${keys.slice(0, -1)},${content.slice(1)}` };
 }
 

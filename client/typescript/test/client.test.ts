@@ -22,6 +22,14 @@ test("the README starts an execution, and CommonJS can load the package", () => 
   assert.equal(node("--input-type=commonjs", "-p", "require('sojourn-client').Sojourn.name"), "Sojourn\n");
 });
 
+test("a list is edited only on request", async () => {
+  const fields = { customer: { id: "tagged" }, attributes: { tags: { $add: ["vip"] } } };
+  const stored = await sojourn.send("crm.synced", fields);
+  assert.match(stored.notes.join(), /read as a whole value/);
+  const edited = await sojourn.send("crm.synced", { ...fields, editLists: true });
+  assert.doesNotMatch(edited.notes.join(), /read as a whole value/);
+});
+
 test("native values arrive, and a repeated ID is a duplicate", async () => {
   const time = new Date("2026-03-01T09:30:00.123Z");
   const customer = { order_id: 17, email: undefined };

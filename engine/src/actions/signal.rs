@@ -56,6 +56,7 @@ pub(crate) fn from_attempt(attempt: &Attempt, known_since: Time) -> Result<v1::S
         identifiers: vec![v1::Identifier { name: to.name, value: to.value }],
         data: json(body.remove("data")).into(),
         attributes: json(body.remove("attributes")).into(),
+        edit_lists: attempt.action.kind.changes_tags(),
         traceparent: crate::convert::signal::format_traceparent(attempt.action.trace.as_deref()),
         unless_erased_since: Some(known_since.0),
         ..v1::Signal::default()

@@ -107,6 +107,7 @@ pub fn validate_signal(mut sent: v1::Signal) -> Result<ValidatedSignal, Vec<Viol
         history: sent.history() != v1::History::Unspecified,
         trace: TraceParent::parse(&sent.traceparent),
         address_time: sent.address_time.map(Time),
+        edit_lists: sent.edit_lists,
     };
     if let Err(more) = signal.check() {
         for (field, why) in more {
@@ -214,6 +215,9 @@ fn content_hash(sent: &v1::Signal) -> u64 {
     add(&sent.data);
     add(&sent.attributes);
     add(sent.schema_version.as_bytes());
+    if sent.edit_lists {
+        add(b"edit_lists");
+    }
     xxhash_rust::xxh3::xxh3_64(&framed)
 }
 
@@ -247,6 +251,7 @@ pub fn signal_to_proto(signal: &Signal) -> v1::Signal {
         attributes: json(&signal.attributes),
         traceparent: format_traceparent(signal.trace.as_ref()),
         address_time: signal.address_time.map(|t| t.0),
+        edit_lists: signal.edit_lists,
         schema_version: String::new(),
         exact_time: false,
         unless_erased_since: None,
@@ -273,6 +278,7 @@ pub fn signal_from_stored(sent: v1::Signal) -> Result<Signal, Unreadable> {
         history: sent.history() != v1::History::Unspecified,
         trace: TraceParent::parse(&sent.traceparent),
         address_time: sent.address_time.map(Time),
+        edit_lists: sent.edit_lists,
         id: sent.id,
         source: sent.source,
         kind: sent.r#type,

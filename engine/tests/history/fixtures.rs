@@ -308,6 +308,7 @@ impl DecisionGenerator {
             history: false,
             trace: None,
             address_time: None,
+            edit_lists: false,
         };
         let cause = match kind {
             "leaves" => stored::cause::Cause::Leave(stored::LeaveCause::default()),

@@ -121,6 +121,7 @@ pub fn signal(id: &str, kind: &str, customer: &Identifier) -> Signal {
         history: false,
         trace: None,
         address_time: None,
+        edit_lists: false,
     }
 }
 

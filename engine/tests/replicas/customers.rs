@@ -187,6 +187,7 @@ fn a_packed_customers_header_stores_the_next_due_time_or_the_idle_time() {
         history: false,
         trace: None,
         address_time: None,
+        edit_lists: false,
     }));
     let timer = EventKind::TimerArmed(Timer {
         visit: 1,
@@ -253,6 +254,7 @@ fn a_queued_signal_that_is_unmatched_on_release_is_listed_under_its_own_id() {
         history: false,
         trace: None,
         address_time: None,
+        edit_lists: false,
     };
     let (held, resumed) = held_and_resumed();
     let waits = EventKind::SignalWaits(Box::new(waited.clone()));

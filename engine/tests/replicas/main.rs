@@ -79,6 +79,7 @@ impl Owner {
             history: false,
             trace: None,
             address_time: None,
+            edit_lists: false,
         };
 
         let moment = Moment::for_signal(&signal, at);

@@ -189,6 +189,7 @@ pub(super) fn opts_out(kind: &str, attributes: BTreeMap<String, Value>) -> bool 
         history: false,
         trace: None,
         address_time: None,
+        edit_lists: false,
     })
 }
 

@@ -8,7 +8,7 @@ use crate::customers::broadcast::{Archive, ArchivedRun};
 use crate::customers::contact::consent;
 use crate::customers::contact::state::ConsentRecord;
 use crate::customers::early::EarlyFact;
-use crate::customers::lists::{ListTimes, ListUpdate, applies_list_edits};
+use crate::customers::lists::{ListTimes, ListUpdate};
 use crate::customers::waiting::{EntryChange, QueuedSignal};
 use crate::data::identifier::Origin;
 use crate::data::signal::{Identifier, Signal};
@@ -17,7 +17,6 @@ use crate::data::value::Value;
 use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::Status;
 use crate::executions::split::Assignments;
-use crate::feature::NEWEST_LEVEL;
 use crate::limits;
 use crate::linking::{Conflict, LatestIdentifier, Links};
 use std::collections::BTreeMap;
@@ -196,16 +195,6 @@ impl Customer {
     /// Computes a signal's changes: new identifiers, and attributes that are at least as recent as
     /// the stored ones. Anything that would exceed a limit is listed in `left_out`.
     pub fn compute_change(&self, signal: &Signal, at: Time) -> CustomerChange {
-        self.compute_change_at_level(signal, at, NEWEST_LEVEL)
-    }
-
-    /// Like [`Customer::compute_change`], in a cluster at this feature level.
-    pub(crate) fn compute_change_at_level(
-        &self,
-        signal: &Signal,
-        at: Time,
-        level: u32,
-    ) -> CustomerChange {
         let mut change = CustomerChange::default();
         for identifier in &signal.identifiers {
             let known =
@@ -232,9 +221,7 @@ impl Customer {
             }
 
             let occurred = signal.address_time_of(name, occurred).unwrap_or(occurred);
-            let update = self
-                .list_update(name, value, occurred)
-                .filter(|_| applies_list_edits(signal, level));
+            let update = self.list_update(signal, name, value, occurred);
             let ListUpdate { attribute, times } = update.unwrap_or_else(|| ListUpdate {
                 attribute: self.newer_attribute(name, value, occurred),
                 times: ListTimes::default(),

@@ -274,6 +274,7 @@ impl UpcomingOccurrences<'_> {
             history: false,
             trace: None,
             address_time: None,
+            edit_lists: false,
         }
     }
 

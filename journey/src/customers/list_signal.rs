@@ -135,6 +135,7 @@ pub(crate) fn placeholder_signal(
         history: false,
         trace: None,
         address_time: None,
+        edit_lists: false,
     }
 }
 

@@ -6,13 +6,11 @@
 use crate::customers::address::ADDRESS_NAMES;
 use crate::customers::contact::consent::is_consent_attribute;
 use crate::customers::customer::{Attribute, Customer, CustomerChange};
-use crate::customers::notice::is_internal;
 use crate::data::list::{ListEdit, TAGS_ATTRIBUTE, has_item, item_key, items_of, split_items};
 use crate::data::signal::{IMPORT_SOURCE, Signal};
 use crate::data::time::Time;
 use crate::data::value::Value;
 use crate::executions::event::Action;
-use crate::feature::Feature;
 use crate::limits::MAX_LIST_ITEM_TIMES_PER_CUSTOMER;
 use crate::problem::shorten;
 use std::collections::{BTreeMap, BTreeSet};
@@ -92,11 +90,12 @@ impl Customer {
     /// The effect of a signal's `value` for an attribute; `None` if no list edit is involved.
     pub(crate) fn list_update(
         &self,
+        signal: &Signal,
         name: &str,
         value: &Value,
         occurred: Time,
     ) -> Option<ListUpdate> {
-        let edit = ListEdit::from_value(value).filter(|_| !ADDRESS_NAMES.contains(&name));
+        let edit = signal.list_edit(value).filter(|_| !ADDRESS_NAMES.contains(&name));
         if edit.is_none() && !self.list_times.has_list(name) {
             return None;
         }
@@ -118,6 +117,22 @@ impl Customer {
 
         let occurred = occurred.max(self.attribute_time(name));
         Some(ListUpdate { attribute: value.map(|value| Attribute { value, occurred }), times })
+    }
+
+    /// A list as it was at `time`, given the items that were `removed` since; `None` if the whole
+    /// attribute has been replaced since.
+    pub(crate) fn list_as_of(
+        &self,
+        name: &str,
+        time: Time,
+        removed: impl Iterator<Item = String>,
+    ) -> Option<Value> {
+        if self.list_replaced_at(name) > time {
+            return None;
+        }
+        let mut kept = self.list_elements(name);
+        kept.retain(|element| !self.list_times.is_edited_after(name, &element.to_text(), time));
+        Some(distinct_list(kept, removed.map(Value::String)))
     }
 
     /// The items of both customers in a merge; `None` if neither has edited this attribute.
@@ -167,7 +182,7 @@ impl Customer {
             return Vec::new();
         }
         let replaced =
-            signal.attributes.iter().filter(|(_, value)| ListEdit::from_value(value).is_none());
+            signal.attributes.iter().filter(|(_, value)| signal.list_edit(value).is_none());
         let remarks = replaced.filter_map(|(name, _)| {
             let kept = items_of(&change.attributes.get(name)?.value);
             let kept = BTreeSet::from_iter(kept.iter().map(|item| item_key(item)));
@@ -175,7 +190,7 @@ impl Customer {
             lost.retain(|item| self.list_times.is_edited_after(name, item, NEVER) && !kept.contains(&item_key(item)));
 
             let lost = shorten(&lost.join(", "));
-            (!lost.is_empty()).then(|| format!("`{name}` was replaced and lost {lost}; to keep other items, send `$add` and `$remove`"))
+            (!lost.is_empty()).then(|| format!("`{name}` was replaced and lost {lost}; to keep other items, send `$add` and `$remove` with `edit_lists`"))
         });
         remarks.collect()
     }
@@ -225,20 +240,29 @@ impl Customer {
     }
 }
 
-/// Until an upgrade is finished, an application's edit is stored as a map, as an older node would
-/// store it. Sojourn sends its own edits only afterwards, even if this node has yet to learn that.
-pub(crate) fn applies_list_edits(signal: &Signal, level: u32) -> bool {
-    Feature::Tags.is_available_at(level) || is_internal(&signal.kind)
+impl Signal {
+    /// Reads one of this signal's attribute values as a list edit; `None` if it is a whole value.
+    pub(crate) fn list_edit(&self, value: &Value) -> Option<ListEdit> {
+        if self.edit_lists { ListEdit::from_value(value) } else { None }
+    }
+
+    /// What a customer without the attribute gets from one of this signal's attribute values.
+    pub fn initial_value(&self, value: &Value) -> Value {
+        match self.list_edit(value) {
+            Some(edit) => Value::List(edit.add.into_iter().map(Value::String).collect()),
+            None => value.clone(),
+        }
+    }
 }
 
-/// A receipt's remarks on the edits that were stored as maps.
-pub(crate) fn unapplied_edit_remarks(signal: &Signal, level: u32) -> Vec<String> {
-    if signal.attributes.is_empty() || applies_list_edits(signal, level) {
+/// A receipt's remarks on the values that look like list edits, but were stored as maps.
+pub(crate) fn unapplied_edit_remarks(signal: &Signal) -> Vec<String> {
+    if signal.edit_lists {
         return Vec::new();
     }
     let edits = signal.attributes.iter().filter(|(_, value)| ListEdit::from_value(value).is_some());
     let remarks = edits.map(|(name, _)| {
-        format!("`{name}` was read as a whole value: `$add` and `$remove` edit a list only once the cluster's upgrade is finished")
+        format!("`{name}` was read as a whole value: `$add` and `$remove` need `edit_lists`")
     });
     remarks.collect()
 }
@@ -249,7 +273,7 @@ fn elements_of(value: &Value) -> Vec<Value> {
         Value::Null => Vec::new(),
         Value::List(elements) => elements.clone(),
         Value::String(text) => split_items(text).into_iter().map(Value::String).collect(),
-        // An edit that was stored before the upgrade stands for the items that it adds.
+        // An edit that was stored as a map stands for the items that it adds.
         other => match ListEdit::from_value(other) {
             Some(stored) => stored.add.into_iter().map(Value::String).collect(),
             None => vec![other.clone()],

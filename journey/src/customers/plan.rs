@@ -157,7 +157,7 @@ pub fn plan_with_entry_caps(
     let is_new = customer.is_none();
     let mut customer = customer.cloned().unwrap_or_else(|| Arc::new(Customer::new(key.clone())));
 
-    let mut change = customer.compute_change_at_level(signal, at, level);
+    let mut change = customer.compute_change(signal, at);
     let time = signal.time.map_or(at, |time| time.min(at));
     if Feature::ConsentEvidence.is_available_at(level) {
         record_consent(&customer, stated, time, &mut change);
@@ -173,6 +173,7 @@ pub fn plan_with_entry_caps(
         let mark = unconfirmed::form_only_change(catalog, &customer, exists, stated, time, level);
         change.attributes.extend(mark);
     }
+    // Sojourn's own edits can reach a node that has yet to learn that the upgrade is finished.
     if !change.list_times.is_empty() && !Feature::Tags.is_available_at(level) {
         change.list_times.0.clear();
     }

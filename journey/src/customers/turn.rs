@@ -33,7 +33,7 @@ use crate::customers::plan::{
     Catalog, Enrolment, EnrolmentObstacle, PlanPart, late, plan_with_entry_caps,
 };
 use crate::customers::waiting::EntryChange;
-use crate::data::list::{ListEdit, check_item};
+use crate::data::list::check_item;
 use crate::data::signal::{AWAITS_WAKE, FEEDBACK, IMPORTED, Signal, TAGGED};
 use crate::executions::decide::Moment;
 use crate::executions::event::EventKind;
@@ -142,7 +142,7 @@ fn tagging_failure(
         return Some(customer_not_found(context));
     }
 
-    let edits = signal.attributes.values().filter_map(ListEdit::from_value);
+    let edits = signal.attributes.values().filter_map(|value| signal.list_edit(value));
     if let Some(why) = edits.flat_map(|edit| edit.add).find_map(|tag| check_item(&tag).err()) {
         return Some(TurnOutcome::Refused(why));
     }
@@ -225,7 +225,7 @@ fn prepare_signal(
             signal,
             moment.occurred,
         ))
-        .chain(crate::customers::lists::unapplied_edit_remarks(signal, moment.level))
+        .chain(crate::customers::lists::unapplied_edit_remarks(signal))
         .chain(linking_notes)
         .collect();
     if let Some(before) = &record {

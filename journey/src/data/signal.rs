@@ -39,6 +39,8 @@ pub struct Signal {
     /// When the signal's email address and phone number were known to be current, if the sender
     /// says so.
     pub address_time: Option<Time>,
+    /// Whether attribute values such as `{"$add": ["vip"]}` edit lists. Otherwise they are maps.
+    pub edit_lists: bool,
 }
 
 pub use crate::data::reason::AWAITS_WAKE;

@@ -190,6 +190,7 @@ mod tests {
             history: false,
             trace: None,
             address_time: None,
+            edit_lists: false,
         };
         let fulfilled =
             |json: &str| [2, 5, 7].map(|number| conditions.is_met(number, &signal(json)));

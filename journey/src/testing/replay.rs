@@ -198,6 +198,7 @@ pub fn stage_visits(
             history: false,
             trace: None,
             address_time: None,
+            edit_lists: false,
         });
     }
     drop(simulation);

@@ -8,7 +8,7 @@
 //!     customer: { application_id: a-1 }      # the first is the customer key
 //!     groups: { offer: control }             # the customer's group in each split; otherwise drawn
 //!     steps:
-//!       # optional keys: id, source, time, data, attributes, customer
+//!       # optional keys: id, source, time, data, attributes, edit_lists, customer
 //!       - signal: web.form.submitted
 //!         data: { form: loan }
 //!         expect:
@@ -363,11 +363,12 @@ impl<'c> TestRun<'c> {
             did.concerned = self.receiving_executions(step, outcome)?;
         } else if step.data.is_some()
             || step.attributes.is_some()
+            || step.edit_lists
             || step.id.is_some()
             || step.source.is_some()
         {
             return Err(
-                "`data`, `attributes`, `id` and `source` belong to a signal: expected `signal`"
+                "`data`, `attributes`, `edit_lists`, `id` and `source` belong to a signal: expected `signal`"
                     .to_owned(),
             );
         }
@@ -411,6 +412,7 @@ impl<'c> TestRun<'c> {
             history,
             trace: None,
             address_time: None,
+            edit_lists: step.edit_lists,
         };
         if let Err(wrong) = signal.check() {
             let texts: Vec<String> =

@@ -28,6 +28,7 @@ fn signal(kind: &str, data: &str, attributes: &str) -> Signal {
         history: false,
         trace: None,
         address_time: None,
+        edit_lists: false,
     }
 }
 

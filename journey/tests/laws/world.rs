@@ -176,6 +176,7 @@ impl<'s> World<'s> {
             history: imported.is_some(),
             trace: None,
             address_time: None,
+            edit_lists: false,
         });
     }
 

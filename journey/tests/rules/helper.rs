@@ -87,6 +87,7 @@ pub fn signal(text: &str, id: &str, now: Time) -> Signal {
         history: false,
         trace: None,
         address_time: None,
+        edit_lists: false,
     };
 
     if rest.starts_with('{') {

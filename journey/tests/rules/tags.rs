@@ -12,6 +12,7 @@ use sojourn_journey::testing::testfile;
 fn signal_with_tags(time: &str, value: &str) -> Signal {
     Signal {
         attributes: parse_map(&format!(r#"{{"tags": {value}}}"#)),
+        edit_lists: true,
         ..signal("crm.updated", "1", at(time))
     }
 }
@@ -67,12 +68,13 @@ fn edits_and_replacements_give_the_same_tags_in_any_order_and_when_repeated() {
 }
 
 #[test]
-fn a_tag_edit_is_stored_as_a_plain_map_until_the_upgrade_is_finished() {
+fn a_tag_edit_is_stored_as_a_plain_map_unless_its_signal_asks_to_edit_lists() {
     let mut simulation = Simulation::new([], "default");
-    for (level, tag, stored) in [(10, "a", r#"{"$add":["a"]}"#), (11, "b", r#"["a","b"]"#)] {
-        simulation.set_level(level);
+    for (edit_lists, tag, stored) in
+        [(false, "a", r#"{"$add":["a"]}"#), (true, "b", r#"["a","b"]"#)]
+    {
         let edit = signal_with_tags("1s", &format!(r#"{{"$add": ["{tag}"]}}"#));
-        simulation.signal(&Signal { id: tag.to_owned(), ..edit });
+        simulation.signal(&Signal { id: tag.to_owned(), edit_lists, ..edit });
         let customer = simulation.customer(&key()).expect("a customer");
         assert_eq!(customer.attributes["tags"].value.to_json(), stored);
     }
@@ -187,6 +189,14 @@ tests:
       - hold: checking
       - { signal: shop.refunded, expect: { tags: [buyer, tea] } }
       - { resume: checked, expect: { tags: [tea] } }
+  - test: an application edits tags in history and during a hold
+    customer: { id: c1 }
+    steps:
+      - history: [{ signal: crm.synced, time: -3d, edit_lists: true, attributes: { tags: { $add: [old] } } }]
+      - { signal: shop.ordered, data: { line: tea } }
+      - hold: checking
+      - { signal: shop.refunded, edit_lists: true, attributes: { tags: { $add: [vip] } } }
+      - { resume: checked, expect: { tags: [old, tea, vip] } }
   - test: history runs no action
     customer: { id: c1 }
     steps:

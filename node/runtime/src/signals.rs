@@ -45,7 +45,8 @@ pub fn validate_and_authorize(
         api.require_feature(Feature::CustomerImport)?;
     } else if signal.r#type == FEEDBACK {
         api.require_feature(Feature::MessageRecords)?;
-    } else if signal.r#type == TAGGED {
+    }
+    if signal.r#type == TAGGED || signal.edit_lists {
         api.require_feature(Feature::Tags)?;
     }
     CustomerInput::signal(space, signal).map_err(|wrong| invalid_fields(&wrong))

@@ -69,6 +69,7 @@ fn signal(customer: usize, id: usize, kind: &str, time: Option<Time>) -> Signal 
         history: false,
         trace: None,
         address_time: None,
+        edit_lists: false,
     }
 }
 

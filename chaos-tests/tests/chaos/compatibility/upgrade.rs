@@ -2,7 +2,7 @@
 //! their binaries too.
 
 use crate::support::ensure_contains;
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use flate2::read::GzDecoder;
 use sojourn_chaos_tests::cli::Cli;
 use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
@@ -10,6 +10,7 @@ use sojourn_chaos_tests::http;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::restore::restore_server;
 use sojourn_chaos_tests::wait::until;
+use sojourn_client::{Outcome, Signal};
 use sojourn_journey::feature::{LAST_AUTOMATIC_LEVEL, NEWEST_LEVEL};
 use sojourn_proto::cluster::identity_client::IdentityClient;
 use sojourn_proto::cluster::{self as wire, nodes_client::NodesClient};
@@ -265,6 +266,11 @@ async fn a_cluster_at_level_10_keeps_its_features_and_its_level_until_the_upgrad
     }
     assert_at_level(cluster.node(0), 10).await?;
     assert_backup_keeps_level(&cluster, 10).await?;
+
+    let edit = Signal::new("crm.synced").source("crm").customer("id", "waits").edit_lists();
+    let outcome = cluster.client()?.send(edit).await?;
+    let Outcome::Refused(refusal) = outcome else { bail!("expected a refusal, got {outcome:?}") };
+    ensure_contains(&refusal.to_string(), "feature level 11 is required")?;
 
     ensure_contains(&cli.expect_exit(0, FINISH_UPGRADE_ARGS).await?, "rose from 10 to")?;
     assert_at_level(cluster.node(0), NEWEST_LEVEL).await

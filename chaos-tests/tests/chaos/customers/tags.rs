@@ -94,6 +94,23 @@ async fn a_tag_starts_a_journey_and_a_tag_set_by_that_journey_selects_broadcast_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_signal_edits_a_list_only_on_request() -> Result<()> {
+    let shop = Shop::open(Setup::default()).await?;
+    let cli = shop.server.commands();
+    run(&cli, "customer create id=ann --tag fair --tag trial").await?;
+
+    let send = "signal send crm.synced --customer id=ann --attributes";
+    run(&cli, &format!(r#"{send} {{"tags":{{"$add":["vip"],"$remove":["trial"]}}}} --edit-lists"#))
+        .await?;
+    let receipt = run(&cli, &format!(r#"{send} {{"pets":{{"$add":["cat"]}}}} --json"#)).await?;
+    ensure_contains(&receipt, "`pets` was read as a whole value")?;
+
+    let ann = cli.json(&["customer", "show", "id=ann"]).await?;
+    ensure!(ann["tags"] == serde_json::json!(["fair", "vip"]), "{ann}");
+    ensure_contains(&ann["attributes"].to_string(), r#"{"$add":["cat"]}"#)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn topic_changes_update_an_audience_but_only_a_customers_own_choice_starts_a_journey()
 -> Result<()> {
     let shop = Shop::open(Setup::default()).await?;

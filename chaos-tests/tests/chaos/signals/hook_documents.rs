@@ -301,6 +301,26 @@ async fn a_cloud_event_sets_attributes() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_cloud_event_edits_a_list_on_request() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let url = format!("http://{}/events", server.http_address());
+    let structured = [("content-type", "application/cloudevents+json")];
+    for (tag, flag, status) in
+        [("a", json!(true), 200), ("b", json!("true"), 200), ("c", json!("maybe"), 422)]
+    {
+        let event = json!({
+            "specversion": "1.0", "id": tag, "source": "shop", "type": "shop.seen", "customer": "id=1",
+            "customerattributes": { "tags": { "$add": [tag] } }, "editlists": flag,
+        });
+        post(&url, &structured, &event).await?.with_status(status)?;
+    }
+
+    let customer = server.commands().json(&["customer", "show", "id=1"]).await?;
+    ensure!(customer["tags"] == json!(["a", "b"]), "{customer}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_guarded_cluster_accepts_hooks_and_write_keys_but_limits_their_secrets() -> Result<()> {
     let guarded = GuardedCluster::start().await?;
     use_types(&guarded.admin()?, &["shop.seen", "app.Seen"]).await?;

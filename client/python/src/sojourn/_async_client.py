@@ -85,6 +85,7 @@ class AsyncSojourn(BaseClient):
         time: datetime | None = None,
         source: str | None = None,
         traceparent: str | None = None,
+        edit_lists: bool = False,
     ) -> Receipt:
         """Sends a signal, like `Sojourn.send`. Concurrent sends for one customer take effect in the order in which they started.
 
@@ -92,7 +93,15 @@ class AsyncSojourn(BaseClient):
         """
         id = new_id() if id is None else id
         signal = Signal(
-            type, customer=customer, data=data, attributes=attributes, id=id, time=time, source=source, traceparent=traceparent
+            type,
+            customer=customer,
+            data=data,
+            attributes=attributes,
+            id=id,
+            time=time,
+            source=source,
+            traceparent=traceparent,
+            edit_lists=edit_lists,
         )
         return _sending.only_receipt(await self._send([signal]))
 

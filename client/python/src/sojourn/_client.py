@@ -32,6 +32,7 @@ class Sojourn(BaseClient):
         time: datetime | None = None,
         source: str | None = None,
         traceparent: str | None = None,
+        edit_lists: bool = False,
     ) -> Receipt:
         """Sends a signal, and returns its receipt once it is durable. The arguments are those of `Signal`.
 
@@ -41,7 +42,15 @@ class Sojourn(BaseClient):
         """
         id = new_id() if id is None else id
         signal = Signal(
-            type, customer=customer, data=data, attributes=attributes, id=id, time=time, source=source, traceparent=traceparent
+            type,
+            customer=customer,
+            data=data,
+            attributes=attributes,
+            id=id,
+            time=time,
+            source=source,
+            traceparent=traceparent,
+            edit_lists=edit_lists,
         )
         return _sending.only_receipt(self._send([signal]))
 

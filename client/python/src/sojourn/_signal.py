@@ -35,6 +35,8 @@ class Signal:
     source: str | None = None
     """The default is the client's source."""
     traceparent: str | None = None
+    edit_lists: bool = False
+    """Whether `$add` and `$remove` in an attribute change a list, such as the customer's tags."""
 
 
 @dataclass(frozen=True)
@@ -61,6 +63,8 @@ def encode_signal(signal: Signal, default_source: str | None) -> EncodedSignal:
         "data": signal.data,
         "attributes": signal.attributes,
         "traceparent": signal.traceparent,
+        # Earlier servers do not know this field.
+        "edit_lists": signal.edit_lists or None,
     }
     # This folds at least as much as the server does, so two spellings of one identifier always share a lane.
     lanes = (unicodedata.normalize("NFC", f"{i['name']}:{i['value'].strip().lower()}") for i in names)

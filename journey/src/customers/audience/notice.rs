@@ -133,5 +133,6 @@ pub(super) fn notice_signal(audience: &str, entry: &Membership) -> Signal {
         history: false,
         trace: None,
         address_time: None,
+        edit_lists: false,
     }
 }

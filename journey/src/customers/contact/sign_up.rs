@@ -118,6 +118,7 @@ pub(super) fn subscription_change(
         history: false,
         trace: None,
         address_time: None,
+        edit_lists: false,
     };
     customer.compute_change(&equivalent, at)
 }

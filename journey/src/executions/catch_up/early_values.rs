@@ -9,6 +9,7 @@ use crate::customers::customer::{Attribute, Customer};
 use crate::customers::early::facts_of;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
+use crate::data::value::Value;
 use crate::executions::event::{Cause, Event, EventKind};
 use crate::executions::execution::{EventTimes, Execution, Status};
 use crate::executions::migration::stage_named;
@@ -143,9 +144,8 @@ impl DecidedInput<'_> {
         let names = early.signal.attributes.keys();
         for name in names.filter(|name| early.is_source_of(name, self.customer)) {
             customer.attributes.remove(name);
-            if let Some(value) = self.signal.and_then(|signal| signal.attributes.get(name)) {
-                let attribute = Attribute { value: value.clone(), occurred: time };
-                customer.attributes.insert(name.clone(), attribute);
+            if let Some(value) = self.value_as_of(name, time) {
+                customer.attributes.insert(name.clone(), Attribute { value, occurred: time });
             }
         }
 
@@ -155,6 +155,19 @@ impl DecidedInput<'_> {
             times.last = times.first;
             signals.insert(kind.clone(), times);
         }
+    }
+
+    /// What is known of an attribute as of `time`, before early signals changed it.
+    fn value_as_of(&self, name: &str, time: Time) -> Option<Value> {
+        let since = self.history.signals.values().filter(|early| early.occurred_at() > time);
+        let edits = since.filter_map(|early| early.edit_of(name));
+        let removed = edits.flat_map(|edit| edit.remove);
+        if let Some(list) = self.customer.list_as_of(name, time, removed) {
+            return Some(list);
+        }
+
+        let late = self.signal?;
+        Some(late.initial_value(late.attributes.get(name)?))
     }
 
     fn holds(&self, condition: &Expression, customer: &Customer, event: &Event) -> bool {

@@ -4,6 +4,7 @@
 use super::EarlySignal;
 use crate::customers::customer::Customer;
 use crate::customers::notice::is_internal;
+use crate::data::list::ListEdit;
 use crate::data::signal::Signal;
 use crate::language::compiled::CompiledJourney;
 use crate::language::expr::{Expression, Scope};
@@ -88,10 +89,16 @@ impl EarlySignal {
                 .any(|name| self.is_source_of(name, customer))
     }
 
-    /// Whether the signal has set an attribute's current value.
+    /// Whether the signal has set an attribute's current value, or some of a list's items.
     pub(super) fn is_source_of(&self, attribute: &str, customer: &Customer) -> bool {
-        self.signal.attributes.contains_key(attribute)
-            && customer.attributes.get(attribute).is_some_and(|a| a.occurred == self.occurred_at())
+        let Some(current) = customer.attributes.get(attribute) else { return false };
+        let is_newest = self.signal.attributes.contains_key(attribute)
+            && current.occurred == self.occurred_at();
+        is_newest || self.edit_of(attribute).is_some()
+    }
+
+    pub(super) fn edit_of(&self, attribute: &str) -> Option<ListEdit> {
+        self.signal.list_edit(self.signal.attributes.get(attribute)?)
     }
 }
 

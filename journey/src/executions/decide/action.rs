@@ -130,6 +130,7 @@ impl DecisionBuilder<'_> {
             history: false,
             trace: self.trace,
             address_time: None,
+            edit_lists: false,
         };
 
         if self.must_queue_input() {

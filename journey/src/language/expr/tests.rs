@@ -80,6 +80,7 @@ fn signal() -> Signal {
         history: false,
         trace: None,
         address_time: None,
+        edit_lists: false,
     }
 }
 

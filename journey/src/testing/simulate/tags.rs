@@ -53,6 +53,7 @@ impl Simulation<'_> {
             history: false,
             trace: None,
             address_time: None,
+            edit_lists: true,
         };
         let now = Moment::now(self.now());
         let tagging = TurnInput::Signal(SignalDelivery::unrestricted(&signal));

@@ -129,6 +129,9 @@ pub(super) struct Step {
     /// The customer attributes that the signal sets.
     #[schemars(with = "Option<BTreeMap<String, Json>>")]
     pub(super) attributes: Option<LocatedValue>,
+    /// Whether `$add` and `$remove` in an attribute change a list.
+    #[serde(default)]
+    pub(super) edit_lists: bool,
     /// Replaces the test's customer for this step.
     #[schemars(with = "Option<BTreeMap<String, TextOrNumber>>")]
     pub(super) customer: Option<BTreeMap<String, String>>,

@@ -84,7 +84,9 @@ fn step_fields(step: &Step, text: &str) -> Fields {
         let rows = rows.iter().map(|row| Json::from_iter(step_fields(row, text)));
         fields.push(("history", rows.collect()));
     }
-    for (name, is_set) in [("retry", step.retry), ("wake", step.wake)] {
+    for (name, is_set) in
+        [("retry", step.retry), ("wake", step.wake), ("edit_lists", step.edit_lists)]
+    {
         fields.extend(is_set.then_some((name, Json::Bool(true))));
     }
 

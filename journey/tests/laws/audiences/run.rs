@@ -176,6 +176,7 @@ impl Run {
             history: sent.history,
             trace: None,
             address_time: None,
+            edit_lists: false,
         };
 
         self.simulation.signal(&signal);

@@ -39,6 +39,7 @@ impl Arrival {
             history: false,
             trace: None,
             address_time: None,
+            edit_lists: false,
         }
     }
 }

@@ -76,7 +76,16 @@ fn a_stage_left_at_once_because_of_an_early_signals_value_counts_as_passed_throu
         ("customer.plan == 'pro'", "opened0 paid3,plan=pro failed2", "thanks"),
         ("customer.plan != 'free'", "opened0 paid3,plan=pro failed2,plan=free", "thanks"),
         ("happened($paid)", "opened0 paid3 failed2", "thanks"),
+        ("has_tag('vip')", "opened0 paid3,tag=vip failed2,tag=late", "thanks"),
+        ("has_tag('vip')", "opened0 paid3,tag=vip paid4,tag=payer failed2", "thanks"),
+        (
+            "has_tag('owes') == false",
+            "opened0,tag=owes paid3,untag=owes paid4,tag=a failed2",
+            "thanks",
+        ),
         // The condition was already true, so the true order sends both messages too.
+        ("has_tag('vip')", "opened0,tag=vip paid3,tag=payer failed2", "demand thanks"),
+        ("has_tag('vip')", "opened0 paid3,tag=payer failed2,tag=vip", "demand thanks"),
         ("$key == 'a'", "opened0,key=a paid3,key=a failed2", "demand thanks"),
         ("customer.plan == 'pro'", "opened0 paid3,plan=pro failed2,plan=pro", "demand thanks"),
         ("happened($paid)", "opened0 paid1 paid3 failed2", "demand thanks"),

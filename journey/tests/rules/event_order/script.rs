@@ -9,6 +9,7 @@
 //! | `at=05T08:30:00` | The event time, from the day of January 2026 on |
 //! | `key=a` | Adds `key` to the data |
 //! | `plan=pro` | Sets that attribute |
+//! | `tag=vip`, `untag=vip` | Adds or removes that tag |
 //! | `device`, `both` | Has a second identifier instead of the customer's, or as well |
 //! | `imported` | Is imported history |
 //!
@@ -17,6 +18,7 @@
 
 use crate::helper::{World, at, compile, format_outcome, key, parse_span, signal};
 use sojourn_journey::customers::contact::ContactPolicy;
+use sojourn_journey::data::list::ListEdit;
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::data::value::Value;
@@ -185,6 +187,8 @@ fn parse_signal(input: &str, now: Time) -> Signal {
             }
             ("key", value) => _ = signal.data.insert("key".to_owned(), text(value)),
             ("plan", value) => _ = signal.attributes.insert("plan".to_owned(), text(value)),
+            ("tag", tag) => edit_tags(&mut signal, &ListEdit::adding(vec![tag.to_owned()])),
+            ("untag", tag) => edit_tags(&mut signal, &ListEdit::removing(vec![tag.to_owned()])),
             ("device", _) => signal.identifiers = vec![device()],
             ("both", _) => signal.identifiers.push(device()),
             ("imported", _) => signal.history = true,
@@ -192,4 +196,9 @@ fn parse_signal(input: &str, now: Time) -> Signal {
         }
     }
     signal
+}
+
+fn edit_tags(signal: &mut Signal, edit: &ListEdit) {
+    signal.attributes.insert("tags".to_owned(), edit.to_value());
+    signal.edit_lists = true;
 }

@@ -173,6 +173,7 @@ fn tagging_signal(request: &v1::ChangeTagsRequest) -> Result<v1::Signal, Status>
         r#type: TAGGED.to_owned(),
         data: object("actor", actor).into(),
         attributes: attributes.into(),
+        edit_lists: true,
         ..v1::Signal::default()
     })
 }

@@ -53,6 +53,7 @@ pub fn add_list_items(signal: &mut v1::Signal, lists: &[ImportedListItems]) -> R
         }
     }
     signal.attributes = Value::Map(attributes).to_json().into();
+    signal.edit_lists = true;
     Ok(())
 }
 

@@ -1,7 +1,6 @@
 //! Describes a signal as a catalogue entry.
 
 use crate::limits;
-use sojourn_journey::data::list::ListEdit;
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::language::compiled::FactPath;
@@ -22,7 +21,7 @@ pub(super) fn shape_hash(space: &str, signal: &Signal) -> u64 {
     let hash = [space, &signal.kind, &signal.source]
         .into_iter()
         .chain(names)
-        .fold(0, |hash, name| xxh3_64_with_seed(name.as_bytes(), hash));
+        .fold(u64::from(signal.edit_lists), |hash, name| xxh3_64_with_seed(name.as_bytes(), hash));
     let hash = hash_object_shape(&signal.data, MAX_FIELD_DEPTH, hash);
     hash_object_shape(&signal.attributes, MAX_FIELD_DEPTH, hash)
 }
@@ -42,8 +41,7 @@ fn hash_object_shape(object: &Object, depth: usize, mut hash: u64) -> u64 {
 
 pub(super) fn to_seen_type(signal: &Signal, sent: &v1::Signal, now: i64) -> stored::SeenType {
     let (data, all_data) = fields(&signal.data, now);
-    let (attributes, all_attributes) =
-        fields(&convert_list_edits_to_lists(&signal.attributes), now);
+    let (attributes, all_attributes) = fields(&convert_list_edits_to_lists(signal), now);
     let identifiers = signal.identifiers.iter().map(|i| v1::SignalField {
         path: i.name.clone(),
         kind: "text".to_owned(),
@@ -74,14 +72,9 @@ pub(super) fn to_seen_type(signal: &Signal, sent: &v1::Signal, now: i64) -> stor
 }
 
 /// A signal's attributes as conditions will see them, where a list edit has become a list.
-fn convert_list_edits_to_lists(attributes: &Object) -> Object {
-    let mut stored = attributes.clone();
-    for value in stored.values_mut() {
-        if let Some(edit) = ListEdit::from_value(value) {
-            *value = Value::List(edit.add.into_iter().map(Value::String).collect());
-        }
-    }
-    stored
+fn convert_list_edits_to_lists(signal: &Signal) -> Object {
+    let attributes = signal.attributes.iter();
+    attributes.map(|(name, value)| (name.clone(), signal.initial_value(value))).collect()
 }
 
 /// The fields of an object, outer ones first, and whether these are all of them.
