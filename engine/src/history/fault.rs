@@ -193,6 +193,8 @@ const NEARLY_FULL_BYTES: u64 = 1 << 20;
 fn error_message(error: &fjall::Error) -> String {
     match error {
         fjall::Error::Io(io) | fjall::Error::Storage(fjall::LsmError::Io(io)) => io.to_string(),
+        // The thread that met the failure got its cause. Others may notice first, and get only this.
+        fjall::Error::Poisoned => "an earlier write or sync failed".to_owned(),
         fjall::Error::Storage(fjall::LsmError::ChecksumMismatch { .. }) => {
             "a block does not match its checksum".to_owned()
         }
