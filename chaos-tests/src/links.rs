@@ -4,12 +4,14 @@
 //! The proxy identifies the calling process through `/proc`, so each direction between two nodes
 //! can be cut separately. Traffic from other processes, such as the test's clients, always passes.
 
+mod callers;
+
 use crate::process::Addresses;
-use anyhow::{Context, Result, bail};
-use std::collections::{BTreeMap, HashSet};
-use std::net::{IpAddr, SocketAddr, SocketAddrV4};
-use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
+use anyhow::{Result, bail};
+use callers::Callers;
+use std::collections::HashSet;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{TcpListener, TcpStream};
@@ -36,12 +38,10 @@ enum Cut {
     Calls(Direction),
 }
 
-type Processes = Arc<Mutex<BTreeMap<usize, u32>>>;
-
 /// The links between a cluster's nodes, which are identified by their indexes.
 pub struct Links {
     cut: watch::Sender<HashSet<Cut>>,
-    processes: Processes,
+    callers: Arc<Callers>,
     proxies: JoinSet<()>,
 }
 
@@ -55,7 +55,7 @@ impl Links {
     pub fn new() -> Links {
         Links {
             cut: watch::channel(HashSet::new()).0,
-            processes: Processes::default(),
+            callers: Arc::default(),
             proxies: JoinSet::new(),
         }
     }
@@ -77,8 +77,8 @@ impl Links {
                 continue;
             }
             let cut = self.cut.subscribe();
-            let processes = self.processes.clone();
-            self.proxies.spawn(serve(listener, behind, place, cut, processes));
+            let callers = self.callers.clone();
+            self.proxies.spawn(serve(listener, behind, place, cut, callers));
             return Ok(behind);
         }
         bail!("no port is free at both addresses after {MAX_BIND_ATTEMPTS} tries")
@@ -86,8 +86,7 @@ impl Links {
 
     /// Registers a node's current process ID.
     pub fn register_process(&self, place: usize, process: u32) {
-        let mut processes = self.processes.lock().unwrap_or_else(PoisonError::into_inner);
-        processes.insert(place, process);
+        self.callers.register(place, process);
     }
 
     /// Cuts these directions, in addition to any that are already cut.
@@ -119,17 +118,17 @@ async fn serve(
     behind: SocketAddr,
     to: usize,
     cut: watch::Receiver<HashSet<Cut>>,
-    processes: Processes,
+    callers: Arc<Callers>,
 ) {
     let mut connections = JoinSet::new();
     loop {
         tokio::select! {
             Ok((stream, _)) = listener.accept() => {
                 let cut = cut.clone();
-                let processes = processes.clone();
+                let callers = callers.clone();
                 connections.spawn(async move {
                     // Both ends notice a broken connection, so it need not be reported.
-                    let _ = forward_connection(stream, behind, to, processes, cut).await;
+                    let _ = forward_connection(stream, behind, to, callers, cut).await;
                 });
             }
             Some(_) = connections.join_next() => {}
@@ -142,17 +141,14 @@ async fn forward_connection(
     stream: TcpStream,
     behind: SocketAddr,
     to: usize,
-    processes: Processes,
+    callers: Arc<Callers>,
     mut cut: watch::Receiver<HashSet<Cut>>,
 ) -> Result<()> {
-    // Identifying the caller through `/proc` takes tens of milliseconds, which could delay
-    // heartbeats until healthy links time out. So connect first, to fail fast if the node is dead,
-    // and read `/proc` on a blocking thread.
+    // Identifying the caller is slow, so connect first, to fail fast if the node is dead.
     let nothing_is_cut = cut.borrow().is_empty();
     let node = if nothing_is_cut { Some(TcpStream::connect(behind).await?) } else { None };
 
-    let (from, stream) =
-        tokio::task::spawn_blocking(move || (identify_caller(&stream, &processes), stream)).await?;
+    let from = callers.identify(&stream).await?;
     let direction = from.map(|from| [Cut::Calls((from, to)), Cut::Bytes((from, to))]);
     let back = from.map(|from| [Cut::Calls((from, to)), Cut::Bytes((to, from))]);
     wait_until_uncut(&mut cut, direction).await?;
@@ -201,58 +197,6 @@ async fn forward_bytes(
             count => to.write_all(&buffer[..count]).await?,
         }
     }
-}
-
-/// Finds the node that opened a connection.
-fn identify_caller(stream: &TcpStream, processes: &Processes) -> Option<usize> {
-    let processes = processes.lock().unwrap_or_else(PoisonError::into_inner).clone();
-    let SocketAddr::V4(theirs) = stream.peer_addr().ok()? else {
-        return None;
-    };
-    let SocketAddr::V4(ours) = stream.local_addr().ok()? else {
-        return None;
-    };
-    // Retry, because reading `/proc/net/tcp` can skip rows while other sockets close. An
-    // unidentified connection could not be cut.
-    let inode = (0..3).find_map(|_| {
-        let table = std::fs::read_to_string("/proc/net/tcp").ok()?;
-        inode(&table, theirs, ours)
-    })?;
-    let socket = format!("socket:[{inode}]");
-    processes
-        .into_iter()
-        .find(|(_, process)| process_owns_socket(*process, &socket).unwrap_or(false))
-        .map(|(place, _)| place)
-}
-
-/// Finds a socket's inode in the contents of `/proc/net/tcp`.
-fn inode(table: &str, local: SocketAddrV4, remote: SocketAddrV4) -> Option<u64> {
-    let written = |address: SocketAddrV4| {
-        // The kernel prints the address as a native-endian integer.
-        let host = u32::from_ne_bytes(address.ip().octets());
-        format!("{host:08X}:{:04X}", address.port())
-    };
-    let local = written(local);
-    let remote = written(remote);
-    table.lines().find_map(|line| {
-        let mut fields = line.split_whitespace().skip(1);
-        let found = fields.next()? == local && fields.next()? == remote;
-        found.then(|| fields.nth(6)?.parse().ok()).flatten()
-    })
-}
-
-fn process_owns_socket(process: u32, socket: &str) -> Result<bool> {
-    let folder = format!("/proc/{process}/fd");
-    for entry in std::fs::read_dir(&folder).with_context(|| folder.clone())? {
-        // The descriptor may have been closed since it was listed.
-        let Ok(target) = std::fs::read_link(entry?.path()) else {
-            continue;
-        };
-        if target == Path::new(socket) {
-            return Ok(true);
-        }
-    }
-    Ok(false)
 }
 
 #[cfg(test)]
