@@ -119,20 +119,19 @@ impl Customer {
         Some(ListUpdate { attribute: value.map(|value| Attribute { value, occurred }), times })
     }
 
-    /// A list as it was at `time`, given the items that were `removed` since; `None` if the whole
-    /// attribute has been replaced since.
+    /// A list as it was at `time`, given the later edits in event order; `None` if the whole
+    /// attribute has been replaced since. The last edit of each item is taken to have changed it.
     pub(crate) fn list_as_of(
         &self,
         name: &str,
         time: Time,
-        removed: impl Iterator<Item = String>,
+        later_edits: impl Iterator<Item = ListEdit>,
     ) -> Option<Value> {
         if self.list_replaced_at(name) > time {
             return None;
         }
-        let mut kept = self.list_elements(name);
-        kept.retain(|element| !self.list_times.is_edited_after(name, &element.to_text(), time));
-        Some(distinct_list(kept, removed.map(Value::String)))
+        let current = Value::List(self.list_elements(name));
+        Some(later_edits.fold(current, |list, edit| edit.inverse().apply_to(&list)))
     }
 
     /// The items of both customers in a merge; `None` if neither has edited this attribute.
@@ -199,15 +198,13 @@ impl Customer {
     fn edited_list(&self, name: &str, mut edit: ListEdit, occurred: Time) -> Option<Value> {
         let is_current = |item: &String| !self.list_times.is_edited_after(name, item, occurred);
         edit.remove.retain(is_current);
-        let removed = BTreeSet::from_iter(edit.remove.iter().map(|item| item_key(item)));
-        edit.add.retain(|item| is_current(item) && !removed.contains(&item_key(item)));
-        if edit.add.is_empty() && !self.attributes.contains_key(name) {
-            return None;
-        }
+        edit.add.retain(is_current);
 
-        let mut kept = self.list_elements(name);
-        kept.retain(|element| !removed.contains(&item_key(&element.to_text())));
-        Some(distinct_list(kept, edit.add.into_iter().map(Value::String)))
+        match self.attributes.get(name) {
+            Some(known) => Some(edit.apply_to(&known.value)),
+            None if edit.added_items().is_empty() => None,
+            None => Some(edit.apply_to(&Value::Null)),
+        }
     }
 
     /// A whole new value, with the edits that occurred after it but arrived before it.
@@ -240,6 +237,30 @@ impl Customer {
     }
 }
 
+impl ListEdit {
+    /// The list that results from this edit, regardless of when its items last changed.
+    pub(crate) fn apply_to(&self, list: &Value) -> Value {
+        let removed = self.removed_keys();
+        let mut kept = elements_of(list);
+        kept.retain(|element| !removed.contains(&item_key(&element.to_text())));
+        distinct_list(kept, self.added_items().into_iter().map(Value::String))
+    }
+
+    fn inverse(self) -> ListEdit {
+        ListEdit { remove: self.added_items(), add: self.remove }
+    }
+
+    /// The items to add. If an edit both adds and removes an item, the removal wins.
+    fn added_items(&self) -> Vec<String> {
+        let removed = self.removed_keys();
+        self.add.iter().filter(|item| !removed.contains(&item_key(item))).cloned().collect()
+    }
+
+    fn removed_keys(&self) -> BTreeSet<String> {
+        self.remove.iter().map(|item| item_key(item)).collect()
+    }
+}
+
 impl Signal {
     /// Reads one of this signal's attribute values as a list edit; `None` if it is a whole value.
     pub(crate) fn list_edit(&self, value: &Value) -> Option<ListEdit> {
@@ -249,7 +270,7 @@ impl Signal {
     /// What a customer without the attribute gets from one of this signal's attribute values.
     pub fn initial_value(&self, value: &Value) -> Value {
         match self.list_edit(value) {
-            Some(edit) => Value::List(edit.add.into_iter().map(Value::String).collect()),
+            Some(edit) => edit.apply_to(&Value::Null),
             None => value.clone(),
         }
     }

@@ -161,13 +161,15 @@ impl DecidedInput<'_> {
     fn value_as_of(&self, name: &str, time: Time) -> Option<Value> {
         let since = self.history.signals.values().filter(|early| early.occurred_at() > time);
         let edits = since.filter_map(|early| early.edit_of(name));
-        let removed = edits.flat_map(|edit| edit.remove);
-        if let Some(list) = self.customer.list_as_of(name, time, removed) {
-            return Some(list);
-        }
+        let list = self.customer.list_as_of(name, time, edits);
 
-        let late = self.signal?;
-        Some(late.initial_value(late.attributes.get(name)?))
+        // The late signal is direct evidence of the value at its own time.
+        let Some(late) = self.signal else { return list };
+        let Some(sent) = late.attributes.get(name) else { return list };
+        Some(match late.list_edit(sent) {
+            Some(edit) => edit.apply_to(&list.unwrap_or(Value::Null)),
+            None => sent.clone(),
+        })
     }
 
     fn holds(&self, condition: &Expression, customer: &Customer, event: &Event) -> bool {

@@ -91,9 +91,9 @@ impl EarlySignal {
 
     /// Whether the signal has set an attribute's current value, or some of a list's items.
     pub(super) fn is_source_of(&self, attribute: &str, customer: &Customer) -> bool {
-        let Some(current) = customer.attributes.get(attribute) else { return false };
+        let current = customer.attributes.get(attribute);
         let is_newest = self.signal.attributes.contains_key(attribute)
-            && current.occurred == self.occurred_at();
+            && current.is_some_and(|current| current.occurred == self.occurred_at());
         is_newest || self.edit_of(attribute).is_some()
     }
 

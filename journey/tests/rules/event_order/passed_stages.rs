@@ -83,7 +83,17 @@ fn a_stage_left_at_once_because_of_an_early_signals_value_counts_as_passed_throu
             "opened0,tag=owes paid3,untag=owes paid4,tag=a failed2",
             "thanks",
         ),
+        ("has_tag('vip')", "opened0 paid3,tag=vip paid4,untag=vip paid5,tag=vip failed2", "thanks"),
+        ("has_tag('vip')", "opened0 paid5,tag=vip paid3,untag=vip failed2", "thanks"),
+        ("has_tag('owes') == false", "opened0 paid3,untag=owes failed2,tag=owes", "thanks"),
         // The condition was already true, so the true order sends both messages too.
+        ("has_tag('vip')", "opened0 paid3,tag=vip failed2,tag=vip", "demand thanks"),
+        ("has_tag('vip')", "opened0 paid3,tag=vip failed2,tags=vip", "demand thanks"),
+        (
+            "has_tag('owes') == false",
+            "opened0,tag=a paid3,untag=owes failed2,untag=owes",
+            "demand thanks",
+        ),
         ("has_tag('vip')", "opened0,tag=vip paid3,tag=payer failed2", "demand thanks"),
         ("has_tag('vip')", "opened0 paid3,tag=payer failed2,tag=vip", "demand thanks"),
         ("$key == 'a'", "opened0,key=a paid3,key=a failed2", "demand thanks"),

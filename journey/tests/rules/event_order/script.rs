@@ -10,6 +10,7 @@
 //! | `key=a` | Adds `key` to the data |
 //! | `plan=pro` | Sets that attribute |
 //! | `tag=vip`, `untag=vip` | Adds or removes that tag |
+//! | `tags=vip` | Replaces all tags |
 //! | `device`, `both` | Has a second identifier instead of the customer's, or as well |
 //! | `imported` | Is imported history |
 //!
@@ -187,6 +188,7 @@ fn parse_signal(input: &str, now: Time) -> Signal {
             }
             ("key", value) => _ = signal.data.insert("key".to_owned(), text(value)),
             ("plan", value) => _ = signal.attributes.insert("plan".to_owned(), text(value)),
+            ("tags", tags) => _ = signal.attributes.insert("tags".to_owned(), text(tags)),
             ("tag", tag) => edit_tags(&mut signal, &ListEdit::adding(vec![tag.to_owned()])),
             ("untag", tag) => edit_tags(&mut signal, &ListEdit::removing(vec![tag.to_owned()])),
             ("device", _) => signal.identifiers = vec![device()],
