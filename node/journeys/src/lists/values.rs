@@ -40,7 +40,7 @@ pub(crate) fn parse_shared_data(json: &[u8]) -> Result<BTreeMap<String, Value>, 
 /// # Errors
 /// An item is invalid, or the row gives an attribute twice.
 pub fn add_list_items(signal: &mut v1::Signal, lists: &[ImportedListItems]) -> Result<(), String> {
-    if lists.is_empty() {
+    if lists.iter().all(|list| list.items.is_empty()) {
         return Ok(());
     }
 
