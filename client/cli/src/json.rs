@@ -203,6 +203,7 @@ pub(super) fn signal_to_json(s: &v1::Signal) -> Value {
         "id": s.id, "source": s.source, "type": s.r#type, "time": time_to_json(s.time),
         "identifiers": s.identifiers.iter().map(|i| identifier_to_json(Some(i))).collect::<Vec<_>>(),
         "data": parse_embedded(&s.data), "attributes": parse_embedded(&s.attributes),
+        "edit_lists": s.edit_lists.then_some(true),
         "traceparent": Some(&s.traceparent).filter(|t| !t.is_empty()),
     }))
 }

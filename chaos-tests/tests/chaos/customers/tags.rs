@@ -107,7 +107,13 @@ async fn a_signal_edits_a_list_only_on_request() -> Result<()> {
 
     let ann = cli.json(&["customer", "show", "id=ann"]).await?;
     ensure!(ann["tags"] == serde_json::json!(["fair", "vip"]), "{ann}");
-    ensure_contains(&ann["attributes"].to_string(), r#"{"$add":["cat"]}"#)
+    ensure_contains(&ann["attributes"].to_string(), r#"{"$add":["cat"]}"#)?;
+
+    let exported = run(&cli, "customer export id=ann").await?;
+    let edits = exported.lines().filter(|line| line.contains(r#""edit_lists":true"#));
+    let edits = String::from_iter(edits);
+    ensure!(edits.contains("vip") && !edits.contains("pets"), "{exported}");
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

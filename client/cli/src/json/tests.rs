@@ -52,7 +52,6 @@ fn json_output_includes_every_proto_field_except_the_listed_ones() {
         "IdentifierLink.backfill",
         "Signal.address_time",
         "Signal.consent",
-        "Signal.edit_lists",
         "Signal.exact_time",
         "Signal.history",
         "Signal.json",

@@ -188,7 +188,7 @@ pub(super) fn execution_line(workspace: &str, execution: &Execution) -> String {
 pub(crate) fn signal_line(at: Time, signal: &v1::Signal) -> String {
     let identifiers =
         signal.identifiers.iter().map(|one| json!({ "name": one.name, "value": one.value }));
-    let head = json!({
+    let mut head = json!({
         "kind": "signal",
         "received_at": format_time(at),
         "id": signal.id,
@@ -197,6 +197,10 @@ pub(crate) fn signal_line(at: Time, signal: &v1::Signal) -> String {
         "time": signal.time.map(|micros| format_time(Time(micros))),
         "identifiers": identifiers.collect::<Json>(),
     });
+    if signal.edit_lists {
+        head["edit_lists"] = true.into();
+    }
+
     let raw = [("data", &signal.data[..]), ("attributes", &signal.attributes[..])];
     append_raw_json(&head, &raw)
 }
