@@ -119,8 +119,8 @@ impl Customer {
         Some(ListUpdate { attribute: value.map(|value| Attribute { value, occurred }), times })
     }
 
-    /// A list as it was at `time`, given the later edits in event order; `None` if the whole
-    /// attribute has been replaced since. The last edit of each item is taken to have changed it.
+    /// A list as it was at `time`, given the later edits in event order; `None` if there is no
+    /// list, or it has been replaced since. The last edit of each item is taken to have changed it.
     pub(crate) fn list_as_of(
         &self,
         name: &str,
@@ -130,7 +130,7 @@ impl Customer {
         if self.list_replaced_at(name) > time {
             return None;
         }
-        let current = Value::List(self.list_elements(name));
+        let current = self.attributes.get(name)?.value.clone();
         Some(later_edits.fold(current, |list, edit| edit.inverse().apply_to(&list)))
     }
 

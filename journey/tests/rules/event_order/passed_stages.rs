@@ -86,7 +86,9 @@ fn a_stage_left_at_once_because_of_an_early_signals_value_counts_as_passed_throu
         ("has_tag('vip')", "opened0 paid3,tag=vip paid4,untag=vip paid5,tag=vip failed2", "thanks"),
         ("has_tag('vip')", "opened0 paid5,tag=vip paid3,untag=vip failed2", "thanks"),
         ("has_tag('owes') == false", "opened0 paid3,untag=owes failed2,tag=owes", "thanks"),
+        ("has_tag('a') || customer.plan == 'b'", "opened0 paid3,untag=a,plan=b failed2", "thanks"),
         // The condition was already true, so the true order sends both messages too.
+        ("has_tag('owes') == false", "opened0 paid3,untag=owes failed2", "demand thanks"),
         ("has_tag('vip')", "opened0 paid3,tag=vip failed2,tag=vip", "demand thanks"),
         ("has_tag('vip')", "opened0 paid3,tag=vip failed2,tags=vip", "demand thanks"),
         (
