@@ -276,7 +276,7 @@ impl Definition {
             .any(|stage| stage.signal_types().iter().any(|pattern| matches_pattern(pattern, kind)))
     }
 
-    /// The activity name to record for a signal in a log meant for [`Self::view`]: its type,
+    /// The activity name to record for a signal in a log meant for [`Self::to_path_log`]: its type,
     /// followed by the index of each matching stage whose condition it satisfies. `fulfils`
     /// evaluates a stage's condition.
     pub fn tag_with_conditions<'a>(
@@ -296,9 +296,9 @@ impl Definition {
         name
     }
 
-    /// The definition whose [`Self::view`] these comma-separated reports need. Counts of events
-    /// keep repeats, and cohorts follow customers beyond the end of a path. For reports that need
-    /// different views, use [`crate::report::compute_with_definition`].
+    /// The definition whose [`Self::to_path_log`] these comma-separated reports need. Counts of
+    /// events keep repeats, and cohorts follow customers beyond the end of a path. For reports that
+    /// need different views, use [`crate::report::compute_with_definition`].
     pub fn for_query(&self, query: &Query, reports: &str) -> Definition {
         let mut views = reports
             .split(',')

@@ -1,10 +1,10 @@
 //! The one check that every message passes at the moment it is sent: whether it is still wanted,
 //! consent, the suppression list, topics, caps and quiet hours.
 //!
-//! [`screen`] reads only this node's memory, so the scheduler also uses it to drop or pause
-//! messages early. [`admit`] is the full check, made after the message has waited for its turn. It
-//! first asks the cluster, so it sees every opt-out and exit that has been acknowledged, even if
-//! this node has just lost the shard. Reviews make the same checks through [`Forecast`].
+//! [`screen_pending_action`] reads only this node's memory, so the scheduler also uses it to drop
+//! or pause messages early. [`admit`] is the full check, made after the message has waited for its
+//! turn. It first asks the cluster, so it sees every opt-out and exit that has been acknowledged,
+//! even if this node has just lost the shard. Reviews make the same checks through [`Forecast`].
 
 mod forecast;
 pub(super) mod request;
@@ -147,8 +147,8 @@ pub(super) fn with_current_address(context: &ActionContext, attempt: &Attempt) -
     Some(readdressed)
 }
 
-/// Makes the full check, and counts the message towards the customer's caps until [`release`] is
-/// called.
+/// Makes the full check, and counts the message towards the customer's caps until
+/// [`release_cap_reservation`] is called.
 ///
 /// # Errors
 /// The result to record instead of sending.

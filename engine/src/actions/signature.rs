@@ -87,7 +87,7 @@ fn keys_of_single_secret(secret: &str) -> Result<Vec<Vec<u8>>, String> {
 /// key.
 ///
 /// # Errors
-/// As [`keys`].
+/// As [`derive_signing_keys`].
 pub fn sign(secret: &str, id: &str, timestamp: i64, body: &[u8]) -> Result<String, String> {
     let mut signatures = Vec::new();
     for key in derive_signing_keys(secret)? {
@@ -102,7 +102,7 @@ pub fn sign(secret: &str, id: &str, timestamp: i64, body: &[u8]) -> Result<Strin
 /// Whether a body has a valid Standard Webhooks signature under any of a secret's keys.
 ///
 /// # Errors
-/// As [`keys`].
+/// As [`derive_signing_keys`].
 pub fn has_valid_signature(
     secret: &str,
     id: &str,
@@ -119,8 +119,8 @@ pub fn has_valid_signature(
     Ok(any_signature_matches(&accepted_keys(secret)?, &[before.as_bytes(), body], &given))
 }
 
-/// The keys for verifying incoming webhooks. Unlike [`keys`], this leaves out labels and comments
-/// in a file of secrets, which an attacker could guess.
+/// The keys for verifying incoming webhooks. Unlike [`derive_signing_keys`], this leaves out labels
+/// and comments in a file of secrets, which an attacker could guess.
 fn accepted_keys(secret: &str) -> Result<Vec<Vec<u8>>, String> {
     let lines = secret_lines(secret);
     let is_standard = |text: &str| text.split_whitespace().any(|word| word.starts_with("whsec_"));

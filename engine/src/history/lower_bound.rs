@@ -2,7 +2,7 @@
 //! can skip everything before it.
 //!
 //! Nothing in a decision is dated later than the decision itself, and a record's decisions are in
-//! time order unless the shard has had a [time repair](super::time_order). A search can therefore
+//! time order unless the shard has had a time repair (`time_order`). A search can therefore
 //! start at the newest decision, and stop at the first that was made before the period.
 
 use super::scan::ScannedRecord;

@@ -65,8 +65,8 @@ impl MergeParameters<'_> {
     }
 }
 
-/// The result of joining two customer records, from which [`settle()`] decides the executions'
-/// events.
+/// The result of joining two customer records, from which [`decide_merge_events`] decides the
+/// executions' events.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct MergedRuns {
     /// The other customer's executions, with their new run numbers.

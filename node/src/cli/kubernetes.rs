@@ -1,6 +1,6 @@
 //! `kubernetes`: the jobs of the Helm chart, which create the cluster and change its size.
 //!
-//! A job repeatedly reads the StatefulSet ([`api`]) and the cluster ([`nodes`]) and takes one step.
+//! A job repeatedly reads the StatefulSet (`api`) and the cluster (`nodes`) and takes one step.
 //! Its progress is in those two, so it can be stopped at any point, and a later job can aim for
 //! another size. The command is hidden, because only the chart of the same version runs it.
 

@@ -14,7 +14,7 @@ use crate::executions::execution::Execution;
 use crate::feature::Feature;
 
 /// The attribute that is true from when a form creates a customer until a signal
-/// [confirms](confirms_sign_up) them.
+/// confirms them.
 pub const FORM_ONLY_ATTRIBUTE: &str = "only_from_form";
 /// The source of the signals that enrol the people in a file.
 pub const ENROLMENT_SOURCE: &str = "audience";

@@ -54,7 +54,7 @@ pub enum TurnInput<'a> {
     /// Processes one signal or timer that was queued during a hold. With run 0, releases a signal
     /// from the [customer's queue](crate::customers::waiting) for that journey instead.
     Release(&'a ExecutionKey),
-    /// Ends an import. Its [`Replay`](super::Replay) fires the timers that are overdue.
+    /// Ends an import. Its [replay](super::OverdueReplay) fires the timers that are overdue.
     EndHistory,
     /// Like `EndHistory`, but the live executions that the import affected then re-evaluate their
     /// conditions.

@@ -1,6 +1,6 @@
 //! Decides whether a cluster that requires no login is exposed to other machines.
 //!
-//! Each node looks for an [`ExposureCause`] to its own API and reports it to its peers, so that the
+//! Each node looks for an `ExposureCause` to its own API and reports it to its peers, so that the
 //! status, the console and the email settings give the same warning on every node.
 
 use super::rules::exposed_address;

@@ -77,7 +77,7 @@ pub async fn pull_from_peers(cluster: &ClusterContext, within: Duration) -> Vec<
     missing
 }
 
-/// Like [`pull`], unless that happened a moment ago.
+/// Like [`pull_from_peers`], unless that happened a moment ago.
 pub async fn pull_if_stale(cluster: &ClusterContext) {
     let asked_at = cluster.shards.signal_types.peers.lock().asked_at;
     if asked_at.is_none_or(|at| at.elapsed() >= LINT_SYNC_INTERVAL) {
