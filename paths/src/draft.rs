@@ -125,7 +125,7 @@ impl Draft {
         let text = writer.to_yaml(&paths.triggers);
         compile(&text)?;
 
-        let recorded = source.definition.map(replay::with_recorded_conditions);
+        let recorded = source.definition.map(replay::with_precomputed_conditions);
         let replayable = DraftSource { definition: recorded.as_ref(), ..source };
         let triggers = StepTriggers::new(replayable, &paths.names)?;
         let journey = compile(&writer.to_yaml(&triggers))?;

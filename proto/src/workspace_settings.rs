@@ -113,7 +113,7 @@ settings! {
 
 impl Setting {
     /// The settings that belong in `workspace.yaml`.
-    pub fn in_file() -> impl Iterator<Item = Setting> {
+    pub fn all_in_workspace_file() -> impl Iterator<Item = Setting> {
         Setting::ALL.iter().copied().filter(|setting| setting.scope() != Scope::Api)
     }
 }

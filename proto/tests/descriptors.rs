@@ -39,7 +39,7 @@ fn every_workspace_setting_has_a_row_in_the_table() {
 
 #[test]
 fn the_settings_whose_editor_is_recorded_never_change() {
-    let recorded: BTreeSet<&str> = Setting::in_file()
+    let recorded: BTreeSet<&str> = Setting::all_in_workspace_file()
         .filter(|setting| setting.scope() == Scope::FileWithEditor)
         .map(Setting::key)
         .collect();

@@ -28,9 +28,9 @@ pub enum BroadcastCommand {
     /// List a broadcast's recipients and what happened to each email
     Recipients(crate::messages::RecipientsArgs),
     /// Show the email that a broadcast sent
-    Email(sent::NameArgs),
+    Email(sent::BroadcastNameArgs),
     /// Count a broadcast's clicks by link
-    Links(sent::NameArgs),
+    Links(sent::BroadcastNameArgs),
     /// Replace a broadcast's own email, for those who have not been sent it
     Edit(EditArgs),
     /// Change the time of a broadcast that has not started

@@ -40,7 +40,7 @@ fn print_contents(manual: &Manual, output: &mut Output) -> Exit {
             .map(|page| json!({ "name": page.name(), "title": page.title, "group": page.group }));
         output.value(&entries.collect());
     } else {
-        output.data(manual.contents());
+        output.data(manual.table_of_contents());
         output
             .talk("\nRead a page with `sojourn docs PAGE`, or use `sojourn docs --search WORDS`.");
     }

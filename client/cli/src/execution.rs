@@ -9,7 +9,7 @@ mod weekly;
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
 use super::{ActorArgs, GlobalOpts, Output, endpoint, json, show};
-use arrivals::ArrivalOrder;
+use arrivals::LateSignalDetector;
 use filter::{FilterArgs, status_to_proto};
 use futures_util::StreamExt as _;
 use sojourn_proto::v1;
@@ -274,7 +274,7 @@ pub(super) async fn print_timeline(
 ) -> Result<(), CliError> {
     let names_journeys = matches!(subject, ExecutionRef::Customer(_));
     let mut entries = std::pin::pin!(client.timeline(subject, Read::default()));
-    let mut arrivals = ArrivalOrder::default();
+    let mut arrivals = LateSignalDetector::default();
     while let Some(entry) = entries.next().await {
         let entry = entry.map_err(CliError::from_query)?;
         print_timeline_entry(&entry, names_journeys, &mut arrivals, output);
@@ -590,9 +590,12 @@ async fn watch(
                 "{count} entries were missed because they were not read fast enough"
             )),
             // A watch can mix customers, so each entry is judged alone.
-            Watched::Entry(entry) => {
-                print_timeline_entry(&entry, id.is_empty(), &mut ArrivalOrder::default(), output)
-            }
+            Watched::Entry(entry) => print_timeline_entry(
+                &entry,
+                id.is_empty(),
+                &mut LateSignalDetector::default(),
+                output,
+            ),
         }
     }
     Err(CliError::new(Exit::Unreachable, "the server ended the watch; start it again"))
@@ -603,12 +606,12 @@ async fn watch(
 fn print_timeline_entry(
     entry: &v1::TimelineEntry,
     named: bool,
-    arrivals: &mut ArrivalOrder,
+    arrivals: &mut LateSignalDetector,
     output: &mut Output,
 ) {
     if output.json() {
         output.line(&json::timeline_entry_to_json(entry));
     } else {
-        output.data(entry_text(entry, named, arrivals.add(entry)));
+        output.data(entry_text(entry, named, arrivals.observe_and_check_late(entry)));
     }
 }

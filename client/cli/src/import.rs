@@ -24,7 +24,7 @@ use super::incidents::{AffectedExecutions, IncidentCounts};
 use super::mapping::{ConsentArgs, MappingArgs};
 use super::{GlobalOpts, Output, args, show};
 use consent::OptOutRecorder;
-use edited_rows::EditedRows;
+use edited_rows::EditedRowDetector;
 use linked::IdentifierGroups;
 use old_rows::OldRows;
 use plan::{FileBatch, RowOrder, plan_batches};
@@ -175,7 +175,7 @@ async fn import_files(
         },
         touched: AffectedExecutions::default(),
         unwoken: ExecutionsToWake::default(),
-        edited: EditedRows::default(),
+        edited: EditedRowDetector::default(),
         old: OldRows::new(args.history || args.yes),
         linked: IdentifierGroups::scan(client.with_deadline(args.patience), &args.files, &mapping)
             .await?,
@@ -309,7 +309,7 @@ struct ImportState {
     opt_outs: OptOutRecorder,
     touched: AffectedExecutions,
     unwoken: ExecutionsToWake,
-    edited: EditedRows,
+    edited: EditedRowDetector,
     old: OldRows,
     linked: Option<IdentifierGroups>,
 }

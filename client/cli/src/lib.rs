@@ -90,7 +90,7 @@ mod workspace;
 #[doc(hidden)]
 pub use apply::apply_files;
 #[doc(hidden)]
-pub use cluster::changed::{changed_json, changed_text};
+pub use cluster::changed::{changed_definitions_json, describe_changed_definition};
 #[doc(hidden)]
 pub use cluster::restored::restored_consent;
 pub use exit::Exit;

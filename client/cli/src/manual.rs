@@ -19,7 +19,7 @@ use std::sync::OnceLock;
 /// The most names that an error suggests.
 const MAX_SUGGESTIONS: usize = 12;
 /// How similar two names must be, from 0 to 1, for one to count as a misspelling of the other.
-const MIN_SIMILARITY: f64 = 0.7;
+const MIN_SUGGESTION_SIMILARITY: f64 = 0.7;
 
 /// A page as it is in the repository, with its entry in the site's sidebar.
 #[derive(Clone, Copy, Debug)]
@@ -88,7 +88,7 @@ impl Manual {
     }
 
     /// Lists the name and title of each page, under the sidebar's headings.
-    pub fn contents(&self) -> String {
+    pub fn table_of_contents(&self) -> String {
         let width = self.sources.iter().map(|page| page.name().len()).max().unwrap_or(0);
         let mut text = format!("The manual for Sojourn {}", env!("CARGO_PKG_VERSION"));
         let mut group = "";
@@ -183,7 +183,7 @@ fn similar_names<'a>(wanted: &str, names: &'a [String]) -> Vec<&'a str> {
     let last_part = shorten(without_folder(wanted));
     let is_similar = |name: &&str| {
         let similarity = strsim::normalized_damerau_levenshtein(without_folder(name), &last_part);
-        name.contains(wanted) || similarity >= MIN_SIMILARITY
+        name.contains(wanted) || similarity >= MIN_SUGGESTION_SIMILARITY
     };
     names.iter().map(String::as_str).filter(is_similar).take(MAX_SUGGESTIONS).collect()
 }

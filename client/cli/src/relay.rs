@@ -148,7 +148,7 @@ async fn put_named_relay(
     let status = client.email_setup().await.map_err(CliError::from_query)?;
     let saved = named::find(&status, &name).cloned().unwrap_or_default();
     let old = saved.relay.unwrap_or_default();
-    if workspace != "default" && old.workspaces.is_empty() && !args.named.has_workspaces() {
+    if workspace != "default" && old.workspaces.is_empty() && !args.named.has_for_workspace_flag() {
         return Err(CliError::failure(format!(
             "--workspace does not limit a relay; add `--for-workspace {workspace}`, or `--for-workspace=` for all workspaces"
         )));

@@ -19,7 +19,7 @@ struct SkipReason {
 
 impl SkippedEvents {
     pub fn add(&mut self, error: RowError, line: u64) {
-        let cause = generalize_message(&error.message);
+        let cause = error_grouping_key(&error.message);
         let is_same = |r: &&mut SkipReason| r.column == error.column && r.cause == cause;
         match self.0.iter_mut().find(is_same) {
             Some(reason) => reason.events += 1,
@@ -62,7 +62,7 @@ impl SkippedEvents {
 
 /// The first words of a message, without the value that it quotes and without numbers, so that rows
 /// which fail for the same reason have the same cause.
-fn generalize_message(message: &str) -> String {
+fn error_grouping_key(message: &str) -> String {
     const MAX_CAUSE_WORDS: usize = 6;
     let mut rest = String::new();
     let mut quoted = false;

@@ -36,7 +36,7 @@ use tokio::time::Instant;
 const PAUSE_BETWEEN_ROLL_CALLS: Duration = Duration::from_millis(HEARTBEAT_MS);
 /// A round counts as no longer than this, so that a node that was frozen does not conclude that
 /// its peers have been silent.
-const MAX_ROUND_DURATION: Duration = Duration::from_millis(1_200);
+const MAX_TIME_COUNTED_PER_ROLL_CALL: Duration = Duration::from_millis(1_200);
 
 /// Whether a replica can rely on its own log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -81,9 +81,9 @@ impl Recovery {
     }
 
     /// Records that `peer` is running and can reach this replica.
-    pub(super) fn note_contact(&self, peer: NodeId) {
+    pub(super) fn mark_peer_reachable(&self, peer: NodeId) {
         if let Some(inquiry) = &mut *self.inquiry.lock() {
-            inquiry.note_contact(peer);
+            inquiry.mark_peer_reachable(peer);
         }
     }
 
@@ -159,7 +159,7 @@ impl GroupInner {
     /// # Errors
     /// The leader's log contradicts an entry that this replica has applied. The group has then lost
     /// that entry through a double fault, and the node is stopped, because its state has diverged.
-    pub(super) fn compare_with_leader(
+    pub(super) fn check_log_against_leader(
         &self,
         append: &AppendEntriesRequest<TypeConfig>,
     ) -> Result<(), String> {
@@ -171,7 +171,7 @@ impl GroupInner {
 
         if !self.recovery.is_confirmed() {
             for entry in leaders_entries.clone() {
-                self.check_for_lost_own_entry(entry);
+                self.detect_lost_entry_from_own_leadership(entry);
             }
         }
 
@@ -193,28 +193,28 @@ impl GroupInner {
 
     /// Looks for a loss, given an entry in another replica's log. A leader syncs each entry before
     /// it sends it, and only a later leader can make it drop one.
-    fn check_for_lost_own_entry(&self, entry: LogId) {
+    fn detect_lost_entry_from_own_leadership(&self, entry: LogId) {
         let is_own = entry.leader_id.node_id == self.settings.node;
         if is_own && entry.leader_id >= self.recovery.stored_vote.leader_id {
-            self.check_for_lost_entry(entry);
+            self.record_loss_if_entry_missing(entry);
         }
     }
 
     /// Looks for a loss, given a peer's answer to a roll call.
     fn check_roll_call_for_lost_entries(&self, peer: &Presence) {
         if let Some(entry) = peer.last {
-            self.check_for_lost_own_entry(entry);
+            self.detect_lost_entry_from_own_leadership(entry);
         }
         if let Some(entry) = peer.acknowledged
             && peer.vote >= self.log.latest_vote()
         {
-            self.check_for_lost_entry(entry);
+            self.record_loss_if_entry_missing(entry);
         }
     }
 
     /// Records a loss if the log ends before `entry`, which this replica once had on its disk. It
     /// then stays out of elections until it has caught up, however long its peers are away.
-    fn check_for_lost_entry(&self, entry: LogId) {
+    fn record_loss_if_entry_missing(&self, entry: LogId) {
         if !self.log.record_lost_entry(entry) {
             return;
         }
@@ -265,13 +265,13 @@ pub(super) async fn run(group: &GroupInner) {
         }
 
         let now = Instant::now();
-        let took = (now - previous_round).min(MAX_ROUND_DURATION);
+        let took = (now - previous_round).min(MAX_TIME_COUNTED_PER_ROLL_CALL);
         previous_round = now;
         let members = group.raft.metrics().borrow().membership_config.clone();
         let highest_vote = {
             let mut inquiry = recovery.inquiry.lock();
             let Some(inquiry) = &mut *inquiry else { return };
-            inquiry.record_round(&replies, took, members.membership().get_joint_config());
+            inquiry.record_roll_call_round(&replies, took, members.membership().get_joint_config());
             inquiry.highest_vote()
         };
         group.adopt_vote(highest_vote).await;

@@ -61,7 +61,7 @@ impl Group {
         if self.inner.log.is_waiting_for_snapshot() && !matches!(body, FrameBody::RollCall(_)) {
             return refusal_frame("it is installing a snapshot".to_owned());
         }
-        self.inner.recovery.note_contact(from);
+        self.inner.recovery.mark_peer_reachable(from);
 
         let answered = match body {
             FrameBody::Append(frame) => self.answer_append(from, &frame).await,
@@ -88,7 +88,7 @@ impl Group {
     ) -> Result<FrameBody, String> {
         let request = wire::decode_append(from, frame)?;
         self.inner.check_may_follow(request.vote)?;
-        self.inner.compare_with_leader(&request)?;
+        self.inner.check_log_against_leader(&request)?;
 
         let sent = Instant::now();
         let committed = request.leader_commit.map_or(0, |id| id.index);

@@ -298,7 +298,8 @@ impl ActionRunner for ActionContext {
         who: (&Customer, &Execution),
         owed: &PendingAction,
     ) -> Option<Arc<email::Relay>> {
-        let class = email::relay_class::of_pending(self, view, workspace, who, owed)?;
+        let class =
+            email::relay_class::message_class_of_pending_email(self, view, workspace, who, owed)?;
         self.relay_for_class(workspace, class)
     }
 

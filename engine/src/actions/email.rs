@@ -29,7 +29,7 @@ pub use relay::{
 
 use super::attempt::{ActionContext, Attempt, retry_or_give_up};
 use super::backoff::Backoff;
-use super::gate::request::RequestAttempt;
+use super::gate::request::ConfirmationEmailAttempt;
 use super::gate::{self, RecipientKind, Refusal};
 use super::signal;
 use crate::catalog::TextKind;
@@ -138,10 +138,12 @@ pub(super) async fn run(
     attempt: &Attempt,
     relay_for_class: impl Fn(MessageClass) -> Option<Arc<Relay>>,
 ) -> AttemptResult {
-    let class = relay_class::message_class_of(context, attempt);
+    let class = relay_class::message_class_of_attempt(context, attempt);
     let current_relay = || {
         relay_for_class(
-            class.or_else(|| relay_class::message_class_of(context, attempt)).unwrap_or_default(),
+            class
+                .or_else(|| relay_class::message_class_of_attempt(context, attempt))
+                .unwrap_or_default(),
         )
     };
     let skipped =
@@ -220,11 +222,11 @@ async fn deliver(
             Some(_) => gate::admit(context, attempt).await?,
             None => gate::admit_provisionally(context, attempt).await?,
         };
-        let request = RequestAttempt::from_attempt(context, attempt);
+        let request = ConfirmationEmailAttempt::from_attempt(context, attempt);
         let sign_up = request.as_ref().map(|request| &request.sign_up);
         let message = compose(context, attempt, relay, action, audience, sign_up)?;
         if let Some(request) = &request {
-            Box::pin(request.claim(&message.email)).await?;
+            Box::pin(request.claim_daily_request_slot(&message.email)).await?;
         }
         Ok::<_, AttemptResult>(message)
     };

@@ -5,7 +5,7 @@ mod inherited;
 mod lookup;
 
 pub use evidence::add_topic_evidence;
-pub(super) use evidence::listed_evidence;
+pub(super) use evidence::evidence_from_suppression;
 pub use inherited::{InheritedOptOuts, outlasts_erasure};
 pub use lookup::{ConsentObjection, ConsentQuery, refused_all_messages_at};
 

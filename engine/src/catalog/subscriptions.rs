@@ -66,7 +66,7 @@ impl SubscriptionSource for WorkspaceSubscriptions {
         let mut subscriptions = Subscriptions::new();
         for choice in state.topic_choices(&self.workspace, &policy, &who) {
             let is_subscribed = is_contactable && choice.subscribed;
-            let chosen_at = choice_time(&entries, &choice.topic, is_subscribed);
+            let chosen_at = latest_topic_choice_time(&entries, &choice.topic, is_subscribed);
             subscriptions.insert(choice.topic, Subscription { is_subscribed, chosen_at });
         }
         Some(subscriptions)
@@ -74,7 +74,11 @@ impl SubscriptionSource for WorkspaceSubscriptions {
 }
 
 /// The time of the newest entry that joins or stops a topic, unless an import added it.
-fn choice_time(entries: &[Suppression], topic: &str, is_subscribed: bool) -> Option<Time> {
+fn latest_topic_choice_time(
+    entries: &[Suppression],
+    topic: &str,
+    is_subscribed: bool,
+) -> Option<Time> {
     let decides = |entry: &&Suppression| {
         if is_subscribed {
             return entry.reason == REASON_JOINED && entry.topic == topic;

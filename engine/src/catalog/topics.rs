@@ -6,7 +6,7 @@
 //! lists them.
 
 use super::CatalogState;
-use super::consent::{addresses_of, listed_evidence};
+use super::consent::{addresses_of, evidence_from_suppression};
 use crate::convert::value::identifier_to_proto;
 use crate::erasure::{RecordId, hashed_address};
 use sojourn_journey::customers::address::ADDRESS_NAMES;
@@ -142,7 +142,7 @@ fn topic_choice_from_entry(topic: &str, opt_in: bool, entry: Option<&Suppression
         Some(entry) if entry.reason == REASON_JOINED => (ConsentState::Subscribed, true),
         Some(_) => (ConsentState::OptedOut, false),
     };
-    let evidence = entry.map(|entry| listed_evidence(state, entry));
+    let evidence = entry.map(|entry| evidence_from_suppression(state, entry));
     TopicChoice {
         topic: topic.to_owned(),
         subscribed,

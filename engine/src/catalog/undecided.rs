@@ -39,7 +39,7 @@ impl ClusterState {
 
     /// Says that an endpoint is disabled, and what to do. Saving an undecided one unchanged could
     /// send data to a receiver that was removed on purpose.
-    pub fn explain_disabled(&self, workspace: &str, name: &str) -> String {
+    pub fn explain_disabled_endpoint(&self, workspace: &str, name: &str) -> String {
         if self.is_undecided(ENDPOINT_KIND, workspace, name) {
             return format!(
                 "endpoint {name} was changed or deleted after the restored backup, and waits for a \

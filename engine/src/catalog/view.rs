@@ -106,7 +106,7 @@ impl View {
         view.add_journeys(state, old);
         broadcasts::add_to_view(&mut view, state, old);
         audiences::add_to_view(&mut view, state, old);
-        forms::add_removal_periods(&mut view, state);
+        forms::add_sign_up_confirmation_periods(&mut view, state);
         view.add_path_definitions(state);
 
         for dashboard in state.dashboards.all().filter(|d| !d.signal_types.is_empty()) {
@@ -150,12 +150,14 @@ impl View {
                 .and_then(|w| w.journeys.get(name));
             let compile = |version: &_| {
                 let compiled = compile(state, workspace, &old.console_url, &to.formats, version)?;
-                forms::with_generated_name(name, compiled)
+                forms::rename_if_form_journey(name, compiled)
             };
             let built = Arc::new(journey_view(name, journey, before, compile));
 
             let mut is_unreadable = false;
-            for open in built.open_versions().filter(|_| !built.deleted || built.serves_form()) {
+            for open in
+                built.open_versions().filter(|_| !built.deleted || built.is_active_form_journey())
+            {
                 match &open.compiled {
                     Ok(compiled) => to.add(compiled),
                     Err(_) => is_unreadable = true,

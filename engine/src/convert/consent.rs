@@ -2,7 +2,7 @@
 
 use super::Unreadable;
 use super::value::{value_from_proto, value_to_proto};
-use sojourn_journey::customers::contact::request::{ConfirmationRequest, SentRequest};
+use sojourn_journey::customers::contact::request::{ConfirmationRequest, SentConfirmationRequest};
 use sojourn_journey::customers::contact::sign_up::SignUp;
 use sojourn_journey::customers::contact::state::{
     ConsentEvidence, ConsentRecord, ConsentSource, ConsentState,
@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The value for the field `consent` of a signal.
-pub fn statement(kind: Kind) -> Option<Box<v1::ConsentStatement>> {
+pub fn signal_consent_field(kind: Kind) -> Option<Box<v1::ConsentStatement>> {
     Some(Box::new(v1::ConsentStatement { kind: Some(kind) }))
 }
 
@@ -165,7 +165,7 @@ pub(crate) fn consent_record_to_proto(record: &ConsentRecord) -> stored::Consent
         earlier_consent: record.earlier_consent.map(evidence_to_proto),
         topics: record.topics.into_iter().map(|(name, e)| (name, evidence_to_proto(e))).collect(),
         sign_ups: record.sign_ups.into_iter().map(sign_up_to_proto).collect(),
-        last_request: record.last_request.map(|SentRequest { message, form, at }| {
+        last_request: record.last_request.map(|SentConfirmationRequest { message, form, at }| {
             stored::SentConfirmationRequest { message, form, at: at.0 }
         }),
     }
@@ -179,7 +179,7 @@ pub(crate) fn consent_record_from_proto(
         earlier_consent: record.earlier_consent.map(evidence_from_proto),
         topics: record.topics.into_iter().map(|(name, e)| (name, evidence_from_proto(e))).collect(),
         sign_ups: record.sign_ups.into_iter().map(sign_up_from_proto).collect::<Result<_, _>>()?,
-        last_request: record.last_request.map(|request| SentRequest {
+        last_request: record.last_request.map(|request| SentConfirmationRequest {
             message: request.message,
             form: request.form,
             at: Time(request.at),

@@ -30,7 +30,7 @@ use super::{Unreadable, require_field};
 use sojourn_journey::customers::adoption::RunHistory;
 use sojourn_journey::customers::customer::{Attribute, Customer, CustomerChange, Run};
 use sojourn_journey::customers::early::EarlyFact;
-use sojourn_journey::customers::lists::ListTimes;
+use sojourn_journey::customers::lists::ListItemEditTimes;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
@@ -381,12 +381,12 @@ fn attributes_to_proto(map: &BTreeMap<String, Attribute>) -> Vec<stored::Attribu
         .collect()
 }
 
-fn list_times_to_proto(times: &ListTimes) -> BTreeMap<u64, i64> {
+fn list_times_to_proto(times: &ListItemEditTimes) -> BTreeMap<u64, i64> {
     times.0.iter().map(|(key, time)| (*key, time.0)).collect()
 }
 
-fn list_times_from_proto(times: &BTreeMap<u64, i64>) -> ListTimes {
-    ListTimes(times.iter().map(|(key, time)| (*key, Time(*time))).collect())
+fn list_times_from_proto(times: &BTreeMap<u64, i64>) -> ListItemEditTimes {
+    ListItemEditTimes(times.iter().map(|(key, time)| (*key, Time(*time))).collect())
 }
 
 fn attributes_from_proto(

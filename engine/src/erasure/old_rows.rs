@@ -58,12 +58,12 @@ fn erasures_of_same_person(
     workspace: &str,
     person: &[Field],
 ) -> Vec<Erasure> {
-    let has_email = person.iter().any(holds_own_email);
+    let has_email = person.iter().any(holds_customer_email);
 
     let mut found = Vec::new();
     for field in person {
         let mut erasures = requested_erasures(catalog, workspace, field);
-        if has_email && !field.is_identifier && !holds_own_email(field) {
+        if has_email && !field.is_identifier && !holds_customer_email(field) {
             erasures.retain(|erasure| !erased_person_had_email(erasure));
         }
         found.extend(erasures);
@@ -71,12 +71,12 @@ fn erasures_of_same_person(
     found
 }
 
-fn holds_own_email(field: &Field) -> bool {
-    own_addresses(field).iter().any(|address| address.contains('@'))
+fn holds_customer_email(field: &Field) -> bool {
+    customer_addresses_in(field).iter().any(|address| address.contains('@'))
 }
 
 /// The email addresses and phone numbers in a field, if its name says that they are the customer's.
-fn own_addresses(field: &Field) -> Vec<String> {
+fn customer_addresses_in(field: &Field) -> Vec<String> {
     if fields::address_holder_of(&field.name) == AddressHolder::Customer {
         field.addresses()
     } else {
@@ -93,7 +93,7 @@ fn erased_person_had_email(erasure: &Erasure) -> bool {
 /// number. Erasures for inactivity and of whole workspaces are left out.
 fn requested_erasures(catalog: &CatalogState, workspace: &str, field: &Field) -> Vec<Erasure> {
     let mut found = Vec::new();
-    for address in own_addresses(field) {
+    for address in customer_addresses_in(field) {
         let listed = catalog.normalize_for_suppression(workspace, &address).unwrap_or(address);
         found.extend(catalog.erasures_of_address(workspace, &listed));
     }

@@ -23,7 +23,7 @@ const ACCEPT_ALL_LATE_SIGNALS: Time = Time(1);
 
 /// What one decision in a record's history means for its removal.
 #[derive(Debug, PartialEq, Eq)]
-enum HistoryEntry {
+enum SignUpHistoryEntryKind {
     /// A submission of a form that gives people this many days to confirm.
     Submission(u32),
     /// Something that follows from a submission by itself, such as the delivery of an email.
@@ -32,12 +32,16 @@ enum HistoryEntry {
     OtherUse,
 }
 
-impl HistoryEntry {
-    fn classify(cause: &Cause, days_to_confirm: &BTreeMap<String, u32>) -> HistoryEntry {
+impl SignUpHistoryEntryKind {
+    fn from_cause(
+        cause: &Cause,
+        days_to_confirm: &BTreeMap<String, u32>,
+    ) -> SignUpHistoryEntryKind {
         let is_consequence = match cause {
             Cause::Signal(signal) if signal.address_time == Some(UNVERIFIED_ADDRESS_TIME.0) => {
                 let days = days_to_confirm.get(&signal.source).copied();
-                return days.map_or(HistoryEntry::OtherUse, HistoryEntry::Submission);
+                return days
+                    .map_or(SignUpHistoryEntryKind::OtherUse, SignUpHistoryEntryKind::Submission);
             }
             Cause::Signal(signal) => {
                 let kind = signal.r#type.as_str();
@@ -50,7 +54,11 @@ impl HistoryEntry {
             Cause::Timer(_) | Cause::Action(_) | Cause::Release(_) | Cause::Sweep(_) => true,
             Cause::Command(_) | Cause::Link(_) => false,
         };
-        if is_consequence { HistoryEntry::Consequence } else { HistoryEntry::OtherUse }
+        if is_consequence {
+            SignUpHistoryEntryKind::Consequence
+        } else {
+            SignUpHistoryEntryKind::OtherUse
+        }
     }
 }
 
@@ -70,17 +78,20 @@ pub(crate) fn removal_request(
     let asked_at = record.customer.consent_record().last_request.as_ref().map(|request| request.at);
     let mut deadline = None;
     let mut has_other_use = false;
-    for_each_decision(replica, id.hash, record, |decision| {
-        match HistoryEntry::classify(&decision.cause, days_to_confirm) {
-            HistoryEntry::Submission(days) => {
+    for_each_decision(
+        replica,
+        id.hash,
+        record,
+        |decision| match SignUpHistoryEntryKind::from_cause(&decision.cause, days_to_confirm) {
+            SignUpHistoryEntryKind::Submission(days) => {
                 let period = Span::from_seconds(i64::from(days) * SECONDS_PER_DAY);
                 let start = asked_at.map_or(decision.at, |asked_at| asked_at.max(decision.at));
                 deadline = deadline.max(Some(start.plus(period)));
             }
-            HistoryEntry::Consequence => {}
-            HistoryEntry::OtherUse => has_other_use = true,
-        }
-    })?;
+            SignUpHistoryEntryKind::Consequence => {}
+            SignUpHistoryEntryKind::OtherUse => has_other_use = true,
+        },
+    )?;
 
     let is_due = !has_other_use && deadline.is_some_and(|deadline| deadline <= now);
     Ok(is_due.then(|| EraseRecord {
@@ -110,7 +121,7 @@ fn late_signal_cutoff(record: &CustomerState) -> Time {
 
 #[cfg(test)]
 mod tests {
-    use super::HistoryEntry::{Consequence, OtherUse, Submission};
+    use super::SignUpHistoryEntryKind::{Consequence, OtherUse, Submission};
     use super::*;
     use sojourn_proto::stored::{CommandCause, LeaveCause};
     use sojourn_proto::v1;
@@ -138,7 +149,11 @@ mod tests {
             (Cause::Leave(LeaveCause::default()), Consequence),
             (Cause::Leave(LeaveCause { by_age: true, ..LeaveCause::default() }), OtherUse),
         ] {
-            assert_eq!(HistoryEntry::classify(&cause, &days_to_confirm), expected, "{cause:?}");
+            assert_eq!(
+                SignUpHistoryEntryKind::from_cause(&cause, &days_to_confirm),
+                expected,
+                "{cause:?}"
+            );
         }
     }
 }

@@ -15,7 +15,7 @@ use sojourn_journey::data::time::Time;
 const ERROR_CONTEXT: &str = "reading records";
 
 // Protobuf field numbers in `stored::Decision`.
-const AT_FIELD: u32 = 5;
+const DECIDED_AT_FIELD: u32 = 5;
 const OCCURRED_FIELD: u32 = 6;
 const CAUSE_FIELD: u32 = 7;
 const PARTS_FIELD: u32 = 9;
@@ -23,7 +23,7 @@ const PARTS_FIELD: u32 = 9;
 const SIGNAL_FIELD: u32 = 1;
 const TIMER_FIELD: u32 = 2;
 // In `v1::Signal`.
-const HISTORY_FIELD: u32 = 10;
+const IS_IMPORTED_HISTORY_FIELD: u32 = 10;
 // In `stored::Part`.
 const EVENTS_FIELD: u32 = 5;
 const IMPORTED_AT_FIELD: u32 = 7;
@@ -37,7 +37,7 @@ pub fn is_older_than(decision: &[u8], time: Time) -> Result<bool, Unreadable> {
     for found in fields(decision) {
         let found = found?;
         let is_recent = match found.number {
-            AT_FIELD if found.value.cast_signed() < time.0 => return Ok(true),
+            DECIDED_AT_FIELD if found.value.cast_signed() < time.0 => return Ok(true),
             OCCURRED_FIELD => found.value.cast_signed() >= time.0,
             CAUSE_FIELD => !may_be_imported(found.bytes)?,
             PARTS_FIELD => has_live_or_recent_events(found.bytes, time)?,
@@ -54,7 +54,9 @@ pub fn is_older_than(decision: &[u8], time: Time) -> Result<bool, Unreadable> {
 /// Whether an encoded cause is an imported signal, or a timer, which such a signal may have armed.
 fn may_be_imported(cause: &[u8]) -> Result<bool, Unreadable> {
     Ok(match fields(cause).next().transpose()? {
-        Some(kind) if kind.number == SIGNAL_FIELD => field(kind.bytes, HISTORY_FIELD)?.value != 0,
+        Some(kind) if kind.number == SIGNAL_FIELD => {
+            field(kind.bytes, IS_IMPORTED_HISTORY_FIELD)?.value != 0
+        }
         Some(kind) => kind.number == TIMER_FIELD,
         None => false,
     })
@@ -74,7 +76,7 @@ fn has_live_or_recent_events(part: &[u8], since: Time) -> Result<bool, Unreadabl
 
 /// Whether the owner made an encoded decision before `time`.
 pub(super) fn was_decided_before(decision: &[u8], time: Time) -> Result<bool, Unreadable> {
-    Ok(field(decision, AT_FIELD)?.value.cast_signed() < time.0)
+    Ok(field(decision, DECIDED_AT_FIELD)?.value.cast_signed() < time.0)
 }
 
 /// The place in a customer's stored history before which every decision [`is_older_than`] a time.
@@ -87,7 +89,7 @@ pub(crate) struct PeriodStart {
 }
 
 /// A predicate on an encoded decision.
-pub(crate) type DecisionTest<'a> = &'a dyn Fn(&[u8]) -> Result<bool, Unreadable>;
+pub(crate) type DecisionPredicate<'a> = &'a dyn Fn(&[u8]) -> Result<bool, Unreadable>;
 
 impl Store {
     /// Finds where a customer's stored history reaches `since`; `None` if all of it is older. On a
@@ -131,11 +133,11 @@ impl Store {
     }
 
     /// The log index of a customer's last stored decision that passes `test`.
-    pub(crate) fn last_index_where(
+    pub(crate) fn last_decision_index_where(
         &self,
         shard: u16,
         customer: u64,
-        test: DecisionTest<'_>,
+        test: DecisionPredicate<'_>,
     ) -> Result<Option<u64>, HistoryError> {
         let keys = record_key(shard, customer, 0)..=record_key(shard, customer, u64::MAX);
         let mut values = self.faults.run_read(ERROR_CONTEXT, || Ok(self.records.range(keys)))?;

@@ -13,9 +13,9 @@ use super::{HistoryError, Record, Store};
 use crate::wire::field;
 
 const ERROR_CONTEXT: &str = "reading records";
-const TIME_ORDER_NOTE_TAG: u8 = 5;
+const ORDERED_UP_TO_KEY_TAG: u8 = 5;
 /// How many stored values one bounded read checks.
-const VALUES_PER_CHECK: usize = 1_024;
+const MAX_VALUES_CHECKED_PER_READ: usize = 1_024;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum TimeOrder {
@@ -25,9 +25,9 @@ pub(super) enum TimeOrder {
     Repaired,
 }
 
-pub(super) fn note_key(shard: u16) -> [u8; 3] {
+pub(super) fn ordered_up_to_key(shard: u16) -> [u8; 3] {
     let [high, low] = shard.to_be_bytes();
-    [high, low, TIME_ORDER_NOTE_TAG]
+    [high, low, ORDERED_UP_TO_KEY_TAG]
 }
 
 /// Whether an encoded `stored::Decision` has `change.rewind_to`.
@@ -70,7 +70,7 @@ impl Store {
         up_to: u64,
     ) -> Result<(), HistoryError> {
         if self.time_order(shard)? == TimeOrder::Ordered {
-            batch.insert(&self.marks, note_key(shard), up_to.to_be_bytes());
+            batch.insert(&self.marks, ordered_up_to_key(shard), up_to.to_be_bytes());
         }
         Ok(())
     }
@@ -81,7 +81,8 @@ impl Store {
             return Ok(known);
         }
 
-        let note = self.faults.run_read("reading marks", || self.marks.get(note_key(shard)))?;
+        let note =
+            self.faults.run_read("reading marks", || self.marks.get(ordered_up_to_key(shard)))?;
         let noted_index = note.map(|index| read_u64_be(&index));
         let stored_index = self.history_mark(shard)?.map(|mark| mark.up_to);
         let order = if noted_index == stored_index {
@@ -104,7 +105,7 @@ impl Store {
 
         let mut checked = 0;
         while let Some((key, value)) = next()? {
-            if checked == VALUES_PER_CHECK {
+            if checked == MAX_VALUES_CHECKED_PER_READ {
                 let index = read_u64_be(key.get(10..).unwrap_or_default());
                 return Ok(TimeOrder::UncheckedFrom(self.customer_of(&key)?, index));
             }

@@ -4,7 +4,7 @@ use sojourn_journey::data::value::Value;
 
 /// The fields of an action's result that may hold the ID, in order of preference.
 const ID_FIELDS: [&str; 3] = ["sid", "message_id", "id"];
-const ID_BYTES: std::ops::RangeInclusive<usize> = 8..=128;
+const ID_LENGTH_RANGE_BYTES: std::ops::RangeInclusive<usize> = 8..=128;
 
 /// The ID in the result of a webhook or call.
 pub(super) fn find_in_result(result: &Value) -> Option<String> {
@@ -13,11 +13,11 @@ pub(super) fn find_in_result(result: &Value) -> Option<String> {
         .into_iter()
         .filter_map(|name| fields.get(name))
         .map(Value::to_text)
-        .find(|text| is_id(text))
+        .find(|text| looks_like_provider_id(text))
 }
 
 /// A result with nothing but the ID in an endpoint's JSON response.
-pub(crate) fn result_from_response(body: &Value) -> Option<Value> {
+pub(crate) fn id_only_result_from_response(body: &Value) -> Option<Value> {
     Some(Value::Map([("id".to_owned(), Value::String(find_in_result(body)?))].into()))
 }
 
@@ -25,11 +25,11 @@ pub(crate) fn result_from_response(body: &Value) -> Option<Value> {
 /// at the first semicolon.
 pub(super) fn find_in_relay_reply(text: &str) -> Option<&str> {
     let reply = text.split(';').next()?;
-    reply.split_whitespace().next_back().filter(|word| is_id(word))
+    reply.split_whitespace().next_back().filter(|word| looks_like_provider_id(word))
 }
 
-fn is_id(word: &str) -> bool {
-    ID_BYTES.contains(&word.len())
+fn looks_like_provider_id(word: &str) -> bool {
+    ID_LENGTH_RANGE_BYTES.contains(&word.len())
         && word.bytes().any(|byte| byte.is_ascii_digit())
         && word.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
 }

@@ -21,17 +21,17 @@ const CLOCK_POLL_INTERVAL: Duration = Duration::from_secs(1);
 const BUCKETS_PER_PAGE: usize = 128;
 
 /// Each workspace's `days_to_confirm`.
-type RemovalPeriods = BTreeMap<String, BTreeMap<String, u32>>;
+type ConfirmationDaysByWorkspace = BTreeMap<String, BTreeMap<String, u32>>;
 type Removals = Vec<(CustomerKey, CustomerInput)>;
 
 /// Scans the shard daily while this node owns it, and at once when a form's period changes.
 pub(super) async fn run(shard: &Shard) {
     let context = &shard.context;
     let mut catalog = context.watch_catalog_position();
-    let mut scanned_with = RemovalPeriods::new();
+    let mut scanned_with = ConfirmationDaysByWorkspace::new();
     let mut quiet = Time(0)..Time(0);
     loop {
-        let periods = periods_in_force(context);
+        let periods = active_confirmation_periods(context);
         if periods.is_empty() {
             scanned_with.clear();
             // This cannot fail, because the context holds the sender.
@@ -54,10 +54,10 @@ pub(super) async fn run(shard: &Shard) {
 }
 
 /// No period applies while a restored cluster waits for its lost signals to be sent again.
-fn periods_in_force(context: &ShardContext) -> RemovalPeriods {
+fn active_confirmation_periods(context: &ShardContext) -> ConfirmationDaysByWorkspace {
     let view = context.view();
     if view.suspended || view.sending.holds_timers() {
-        return RemovalPeriods::new();
+        return ConfirmationDaysByWorkspace::new();
     }
     view.workspaces
         .iter()
@@ -73,7 +73,7 @@ async fn remove_due_records(shard: &Shard, now: Time) -> Result<bool, String> {
     let mut is_complete = true;
     while let Some(from) = next {
         let reader = context.clone();
-        let read = move || find_due(&reader, from, now).map_err(|error| error.to_string());
+        let read = move || find_due_removals(&reader, from, now).map_err(|error| error.to_string());
         let read = async { context.env.executor.blocking(read).await };
         let (removals, after) =
             turns::run_in_turn(shard.runner.timer_turn_semaphore(), read).await.flatten()?;
@@ -85,12 +85,12 @@ async fn remove_due_records(shard: &Shard, now: Time) -> Result<bool, String> {
 }
 
 /// The removals that are due in one page, and the start of the next page. Blocks.
-fn find_due(
+fn find_due_removals(
     context: &ShardContext,
     from: u64,
     now: Time,
 ) -> Result<(Removals, Option<u64>), ReadError> {
-    let periods = periods_in_force(context);
+    let periods = active_confirmation_periods(context);
     let mut removals = Vec::new();
     let next =
         audience::scan_all_customers(context, from, BUCKETS_PER_PAGE, &mut |hash, record| {

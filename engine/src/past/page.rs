@@ -203,8 +203,9 @@ fn first_needed_index(
 
     // A customer enters a broadcast only once, so this needs no clock. A record that never entered
     // it is read in full, because a merge can bring it the email or its opens.
-    let entry =
-        read::last_index_where(context, hash, &|decision| enters_journey(decision, journey))?;
+    let entry = read::last_decision_index_where(context, hash, &|decision| {
+        enters_journey(decision, journey)
+    })?;
     Ok(entry.or(Some(0)))
 }
 

@@ -26,7 +26,7 @@ const MERGED_READ_TIMEOUT: Duration = Duration::from_secs(1);
 ///
 /// # Errors
 /// The history cannot be read, here or at a merged record.
-pub fn read_all_records(
+pub fn fill_history_for_query(
     context: &ShardContext,
     hash: u64,
     record: &CustomerState,

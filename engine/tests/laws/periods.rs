@@ -185,7 +185,7 @@ fn reading_one_period_or_broadcast_agrees_with_replaying_the_whole_history() {
 }
 
 #[test]
-fn an_audience_with_a_short_period_stores_older_matches_for_one_with_a_longer_period() {
+fn an_audience_with_a_long_period_sees_old_matches_stored_for_one_with_a_short_period() {
     check_definition_timing(&steps_creating_readers(), |random| {
         let large_order =
             |period: &str| format!("happened(shop.order, {period}, signal.data.total > 50)");

@@ -165,7 +165,7 @@ fn list_and_topic_heading_suffixes_are_interpreted_only_in_sojourn_exports() {
 }
 
 #[test]
-fn a_topics_opt_out_column_subscribes_nobody() {
+fn a_false_or_blank_cell_in_a_topics_opt_out_column_does_not_subscribe_the_customer() {
     for heading in ["Opted out of email: Early access", "Beta opt-out", "unsubscribed_beta"] {
         let (rows, _) = read(&csv_with_column(heading, &["true", "false", ""]), console_options());
         assert_eq!(rows, ["beta=No", "", ""], "{heading}");
@@ -228,7 +228,7 @@ fn the_cancelled_status_in_a_kit_export_means_unsubscribed() {
 }
 
 #[test]
-fn a_cancelled_plan_in_an_applications_list_is_not_an_opt_out() {
+fn a_cancelled_status_in_a_generic_customer_file_is_not_an_opt_out() {
     let file = "email,first_name,status,plan\na@x.org,A,active,pro\nb@x.org,B,cancelled,pro";
     let (rows, notes) = read(file, script_options());
     assert!(!rows[1].contains("Unsubscribed"), "{rows:?}");

@@ -11,7 +11,7 @@ pub(super) fn is_sojourn_export(headings: &[String]) -> bool {
 
 /// Whether a column such as `email (current)` has the address that replaced a customer's key. It is
 /// an attribute with the key's name.
-pub(super) fn is_current_address(column: &AudienceColumn) -> bool {
+pub(super) fn is_current_address_column(column: &AudienceColumn) -> bool {
     column.role() == ColumnRole::Attribute
         && column.heading.strip_suffix(" (current)") == Some(column.name.as_str())
 }

@@ -10,7 +10,7 @@ use sojourn_proto::v1::{AudienceColumn, ColumnRole};
 use std::collections::HashMap;
 
 pub(super) const MAX_NAME_BYTES: usize = 64;
-const MAX_TAGS_FOR_EVERYONE: usize = 20;
+const MAX_TAGS_ADDED_TO_ALL_ROWS: usize = 20;
 
 pub(super) fn validate_columns(
     file: &AudienceFile,
@@ -49,7 +49,7 @@ pub(super) fn validate_columns(
                      digits or underscores"
                 ));
             }
-            _ if super::own_export::is_current_address(column) => {}
+            _ if super::own_export::is_current_address_column(column) => {}
             role => {
                 // Identifiers and attributes share the `customer` namespace, while signal data has
                 // its own. Only a list can come from several columns.
@@ -65,8 +65,8 @@ pub(super) fn validate_columns(
     }
 
     let tags = &file.options.tags;
-    if tags.len() > MAX_TAGS_FOR_EVERYONE {
-        return Err(format!("at most {MAX_TAGS_FOR_EVERYONE} tags can be added to everyone"));
+    if tags.len() > MAX_TAGS_ADDED_TO_ALL_ROWS {
+        return Err(format!("at most {MAX_TAGS_ADDED_TO_ALL_ROWS} tags can be added to everyone"));
     }
     tags.iter().try_for_each(|tag| check_item(tag))?;
     if !tags.is_empty() && uses_by_name.get(&(false, TAGS_ATTRIBUTE)) == Some(&None) {

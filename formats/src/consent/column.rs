@@ -368,7 +368,7 @@ impl Column {
 
     pub fn unknown_values(&self) -> Vec<String> {
         let doubtful =
-            self.partial_reading.iter().flat_map(|reading| reading.doubtful_values(self));
+            self.partial_reading.iter().flat_map(|reading| reading.unapplied_refusal_values(self));
         self.unknown_samples()
             .map(|sample| sample.text.clone())
             .chain(doubtful)

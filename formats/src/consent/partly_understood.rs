@@ -146,7 +146,7 @@ impl PartlyUnderstoodColumn {
     }
 
     /// The values that sound like refusals, but do not apply unless the user says so.
-    pub fn doubtful_values(self, column: &Column) -> Vec<String> {
+    pub fn unapplied_refusal_values(self, column: &Column) -> Vec<String> {
         column
             .unexplained_values()
             .filter(|value| !self.is_applied && self.refusal(value).is_some())

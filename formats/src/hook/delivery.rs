@@ -97,7 +97,7 @@ impl Definition {
             reason,
             address: Some(address),
             identifiers,
-            time: self.readable_event_time(reader),
+            time: self.event_time_if_valid(reader),
             note: reader.text("delivery.note", &rule.note).ok().flatten().unwrap_or_default(),
             suppress_after: self.suppress_after.filter(|_| reason == Reason::SoftBounce),
             ..OptOut::default()

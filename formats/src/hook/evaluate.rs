@@ -413,7 +413,7 @@ impl Definition {
         if !opts_out(&kind.unwrap_or_default(), attributes.collect()) {
             return None;
         }
-        let time = self.readable_event_time(reader);
+        let time = self.event_time_if_valid(reader);
         OptOut::from_signal(self.readable_identifiers(reader), time)
     }
 
@@ -473,7 +473,7 @@ impl Definition {
             address,
             channel: rule.channel,
             identifiers,
-            time: own_time.or_else(|| self.readable_event_time(reader)),
+            time: own_time.or_else(|| self.event_time_if_valid(reader)),
             note: note.unwrap_or_default(),
             raises_signal: self.common_signals,
             ..OptOut::default()

@@ -64,7 +64,7 @@ impl Definition {
     }
 
     /// The event's time, including its rank, or `None` if it is missing or invalid.
-    pub(super) fn readable_event_time(&self, reader: &Evaluator<'_>) -> Option<i64> {
+    pub(super) fn event_time_if_valid(&self, reader: &Evaluator<'_>) -> Option<i64> {
         self.evaluate_event_time(reader).ok().and_then(|(time, _)| time)
     }
 
@@ -79,7 +79,7 @@ impl Definition {
     ) -> Option<i64> {
         let time = self.evaluate_time(reader, as_of).ok()?;
         if !is_copy && self.evaluate_time(reader, &self.time) == Ok(time) {
-            return self.readable_event_time(reader);
+            return self.event_time_if_valid(reader);
         }
         time
     }

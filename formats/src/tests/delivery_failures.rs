@@ -135,7 +135,7 @@ fn a_soft_bounce_raises_no_vendor_neutral_signal() {
 }
 
 #[test]
-fn every_email_preset_takes_suppress_after_only_from_1_to_100() {
+fn every_email_preset_rejects_a_suppress_after_value_outside_1_to_100() {
     for preset in ["amazon_ses", "mailgun", "postmark", "sendgrid"] {
         for (count, is_valid) in [("3", true), ("0", false), ("101", false), ("yes", false)] {
             assert_eq!(parse_preset(preset, Some(count)).is_ok(), is_valid, "{preset}: {count}");

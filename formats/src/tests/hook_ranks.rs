@@ -59,7 +59,7 @@ fn a_valid_rank_offsets_a_whole_second_timestamp_and_an_invalid_rank_gets_a_note
 }
 
 #[test]
-fn a_hook_that_ranks_events_needs_an_event_time_and_the_feature_level() {
+fn a_hook_that_ranks_events_requires_a_time_mapping_and_the_hook_ranks_feature() {
     assert_eq!(Definition::parse(DOCUMENT).unwrap().features, [Feature::HookRanks]);
     let undated = DOCUMENT.replace("time: body.time\n", "");
     assert!(Definition::parse(&undated).unwrap_err().contains("needs `time`"));

@@ -153,7 +153,7 @@ fn files_uploads_and_hooks_reject_an_implausible_or_ambiguous_time_and_quote_it(
 }
 
 #[test]
-fn an_early_unix_time_is_read_by_hooks_and_segment_but_refused_in_files() {
+fn a_unix_time_in_2000_or_earlier_is_read_by_hooks_and_segment_but_refused_in_files() {
     for (text, meaning) in [
         ("0", "1970-01-01T00:00:00Z"),
         ("-1", "1969-12-31T23:59:59Z"),

@@ -8,15 +8,15 @@ use std::collections::HashSet;
 
 /// Headings that name the activity in a log, but only describe an order in a list of orders.
 const STATUS_COLUMN_HEADINGS: [&str; 3] = ["newvalue", "status", "state"];
-const KIND_HEADINGS: [&str; 2] = ["type", "what"];
+const ACTIVITY_TYPE_HEADINGS: [&str; 2] = ["type", "what"];
 /// Words in the headings of a list of sales.
 const SALES_WORDS: [&str; 6] = ["amount", "total", "price", "revenue", "sales", "quantity"];
 
 /// Words that differ between the names of exports of the same list. They may be abbreviated.
-const EXPORT_WORDS: &str = "january february march april may june july august september october november december export copy";
+const IGNORED_FILE_NAME_WORDS: &str = "january february march april may june july august september october november december export copy";
 
 /// The column that numbers the orders, if all rows of each order have the same time.
-pub(super) fn order_list_column<'a>(columns: &[&'a Column], time: &Column) -> Option<&'a Column> {
+pub(super) fn order_number_column<'a>(columns: &[&'a Column], time: &Column) -> Option<&'a Column> {
     let headings = Vec::from_iter(columns.iter().map(|column| column.name.clone()));
     let orders = columns[order_column(&headings, |_| true)?];
     let moments: HashSet<_> = orders.values.iter().zip(&time.values).collect();
@@ -30,7 +30,7 @@ pub(super) fn guess_column<'a>(
     is_order_list: bool,
 ) -> Option<&'a Column> {
     let state = find_by_heading(candidates, &STATUS_COLUMN_HEADINGS).filter(|_| !is_order_list);
-    let by_heading = state.or_else(|| find_by_heading(candidates, &KIND_HEADINGS));
+    let by_heading = state.or_else(|| find_by_heading(candidates, &ACTIVITY_TYPE_HEADINGS));
 
     let has_sales = candidates.iter().any(|column| has_heading_word(column, &SALES_WORDS));
     let customers_repeat =
@@ -70,7 +70,8 @@ pub(super) fn name_from_file(file_name: &str) -> String {
     let words = stem.unwrap_or_default().split(|c: char| c.is_ascii() && !c.is_ascii_alphabetic());
     let describes_rows = |word: &&str| {
         let word = word.to_lowercase();
-        word.len() > 1 && !EXPORT_WORDS.split(' ').any(|known| word == known || word == known[..3])
+        word.len() > 1
+            && !IGNORED_FILE_NAME_WORDS.split(' ').any(|known| word == known || word == known[..3])
     };
 
     let name = Vec::from_iter(words.filter(describes_rows)).join(" ");

@@ -152,7 +152,7 @@ pub(super) fn fill_in_mapping(
                 name(others.iter().copied().find(|column| is_time_of_day(column)));
         }
 
-        let orders = time.and_then(|time| activity::order_list_column(&free, time));
+        let orders = time.and_then(|time| activity::order_number_column(&free, time));
         let rest: Vec<&Column> = free
             .iter()
             .copied()

@@ -8,7 +8,7 @@ use crate::customers::broadcast::{Archive, ArchivedRun};
 use crate::customers::contact::consent;
 use crate::customers::contact::state::ConsentRecord;
 use crate::customers::early::EarlyFact;
-use crate::customers::lists::{ListTimes, ListUpdate};
+use crate::customers::lists::{ListItemEditTimes, ListUpdate};
 use crate::customers::waiting::{EntryChange, QueuedSignal};
 use crate::data::identifier::Origin;
 use crate::data::signal::{Identifier, Signal};
@@ -32,7 +32,7 @@ pub struct Customer {
     /// The latest value of each attribute, by event time.
     pub attributes: BTreeMap<String, Attribute>,
     /// When the items of list attributes were added or removed.
-    pub list_times: ListTimes,
+    pub list_times: ListItemEditTimes,
     /// One entry per (journey, instance): its latest run, active or ended; at most
     /// [`limits::MAX_RUNS_PER_CUSTOMER`].
     pub runs: Vec<Run>,
@@ -98,7 +98,7 @@ pub struct CustomerChange {
     /// Attributes to add, or to overwrite with a more recent value.
     pub attributes: BTreeMap<String, Attribute>,
     /// Additions to [`Customer::list_times`].
-    pub list_times: ListTimes,
+    pub list_times: ListItemEditTimes,
     /// The names of identifiers and attributes that were dropped because the record is full or they
     /// nest too deeply.
     pub left_out: Vec<String>,
@@ -178,7 +178,7 @@ impl Customer {
             identifiers: vec![key.clone()],
             key,
             attributes: BTreeMap::new(),
-            list_times: ListTimes::default(),
+            list_times: ListItemEditTimes::default(),
             runs: Vec::new(),
             forgotten: 0,
             broadcasts: None,
@@ -224,7 +224,7 @@ impl Customer {
             let update = self.list_update(signal, name, value, occurred);
             let ListUpdate { attribute, times } = update.unwrap_or_else(|| ListUpdate {
                 attribute: self.newer_attribute(name, value, occurred),
-                times: ListTimes::default(),
+                times: ListItemEditTimes::default(),
             });
             let Some(attribute) = attribute else {
                 change.list_times.merge(&times);

@@ -65,10 +65,10 @@ impl ListSignal<'_> {
                     let rules = journey.entry.iter().filter(|rule| rule.on.contains(&joined));
                     rules.flat_map(of_rule).collect()
                 } else {
-                    arrival_expressions(journey, 0).collect()
+                    stage_enter_expressions(journey, 0).collect()
                 }
             }
-            ListSignal::ToEnrolled(kind) => reaction_expressions(journey, kind),
+            ListSignal::ToEnrolled(kind) => transition_and_exit_expressions(journey, kind),
         };
 
         let variables = journey.variables.iter().filter(|variable| self.may_set(journey, variable));
@@ -92,7 +92,7 @@ impl ListSignal<'_> {
 ///
 /// # Errors
 /// A variable cannot take its value, so that every member would get an incident.
-pub fn check_shared_data(
+pub fn check_enrolment_data(
     journey: &CompiledJourney,
     data: &BTreeMap<String, Value>,
     now: Time,
@@ -164,7 +164,7 @@ fn action_expressions(actions: &[Action]) -> impl Iterator<Item = &Expression> {
 }
 
 /// The expressions in the actions that run on entering a stage.
-fn arrival_expressions(
+fn stage_enter_expressions(
     journey: &CompiledJourney,
     stage: usize,
 ) -> impl Iterator<Item = &Expression> {
@@ -175,11 +175,14 @@ fn entry_rule_expressions<'a>(
     journey: &'a CompiledJourney,
     rule: &'a CompiledEntry,
 ) -> impl Iterator<Item = &'a Expression> {
-    rule.where_.iter().chain(&rule.when).chain(arrival_expressions(journey, rule.stage))
+    rule.where_.iter().chain(&rule.when).chain(stage_enter_expressions(journey, rule.stage))
 }
 
 /// The expressions of the transitions and exit rules that name a signal type.
-fn reaction_expressions<'a>(journey: &'a CompiledJourney, kind: &str) -> Vec<&'a Expression> {
+fn transition_and_exit_expressions<'a>(
+    journey: &'a CompiledJourney,
+    kind: &str,
+) -> Vec<&'a Expression> {
     let is_among = |kinds: &[String]| kinds.iter().any(|named| named == kind);
     let mut all = Vec::new();
     for exit in journey.exit.iter().filter(|exit| is_among(&exit.on)) {
@@ -200,7 +203,7 @@ fn reaction_expressions<'a>(journey: &'a CompiledJourney, kind: &str) -> Vec<&'a
         all.extend(transition.where_.iter().chain(&transition.when));
         all.extend(transition.keep.iter().map(|(_, kept)| kept));
         all.extend(action_expressions(&transition.actions));
-        all.extend(transition.to.into_iter().flat_map(|to| arrival_expressions(journey, to)));
+        all.extend(transition.to.into_iter().flat_map(|to| stage_enter_expressions(journey, to)));
     }
     all
 }

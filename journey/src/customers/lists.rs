@@ -23,7 +23,7 @@ const NEVER: Time = Time(i64::MIN);
 /// hash of the attribute's name. Its low half is a hash of the item, or 0 for the time at which the
 /// whole list was last replaced.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ListTimes(pub BTreeMap<u64, Time>);
+pub struct ListItemEditTimes(pub BTreeMap<u64, Time>);
 
 fn list_hash(name: &str) -> u64 {
     xxh3_64(name.as_bytes()) & !ITEM_HASH_MASK
@@ -33,13 +33,13 @@ fn item_hash(name: &str, item: &str) -> u64 {
     list_hash(name) | (xxh3_64(item_key(item).as_bytes()) & ITEM_HASH_MASK).max(1)
 }
 
-impl ListTimes {
+impl ListItemEditTimes {
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
     /// Keeps the later of each pair of times, and forgets the oldest beyond the limit.
-    pub(crate) fn merge(&mut self, other: &ListTimes) {
+    pub(crate) fn merge(&mut self, other: &ListItemEditTimes) {
         for (key, time) in &other.0 {
             self.record(*key, *time);
         }
@@ -74,7 +74,7 @@ impl ListTimes {
 pub(crate) struct ListUpdate {
     /// `None` if the attribute stays as it is.
     pub attribute: Option<Attribute>,
-    pub times: ListTimes,
+    pub times: ListItemEditTimes,
 }
 
 impl Customer {
@@ -103,7 +103,7 @@ impl Customer {
             return Some(ListUpdate::default());
         }
 
-        let mut times = ListTimes::default();
+        let mut times = ListItemEditTimes::default();
         let value = if let Some(edit) = edit {
             times.record(list_hash(name), self.list_replaced_at(name));
             for item in edit.add.iter().chain(&edit.remove) {
@@ -139,11 +139,11 @@ impl Customer {
         if !self.list_times.has_list(name) && !other.list_times.has_list(name) {
             return None;
         }
-        let mut times = ListTimes::default();
+        let mut times = ListItemEditTimes::default();
         times
             .record(list_hash(name), self.list_replaced_at(name).max(other.list_replaced_at(name)));
 
-        let value = distinct_list(
+        let value = concat_distinct(
             self.elements_not_removed_by(other, name),
             other.elements_not_removed_by(self, name),
         );
@@ -217,7 +217,7 @@ impl Customer {
 
         let mut given = elements_of(value);
         given.retain(|element| !is_edited_later(element));
-        distinct_list(given, self.list_elements(name).into_iter().filter(is_edited_later))
+        concat_distinct(given, self.list_elements(name).into_iter().filter(is_edited_later))
     }
 
     /// When the whole list was last set. If that is forgotten, the oldest known edit stands in.
@@ -243,7 +243,7 @@ impl ListEdit {
         let removed = self.removed_keys();
         let mut kept = elements_of(list);
         kept.retain(|element| !removed.contains(&item_key(&element.to_text())));
-        distinct_list(kept, self.added_items().into_iter().map(Value::String))
+        concat_distinct(kept, self.added_items().into_iter().map(Value::String))
     }
 
     fn inverse(self) -> ListEdit {
@@ -268,7 +268,7 @@ impl Signal {
     }
 
     /// What a customer without the attribute gets from one of this signal's attribute values.
-    pub fn initial_value(&self, value: &Value) -> Value {
+    pub fn initial_attribute_value(&self, value: &Value) -> Value {
         match self.list_edit(value) {
             Some(edit) => edit.apply_to(&Value::Null),
             None => value.clone(),
@@ -303,7 +303,7 @@ fn elements_of(value: &Value) -> Vec<Value> {
 }
 
 /// Joins two lists, keeping the first spelling of each item.
-fn distinct_list(mut elements: Vec<Value>, more: impl IntoIterator<Item = Value>) -> Value {
+fn concat_distinct(mut elements: Vec<Value>, more: impl IntoIterator<Item = Value>) -> Value {
     let mut seen = BTreeSet::new();
     elements.extend(more);
     elements.retain(|element| seen.insert(item_key(&element.to_text())));

@@ -195,7 +195,7 @@ pub fn plan_with_entry_caps(
     if !held_joins.is_empty() {
         let cause = cause_of_released_joins(signal, time, moment.at);
         let record = Arc::make_mut(&mut customer);
-        if catalog.audiences().release_joins(record, &held_joins, cause, moment.at) {
+        if catalog.audiences().release_held_joins(record, &held_joins, cause, moment.at) {
             change.audiences = Some(record.audiences.clone());
         }
     }

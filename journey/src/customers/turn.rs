@@ -236,7 +236,8 @@ fn prepare_signal(
     let mut turn = Turn::new(TurnPurpose::Signal, changes, plan.parts);
     turn.touched = plan.touched.into_iter();
     if let Some(clock) = context.clock {
-        turn.before_redating = future_consent::date_new_consent(&mut turn.changes, clock);
+        turn.before_redating =
+            future_consent::redate_new_consent_if_future(&mut turn.changes, clock);
     }
     Ok(PreparedTurn::Ask(turn))
 }
@@ -248,8 +249,12 @@ fn prepare_due_notice(
 ) -> Result<PreparedTurn, MissingData> {
     let audiences = context.catalog.audiences();
     let executions = context.record.map_or(&[][..], |record| record.executions);
-    let move_time =
-        audiences.quiet_move_time(context.catalog, &customer, executions, context.moment.at);
+    let move_time = audiences.quiet_change_catch_up_time(
+        context.catalog,
+        &customer,
+        executions,
+        context.moment.at,
+    );
     let following = audiences.settle_quiet_changes(
         context.catalog,
         Arc::make_mut(&mut customer),

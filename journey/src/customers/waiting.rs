@@ -13,7 +13,7 @@ pub(crate) use queue::{
 };
 pub use queue::{can_release, is_catching_up};
 pub(crate) use stale::EntryObstacle;
-pub use stale::StaleEntry;
+pub use stale::StaleEntryStatus;
 
 use crate::customers::customer::Customer;
 use crate::data::identifier::{Origin, hash_of};

@@ -48,7 +48,7 @@ use crate::language::expr::{EvalFailure, Expression, Scope};
 pub use action::ACTION_FAILED;
 pub use command::check_outcome;
 use history::Replay;
-pub use membership::is_ended_by_edit;
+pub use membership::is_ended_by_audience_edit;
 pub use migrate::migrate;
 pub(crate) use migrate::{ReplayKind, replay_signal, simulate_migration};
 pub(crate) use moves::stall_timer_place;
@@ -389,7 +389,7 @@ pub(crate) struct DecisionBuilder<'a> {
     /// Set for an entry and for an operator's move or retry, which go ahead even if the customer
     /// has quietly joined or left an audience.
     ignores_quiet_changes: bool,
-    standing: &'a SignalOrderContext,
+    order_context: &'a SignalOrderContext,
     /// The trace context to attach to new actions.
     trace: Option<TraceParent>,
 }
@@ -435,7 +435,7 @@ impl<'a> DecisionBuilder<'a> {
             waited: moment.waited,
             quiet_end: None,
             ignores_quiet_changes: false,
-            standing: &out_of_order::IN_ORDER,
+            order_context: &out_of_order::IN_ORDER,
             trace: moment.trace,
         };
         if moment.history {
@@ -508,7 +508,7 @@ impl<'a> DecisionBuilder<'a> {
 
     /// Records an event and applies it to the state.
     pub(crate) fn emit(&mut self, what: EventKind) {
-        self.check_quiet_end(&what);
+        self.snapshot_if_quiet_change_ends_run(&what);
         debug_assert!(
             matches!(what, EventKind::CaughtUp(_))
                 || self.events.last().is_none_or(|last| last.occurred == self.occurred),

@@ -60,7 +60,7 @@ pub(crate) fn rewind_customer(record: &mut Customer, now: Time) {
         cap(&mut attribute.occurred);
     }
     if let Some(consent) = &mut record.consent {
-        std::sync::Arc::make_mut(consent).rewind(now);
+        std::sync::Arc::make_mut(consent).rewind_future_times(now);
     }
     record.list_times.0.values_mut().for_each(cap);
 

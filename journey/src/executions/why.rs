@@ -331,7 +331,9 @@ impl Explainer<'_> {
         });
 
         let mut text = describe_rule(&lead, &waits_for, &parts, self.scope.now, &self.early);
-        for remark in waits_for.iter().filter_map(|awaited| self.explain_membership(awaited)) {
+        for remark in
+            waits_for.iter().filter_map(|awaited| self.explain_awaited_membership_change(awaited))
+        {
             let _ = write!(text, "; {remark}");
         }
         let mut too_early = missing.clone();

@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The signals and attributes that can hold the text of one form's visitors.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct VisitorText {
+pub struct VisitorControlledFields {
     /// The data fields, by signal type.
     fields: BTreeMap<String, BTreeSet<String>>,
     attributes: BTreeSet<String>,
@@ -25,33 +25,35 @@ pub struct VisitorText {
 
 /// The paths under which expressions can read a visitor's text.
 #[derive(Clone, Debug, Default)]
-pub struct VisitorPaths(BTreeSet<FactPath>);
+pub struct VisitorControlledPaths(BTreeSet<FactPath>);
 
 /// An email to the customer that does not wait for their confirmation.
-pub struct UnconfirmedEmail<'a> {
+pub struct EmailBeforeConfirmation<'a> {
     pub place: &'a str,
     pub keys: &'a BTreeMap<String, Body>,
     /// The visitor's text that the email's own headers or body print, if any.
     pub printed: Option<FactPath>,
     /// The visitor's text that the email's template can read.
-    pub template_paths: VisitorPaths,
+    pub template_paths: VisitorControlledPaths,
 }
 
-impl VisitorText {
+impl VisitorControlledFields {
     /// Follows a form's fields through the `signal` actions of a workspace's journeys.
     pub fn trace(
         signal_type: &str,
         fields: &[String],
         journeys: &[&CompiledJourney],
-    ) -> VisitorText {
-        let mut text = VisitorText::default();
+    ) -> VisitorControlledFields {
+        let mut text = VisitorControlledFields::default();
         text.fields.insert(signal_type.to_owned(), fields.iter().cloned().collect());
 
         loop {
             let known = text.clone();
             for journey in journeys {
-                for (action, paths) in known.unconfirmed_actions(journey, Destination::Journeys) {
-                    text.add_sent_signal(action, &paths);
+                for (action, paths) in
+                    known.actions_before_confirmation(journey, Destination::Journeys)
+                {
+                    text.add_fields_sent_by_action(action, &paths);
                 }
             }
             if text == known {
@@ -60,12 +62,12 @@ impl VisitorText {
         }
     }
 
-    pub fn unconfirmed_emails<'a>(
+    pub fn emails_before_confirmation<'a>(
         &self,
         journey: &'a CompiledJourney,
-    ) -> Vec<UnconfirmedEmail<'a>> {
+    ) -> Vec<EmailBeforeConfirmation<'a>> {
         let mut emails = Vec::new();
-        for (action, mut paths) in self.unconfirmed_actions(journey, Destination::Relay) {
+        for (action, mut paths) in self.actions_before_confirmation(journey, Destination::Relay) {
             let Body::Map(keys) = &action.body else { continue };
             let has_fixed_address = action.to.as_ref().is_some_and(Template::is_plain);
             if action.options.internal.unwrap_or(has_fixed_address) {
@@ -74,13 +76,13 @@ impl VisitorText {
 
             let mut parts =
                 ["subject", "text", "html", "reply_to"].into_iter().filter_map(|key| keys.get(key));
-            let in_recipient = action.to.as_ref().and_then(|to| paths.printed_by(to));
+            let in_recipient = action.to.as_ref().and_then(|to| paths.path_printed_by(to));
             let printed =
-                parts.find_map(|part| paths.printed_by_body(part)).or(in_recipient).cloned();
-            for name in paths.keys_with_text(keys.get("with")) {
+                parts.find_map(|part| paths.path_printed_by_body(part)).or(in_recipient).cloned();
+            for name in paths.keys_with_visitor_text(keys.get("with")) {
                 paths.add("vars", &name);
             }
-            emails.push(UnconfirmedEmail {
+            emails.push(EmailBeforeConfirmation {
                 place: &action.place,
                 keys,
                 printed,
@@ -90,19 +92,19 @@ impl VisitorText {
         emails
     }
 
-    fn add_sent_signal(&mut self, action: &Action, paths: &VisitorPaths) {
+    fn add_fields_sent_by_action(&mut self, action: &Action, paths: &VisitorControlledPaths) {
         let Body::Map(keys) = &action.body else { return };
-        self.attributes.extend(paths.keys_with_text(keys.get("attributes")));
+        self.attributes.extend(paths.keys_with_visitor_text(keys.get("attributes")));
 
         let tags = keys.get("tags").filter(|_| action.kind.changes_tags());
-        if tags.is_some_and(|tags| paths.printed_by_body(tags).is_some()) {
+        if tags.is_some_and(|tags| paths.path_printed_by_body(tags).is_some()) {
             self.attributes.insert(match keys.get("attribute") {
                 Some(Body::Plain(name)) => name.to_text(),
                 _ => TAGS_ATTRIBUTE.to_owned(),
             });
         }
 
-        let fields = paths.keys_with_text(keys.get("data"));
+        let fields = paths.keys_with_visitor_text(keys.get("data"));
         if let Some(Body::Plain(kind)) = keys.get("type")
             && !fields.is_empty()
         {
@@ -111,13 +113,13 @@ impl VisitorText {
     }
 
     /// The actions for a destination that can run before a confirmation, with what each can read.
-    fn unconfirmed_actions<'a>(
+    fn actions_before_confirmation<'a>(
         &self,
         journey: &'a CompiledJourney,
         destination: Destination,
-    ) -> Vec<(&'a Action, VisitorPaths)> {
+    ) -> Vec<(&'a Action, VisitorControlledPaths)> {
         let stored = self.stored_paths(journey);
-        let is_unconfirmed = self.unconfirmed_stages(journey);
+        let is_unconfirmed = self.stages_reachable_before_confirmation(journey);
 
         let mut found = Vec::new();
         for action in journey.actions().filter(|action| action.kind.has_destination(destination)) {
@@ -134,7 +136,10 @@ impl VisitorText {
             };
 
             if can_run || types.iter().any(|kind| self.fields.contains_key(*kind)) {
-                found.push((action, self.with_signal_data(&stored, |kind| types.contains(&kind))));
+                found.push((
+                    action,
+                    self.paths_with_signal_data(&stored, |kind| types.contains(&kind)),
+                ));
             }
         }
         found
@@ -142,7 +147,7 @@ impl VisitorText {
 
     /// For each stage, whether a customer can be in it without having confirmed their latest
     /// submission.
-    fn unconfirmed_stages(&self, journey: &CompiledJourney) -> Vec<bool> {
+    fn stages_reachable_before_confirmation(&self, journey: &CompiledJourney) -> Vec<bool> {
         let entries =
             journey.entry.iter().filter(|rule| !rule.on.iter().all(|kind| is_confirmation(kind)));
         let mut open = Vec::from_iter(entries.map(|rule| rule.stage));
@@ -158,8 +163,8 @@ impl VisitorText {
     }
 
     /// The attributes, facts and variables in which an execution can find the text.
-    fn stored_paths(&self, journey: &CompiledJourney) -> VisitorPaths {
-        let mut paths = VisitorPaths::default();
+    fn stored_paths(&self, journey: &CompiledJourney) -> VisitorControlledPaths {
+        let mut paths = VisitorControlledPaths::default();
         for name in &self.attributes {
             paths.add("customer", name);
         }
@@ -174,7 +179,7 @@ impl VisitorText {
         loop {
             let known = paths.0.len();
             for variable in &journey.variables {
-                let sources = self.with_signal_data(&paths, |kind| {
+                let sources = self.paths_with_signal_data(&paths, |kind| {
                     variable.on.is_empty() || variable.on.contains(kind)
                 });
                 if matches!(variable.kind, VariableKind::Text | VariableKind::Any)
@@ -189,11 +194,11 @@ impl VisitorText {
         }
     }
 
-    fn with_signal_data(
+    fn paths_with_signal_data(
         &self,
-        stored: &VisitorPaths,
+        stored: &VisitorControlledPaths,
         is_in_scope: impl Fn(&String) -> bool,
-    ) -> VisitorPaths {
+    ) -> VisitorControlledPaths {
         let mut paths = stored.clone();
         let in_scope = self.fields.iter().filter(|(kind, _)| is_in_scope(kind));
         for field in in_scope.flat_map(|(_, fields)| fields) {
@@ -203,18 +208,18 @@ impl VisitorText {
     }
 }
 
-impl VisitorPaths {
+impl VisitorControlledPaths {
     /// A path whose value a template may print. Testing a value does not count.
-    pub fn printed_by(&self, template: &Template) -> Option<&FactPath> {
+    pub fn path_printed_by(&self, template: &Template) -> Option<&FactPath> {
         self.0.iter().find(|path| template.may_print(&|read| overlaps(path, read)))
     }
 
-    fn printed_by_body(&self, body: &Body) -> Option<&FactPath> {
+    fn path_printed_by_body(&self, body: &Body) -> Option<&FactPath> {
         match body {
             Body::Plain(_) => None,
-            Body::Text(template) | Body::Html(template) => self.printed_by(template),
-            Body::List(items) => items.iter().find_map(|item| self.printed_by_body(item)),
-            Body::Map(keys) => keys.values().find_map(|value| self.printed_by_body(value)),
+            Body::Text(template) | Body::Html(template) => self.path_printed_by(template),
+            Body::List(items) => items.iter().find_map(|item| self.path_printed_by_body(item)),
+            Body::Map(keys) => keys.values().find_map(|value| self.path_printed_by_body(value)),
         }
     }
 
@@ -223,15 +228,15 @@ impl VisitorPaths {
     }
 
     /// The keys of a map whose values may contain the text.
-    fn keys_with_text(&self, map: Option<&Body>) -> Vec<String> {
+    fn keys_with_visitor_text(&self, map: Option<&Body>) -> Vec<String> {
         match map {
             Some(Body::Map(keys)) => {
                 let with_text =
-                    keys.iter().filter(|(_, value)| self.printed_by_body(value).is_some());
+                    keys.iter().filter(|(_, value)| self.path_printed_by_body(value).is_some());
                 with_text.map(|(key, _)| key.clone()).collect()
             }
             // A computed map, such as `{{ signal.data }}`, keeps the names of its fields.
-            Some(computed) if self.printed_by_body(computed).is_some() => {
+            Some(computed) if self.path_printed_by_body(computed).is_some() => {
                 self.0.iter().filter_map(|path| path.0.last().cloned()).collect()
             }
             _ => Vec::new(),

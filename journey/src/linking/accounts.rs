@@ -11,22 +11,22 @@ use crate::data::signal::Identifier;
 
 impl Settings {
     /// The names whose values belong to one person, strongest first.
-    fn personal_names(&self) -> impl Iterator<Item = &String> {
+    fn personal_identifier_names(&self) -> impl Iterator<Item = &String> {
         self.names
             .iter()
             .filter(|name| !ADDRESS_NAMES.contains(&name.as_str()) && !self.shared.contains(*name))
     }
 
     /// The names of accounts to the application whose ID is called `id_name`, strongest first.
-    pub fn account_names(&self, id_name: &str) -> impl Iterator<Item = &String> {
+    pub fn account_identifier_names(&self, id_name: &str) -> impl Iterator<Item = &String> {
         let id_rank = self.rank(id_name);
-        self.personal_names().filter(move |name| self.rank(name) < id_rank)
+        self.personal_identifier_names().filter(move |name| self.rank(name) < id_rank)
     }
 
     /// Whether `identifier` is an account to the application whose ID is called `id_name`.
     pub fn is_account(&self, identifier: &Identifier, id_name: &str) -> bool {
         !self.is_junk(identifier)
-            && self.account_names(id_name).any(|name| *name == identifier.name)
+            && self.account_identifier_names(id_name).any(|name| *name == identifier.name)
     }
 
     /// Two accounts that show the customers to be different people, if there are any.
@@ -36,7 +36,7 @@ impl Settings {
         theirs: &'c Customer,
         id_name: &str,
     ) -> Option<[&'c Identifier; 2]> {
-        self.account_names(id_name).find_map(|name| {
+        self.account_identifier_names(id_name).find_map(|name| {
             let left = self.identifiers_named(ours, &[], name);
             let right = self.identifiers_named(theirs, &[], name);
             let accounts = [*left.first()?, *right.first()?];
@@ -86,11 +86,11 @@ impl Settings {
     ) -> Option<[Identifier; 2]> {
         let links = &customer.links.linked;
         let (earlier, later) = links.split_at(links.iter().position(|one| one == link)?);
-        let kept = rebuild_record(&link.into, earlier);
-        let merged = rebuild_record(&link.identifier, later);
+        let kept = customer_from_links(&link.into, earlier);
+        let merged = customer_from_links(&link.identifier, later);
 
         let common_names = self
-            .personal_names()
+            .personal_identifier_names()
             .filter(|name| kept.identifier(name).is_some() && merged.identifier(name).is_some());
         let id_name = id_name.or_else(|| common_names.last().map(String::as_str))?;
         let accounts = self.find_different_accounts(&kept, &merged, id_name)?;
@@ -109,7 +109,7 @@ impl Link {
 }
 
 /// A customer who has only `key` and the identifiers that `links` connect to it.
-fn rebuild_record(key: &Identifier, links: &[Link]) -> Customer {
+fn customer_from_links(key: &Identifier, links: &[Link]) -> Customer {
     let mut record = Customer::new(key.clone());
     for link in links {
         if record.owns(&link.into) {

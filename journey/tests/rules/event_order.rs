@@ -133,7 +133,7 @@ fn a_late_sequence_step_replays_later_steps_that_arrived_first() {
 }
 
 #[test]
-fn a_visit_starts_at_the_latest_of_its_triggering_signals() {
+fn the_next_visit_starts_at_the_latest_event_time_of_its_triggering_signals() {
     for (trigger, script) in [
         ("on: $a", "go0 next3 a4"),
         ("all: [$a, $b]", "go0 next3 a4 b2"),
@@ -208,7 +208,7 @@ stages:
 }
 
 #[test]
-fn a_superseded_value_sends_no_message_and_is_never_combined_with_newer_values() {
+fn a_late_signals_superseded_value_sends_no_message_and_is_not_mixed_with_newer_values() {
     let demand = "do: [{ email: { MAIL demand } }]";
     for (rule, path) in [
         (format!("on: $failed, when: $status == 'failed', {demand}"), "open"),
@@ -284,7 +284,7 @@ fn catching_up_undoes_no_move_and_starts_no_run() {
 }
 
 #[test]
-fn an_entry_that_overtakes_the_end_of_a_run_is_reported_in_its_timeline() {
+fn an_entry_signal_missed_because_the_run_ended_late_is_reported_in_the_timeline() {
     for (rules, script, is_reported) in [
         ("", "placed1 placed3 cancelled2", true),
         ("", "placed1 placed3 declined2", true),
@@ -322,7 +322,7 @@ fn rules_without_a_signal_type_catch_up_on_any_usable_signal() {
 }
 
 #[test]
-fn entries_older_than_the_last_signal_of_a_run_ended_by_catching_up_are_refused() {
+fn after_catching_up_ends_a_run_an_entry_older_than_its_last_signal_starts_no_run() {
     check_paths(
         &journey(ORDER_JOURNEY),
         &[
@@ -400,7 +400,7 @@ fn a_repeatedly_replayed_signal_counts_once_per_visit() {
 }
 
 #[test]
-fn a_later_run_uses_a_signal_again_unless_it_matches_an_entry_rule() {
+fn a_signal_used_by_one_run_is_replayed_in_the_next_unless_it_matches_an_entry_rule() {
     check_paths(
         &journey(&format!("reentry: {{ mode: concurrent }}{ORDER_JOURNEY}")),
         &[("placed1 declined3 placed2", "placed declined | placed declined")],

@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use sojourn_journey::customers::audience::Audience;
 use sojourn_journey::customers::contact::ContactPolicy;
-use sojourn_journey::customers::waiting::{JourneyPause, StaleEntry};
+use sojourn_journey::customers::waiting::{JourneyPause, StaleEntryStatus};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::linking::Settings;
 use std::sync::Arc;
@@ -117,8 +117,8 @@ fn a_queued_audience_join_enters_only_if_it_is_recent_and_the_customer_is_still_
 fn a_stale_audience_join_is_counted_and_can_be_admitted_only_for_a_current_member() {
     for (plan, until, counted, runs) in [
         ("pro", "23h", None, 1),
-        ("pro", "3d", Some(StaleEntry::Admissible), 1),
-        ("free", "3d", Some(StaleEntry::Expired), 0),
+        ("pro", "3d", Some(StaleEntryStatus::Admissible), 1),
+        ("free", "3d", Some(StaleEntryStatus::Expired), 0),
     ] {
         let mut world = World::new(&[&CART.replace("on: cart.updated", "joins: pro, per_day: 9")]);
         let pro = Audience::parse("{ audience: pro, when: customer.plan == 'pro' }")
@@ -129,7 +129,10 @@ fn a_stale_audience_join_is_counted_and_can_be_admitted_only_for_a_current_membe
         world.step(until, "wait");
 
         let customer = world.simulation.customer(&key()).expect("a record");
-        assert_eq!(customer.stale_entry("cart", JourneyPause::default(), at(until)), counted);
+        assert_eq!(
+            customer.stale_entry_status("cart", JourneyPause::default(), at(until)),
+            counted
+        );
         world.simulation.activate_with_stale_entries("cart");
         assert_eq!(stages(&world).len(), runs, "{plan} {until}");
     }

@@ -118,7 +118,7 @@ fn a_late_or_imported_membership_change_applies_after_the_settle_period_without_
 }
 
 #[test]
-fn every_audience_rule_applies_even_if_an_outage_dropped_the_notice() {
+fn a_join_fires_exit_and_transition_rules_even_if_an_outage_dropped_its_notice() {
     for journey in journeys_for_each_conversion_rule() {
         let mut world = world_in_trial(&journey.replace("1d", "9d"));
         world.step("3d1h", r#"a.set attributes={"plan":"pro"}"#);
@@ -173,7 +173,7 @@ fn a_timer_overdue_after_a_hold_waits_for_a_pending_membership_change() {
 }
 
 #[test]
-fn a_move_on_an_unannounced_membership_change_replays_signals_from_the_settle_period() {
+fn a_move_on_a_quiet_membership_change_replays_signals_from_the_settle_period() {
     for (key, expected) in [("reorder_within: 1d", "converted thanks"), ("", "using")] {
         let mut world = world_in_trial(&(trial_journey("{ to: using, joins: paying }") + key));
         world.step("3d1h", LATE_UPGRADE);
@@ -183,7 +183,7 @@ fn a_move_on_an_unannounced_membership_change_replays_signals_from_the_settle_pe
 }
 
 #[test]
-fn an_exit_on_an_unannounced_membership_change_sends_only_required_leave_messages() {
+fn an_exit_on_a_quiet_membership_change_sends_only_required_leave_messages() {
     let leave = format!(
         "stage: trying, leave: [{}, {}],",
         email("bye", ""),
@@ -211,7 +211,7 @@ fn a_join_caused_by_an_audience_edit_triggers_an_exit_rule_added_by_migration() 
 }
 
 #[test]
-fn every_audience_rule_applies_when_a_customer_joins_through_a_merge() {
+fn a_join_caused_by_a_merge_fires_exit_and_transition_rules() {
     for journey in journeys_for_each_conversion_rule() {
         let mut world = world_in_trial(&journey);
         merge_with_device(&mut world, r#"a.set attributes={"plan":"pro"}"#);
@@ -267,7 +267,7 @@ fn a_membership_change_during_a_pause_applies_to_active_runs_and_queued_entries(
 }
 
 #[test]
-fn a_signal_queued_after_an_unannounced_membership_change_applies_in_the_new_stage() {
+fn a_signal_queued_after_a_quiet_membership_change_applies_in_the_new_stage() {
     let mut world = world_in_trial(&trial_journey(
         "{ to: using, joins: paying }, { to: asked, on: a.renewed }",
     ));
@@ -302,7 +302,7 @@ fn a_membership_change_pending_during_a_migration_applies_afterwards() {
 }
 
 #[test]
-fn an_unannounced_membership_change_allows_required_and_later_messages_but_starts_no_journey() {
+fn a_quiet_membership_change_allows_required_and_later_messages_but_starts_no_journey() {
     let receipt = email("receipt", ", required: true");
     let journey = trial_journey(&format!(
         "{{ to: using, joins: paying, do: [{{ signal: {{ type: a.handed }} }}, {receipt}] }}"
@@ -320,7 +320,7 @@ stages: [{ stage: greeted, end: done }]";
 }
 
 #[test]
-fn a_message_caused_by_an_unannounced_membership_change_is_withdrawn_even_if_rendered_late() {
+fn a_message_caused_by_a_quiet_membership_change_is_withdrawn_even_if_rendered_late() {
     let mut world =
         world_in_trial(&trial_journey(WON_TRANSITION).replace("customer.id", "customer.name"));
     world.step("3d1h", LATE_UPGRADE);
@@ -330,7 +330,7 @@ fn a_message_caused_by_an_unannounced_membership_change_is_withdrawn_even_if_ren
 }
 
 #[test]
-fn an_unannounced_membership_change_fires_once_and_counts_towards_a_pattern() {
+fn a_quiet_membership_change_fires_once_and_counts_towards_an_all_trigger() {
     let mut world = world_in_trial(&trial_journey("{ joins: paying, do: [{ log: joined }] }"));
     world.step("3d1h", LATE_UPGRADE);
     world.step("3d2h", "a.viewed");
@@ -345,7 +345,7 @@ fn an_unannounced_membership_change_fires_once_and_counts_towards_a_pattern() {
 }
 
 #[test]
-fn a_stage_awaiting_a_past_unannounced_membership_change_is_left_without_sending_its_message() {
+fn a_stage_waiting_for_a_join_that_already_happened_quietly_is_left_without_a_message() {
     let journey = trial_journey("{ to: won, on: a.won }").replace("on: a.renewed", "joins: paying");
     let journey =
         journey.replace("on: a.used", &format!("on: a.used, do: [{}]", email("offer", "")));
@@ -382,7 +382,7 @@ fn an_audience_edit_ends_a_run_at_its_next_move_without_actions_or_a_conversion(
 }
 
 #[test]
-fn a_run_ended_by_an_audience_edit_while_catching_up_keeps_its_inputs_event_time() {
+fn a_run_ended_by_an_audience_edit_while_catching_up_ends_at_the_late_signals_event_time() {
     let journey = trial_journey("{ on: a.x, do: [{ log: x }] }, { to: won, all: [a.x, a.y] }");
     let mut world =
         world_in_trial(&format!("{journey}reorder_within: 1d\nexit: [{{ joins: paying }}]"));
@@ -401,7 +401,7 @@ fn editing_an_audience_does_not_move_a_run_to_a_non_final_stage() {
 }
 
 #[test]
-fn the_explanation_says_that_the_customer_has_already_joined_the_audience() {
+fn why_explains_that_a_joins_rule_has_not_fired_for_an_existing_member() {
     let explain = |world: &World| world.why("3d1h").ways[0].text.clone();
     let mut world = world_in_trial(&trial_journey(WON_TRANSITION));
     assert!(!explain(&world).contains("already"));

@@ -149,7 +149,7 @@ impl Catalog for UpgradedCatalog {
 }
 
 #[test]
-fn an_unannounced_join_before_level_11_ends_the_run_at_its_next_move_after_the_upgrade() {
+fn a_quiet_join_before_level_11_ends_the_run_at_its_next_move_after_the_upgrade() {
     let journey = OFFER_JOURNEY.replace("leaves: free", "joins: free");
     let mut world = world_started_on_plan(&journey, "team");
     world.step("3d1h", r#"a.set attributes={"plan":"free"} at=-26h"#);

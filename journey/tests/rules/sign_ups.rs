@@ -169,7 +169,7 @@ fn a_form_submission_after_an_opt_out_sends_one_confirmation_request_and_no_mark
 }
 
 #[test]
-fn confirming_stores_the_emailed_submissions_fields_and_evidence_despite_many_other_submissions() {
+fn confirming_a_sign_up_stores_the_original_submission_and_ignores_later_ones() {
     let flood = format!("submit{}", " submit_as_stranger".repeat(9));
     assert!(
         !History::from_steps(&[CONFIRMATION_JOURNEY], &flood)
@@ -210,7 +210,7 @@ fn a_merge_keeps_the_stricter_consent_state_unless_the_address_was_confirmed() {
 }
 
 #[test]
-fn a_merge_with_a_record_that_has_not_opted_out_keeps_a_sign_up_open() {
+fn an_opted_out_customers_pending_sign_up_survives_a_merge_with_a_record_without_an_opt_out() {
     let mut synced = History::from_steps(&[CONFIRMATION_JOURNEY], "wait");
     synced.send(r#"crm.synced attributes={"unsubscribed":false}"#, None);
     let cause = LinkCause::Backfill;
@@ -223,13 +223,13 @@ fn a_merge_with_a_record_that_has_not_opted_out_keeps_a_sign_up_open() {
 }
 
 #[test]
-fn consent_log_evidence_omits_the_ip_address_but_confirms_a_restored_sign_up() {
+fn evidence_logged_without_an_ip_address_still_confirms_a_sign_up_after_a_restore() {
     let confirmed = History::from_steps(&[CONFIRMATION_JOURNEY], "submit confirm").customer();
     let logged = confirmed.consent_record().without_personal_data();
     assert!(!format!("{logged:?}").contains("192.0.2.1"));
 
     let mut restored = History::from_steps(&[CONFIRMATION_JOURNEY], "submit").customer();
-    restored.apply(&restored.change_from_logged_evidence(&logged, true));
+    restored.apply(&restored.change_to_restore_logged_evidence(&logged, true));
     assert_eq!(restored.consent_evidence(), confirmed.consent_evidence());
     assert_eq!(restored.attributes["name"].value.to_text(), "Ann");
 }

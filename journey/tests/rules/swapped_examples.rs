@@ -151,7 +151,7 @@ fn list_documents(location: &str) -> Vec<String> {
 }
 
 #[test]
-fn every_example_and_guide_has_reorder_within_and_a_successful_path() {
+fn every_example_journey_sets_reorder_within_and_is_listed_in_the_swap_tests() {
     let paths = read_paths();
     for file in EXAMPLE_LOCATIONS.into_iter().flat_map(list_documents) {
         for (name, text) in read_journeys(&file) {

@@ -137,7 +137,7 @@ fn text_conditions_still_find_a_tag_after_the_attribute_becomes_a_list() {
 }
 
 #[test]
-fn a_tag_action_that_would_be_misread_does_not_compile() {
+fn a_tag_action_with_invalid_or_ambiguous_settings_does_not_compile() {
     for (settings, expected) in [
         ("[]", "needs `tags`"),
         ("[1.10]", "put it in quotes"),
@@ -168,7 +168,7 @@ stages:
 "#;
 
 #[test]
-fn a_journeys_tags_reach_conditions_and_audiences_but_not_from_imported_history() {
+fn tag_actions_affect_conditions_and_audiences_but_do_not_run_for_imported_history() {
     assert!(compile(BUYER_JOURNEY).features.contains(&Feature::Tags));
     let tests = r#"
 audiences: [{ audience: buyers, when: 'has_tag("buyer")' }]

@@ -1,7 +1,7 @@
 //! Which emails can repeat a form's field `name` to an address that is not confirmed.
 
 use crate::helper::compile;
-use sojourn_journey::language::visitor_text::VisitorText;
+use sojourn_journey::language::visitor_text::VisitorControlledFields;
 
 /// The values that the journeys' emails would leak. `MAIL` stands for an email's keys up to its text.
 fn exposed_values(journeys: &[&str]) -> String {
@@ -11,8 +11,8 @@ fn exposed_values(journeys: &[&str]) -> String {
     }));
     let journeys = Vec::from_iter(compiled.iter().map(|journey| &**journey));
 
-    let text = VisitorText::trace("web.guide.asked", &["name".to_owned()], &journeys);
-    let emails = journeys.iter().flat_map(|journey| text.unconfirmed_emails(journey));
+    let text = VisitorControlledFields::trace("web.guide.asked", &["name".to_owned()], &journeys);
+    let emails = journeys.iter().flat_map(|journey| text.emails_before_confirmation(journey));
     Vec::from_iter(emails.filter_map(|email| Some(email.printed?.to_string()))).join(" ")
 }
 

@@ -90,7 +90,7 @@ pub async fn send_to_endpoint(
 
 pub(crate) fn disabled_endpoint_message(api: &ApiContext, workspace: &str, name: &str) -> String {
     let state = api.catalog.state();
-    state.cluster.explain_disabled(workspace, name)
+    state.cluster.explain_disabled_endpoint(workspace, name)
 }
 
 pub(crate) fn unknown_endpoint_message(name: &str) -> String {

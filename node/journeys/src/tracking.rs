@@ -19,7 +19,7 @@ use sojourn_proto::v1::BroadcastContent;
 /// The signal types that need tracking, each with its noun and participle.
 const TRACKED_SIGNALS: [(&str, &str, &str); 2] =
     [("email.opened", "opens", "opened"), ("email.clicked", "clicks", "clicked")];
-const ENABLE_ADVICE: &str =
+const ENABLE_TRACKING_ADVICE: &str =
     "turn on tracking under Settings → Email sending, or with `email.tracking`";
 
 /// Whether the emails that a workspace sends now are tracked.
@@ -84,7 +84,7 @@ fn untracked_signal_warning(
     let names_only_tracked = !named.is_empty() && named.iter().all(|broadcast| broadcast.tracked);
     (!names_only_tracked && !is_enabled(api, space)).then(|| {
         let message = format!("{noun} are not tracked, so no new email counts as {participle}");
-        (message, ENABLE_ADVICE.to_owned())
+        (message, ENABLE_TRACKING_ADVICE.to_owned())
     })
 }
 
@@ -120,7 +120,7 @@ pub(crate) fn saved_audience_warnings(api: &ApiContext, space: &str, name: &str)
 }
 
 /// The messages about the audiences that a broadcast includes or excludes.
-pub(crate) fn recipient_warnings(
+pub(crate) fn broadcast_audience_warnings(
     api: &ApiContext,
     space: &str,
     content: &BroadcastContent,
@@ -130,7 +130,7 @@ pub(crate) fn recipient_warnings(
 }
 
 /// Adds the warnings to a journey that was compiled from `text`.
-pub(crate) fn add_to_journey(
+pub(crate) fn add_journey_warnings(
     api: &ApiContext,
     space: &str,
     text: &str,

@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How long a problem is reported after it last occurred.
-const PROBLEM_DURATION: Duration = Duration::from_secs(3_600);
+const PROBLEM_REPORTING_PERIOD: Duration = Duration::from_secs(3_600);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FormProblem {
@@ -64,7 +64,7 @@ impl FormProblem {
 
 /// A problem of one form.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct AffectedForm {
+pub struct FormWithProblem {
     pub workspace: String,
     pub form: String,
     pub problem: FormProblem,
@@ -72,14 +72,15 @@ pub struct AffectedForm {
 
 /// How many submissions each problem has affected, and when it last occurred.
 #[derive(Default)]
-pub struct FormProblems(Mutex<BTreeMap<AffectedForm, (u64, Instant)>>);
+pub struct FormProblems(Mutex<BTreeMap<FormWithProblem, (u64, Instant)>>);
 
 impl FormProblems {
     /// Counts a submission, and logs the problem if it is new.
     pub fn record(&self, workspace: &str, form: &str, problem: FormProblem) {
-        let key = AffectedForm { workspace: workspace.to_owned(), form: form.to_owned(), problem };
+        let key =
+            FormWithProblem { workspace: workspace.to_owned(), form: form.to_owned(), problem };
         let mut all = self.0.lock();
-        let ongoing = all.get(&key).filter(|(_, at)| at.elapsed() < PROBLEM_DURATION);
+        let ongoing = all.get(&key).filter(|(_, at)| at.elapsed() < PROBLEM_REPORTING_PERIOD);
         let earlier = ongoing.map_or(0, |(count, _)| *count);
         all.insert(key, (earlier + 1, Instant::now()));
         drop(all);
@@ -90,9 +91,9 @@ impl FormProblems {
     }
 
     /// The current problems, each with its number of submissions.
-    pub fn current(&self) -> Vec<(AffectedForm, u64)> {
+    pub fn current(&self) -> Vec<(FormWithProblem, u64)> {
         let mut all = self.0.lock();
-        all.retain(|_, (_, at)| at.elapsed() < PROBLEM_DURATION);
+        all.retain(|_, (_, at)| at.elapsed() < PROBLEM_REPORTING_PERIOD);
         all.iter().map(|(affected, (count, _))| (affected.clone(), *count)).collect()
     }
 }

@@ -48,7 +48,11 @@ pub fn register(registry: &mut Registry<'_>) {
         Job::restartable("signal_types", node, signal_types::sync::run),
         Job::restartable("disk_space", node, watch_disk),
         Job::restartable("removed_data", &set_aside, crate::folder::removed::delete_when_expired),
-        Job::restartable("truncated_log", &own_log, crate::folder::truncation::unmark_when_rebuilt),
+        Job::restartable(
+            "truncated_log",
+            &own_log,
+            crate::folder::truncation::remove_marker_when_rebuilt,
+        ),
         Job::restartable("history_check", node, history_check::run),
         Job::restartable("membership_log", node, event_log::run),
         Job::restartable("health_log", node, health::log_changes),

@@ -42,7 +42,7 @@ pub struct EditOutcome {
 ///
 /// # Errors
 /// `decide` refuses, or the catalog cannot be changed now.
-pub async fn put_revised(
+pub async fn commit_text_edit(
     api: &ApiContext,
     call: &CallContext,
     actor: &str,
@@ -83,7 +83,7 @@ pub async fn put_revised(
 ///
 /// # Errors
 /// The catalog cannot be changed now.
-pub async fn delete_revised(
+pub async fn delete_text(
     api: &ApiContext,
     call: &CallContext,
     actor: &str,
@@ -97,5 +97,5 @@ pub async fn delete_revised(
             Some(_) => TextEdit::Delete,
         })
     };
-    put_revised(api, call, actor, id, decide).await
+    commit_text_edit(api, call, actor, id, decide).await
 }

@@ -60,16 +60,16 @@ impl Traces {
         let origin = settings.collector.origin();
         let protocol = settings.collector.protocol;
         let queue = Arc::new(SpanQueue::new(settings.batching));
-        let resource = describe_resource(&node, settings.resource);
+        let resource = build_otel_resource(&node, settings.resource);
         let thread = ExportThread::start(settings.collector, resource, queue.clone()).await?;
         tracing::info!(collector = origin, ?protocol, "exporting traces");
 
-        let backend = Backend { sampler: settings.sampler, queue: queue.clone() };
+        let backend = OtlpSpanBackend { sampler: settings.sampler, queue: queue.clone() };
         Ok(Some(Traces { tracer: Tracer::new(Arc::new(backend)), queue, thread }))
     }
 
     /// Adds the metric, and the last export before the node stops.
-    pub(crate) fn register(self, registry: &mut Registry<'_>) {
+    pub(crate) fn register_metrics_and_flush(self, registry: &mut Registry<'_>) {
         let Traces { queue, thread, .. } = self;
         registry.add_metrics(move |scrape| {
             for (outcome, count) in queue.counts() {
@@ -82,7 +82,7 @@ impl Traces {
 }
 
 /// The attributes that all of a node's spans share. The `configured` ones take precedence.
-fn describe_resource(node: &NodeIdentity<'_>, configured: Vec<KeyValue>) -> Resource {
+fn build_otel_resource(node: &NodeIdentity<'_>, configured: Vec<KeyValue>) -> Resource {
     let own = vec![
         KeyValue::new("service.name", "sojourn"),
         KeyValue::new("service.version", env!("CARGO_PKG_VERSION")),
@@ -98,12 +98,12 @@ fn describe_resource(node: &NodeIdentity<'_>, configured: Vec<KeyValue>) -> Reso
 }
 
 #[derive(Debug)]
-struct Backend {
+struct OtlpSpanBackend {
     sampler: Sampler,
     queue: Arc<SpanQueue>,
 }
 
-impl SpanBackend for Backend {
+impl SpanBackend for OtlpSpanBackend {
     fn new_trace_id(&self) -> [u8; 16] {
         RandomIdGenerator::default().new_trace_id().to_bytes()
     }

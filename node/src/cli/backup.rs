@@ -172,7 +172,7 @@ pub async fn restore(args: RestoreArgs, json: bool) -> ServerExit {
             eprintln!("warning: {warning}");
         }
         let mut value = json!(restored);
-        value["changed"] = sojourn_cli::changed_json(&restored.changed);
+        value["changed"] = sojourn_cli::changed_definitions_json(&restored.changed);
         (describe_restore(&restored, &args.data), value)
     });
     print_result(output, json)
@@ -450,7 +450,9 @@ fn describe_restore(restored: &RestoreOutcome, dir: &Path) -> String {
     let customers: u64 = shards.iter().map(|shard| shard.customers).sum();
     let consent =
         report_opt_out_coverage(restored.consent_until.as_microsecond(), &restored.consent_gaps);
-    let set_back = |definition| format!("set back: {}\n", sojourn_cli::changed_text(definition));
+    let set_back = |definition| {
+        format!("set back: {}\n", sojourn_cli::describe_changed_definition(definition))
+    };
     let notes: String = restored
         .lacks
         .iter()

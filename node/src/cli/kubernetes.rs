@@ -89,7 +89,7 @@ impl Job {
         let mut last_line = String::new();
         loop {
             let progress = match task {
-                Task::Init => self.create_cluster_once().await,
+                Task::Init => self.create_cluster_if_never_created().await,
                 Task::Scale { pods } => self.take_scaling_step(*pods).await,
             };
             let line = match progress {
@@ -115,7 +115,7 @@ impl Job {
 
     /// The nodes refuse to create a second cluster beside a running one. The record on the
     /// StatefulSet also keeps an empty cluster from replacing one that has lost all its volumes.
-    async fn create_cluster_once(&self) -> Result<StepOutcome, String> {
+    async fn create_cluster_if_never_created(&self) -> Result<StepOutcome, String> {
         let set = self.kubernetes.stateful_set().await?.ok_or("there is no StatefulSet yet")?;
         if let Some(cluster) = &set.cluster {
             return Ok(StepOutcome::Done(format!("the StatefulSet already has cluster {cluster}")));
@@ -125,7 +125,7 @@ impl Job {
             self.nodes.create_cluster().await?;
             return Ok(StepOutcome::Continuing("created the cluster".to_owned()));
         };
-        self.kubernetes.record_cluster(&set, &status.cluster).await?;
+        self.kubernetes.annotate_cluster_id(&set, &status.cluster).await?;
         Ok(StepOutcome::Done(format!("the pods belong to cluster {}", status.cluster)))
     }
 
@@ -159,7 +159,9 @@ impl Job {
         let line = step.to_string();
         match step {
             Step::Wait(_) => {}
-            Step::BeginShrinking => kubernetes.record_shrinking(&set, Some(set.replicas)).await?,
+            Step::BeginShrinking => {
+                kubernetes.annotate_shrinking_from(&set, Some(set.replicas)).await?
+            }
             Step::SetReplicas(replicas) => kubernetes.set_replicas(&set, replicas).await?,
             Step::CancelDrain(id) => self.nodes.cancel_change(&status, id, target).await?,
             Step::ChangeNodes(wishes) => {
@@ -176,7 +178,7 @@ impl Job {
                 for pod in pods {
                     kubernetes.delete_volume_claim(pod).await?;
                 }
-                kubernetes.record_shrinking(&set, None).await?;
+                kubernetes.annotate_shrinking_from(&set, None).await?;
                 return Ok(done);
             }
         }

@@ -36,7 +36,7 @@ fn the_binary_embeds_the_user_manual_but_not_the_developer_pages() {
 }
 
 #[test]
-fn each_listed_section_prints_a_part_of_its_page() {
+fn the_docs_command_prints_each_section_that_it_lists_for_a_page() {
     let page = stdout_of(&["docs", "docs/reference/liquid.md"]);
     let sections = listed_names(&["liquid", "--sections"]);
     assert!(sections.iter().any(|name| name == "reference/liquid#filters"), "{sections:?}");
@@ -47,7 +47,7 @@ fn each_listed_section_prints_a_part_of_its_page() {
 }
 
 #[test]
-fn a_search_has_the_answer_among_its_first_three_results() {
+fn a_manual_search_ranks_the_relevant_section_in_its_top_three_results() {
     for (question, answer) in [
         ("how do I add a node", "production/operate#add-and-remove-nodes"),
         ("liquid filters", "reference/liquid#filters"),

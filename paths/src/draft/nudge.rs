@@ -21,10 +21,10 @@ const WAIT_PERCENTILE: u64 = 80;
 /// The shortest wait, which gives delayed signals time to arrive.
 const MIN_WAIT_MICROS: i64 = HOUR_MICROS;
 /// The experiment counts goals for as long as this share of the real ones took.
-const MEASUREMENT_PERCENTILE: u64 = 95;
-const MIN_MEASUREMENT_MICROS: i64 = 7 * DAY_MICROS;
+const CONVERSION_WINDOW_PERCENTILE: u64 = 95;
+const MIN_CONVERSION_WINDOW_MICROS: i64 = 7 * DAY_MICROS;
 /// A step that is reported later than this starts no nudge.
-const MAX_ENTRY_AGE_MICROS: i64 = 2 * DAY_MICROS;
+const MAX_ENTRY_SIGNAL_AGE_MICROS: i64 = 2 * DAY_MICROS;
 /// A type that more of the customers send shortly before the step does not prove that they continued.
 const MAX_PRECEDING_SHARE_PERCENT: u64 = 20;
 
@@ -35,7 +35,7 @@ const MAX_TYPES_PER_CONDITION: usize = 20;
 const CAMPAIGN_SIGNAL_TYPES: [&str; 4] =
     ["audience.enrolled", "email.sent", "email.opened", "email.clicked"];
 
-const DEFAULT_EMAIL_KEYS: &str = r#"subject: "Can we help?", text: "You can pick up where you left off at any time. If something got in the way, just reply to this email.\n\nUnsubscribe (unsubscribe:)""#;
+const DEFAULT_EMAIL_YAML: &str = r#"subject: "Can we help?", text: "You can pick up where you left off at any time. If something got in the way, just reply to this email.\n\nUnsubscribe (unsubscribe:)""#;
 
 /// A journey that acts on a drop-off.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -94,7 +94,7 @@ impl Nudge {
         let [mut waits, mut to_goal] = scope
             .fold("waits", || [waits_to_continue(), waits_to_convert()].map(Durations::from))?;
         let measurement =
-            percentile(&mut to_goal, MEASUREMENT_PERCENTILE).map_or(0, round_up_duration);
+            percentile(&mut to_goal, CONVERSION_WINDOW_PERCENTILE).map_or(0, round_up_duration);
         // A wait of zero comes from dates without a time of day, and says only "the same day".
         let usual_wait = percentile(&mut waits, WAIT_PERCENTILE).filter(|micros| *micros > 0);
         let wait = usual_wait.map_or(DAY_MICROS, round_up_duration).max(MIN_WAIT_MICROS);
@@ -148,7 +148,7 @@ impl<'a> NudgeWriter<'a> {
 
         let entry_types = trigger_signal_types(&entries);
         let goal_types = trigger_signal_types(&goals);
-        let period = wait_micros + MAX_ENTRY_AGE_MICROS;
+        let period = wait_micros + MAX_ENTRY_SIGNAL_AGE_MICROS;
         let signals = paths.source.scope(paths.source.signals);
         let preceding = usually_preceding_types(signals, &entry_types, period)?;
         let ambiguous = trigger_signal_types(&continuations).into_iter().filter(|kind| {
@@ -159,7 +159,8 @@ impl<'a> NudgeWriter<'a> {
     }
 
     fn to_yaml(&self, name: &str, template: Option<&str>, measurement_micros: i64) -> String {
-        let deadline = Span(self.wait_micros + measurement_micros.max(MIN_MEASUREMENT_MICROS));
+        let deadline =
+            Span(self.wait_micros + measurement_micros.max(MIN_CONVERSION_WINDOW_MICROS));
         let title = format!("Nudge after {}", self.paths.title(self.step));
 
         let mut lines = vec![
@@ -185,7 +186,7 @@ impl<'a> NudgeWriter<'a> {
     }
 
     fn entry_rule(mut entry: Trigger) -> String {
-        let age = Span(MAX_ENTRY_AGE_MICROS);
+        let age = Span(MAX_ENTRY_SIGNAL_AGE_MICROS);
         // The builder shows a condition of this form as "in the last 2 days".
         let time = "timestamp(signal.time)";
         entry.when.push(format!("({time} + duration(\"{age}\") > now && {time} <= now)"));
@@ -195,12 +196,14 @@ impl<'a> NudgeWriter<'a> {
     fn waiting_stages(&self) -> Vec<String> {
         let mut lines = vec![stage_header_lines("waiting", "Wait for the next step")];
         lines.extend(self.transitions(Some("continued")));
-        lines.extend(self.transitions_if_continued(MAX_ENTRY_AGE_MICROS));
+        lines.extend(self.already_continued_transitions(MAX_ENTRY_SIGNAL_AGE_MICROS));
         lines.push(format!("      - {{ to: checking, after: {} }}", Span(self.wait_micros)));
 
         lines.push(stage_header_lines("checking", "Check before sending"));
         lines.push("    transitions:".to_owned());
-        lines.extend(self.transitions_if_continued(self.wait_micros + MAX_ENTRY_AGE_MICROS));
+        lines.extend(
+            self.already_continued_transitions(self.wait_micros + MAX_ENTRY_SIGNAL_AGE_MICROS),
+        );
         lines.push("      - { to: choosing, when: has(customer.email) }".to_owned());
         lines.push("      - { to: no_address, otherwise: true }".to_owned());
         lines
@@ -212,7 +215,7 @@ impl<'a> NudgeWriter<'a> {
         let holdout = Nudge::HOLDOUT_PERCENT;
         let content = match template {
             Some(template) => format!("template: {}", quote_if_needed(template)),
-            None => DEFAULT_EMAIL_KEYS.to_owned(),
+            None => DEFAULT_EMAIL_YAML.to_owned(),
         };
         let recipient = r#"to: "{{ customer.email }}""#;
 
@@ -236,7 +239,7 @@ impl<'a> NudgeWriter<'a> {
     /// A stage's transitions on the goals and, if it has a stage for them, on the other later steps.
     fn transitions(&self, after_continuing: Option<&str>) -> Vec<String> {
         let mut lines = vec!["    transitions:".to_owned()];
-        lines.extend(self.goals.iter().map(|goal| goal.to_transition("converted")));
+        lines.extend(self.goals.iter().map(|goal| goal.to_transition_line("converted")));
         let Some(stage) = after_continuing else {
             return lines;
         };
@@ -246,14 +249,14 @@ impl<'a> NudgeWriter<'a> {
             let converting = trigger_signal_types(self.goals.iter().filter(is_alike));
             trigger.types.retain(|kind| !converting.contains(kind.as_str()));
             if !trigger.types.is_empty() {
-                lines.push(trigger.to_transition(stage));
+                lines.push(trigger.to_transition_line(stage));
             }
         }
         lines
     }
 
     /// The transitions that end the journey if an unambiguous continuation has happened lately.
-    fn transitions_if_continued(&self, within_micros: i64) -> Vec<String> {
+    fn already_continued_transitions(&self, within_micros: i64) -> Vec<String> {
         let mut types = trigger_signal_types(&self.continuations);
         types.retain(|kind| !self.ambiguous_types.contains(*kind));
         let to_transition = |types: &[&str]| {

@@ -60,7 +60,7 @@ struct SampledPath<'a> {
 
 /// A log records which conditions a signal met, but not the data that they read. This returns a
 /// definition whose conditions read those results from [`recorded_signals`].
-pub(super) fn with_recorded_conditions(definition: &Definition) -> Definition {
+pub(super) fn with_precomputed_conditions(definition: &Definition) -> Definition {
     let mut recorded = definition.clone();
     for (index, stage) in recorded.stages.iter_mut().enumerate() {
         if let Some(condition) = &mut stage.where_ {
@@ -79,7 +79,9 @@ pub(super) fn replay_sample(
     let scope = paths.source.scope(&paths.selected);
     let conversions = scope.fold("conversions", || {
         let mut conversions = 0_u64;
-        scope.for_each_case(|case| conversions += u64::from(last_goal(paths, case).is_some()));
+        scope.for_each_case(|case| {
+            conversions += u64::from(last_goal_position(paths, case).is_some())
+        });
         conversions
     })?;
     scope.fold("replay", || {
@@ -88,7 +90,7 @@ pub(super) fn replay_sample(
 }
 
 /// The position of a selected path's last goal.
-fn last_goal(paths: &ObservedPaths<'_>, case: &Case<'_>) -> Option<usize> {
+fn last_goal_position(paths: &ObservedPaths<'_>, case: &Case<'_>) -> Option<usize> {
     case.activities.iter().rposition(|step| paths.is_goal(paths.selected.name(*step)))
 }
 
@@ -151,14 +153,16 @@ fn sample_paths<'a>(
     log.for_each_case(|case| {
         let route = route_of(paths, log, case.activities);
         let is_followed = routes.chosen.iter().any(|(chosen, _)| *chosen == route);
-        let goal = last_goal(paths, case);
+        let goal = last_goal_position(paths, case);
         let before_goal = &case.activities[..goal.unwrap_or_default()];
         let path = SampledPath {
             times: case.times[0]..=case.last_seen,
             route: (is_followed && samples_route()).then_some(route),
             is_conversion: goal.is_some(),
             is_in_conversion_sample: goal.is_some() && samples_conversion(),
-            enters_before_goal: before_goal.iter().any(|step| routes.start_at(log.name(*step))),
+            enters_before_goal: before_goal
+                .iter()
+                .any(|step| routes.any_starts_at(log.name(*step))),
         };
         if path.route.is_some() || path.is_in_conversion_sample {
             sample.entry((case.id.name.to_owned(), case.id.key)).or_default().push(path);

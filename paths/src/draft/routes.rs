@@ -11,12 +11,12 @@ use std::collections::{BTreeMap, BTreeSet};
 const MIN_ROUTE_SHARE_PERCENT: u64 = 1;
 
 /// A route, and the number of customers who took it.
-type TakenRoute<'a> = (Vec<&'a str>, u64);
+type RouteWithCount<'a> = (Vec<&'a str>, u64);
 
 /// The routes of a draft.
 pub(super) struct Routes<'a> {
     /// The most frequent comes first.
-    pub chosen: Vec<TakenRoute<'a>>,
+    pub chosen: Vec<RouteWithCount<'a>>,
     /// Their steps in order of first appearance, followed by the goals.
     pub steps: Vec<&'a str>,
 }
@@ -31,7 +31,7 @@ impl<'a> Routes<'a> {
         let select = |counts| select_routes(paths, counts, along);
         let selected =
             paths.source.scope(&paths.selected).fold_and_finish("routes", count, select)?;
-        let chosen: Vec<TakenRoute<'a>> = selected
+        let chosen: Vec<RouteWithCount<'a>> = selected
             .iter()
             .map(|(route, customers)| (route_of(paths, &paths.selected_steps, route), *customers))
             .collect();
@@ -47,11 +47,11 @@ impl<'a> Routes<'a> {
         self.chosen.iter().map(|(_, customers)| customers).sum()
     }
 
-    pub fn start_at(&self, step: &str) -> bool {
+    pub fn any_starts_at(&self, step: &str) -> bool {
         self.chosen.iter().any(|(route, _)| route[0] == step)
     }
 
-    pub fn end_at(&self, step: &str) -> bool {
+    pub fn any_ends_at(&self, step: &str) -> bool {
         self.chosen.iter().any(|(route, _)| route[route.len() - 1] == step)
     }
 
@@ -120,7 +120,11 @@ pub(super) fn route_of<'a>(
 
 /// Keeps the `most` frequent routes. If any converts, the most frequent of those is among them, and
 /// the others are not rare and start where a conversion did.
-fn keep_common_routes(routes: &mut Vec<TakenRoute<'_>>, paths: &ObservedPaths<'_>, most: usize) {
+fn keep_common_routes(
+    routes: &mut Vec<RouteWithCount<'_>>,
+    paths: &ObservedPaths<'_>,
+    most: usize,
+) {
     let converts = |route: &[&str]| route.last().is_some_and(|step| paths.is_goal(step));
     let Some(best) = routes.iter().find(|(route, _)| converts(route)).cloned() else {
         routes.truncate(most);

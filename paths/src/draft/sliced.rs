@@ -37,7 +37,7 @@ impl SlicedDraft {
     ) -> Result<(), DraftError> {
         let paths = DraftSource::new(signals, self.definition.as_ref(), &self.query).to_path_log();
         self.folds.start_slice(&paths);
-        self.advance(signals, &paths, generate).map(drop)
+        self.try_generate(signals, &paths, generate).map(drop)
     }
 
     /// Ends a pass. Returns the journey, or `None` if it needs another pass.
@@ -49,11 +49,11 @@ impl SlicedDraft {
         generate: DraftGenerator<'_, T>,
     ) -> Result<Option<T>, DraftError> {
         let empty = self.folds.finish_pass();
-        let generated = self.advance(&empty, &empty, generate)?;
-        Ok(generated.filter(|_| !self.folds.has_assumptions()))
+        let generated = self.try_generate(&empty, &empty, generate)?;
+        Ok(generated.filter(|_| !self.folds.has_unconfirmed_facts()))
     }
 
-    fn advance<T>(
+    fn try_generate<T>(
         &self,
         signals: &Log,
         paths: &Log,

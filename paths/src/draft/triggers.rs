@@ -40,7 +40,7 @@ impl Trigger {
     }
 
     /// A line in a stage's `transitions`.
-    pub fn to_transition(&self, to: &str) -> String {
+    pub fn to_transition_line(&self, to: &str) -> String {
         format!("      - {{ to: {to}, {} }}", self.to_yaml())
     }
 }
@@ -61,7 +61,7 @@ fn merge_triggers(triggers: impl IntoIterator<Item = Trigger>) -> Vec<Trigger> {
 
 /// The activities behind a step. If only some of an activity's events are that step, it has the
 /// condition that selects them.
-type StepOrigins = BTreeMap<String, Option<String>>;
+type StepActivities = BTreeMap<String, Option<String>>;
 
 /// The names that occur in any slice. Its logs have no cases.
 pub(super) struct ObservedNames {
@@ -100,13 +100,13 @@ fn renamed_steps(paths: &Log, namer: &StepNamer<'_>) -> BTreeSet<(String, String
 /// The triggers of every step that a journey can recognise.
 pub(super) struct StepTriggers {
     by_activity: BTreeMap<String, Vec<Trigger>>,
-    origins: BTreeMap<String, StepOrigins>,
+    origins: BTreeMap<String, StepActivities>,
 }
 
 impl StepTriggers {
     pub fn new(source: DraftSource<'_>, names: &ObservedNames) -> Result<StepTriggers, DraftError> {
         let paths = &names.activities;
-        let mut origins = origins_of_named_steps(source, names)?;
+        let mut origins = activities_of_named_steps(source, names)?;
         let stages = source.definition.map_or(&[][..], |definition| &definition.stages[..]);
         let recorded = names.signals.names().iter().map(|name| signal_type(name));
         let known_types: BTreeSet<&str> =
@@ -179,11 +179,11 @@ impl StepTriggers {
 }
 
 /// The origins of the steps into which the query's `step_name` divides activities.
-fn origins_of_named_steps(
+fn activities_of_named_steps(
     source: DraftSource<'_>,
     names: &ObservedNames,
-) -> Result<BTreeMap<String, StepOrigins>, DraftError> {
-    let mut origins: BTreeMap<String, StepOrigins> = BTreeMap::new();
+) -> Result<BTreeMap<String, StepActivities>, DraftError> {
+    let mut origins: BTreeMap<String, StepActivities> = BTreeMap::new();
     let Some(property) = &source.query.step_name else {
         return Ok(origins);
     };
@@ -191,7 +191,7 @@ fn origins_of_named_steps(
         let why = "name the steps by a field of their events, such as event.page";
         return Err(DraftError::Unsuitable(why.to_owned()));
     };
-    let value = field_as_text(field);
+    let value = field_text_expression(field);
 
     for (step, activity) in &names.renamed {
         let has_value = format!("{value} == {}", quote(step));
@@ -205,7 +205,7 @@ fn origins_of_named_steps(
 }
 
 /// The expression for a field of a signal. Its dots may be part of a key, or lead into objects.
-fn field_as_text(field: &str) -> String {
+fn field_text_expression(field: &str) -> String {
     let flat = format!("signal.data[{}]", quote(field));
     if !field.contains('.') {
         return format!("string({flat})");

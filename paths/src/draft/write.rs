@@ -39,7 +39,7 @@ impl<'a> DraftWriter<'a> {
         let without_repeats = paths.selected.with_merged_repeats();
         let edges = report::directly_follows_graph(paths.source.scope(&without_repeats));
         let scope = paths.source.scope(&paths.all);
-        let times = scope.fold("conversion times", || conversion_times(paths, routes))?;
+        let times = scope.fold("conversion times", || conversion_time_range(paths, routes))?;
         Ok(DraftWriter {
             paths,
             routes,
@@ -56,7 +56,7 @@ impl<'a> DraftWriter<'a> {
         let mut lines = self.header_lines();
 
         lines.push("entry:".to_owned());
-        for step in steps.iter().filter(|step| self.routes.start_at(step)) {
+        for step in steps.iter().filter(|step| self.routes.any_starts_at(step)) {
             for trigger in triggers.triggers_to_reach(step) {
                 lines.push(format!(
                     "  - {{ {}, stage: {} }}",
@@ -126,7 +126,7 @@ impl<'a> DraftWriter<'a> {
             return vec![format!("  - {{ {}, end: {outcome} }}", keys.join(", "))];
         }
 
-        if let Some(wait) = self.usual_wait(step) {
+        if let Some(wait) = self.stall_threshold(step) {
             keys.push(format!("stalled_after: {wait} # 95 % have moved on by then"));
         }
         let mut lines = vec![format!("  - {}\n    transitions:", keys.join("\n    "))];
@@ -135,7 +135,7 @@ impl<'a> DraftWriter<'a> {
         next.sort_by_key(|(to, _)| !self.paths.is_goal(to));
         for (to, times) in next {
             for trigger in triggers.triggers_to_reach(to) {
-                lines.push(format!("{} # {times}", trigger.to_transition(&self.stages[to])));
+                lines.push(format!("{} # {times}", trigger.to_transition_line(&self.stages[to])));
             }
         }
         if let Some(wait) = self.timeout(step) {
@@ -146,11 +146,11 @@ impl<'a> DraftWriter<'a> {
 
     /// Without a goal to wait for, customers stop where routes end, once most would have moved on.
     fn timeout(&self, step: &str) -> Option<Span> {
-        self.usual_wait(step).filter(|_| !self.has_goal() && self.routes.end_at(step))
+        self.stall_threshold(step).filter(|_| !self.has_goal() && self.routes.any_ends_at(step))
     }
 
     /// The longest 95th-percentile wait for one of the next steps, unless it is under a second.
-    fn usual_wait(&self, step: &str) -> Option<Span> {
+    fn stall_threshold(&self, step: &str) -> Option<Span> {
         let next = self.routes.steps_after(step);
         let outgoing = self.edges.iter().filter(|edge| edge.from == step);
         let followed = outgoing.filter(|edge| next.iter().any(|(to, _)| edge.to == *to));
@@ -161,7 +161,7 @@ impl<'a> DraftWriter<'a> {
 
 /// The range of times from an entry to the next goal. An execution outlives the end of a path, so
 /// this follows each customer across their paths.
-fn conversion_times(paths: &ObservedPaths<'_>, routes: &Routes<'_>) -> Extremes<i64> {
+fn conversion_time_range(paths: &ObservedPaths<'_>, routes: &Routes<'_>) -> Extremes<i64> {
     let log = &paths.all;
     let mut times = Extremes::default();
     let mut entered: Option<i64> = None;
@@ -173,7 +173,7 @@ fn conversion_times(paths: &ObservedPaths<'_>, routes: &Routes<'_>) -> Extremes<
             let step = log.name(*activity);
             if paths.is_goal(step) {
                 times.add(time - entered.take().unwrap_or(*time));
-            } else if entered.is_none() && routes.start_at(step) {
+            } else if entered.is_none() && routes.any_starts_at(step) {
                 entered = Some(*time);
             }
         }

@@ -11,7 +11,9 @@ use crate::query::{
 use crate::report::axis::{Axis, AxisCodeMatcher};
 use crate::report::cohorts::CohortTracker;
 use crate::report::counter::{CountedEvent, EventCounter};
-use crate::report::funnel::{AttemptState, FunnelMatcher, groups_by_entry, resolve_split_at};
+use crate::report::funnel::{
+    AttemptState, FunnelMatcher, is_grouped_per_funnel_entry, resolve_split_at,
+};
 use crate::report::statistics::seconds_to_micros;
 use crate::report::{QueryScope, ReportError};
 use crate::span::Span;
@@ -395,7 +397,7 @@ impl Depth {
             let mut matcher = matcher.borrow_mut();
             let mut entries = Vec::from_iter(matcher.entry_positions(case));
             for ((axis, matches), split_at) in &axes {
-                if groups_by_entry(axis, *split_at) {
+                if is_grouped_per_funnel_entry(axis, *split_at) {
                     entries.retain(|at| matches(axis.group_code(case, *at)));
                 }
             }

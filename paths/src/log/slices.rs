@@ -63,7 +63,7 @@ pub struct SeenTypes(ActivityInterner);
 impl SeenTypes {
     /// Records a slice's types, and returns the slice with knowledge of all types so far. Call it
     /// before [`Log::with_titles`]. The events are shared rather than copied.
-    pub fn share_with(&mut self, slice: &Log) -> Log {
+    pub fn record_and_extend_slice(&mut self, slice: &Log) -> Log {
         let mut activities = slice.activities.clone();
         self.0.intern_all(&activities);
         activities.intern_all(&self.0);

@@ -32,7 +32,7 @@ impl Query {
             currency: self.currency.clone(),
             funnel: self.funnel.clone(),
             attribution: self.attribution.clone(),
-            ..self.with_only_common_keys()
+            ..self.with_only_keys_both_bounds_allow()
         };
         let ignores_earlier_events = |property: &Property| {
             matches!(property, Property::Event(_) | Property::Customer(_) | Property::Group { .. })
@@ -42,7 +42,7 @@ impl Query {
         if *self != accounted_for
             || !self.properties().iter().all(ignores_earlier_events)
             || !sums_own_amounts
-            || self.counts_activity_pattern()
+            || self.pivot_has_activity_wildcard()
         {
             return None;
         }
@@ -69,14 +69,14 @@ impl Query {
             filter: vec![Filter { begun, ..Filter::default() }],
             variables: self.variables.clone(),
             details: self.details,
-            ..self.with_only_common_keys()
+            ..self.with_only_keys_both_bounds_allow()
         };
         // Sums are not accounted for, because several executions can share one signal's amount.
         let ranks_by_sum = self.pivot.as_ref()?.rank.iter().any(|rank| rank.measure.is_some());
         if *self != accounted_for
             || ranks_by_sum
             || self.uses_first_times()
-            || self.counts_activity_pattern()
+            || self.pivot_has_activity_wildcard()
         {
             return None;
         }
@@ -84,7 +84,7 @@ impl Query {
     }
 
     /// A copy with the keys that both rules account for.
-    fn with_only_common_keys(&self) -> Query {
+    fn with_only_keys_both_bounds_allow(&self) -> Query {
         Query {
             time_zone: self.time_zone.clone(),
             as_of: self.as_of,
@@ -98,7 +98,7 @@ impl Query {
     }
 
     /// A pattern can match an activity that only older history has, and a warning may name it.
-    fn counts_activity_pattern(&self) -> bool {
+    fn pivot_has_activity_wildcard(&self) -> bool {
         self.pivot.iter().flat_map(|pivot| &pivot.activities).any(|name| name.ends_with('*'))
     }
 

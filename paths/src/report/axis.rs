@@ -3,7 +3,7 @@
 
 mod layout;
 
-pub(super) use layout::{AxisKeys, AxisLayout, AxisTally, EntryFinder};
+pub(super) use layout::{AxisEntryFinder, AxisKeys, AxisLayout, AxisTally};
 
 use super::values::PropertyReader;
 use super::{QueryScope, ReportError};

@@ -1,7 +1,7 @@
 //! Lists the cases that match a filter.
 
-use super::merge::{FirstRows, merge_fields};
-use super::samples::{CaseOrder, case_order};
+use super::merge::{SmallestKeyRows, merge_fields};
+use super::samples::{CaseSortKey, case_sort_key};
 use super::statistics::{format_timestamp, from_millionths, micros_to_seconds};
 use super::totals::count_customers;
 use super::types::{self, Cases};
@@ -24,7 +24,7 @@ struct CaseList {
     total: u64,
     customers: u64,
     /// Ordered by the last event's time, and then as in the log.
-    newest: FirstRows<(Reverse<i64>, CaseOrder), types::Case>,
+    newest: SmallestKeyRows<(Reverse<i64>, CaseSortKey), types::Case>,
 }
 merge_fields!(CaseList { total, customers, newest });
 
@@ -41,7 +41,7 @@ fn list_cases(scope: QueryScope<'_>, figure: Option<DrillDown<'_>>) -> CaseList 
     let listed = query.cases_top.unwrap_or(DEFAULT_CASES_LISTED);
     let part = query.cases_part;
 
-    let mut newest = FirstRows::new(listed);
+    let mut newest = SmallestKeyRows::new(listed);
     log.for_each_case(|case| {
         if part.is_some_and(|(k, n)| fnv1a_hash(case.id.name) % n != k) {
             return;
@@ -54,7 +54,7 @@ fn list_cases(scope: QueryScope<'_>, figure: Option<DrillDown<'_>>) -> CaseList 
             if let Some(figure) = &figure {
                 figure.describe(case, &mut row.vars);
             }
-            newest.insert((time, case_order(case)), row);
+            newest.insert((time, case_sort_key(case)), row);
         }
     });
 

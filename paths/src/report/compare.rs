@@ -4,8 +4,8 @@
 use super::counts::{FirstOccurrences, key_by_activity_name};
 use super::durations::Durations;
 use super::merge::merge_fields;
-use super::significance::{GroupCounts, MIN_SAMPLE_SIZE, SignificanceTests, medians, shares};
-use super::step_differences::{OutgoingSteps, StepCounter, test_outgoing_steps};
+use super::significance::{CountPerSide, MIN_SAMPLE_SIZE, SignificanceTests, medians, shares};
+use super::step_differences::{EdgeCounter, OutgoingEdges, test_outgoing_edges};
 use super::types::{ComparedActivity, ComparedDuration, ComparedShare, ComparedStep, Comparison};
 use super::{QueryScope, ReportError};
 use crate::filter::{self, Condition};
@@ -15,16 +15,16 @@ use std::collections::BTreeMap;
 /// The counts and durations of both groups.
 #[derive(Clone, Default)]
 struct GroupStats {
-    cases: GroupCounts,
-    events: GroupCounts,
-    converted: GroupCounts,
+    cases: CountPerSide,
+    events: CountPerSide,
+    converted: CountPerSide,
     /// The denominator of the conversion rate, which excludes executions that a customer merge
     /// ended.
-    rated: GroupCounts,
+    rated: CountPerSide,
     durations: [Durations; 2],
-    cases_by_activity: BTreeMap<String, GroupCounts>,
+    cases_by_activity: BTreeMap<String, CountPerSide>,
     /// A case's last step leads to `__END__`.
-    steps: BTreeMap<String, OutgoingSteps>,
+    steps: BTreeMap<String, OutgoingEdges>,
 }
 merge_fields!(GroupStats { cases, events, converted, rated, durations, cases_by_activity, steps });
 
@@ -35,8 +35,8 @@ fn count_groups(scope: QueryScope<'_>, first: &[Condition], second: &[Condition]
     let end = log.end_marker();
 
     let mut groups = GroupStats::default();
-    let mut cases_by_activity: Vec<GroupCounts> = vec![[0; 2]; log.names().len()];
-    let mut steps = StepCounter::new(log);
+    let mut cases_by_activity: Vec<CountPerSide> = vec![[0; 2]; log.names().len()];
+    let mut steps = EdgeCounter::new(log);
     let mut distinct = FirstOccurrences::new(log);
 
     log.for_each_case(|case| {
@@ -67,7 +67,7 @@ fn count_groups(scope: QueryScope<'_>, first: &[Condition], second: &[Condition]
 
     groups.cases_by_activity =
         key_by_activity_name(log, cases_by_activity, |cases| (cases != [0, 0]).then_some(cases));
-    groups.steps = steps.into_named_steps(log);
+    groups.steps = steps.into_edges_by_activity(log);
     groups
 }
 
@@ -91,11 +91,11 @@ fn compare_groups(mut groups: GroupStats, has_goals: bool) -> Comparison {
     let mut steps = Vec::new();
     for (from, outgoing) in groups.steps {
         let sample_sizes = groups.cases_by_activity[&from];
-        steps.extend(test_outgoing_steps(&mut tests, &from, outgoing, sample_sizes));
+        steps.extend(test_outgoing_edges(&mut tests, &from, outgoing, sample_sizes));
     }
     let results = tests.apply_correction();
 
-    let compared = |part: GroupCounts, cases: GroupCounts, test: Option<usize>| ComparedShare {
+    let compared = |part: CountPerSide, cases: CountPerSide, test: Option<usize>| ComparedShare {
         cases: part,
         share: shares(part, cases),
         p: results.p_value(test),
@@ -118,7 +118,7 @@ fn compare_groups(mut groups: GroupStats, has_goals: bool) -> Comparison {
             median,
             approximate: groups.durations.iter().any(Durations::is_approximate),
             p: results.p_value(duration_test),
-            differs: results.time_differs(duration_test, &median),
+            differs: results.duration_differs(duration_test, &median),
         },
         goal: goal_test.map(|test| compared(groups.converted, groups.rated, test)),
         activities: activities.collect(),

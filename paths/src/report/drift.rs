@@ -7,9 +7,9 @@
 mod periods;
 mod stalls;
 
-use super::significance::{GroupCounts, MIN_SAMPLE_SIZE, SignificanceTests, shares};
+use super::significance::{CountPerSide, MIN_SAMPLE_SIZE, SignificanceTests, shares};
 use super::statistics::{format_timestamp, micros_to_seconds};
-use super::step_differences::{OutgoingSteps, StepCounter, count_departures, test_outgoing_steps};
+use super::step_differences::{EdgeCounter, OutgoingEdges, count_departures, test_outgoing_edges};
 use super::types::{self, StepDifference};
 use super::{QueryScope, ReportError};
 use crate::log::Log;
@@ -23,7 +23,7 @@ use std::sync::Arc;
 #[derive(Clone)]
 struct PeriodSteps {
     has_cases: bool,
-    by_activity: BTreeMap<String, OutgoingSteps>,
+    by_activity: BTreeMap<String, OutgoingEdges>,
     usual_waits: BTreeMap<String, UsualWait>,
 }
 
@@ -42,8 +42,8 @@ pub(super) fn report(scope: QueryScope<'_>, options: &Drift) -> Result<types::Dr
     Ok(compare_periods(periods, Arc::unwrap_or_clone(steps), stalls))
 }
 
-fn count_steps(log: &Log, periods: Periods) -> BTreeMap<String, OutgoingSteps> {
-    let mut steps = StepCounter::new(log);
+fn count_steps(log: &Log, periods: Periods) -> BTreeMap<String, OutgoingEdges> {
+    let mut steps = EdgeCounter::new(log);
     log.for_each_case(|case| {
         steps.next_case();
         for (two, times) in case.activities.windows(2).zip(case.times.windows(2)) {
@@ -52,18 +52,18 @@ fn count_steps(log: &Log, periods: Periods) -> BTreeMap<String, OutgoingSteps> {
             }
         }
     });
-    steps.into_named_steps(log)
+    steps.into_edges_by_activity(log)
 }
 
 fn compare_periods(periods: Periods, steps: PeriodSteps, stalls: Vec<Stalls>) -> types::Drift {
     let mut tests = SignificanceTests::default();
-    let mut totals: GroupCounts = [0; 2];
+    let mut totals: CountPerSide = [0; 2];
     let mut too_few_steps = Vec::new();
     let mut tested_steps = Vec::new();
     for (from, outgoing) in steps.by_activity {
         let departures = count_departures(&outgoing);
         totals = [totals[0] + departures[0], totals[1] + departures[1]];
-        tested_steps.extend(test_outgoing_steps(&mut tests, &from, outgoing, departures));
+        tested_steps.extend(test_outgoing_edges(&mut tests, &from, outgoing, departures));
         if departures.iter().any(|count| *count < MIN_SAMPLE_SIZE) {
             too_few_steps.push(from);
         }

@@ -115,7 +115,7 @@ impl Durations {
     }
 
     /// The durations in ascending order, unless a sketch has replaced them.
-    pub fn sorted(&mut self) -> Option<&[i64]> {
+    pub fn sorted_if_exact(&mut self) -> Option<&[i64]> {
         self.exact.sort_unstable();
         self.sketched.is_none().then_some(self.exact.as_slice())
     }

@@ -19,15 +19,17 @@ use std::sync::Arc;
 #[derive(Default)]
 struct LabelledValues(RefCell<HashMap<u64, Box<dyn Any + Send>>>);
 
-const LABEL_TYPE_INVARIANT: &str = "a label is always used with the same type";
+const LABEL_TYPE_PANIC_MESSAGE: &str = "a label is always used with the same type";
 
 impl LabelledValues {
     fn get<T: Clone + 'static>(&self, key: u64) -> Option<T> {
-        Some(self.0.borrow().get(&key)?.downcast_ref::<T>().expect(LABEL_TYPE_INVARIANT).clone())
+        Some(
+            self.0.borrow().get(&key)?.downcast_ref::<T>().expect(LABEL_TYPE_PANIC_MESSAGE).clone(),
+        )
     }
 
     fn remove<T: 'static>(&self, key: u64) -> Option<T> {
-        Some(*self.0.borrow_mut().remove(&key)?.downcast().expect(LABEL_TYPE_INVARIANT))
+        Some(*self.0.borrow_mut().remove(&key)?.downcast().expect(LABEL_TYPE_PANIC_MESSAGE))
     }
 
     fn insert(&self, key: u64, value: Box<dyn Any + Send>) {
@@ -72,7 +74,7 @@ impl Folds {
         if self.completed_passes == 0 && slice.last_time() > self.last_time {
             self.last_time = slice.last_time();
             if self.is_last_time_used.get() {
-                self.note_wrong_assumption();
+                self.mark_earlier_slices_stale();
             }
         }
     }
@@ -93,7 +95,7 @@ impl Folds {
     }
 
     /// Whether a report has used a fact that no complete pass has confirmed.
-    pub fn has_assumptions(&self) -> bool {
+    pub fn has_unconfirmed_facts(&self) -> bool {
         !self.assumed_facts.0.borrow().is_empty()
     }
 
@@ -103,7 +105,7 @@ impl Folds {
         self.last_time
     }
 
-    fn note_wrong_assumption(&self) {
+    fn mark_earlier_slices_stale(&self) {
         if self.earlier_cases > 0 {
             self.has_wrong_assumption.set(true);
         }
@@ -189,7 +191,7 @@ impl QueryScope<'_> {
         let mut fact = assumed.clone();
         fact.merge(find());
         if fact != assumed {
-            folds.note_wrong_assumption();
+            folds.mark_earlier_slices_stale();
         }
         folds.assumed_facts.insert(key, Box::new(fact.clone()));
         fact

@@ -15,7 +15,7 @@ use super::values::PropertyReader;
 use super::{QueryScope, ReportError};
 use crate::query::{Counts, Funnel, FunnelMode};
 use breakdown::Breakdown;
-pub(crate) use breakdown::{groups_by_entry, resolve_split_at};
+pub(crate) use breakdown::{is_grouped_per_funnel_entry, resolve_split_at};
 use histogram::{Bins, ConversionTimes};
 pub(crate) use matcher::{AttemptState, FunnelMatcher};
 use step_counts::StepCounts;
@@ -166,7 +166,7 @@ pub(super) fn count_cases_grouped_after_entry(
     };
     let axis = Axis::new(scope, by, &scope.query.zone(), Counts::Events);
     let split_at = resolve_split_at(scope, options, by);
-    if !axis.is_varying_property() || groups_by_entry(&axis, split_at) {
+    if !axis.is_varying_property() || is_grouped_per_funnel_entry(&axis, split_at) {
         return Ok(0);
     }
 

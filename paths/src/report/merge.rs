@@ -72,14 +72,14 @@ impl<T: Ord + Copy + Default> Merge for Extremes<T> {
 
 /// A limited number of rows: those with the least keys. No two slices may have the same key.
 #[derive(Clone)]
-pub(crate) struct FirstRows<K, V> {
+pub(crate) struct SmallestKeyRows<K, V> {
     limit: usize,
     pub rows: BTreeMap<K, V>,
 }
 
-impl<K: Ord, V> FirstRows<K, V> {
+impl<K: Ord, V> SmallestKeyRows<K, V> {
     pub fn new(limit: usize) -> Self {
-        FirstRows { limit, rows: BTreeMap::new() }
+        SmallestKeyRows { limit, rows: BTreeMap::new() }
     }
 
     pub fn insert(&mut self, key: K, row: V) {
@@ -90,13 +90,13 @@ impl<K: Ord, V> FirstRows<K, V> {
     }
 }
 
-impl<K: Ord, V> Default for FirstRows<K, V> {
+impl<K: Ord, V> Default for SmallestKeyRows<K, V> {
     fn default() -> Self {
-        FirstRows::new(0)
+        SmallestKeyRows::new(0)
     }
 }
 
-impl<K: Ord, V> Merge for FirstRows<K, V> {
+impl<K: Ord, V> Merge for SmallestKeyRows<K, V> {
     fn merge(&mut self, other: Self) {
         self.limit = self.limit.max(other.limit);
         other.rows.into_iter().for_each(|(key, row)| self.insert(key, row));

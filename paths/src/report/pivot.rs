@@ -10,7 +10,7 @@ use super::{QueryScope, ReportError};
 use crate::filter::Metric;
 use crate::log::Case;
 use crate::query::{Pivot, Query, Rank};
-use grid::{CellCounts, GridShape, Metrics};
+use grid::{CellCounts, GridShape, OptionalMetrics};
 use std::collections::HashMap;
 use std::sync::Arc;
 
@@ -40,7 +40,7 @@ pub(super) fn report(scope: QueryScope<'_>, options: &Pivot) -> Result<types::Pi
         rows: rows.entries.len(),
         columns: columns.entries.len(),
     };
-    let metrics = Metrics { timings: options.timings.unwrap_or(true), drop_offs: true };
+    let metrics = OptionalMetrics { timings: options.timings.unwrap_or(true), drop_offs: true };
     let mut grid = scope.fold("cells", || {
         let row_finder = rows.entry_finder(&row_axis, scope.log);
         let column_finder =
@@ -100,7 +100,7 @@ fn lay_out_axis_by_metric(
     let measure = rank.measure.clone().or_else(|| scope.query.measure.clone());
     let query = Query { measure, ..scope.query.clone() };
     let counter = EventCounter::new(scope.with_query(&query), scope.query.pivot_counting_rules())?;
-    let metrics = Metrics {
+    let metrics = OptionalMetrics {
         timings: matches!(rank.metric, Metric::Wait | Metric::Duration),
         drop_offs: rank.metric == Metric::Dropped,
     };

@@ -1,6 +1,6 @@
 //! Lists the first, the middle and the longest case in full.
 
-use super::merge::{FirstRows, merge_fields};
+use super::merge::{SmallestKeyRows, merge_fields};
 use super::statistics::format_timestamp;
 use super::types::TimedActivity;
 use super::{QueryScope, ReportError};
@@ -9,46 +9,46 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// One in this many of a slice's cases is a landmark, by which the middle case is located.
-const LANDMARK_SPACING: usize = 64;
+const CASES_PER_LANDMARK: usize = 64;
 
 /// A case's name, key and path number, by which logs are sorted.
-pub(super) type CaseOrder = (String, u64, u32);
+pub(super) type CaseSortKey = (String, u64, u32);
 
-pub(super) fn case_order(case: &Case<'_>) -> CaseOrder {
+pub(super) fn case_sort_key(case: &Case<'_>) -> CaseSortKey {
     (case.id.name.to_owned(), case.id.key, case.path)
 }
 
-fn compare(case: &Case<'_>, (name, key, path): &CaseOrder) -> std::cmp::Ordering {
+fn compare_to_sort_key(case: &Case<'_>, (name, key, path): &CaseSortKey) -> std::cmp::Ordering {
     (case.id.name, case.id.key, case.path).cmp(&(name, *key, *path))
 }
 
 /// What the first pass learns about the order of the cases.
 #[derive(Default)]
-struct CaseOrderSummary {
+struct SampleCaseLocator {
     cases: usize,
     slices: usize,
     /// Includes the first case of each slice.
-    landmarks: BTreeSet<CaseOrder>,
-    longest: FirstRows<(Reverse<usize>, CaseOrder), ()>,
+    landmarks: BTreeSet<CaseSortKey>,
+    longest: SmallestKeyRows<(Reverse<usize>, CaseSortKey), ()>,
 }
-merge_fields!(CaseOrderSummary { cases, slices, landmarks, longest });
+merge_fields!(SampleCaseLocator { cases, slices, landmarks, longest });
 
-impl CaseOrderSummary {
-    fn new(log: &Log) -> CaseOrderSummary {
-        let mut survey = CaseOrderSummary {
+impl SampleCaseLocator {
+    fn new(log: &Log) -> SampleCaseLocator {
+        let mut survey = SampleCaseLocator {
             slices: 1,
-            longest: FirstRows::new(1),
-            ..CaseOrderSummary::default()
+            longest: SmallestKeyRows::new(1),
+            ..SampleCaseLocator::default()
         };
         let mut most_events = 0;
         log.for_each_case(|case| {
-            if survey.cases.is_multiple_of(LANDMARK_SPACING) {
-                survey.landmarks.insert(case_order(case));
+            if survey.cases.is_multiple_of(CASES_PER_LANDMARK) {
+                survey.landmarks.insert(case_sort_key(case));
             }
             survey.cases += 1;
             if case.times.len() > most_events {
                 most_events = case.times.len();
-                survey.longest.insert((Reverse(most_events), case_order(case)), ());
+                survey.longest.insert((Reverse(most_events), case_sort_key(case)), ());
             }
         });
         survey
@@ -56,20 +56,20 @@ impl CaseOrderSummary {
 
     /// Finds the middle case among those between two landmarks. Landmark `n` follows at most `n`
     /// times the spacing in cases, and each slice can lower that by less than one spacing.
-    fn middle_case(&self, scope: QueryScope<'_>) -> Result<Option<CaseOrder>, ReportError> {
+    fn middle_case(&self, scope: QueryScope<'_>) -> Result<Option<CaseSortKey>, ReportError> {
         let middle = self.cases / 2;
         let mut landmarks = self.landmarks.iter();
-        let from = landmarks.nth(middle / LANDMARK_SPACING);
+        let from = landmarks.nth(middle / CASES_PER_LANDMARK);
         let to = landmarks.nth(self.slices);
 
         let (earlier, candidates) = scope.fold("middle", || {
             let mut earlier = 0_usize;
             let mut candidates = BTreeSet::new();
             scope.for_each_case(|case| {
-                if from.is_some_and(|from| compare(case, from).is_lt()) {
+                if from.is_some_and(|from| compare_to_sort_key(case, from).is_lt()) {
                     earlier += 1;
-                } else if to.is_none_or(|to| compare(case, to).is_lt()) {
-                    candidates.insert(case_order(case));
+                } else if to.is_none_or(|to| compare_to_sort_key(case, to).is_lt()) {
+                    candidates.insert(case_sort_key(case));
                 }
             });
             (earlier, candidates)
@@ -82,17 +82,18 @@ pub(super) fn report(
     scope: QueryScope<'_>,
 ) -> Result<BTreeMap<String, Vec<TimedActivity>>, ReportError> {
     let log = scope.log;
-    let survey = scope.fold_and_finish("survey", || CaseOrderSummary::new(log), |survey| survey)?;
+    let survey =
+        scope.fold_and_finish("survey", || SampleCaseLocator::new(log), |survey| survey)?;
     let middle = survey.middle_case(scope)?;
     let longest = survey.longest.rows.keys().next().map(|(_, order)| order);
     let shown = [survey.landmarks.first(), middle.as_ref(), longest];
 
     let listed = scope.fold("events", || {
-        let mut listed = FirstRows::new(shown.len());
+        let mut listed = SmallestKeyRows::new(shown.len());
         log.for_each_case(|case| {
-            if shown.iter().flatten().any(|order| compare(case, order).is_eq()) {
+            if shown.iter().flatten().any(|order| compare_to_sort_key(case, order).is_eq()) {
                 let row = (case.title().into_owned(), timed_activities(log, case));
-                listed.insert(case_order(case), row);
+                listed.insert(case_sort_key(case), row);
             }
         });
         listed

@@ -17,7 +17,7 @@ const MIN_SHARE_DIFFERENCE: f64 = 0.05;
 const MIN_DURATION_RATIO: f64 = 1.2;
 
 /// A count for each of the two groups.
-pub(super) type GroupCounts = [u64; 2];
+pub(super) type CountPerSide = [u64; 2];
 
 /// The p-values of a report's tests. Adding a test returns its index, for looking up the result in
 /// [`TestResults`].
@@ -26,7 +26,7 @@ pub(super) struct SignificanceTests(Vec<f64>);
 
 impl SignificanceTests {
     /// Tests whether the share `part / whole` differs between the two groups.
-    pub fn compare_shares(&mut self, part: GroupCounts, whole: GroupCounts) -> Option<usize> {
+    pub fn compare_shares(&mut self, part: CountPerSide, whole: CountPerSide) -> Option<usize> {
         let rest = [whole[0] - part[0], whole[1] - part[1]];
         self.add(whole, || p_values::g_test(&[part, rest]))
     }
@@ -34,7 +34,7 @@ impl SignificanceTests {
     pub fn compare_durations(&mut self, durations: &mut [Durations; 2]) -> Option<usize> {
         let [a, b] = durations;
         self.add([a.count(), b.count()], || {
-            if let Some((a, b)) = a.sorted().zip(b.sorted()) {
+            if let Some((a, b)) = a.sorted_if_exact().zip(b.sorted_if_exact()) {
                 return p_values::kolmogorov_smirnov(a, b);
             }
             p_values::kolmogorov_smirnov_of_sketches(&[a.to_sketch(), b.to_sketch()])
@@ -43,7 +43,7 @@ impl SignificanceTests {
 
     /// Runs a test and returns its index, or returns `None` if either group is smaller than
     /// [`MIN_SAMPLE_SIZE`].
-    pub fn add(&mut self, cases: GroupCounts, test: impl FnOnce() -> f64) -> Option<usize> {
+    pub fn add(&mut self, cases: CountPerSide, test: impl FnOnce() -> f64) -> Option<usize> {
         if cases.iter().any(|cases| *cases < MIN_SAMPLE_SIZE) {
             return None;
         }
@@ -85,20 +85,20 @@ impl TestResults {
     pub fn share_differs(
         &self,
         test: Option<usize>,
-        part: GroupCounts,
-        whole: GroupCounts,
+        part: CountPerSide,
+        whole: CountPerSide,
     ) -> bool {
         let shares = [0, 1].map(|side| part[side] as f64 / whole[side].max(1) as f64);
         self.is_significant(test) && (shares[0] - shares[1]).abs() >= MIN_SHARE_DIFFERENCE
     }
 
-    pub fn time_differs(&self, test: Option<usize>, medians: &[Option<f64>; 2]) -> bool {
+    pub fn duration_differs(&self, test: Option<usize>, medians: &[Option<f64>; 2]) -> bool {
         let [a, b] = [0, 1].map(|side| medians[side].unwrap_or_default());
         self.is_significant(test) && a != b && a.max(b) >= MIN_DURATION_RATIO * a.min(b)
     }
 }
 
-pub(super) fn shares(part: GroupCounts, whole: GroupCounts) -> [Option<f64>; 2] {
+pub(super) fn shares(part: CountPerSide, whole: CountPerSide) -> [Option<f64>; 2] {
     [0, 1].map(|side| share(part[side], whole[side]))
 }
 

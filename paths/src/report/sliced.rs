@@ -102,7 +102,7 @@ impl SlicedReports {
             let scope = super::QueryScope::for_slice(&empty, &self.query, Some(&reports.folds));
             let mut unfinished = reports.unfinished.clone();
             let finished = self.request.advance(scope, &reports.names, &mut unfinished)?;
-            if !reports.folds.has_assumptions() {
+            if !reports.folds.has_unconfirmed_facts() {
                 reports.finished.extend(finished);
                 reports.unfinished = unfinished;
             }
@@ -115,7 +115,7 @@ impl SlicedReports {
         for reports in &self.views {
             super::add_reports(&mut all, reports.finished.clone());
         }
-        if all.values().any(has_approximate_figure)
+        if all.values().any(has_approximate_metric)
             && let Some(Value::Array(warnings)) = all.get_mut(key::WARNINGS.name())
         {
             warnings.push(json!(approximation_warning()));
@@ -124,11 +124,11 @@ impl SlicedReports {
     }
 }
 
-fn has_approximate_figure(report: &Value) -> bool {
+fn has_approximate_metric(report: &Value) -> bool {
     match report {
-        Value::Array(items) => items.iter().any(has_approximate_figure),
+        Value::Array(items) => items.iter().any(has_approximate_metric),
         Value::Object(fields) => {
-            report["approximate"] == true || fields.values().any(has_approximate_figure)
+            report["approximate"] == true || fields.values().any(has_approximate_metric)
         }
         _ => false,
     }

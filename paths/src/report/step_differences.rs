@@ -4,41 +4,41 @@ use super::durations::Durations;
 use super::edges::EdgeIndex;
 use super::merge::merge_fields;
 use super::p_values;
-use super::significance::{GroupCounts, SignificanceTests, TestResults, medians, shares};
+use super::significance::{CountPerSide, SignificanceTests, TestResults, medians, shares};
 use super::types::StepDifference;
 use crate::log::{Activity, Log};
 use std::collections::BTreeMap;
 
 /// A directly-follows pair's counts and waits on both sides of a comparison.
 #[derive(Clone, Default)]
-pub(super) struct StepStats {
-    pub times: GroupCounts,
-    pub cases: GroupCounts,
+pub(super) struct EdgeStats {
+    pub times: CountPerSide,
+    pub cases: CountPerSide,
     pub waits: [Durations; 2],
 }
-merge_fields!(StepStats { times, cases, waits });
+merge_fields!(EdgeStats { times, cases, waits });
 
 /// The steps that start at one activity, by the name of the next.
-pub(super) type OutgoingSteps = BTreeMap<String, StepStats>;
+pub(super) type OutgoingEdges = BTreeMap<String, EdgeStats>;
 
 /// Counts the steps of one slice.
-pub(super) struct StepCounter {
+pub(super) struct EdgeCounter {
     index: EdgeIndex,
-    steps: Vec<CountedStep>,
+    steps: Vec<CountedEdge>,
     current_case: u64,
 }
 
-struct CountedStep {
+struct CountedEdge {
     from: Activity,
     to: Activity,
     /// The case that was counted last on each side.
-    last_case: GroupCounts,
-    stats: StepStats,
+    last_case: CountPerSide,
+    stats: EdgeStats,
 }
 
-impl StepCounter {
-    pub fn new(log: &Log) -> StepCounter {
-        StepCounter { index: EdgeIndex::new(log.names().len()), steps: Vec::new(), current_case: 0 }
+impl EdgeCounter {
+    pub fn new(log: &Log) -> EdgeCounter {
+        EdgeCounter { index: EdgeIndex::new(log.names().len()), steps: Vec::new(), current_case: 0 }
     }
 
     pub fn next_case(&mut self) {
@@ -50,11 +50,11 @@ impl StepCounter {
         let place = self.index.slot_mut(from, to);
         if *place == EdgeIndex::NONE {
             *place = self.steps.len() as u32;
-            self.steps.push(CountedStep {
+            self.steps.push(CountedEdge {
                 from,
                 to,
                 last_case: [0; 2],
-                stats: StepStats::default(),
+                stats: EdgeStats::default(),
             });
         }
 
@@ -66,8 +66,8 @@ impl StepCounter {
     }
 
     /// The steps, by the name of the activity at which they start.
-    pub fn into_named_steps(self, log: &Log) -> BTreeMap<String, OutgoingSteps> {
-        let mut named: BTreeMap<String, OutgoingSteps> = BTreeMap::new();
+    pub fn into_edges_by_activity(self, log: &Log) -> BTreeMap<String, OutgoingEdges> {
+        let mut named: BTreeMap<String, OutgoingEdges> = BTreeMap::new();
         for step in self.steps {
             let outgoing = named.entry(log.name(step.from).to_owned()).or_default();
             outgoing.insert(log.name(step.to).to_owned(), step.stats);
@@ -77,39 +77,39 @@ impl StepCounter {
 }
 
 /// How often an activity was left on each side.
-pub(super) fn count_departures(outgoing: &OutgoingSteps) -> GroupCounts {
+pub(super) fn count_departures(outgoing: &OutgoingEdges) -> CountPerSide {
     [0, 1].map(|side| outgoing.values().map(|step| step.times[side]).sum())
 }
 
 /// A step whose tests have been run, but not yet corrected for multiple comparisons.
-pub(super) struct TestedStep {
+pub(super) struct TestedEdge {
     from: String,
     to: String,
-    pub stats: StepStats,
-    departures: GroupCounts,
+    pub stats: EdgeStats,
+    departures: CountPerSide,
     share_test: Option<usize>,
     wait_test: Option<usize>,
 }
 
 /// Runs one test on the distribution of an activity's successors, if `sample_sizes` are large
 /// enough, and one on the waits of each step.
-pub(super) fn test_outgoing_steps(
+pub(super) fn test_outgoing_edges(
     tests: &mut SignificanceTests,
     from: &str,
-    outgoing: OutgoingSteps,
-    sample_sizes: GroupCounts,
-) -> Vec<TestedStep> {
+    outgoing: OutgoingEdges,
+    sample_sizes: CountPerSide,
+) -> Vec<TestedEdge> {
     let departures = count_departures(&outgoing);
-    let times: Vec<GroupCounts> = outgoing.values().map(|step| step.times).collect();
+    let times: Vec<CountPerSide> = outgoing.values().map(|step| step.times).collect();
     let share_test = tests.add(sample_sizes, || p_values::g_test(&times));
     let tested = outgoing.into_iter().map(|(to, mut stats)| {
         let wait_test = tests.compare_durations(&mut stats.waits);
-        TestedStep { from: from.to_owned(), to, stats, departures, share_test, wait_test }
+        TestedEdge { from: from.to_owned(), to, stats, departures, share_test, wait_test }
     });
     tested.collect()
 }
 
-impl TestedStep {
+impl TestedEdge {
     pub fn into_difference(mut self, results: &TestResults) -> StepDifference {
         let times = self.stats.times;
         let median = medians(&mut self.stats.waits);
@@ -122,7 +122,7 @@ impl TestedStep {
             share_differs: results.share_differs(self.share_test, times, self.departures),
             median,
             wait_p: results.p_value(self.wait_test),
-            wait_differs: results.time_differs(self.wait_test, &median),
+            wait_differs: results.duration_differs(self.wait_test, &median),
             approximate: self.stats.waits.iter().any(Durations::is_approximate),
         }
     }

@@ -71,7 +71,7 @@ fn a_same_value_funnel_does_not_match_steps_with_different_or_missing_values() {
 }
 
 #[test]
-fn credit_every_mode_credits_a_mailing_once_for_each_purchase_in_its_window() {
+fn attribution_with_credit_every_credits_a_mailing_for_each_purchase_in_its_window() {
     let log = log("
         ann mailed 03-01 source=spring
         ann paid 03-02 amount=1
@@ -106,7 +106,7 @@ fn credit_every_mode_credits_a_mailing_once_for_each_purchase_in_its_window() {
 }
 
 #[test]
-fn credit_every_mode_credits_a_simultaneous_purchase_in_either_arrival_order() {
+fn attribution_with_credit_every_credits_a_simultaneous_touch_in_either_arrival_order() {
     let log = log("
         ann mailed 03-01 source=spring\nann paid 03-01 amount=1
         bob paid 03-01 amount=10\nbob mailed 03-01 source=spring
@@ -122,7 +122,7 @@ fn credit_every_mode_credits_a_simultaneous_purchase_in_either_arrival_order() {
 }
 
 #[test]
-fn credit_every_mode_does_not_credit_a_purchase_to_its_own_invoice() {
+fn attribution_with_credit_every_does_not_credit_a_purchase_to_its_own_invoice() {
     let log = log("ann mailed 03-01\nann paid 03-02\nann invoiced 03-02");
     let attribution = json!({ "window_s": 7 * DAY, "credit": "every" });
     let config = json!({ "goals": "paid", "attribution": attribution });
@@ -131,7 +131,7 @@ fn credit_every_mode_does_not_credit_a_purchase_to_its_own_invoice() {
 }
 
 #[test]
-fn a_same_value_funnel_requires_an_event_property_and_credit_every_mode_requires_a_window() {
+fn invalid_funnel_same_and_attribution_credit_options_are_rejected_with_advice() {
     let log = log("ann paid 01-01");
     for (name, options, advice) in [
         ("funnel", json!({ "steps": ["paid"], "same": "customer.plan" }), "such as event.order_id"),

@@ -140,7 +140,7 @@ fn a_draft_leaves_out_rare_paths_but_keeps_their_conversions() {
 }
 
 #[test]
-fn a_draft_of_a_definition_follows_its_conditions_sets_and_sequences() {
+fn a_journey_drafted_from_a_path_definition_keeps_its_where_all_and_sequence_rules() {
     let text = "
 paths: sales
 goal: Bought
@@ -173,14 +173,14 @@ fn steps_named_by_a_property_merge_their_repeats_and_become_stages() {
 }
 
 #[test]
-fn repeats_merge_when_the_step_between_them_is_hidden() {
+fn repeated_steps_merge_when_the_step_between_them_is_hidden() {
     let config = query(json!({ "hide": "ping", "repeats": "merge" }));
     let variants = report::compute("variants", &hourly_log(&["buy ping buy"]), &config).unwrap();
     assert_eq!(variants["top"][0]["path"], json!(["buy"]));
 }
 
 #[test]
-fn the_suggested_goal_is_a_success_even_if_more_paths_end_elsewhere() {
+fn the_suggested_goal_is_a_step_with_a_successful_name_even_if_more_paths_end_in_failure() {
     let log = hourly_log(&["cart payment.failed", "cart payment.failed", "cart order.paid review"]);
     let progress = report::compute("goal_progress", &log, &Query::default()).unwrap();
 

@@ -83,7 +83,7 @@ fn the_first_time_property_is_rejected_in_exclusions_and_with_invalid_values() {
 }
 
 #[test]
-fn a_second_purchase_must_be_within_the_window_of_the_first() {
+fn a_funnel_counts_a_second_purchase_only_within_the_window_after_the_first() {
     let funnel =
         json!({ "steps": [first_order(), "paid"], "mode": "window", "window_s": 30 * DAY });
     let report = compute_reports("funnel", &log(ORDERS), json!({ "funnel": funnel }));
@@ -119,7 +119,7 @@ fn lifetime_value_accumulates_by_month_and_its_total_includes_later_months() {
 }
 
 #[test]
-fn lifetime_value_includes_an_order_at_the_time_of_the_start_but_no_earlier_one() {
+fn lifetime_value_includes_an_order_simultaneous_with_the_start_event_but_no_earlier_one() {
     let log = log("ann paid 01-01 amount=1\nann paid 01-02 amount=20\nann visit 01-02");
     let mut config = lifetime_value();
     config["cohorts"]["start"] = json!("visit");

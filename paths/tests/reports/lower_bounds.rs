@@ -115,7 +115,7 @@ fn events_before_a_querys_lower_bound_change_neither_its_report_nor_its_warnings
 }
 
 #[test]
-fn attribution_looks_back_by_its_window_and_first_times_need_all_history() {
+fn a_querys_lower_bound_allows_for_the_attribution_window_and_is_absent_for_first_times() {
     let pivot = json!({ "rows": "day", "timings": false });
     for (config, first_day) in [
         (json!({ "when": period(), "pivot": pivot }), Some(15)),
@@ -134,7 +134,7 @@ fn attribution_looks_back_by_its_window_and_first_times_need_all_history() {
 }
 
 #[test]
-fn only_a_plain_entry_count_may_skip_executions_that_started_before_the_period() {
+fn executions_started_before_the_period_are_skipped_only_if_the_query_just_counts_entries() {
     let entries = json!({ "filter": { "begun": period() }, "pivot": { "rows": "activity" } });
     assert_eq!(query(entries.clone()).earliest_needed_entry(), Some(january_day_micros(15)));
 

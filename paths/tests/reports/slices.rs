@@ -226,8 +226,11 @@ fn compute_in_slices(
 /// Gives the slices their titles once all types are known, as a server does if any is ambiguous.
 fn with_titles(slices: &[Log], show: bool) -> Vec<Log> {
     let mut seen = SeenTypes::default();
-    slices.iter().for_each(|slice| drop(seen.share_with(slice)));
-    slices.iter().map(|slice| seen.share_with(slice).with_titles(TITLES, show)).collect()
+    slices.iter().for_each(|slice| drop(seen.record_and_extend_slice(slice)));
+    slices
+        .iter()
+        .map(|slice| seen.record_and_extend_slice(slice).with_titles(TITLES, show))
+        .collect()
 }
 
 /// Describes the first place at which two reports differ.
@@ -352,7 +355,7 @@ fn percentiles_of_many_durations_in_slices_are_labelled_estimates() {
 }
 
 #[test]
-fn counts_that_depend_on_many_durations_stay_exact_in_slices() {
+fn duration_histograms_and_stall_counts_are_exact_in_sliced_reports() {
     let mut log = LogBuilder::default();
     for customer in 0..30_000 {
         let visited = START_SECONDS + customer * 90;
@@ -374,11 +377,11 @@ fn counts_that_depend_on_many_durations_stay_exact_in_slices() {
 }
 
 #[test]
-fn a_title_becomes_ambiguous_when_a_later_slice_has_another_type_with_it() {
+fn a_title_shared_by_signal_types_in_different_slices_is_detected_as_ambiguous() {
     let mut seen = SeenTypes::default();
-    seen.share_with(&super::shops::log("ann mail 01-01"));
+    seen.record_and_extend_slice(&super::shops::log("ann mail 01-01"));
     assert!(!seen.has_ambiguous_names(TITLES));
-    seen.share_with(&super::shops::log("bob ad 01-01"));
+    seen.record_and_extend_slice(&super::shops::log("bob ad 01-01"));
     assert!(seen.has_ambiguous_names(TITLES));
 }
 

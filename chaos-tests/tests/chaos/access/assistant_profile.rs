@@ -163,7 +163,8 @@ async fn an_assistant_cannot_replace_someone_elses_draft_even_with_its_revision(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_custom_profile_named_assistant_keeps_its_meaning_after_an_upgrade() -> Result<()> {
+async fn a_custom_profile_named_assistant_overrides_the_built_in_one_after_an_upgrade() -> Result<()>
+{
     let server = start_on_fixture("0.4.0").await?;
     let cli = server.commands();
     let run =

@@ -46,7 +46,7 @@ async fn a_saved_public_url_raises_a_notice_until_access_control_is_enabled() ->
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_forwarded_request_to_one_node_is_reported_by_the_other() -> Result<()> {
+async fn a_proxied_request_to_one_node_raises_the_no_login_notice_on_another() -> Result<()> {
     let cluster = Cluster::start(2, Setup::default()).await?;
     send_forwarded_request(cluster.node(1)).await?;
 
@@ -60,7 +60,7 @@ async fn a_forwarded_request_to_one_node_is_reported_by_the_other() -> Result<()
 }
 
 #[tokio::test]
-async fn a_cluster_with_access_open_gives_no_warning() -> Result<()> {
+async fn the_access_open_setting_silences_the_no_login_notice() -> Result<()> {
     let server = Server::start(Setup::default().env("SOJOURN_ACCESS__OPEN", "true")).await?;
     let cli = server.commands();
 

@@ -99,7 +99,7 @@ async fn a_node_answers_while_its_disk_stalls_in_the_first_checkpoint_of_a_day()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_cluster_of_slow_disks_keeps_its_owners_through_a_checkpoint_and_midnight() -> Result<()>
+async fn shard_owners_do_not_change_on_slow_disks_during_a_checkpoint_or_at_midnight() -> Result<()>
 {
     let cluster = Cluster::start(3, setup()).await?;
     publish(&cluster.client()?, JOURNEY).await?;

@@ -141,13 +141,14 @@ async fn check_seed(seed: u64, population: usize, rounds: usize) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn after_random_consent_changes_the_relay_gets_only_what_the_model_allows() -> Result<()> {
+async fn after_random_consent_changes_only_emails_allowed_by_the_consent_model_are_sent()
+-> Result<()> {
     check_seed(1, 24, 6).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn longer_sequences_of_consent_changes_agree_with_the_model() -> Result<()> {
+async fn long_random_sequences_of_consent_changes_send_only_allowed_emails() -> Result<()> {
     let seeds = std::env::var("SOJOURN_SEEDS").unwrap_or_else(|_| "2..4".to_owned());
     let (first, end) = seeds.split_once("..").context("SOJOURN_SEEDS is a range such as 2..50")?;
     for seed in first.parse::<u64>()?..end.parse()? {

@@ -154,8 +154,8 @@ async fn a_colleague_who_shares_an_erased_persons_phone_number_is_imported() -> 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_colleague_is_told_apart_from_an_erased_person_after_a_merge_and_a_restore() -> Result<()>
-{
+async fn an_erased_persons_phone_is_imported_only_with_another_email_after_a_merge_and_restore()
+-> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     link_identifiers(&client).await?;
@@ -186,7 +186,7 @@ async fn a_colleague_is_told_apart_from_an_erased_person_after_a_merge_and_a_res
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_audience_is_enrolled_with_data_and_an_attendee_file_signals_its_executions()
+async fn an_enrolment_file_sends_its_signal_to_executions_started_by_an_audience_enrolment()
 -> Result<()> {
     let shop = Shop::open(Setup::default()).await?;
     let server = &shop.server;
@@ -298,8 +298,7 @@ async fn consent_in_an_enrolment_file_is_kept_as_evidence_but_does_not_override_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_enrolment_review_checks_a_later_emails_recipient_or_counts_it_as_unknown() -> Result<()>
-{
+async fn an_enrolment_review_counts_recipients_that_it_cannot_predict_as_unknown() -> Result<()> {
     let shop = Shop::open(Setup::default()).await?;
     let server = &shop.server;
     expect_exit(server, 0, "suppression add bo@x.org --reason hard-bounce").await?;

@@ -94,7 +94,7 @@ async fn a_tag_starts_a_journey_and_a_tag_set_by_that_journey_selects_broadcast_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_signal_edits_a_list_only_on_request() -> Result<()> {
+async fn a_signal_adds_or_removes_list_items_only_if_edit_lists_is_set() -> Result<()> {
     let shop = Shop::open(Setup::default()).await?;
     let cli = shop.server.commands();
     run(&cli, "customer create id=ann --tag fair --tag trial").await?;
@@ -143,7 +143,7 @@ async fn topic_changes_update_an_audience_but_only_a_customers_own_choice_starts
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_imported_export_gives_the_same_tags_topics_and_consent() -> Result<()> {
+async fn tags_topics_and_consent_round_trip_through_import_and_export() -> Result<()> {
     const FILE: &str = r#"email,email (current),name,tags (list),news (topic),offers (topic),Email marketing (consent),Email suppression
 ann@x.org,,"=""=1+1""","VIP, trade",yes,no,subscribed,
 bo@x.org,bo@new.org,Bo,"[""Paris, France""]",not asked,not asked,not asked,bounced

@@ -233,7 +233,8 @@ async fn mcp_tools_return_customer_data_only_if_enabled_and_mark_it_as_untrusted
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn saving_a_draft_never_undoes_someone_elses_work() -> Result<()> {
+async fn save_draft_refuses_an_outdated_base_version_or_a_draft_edited_by_someone_else()
+-> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let current_draft =
@@ -284,7 +285,8 @@ async fn saving_a_draft_never_undoes_someone_elses_work() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_assistant_that_uses_a_persons_login_keeps_that_persons_edits() -> Result<()> {
+async fn an_assistant_using_a_persons_login_cannot_overwrite_that_persons_draft_edits() -> Result<()>
+{
     let guarded = GuardedCluster::start().await?;
     let invited =
         guarded.admin()?.invite(invitation("default", "kim@example.org", "standard")).await?;

@@ -19,7 +19,8 @@ async fn set_brand(shop: &Shop) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_brand_set_later_reaches_branded_emails_and_forms_but_no_other_email() -> Result<()> {
+async fn a_new_brand_applies_to_existing_forms_and_only_to_emails_with_the_brand_layout()
+-> Result<()> {
     let shop = Shop::open(Setup::default().env("SOJOURN_LISTEN__PUBLIC_URL", PUBLIC_URL)).await?;
     shop.client
         .put_template("branded", "Layout: @brand\nSubject: Branded\n\nHello", None, "ann")

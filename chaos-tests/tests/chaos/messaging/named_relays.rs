@@ -95,7 +95,7 @@ async fn each_email_uses_the_relay_and_headers_for_its_workspace_and_class() -> 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_journeys_confirmation_request_uses_the_same_relay_as_receipt_emails() -> Result<()> {
+async fn a_confirmation_request_does_not_use_the_named_relay_for_journey_emails() -> Result<()> {
     let (shop, news) = shop_with_named_relay("--class journey").await?;
     let server = &shop.server;
     run(server, 0, &format!("relay put --public-url http://{}", server.http_address())).await?;

@@ -50,7 +50,7 @@ stages:
 "#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn catching_up_withdraws_an_outdated_email_and_reports_an_entry_that_started_no_run()
+async fn an_email_overtaken_by_an_early_signal_is_withdrawn_and_a_missed_entry_is_reported()
 -> Result<()> {
     let shop = Shop::open(Setup::default()).await?;
     publish(&shop.client, BOOKING_JOURNEY).await?;

@@ -155,7 +155,8 @@ impl ClusterUnderLoad {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_damaged_log_is_rebuilt_from_the_peers_unaided_or_by_one_command() -> Result<()> {
+async fn a_damaged_log_is_rebuilt_from_peers_automatically_or_by_the_repair_command() -> Result<()>
+{
     let mut trial = ClusterUnderLoad::start(Setup::default()).await?;
 
     let owner = trial.node_index_of(Role::Owner).await?;
@@ -170,7 +171,8 @@ async fn a_damaged_log_is_rebuilt_from_the_peers_unaided_or_by_one_command() -> 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn torn_logs_on_every_node_are_recovered_unaided_while_one_stays_down() -> Result<()> {
+async fn torn_logs_on_every_node_are_recovered_automatically_while_one_node_stays_down()
+-> Result<()> {
     let mut trial = ClusterUnderLoad::start(Setup::default()).await?;
     for place in 0..3 {
         trial.cluster.kill(place)?;

@@ -27,7 +27,7 @@ pub(super) fn compute(object: &Object) -> Fingerprints {
         Content::Workspace(settings) => {
             let mut defaults = super::settings::workspace_settings(Default::default());
             defaults.time_zone = Some("UTC".to_owned());
-            let parts = Setting::in_file().map(|setting| {
+            let parts = Setting::all_in_workspace_file().map(|setting| {
                 let only = |from: &WorkspaceSettings| {
                     let mut only = WorkspaceSettings::default();
                     setting.copy(from, &mut only);
@@ -64,7 +64,9 @@ pub(super) fn copy_part_from_server(name: &str, live: &Object, own: &mut Object)
             own.extend(live.get(name).map(|text| (name.to_owned(), text.clone())));
         }
         (Content::Workspace(own), Content::Workspace(live)) => {
-            if let Some(setting) = Setting::in_file().find(|setting| setting.key() == name) {
+            if let Some(setting) =
+                Setting::all_in_workspace_file().find(|setting| setting.key() == name)
+            {
                 setting.copy(live, own);
             }
         }

@@ -28,7 +28,7 @@ pub(super) fn write_map(map: &BTreeMap<String, String>) -> Yaml {
 pub(super) fn read_workspace(node: Node) -> Parsed<v1::WorkspaceSettings> {
     // The error for an unknown key lists the keys in the order in which they are read.
     let first = [Setting::AllowedOrigins, Setting::TimeZone, Setting::Locale, Setting::Company];
-    let rest = Setting::in_file().filter(|setting| !first.contains(setting));
+    let rest = Setting::all_in_workspace_file().filter(|setting| !first.contains(setting));
 
     Fields::read(node, |fields| {
         let mut settings = v1::WorkspaceSettings::default();
@@ -103,7 +103,7 @@ pub(super) fn fill_omitted_workspace_settings(
     given: &mut v1::WorkspaceSettings,
     current: &v1::WorkspaceSettings,
 ) {
-    for setting in Setting::in_file() {
+    for setting in Setting::all_in_workspace_file() {
         if !setting.is_present(given) {
             setting.copy(current, given);
         }
@@ -146,7 +146,7 @@ fn fill_omitted_fields<'a>(details: impl IntoIterator<Item = (&'a mut String, St
 /// Extracts the settings that belong in `workspace.yaml`.
 pub(super) fn workspace_settings(workspace: v1::Workspace) -> v1::WorkspaceSettings {
     let mut settings = v1::WorkspaceSettings::default();
-    for setting in Setting::in_file() {
+    for setting in Setting::all_in_workspace_file() {
         setting.load(&workspace, &mut settings);
     }
     settings
@@ -155,7 +155,7 @@ pub(super) fn workspace_settings(workspace: v1::Workspace) -> v1::WorkspaceSetti
 pub(super) fn write_workspace(settings: &v1::WorkspaceSettings) -> Yaml {
     let mut settings = settings.clone();
     let mut file = Yaml::map();
-    for setting in Setting::in_file() {
+    for setting in Setting::all_in_workspace_file() {
         let key = setting.key();
         file = match setting.field(&mut settings) {
             Field::Flag(value) => file.with_unless_default(key, value.unwrap_or_default()),

@@ -10,7 +10,7 @@ use sojourn_sdk::Client;
 
 /// `sojourn broadcast email` and `sojourn broadcast links`.
 #[derive(Debug, clap::Args)]
-pub struct NameArgs {
+pub struct BroadcastNameArgs {
     /// Broadcast name
     pub(super) name: String,
 }
@@ -78,7 +78,7 @@ pub(super) async fn list_links(
         return Err(CliError::failure(format!("clicks were not tracked for broadcast {name}")));
     }
 
-    let links = count_clicks(client, name, output).await?;
+    let links = count_clicks_by_link(client, name, output).await?;
     if output.json() {
         let rows = links.iter().map(|(url, clicked)| json!({ "url": url, "clicked": clicked }));
         output.value(&rows.collect());
@@ -95,7 +95,7 @@ pub(super) async fn list_links(
 }
 
 /// Each link, with the number of emails in which it was clicked. `None` stands for the rarest ones.
-async fn count_clicks(
+async fn count_clicks_by_link(
     client: &Client,
     name: &str,
     output: &mut Output,

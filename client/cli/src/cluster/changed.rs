@@ -41,13 +41,13 @@ fn definition_label(definition: &ChangedDefinition) -> String {
 }
 
 /// Says in one line how a definition changed after the backup.
-pub fn changed_text(definition: &ChangedDefinition) -> String {
+pub fn describe_changed_definition(definition: &ChangedDefinition) -> String {
     let subject = definition_label(definition);
     format!("{subject}, {} after the backup", change_verb(definition))
 }
 
 /// The definitions as a JSON array.
-pub fn changed_json(definitions: &[ChangedDefinition]) -> Value {
+pub fn changed_definitions_json(definitions: &[ChangedDefinition]) -> Value {
     let each = definitions.iter().map(|one| {
         json!({
             "kind": one.kind,
@@ -82,7 +82,7 @@ pub(super) async fn accept_restored_definitions(
 
     let accepted = client.cluster_accept_restored(definitions, args.by.name()).await?;
     if output.json() {
-        output.value(&json!({ "accepted": changed_json(&accepted) }));
+        output.value(&json!({ "accepted": changed_definitions_json(&accepted) }));
     } else if accepted.is_empty() {
         output.talk("nothing was waiting for a decision");
     } else {

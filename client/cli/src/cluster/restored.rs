@@ -1,6 +1,6 @@
 //! `cluster begin-restored`, `cluster restored` and `cluster release`.
 
-use super::changed::{changed_json, changed_text};
+use super::changed::{changed_definitions_json, describe_changed_definition};
 use crate::exit::CliError;
 use crate::{ActorArgs, Output, sending, show};
 use sojourn_journey::customers::audience::MAX_NOTICE_DELAY;
@@ -75,8 +75,9 @@ async fn offer_to_pause_sending(client: &Client, output: &mut Output) -> bool {
 
 /// Names the hooks and endpoints that go back into use although they changed after the backup.
 fn warn_about_outdated_definitions(restore: &v1::RestoreInfo, output: &mut Output) {
-    let outdated =
-        Vec::from_iter(restore.changed.iter().filter(|one| one.waiting).map(changed_text));
+    let outdated = Vec::from_iter(
+        restore.changed.iter().filter(|one| one.waiting).map(describe_changed_definition),
+    );
     if !outdated.is_empty() {
         output.talk(format_args!(
             "warning: without --review-changes, these run as in the backup until you repeat the changes:\n  {}",
@@ -198,7 +199,10 @@ fn format_restore_report(status: &v1::ClusterStatus, restore: &v1::RestoreInfo) 
         .map(|problem| format!("{}\n    {}", problem.text, problem.advice));
     for (heading, lines) in [
         ("kept from after the backup", restore.carried.clone()),
-        ("set back to the backup", restore.changed.iter().map(changed_text).collect()),
+        (
+            "set back to the backup",
+            restore.changed.iter().map(describe_changed_definition).collect(),
+        ),
         ("possibly lost", possible_losses(restore)),
         ("paused", pauses.collect()),
         ("email relay (for a rehearsal, set `email.relay` to a test relay)", relay_urls(status)),
@@ -224,7 +228,7 @@ pub(super) async fn print_restore_report(
         output.value(&serde_json::json!({
             "source": restore.source, "at": crate::json::time_to_json(Some(restore.at)), "carried": restore.carried,
             "lost": possible_losses(restore), "paused": pauses, "relays": relay_urls(&status),
-            "changed": changed_json(&restore.changed),
+            "changed": changed_definitions_json(&restore.changed),
         }));
     } else {
         output.data(format_restore_report(&status, restore));

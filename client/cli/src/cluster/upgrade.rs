@@ -73,7 +73,7 @@ fn describe_finish_response(previous: u32, level: u32) -> Result<String, CliErro
 
 async fn check_upgrade_readiness(client: &Client, output: &mut Output) -> Result<Exit, CliError> {
     let report = client.cluster_check_upgrade().await.map_err(CliError::from_query)?;
-    let impact = UpgradeImpact::find(client, &report).await;
+    let impact = UpgradeImpact::assess(client, &report).await;
 
     if output.json() {
         output.value(&to_json(&report, impact.as_ref()));

@@ -26,7 +26,7 @@ pub struct CreateArgs {
     topic: Vec<String>,
 }
 
-fn to_row(args: CreateArgs) -> v1::ImportedCustomer {
+fn to_imported_customer(args: CreateArgs) -> v1::ImportedCustomer {
     let items = Vec::from_iter(args.tag.iter().flat_map(|text| split_items(text)));
     let tags = (!items.is_empty())
         .then(|| v1::ImportedListItems { attribute: TAGS_ATTRIBUTE.to_owned(), items });
@@ -49,8 +49,11 @@ pub(super) async fn run(
     if !args.tag.is_empty() || !args.topic.is_empty() {
         client.require_feature(Feature::Tags, "add tags or topics").await?;
     }
-    let result =
-        client.import_customers(vec![to_row(args)], false).await?.pop().unwrap_or_default();
+    let result = client
+        .import_customers(vec![to_imported_customer(args)], false)
+        .await?
+        .pop()
+        .unwrap_or_default();
     let (status, text) = match result.status() {
         ImportStatus::New => ("new", "added"),
         ImportStatus::Changed => ("changed", "the customer already existed, and was updated"),

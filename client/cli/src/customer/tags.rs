@@ -74,18 +74,18 @@ pub(super) async fn change_tags(
 
     if let Some(audience) = &args.audience {
         if !args.yes {
-            confirm_audience(client, audience, output).await?;
+            confirm_tagging_audience(client, audience, output).await?;
         }
         tagging.tag_audience(audience).await?;
     }
     for customers in args.customers.chunks(MAX_CUSTOMERS_PER_REQUEST) {
         let page = tagging.send(customers.iter().map(Identifier::wire).collect()).await?;
-        tagging.retry_and_count_page(page).await?;
+        tagging.retry_and_record_results(page).await?;
     }
     tagging.report(output)
 }
 
-async fn confirm_audience(
+async fn confirm_tagging_audience(
     client: &Client,
     name: &str,
     output: &mut Output,
@@ -122,13 +122,13 @@ impl TagChange<'_> {
         };
         let mut pager = Pager::for_mutation();
         while let Some(page) = pager.next(fetch).await? {
-            self.retry_and_count_page(page).await?;
+            self.retry_and_record_results(page).await?;
         }
         Ok(())
     }
 
     /// Counts a page's results, after retrying the customers for whom the server was too busy.
-    async fn retry_and_count_page(
+    async fn retry_and_record_results(
         &mut self,
         mut page: v1::ChangeTagsResponse,
     ) -> Result<(), CliError> {

@@ -7,14 +7,14 @@ const MICROS_PER_SECOND: i64 = 1_000_000;
 
 /// Follows one customer's timeline, oldest entry first.
 #[derive(Default)]
-pub(super) struct ArrivalOrder {
+pub(super) struct LateSignalDetector {
     /// The second in which the newest signal so far occurred. Many senders omit fractions.
     newest_second: Option<i64>,
 }
 
-impl ArrivalOrder {
+impl LateSignalDetector {
     /// Adds the next entry, and returns whether its signal arrived late.
-    pub fn add(&mut self, entry: &v1::TimelineEntry) -> bool {
+    pub fn observe_and_check_late(&mut self, entry: &v1::TimelineEntry) -> bool {
         let events = entry.parts.iter().flat_map(|part| &part.events);
         let early = events.filter(|event| matches!(event.what, Some(What::CaughtUp(_))));
         let early_second = early.map(|event| event.occurred.div_euclid(MICROS_PER_SECOND)).max();

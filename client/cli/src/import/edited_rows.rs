@@ -6,12 +6,12 @@ use sojourn_sdk::{Receipt, Signal};
 use std::collections::HashSet;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
-const MAX_LINES_IN_WARNING: usize = 10;
+const MAX_LINE_NUMBERS_IN_WARNING: usize = 10;
 /// The rows of one event are close together, so older events can be forgotten.
 const MAX_REMEMBERED_EVENTS: usize = 1_000_000;
 
 #[derive(Default)]
-pub(super) struct EditedRows {
+pub(super) struct EditedRowDetector {
     /// The events that this import was the first to send. Further rows for one of them, such as an
     /// order's items, are not edits.
     new_events: HashSet<u64>,
@@ -28,7 +28,7 @@ pub(super) fn event_hash(signal: &Signal) -> Option<u64> {
     Some(hasher.finish())
 }
 
-impl EditedRows {
+impl EditedRowDetector {
     pub fn observe(&mut self, event: u64, line: u64, receipt: &Receipt) {
         if receipt.duplicate {
             return;
@@ -40,7 +40,7 @@ impl EditedRows {
             self.new_events.insert(event);
         } else if !self.new_events.contains(&event) {
             self.count += 1;
-            if self.first_lines.len() < MAX_LINES_IN_WARNING {
+            if self.first_lines.len() < MAX_LINE_NUMBERS_IN_WARNING {
                 self.first_lines.push(line);
             }
         }

@@ -24,7 +24,7 @@ const PHRASE_MATCH_BOOST: f64 = 1.4;
 /// Multiplies the score if the heading and the page's title say exactly what the query does.
 const EXACT_HEADING_BOOST: f64 = 1.5;
 /// Multiplies the score if a table has a row for the query, which is how keys are defined.
-const TABLE_KEY_BOOST: f64 = 2.0;
+const TABLE_FIRST_COLUMN_BOOST: f64 = 2.0;
 /// Multiplies the score of a page that mentions every subject but explains none.
 const INDEX_PAGE_SCORE_FACTOR: f64 = 0.6;
 
@@ -155,7 +155,7 @@ impl Index {
             score *= EXACT_HEADING_BOOST;
         }
         if section.table_keys.contains(&query.terms) {
-            score *= TABLE_KEY_BOOST;
+            score *= TABLE_FIRST_COLUMN_BOOST;
         }
         if section.is_in_listing {
             score *= INDEX_PAGE_SCORE_FACTOR;

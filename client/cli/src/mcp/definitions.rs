@@ -120,7 +120,7 @@ async fn get(
     }
 
     let client = session.global.client().await?;
-    let why = match fetch_text(&client, kind, name, arguments.version("version")).await {
+    let why = match fetch_definition_text(&client, kind, name, arguments.version("version")).await {
         Ok(Some(text)) => {
             output.data(text);
             return Ok(());
@@ -132,7 +132,7 @@ async fn get(
     Err(CliError::failure(format!("{why}; check the kind and name with list_definitions")))
 }
 
-async fn fetch_text(
+async fn fetch_definition_text(
     client: &Client,
     kind: &str,
     name: &str,
@@ -142,12 +142,13 @@ async fn fetch_text(
         "journey" => {
             let found = client.journey(name, version).await?;
             let heading = format!("version {} of journey {name}", found.version);
-            Some(journey_with_tests(&heading, &found.text, &found.tests))
+            Some(format_journey_with_tests(&heading, &found.text, &found.tests))
         }
         "draft" => {
             let draft = client.draft(name).await?;
-            draft
-                .map(|draft| journey_with_tests(&describe_draft(&draft), &draft.text, &draft.tests))
+            draft.map(|draft| {
+                format_journey_with_tests(&describe_draft(&draft), &draft.text, &draft.tests)
+            })
         }
         "template" => client.template(name).await?.map(|template| template.text),
         "audience" => client.audience(name).await?.audience.map(|audience| audience.text),
@@ -156,7 +157,7 @@ async fn fetch_text(
     })
 }
 
-fn journey_with_tests(heading: &str, journey: &str, tests: &str) -> String {
+fn format_journey_with_tests(heading: &str, journey: &str, tests: &str) -> String {
     let mut text = format!("{heading}\n\n```yaml\n{}\n```", journey.trim_end());
     if !tests.trim().is_empty() {
         text += &format!("\n\nIts tests:\n\n```yaml\n{}\n```", tests.trim_end());

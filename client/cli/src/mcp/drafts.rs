@@ -84,7 +84,8 @@ async fn save(
     let live = live.unwrap_or_default();
     let existing_tests = draft.as_ref().map_or(&live.tests, |draft| &draft.tests);
     let tests = arguments.text("tests").unwrap_or(existing_tests);
-    let checks = summarise_checks(&client, text, tests).await.map_err(CliError::from_query)?;
+    let checks =
+        run_and_summarise_checks(&client, text, tests).await.map_err(CliError::from_query)?;
     let console_url = client.login_options().await.map_err(CliError::from_query)?.console_url;
 
     let request = v1::PutDraftRequest {
@@ -162,7 +163,11 @@ async fn fetch_live_version(
 
 /// Says what the reviewer will find. A draft may still lack something that only a person can
 /// create, such as a template.
-async fn summarise_checks(client: &Client, text: &str, tests: &str) -> Result<String, Error> {
+async fn run_and_summarise_checks(
+    client: &Client,
+    text: &str,
+    tests: &str,
+) -> Result<String, Error> {
     let validation = client.validate(text).await?;
     if !validation.valid {
         return Ok(

@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 
 const OFFLINE_TEST_TIMEOUT: Duration = Duration::from_secs(20);
 const MAX_ACTIONS_SHOWN_PER_STEP: usize = 10;
-const MAX_BODY_CHARS: usize = 1_000;
+const MAX_ACTION_BODY_CHARS_SHOWN: usize = 1_000;
 
 pub(super) const JOURNEY_TEXT_PARAMETER: Parameter = Parameter::required(
     "journey",
@@ -181,7 +181,7 @@ fn print_test_results(results: &v1::TryResponse, output: &mut Output) -> Result<
         failed += usize::from(!has_passed);
         output.data(format!("{}  {}", if has_passed { "passed" } else { "FAILED" }, test.name));
         for step in &test.steps {
-            print_step_findings(step, output);
+            print_test_step_results(step, output);
         }
     }
 
@@ -199,13 +199,13 @@ fn describe_action(tried: &v1::TriedAction) -> String {
     let recipient =
         if action.to.is_empty() { String::new() } else { format!(" for {}", action.to) };
     let mut body = String::from_utf8_lossy(&action.body).into_owned();
-    if let Some((end, _)) = body.char_indices().nth(MAX_BODY_CHARS) {
+    if let Some((end, _)) = body.char_indices().nth(MAX_ACTION_BODY_CHARS_SHOWN) {
         body.replace_range(end.., "…");
     }
     format!("at {}, created {}{recipient}: {body}", show::time(Some(tried.at)), action.kind)
 }
 
-fn print_step_findings(step: &v1::TriedStep, output: &mut Output) {
+fn print_test_step_results(step: &v1::TriedStep, output: &mut Output) {
     let place = format!("    tests:{}", step.line);
     for action in step.actions.iter().take(MAX_ACTIONS_SHOWN_PER_STEP) {
         output.data(format!("{place}: {}", describe_action(action)));

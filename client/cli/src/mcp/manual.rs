@@ -37,7 +37,7 @@ async fn read(
 ) -> Result<(), CliError> {
     match arguments.text("page") {
         Some(page) => output.data(session.manual.read(page).map_err(CliError::usage)?.text),
-        None => output.data(session.manual.contents()),
+        None => output.data(session.manual.table_of_contents()),
     }
     Ok(())
 }

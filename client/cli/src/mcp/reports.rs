@@ -3,7 +3,7 @@
 use super::Session;
 use super::arguments::ValueType::{Number, Object, Text, TextList};
 use super::arguments::{Arguments, Parameter};
-use super::tools::{Access, CUSTOMER_DATA_ADVICE, Tool};
+use super::tools::{Access, NEEDS_CUSTOMER_DATA_FLAG_MESSAGE, Tool};
 use crate::Output;
 use crate::exit::CliError;
 use crate::journey::experiment::print_experiments;
@@ -122,11 +122,11 @@ async fn report_on_paths(
     let report = arguments.required_text("report");
     if !session.shows_customer_data && !AGGREGATE_REPORTS.contains(&report) {
         return Err(CliError::usage(format!(
-            "`report` must be one of {}. Any other report {CUSTOMER_DATA_ADVICE}",
+            "`report` must be one of {}. Any other report {NEEDS_CUSTOMER_DATA_FLAG_MESSAGE}",
             AGGREGATE_REPORTS.join(", ")
         )));
     }
-    let config = path_config(arguments)?;
+    let config = path_report_config(arguments)?;
     if report == "funnel" && config["funnel"]["steps"].is_null() {
         return Err(CliError::usage("the funnel report needs `funnel_steps`"));
     }
@@ -147,7 +147,7 @@ async fn report_on_paths(
 
 /// Builds a report's configuration. Only `config` can name a property, with which a split would
 /// list customers' values and a filter would single out a customer.
-fn path_config(arguments: &Arguments) -> Result<Value, CliError> {
+fn path_report_config(arguments: &Arguments) -> Result<Value, CliError> {
     let mut config = json!({ "variants_top": DEFAULT_VARIANTS_LISTED });
     if let Some(goals) = arguments.value("goals") {
         config["goals"] = goals.clone();

@@ -11,7 +11,7 @@ use std::time::Duration;
 /// Clients commonly give up after a minute.
 const CALL_TIMEOUT: Duration = Duration::from_secs(50);
 
-pub(super) const CUSTOMER_DATA_ADVICE: &str = "can reveal customer data, so it is available only if the user starts `sojourn mcp` with --customer-data";
+pub(super) const NEEDS_CUSTOMER_DATA_FLAG_MESSAGE: &str = "can reveal customer data, so it is available only if the user starts `sojourn mcp` with --customer-data";
 
 const RESULT_PART_PARAMETER: Parameter =
     Parameter::optional("part", ValueType::Number, "The part of a long result, from 1.");
@@ -65,7 +65,7 @@ pub(super) fn find(session: &Session, name: &str) -> Result<&'static Tool, Strin
         return Ok(tool);
     }
     if TOOLS.iter().any(|tool| tool.name == name) {
-        return Err(format!("{name} {CUSTOMER_DATA_ADVICE}"));
+        return Err(format!("{name} {NEEDS_CUSTOMER_DATA_FLAG_MESSAGE}"));
     }
     let names = Vec::from_iter(offered_tools(session).map(|tool| tool.name));
     Err(format!("unknown tool `{name:.60}`; the tools are {}", names.join(", ")))

@@ -35,7 +35,7 @@ pub struct NamedRelayArgs {
 
 impl NamedRelayArgs {
     /// Whether the command says which workspaces use the relay.
-    pub(super) fn has_workspaces(&self) -> bool {
+    pub(super) fn has_for_workspace_flag(&self) -> bool {
         self.for_workspace.is_some()
     }
 
@@ -109,7 +109,7 @@ pub(super) fn print(status: &EmailSetupStatus, output: &mut Output) {
             ("name", relay.name.clone()),
             ("relay", relay.url.clone()),
             ("user", relay.user.clone()),
-            ("carries", describe_routed_email(relay, status.source())),
+            ("carries", describe_relay_routing(relay, status.source())),
             ("return path", relay.return_path.clone()),
         ];
         rows.extend(
@@ -127,7 +127,7 @@ pub(super) fn print(status: &EmailSetupStatus, output: &mut Output) {
     }
 }
 
-fn describe_routed_email(relay: &NamedRelay, source: Source) -> String {
+fn describe_relay_routing(relay: &NamedRelay, source: Source) -> String {
     let classes = relay.classes.join(", ");
     match source {
         Source::Unspecified => "nothing until there is a default relay".to_owned(),

@@ -5,7 +5,7 @@ use crate::exit::CliError;
 use sojourn_sdk::Client;
 use sojourn_sdk::wire::{Brand, Workspace};
 
-pub(crate) const IGNORED_BRAND_ERROR: &str =
+pub(crate) const BRAND_UNSUPPORTED_ERROR: &str =
     "the server is too old to store a brand; upgrade it to 0.5.0 or later";
 
 #[derive(Debug, Default, PartialEq, Eq, clap::Args)]
@@ -62,7 +62,7 @@ pub(super) async fn check_brand_was_saved(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let Some(Brand { logo, .. }) = &saved.brand else {
-        return Err(CliError::failure(IGNORED_BRAND_ERROR));
+        return Err(CliError::failure(BRAND_UNSUPPORTED_ERROR));
     };
     if logo.is_empty() {
         return Ok(());

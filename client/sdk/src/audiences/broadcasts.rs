@@ -52,7 +52,7 @@ impl Client {
     ) -> Result<v1::PreviewBroadcastResponse, Error> {
         request.workspace = self.workspace.to_string();
         if let Some(content) = &request.content {
-            self.require_broadcast_options(content).await?;
+            self.require_broadcast_features(content).await?;
         }
         let client = self.with_deadline(DEADLINE_MAX);
         client.call_patiently(rpc::audiences::PreviewBroadcast, request).await
@@ -71,14 +71,17 @@ impl Client {
     ) -> Result<v1::SendBroadcastResponse, Error> {
         request.workspace = self.workspace.to_string();
         if let Some(content) = &request.content {
-            self.require_broadcast_options(content).await?;
+            self.require_broadcast_features(content).await?;
         }
         self.call_patiently(rpc::audiences::SendBroadcast, request).await
     }
 
     /// Fails if the broadcast uses options that the cluster does not support. An older server would
     /// ignore them, and send another email or to the whole audience.
-    async fn require_broadcast_options(&self, content: &v1::BroadcastContent) -> Result<(), Error> {
+    async fn require_broadcast_features(
+        &self,
+        content: &v1::BroadcastContent,
+    ) -> Result<(), Error> {
         if content.utm_tags || !content.email.is_empty() || !content.subject.is_empty() {
             let action = "give a broadcast its own email, subject or UTM tags";
             self.require_feature(Feature::BroadcastEmails, action).await?;

@@ -36,7 +36,7 @@ impl Client {
     /// Returns a lower bound on the cluster's feature level. An authenticated caller may lack
     /// permission to read the cluster's status, but being authenticated proves that the cluster has
     /// reached the level that added access control.
-    async fn known_feature_level(&self) -> Result<u32, Error> {
+    async fn feature_level_lower_bound(&self) -> Result<u32, Error> {
         if self.who_am_i().await.is_ok_and(|me| me.principal != 0) {
             return Ok(Feature::AccessControl.min_level());
         }
@@ -67,7 +67,7 @@ impl Client {
         if self.imports_history.load(Ordering::Relaxed) {
             return Ok(());
         }
-        let level = match Box::pin(self.known_feature_level()).await {
+        let level = match Box::pin(self.feature_level_lower_bound()).await {
             Ok(level) => level,
             Err(error) if error.code() == Code::Unsupported => 0,
             Err(error) => return Err(error),

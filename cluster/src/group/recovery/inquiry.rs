@@ -17,7 +17,7 @@ use std::time::Duration;
 /// How long a majority waits for a peer that does not answer, or that is ahead but cannot lead.
 const PEER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The number of voters that a replica assumes while its log is too short to list them.
-const ASSUMED_VOTER_COUNT: usize = 3;
+const FALLBACK_VOTER_COUNT: usize = 3;
 
 /// What is known about one peer.
 #[derive(Default)]
@@ -33,7 +33,7 @@ struct PeerLogState {
 }
 
 impl PeerLogState {
-    fn record_answer(&mut self, last: Option<LogId>) {
+    fn record_last_log_id(&mut self, last: Option<LogId>) {
         if !self.has_answered || last < self.last {
             self.last = last;
         }
@@ -72,7 +72,7 @@ impl RecoveryInquiry {
         self.has_time_limit = false;
     }
 
-    pub(super) fn note_contact(&mut self, peer: NodeId) {
+    pub(super) fn mark_peer_reachable(&mut self, peer: NodeId) {
         self.reachable.insert(peer);
     }
 
@@ -93,7 +93,7 @@ impl RecoveryInquiry {
 
     /// Records a round of roll calls that `took` this long. `voter_sets` has the group's voters, or
     /// both the old and the new ones during a change.
-    pub(super) fn record_round(
+    pub(super) fn record_roll_call_round(
         &mut self,
         replies: &[(NodeId, RollCallReply)],
         took: Duration,
@@ -114,7 +114,7 @@ impl RecoveryInquiry {
         // Time counts only while waiting costs something. Otherwise the first node to start after a
         // power cut would have given up on the others before they were back.
         let is_blocking = is_majority_of_every_voter_set(&self.reachable, voter_sets);
-        let has_heard_enough = self.has_heard_latest_leader(voter_sets);
+        let has_heard_enough = self.has_reply_from_majority_backed_leader(voter_sets);
         for (peer, witness) in &mut self.witnesses {
             if has_heard_enough && !witness.has_answered {
                 witness.waited = PEER_TIMEOUT;
@@ -130,13 +130,15 @@ impl RecoveryInquiry {
         let witness = self.witnesses.entry(peer).or_default();
         match reply {
             RollCallReply::Present(presence) => {
-                witness.record_answer(presence.last);
+                witness.record_last_log_id(presence.last);
                 witness.supports = Some(presence.vote.leader_id);
                 if presence.vote > self.highest_vote {
                     self.highest_vote = presence.vote;
                 }
             }
-            RollCallReply::NoReplica | RollCallReply::Unsupported => witness.record_answer(None),
+            RollCallReply::NoReplica | RollCallReply::Unsupported => {
+                witness.record_last_log_id(None)
+            }
             RollCallReply::Opening | RollCallReply::Absent | RollCallReply::Late => return,
         }
         self.reachable.insert(peer);
@@ -144,7 +146,7 @@ impl RecoveryInquiry {
 
     /// Whether a leader has answered that has a majority without this replica. There is then no
     /// later one, and it has every committed entry, so the silent peers can add nothing.
-    fn has_heard_latest_leader(&self, voter_sets: &[BTreeSet<NodeId>]) -> bool {
+    fn has_reply_from_majority_backed_leader(&self, voter_sets: &[BTreeSet<NodeId>]) -> bool {
         let leader = self.highest_vote.leader_id;
         let supporters: BTreeSet<NodeId> = self
             .witnesses
@@ -159,20 +161,20 @@ impl RecoveryInquiry {
     /// Whether `leader` is at least as recent as any for which this replica may have voted.
     pub(super) fn may_follow(&self, leader: LeaderId<NodeId>) -> bool {
         let has_heard_everyone =
-            vote_condition_for(self.witnesses.values()) != VoteCondition::Undecided;
+            vote_condition_from_peer_logs(self.witnesses.values()) != VoteCondition::Undecided;
         has_heard_everyone && leader >= self.highest_vote.leader_id
     }
 
     /// What `candidate` must have in order to have everything that the other peers do.
     pub(super) fn vote_condition(&self, candidate: NodeId) -> VoteCondition {
         let others = self.witnesses.iter().filter(|(peer, _)| **peer != candidate);
-        vote_condition_for(others.map(|(_, witness)| witness))
+        vote_condition_from_peer_logs(others.map(|(_, witness)| witness))
     }
 
     /// Whether a replica with this vote and log has caught up with its peers.
     pub(super) fn is_complete(&self, own_vote: Vote, own_last: Option<LogId>) -> bool {
         self.may_follow(own_vote.leader_id)
-            && vote_condition_for(self.witnesses.values()).is_met_by(own_last)
+            && vote_condition_from_peer_logs(self.witnesses.values()).is_met_by(own_last)
     }
 
     /// The peers that may have more than a log that ends at `own_last`, but are not waited for.
@@ -183,7 +185,9 @@ impl RecoveryInquiry {
     }
 }
 
-fn vote_condition_for<'a>(witnesses: impl Iterator<Item = &'a PeerLogState>) -> VoteCondition {
+fn vote_condition_from_peer_logs<'a>(
+    witnesses: impl Iterator<Item = &'a PeerLogState>,
+) -> VoteCondition {
     let mut longest = None;
     for witness in witnesses.filter(|witness| !witness.has_timed_out()) {
         if !witness.has_answered {
@@ -199,7 +203,7 @@ fn is_majority_of_every_voter_set(
     voter_sets: &[BTreeSet<NodeId>],
 ) -> bool {
     if voter_sets.iter().all(BTreeSet::is_empty) {
-        return is_majority(nodes.len(), ASSUMED_VOTER_COUNT);
+        return is_majority(nodes.len(), FALLBACK_VOTER_COUNT);
     }
     voter_sets.iter().all(|voters| is_majority(voters.intersection(nodes).count(), voters.len()))
 }

@@ -43,8 +43,8 @@ pub fn content_warnings(header_lines: &[&str], html: &str) -> Vec<String> {
             }
             Token::Tag(tag) if tag.name == "a" => {
                 blank_link = tag.attribute("href").map(decode).filter(|url| !url.is_empty());
-                tracked_bytes += blank_link.as_deref().map_or(0, tracking_bytes);
-                warnings.extend(link_warning(&tag));
+                tracked_bytes += blank_link.as_deref().map_or(0, link_tracking_overhead_bytes);
+                warnings.extend(sample_link_warning(&tag));
             }
             _ => {}
         }
@@ -67,7 +67,7 @@ fn sample_text_warning(text: &str) -> Option<String> {
     Some(format!("\"{}\" is sample text: replace it with your own", shorten(sample.trim())))
 }
 
-fn link_warning(link: &Tag<'_>) -> Option<String> {
+fn sample_link_warning(link: &Tag<'_>) -> Option<String> {
     let url = decode(link.attribute("href")?);
     is_sample_url(&url)
         .then(|| format!("the link to {} is a sample: enter your own address", shorten(&url)))
@@ -102,7 +102,7 @@ fn is_sample_url(url: &str) -> bool {
 }
 
 /// The bytes that tracking adds to a link.
-fn tracking_bytes(url: &str) -> usize {
+fn link_tracking_overhead_bytes(url: &str) -> usize {
     if url.starts_with("http") { TRACKED_LINK_OVERHEAD_BYTES + url.len() / 3 } else { 0 }
 }
 
@@ -111,7 +111,7 @@ mod tests {
     use super::content_warnings;
 
     #[test]
-    fn each_sign_of_an_unfinished_email_gets_one_warning() {
+    fn sample_content_missing_text_and_oversized_html_each_get_one_warning() {
         for (html, expected) in [
             ("<p>Hi. [Replace: your offer] Bye</p>", "\"[Replace: your offer]\" is sample text"),
             ("<a href='https://www.Example.com/a'>Go</a>", "is a sample"),

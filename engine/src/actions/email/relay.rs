@@ -302,7 +302,7 @@ impl Relay {
             return Ok(PooledConnection { smtp, slot });
         }
         // Drop the older idle connections too, because probing each dead connection takes seconds.
-        self.pool.close_idle_since(since);
+        self.pool.close_connections_idle_since(since);
         self.connect_or_borrow(slot).await
     }
 

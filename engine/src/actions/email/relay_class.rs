@@ -11,7 +11,7 @@ use sojourn_journey::executions::execution::{Execution, PendingAction};
 
 /// The class whose relay carries an email; `None` while its definition cannot be read. A journey's
 /// request to confirm a sign-up travels like a form's own.
-pub(in crate::actions) fn of_pending(
+pub(in crate::actions) fn message_class_of_pending_email(
     context: &ActionContext,
     view: &View,
     workspace: &str,
@@ -32,10 +32,13 @@ pub(in crate::actions) fn of_pending(
     Some(MessageClass::for_relay(&execution.journey, defined, customer))
 }
 
-pub(super) fn message_class_of(context: &ActionContext, attempt: &Attempt) -> Option<MessageClass> {
+pub(super) fn message_class_of_attempt(
+    context: &ActionContext,
+    attempt: &Attempt,
+) -> Option<MessageClass> {
     let known = attempt.snapshot()?;
     let view = attempt.shard.as_ref()?.view();
     let owed = known.execution.owed.iter().find(|owed| owed.number == attempt.number)?;
     let who = (&*known.customer, &*known.execution);
-    of_pending(context, &view, &attempt.customer.workspace, who, owed)
+    message_class_of_pending_email(context, &view, &attempt.customer.workspace, who, owed)
 }

@@ -11,7 +11,7 @@ const CLOSING_PUNCTUATION: [char; 9] = [')', '>', '.', ',', ';', ':', '!', '?', 
 const MAX_CLOSING_PUNCTUATION_CHARS: usize = 4;
 
 /// A broadcast's name needs no escaping in a URL.
-fn query_for(broadcast: &str) -> String {
+fn query_string_for_broadcast(broadcast: &str) -> String {
     format!("utm_source=sojourn&utm_medium=email&utm_campaign={broadcast}")
 }
 
@@ -31,13 +31,15 @@ fn with_utm_tags(link: &str, broadcast: &str) -> Option<String> {
         Some(_) => '&',
         None => '?',
     };
-    Some(format!("{page}{separator}{}{fragment}", query_for(broadcast)))
+    Some(format!("{page}{separator}{}{fragment}", query_string_for_broadcast(broadcast)))
 }
 
 /// A link as its author wrote it, if the broadcast has tagged it.
 pub fn without_utm_tags(link: &str, broadcast: &str) -> Option<String> {
     let (page, fragment) = split_fragment(link);
-    let page = page.strip_suffix(query_for(broadcast).as_str())?.strip_suffix(['?', '&'])?;
+    let page = page
+        .strip_suffix(query_string_for_broadcast(broadcast).as_str())?
+        .strip_suffix(['?', '&'])?;
     Some(format!("{page}{fragment}"))
 }
 

@@ -4,12 +4,12 @@ use super::{RecipientKind, consent_inquiry, postpone, refusal_result, screen_sna
 use crate::actions::attempt::{ActionContext, Attempt};
 use crate::actions::email::links::{LinkedSignUp, has_filled_subscribe_link};
 use crate::actions::email::template::normalise_template_name;
-use crate::convert::consent::statement;
+use crate::convert::consent::signal_consent_field;
 use crate::convert::value::identifier_to_proto;
 use crate::messages::OWN_SIGNAL_SOURCE;
 use crate::request::CustomerInput;
 use sojourn_journey::customers::contact::ContactVerdict;
-use sojourn_journey::customers::contact::request::{ConfirmationRequest, NO_LINK_REASON};
+use sojourn_journey::customers::contact::request::{ConfirmationRequest, NO_SUBSCRIBE_LINK_REASON};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::form::form_of_journey;
 use sojourn_journey::data::signal::CONFIRMATION_REQUESTED;
@@ -27,7 +27,7 @@ pub(super) fn template_text(context: &ActionContext, workspace: &str, name: &str
 }
 
 /// An attempt at an email that asks to confirm a sign-up.
-pub(in crate::actions) struct RequestAttempt<'a> {
+pub(in crate::actions) struct ConfirmationEmailAttempt<'a> {
     context: &'a ActionContext,
     attempt: &'a Attempt,
     customer: Arc<Customer>,
@@ -38,12 +38,12 @@ pub(in crate::actions) struct RequestAttempt<'a> {
     pub sign_up: LinkedSignUp,
 }
 
-impl<'a> RequestAttempt<'a> {
+impl<'a> ConfirmationEmailAttempt<'a> {
     /// Returns `None` for any other email.
     pub fn from_attempt(
         context: &'a ActionContext,
         attempt: &'a Attempt,
-    ) -> Option<RequestAttempt<'a>> {
+    ) -> Option<ConfirmationEmailAttempt<'a>> {
         let known = attempt.snapshot().filter(|k| k.customer.open_sign_ups().next().is_some())?;
         let screened = screen_snapshot(context, attempt, &known)?;
         let request = screened.request?;
@@ -53,7 +53,7 @@ impl<'a> RequestAttempt<'a> {
             submitted_at: open.submitted_at,
             topics: if open.double_opt_in { open.topics.clone() } else { Vec::new() },
         };
-        Some(RequestAttempt {
+        Some(ConfirmationEmailAttempt {
             context,
             attempt,
             customer: known.customer,
@@ -68,14 +68,18 @@ impl<'a> RequestAttempt<'a> {
     ///
     /// # Errors
     /// The result to record instead of sending.
-    pub async fn claim(&self, email: &v1::Email) -> Result<(), AttemptResult> {
+    pub async fn claim_daily_request_slot(&self, email: &v1::Email) -> Result<(), AttemptResult> {
         let is_required = self.audience == RecipientKind::Required;
         if !has_filled_subscribe_link(email) {
             return if is_required { Ok(()) } else { self.check_as_ordinary_message().await };
         }
 
-        let claimed = match self.customer.consent_record().decide_request(&self.request, self.now) {
-            ContactVerdict::Send => self.record().await,
+        let claimed = match self
+            .customer
+            .consent_record()
+            .decide_confirmation_request(&self.request, self.now)
+        {
+            ContactVerdict::Send => self.record_confirmation_request().await,
             ContactVerdict::Skip { why } => Err(AttemptResult::Skipped { reason: why }),
             ContactVerdict::Wait { until, why } | ContactVerdict::Postpone { until, why } => {
                 Err(AttemptResult::Deferred { error: why, next: until })
@@ -87,7 +91,7 @@ impl<'a> RequestAttempt<'a> {
     /// A condition or a translation has left out the link, so the email passes no opt-out.
     async fn check_as_ordinary_message(&self) -> Result<(), AttemptResult> {
         if form_of_journey(&self.attempt.key.journey).is_some() {
-            return Err(AttemptResult::Skipped { reason: NO_LINK_REASON.to_owned() });
+            return Err(AttemptResult::Skipped { reason: NO_SUBSCRIBE_LINK_REASON.to_owned() });
         }
 
         let audience = RecipientKind::Customer;
@@ -102,7 +106,7 @@ impl<'a> RequestAttempt<'a> {
     }
 
     /// Records the request in the customer's turn, where only one of two simultaneous ones succeeds.
-    async fn record(&self) -> Result<(), AttemptResult> {
+    async fn record_confirmation_request(&self) -> Result<(), AttemptResult> {
         let attempt = self.attempt;
         let signal = v1::Signal {
             id: format!("{}.request.{}", attempt.idempotency_key(), self.now.0),
@@ -110,11 +114,13 @@ impl<'a> RequestAttempt<'a> {
             r#type: CONFIRMATION_REQUESTED.to_owned(),
             identifiers: vec![identifier_to_proto(&attempt.customer.key)],
             unless_erased_since: Some(attempt.known_since().0),
-            consent: statement(consent_statement::Kind::Request(consent_statement::Request {
-                submitted_at: self.request.submitted_at.0,
-                message: self.request.message.clone(),
-                topics: self.request.topics.clone(),
-            })),
+            consent: signal_consent_field(consent_statement::Kind::Request(
+                consent_statement::Request {
+                    submitted_at: self.request.submitted_at.0,
+                    message: self.request.message.clone(),
+                    topics: self.request.topics.clone(),
+                },
+            )),
             ..v1::Signal::default()
         };
         if let Ok((customer, input)) = CustomerInput::signal(&attempt.customer.workspace, signal) {

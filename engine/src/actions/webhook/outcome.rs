@@ -176,7 +176,7 @@ pub(super) async fn interpret(
 }
 
 fn success_with_provider_id(detail: String, body: &Value) -> AttemptResult {
-    match provider_id::result_from_response(body) {
+    match provider_id::id_only_result_from_response(body) {
         Some(result) => AttemptResult::Completed { detail, result },
         None => AttemptResult::Done { detail },
     }

@@ -8,7 +8,7 @@ use super::state::PendingState;
 use crate::backup::consent::original_signal_time;
 use crate::request::CustomerInput;
 use sojourn_journey::customers::contact::consent;
-use sojourn_journey::customers::turn::future_consent::opt_out_time;
+use sojourn_journey::customers::turn::future_consent::opt_out_time_for_future_consent;
 use sojourn_journey::customers::turn::{self, SignalDelivery};
 use sojourn_journey::data::reading::{NumericTime, parse_numeric_time};
 use sojourn_journey::data::signal::Signal;
@@ -83,7 +83,11 @@ fn warn_of_time_before_1970(signal: &Signal) -> Option<CorrectedTime> {
 
 /// Lets an opt-out override consent that is dated in the future.
 fn override_future_consent(state: &PendingState, signal: &Signal) -> Option<CorrectedTime> {
-    let time = opt_out_time(&state.record.as_ref()?.customer, signal, &state.context.env.clock)?;
+    let time = opt_out_time_for_future_consent(
+        &state.record.as_ref()?.customer,
+        signal,
+        &state.context.env.clock,
+    )?;
     let note = format!(
         "the opt-out overrides consent that is dated in the future, and takes its time, {time}"
     );

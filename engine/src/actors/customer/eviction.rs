@@ -39,7 +39,7 @@ impl Eviction {
 
     /// Plans to expire the history that is older than the workspace keeps, if there is any. The
     /// `released` executions have ended in another record.
-    pub(super) async fn plan_by_age(
+    pub(super) async fn plan_old_history_expiry(
         state: &PendingState,
         released: Vec<ExecutionId>,
     ) -> Result<Option<Eviction>, Reply> {

@@ -22,12 +22,12 @@ impl AwakeCustomer {
         sent: &Arc<CustomerInput>,
     ) -> Result<Response, Reply> {
         // Steps are decided and answered on committed state only.
-        if sent.is_record_step() && !self.await_commit().await? {
+        if sent.is_record_step() && !self.await_pending_decisions().await? {
             return Ok(Answer::Busy.into());
         }
 
         match &**sent {
-            CustomerInput::Link(step) => self.link(step).await,
+            CustomerInput::Link(step) => self.decide_merge_step(step).await,
             CustomerInput::ForwardedResult(result) => {
                 Box::pin(self.decide_forwarded_result(result)).await
             }
@@ -60,7 +60,8 @@ impl AwakeCustomer {
             CustomerInput::Evict => self.evict(Eviction::plan_if_idle(&self.state)).await,
             CustomerInput::Expire(released) => {
                 let eviction =
-                    Box::pin(Eviction::plan_by_age(&self.state, released.clone())).await?;
+                    Box::pin(Eviction::plan_old_history_expiry(&self.state, released.clone()))
+                        .await?;
                 self.evict(eviction).await
             }
 
@@ -80,7 +81,7 @@ impl AwakeCustomer {
     }
 
     /// Waits for the customer's pending decisions, and returns whether they were all applied.
-    async fn await_commit(&mut self) -> Result<bool, Reply> {
+    async fn await_pending_decisions(&mut self) -> Result<bool, Reply> {
         let state = &mut self.state;
         state.await_decision(state.last_decision()).await;
 
@@ -93,7 +94,7 @@ impl AwakeCustomer {
         Ok(is_applied)
     }
 
-    async fn link(&mut self, step: &MergeStep) -> Result<Response, Reply> {
+    async fn decide_merge_step(&mut self, step: &MergeStep) -> Result<Response, Reply> {
         let record = match step {
             // These steps transfer history to another customer, so bring the audiences up to date
             // first.
@@ -122,7 +123,7 @@ impl AwakeCustomer {
 
     async fn repair_time(&mut self) -> Result<Response, Reply> {
         let record = self.record_with_current_audiences(true).await?;
-        let response = TimeRepair::new(&self.state, record).rewind()?;
+        let response = TimeRepair::new(&self.state, record).rewind_future_dated_times()?;
         if matches!(response, Response::Decision(_)) {
             // Release the executions' actors, which would otherwise keep the unrepaired times.
             self.release_actors();

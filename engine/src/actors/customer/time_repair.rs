@@ -37,7 +37,7 @@ impl<'a> TimeRepair<'a> {
 
     /// Moves the future-dated times in the record and its executions back to the node's current
     /// time.
-    pub(super) fn rewind(self) -> Result<Response, Reply> {
+    pub(super) fn rewind_future_dated_times(self) -> Result<Response, Reply> {
         let now = self.state.context.env.clock.now();
         if self.state.unerased_record().is_none_or(|known| known.changed_at() <= now) {
             return Ok(Response::unchanged());
@@ -63,7 +63,8 @@ impl<'a> TimeRepair<'a> {
         Ok(Response::Decision(draft))
     }
 
-    /// Backdates the record's consent only. Its other future times are left to [`Self::rewind`].
+    /// Backdates the record's consent only. Its other future times are left to
+    /// [`Self::rewind_future_dated_times`].
     pub(super) fn backdate_consent(self) -> Result<Response, Reply> {
         let clock = &self.state.context.env.clock;
         if self.state.is_vacant || future_consent_time(&self.record.customer, clock).is_none() {
@@ -93,7 +94,7 @@ impl<'a> TimeRepair<'a> {
         }
 
         let change =
-            self.backdating_change(rewind_to.unwrap_or(self.state.context.env.clock.now()));
+            self.consent_backdating_change(rewind_to.unwrap_or(self.state.context.env.clock.now()));
         let mut draft =
             self.state.empty_draft(housekeeping_cause(why, false), self.record.customer.clone());
         draft.changes.change = change.map_err(|error| Reply::Refused(error.to_string()))?;
@@ -104,7 +105,7 @@ impl<'a> TimeRepair<'a> {
 
     /// The change that backdates a record's consent if it is later than `now`, and applies any
     /// opt-out that was ignored because of the wrong date.
-    fn backdating_change(&self, now: Time) -> Result<CustomerChange, ReadError> {
+    fn consent_backdating_change(&self, now: Time) -> Result<CustomerChange, ReadError> {
         let known = &self.record;
         let mut change = CustomerChange::default();
         if consent::resubscribed_at(&known.customer) <= Some(now) {

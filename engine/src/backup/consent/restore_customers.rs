@@ -243,7 +243,7 @@ impl Restore<'_> {
 
         let logged = consent_record_from_proto(entry.record.clone().unwrap_or_default())
             .map_err(|error| error.to_string())?;
-        let change = record.customer.change_from_logged_evidence(&logged, entry.confirmed);
+        let change = record.customer.change_to_restore_logged_evidence(&logged, entry.confirmed);
         if change.is_empty() { Ok(()) } else { self.change_consent(&record, packed, change) }
     }
 

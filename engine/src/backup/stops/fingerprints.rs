@@ -84,7 +84,11 @@ pub(super) fn from_catalog(state: &CatalogState) -> FingerprintsByKind {
     );
     add_fingerprints(&mut all, "secret", secrets.all().map(fingerprint_secret));
     add_fingerprints(&mut all, "workspace settings", workspaces.all().map(fingerprint_workspace));
-    add_fingerprints(&mut all, "identity settings", identities.values().map(fingerprint_identity));
+    add_fingerprints(
+        &mut all,
+        "identity settings",
+        identities.values().map(fingerprint_identity_settings),
+    );
     add_fingerprints(
         &mut all,
         "event stream",
@@ -119,7 +123,7 @@ pub(super) fn from_catalog(state: &CatalogState) -> FingerprintsByKind {
         let texts = state.texts(*kind).all().filter_map(|one| fingerprint_text(*kind, one));
         add_fingerprints(&mut all, kind_name(*kind), texts);
     }
-    add_logins(&mut all, access);
+    add_access_control_fingerprints(&mut all, access);
     all
 }
 
@@ -190,7 +194,7 @@ fn fingerprint_journey(journey: &stored::CatalogJourney) -> Option<Fingerprint> 
 
 /// When each stored secret among these file settings was set. Replacing a secret thereby changes
 /// the hooks and endpoints that use it.
-fn secret_times<'a>(
+fn encode_secret_update_times<'a>(
     secrets: &StoredSecrets,
     workspace: &str,
     files: impl IntoIterator<Item = &'a String>,
@@ -210,14 +214,14 @@ fn fingerprint_endpoint(saved: &stored::PutEndpoint, secrets: &StoredSecrets) ->
         ..v1::Endpoint::decode(&*saved.endpoint).unwrap_or_default()
     };
     let files = settings.credentials.iter().map(|one| &one.file).chain([&settings.secret_file]);
-    let times = secret_times(secrets, &saved.workspace, files);
+    let times = encode_secret_update_times(secrets, &saved.workspace, files);
     fingerprint(&saved.workspace, &saved.name, &[&settings.encode_to_vec(), &times])
 }
 
 fn fingerprint_hook(saved: &stored::CatalogHook, secrets: &StoredSecrets) -> Fingerprint {
     let settings = v1::Hook::decode(&*saved.hook).unwrap_or_default();
     let files = settings.check.iter().map(|check| &check.secret_file);
-    let times = secret_times(secrets, &saved.workspace, files);
+    let times = encode_secret_update_times(secrets, &saved.workspace, files);
     fingerprint(&saved.workspace, &saved.name, &[&saved.hook, &times])
 }
 
@@ -236,7 +240,7 @@ fn fingerprint_workspace(record: &v1::Workspace) -> Fingerprint {
     fingerprint(&record.name, "", &[&settings.encode_to_vec()])
 }
 
-fn fingerprint_identity(saved: &stored::CatalogIdentity) -> Fingerprint {
+fn fingerprint_identity_settings(saved: &stored::CatalogIdentity) -> Fingerprint {
     fingerprint(&saved.workspace, "", &[&encode_or_empty(saved.settings.as_ref())])
 }
 
@@ -296,7 +300,7 @@ fn schedule_without_progress(text: &str) -> String {
 }
 
 /// Adds the definitions of access control. People and tokens are counted in `super::access`.
-fn add_logins(all: &mut FingerprintsByKind, access: &AccessState) {
+fn add_access_control_fingerprints(all: &mut FingerprintsByKind, access: &AccessState) {
     let policy = access
         .logins
         .policy

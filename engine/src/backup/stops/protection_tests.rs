@@ -194,7 +194,7 @@ fn a_restore_lists_definitions_whose_content_or_secret_changed() {
 }
 
 #[test]
-fn a_cluster_at_level_10_records_no_fingerprints_and_reports_no_changes() {
+fn a_restore_at_feature_level_10_reports_no_changed_definitions() {
     let mut backup =
         Catalog { level: 10, templates: vec![text("kept", "Hello")], ..Default::default() };
     let stops = snapshot(&to_catalog_state(&backup));

@@ -8,7 +8,7 @@ use sojourn_proto::v1::{AllowList, Workspace};
 use std::collections::BTreeSet;
 
 /// Whether the first entry of a list allows everything that the second does.
-type CoversEntryFn = fn(&str, &str) -> bool;
+type AllowListCoversFn = fn(&str, &str) -> bool;
 
 /// Adds every workspace's restrictions to `stops`.
 pub(super) fn snapshot(state: &CatalogState, stops: &mut Stops) {
@@ -103,7 +103,7 @@ fn origin_covers(wide: &str, narrow: &str) -> bool {
 fn intersect_optional_list(
     own: &mut Option<AllowList>,
     later: Option<&AllowList>,
-    covers: CoversEntryFn,
+    covers: AllowListCoversFn,
 ) -> bool {
     match (own.as_mut(), later) {
         (_, None) => false,
@@ -116,7 +116,7 @@ fn intersect_optional_list(
 }
 
 /// Reduces a list to what the later list allows too, and returns whether that changed it.
-fn intersect_entries(own: &mut Vec<String>, later: &[String], covers: CoversEntryFn) -> bool {
+fn intersect_entries(own: &mut Vec<String>, later: &[String], covers: AllowListCoversFn) -> bool {
     let allows = |list: &[String], entry: &str| list.iter().any(|wide| covers(wide, entry));
     if own.iter().all(|entry| allows(later, entry)) {
         return false;

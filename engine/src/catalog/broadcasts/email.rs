@@ -66,7 +66,7 @@ fn email_bytes(broadcast: &CatalogBroadcast) -> usize {
 
 impl Broadcasts {
     /// The own emails that a workspace's broadcasts have yet to send.
-    pub fn unsent_emails(&self, workspace: &str) -> SavedTexts {
+    pub fn unfinished_broadcast_emails(&self, workspace: &str) -> SavedTexts {
         let mut emails = SavedTexts::default();
         for own in self.unfinished(workspace).filter_map(own_email) {
             emails.put(own);

@@ -11,7 +11,7 @@ use sojourn_proto::v1::{
 };
 
 /// The evidence that an entry of the list has by itself.
-pub(in crate::catalog) fn listed_evidence(
+pub(in crate::catalog) fn evidence_from_suppression(
     state: ConsentState,
     entry: &Suppression,
 ) -> ConsentEvidence {
@@ -40,7 +40,7 @@ pub fn add_topic_evidence(choices: &mut [TopicChoice], customer: &Customer) {
 
 impl CatalogState {
     /// A customer's state and evidence for each topic.
-    pub fn customer_topics(
+    pub fn topic_choices_with_evidence(
         &self,
         workspace: &str,
         policy: &ContactPolicy,
@@ -64,7 +64,7 @@ impl CatalogState {
             let listed = listing.entries.iter().filter(|entry| is_full_opt_out(entry, customer));
             let latest = listed.chain(&listing.inherited).max_by_key(|entry| entry.at);
             earlier = evidence.filter(|own| own.state() == ConsentState::Subscribed).or(earlier);
-            evidence = latest.map(|entry| listed_evidence(ConsentState::OptedOut, entry));
+            evidence = latest.map(|entry| evidence_from_suppression(ConsentState::OptedOut, entry));
         }
 
         let sign_ups = customer.open_sign_ups().filter(|sign_up| {

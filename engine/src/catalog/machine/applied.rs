@@ -107,7 +107,7 @@ impl CatalogState {
                     .get(&new.name)
                     .cloned()
                     .unwrap_or_else(|| with_defaults(&new.name));
-                return Setting::in_file()
+                return Setting::all_in_workspace_file()
                     .filter(|setting| setting.scope() == Scope::FileWithEditor)
                     .filter(|setting| setting.differs(&old, &new))
                     .map(|setting| edit(&new.name, "workspace", setting.key(), true))

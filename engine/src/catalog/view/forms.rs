@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 /// Notes the forms that remove unconfirmed sign-ups. A setting that a restore has brought back
 /// removes nobody until an operator has accepted it.
-pub(super) fn add_removal_periods(view: &mut View, state: &CatalogState) {
+pub(super) fn add_sign_up_confirmation_periods(view: &mut View, state: &CatalogState) {
     for (hook, form) in state.hooks.public_forms() {
         let is_undecided = state.cluster.is_undecided(HOOK_KIND, &hook.workspace, &hook.name);
         if form.remove_after_days > 0 && !is_undecided {
@@ -22,7 +22,7 @@ pub(super) fn add_removal_periods(view: &mut View, state: &CatalogState) {
 }
 
 /// Gives a form's newly compiled journey its name, which cannot be written in a journey's text.
-pub(super) fn with_generated_name(
+pub(super) fn rename_if_form_journey(
     name: &str,
     mut compiled: Arc<CompiledJourney>,
 ) -> Result<Arc<CompiledJourney>, String> {
@@ -35,7 +35,7 @@ pub(super) fn with_generated_name(
 
 impl JourneyView {
     /// Whether this journey sends the confirmation email of a form that still has one.
-    pub fn serves_form(&self) -> bool {
+    pub fn is_active_form_journey(&self) -> bool {
         form_of_journey(&self.name).is_some() && self.state == JourneyState::Active
     }
 }

@@ -51,7 +51,7 @@ fn first_index(store: &Store, since: i64) -> Option<u64> {
 }
 
 #[test]
-fn the_period_search_dates_imported_decisions_by_event_time_and_live_ones_by_arrival() {
+fn a_decisions_age_uses_event_time_if_imported_and_arrival_time_if_live() {
     let timer = || decision(Cause::Timer(Default::default()), 200, 50);
     for (decision, expected) in [
         (live_decision(99, 99), true),
@@ -71,7 +71,7 @@ fn the_period_search_dates_imported_decisions_by_event_time_and_live_ones_by_arr
 }
 
 #[test]
-fn an_import_of_old_signals_does_not_hide_the_recent_ones_before_it() {
+fn the_lower_bound_includes_recent_decisions_written_before_an_import_of_old_signals() {
     let store = Store::in_memory(Arc::default()).unwrap();
     write_checkpoint(
         &store,

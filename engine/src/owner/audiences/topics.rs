@@ -16,9 +16,9 @@ use tokio::time::Instant;
 
 const BUCKETS_PER_PAGE: usize = 512;
 /// The shortest pause between two checks.
-const MIN_PAUSE: Duration = Duration::from_secs(1);
+const MIN_PAUSE_BETWEEN_SCANS: Duration = Duration::from_secs(1);
 /// The pause after a check is this many times as long as the check took.
-const PAUSE_FACTOR: u32 = 10;
+const PAUSE_TO_SCAN_TIME_RATIO: u32 = 10;
 
 /// Everything outside a customer's record that their subscriptions depend on.
 struct SubscriptionInputs {
@@ -60,7 +60,7 @@ pub(super) async fn run(shard: &Shard) {
         checked = match (SubscriptionInputs::read(&shard.context), checked) {
             (None, _) => None,
             (Some(inputs), Some(earlier)) if inputs.is_unchanged_since(&earlier) => Some(inputs),
-            (Some(inputs), _) => match update_records(shard).await {
+            (Some(inputs), _) => match refresh_stale_subscriptions(shard).await {
                 Ok(is_complete) => is_complete.then_some(inputs),
                 Err(error) => {
                     tracing::warn!(
@@ -72,12 +72,15 @@ pub(super) async fn run(shard: &Shard) {
                 }
             },
         };
-        tokio::time::sleep(MIN_PAUSE.max(started.elapsed() * PAUSE_FACTOR)).await;
+        tokio::time::sleep(
+            MIN_PAUSE_BETWEEN_SCANS.max(started.elapsed() * PAUSE_TO_SCAN_TIME_RATIO),
+        )
+        .await;
     }
 }
 
 /// Updates the records whose subscriptions have changed, and returns whether none was missed.
-async fn update_records(shard: &Shard) -> Result<bool, String> {
+async fn refresh_stale_subscriptions(shard: &Shard) -> Result<bool, String> {
     let context = &shard.context;
     // Wait until the decisions that read the earlier list have been applied, as they are once an
     // empty entry has followed them. They could otherwise change a record behind the scan.

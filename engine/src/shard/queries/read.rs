@@ -5,7 +5,7 @@ use crate::convert::signal::signal_from_stored;
 use crate::convert::state::execution_from_proto;
 use crate::convert::value::identifier_from_proto;
 use crate::convert::{Unreadable, require_field};
-use crate::history::lower_bound::DecisionTest;
+use crate::history::lower_bound::DecisionPredicate;
 use crate::history::lower_bound::is_older_than;
 use crate::history::{HistoryError, Record, RunKey, Store};
 use crate::shard::decision::Decision;
@@ -302,10 +302,10 @@ pub fn first_index_since(
 }
 
 /// The log index of a customer's last decision that passes `test`. Nothing before it is read.
-pub(crate) fn last_index_where(
+pub(crate) fn last_decision_index_where(
     replica: &impl Replica,
     customer: u64,
-    test: DecisionTest<'_>,
+    test: DecisionPredicate<'_>,
 ) -> Result<Option<u64>, ReadError> {
     let waiting = replica.state().lock().history_buffer.records(customer);
     for record in waiting.iter().rev() {
@@ -313,7 +313,7 @@ pub(crate) fn last_index_where(
             return Ok(Some(record.index));
         }
     }
-    Ok(replica.history().last_index_where(replica.shard(), customer, test)?)
+    Ok(replica.history().last_decision_index_where(replica.shard(), customer, test)?)
 }
 
 /// Identifies one of a customer's executions.

@@ -46,13 +46,13 @@ impl Audiences {
         {
             let all = Vec::from_iter(merged.audiences.entries().iter().map(|entry| entry.key));
             let cause = if is_quiet { ChangeCause::Merge } else { ChangeCause::Live };
-            self.release_joins(merged, &all, cause, now);
+            self.release_held_joins(merged, &all, cause, now);
         }
     }
 
     /// Dates the `held` joins that have stopped waiting to `now`, so that their notices are not
     /// late. Returns whether the memberships changed.
-    pub(crate) fn release_joins(
+    pub(crate) fn release_held_joins(
         &self,
         customer: &mut Customer,
         held: &[AudienceKey],

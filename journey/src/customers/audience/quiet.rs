@@ -82,12 +82,12 @@ impl QuietChange {
     }
 
     /// Whether the change came after an entry that is still waiting for a paused journey.
-    fn follows_queued_entry(&self, customer: &Customer) -> bool {
+    fn is_after_queued_entry(&self, customer: &Customer) -> bool {
         customer.waiting.iter().any(|queued| queued.entry.is_some() && queued.at <= self.at)
     }
 
     /// Whether the change would end an execution, or take it out of its current stage or the next.
-    fn is_about_to_move(
+    fn would_move_execution_soon(
         &self,
         version: &CompiledJourney,
         customer: &Customer,
@@ -107,7 +107,7 @@ impl QuietChange {
             way.trigger.firing_types().contains(&notice.kind)
                 && conditions.all(|condition| condition.holds(&version.base, &scope) == Ok(true))
         });
-        has_transition || version.exit_on_notice(&scope).is_some()
+        has_transition || version.exit_rule_for_notice(&scope).is_some()
     }
 
     /// The notice that an execution has missed. Returns `None` if the change does not affect the
@@ -141,7 +141,7 @@ fn active_runs(customer: &Customer) -> impl Iterator<Item = &Run> {
 
 impl CompiledJourney {
     /// The exit rule that the notice in `scope` would trigger.
-    pub(crate) fn exit_on_notice(&self, scope: &Scope<'_>) -> Option<&Exit> {
+    pub(crate) fn exit_rule_for_notice(&self, scope: &Scope<'_>) -> Option<&Exit> {
         let kind = &scope.signal?.kind;
         self.exit.iter().find(|exit| exit.on.contains(kind) && exit.holds(self, scope))
     }
@@ -162,9 +162,9 @@ impl Execution {
             !audiences.only_follows_leaves
                 && self.timers.iter().any(|timer| timer.due <= now)
                 && audiences.settle_period_end(change, customer).is_some()
-                && catalog
-                    .version(&self.journey, self.version)
-                    .is_some_and(|version| change.is_about_to_move(&version, customer, self, now))
+                && catalog.version(&self.journey, self.version).is_some_and(|version| {
+                    change.would_move_execution_soon(&version, customer, self, now)
+                })
         })
     }
 }
@@ -274,7 +274,7 @@ impl Audiences {
     }
 
     fn is_needed_by_queued_entry(&self, change: &QuietChange, customer: &Customer) -> bool {
-        !self.only_follows_leaves && change.follows_queued_entry(customer)
+        !self.only_follows_leaves && change.is_after_queued_entry(customer)
     }
 
     /// Drops the changes that are undone or affect no run, and returns when the next `settle`
@@ -302,7 +302,7 @@ impl Audiences {
 
     /// The time of the latest change that settles by `now`, if a run with `reorder_within` follows
     /// it. Its next visit starts then, so that it catches up on the signals from during `settle`.
-    pub(crate) fn quiet_move_time(
+    pub(crate) fn quiet_change_catch_up_time(
         &self,
         catalog: &dyn Catalog,
         customer: &Customer,
@@ -385,6 +385,7 @@ impl Audiences {
         };
         let scope = Scope { signal: Some(&notice), customer, execution: Some(execution), now };
         let has_transition = version.stages.iter().any(|stage| stage.awaits_notice(&notice.kind));
-        version.exit_on_notice(&scope).is_some() || (has_transition && !self.only_follows_leaves)
+        version.exit_rule_for_notice(&scope).is_some()
+            || (has_transition && !self.only_follows_leaves)
     }
 }

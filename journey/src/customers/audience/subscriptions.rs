@@ -48,7 +48,7 @@ impl Audiences {
     /// Stores the current subscriptions without evaluating any audience.
     pub fn refresh_subscriptions(&self, customer: &mut Customer) {
         if let Some(current) = self.changed_subscriptions(customer) {
-            store(customer, &current);
+            replace_stored_subscriptions(customer, &current);
         }
     }
 
@@ -74,7 +74,7 @@ impl Audiences {
         current: &Subscriptions,
         now: Time,
     ) {
-        store(customer, current);
+        replace_stored_subscriptions(customer, current);
         let previous = &before.record().subscriptions;
         let has_changed = |topic: &&String| {
             previous.get(*topic) != current.get(*topic).map(|one| &one.is_subscribed)
@@ -101,7 +101,7 @@ impl Audiences {
     }
 }
 
-pub(super) fn store(customer: &mut Customer, current: &Subscriptions) {
+pub(super) fn replace_stored_subscriptions(customer: &mut Customer, current: &Subscriptions) {
     customer.audiences.edit().subscriptions.clear();
     store_missing_topics(customer, current);
 }

@@ -177,7 +177,7 @@ impl Audiences {
         let customer = Arc::make_mut(customer);
         let before = customer.audiences.clone();
         if let Some(current) = &new_subscriptions {
-            subscriptions::store(customer, current);
+            subscriptions::replace_stored_subscriptions(customer, current);
         }
         let record = customer.audiences.edit();
         if is_earliest {

@@ -9,7 +9,7 @@ const DELIVERY_RESULT_WORDS: &str = "accepted queued scheduled processed sending
     spamcomplaint complaint complained unsubscribe unsubscribed";
 
 /// The results that suggest a message even without a channel, unlike the one in `payment.failed`.
-const TYPICAL_RESULT_WORDS: &str = "deferred delivered delivery undelivered dropped bounce bounced open opened click \
+const MESSAGE_SPECIFIC_RESULT_WORDS: &str = "deferred delivered delivery undelivered dropped bounce bounced open opened click \
     clicked spam spamreport spamcomplaint complaint complained unsubscribe unsubscribed";
 
 /// Whether a signal type reports on a message that was sent earlier, as `email.opened` and
@@ -26,7 +26,7 @@ pub fn is_delivery_report(kind: &str) -> bool {
 pub(super) fn may_be_delivery_report(kind: &str) -> bool {
     let words = || kind.rsplit(['.', '_', '-']);
     words().any(|word| contains_word(CHANNEL_WORDS, word))
-        || words().next().is_some_and(|last| contains_word(TYPICAL_RESULT_WORDS, last))
+        || words().next().is_some_and(|last| contains_word(MESSAGE_SPECIFIC_RESULT_WORDS, last))
 }
 
 fn contains_word(list: &str, word: &str) -> bool {

@@ -17,15 +17,16 @@ use crate::executions::execution::{Execution, PendingAction};
 use crate::language::action_kind::Destination;
 use crate::language::compiled::{Action, CompiledJourney};
 
-const MIN_REQUEST_INTERVAL: Span = Span::from_seconds(86_400);
+const MIN_CONFIRMATION_REQUEST_INTERVAL: Span = Span::from_seconds(86_400);
 /// How long after a submission its first request can pass an opt-out.
-const MAX_FIRST_REQUEST_DELAY: Span = Span::from_seconds(7 * 86_400);
+const MAX_OPT_OUT_OVERRIDE_AGE: Span = Span::from_seconds(7 * 86_400);
 
 /// Why a form's own email is not sent if it is not a request.
-pub const NO_LINK_REASON: &str = "the email has no `subscribe:` link that confirms a sign-up";
+pub const NO_SUBSCRIBE_LINK_REASON: &str =
+    "the email has no `subscribe:` link that confirms a sign-up";
 
 /// Gives the text of the template with a name, in all of its languages.
-pub type TemplateText<'a> = &'a dyn Fn(&str) -> String;
+pub type TemplateTextLookup<'a> = &'a dyn Fn(&str) -> String;
 
 /// An email that asks the customer to confirm a sign-up.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,14 +41,14 @@ pub struct ConfirmationRequest {
 
 /// A request that was cleared for sending.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SentRequest {
+pub struct SentConfirmationRequest {
     pub message: String,
     pub form: String,
     pub at: Time,
 }
 
 /// A pending message, which may be a request.
-pub struct RequestCandidate<'a> {
+pub struct ConfirmationRequestCandidate<'a> {
     pub customer: &'a Customer,
     pub execution: &'a Execution,
     pub version: &'a CompiledJourney,
@@ -63,16 +64,17 @@ pub fn is_current_address(to: &str, customer: &Customer) -> bool {
     customer.address(EMAIL_CHANNEL).is_some_and(|own| bare(&own) == bare(to))
 }
 
-impl RequestCandidate<'_> {
+impl ConfirmationRequestCandidate<'_> {
     /// The request that the message makes; `None` for any other message.
     ///
     /// # Errors
     /// The message exists only to confirm a sign-up, but cannot.
     pub fn request(
         &self,
-        template_text: TemplateText<'_>,
+        template_text: TemplateTextLookup<'_>,
     ) -> Result<Option<ConfirmationRequest>, &'static str> {
-        let RequestCandidate { customer, execution, version, defined, owed, to } = *self;
+        let ConfirmationRequestCandidate { customer, execution, version, defined, owed, to } =
+            *self;
         let may_ask = customer.consent.is_some()
             && execution.is_from_form()
             && defined.kind.has_destination(Destination::Relay)
@@ -83,7 +85,7 @@ impl RequestCandidate<'_> {
         let own_form = form_of_journey(&execution.journey);
         let mut topics = subscribe_links(&text);
         if topics.is_empty() {
-            return own_form.map_or(Ok(None), |_| Err(NO_LINK_REASON));
+            return own_form.map_or(Ok(None), |_| Err(NO_SUBSCRIBE_LINK_REASON));
         }
         let needs_sign_up = topics.remove("") || own_form.is_some();
 
@@ -112,7 +114,7 @@ impl RequestCandidate<'_> {
 }
 
 /// An email's own text, without its layout.
-fn email_text(action: &event::Action, template_text: TemplateText<'_>) -> String {
+fn email_text(action: &event::Action, template_text: TemplateTextLookup<'_>) -> String {
     let fields = action.fields();
     let text_of = |key: &str| fields.get(key).map(Value::to_text);
     match text_of("template") {
@@ -130,7 +132,7 @@ impl ConfirmationRequest {
     ) -> Option<&'a SignUp> {
         customer.open_sign_up(self.submitted_at).filter(|sign_up| {
             sign_up.first_request.as_ref().is_none_or(|first| *first == self.message)
-                && now.since(sign_up.submitted_at) <= MAX_FIRST_REQUEST_DELAY
+                && now.since(sign_up.submitted_at) <= MAX_OPT_OUT_OVERRIDE_AGE
         })
     }
 }
@@ -138,9 +140,13 @@ impl ConfirmationRequest {
 impl ConsentRecord {
     /// Allows one request in 24 hours. Another form's request waits instead of being skipped,
     /// because the link that the customer already has does not confirm it.
-    pub fn decide_request(&self, request: &ConfirmationRequest, now: Time) -> ContactVerdict {
+    pub fn decide_confirmation_request(
+        &self,
+        request: &ConfirmationRequest,
+        now: Time,
+    ) -> ContactVerdict {
         let Some(last) = &self.last_request else { return ContactVerdict::Send };
-        let until = last.at.plus(MIN_REQUEST_INTERVAL);
+        let until = last.at.plus(MIN_CONFIRMATION_REQUEST_INTERVAL);
         if last.message == request.message || until <= now {
             return ContactVerdict::Send;
         }
@@ -157,8 +163,9 @@ impl ConsentRecord {
     }
 
     /// Records a request, unless another has taken the day's place.
-    pub(crate) fn add_request(&mut self, request: &ConfirmationRequest, at: Time) {
-        let is_allowed = matches!(self.decide_request(request, at), ContactVerdict::Send);
+    pub(crate) fn record_confirmation_request(&mut self, request: &ConfirmationRequest, at: Time) {
+        let is_allowed =
+            matches!(self.decide_confirmation_request(request, at), ContactVerdict::Send);
         let found = self.sign_ups.iter_mut().find(|s| s.submitted_at == request.submitted_at);
         let Some(sign_up) = found.filter(|_| is_allowed) else { return };
 
@@ -167,6 +174,7 @@ impl ConsentRecord {
         if !sign_up.double_opt_in {
             sign_up.topics.clone_from(&request.topics);
         }
-        self.last_request = Some(SentRequest { message, form: sign_up.form.clone(), at });
+        self.last_request =
+            Some(SentConfirmationRequest { message, form: sign_up.form.clone(), at });
     }
 }

@@ -3,7 +3,7 @@
 
 use super::message::{self, SendStatus};
 use super::queue::postponed_until;
-use super::request::{ConfirmationRequest, RequestCandidate, TemplateText};
+use super::request::{ConfirmationRequest, ConfirmationRequestCandidate, TemplateTextLookup};
 use super::{EMAIL_CHANNEL, consent, unconfirmed};
 use crate::customers::address::{ADDRESS_NAMES, is_blank};
 use crate::customers::customer::Customer;
@@ -77,7 +77,7 @@ pub struct SendScreen<'a> {
     /// Whether the newest audience revisions have been applied to every record in the customer's
     /// shard.
     pub is_swept: &'a dyn Fn() -> bool,
-    pub template_text: TemplateText<'a>,
+    pub template_text: TemplateTextLookup<'a>,
     pub now: Time,
     /// When sending last resumed after an interruption. [`message_order_deadline`] does not count
     /// the time before that.
@@ -155,7 +155,8 @@ impl SendScreen<'_> {
 
         let SendScreen { customer, execution, .. } = *self;
         let to = readdressed.as_deref().unwrap_or(&action.to);
-        let candidate = RequestCandidate { customer, execution, version, defined, owed, to };
+        let candidate =
+            ConfirmationRequestCandidate { customer, execution, version, defined, owed, to };
         let (request, needless) = match candidate.request(self.template_text) {
             Ok(request) => (request, None),
             Err(why) => (None, Some(why)),

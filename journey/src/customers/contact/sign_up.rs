@@ -102,7 +102,7 @@ impl ConsentRecord {
 }
 
 /// The change that records explicit consent, and stores the fields of the confirmed sign-up.
-pub(super) fn subscription_change(
+pub(super) fn explicit_consent_change(
     customer: &Customer,
     sign_up: Option<&SignUp>,
     at: Time,

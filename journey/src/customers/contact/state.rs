@@ -6,7 +6,7 @@
 mod combine;
 
 use super::consent::{displayed_consent_time, resubscribed_at, unsubscribed_at};
-use super::request::SentRequest;
+use super::request::SentConfirmationRequest;
 use super::sign_up::SignUp;
 use super::unconfirmed;
 use crate::customers::customer::Customer;
@@ -71,7 +71,7 @@ pub struct ConsentRecord {
     pub topics: BTreeMap<String, ConsentEvidence>,
     /// The unconfirmed submissions, oldest first.
     pub sign_ups: Vec<SignUp>,
-    pub last_request: Option<SentRequest>,
+    pub last_request: Option<SentConfirmationRequest>,
 }
 
 static EMPTY_RECORD: ConsentRecord = ConsentRecord {
@@ -100,7 +100,7 @@ impl ConsentRecord {
 
     /// Caps the times that a wrong clock left in the future. Sign-ups with such a time are dropped,
     /// because they would count as newer than the opt-outs that followed them.
-    pub(crate) fn rewind(&mut self, now: Time) {
+    pub(crate) fn rewind_future_times(&mut self, now: Time) {
         self.sign_ups.retain(|sign_up| sign_up.submitted_at <= now);
         for evidence in self.all_evidence_mut() {
             evidence.at = evidence.at.min(now);

@@ -5,7 +5,7 @@
 
 use super::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED, opts_out, resubscribed_at, unsubscribed_at};
 use super::request::ConfirmationRequest;
-use super::sign_up::{SignUp, subscription_change};
+use super::sign_up::{SignUp, explicit_consent_change};
 use super::state::{ConsentEvidence, ConsentRecord, ConsentSource, ConsentState};
 use super::unconfirmed;
 use crate::customers::customer::{Customer, CustomerChange};
@@ -95,7 +95,9 @@ pub(crate) fn record_consent(
         Some(ConsentStatement::Submission(submission)) => {
             update.record.add_sign_up(SignUp::new(submission, signal, occurred));
         }
-        Some(ConsentStatement::Request(request)) => update.record.add_request(request, occurred),
+        Some(ConsentStatement::Request(request)) => {
+            update.record.record_confirmation_request(request, occurred)
+        }
         Some(ConsentStatement::Confirmation(confirmation)) => update.confirm(confirmation),
         Some(ConsentStatement::Answers(answers)) => update.add_answers(answers),
         None => update.add_answers(&ConsentAnswers {
@@ -129,7 +131,7 @@ impl ConsentUpdate<'_> {
 
         // A blank answer may have been imported while the button's request was on its way.
         let at = unsubscribed_at(customer).map_or(self.occurred, |since| since.max(self.occurred));
-        *self.change = subscription_change(customer, sign_up, at);
+        *self.change = explicit_consent_change(customer, sign_up, at);
         if unconfirmed::form_only_since(customer).is_some() {
             self.change.attributes.extend([unconfirmed::cleared_form_only_attribute(at)]);
         }

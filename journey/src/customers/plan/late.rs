@@ -3,7 +3,7 @@
 use crate::customers::customer::Run;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
-use crate::executions::catch_up::precision::{last_covered_instant, stated_time};
+use crate::executions::catch_up::precision::{last_covered_instant, stated_time_unless_date_only};
 use crate::language::compiled::{CompiledJourney, Reentry};
 
 /// The event time to compare when checking for a late entry; `None` unless the re-entry mode is
@@ -11,7 +11,7 @@ use crate::language::compiled::{CompiledJourney, Reentry};
 /// date.
 fn comparable_event_time(compiled: &CompiledJourney, signal: &Signal) -> Option<Time> {
     let compares = matches!(compiled.reentry, Reentry::AfterExit { .. });
-    stated_time(compiled, signal).filter(|_| compares)
+    stated_time_unless_date_only(compiled, signal).filter(|_| compares)
 }
 
 /// The time to remember for a run that this signal has ended. Returns `None` if the signal's type

@@ -129,7 +129,12 @@ impl TurnContext<'_> {
             return Ok(Some(customer));
         }
 
-        audiences.adopt_pre_upgrade_leaves(self.catalog, record, &mut customer, self.moment.at);
+        audiences.reclassify_pre_upgrade_leaves(
+            self.catalog,
+            record,
+            &mut customer,
+            self.moment.at,
+        );
         audiences.reconstruct_pre_upgrade_joins(&mut customer);
         let leaves = audiences.reconstruct_pre_upgrade_leaves(
             self.catalog,

@@ -25,7 +25,11 @@ pub fn future_consent_time(customer: &Customer, clock: &dyn NodeClock) -> Option
 /// The time that a live opt-out takes if the customer's consent is still dated in the future. It is
 /// the time of that consent, because an opt-out wins ties.
 #[inline]
-pub fn opt_out_time(customer: &Customer, signal: &Signal, clock: &dyn NodeClock) -> Option<Time> {
+pub fn opt_out_time_for_future_consent(
+    customer: &Customer,
+    signal: &Signal,
+    clock: &dyn NodeClock,
+) -> Option<Time> {
     if signal.history || signal.time.is_none() || !consent::opts_out(signal) {
         return None;
     }
@@ -34,7 +38,7 @@ pub fn opt_out_time(customer: &Customer, signal: &Signal, clock: &dyn NodeClock)
 
 /// Dates new consent by the node's clock if the turn's time is in the future. If so, returns the
 /// record as it was before.
-pub(super) fn date_new_consent(
+pub(super) fn redate_new_consent_if_future(
     changes: &mut Changes,
     clock: &dyn NodeClock,
 ) -> Option<Arc<Customer>> {

@@ -37,7 +37,7 @@ impl EntryObstacle {
 
 /// What an activation can do for a customer whose entry is over 24 hours old.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum StaleEntry {
+pub enum StaleEntryStatus {
     /// Their change of membership still holds, so they can be admitted.
     Admissible,
     /// They cannot enter, for example because their date has passed or they have left again.
@@ -82,15 +82,20 @@ impl QueuedSignal {
 impl Customer {
     /// Whether the customer has waited too long to enter a paused journey. Returns `None` if no
     /// entry is stale, or another one lets them in anyway.
-    pub fn stale_entry(&self, journey: &str, pause: JourneyPause, now: Time) -> Option<StaleEntry> {
+    pub fn stale_entry_status(
+        &self,
+        journey: &str,
+        pause: JourneyPause,
+        now: Time,
+    ) -> Option<StaleEntryStatus> {
         let mut found = None;
         for queued in self.signals_queued_for(journey).filter(|queued| queued.entry.is_some()) {
             let obstacle = queued.entry_obstacle(self, pause, now)?;
             let is_notice = parse_notice_type(&queued.signal.kind).is_some();
             if obstacle == EntryObstacle::Stale && is_notice {
-                found = Some(StaleEntry::Admissible);
+                found = Some(StaleEntryStatus::Admissible);
             } else if queued.is_stale(now) {
-                found = found.or(Some(StaleEntry::Expired));
+                found = found.or(Some(StaleEntryStatus::Expired));
             }
         }
         found

@@ -1,7 +1,7 @@
 //! Reads a date in the forms that other systems store it. Anything ambiguous, such as `05/06/1990`,
 //! is not a date.
 
-use super::digits::{NumericTime, parse_stored_number};
+use super::digits::{NumericTime, parse_stored_numeric_time};
 use super::spelled;
 use super::zone::{ZONES, local_to_instant};
 use crate::data::time::Time;
@@ -178,7 +178,7 @@ fn is_ambiguous(text: &str) -> bool {
 }
 
 fn from_number(number: i64, zone: &TimeZone) -> Option<StoredDate> {
-    match parse_stored_number(number)? {
+    match parse_stored_numeric_time(number)? {
         NumericTime::Day(day) => Some(StoredDate::of_day(day)),
         NumericTime::Local(local) => Some(StoredDate::of_local(local, true)),
         NumericTime::Unix { instant, .. } => {

@@ -27,13 +27,13 @@ const MAX_ROUNDED_DIGITS: usize = 6;
 /// Senders write numbers up to this size, such as `0` and `-1`, for an unknown time.
 const MAX_PLACEHOLDER_SECONDS: f64 = 1_000.0;
 /// Early Unix times from this size are in milliseconds.
-const MIN_EARLY_MILLISECONDS: f64 = 1e11;
+const EARLY_UNIX_MILLISECONDS_THRESHOLD: f64 = 1e11;
 
 /// Smaller stored numbers are more likely days, years or spreadsheet dates than Unix times.
 const MIN_STORED_SECONDS: u64 = 100_000;
 /// Stored Unix times below this are in seconds, which covers the years 1811 to 2128. Larger ones
 /// are in milliseconds.
-const MILLISECOND_TIMESTAMP_THRESHOLD: u64 = 5_000_000_000;
+const STORED_UNIX_MILLISECONDS_THRESHOLD: u64 = 5_000_000_000;
 /// The end of the year 9999 in Unix seconds, in any zone.
 const LAST_UNIX_SECOND: u64 = 253_402_400_000;
 /// The day that some systems write for "never".
@@ -69,7 +69,7 @@ pub fn parse_numeric_time(text: &str, now: Time) -> Option<NumericTime> {
 /// like a calendar time. Programs send these, whereas in a file they suggest the wrong column.
 pub fn parse_early_unix_time(text: &str) -> Option<Time> {
     let number = parse_finite_number(text)?;
-    let micros_per_unit = if number.abs() < MIN_EARLY_MILLISECONDS { 1e6 } else { 1e3 };
+    let micros_per_unit = if number.abs() < EARLY_UNIX_MILLISECONDS_THRESHOLD { 1e6 } else { 1e3 };
     let instant = Timestamp::from_microsecond((number * micros_per_unit).round() as i64).ok()?;
     if instant.as_second() >= RECENT_UNIX_SECONDS.start {
         return None;
@@ -102,7 +102,7 @@ pub fn parse_compact_local_time(value: &Value) -> Option<DateTime> {
         Value::Double(number) => number as i64,
         _ => return None,
     };
-    if parse_stored_number(number).is_some() && !is_implausible_unix_time(number) {
+    if parse_stored_numeric_time(number).is_some() && !is_implausible_unix_time(number) {
         return None;
     }
     match parse_calendar_digits(&number.to_string(), "")? {
@@ -112,16 +112,16 @@ pub fn parse_compact_local_time(value: &Value) -> Option<DateTime> {
 }
 
 /// Reads a stored date: `19900517`, or Unix time in seconds or milliseconds.
-pub(super) fn parse_stored_number(number: i64) -> Option<NumericTime> {
+pub(super) fn parse_stored_numeric_time(number: i64) -> Option<NumericTime> {
     if is_compact_day(number) {
         return parse_calendar_digits(&number.to_string(), "");
     }
     let (instant, unit) = match number.unsigned_abs() {
         size if size < MIN_STORED_SECONDS => return None,
-        size if size < MILLISECOND_TIMESTAMP_THRESHOLD => {
+        size if size < STORED_UNIX_MILLISECONDS_THRESHOLD => {
             (Timestamp::from_second(number), "seconds")
         }
-        size if size < MILLISECOND_TIMESTAMP_THRESHOLD * 1_000 => {
+        size if size < STORED_UNIX_MILLISECONDS_THRESHOLD * 1_000 => {
             (Timestamp::from_millisecond(number), "milliseconds")
         }
         _ => return None,
@@ -137,7 +137,7 @@ pub(super) fn is_implausible_unix_time(number: i64) -> bool {
         _ if is_compact_day(number) => false,
         0..MIN_STORED_SECONDS => true,
         MIN_STORED_SECONDS..100_000_000 => number % 900 != 0,
-        MILLISECOND_TIMESTAMP_THRESHOLD..LAST_UNIX_SECOND => number % 900_000 != 0,
+        STORED_UNIX_MILLISECONDS_THRESHOLD..LAST_UNIX_SECOND => number % 900_000 != 0,
         _ => false,
     }
 }

@@ -1,7 +1,7 @@
 //! Explains why signals that have arrived did not move an execution. Changes nothing.
 
 use super::precision::latest_occurrence;
-use super::usage::UsageLedger;
+use super::usage::SignalUsageLedger;
 use super::{EarlySignal, RecalledHistory, predict_catch_up};
 use crate::customers::customer::Customer;
 use crate::data::time::Time;
@@ -93,7 +93,7 @@ pub fn explain_signals_before_visit(
         AwaitedTrigger::Signal { kind, .. } => Some(kind),
         _ => None,
     }));
-    let ledger = UsageLedger::read(compiled, state, &history.steps);
+    let ledger = SignalUsageLedger::from_timeline_steps(compiled, state, &history.steps);
     let began = state.visit.began;
     let latest_start = latest_occurrence(compiled, began);
 

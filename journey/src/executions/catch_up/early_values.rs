@@ -3,7 +3,7 @@
 
 use super::precision::latest_occurrence;
 use super::relevance::fields_read_under;
-use super::usage::UsageLedger;
+use super::usage::SignalUsageLedger;
 use super::{EarlySignal, RecalledHistory};
 use crate::customers::customer::{Attribute, Customer};
 use crate::customers::early::facts_of;
@@ -23,7 +23,7 @@ pub(super) struct DecidedInput<'a> {
     pub customer: &'a Customer,
     pub history: &'a RecalledHistory,
     /// Must include the input's events.
-    pub ledger: &'a UsageLedger<'a>,
+    pub ledger: &'a SignalUsageLedger<'a>,
     pub signal: Option<&'a Signal>,
     pub events: &'a [Event],
     pub after: &'a Execution,
@@ -32,7 +32,7 @@ pub(super) struct DecidedInput<'a> {
 impl DecidedInput<'_> {
     /// The number of the first event of the last move that an early signal's value caused, if the
     /// input had entered a stage before it.
-    pub fn find_overtaking_move(&self) -> Option<u64> {
+    pub fn find_move_caused_by_early_value(&self) -> Option<u64> {
         let index = self.events.iter().rposition(|event| {
             let mut conditions = self.conditions_that_may_cause(event).into_iter();
             matches!(event.what, EventKind::Moved { .. })
@@ -160,7 +160,7 @@ impl DecidedInput<'_> {
     /// What is known of an attribute as of `time`, before early signals changed it.
     fn value_as_of(&self, name: &str, time: Time) -> Option<Value> {
         let since = self.history.signals.values().filter(|early| early.occurred_at() > time);
-        let edits = since.filter_map(|early| early.edit_of(name));
+        let edits = since.filter_map(|early| early.list_edit_for(name));
         let list = self.customer.list_as_of(name, time, edits);
 
         // The late signal is direct evidence of the value at its own time.

@@ -2,7 +2,7 @@
 
 use super::early_values::DecidedInput;
 use super::precision::latest_occurrence;
-use super::usage::{SignalMove, SignalRef, UsageLedger, is_progress, signal_hash};
+use super::usage::{SignalMove, SignalRef, SignalUsageLedger, is_progress, signal_hash};
 use super::{EarlySignal, RecalledHistory, Staleness};
 use crate::customers::customer::Customer;
 use crate::customers::plan::{is_about_other_run, matches_entry_rule};
@@ -37,7 +37,7 @@ pub(crate) fn catch_up_after_start(
     moment: Moment,
 ) -> EventsAndState {
     let mut catch_up = CatchUp::new(compiled, &state, customer, history, moment);
-    catch_up.accept(Some(entry), (events, state));
+    catch_up.accept_decision(Some(entry), (events, state));
     catch_up.offer_signals(OfferScope::After(history.window.occurred_after));
     catch_up.finish()
 }
@@ -71,9 +71,12 @@ pub(crate) fn decide_and_catch_up(
     let scope = if state.awaits_catch_up() {
         Some(OfferScope::Missed)
     } else {
-        catch_up.progress_time(signal, &decided.0).filter(|_| !is_imported).map(OfferScope::After)
+        catch_up
+            .catch_up_start_time(signal, &decided.0)
+            .filter(|_| !is_imported)
+            .map(OfferScope::After)
     };
-    catch_up.accept(signal, decided);
+    catch_up.accept_decision(signal, decided);
     if let Some(scope) = scope {
         catch_up.offer_signals(scope);
     }
@@ -110,7 +113,7 @@ struct CatchUp<'a> {
     customer: Cow<'a, Customer>,
     history: &'a RecalledHistory,
     moment: Moment,
-    ledger: UsageLedger<'a>,
+    ledger: SignalUsageLedger<'a>,
     state: Execution,
     events: Vec<Event>,
     /// The event numbers from the decision's first move to the start of its last one. Their actions
@@ -137,7 +140,7 @@ impl<'a> CatchUp<'a> {
             customer: Cow::Borrowed(customer),
             history,
             moment,
-            ledger: UsageLedger::read(compiled, state, &history.steps),
+            ledger: SignalUsageLedger::from_timeline_steps(compiled, state, &history.steps),
             state: state.clone(),
             events: Vec::new(),
             passed: None,
@@ -147,37 +150,37 @@ impl<'a> CatchUp<'a> {
         }
     }
 
-    /// Starts a trial decision, which counts only if it is [accepted](Self::accept).
-    fn builder<'b>(&'b self, standing: &'b SignalOrderContext) -> DecisionBuilder<'b> {
+    /// Starts a trial decision, which counts only if it is [accepted](Self::accept_decision).
+    fn builder<'b>(&'b self, order_context: &'b SignalOrderContext) -> DecisionBuilder<'b> {
         DecisionBuilder::new(self.compiled, &self.customer, self.state.clone(), self.moment)
-            .with_order_context(standing)
+            .with_order_context(order_context)
     }
 
     /// Decides an input, given what history says about its signal, `cause`.
     fn decide_input<E>(
         &mut self,
         cause: Option<&SignalRef>,
-        mut standing: SignalOrderContext,
+        mut order_context: SignalOrderContext,
         decide: impl Fn(DecisionBuilder<'_>) -> Result<EventsAndState, E>,
     ) -> Result<EventsAndState, E> {
         let Some(cause) = cause else {
-            return decide(self.builder(&standing));
+            return decide(self.builder(&order_context));
         };
 
-        self.add_later_pattern_signals(&mut standing, cause);
-        let decided = decide(self.builder(&standing))?;
-        standing.stale_reason = self.stale_return_reason(cause, &decided);
-        if standing.stale_reason.is_some() {
-            return decide(self.builder(&standing));
+        self.add_later_pattern_signals(&mut order_context, cause);
+        let decided = decide(self.builder(&order_context))?;
+        order_context.stale_reason = self.stale_reason_if_undoing_move(cause, &decided);
+        if order_context.stale_reason.is_some() {
+            return decide(self.builder(&order_context));
         }
 
         // Use the signal's own values only if the newest ones would take another route. A trigger
         // that a later signal completes has that signal's values.
-        standing.offered_times = self.offered_times_from(cause);
-        if standing.offered_times.is_empty() || !standing.later_members.is_empty() {
+        order_context.offered_times = self.value_times_of_pending_offers(cause);
+        if order_context.offered_times.is_empty() || !order_context.later_members.is_empty() {
             return Ok(decided);
         }
-        let in_order = decide(self.builder(&standing))?;
+        let in_order = decide(self.builder(&order_context))?;
         if transitions_and_exits(&in_order.0).eq(transitions_and_exits(&decided.0)) {
             return Ok(decided);
         }
@@ -185,8 +188,8 @@ impl<'a> CatchUp<'a> {
         Ok(in_order)
     }
 
-    fn accept(&mut self, signal: Option<&Signal>, (events, state): EventsAndState) {
-        self.ledger.record(None, &events);
+    fn accept_decision(&mut self, signal: Option<&Signal>, (events, state): EventsAndState) {
+        self.ledger.record_decision(None, &events);
         if events.iter().any(starts_or_ends_visit) {
             let first = events[0].number;
             let input = DecidedInput {
@@ -198,7 +201,7 @@ impl<'a> CatchUp<'a> {
                 events: &events,
                 after: &state,
             };
-            let last_move = input.find_overtaking_move().unwrap_or(first);
+            let last_move = input.find_move_caused_by_early_value().unwrap_or(first);
             self.passed.get_or_insert(first..first).end = last_move;
             if state.is_ended() {
                 self.is_ended_by_signal = signal.is_some();
@@ -217,7 +220,7 @@ impl<'a> CatchUp<'a> {
     }
 
     /// The time from which to catch up after an input's events; `None` if it made no progress.
-    fn progress_time(&self, signal: Option<&Signal>, events: &[Event]) -> Option<Time> {
+    fn catch_up_start_time(&self, signal: Option<&Signal>, events: &[Event]) -> Option<Time> {
         let first = events.first()?;
         let changes_customer = signal.is_some_and(|s| may_change_customer(self.compiled, s));
         if !changes_customer && !events.iter().any(is_progress) {
@@ -249,7 +252,7 @@ impl<'a> CatchUp<'a> {
                 && occurred >= self.state.visit.began.occurred;
             let is_due =
                 is_next || (scope == OfferScope::Missed && self.is_missed(early, &order.record));
-            if is_due && self.is_available(&early.signal) {
+            if is_due && self.can_offer_signal(&early.signal) {
                 let progress = self.offer(early);
                 after = after.into_iter().chain(progress).min();
             }
@@ -262,7 +265,9 @@ impl<'a> CatchUp<'a> {
                 limits::MAX_OFFERED_SIGNALS,
                 limits::MAX_OFFERED_SIGNAL_BYTES
             );
-            self.append(|builder| builder.raise_incident(Part::Whole.place_in(None), message));
+            self.append_events(|builder| {
+                builder.raise_incident(Part::Whole.place_in(None), message)
+            });
         }
     }
 
@@ -288,7 +293,7 @@ impl<'a> CatchUp<'a> {
     }
 
     /// Whether a signal is for this run, unused, and not waiting in a queue.
-    fn is_available(&self, signal: &Signal) -> bool {
+    fn can_offer_signal(&self, signal: &Signal) -> bool {
         let state = &self.state;
         let usage = self.ledger.usage_of(signal);
         let is_used = usage.is_spent
@@ -305,21 +310,21 @@ impl<'a> CatchUp<'a> {
             && !is_about_other_run(self.compiled, signal, state.public_run_number())
     }
 
-    /// Offers one signal, and returns its [progress time](Self::progress_time).
+    /// Offers one signal, and returns its [catch-up start time](Self::catch_up_start_time).
     fn offer(&mut self, early: &EarlySignal) -> Option<Time> {
         let usage = self.ledger.usage_of(&early.signal);
         let early = EarlySignal { is_repeat: usage.is_received, ..early.clone() };
         let cause = SignalRef::new(self.compiled, &early.signal, early.arrived);
 
         let closed = self.transitions().filter(|way| self.has_trigger_counted_signal(way, &cause));
-        let standing = SignalOrderContext {
+        let order_context = SignalOrderContext {
             is_repeat: usage.is_received,
             has_acted: usage.has_acted,
             closed_places: closed.map(|way| way.place.clone()).collect(),
 
             ..SignalOrderContext::default()
         };
-        let Ok(decided) = self.decide_input(Some(&cause), standing, |builder| {
+        let Ok(decided) = self.decide_input(Some(&cause), order_context, |builder| {
             Ok::<_, Infallible>(builder.decide_early_signal(&early))
         });
 
@@ -327,8 +332,8 @@ impl<'a> CatchUp<'a> {
         if decided.0.len() == 1 && usage.last_event.is_some() {
             return None;
         }
-        let progress = self.progress_time(None, &decided.0);
-        self.accept(Some(&early.signal), decided);
+        let progress = self.catch_up_start_time(None, &decided.0);
+        self.accept_decision(Some(&early.signal), decided);
         progress
     }
 
@@ -345,7 +350,7 @@ impl<'a> CatchUp<'a> {
 
     /// Computes [`SignalOrderContext::offered_times`]. A signal that is older than the visit gets
     /// none, because the visit may depend on newer values.
-    fn offered_times_from(&self, signal: &SignalRef) -> BTreeSet<Time> {
+    fn value_times_of_pending_offers(&self, signal: &SignalRef) -> BTreeSet<Time> {
         if signal.occurred < self.state.visit.began.occurred {
             return BTreeSet::new();
         }
@@ -359,14 +364,18 @@ impl<'a> CatchUp<'a> {
                 early.occurred_at() >= signal.occurred && value_times.contains(&early.occurred_at())
             })
             .filter(|early| {
-                signal_hash(&early.signal) != signal.hash && self.is_available(&early.signal)
+                signal_hash(&early.signal) != signal.hash && self.can_offer_signal(&early.signal)
             })
             .map(EarlySignal::occurred_at)
             .collect()
     }
 
     /// Fills [`SignalOrderContext::later_members`].
-    fn add_later_pattern_signals(&self, standing: &mut SignalOrderContext, signal: &SignalRef) {
+    fn add_later_pattern_signals(
+        &self,
+        order_context: &mut SignalOrderContext,
+        signal: &SignalRef,
+    ) {
         for way in
             self.transitions().filter(|way| way.to.is_some() && !way.trigger.members().is_empty())
         {
@@ -378,13 +387,13 @@ impl<'a> CatchUp<'a> {
                 );
             if let Some(member) = member {
                 let member = EarlySignal { is_repeat: true, ..member.clone() };
-                standing.later_members.insert(way.place.clone(), member);
+                order_context.later_members.insert(way.place.clone(), member);
             }
         }
     }
 
     /// Why a signal is stale, if its trial decision would undo a move that a later signal made.
-    fn stale_return_reason(
+    fn stale_reason_if_undoing_move(
         &self,
         signal: &SignalRef,
         (events, _): &EventsAndState,
@@ -433,7 +442,7 @@ impl<'a> CatchUp<'a> {
 
     /// Adds events that no signal causes. The log stores one time for all of an execution's events
     /// in a decision, which is in the past if the input was imported.
-    fn append(&mut self, emit: impl FnOnce(&mut DecisionBuilder<'_>)) {
+    fn append_events(&mut self, emit: impl FnOnce(&mut DecisionBuilder<'_>)) {
         let at = self.events.first().map_or(self.moment.at, |event| event.at);
         let moment = Moment { at, ..self.moment };
         let mut builder =
@@ -468,18 +477,18 @@ impl<'a> CatchUp<'a> {
     fn finish(mut self) -> EventsAndState {
         let overtaken = std::mem::take(&mut self.outdated).into_iter().chain(self.passed.take());
         for numbers in overtaken {
-            self.append(|builder| {
+            self.append_events(|builder| {
                 builder.mark_actions_for_withdrawal(Withdrawal::Overtaken, numbers)
             });
         }
 
         if let Some(refusal) = self.lost_entry_refusal() {
-            self.append(|builder| builder.emit(refusal));
+            self.append_events(|builder| builder.emit(refusal));
         }
         // Late entries are compared with the last signal that the run has caught up on.
         if let Some(early) = self.ending_signal.take() {
             let early = EarlySignal { is_repeat: true, ..early };
-            self.append(|builder| builder.switch_to_early_signal(&early));
+            self.append_events(|builder| builder.switch_to_early_signal(&early));
         }
         (self.events, self.state)
     }

@@ -51,6 +51,9 @@ pub(crate) fn latest_occurrence(compiled: &CompiledJourney, times: EventTimes) -
 }
 
 /// A signal's event time, if its sender gave one with a time of day.
-pub(crate) fn stated_time(compiled: &CompiledJourney, signal: &Signal) -> Option<Time> {
+pub(crate) fn stated_time_unless_date_only(
+    compiled: &CompiledJourney,
+    signal: &Signal,
+) -> Option<Time> {
     signal.time.filter(|time| !is_internal(&signal.kind) && !is_date_only(compiled, *time))
 }

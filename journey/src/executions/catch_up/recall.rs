@@ -19,7 +19,7 @@ use std::sync::Arc;
 
 /// Sorts signals by event time and then by arrival.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct OfferOrder {
+pub(super) struct SignalSortKey {
     occurred: Time,
     arrived: Time,
     /// The key of the record that the signal went to.
@@ -35,7 +35,7 @@ pub struct RecalledHistory {
     compiled: Arc<CompiledJourney>,
     customer: Arc<Customer>,
     instance: Option<String>,
-    pub(super) signals: BTreeMap<OfferOrder, EarlySignal>,
+    pub(super) signals: BTreeMap<SignalSortKey, EarlySignal>,
     pub(super) steps: Vec<TimelineStep>,
     /// The type and event time of the latest entry signal that went to a run in progress, instead
     /// of starting one.
@@ -111,7 +111,7 @@ impl RecalledHistory {
         {
             let early = EarlySignal { signal: signal.clone(), arrived: at, is_repeat: false };
             if is_absorbed {
-                self.remember_if_entry(&early);
+                self.record_absorbed_entry(&early);
             }
             if early.is_relevant(&self.compiled, &self.customer) {
                 self.keep_signal(record, early);
@@ -132,7 +132,7 @@ impl RecalledHistory {
         }
     }
 
-    fn remember_if_entry(&mut self, early: &EarlySignal) {
+    fn record_absorbed_entry(&mut self, early: &EarlySignal) {
         let occurred = early.occurred_at();
         if self.absorbed_entry.as_ref().is_none_or(|(_, latest)| *latest < occurred)
             && matches_entry_rule(&self.compiled, &self.customer, &early.signal, early.arrived)
@@ -142,7 +142,7 @@ impl RecalledHistory {
     }
 
     fn keep_signal(&mut self, record: &Identifier, early: EarlySignal) {
-        let order = OfferOrder {
+        let order = SignalSortKey {
             occurred: early.occurred_at(),
             arrived: early.arrived,
             record: record.clone(),

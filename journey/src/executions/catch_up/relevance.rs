@@ -15,8 +15,8 @@ impl CompiledJourney {
         let hears_any_type = || {
             self.wakes_on_customer
                 || self
-                    .untyped_exit_conditions()
-                    .chain(self.untyped_variable_sources())
+                    .any_signal_exit_conditions()
+                    .chain(self.any_signal_variable_sources())
                     .next()
                     .is_some()
         };
@@ -38,12 +38,12 @@ impl CompiledJourney {
     }
 
     /// The conditions of the exit rules that test signals of every type.
-    fn untyped_exit_conditions(&self) -> impl Iterator<Item = &Expression> {
+    fn any_signal_exit_conditions(&self) -> impl Iterator<Item = &Expression> {
         self.exit.iter().filter(|exit| exit.tests_every_signal()).flat_map(|exit| &exit.when)
     }
 
     /// The expressions of the variables that signals of every type can change.
-    fn untyped_variable_sources(&self) -> impl Iterator<Item = &Expression> {
+    fn any_signal_variable_sources(&self) -> impl Iterator<Item = &Expression> {
         self.variables
             .iter()
             .filter(|variable| variable.on.is_empty() && variable.is_set_by_signal())
@@ -61,13 +61,15 @@ impl EarlySignal {
             if reads_only_signal(condition) {
                 condition.holds(&compiled.base, &scope) == Ok(true)
             } else {
-                reads_part_of(condition, signal)
+                reads_field_present_in_signal(condition, signal)
             }
         };
 
         compiled.always_catches_up_on(&signal.kind)
-            || compiled.untyped_exit_conditions().any(may_hold)
-            || compiled.untyped_variable_sources().any(|from| reads_part_of(from, signal))
+            || compiled.any_signal_exit_conditions().any(may_hold)
+            || compiled
+                .any_signal_variable_sources()
+                .any(|from| reads_field_present_in_signal(from, signal))
             || compiled
                 .conditions()
                 .any(|condition| self.supplies_customer_value(condition, customer))
@@ -94,10 +96,10 @@ impl EarlySignal {
         let current = customer.attributes.get(attribute);
         let is_newest = self.signal.attributes.contains_key(attribute)
             && current.is_some_and(|current| current.occurred == self.occurred_at());
-        is_newest || self.edit_of(attribute).is_some()
+        is_newest || self.list_edit_for(attribute).is_some()
     }
 
-    pub(super) fn edit_of(&self, attribute: &str) -> Option<ListEdit> {
+    pub(super) fn list_edit_for(&self, attribute: &str) -> Option<ListEdit> {
         self.signal.list_edit(self.signal.attributes.get(attribute)?)
     }
 }
@@ -122,7 +124,7 @@ fn reads_only_signal(expression: &Expression) -> bool {
 }
 
 /// Whether the signal has anything that the expression reads from it.
-fn reads_part_of(expression: &Expression, signal: &Signal) -> bool {
+fn reads_field_present_in_signal(expression: &Expression, signal: &Signal) -> bool {
     expression.builtins().iter().any(|path| match path.0.as_slice() {
         [root, part, field, ..] if root == "signal" && part == "data" => {
             signal.data.contains_key(field)

@@ -30,7 +30,7 @@ pub(crate) fn timer_event_time(
     };
 
     let scope = Scope { signal: None, customer, execution: Some(state), now: start };
-    let due = wait_from_start(compiled, state, timer).map_or(timer.due, |wait| {
+    let due = wait_counted_from_start(compiled, state, timer).map_or(timer.due, |wait| {
         // A wait that read the visit's first signal cannot be computed again.
         let shifted = timer.due.plus(Span(-armed.since(start).0));
         let is_reproducible = wait.due(armed, &compiled.base, &scope) == Ok(timer.due);
@@ -40,7 +40,7 @@ pub(crate) fn timer_event_time(
 }
 
 /// The timer's wait, if it counts from the start of the visit or the execution.
-fn wait_from_start<'a>(
+fn wait_counted_from_start<'a>(
     compiled: &'a CompiledJourney,
     state: &Execution,
     timer: &Timer,

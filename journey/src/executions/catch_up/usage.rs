@@ -1,6 +1,6 @@
 //! Reads from timelines what an execution has already done with each signal.
 
-use super::precision::{latest_occurrence, stated_time};
+use super::precision::{latest_occurrence, stated_time_unless_date_only};
 use crate::customers::waiting::run_hash;
 use crate::data::identifier::hash_of;
 use crate::data::signal::Signal;
@@ -31,7 +31,8 @@ impl SignalRef {
             hash: signal_hash(signal),
             kind: signal.kind.clone(),
             occurred: signal.time.map_or(arrived, |time| time.min(arrived)),
-            is_timed: stated_time(compiled, signal).is_some_and(|time| time <= arrived),
+            is_timed: stated_time_unless_date_only(compiled, signal)
+                .is_some_and(|time| time <= arrived),
         }
     }
 }
@@ -106,7 +107,7 @@ pub(super) struct SignalMove {
 }
 
 /// The use that one execution has made of signals.
-pub(super) struct UsageLedger<'a> {
+pub(super) struct SignalUsageLedger<'a> {
     compiled: &'a CompiledJourney,
     usage: BTreeMap<u64, SignalUsage>,
     /// The signals that have counted towards each trigger of the current visit, by its place.
@@ -123,9 +124,9 @@ pub(super) struct UsageLedger<'a> {
     queued: Vec<SignalRef>,
 }
 
-impl<'a> UsageLedger<'a> {
+impl<'a> SignalUsageLedger<'a> {
     fn empty(compiled: &'a CompiledJourney) -> Self {
-        UsageLedger {
+        SignalUsageLedger {
             compiled,
             usage: BTreeMap::new(),
             counted: BTreeMap::new(),
@@ -139,22 +140,25 @@ impl<'a> UsageLedger<'a> {
     }
 
     /// Builds an execution's ledger from the steps of all the runs of its instance.
-    pub fn read(compiled: &'a CompiledJourney, state: &Execution, steps: &[TimelineStep]) -> Self {
+    pub fn from_timeline_steps(
+        compiled: &'a CompiledJourney,
+        state: &Execution,
+        steps: &[TimelineStep],
+    ) -> Self {
         let mut timelines: BTreeMap<u64, Vec<&TimelineStep>> = BTreeMap::new();
         for step in steps {
             timelines.entry(step.run).or_default().push(step);
         }
 
         let instance = state.instance.as_deref();
-        let mut ledger = UsageLedger::take_from_run_timelines(
+        let mut ledger = SignalUsageLedger::extract_for_run(
             compiled,
             instance,
             state.run_hash(),
             &mut timelines,
         );
         while let Some(&run) = timelines.keys().next() {
-            let other =
-                UsageLedger::take_from_run_timelines(compiled, instance, run, &mut timelines);
+            let other = SignalUsageLedger::extract_for_run(compiled, instance, run, &mut timelines);
             for (hash, usage) in other.usage {
                 ledger.usage.entry(hash).or_default().is_spent_elsewhere |= usage.is_spent;
             }
@@ -163,7 +167,7 @@ impl<'a> UsageLedger<'a> {
     }
 
     /// Reads and removes the timelines of one run and of those that were merged into it.
-    fn take_from_run_timelines(
+    fn extract_for_run(
         compiled: &'a CompiledJourney,
         instance: Option<&str>,
         run: u64,
@@ -173,22 +177,22 @@ impl<'a> UsageLedger<'a> {
         let mut steps = timelines.remove(&run).unwrap_or_default();
         steps.sort_by_key(|step| step.events[0].number);
 
-        let mut ledger = UsageLedger::empty(compiled);
+        let mut ledger = SignalUsageLedger::empty(compiled);
         for step in steps {
             for event in &step.events {
                 if let EventKind::Inherited(inherited) = &event.what {
                     let merged = run_hash(&inherited.from.key, instance, inherited.from.run);
-                    ledger.inherit(UsageLedger::take_from_run_timelines(
+                    ledger.inherit(SignalUsageLedger::extract_for_run(
                         compiled, instance, merged, timelines,
                     ));
                 }
             }
-            ledger.record(step.cause.as_ref(), &step.events);
+            ledger.record_decision(step.cause.as_ref(), &step.events);
         }
         ledger
     }
 
-    fn inherit(&mut self, merged: UsageLedger<'_>) {
+    fn inherit(&mut self, merged: SignalUsageLedger<'_>) {
         for (hash, theirs) in merged.usage {
             let ours = self.usage.entry(hash).or_default();
             ours.is_received |= theirs.is_received;
@@ -211,7 +215,7 @@ impl<'a> UsageLedger<'a> {
     }
 
     /// Adds the execution's events in one decision, and the signal that caused it.
-    pub fn record(&mut self, cause: Option<&SignalRef>, events: &[Event]) {
+    pub fn record_decision(&mut self, cause: Option<&SignalRef>, events: &[Event]) {
         let mut current = cause.cloned();
         let mut is_entry = false;
 
@@ -300,10 +304,10 @@ impl<'a> UsageLedger<'a> {
                 }
             }
             EventKind::Forgotten { place } => drop(self.counted.remove(place)),
-            EventKind::Inherited(inherited) => self.recount(&inherited.patterns),
+            EventKind::Inherited(inherited) => self.rebuild_counted_signals(&inherited.patterns),
             EventKind::Migrated(migrated) => {
                 self.counted.clear();
-                self.recount(&migrated.patterns);
+                self.rebuild_counted_signals(&migrated.patterns);
                 for stage in self.moves.iter_mut().flat_map(|m| [&mut m.from, &mut m.to]) {
                     if let Some(renamed) = migrated.stages.get(stage) {
                         stage.clone_from(renamed);
@@ -316,7 +320,7 @@ impl<'a> UsageLedger<'a> {
 
     /// Finds the signals behind the trigger progress that a merge or a migration has replaced. It
     /// names only their steps and processing times.
-    fn recount(&mut self, patterns: &BTreeMap<String, Vec<RecentSignal>>) {
+    fn rebuild_counted_signals(&mut self, patterns: &BTreeMap<String, Vec<RecentSignal>>) {
         for (place, steps) in patterns {
             let mut transitions = self.compiled.stages.iter().flat_map(|stage| &stage.transitions);
             let kinds =

@@ -27,14 +27,14 @@ impl ResendPeriod {
     }
 
     /// Whether resent signals are still offered at `now`, and can have occurred after `time`.
-    fn applies_after(self, time: Time, now: Time) -> bool {
+    fn may_offer_signals_after(self, time: Time, now: Time) -> bool {
         self.until
             .is_none_or(|until| time < until && now.since(until) <= limits::MAX_REORDER_PERIOD)
     }
 }
 
 /// Whether a signal can move a running execution, or change a value that it reads.
-fn may_affect(compiled: &CompiledJourney, signal: &Signal) -> bool {
+fn may_affect_execution(compiled: &CompiledJourney, signal: &Signal) -> bool {
     compiled.uses_signal_type(&signal.kind)
         || may_change_customer(compiled, signal)
         || compiled.variables.iter().any(|variable| variable.accepts(Some(signal)))
@@ -79,7 +79,9 @@ impl CatchUpWindow {
                 released.map_or(moment.occurred, |time| time.min(moment.occurred))
             }
             (Some(state), _) if moment.waited || state.has_queued_inputs() => return None,
-            (Some(_), Some(TurnInput::Signal(sent))) if !may_affect(compiled, sent.signal) => {
+            (Some(_), Some(TurnInput::Signal(sent)))
+                if !may_affect_execution(compiled, sent.signal) =>
+            {
                 return None;
             }
             _ => moment.occurred,
@@ -103,8 +105,9 @@ impl CatchUpWindow {
         moment: Moment,
     ) -> Option<CatchUpWindow> {
         let arrived_since = compiled.reorder_within.map(|period| moment.at.plus(Span(-period.0)));
-        let resends =
-            catalog.resend_period().filter(|period| period.applies_after(time, moment.at));
+        let resends = catalog
+            .resend_period()
+            .filter(|period| period.may_offer_signals_after(time, moment.at));
         let catches_up = (arrived_since.is_some() || resends.is_some())
             && !moment.history
             && Feature::EventOrder.is_available_at(moment.level);

@@ -38,7 +38,7 @@ pub(super) struct QuietEnd {
 
 /// Whether an edit that causes `change` would end an execution in its current stage. `customer`
 /// must have the memberships that result from the edit.
-pub fn is_ended_by_edit(
+pub fn is_ended_by_audience_edit(
     change: &QuietChange,
     compiled: &CompiledJourney,
     state: &Execution,
@@ -59,7 +59,7 @@ impl<'a> DecisionBuilder<'a> {
 
     /// Takes a [`QuietEnd`] snapshot if the execution is about to move or act, but a quiet change
     /// ends it.
-    pub(super) fn check_quiet_end(&mut self, next: &EventKind) {
+    pub(super) fn snapshot_if_quiet_change_ends_run(&mut self, next: &EventKind) {
         let acts = matches!(
             next,
             EventKind::Moved { .. }
@@ -129,7 +129,7 @@ impl<'a> DecisionBuilder<'a> {
             let arrival = arrival.map(|event| event.number);
 
             // The decision's own signal may be early or stale, but the notice is neither.
-            let standing = std::mem::replace(&mut self.standing, &IN_ORDER);
+            let order_context = std::mem::replace(&mut self.order_context, &IN_ORDER);
             // The move keeps the decision's event time, because the log stores no other for it.
             self.emit(notes::quiet_change_applied_event(&notice.kind, self.at.max(change.at)));
             self.apply_signal(&notice, false);
@@ -147,7 +147,7 @@ impl<'a> DecisionBuilder<'a> {
                 );
             }
 
-            self.standing = standing;
+            self.order_context = order_context;
         }
     }
 
@@ -188,14 +188,15 @@ impl<'a> DecisionBuilder<'a> {
         }
 
         let notice = change.missed_notice(self.compiled, self.customer, &self.state, self.at)?;
-        let (last_move, outcome) = match self.compiled.exit_on_notice(&self.scope(Some(&notice))) {
-            Some(exit) => (None, exit.outcome.clone()),
-            None if only_ends_runs && follows_every_rule => {
-                let (last_move, outcome) = self.ending_move_for_notice(&notice)?;
-                (Some(last_move), Some(outcome))
-            }
-            None => return None,
-        };
+        let (last_move, outcome) =
+            match self.compiled.exit_rule_for_notice(&self.scope(Some(&notice))) {
+                Some(exit) => (None, exit.outcome.clone()),
+                None if only_ends_runs && follows_every_rule => {
+                    let (last_move, outcome) = self.ending_move_for_notice(&notice)?;
+                    (Some(last_move), Some(outcome))
+                }
+                None => return None,
+            };
         Some(Box::new(QuietEnd {
             state: self.state.clone(),
             events: self.events.len(),

@@ -6,7 +6,9 @@ use crate::customers::customer::Customer;
 use crate::customers::plan::{Instance, instance_of};
 use crate::data::signal::Signal;
 use crate::data::time::Time;
-use crate::executions::catch_up::precision::{is_date_only, last_covered_instant, stated_time};
+use crate::executions::catch_up::precision::{
+    is_date_only, last_covered_instant, stated_time_unless_date_only,
+};
 use crate::executions::catch_up::{EarlySignal, Staleness};
 use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::Execution;
@@ -33,7 +35,7 @@ pub(crate) struct SignalOrderContext {
     pub stale_reason: Option<String>,
 }
 
-/// The standing of a signal that arrives in order.
+/// The context of a signal that arrives in order.
 pub(super) static IN_ORDER: SignalOrderContext = SignalOrderContext {
     is_repeat: false,
     has_acted: false,
@@ -56,7 +58,7 @@ pub(super) fn predates_run(
         return false;
     }
 
-    let is_old = stated_time(compiled, signal).is_some_and(|time| {
+    let is_old = stated_time_unless_date_only(compiled, signal).is_some_and(|time| {
         started.since(last_covered_instant(compiled, time)) > limits::CLOCK_SKEW_TOLERANCE
     });
     // An invoice's payment counts whenever it occurred, unless an earlier run could have had it.
@@ -68,8 +70,8 @@ pub(super) fn predates_run(
 }
 
 impl<'a> DecisionBuilder<'a> {
-    pub(crate) fn with_order_context(self, standing: &'a SignalOrderContext) -> Self {
-        DecisionBuilder { standing, ..self }
+    pub(crate) fn with_order_context(self, order_context: &'a SignalOrderContext) -> Self {
+        DecisionBuilder { order_context, ..self }
     }
 
     /// Decides a signal that arrived early. The first event is always [`EventKind::CaughtUp`].
@@ -91,7 +93,7 @@ impl<'a> DecisionBuilder<'a> {
         &mut self,
         transition: &Transition,
     ) -> Option<&'a Signal> {
-        let member = self.standing.later_members.get(&transition.place)?;
+        let member = self.order_context.later_members.get(&transition.place)?;
         if self.replay.is_some() {
             return None;
         }
@@ -101,12 +103,12 @@ impl<'a> DecisionBuilder<'a> {
 
     /// Records what [`predates_run`] needs to know about the entry, where the state does not
     /// already imply it.
-    pub(super) fn record_entry_notes(&mut self, signal: &Signal) {
+    pub(super) fn record_entry_order_notes(&mut self, signal: &Signal) {
         if self.compiled.reorder_within.is_none() {
             return;
         }
 
-        let is_stated = stated_time(self.compiled, signal) == Some(self.occurred);
+        let is_stated = stated_time_unless_date_only(self.compiled, signal) == Some(self.occurred);
         if is_stated != self.state.has_stated_start() {
             self.emit(notes::stated_start_event(is_stated));
         }
@@ -126,7 +128,7 @@ impl<'a> DecisionBuilder<'a> {
         if self.replay.is_some() {
             return None;
         }
-        self.standing.stale_reason.clone().or_else(|| {
+        self.order_context.stale_reason.clone().or_else(|| {
             predates_run(self.compiled, &self.state, self.customer, signal, self.at)
                 .then(|| Staleness::before_run_reason(self.occurred, self.state.started.occurred))
         })
@@ -143,7 +145,7 @@ impl<'a> DecisionBuilder<'a> {
         }
 
         let age = self.state.started.occurred.since(self.occurred);
-        if age <= self.compiled.lookback && !self.standing.is_repeat {
+        if age <= self.compiled.lookback && !self.order_context.is_repeat {
             self.update_facts(signal);
         }
         if std::mem::take(&mut self.has_untested_values) || self.changed {

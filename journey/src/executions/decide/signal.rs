@@ -114,11 +114,13 @@ impl DecisionBuilder<'_> {
         }
 
         let before = self.events.len();
-        if !self.standing.is_repeat {
+        if !self.order_context.is_repeat {
             self.update_facts(signal);
         }
         // An evaluation error has already raised an incident, and causes no move.
-        let moved = self.with_values_of(signal, |this| this.try_rules(signal)).unwrap_or_default();
+        let moved = self
+            .with_superseded_values_of(signal, |this| this.try_rules(signal))
+            .unwrap_or_default();
 
         if (self.changed || self.has_untested_values) && !self.state.is_ended() {
             self.reschedule_changed_timers();
@@ -169,7 +171,7 @@ impl DecisionBuilder<'_> {
             self.emit(notes::from_form_event());
         }
 
-        self.record_entry_notes(signal);
+        self.record_entry_order_notes(signal);
         self.apply_early_facts(signal);
         self.update_facts(signal);
         self.arm_journey_deadlines(Some(signal));
@@ -219,7 +221,7 @@ impl DecisionBuilder<'_> {
         // Restart `idle` triggers even if another rule failed to evaluate. Do it before
         // `take_automatic_transitions`, which could take an `idle` transition whose period had run
         // out.
-        if !matches!(moved, Ok(true)) && !self.standing.is_repeat {
+        if !matches!(moved, Ok(true)) && !self.order_context.is_repeat {
             self.restart_idle(signal);
         }
         let moved = moved?;
@@ -296,16 +298,19 @@ impl DecisionBuilder<'_> {
             let per_signal = matches!(transition.trigger, Trigger::Any(_));
             let stays = transition.to.is_none();
             let has_acted = || {
-                self.standing.has_acted || self.state.has_stay_transition_fired(&transition.place)
+                self.order_context.has_acted
+                    || self.state.has_stay_transition_fired(&transition.place)
             };
             let skipped = if per_signal { handled } else { stays && has_acted() };
-            if skipped || self.standing.closed_places.contains(&transition.place) {
+            if skipped || self.order_context.closed_places.contains(&transition.place) {
                 continue;
             }
             match self.match_trigger(transition, signal) {
                 Ok(TriggerMatch::No) => {}
                 Ok(TriggerMatch::Advances(events)) => seen.extend(events),
-                Ok(TriggerMatch::Fires(_)) if stays && self.standing.has_acted => handled = true,
+                Ok(TriggerMatch::Fires(_)) if stays && self.order_context.has_acted => {
+                    handled = true
+                }
                 Ok(TriggerMatch::Fires(events)) => {
                     events.into_iter().for_each(|e| self.emit(e));
                     let signal = self.switch_to_latest_pattern_signal(transition).unwrap_or(signal);

@@ -37,15 +37,15 @@ impl ValueOverlay {
 
 impl DecisionBuilder<'_> {
     /// Runs `rules` with the values that the signal would have set if it had arrived in order.
-    pub(super) fn with_values_of<T>(
+    pub(super) fn with_superseded_values_of<T>(
         &mut self,
         signal: &Signal,
         rules: impl FnOnce(&mut Self) -> T,
     ) -> T {
         // A repeated signal changes no value, but the conditions may not have seen its values yet.
-        self.has_untested_values |= self.standing.is_repeat
+        self.has_untested_values |= self.order_context.is_repeat
             && self.state.facts.values().any(|fact| fact.occurred == self.occurred);
-        if self.standing.offered_times.is_empty()
+        if self.order_context.offered_times.is_empty()
             || self.replay.is_some()
             || self.quiet_end.is_some()
         {
@@ -100,7 +100,8 @@ impl DecisionBuilder<'_> {
     fn overlay_facts(&self, signal: &Signal, overlay: &mut ValueOverlay) {
         for (path, value) in facts_of(signal, self.compiled.facts.paths.iter()) {
             let known = self.state.facts.get(&path);
-            if known.is_some_and(|known| self.standing.offered_times.contains(&known.occurred)) {
+            if known.is_some_and(|known| self.order_context.offered_times.contains(&known.occurred))
+            {
                 overlay.facts.push((path, value.clone()));
             }
         }
@@ -110,7 +111,7 @@ impl DecisionBuilder<'_> {
         let base = &self.compiled.base;
         for variable in &self.compiled.variables {
             let since = self.state.variable_event_time(&variable.name);
-            if since.is_some_and(|since| self.standing.offered_times.contains(&since))
+            if since.is_some_and(|since| self.order_context.offered_times.contains(&since))
                 && variable.is_set_by_signal()
                 && variable.accepts(Some(signal))
                 && let Some(from) = &variable.from

@@ -4,7 +4,10 @@ use super::{AwaitedTrigger, Explainer};
 use crate::customers::audience::{AudienceKey, QuietTiming, parse_notice_type};
 
 impl Explainer<'_> {
-    pub(super) fn explain_membership(&self, awaited: &AwaitedTrigger) -> Option<String> {
+    pub(super) fn explain_awaited_membership_change(
+        &self,
+        awaited: &AwaitedTrigger,
+    ) -> Option<String> {
         let AwaitedTrigger::Signal { kind, .. } = awaited else {
             return None;
         };

@@ -43,7 +43,7 @@ impl JourneyCompiler<'_> {
                 self.texts.has_receiver = false;
                 let mut compiled = compiled?;
                 if action.kind.changes_tags() {
-                    self.complete_tag_action(&mut compiled, &action.place);
+                    self.expand_and_check_tag_action(&mut compiled, &action.place);
                 }
                 self.address_to_owner(&mut compiled, &action.place);
                 self.check_operation(&compiled, &action.place);

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 impl JourneyCompiler<'_> {
     /// Expands the short form `add_tags: [vip]`, and reports anything that would be ignored.
-    pub(super) fn complete_tag_action(&mut self, action: &mut Action, at: &Location) {
+    pub(super) fn expand_and_check_tag_action(&mut self, action: &mut Action, at: &Location) {
         let kind = action.kind;
         let body = match std::mem::replace(&mut action.body, Body::Plain(Value::Null)) {
             Body::Map(body) => body,

@@ -19,11 +19,13 @@ pub(super) fn lint(
     compiled: &CompiledJourney,
     problems: &mut Problems,
 ) {
-    let recipients: BTreeSet<String> = compiled.actions().filter_map(ordinary_recipient).collect();
+    let recipients: BTreeSet<String> =
+        compiled.actions().filter_map(ordinary_email_recipient).collect();
     let mut places = BTreeSet::new();
     for recipient in recipients.into_iter().take(MAX_CHECKED_RECIPIENTS) {
-        let search = EmailSearch { journey: compiled, recipient, extra_places: BTreeSet::new() };
-        places.extend(search.find_extra_emails());
+        let search =
+            SimultaneousEmailSearch { journey: compiled, recipient, extra_places: BTreeSet::new() };
+        places.extend(search.find_simultaneous_emails());
     }
 
     for (written, action) in actions(definition, compiled) {
@@ -38,7 +40,7 @@ pub(super) fn lint(
 }
 
 /// The address of an ordinary email as it is written, without spaces or a display name.
-fn ordinary_recipient(action: &Action) -> Option<String> {
+fn ordinary_email_recipient(action: &Action) -> Option<String> {
     let to = action.to.as_ref()?;
     let is_internal = action.options.internal.unwrap_or(to.is_plain());
     if !action.kind.has_destination(Destination::Relay) || action.options.required || is_internal {
@@ -49,25 +51,25 @@ fn ordinary_recipient(action: &Action) -> Option<String> {
 }
 
 /// A transition, a deadline or a split's group.
-struct Reaction<'a> {
+struct StageBranch<'a> {
     actions: &'a [Action],
     to: Option<usize>,
     /// Whether it happens as the customer enters the stage.
     is_immediate: bool,
 }
 
-fn reactions(stage: &Stage) -> impl Iterator<Item = Reaction<'_>> {
-    let transitions = stage.transitions.iter().map(move |way| Reaction {
+fn stage_branches(stage: &Stage) -> impl Iterator<Item = StageBranch<'_>> {
+    let transitions = stage.transitions.iter().map(move |way| StageBranch {
         actions: &way.actions,
         to: way.to,
         is_immediate: fires_on_arrival(stage, way),
     });
-    let deadlines = stage.deadlines.iter().map(|deadline| Reaction {
+    let deadlines = stage.deadlines.iter().map(|deadline| StageBranch {
         actions: &deadline.escalate,
         to: deadline.to,
         is_immediate: false,
     });
-    let groups = stage.groups().iter().map(|group| Reaction {
+    let groups = stage.groups().iter().map(|group| StageBranch {
         actions: &[],
         to: Some(group.to),
         is_immediate: true,
@@ -87,15 +89,15 @@ fn fires_on_arrival(stage: &Stage, way: &Transition) -> bool {
 }
 
 /// Follows the emails to one recipient through a journey.
-struct EmailSearch<'a> {
+struct SimultaneousEmailSearch<'a> {
     journey: &'a CompiledJourney,
     recipient: String,
     /// The places of the emails that are not the first of their moment.
     extra_places: BTreeSet<&'a str>,
 }
 
-impl<'a> EmailSearch<'a> {
-    fn find_extra_emails(mut self) -> BTreeSet<&'a str> {
+impl<'a> SimultaneousEmailSearch<'a> {
+    fn find_simultaneous_emails(mut self) -> BTreeSet<&'a str> {
         let journey = self.journey;
 
         // The stages that a customer can enter just after getting an email.
@@ -130,7 +132,7 @@ impl<'a> EmailSearch<'a> {
         let journey = self.journey;
         let is_emailed_on_entry = self.check_actions(&stage.enter, arrives_emailed);
         let mut next_stages = Vec::new();
-        for reaction in reactions(stage) {
+        for reaction in stage_branches(stage) {
             let is_emailed = is_emailed_on_entry && reaction.is_immediate;
             let Some(to) = reaction.to else {
                 self.check_actions(reaction.actions, is_emailed);
@@ -152,7 +154,7 @@ impl<'a> EmailSearch<'a> {
         mut is_emailed: bool,
     ) -> bool {
         for action in together {
-            if ordinary_recipient(action).as_ref() != Some(&self.recipient) {
+            if ordinary_email_recipient(action).as_ref() != Some(&self.recipient) {
                 continue;
             }
             if is_emailed {

@@ -41,7 +41,7 @@ impl ForeignSyntaxLinter<'_> {
     pub(super) fn check(&self, expression: &Expression, place: &Location, problems: &mut Problems) {
         for path in expression.builtins().iter().chain(expression.mentioned_facts()) {
             self.check_foreign_prefix(path, place, problems);
-            self.check_length(path, place, problems);
+            self.check_length_field(path, place, problems);
             warn_of_impossible_action_status(expression, path, place, problems);
         }
 
@@ -76,7 +76,7 @@ impl ForeignSyntaxLinter<'_> {
         }
     }
 
-    fn check_length(&self, path: &FactPath, place: &Location, problems: &mut Problems) {
+    fn check_length_field(&self, path: &FactPath, place: &Location, problems: &mut Problems) {
         let text = path.to_string();
         let Some(parent) = text.strip_suffix(".length") else { return };
 

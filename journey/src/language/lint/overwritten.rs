@@ -25,7 +25,7 @@ pub(super) fn lint(
             continue;
         }
 
-        let sources = find_sources(from, compiled, seen);
+        let sources = find_source_signal_types(from, compiled, seen);
         let intended = guess_intended_sources(&sources, compiled, seen);
         let others = Vec::from_iter(sources.into_iter().filter(|kind| !intended.contains(kind)));
         if others.is_empty() {
@@ -44,7 +44,7 @@ pub(super) fn lint(
 }
 
 /// The known signal types that can reach the journey and give `from` a value.
-fn find_sources<'a>(
+fn find_source_signal_types<'a>(
     from: &Expression,
     compiled: &CompiledJourney,
     seen: &'a SeenNames,

@@ -203,7 +203,7 @@ impl Simulation<'_> {
                         && let Some(record) = self.customers.get_mut(customer)
                         && let Some(consent) = &mut Arc::make_mut(&mut record.customer).consent
                     {
-                        Arc::make_mut(consent).add_request(&request, message.at);
+                        Arc::make_mut(consent).record_confirmation_request(&request, message.at);
                     }
                     outbox.messages.push((*message).clone());
                     if message.withdrawn.is_none() && message.audience != RecipientKind::Staff {
@@ -279,7 +279,7 @@ impl Simulation<'_> {
                     (ContactVerdict::Send, Some(request))
                         if audience != RecipientKind::Required =>
                     {
-                        record.customer.consent_record().decide_request(request, now)
+                        record.customer.consent_record().decide_confirmation_request(request, now)
                     }
                     (verdict, _) => verdict,
                 };

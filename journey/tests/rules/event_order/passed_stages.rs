@@ -110,7 +110,7 @@ fn a_stage_left_at_once_because_of_an_early_signals_value_counts_as_passed_throu
 }
 
 #[test]
-fn an_early_value_that_ends_the_first_stage_withdraws_its_message_and_blocks_older_entries() {
+fn an_early_value_that_moves_a_run_out_of_its_first_stage_withdraws_that_stages_message() {
     for (lookback, condition) in [
         ("", "$status == 'paid'"),
         ("lookback: 1d", "$status == 'paid'"),
@@ -134,7 +134,7 @@ stages:
 }
 
 #[test]
-fn a_stage_that_only_branches_on_a_later_attribute_keeps_its_message() {
+fn a_branching_stage_sends_its_message_even_if_the_attribute_it_tests_arrived_early() {
     let welcome = journey(
         "entry: [{ on: $opened }]
 stages:

@@ -4,7 +4,7 @@ use super::script::{check_paths, journey, run};
 use super::{ORDER_JOURNEY, SUBSCRIPTION_JOURNEY, TOTAL_VARIABLE, with_trigger};
 
 #[test]
-fn a_signal_from_over_five_minutes_before_the_start_is_stale() {
+fn a_signal_dated_over_five_minutes_before_its_run_started_is_stale() {
     check_paths(
         &journey(ORDER_JOURNEY),
         &[
@@ -76,7 +76,7 @@ fn a_signal_cannot_return_the_customer_to_a_stage_that_a_later_signal_left() {
 }
 
 #[test]
-fn an_old_signal_that_returns_to_a_stage_is_stale_even_if_a_condition_would_leave_it_at_once() {
+fn a_late_signal_cannot_reenter_a_stage_even_if_a_condition_would_leave_it_at_once() {
     let by_status = SUBSCRIPTION_JOURNEY.replace("on: $paid", "when: $status == 'paid'");
     let paid = run(&journey(&by_status), "opened0 failed1 paid3 failed2");
     assert_eq!(paid.path(), "active dunning active");
@@ -84,7 +84,7 @@ fn an_old_signal_that_returns_to_a_stage_is_stale_even_if_a_condition_would_leav
 }
 
 #[test]
-fn a_signal_that_completes_a_whole_loop_of_stages_is_not_stale() {
+fn a_late_signal_that_loops_back_to_the_current_stage_is_not_stale() {
     let loops = journey(
         "entry: [{ on: $go }]
 stages:

@@ -10,7 +10,7 @@ mod survivor;
 
 use super::BackupError::{self, Damaged, Usage};
 use super::new_cluster::{AccessOnRestore, NewCluster, RestoreOutcome, create_data_directory};
-use gaps::Coverage;
+use gaps::SurvivingReplicas;
 use newest::{ChosenReplica, ReplicaSelector};
 use sojourn_cluster::Position;
 use sojourn_engine::backup::import::empty_shard;
@@ -181,7 +181,7 @@ async fn fill_from_survivors(
     let coverage = survivor_coverage(&selection, &catalog, &chosen);
     let gaps = gaps::find(&state.cluster, &coverage);
     let at = gaps.complete_until;
-    let oldest_at = selection.oldest_survivor_time().map_or(at, |t| t.min(at));
+    let oldest_at = selection.stalest_survivor_change_time().map_or(at, |t| t.min(at));
     let mut lacks = gaps.lacks;
     let mut warnings = selection.into_warnings();
     warnings.extend(gaps.advice);
@@ -239,12 +239,12 @@ fn survivor_coverage(
     selection: &ReplicaSelector<'_>,
     catalog: &ChosenReplica<CatalogMachine>,
     shards: &[Option<ChosenReplica<ShardMachine>>],
-) -> Coverage {
+) -> SurvivingReplicas {
     let of_shard = |chosen: &ChosenReplica<ShardMachine>| gaps::SurvivingShard {
         holders: chosen.holders.clone(),
         last_at: chosen.machine.state.lock().last_at.0,
     };
-    Coverage {
+    SurvivingReplicas {
         survivors: selection.nodes(),
         catalog: catalog.holders.clone(),
         shards: Vec::from_iter(shards.iter().map(|one| one.as_ref().map(of_shard))),

@@ -11,7 +11,7 @@ use std::time::Duration;
 const PEER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The counts of this node, for the forms that still exist.
-pub(super) fn count_on_node(api: &ApiContext) -> Vec<AlertCount> {
+pub(super) fn count_problems_on_node(api: &ApiContext) -> Vec<AlertCount> {
     let state = api.catalog.state();
     let problems = api.form_problems.current().into_iter();
     problems
@@ -27,7 +27,7 @@ pub(super) fn count_on_node(api: &ApiContext) -> Vec<AlertCount> {
 }
 
 /// The counts of every reachable node.
-pub(super) async fn count_on_all_nodes(api: &ApiContext) -> Vec<AlertCount> {
+pub(super) async fn count_problems_on_all_nodes(api: &ApiContext) -> Vec<AlertCount> {
     let has_forms = api.catalog.state().hooks.public_forms().next().is_some();
     if !has_forms || api.require_feature(Feature::CompleteForms).is_err() {
         return Vec::new();
@@ -42,5 +42,9 @@ pub(super) async fn count_on_all_nodes(api: &ApiContext) -> Vec<AlertCount> {
         Some(PEER_TIMEOUT),
     )
     .await;
-    responses.into_iter().flat_map(|response| response.counts).chain(count_on_node(api)).collect()
+    responses
+        .into_iter()
+        .flat_map(|response| response.counts)
+        .chain(count_problems_on_node(api))
+        .collect()
 }

@@ -40,7 +40,7 @@ use filters::FilterMenu;
 use jiff::Timestamp;
 use plan::RunContext;
 use prost::Message as _;
-use reading::{PlannedReport, ReportReader};
+use reading::{DashboardReportRunner, PlannedReport};
 use sojourn_engine::catalog::TextKind;
 use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_runtime::context::ApiContext;
@@ -178,7 +178,7 @@ pub(crate) async fn run(
     });
     let (planned, menus) = planned.await?;
 
-    let reader = ReportReader { api, call, workspace, audience: overrides.audience };
+    let reader = DashboardReportRunner { api, call, workspace, audience: overrides.audience };
     let results = reader.compute(report_groups(&planned, &menus)).await?;
     run_blocking_read(move || Ok(assemble_response(response, planned, menus, results))).await
 }

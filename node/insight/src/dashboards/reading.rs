@@ -47,7 +47,7 @@ impl PlannedReport {
     }
 
     /// Whether a result says that a name is unknown, which may be true only of the period read.
-    fn needs_all_history(&self, result: &v1::PathReportResult) -> bool {
+    fn needs_retry_with_all_history(&self, result: &v1::PathReportResult) -> bool {
         #[derive(Deserialize)]
         struct Warnings {
             warnings: Vec<WarningRow>,
@@ -111,7 +111,7 @@ fn depends_on_older_executions(journey: &JourneyView, card: &Card) -> bool {
 }
 
 /// Computes the reports of one run of a dashboard.
-pub(super) struct ReportReader<'a> {
+pub(super) struct DashboardReportRunner<'a> {
     pub api: &'a PathsService,
     pub call: &'a CallContext,
     pub workspace: &'a str,
@@ -119,7 +119,7 @@ pub(super) struct ReportReader<'a> {
     pub audience: &'a str,
 }
 
-impl ReportReader<'_> {
+impl DashboardReportRunner<'_> {
     /// Returns a result for each report, in order. A group holds the reports of one card or menu,
     /// which are computed together so that they see the same events.
     pub async fn compute(
@@ -135,7 +135,11 @@ impl ReportReader<'_> {
             let positions = start..start + group.len();
             start = positions.end;
             let own = results.get(positions.clone()).unwrap_or_default();
-            if group.iter().zip(own).any(|(report, result)| report.needs_all_history(result)) {
+            if group
+                .iter()
+                .zip(own)
+                .any(|(report, result)| report.needs_retry_with_all_history(result))
+            {
                 group.iter_mut().for_each(|report| report.since = None);
                 repeated_groups.push(group);
                 repeated_positions.extend(positions);

@@ -19,7 +19,7 @@ use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::live::wait_for_shards;
-use sojourn_node_runtime::revised::{TextId, delete_revised, put_revised};
+use sojourn_node_runtime::revised::{TextId, commit_text_edit, delete_text};
 use sojourn_node_runtime::service;
 use sojourn_proto::rpc::{self, Rpc as _};
 use sojourn_proto::stored::catalog_change::Change;
@@ -125,7 +125,7 @@ impl DashboardsService {
             }
             drafts::prepare_save(all, draft, request.expected_revision.unwrap_or(revision))
         };
-        let outcome = put_revised(&self.api, call, by, id, save).await?;
+        let outcome = commit_text_edit(&self.api, call, by, id, save).await?;
 
         let catalog = &self.api.catalog;
         let current = outcome.current.as_ref();
@@ -169,7 +169,7 @@ impl DashboardsService {
         let space = validate_workspace(&request.workspace)?;
         let by = validate_actor(&request.actor)?;
         let id = TextId { kind: TextKind::Dashboard, workspace: space, name: &request.name };
-        let outcome = delete_revised(&self.api, call, by, id, None).await?;
+        let outcome = delete_text(&self.api, call, by, id, None).await?;
         Ok(v1::DeleteDashboardResponse { deleted: outcome.deleted })
     }
 

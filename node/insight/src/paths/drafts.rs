@@ -5,7 +5,7 @@ use sojourn_node_journeys::journeys::drafts;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::revised::{TextId, delete_revised, put_revised};
+use sojourn_node_runtime::revised::{TextId, commit_text_edit, delete_text};
 use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
 use tonic::Status;
@@ -32,9 +32,10 @@ pub(crate) async fn put(
     let id = TextId { kind: TextKind::PathsDraft, workspace: space, name: &request.name };
     let expected = request.expected_revision;
     let outcome = if request.text.is_empty() {
-        delete_revised(api, call, by, id, Some(expected)).await?
+        delete_text(api, call, by, id, Some(expected)).await?
     } else {
-        put_revised(api, call, by, id, |all, _| drafts::prepare_save(all, draft, expected)).await?
+        commit_text_edit(api, call, by, id, |all, _| drafts::prepare_save(all, draft, expected))
+            .await?
     };
 
     Ok(v1::PutDefinitionDraftResponse {

@@ -127,7 +127,7 @@ struct UnfinishedDraft {
 impl UnfinishedDraft {
     fn add_slice(&mut self, slice: Log) -> Result<(), Status> {
         let spec = &self.spec;
-        let snapshot = Snapshot::new(self.seen_types.share_with(&slice));
+        let snapshot = Snapshot::new(self.seen_types.record_and_extend_slice(&slice));
         let signals = snapshot.build_view(&spec.view, &spec.columns);
         let added = self.partial.add_slice(&signals, &|source| spec.generate(source));
         added.map_err(|error| draft_error_status(&error))

@@ -52,7 +52,7 @@ service!(PathsService {
     /// The members of the audiences that reports are limited to.
     members: Arc<members::MemberLists>,
     /// The long reports that await a retry.
-    parked: Arc<resumable::ParkedWork>,
+    parked: Arc<resumable::ParkedReportTasks>,
     /// Each request works with its own copy of the service, which has that request's progress.
     progress: Arc<progress::Progress>,
 });

@@ -33,7 +33,7 @@ pub(super) async fn run_pass<S: Send + 'static>(
                 Ok((log, state))
             };
             entry = api.compute_with_permit(call, work).await?;
-            api.progress.count_slice();
+            api.progress.record_slice_done();
         }
         visited.push(entry);
     }

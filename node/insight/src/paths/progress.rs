@@ -77,7 +77,7 @@ impl Progress {
         counts.slices_done = 0;
     }
 
-    pub(super) fn count_slice(&self) {
+    pub(super) fn record_slice_done(&self) {
         self.counts.lock().slices_done += 1;
     }
 

@@ -54,14 +54,14 @@ impl Drop for ReportTask {
 
 /// The work that awaits a retry.
 #[derive(Default)]
-pub struct ParkedWork {
+pub struct ParkedReportTasks {
     /// Each with the time at which it expires, the oldest first.
     waiting: Mutex<Vec<(Instant, ReportTask)>>,
     /// The requests that have work, whether or not it is parked.
     requests: Mutex<Vec<Weak<Request>>>,
 }
 
-impl ParkedWork {
+impl ParkedReportTasks {
     /// Returns the unanswered request with this key, or else a new one.
     fn find_or_add_request(&self, key: RequestKey) -> Arc<Request> {
         let mut all = self.requests.lock();
@@ -208,7 +208,7 @@ mod tests {
 
     #[tokio::test]
     async fn an_unfinished_report_is_resumed_only_when_the_same_caller_retries_the_request() {
-        let parked = Arc::new(ParkedWork::default());
+        let parked = Arc::new(ParkedReportTasks::default());
         let request = parked.find_or_add_request(key(1));
         let task = tokio::spawn(std::future::pending::<AnyResult>());
         parked.park(ReportTask { request: request.clone(), progress: Arc::default(), task });

@@ -21,7 +21,7 @@ pub(super) async fn compute_sliced_reports(
     requests: Vec<(SlicedLog, ReportSpec)>,
 ) -> Result<Vec<Result<String, Status>>, Status> {
     let mut answers = ReportResults::new();
-    let mut groups: Vec<(SlicedLog, ReportGroup)> = Vec::new();
+    let mut groups: Vec<(SlicedLog, ReportsOnLog)> = Vec::new();
     for (position, (log, question)) in requests.into_iter().enumerate() {
         if let Some(text) = log.report_cache_slot(&question).get() {
             answers.insert(position, Ok(text.clone()));
@@ -29,14 +29,14 @@ pub(super) async fn compute_sliced_reports(
         }
         let known = groups.iter().position(|(other, _)| other.is_same_as(&log));
         let index = known.unwrap_or_else(|| {
-            groups.push((log, ReportGroup::default()));
+            groups.push((log, ReportsOnLog::default()));
             groups.len() - 1
         });
         groups[index].1.unfinished.push(UnfinishedReport::new(position, question));
     }
 
     while !groups.is_empty() {
-        let mut visited = run_pass(api, call, groups, ReportGroup::add_slice).await?;
+        let mut visited = run_pass(api, call, groups, ReportsOnLog::add_slice).await?;
         let finish_pass = move || {
             for (log, group) in &mut visited {
                 group.finish_pass(log, &mut answers);
@@ -51,15 +51,15 @@ pub(super) async fn compute_sliced_reports(
 
 /// The reports on one log.
 #[derive(Default)]
-struct ReportGroup {
+struct ReportsOnLog {
     unfinished: Vec<UnfinishedReport>,
     seen_types: SeenTypes,
     has_seen_all_types: bool,
 }
 
-impl ReportGroup {
+impl ReportsOnLog {
     fn add_slice(&mut self, slice: Log) -> Result<(), Status> {
-        let snapshot = Snapshot::new(self.seen_types.share_with(&slice));
+        let snapshot = Snapshot::new(self.seen_types.record_and_extend_slice(&slice));
         for report in &mut self.unfinished {
             let Ok(partial) = &mut report.partial else { continue };
             if let Err(error) = partial.add_slice(&snapshot, &report.question) {

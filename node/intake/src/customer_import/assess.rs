@@ -15,7 +15,7 @@ use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::signal::{IMPORT_SOURCE, IMPORTED, Signal};
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::data::value::Value;
-use sojourn_node_journeys::lists::evidence::attach_answers;
+use sojourn_node_journeys::lists::evidence::attach_consent_answers;
 use sojourn_node_journeys::lists::keys::normalise_identifiers;
 use sojourn_node_journeys::lists::record::RowTargetRecord;
 use sojourn_node_journeys::lists::topics;
@@ -52,7 +52,7 @@ fn overall_consent(row: &v1::ImportedCustomer) -> ConsentState {
     } else if row.subscribed {
         ConsentState::Subscribed
     } else {
-        topics::implied_overall_answer(&row.topics)
+        topics::implied_overall_consent(&row.topics)
     }
 }
 
@@ -83,7 +83,7 @@ pub(super) fn import_signal(
         signal.attributes = Value::Map(attributes).to_json().into();
     }
 
-    attach_answers(&mut signal, uploader, overall_consent(row), topic_answers);
+    attach_consent_answers(&mut signal, uploader, overall_consent(row), topic_answers);
     Ok(signal)
 }
 
@@ -204,7 +204,7 @@ pub(super) fn assess(
     } else {
         assess_opt_outs(api, workspace, row, record.customer.as_deref(), false)
     };
-    result.topics = record.topic_refusals(api, &row.topics);
+    result.topics = record.predict_topic_opt_outs(api, &row.topics);
     reject(&mut result, reason);
     Ok(result)
 }

@@ -17,9 +17,9 @@ use sojourn_engine::owner::Shard;
 use sojourn_engine::request::CustomerKey;
 use sojourn_journey::data::signal::IMPORT_SOURCE;
 use sojourn_node_journeys::executions::run_blocking_read;
-use sojourn_node_journeys::lists::keys::{KeyLookup, RowKey};
-use sojourn_node_journeys::lists::topics::TopicWriter;
-use sojourn_node_journeys::lists::{IMPORT_ACTOR, evidence, validate_row_options};
+use sojourn_node_journeys::lists::keys::{KeyLookup, RecordKeyResult};
+use sojourn_node_journeys::lists::topics::TopicChoiceWriter;
+use sojourn_node_journeys::lists::{IMPORT_ACTOR, evidence, validate_row_lists_and_topics};
 use sojourn_node_messaging::suppressions;
 use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -63,7 +63,7 @@ impl ImportService {
         if rows.is_empty() {
             return Ok(v1::ImportCustomersResponse::default());
         }
-        let sending_call = evidence::authorize_signals(
+        let sending_call = evidence::authorize_sending_as_node(
             &self.api,
             &call,
             customers::Import::PATH,
@@ -71,7 +71,7 @@ impl ImportService {
             IMPORT_SOURCE,
         )?;
         for row in rows {
-            validate_row_options(&self.api, space, &row.lists, &row.topics)?;
+            validate_row_lists_and_topics(&self.api, space, &row.lists, &row.topics)?;
         }
 
         let started = clock::wall().0;
@@ -124,7 +124,7 @@ impl ImportService {
         call: CallContext,
         space: &str,
         rows: &[v1::ImportedCustomer],
-        keys: &[RowKey],
+        keys: &[RecordKeyResult],
     ) -> Result<Vec<v1::ImportResult>, Status> {
         let mut results = vec![v1::ImportResult::default(); rows.len()];
         let mut shards: BTreeMap<u16, Vec<KeyedRow>> = BTreeMap::new();
@@ -227,10 +227,10 @@ impl ImportService {
         &self,
         space: &str,
         rows: &[v1::ImportedCustomer],
-        keys: &[RowKey],
+        keys: &[RecordKeyResult],
         results: &[v1::ImportResult],
     ) -> Result<(), Status> {
-        let mut writer = TopicWriter::new(&self.api, space);
+        let mut writer = TopicChoiceWriter::new(&self.api, space);
         for ((row, key), result) in rows.iter().zip(keys).zip(results) {
             if let Ok(key) = key
                 && let Some(changes) = &result.topics
@@ -303,7 +303,7 @@ impl ImportService {
 /// Leaves a rejected row only the key of the record that needs its opt-out.
 fn address_rejected_rows_by_key(
     rows: &mut [v1::ImportedCustomer],
-    keys: &[RowKey],
+    keys: &[RecordKeyResult],
     results: &[v1::ImportResult],
 ) {
     for ((row, key), result) in rows.iter_mut().zip(keys).zip(results) {

@@ -179,9 +179,9 @@ impl HooksService {
         let state = self.api.catalog.state();
         let stored = state.hooks.get(space, &hook.name).map(|stored| hook_settings(stored));
 
-        let journey = forms::journey::journey_text(hook);
-        let sets_email =
-            journey.is_some() && journey != stored.as_ref().and_then(forms::journey::journey_text);
+        let journey = forms::journey::confirmation_journey_text(hook);
+        let sets_email = journey.is_some()
+            && journey != stored.as_ref().and_then(forms::journey::confirmation_journey_text);
         if sets_email || forms::validate::sets_unconfirmed_removal_period(stored.as_ref(), hook) {
             call.caller.require(&state.access, Permission::JourneysPublish, space)?;
         }
@@ -303,7 +303,7 @@ impl HooksService {
                 hook.name
             ));
         }
-        warnings.extend(forms::validate::removal_warning(before.as_ref(), &hook));
+        warnings.extend(forms::validate::unconfirmed_removal_warning(before.as_ref(), &hook));
         if let Some(key) = &hook.write_key {
             let view = self.api.catalog.newest_view();
             warnings.extend(validate::identity_warning(key, view.identity(space)));
@@ -334,7 +334,8 @@ impl HooksService {
                 old_until: known.map_or(0, |known| known.old_until),
             };
             Ok(Some(HookChange {
-                form_journey: self.form_journey_change(&hook, forms::journey::journey_text(&hook)),
+                form_journey: self
+                    .form_journey_change(&hook, forms::journey::confirmation_journey_text(&hook)),
                 ..hook_change(space, &hook.name, Some(saved))
             }))
         };

@@ -21,7 +21,7 @@ use sojourn_node_journeys::journeys::JourneysService;
 use sojourn_node_runtime::errors::with_reason;
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::revised::{TextEdit, TextId, put_revised};
+use sojourn_node_runtime::revised::{TextEdit, TextId, commit_text_edit};
 use sojourn_node_runtime::service;
 use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
@@ -123,7 +123,7 @@ impl IntegrationsService {
             let text = serde_json::to_string(record).map_err(|error| error.to_string())?;
             Ok(TextEdit::Save(Box::new(CatalogDraft { text, ..Default::default() })))
         };
-        put_revised(&self.api, call, by, id, decide).await.map(drop)
+        commit_text_edit(&self.api, call, by, id, decide).await.map(drop)
     }
 
     /// Deletes an integration's hook, its endpoint or both. The endpoint goes first, because it may

@@ -1,7 +1,7 @@
 //! Works out, without changing anything, what a list's signal would do for one person.
 
 use crate::executions::read_error_status;
-use crate::lists::keys::RowKey;
+use crate::lists::keys::RecordKeyResult;
 use crate::lists::record::RowTargetRecord;
 use crate::lists::review::{DeliveryPrediction, predicted_incident};
 use crate::lists::values::{add_list_items, overwritten_list_items, parse_json_object};
@@ -80,7 +80,7 @@ impl EnrolmentSettings {
         &self,
         index: usize,
         member: &v1::AudienceMember,
-        key: RowKey,
+        key: RecordKeyResult,
     ) -> Result<Candidate, String> {
         let mut data = self.data.clone();
         data.extend(parse_json_object(&member.data).map_err(|why| format!("data: {why}"))?);
@@ -99,9 +99,9 @@ impl EnrolmentSettings {
         let overall_answer = if member.subscribed {
             v1::ConsentState::Subscribed
         } else {
-            topics::implied_overall_answer(&member.topics)
+            topics::implied_overall_consent(&member.topics)
         };
-        evidence::attach_answers(&mut sent, "", overall_answer, Vec::new());
+        evidence::attach_consent_answers(&mut sent, "", overall_answer, Vec::new());
 
         let checked = validate_signal(sent).map_err(|violations| {
             let reasons = violations.iter().map(|violation| {
@@ -166,7 +166,7 @@ impl EnrolmentSettings {
                 .map_err(|e| read_error_status(&e))?
         };
         if result.status() != Enrolled {
-            result.topics = record.topic_refusals(api, &candidate.topics);
+            result.topics = record.predict_topic_opt_outs(api, &candidate.topics);
         }
         Ok(result)
     }

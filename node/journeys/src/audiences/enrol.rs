@@ -5,9 +5,9 @@ use super::{AudiencesService, live_version};
 use crate::executions::run_blocking_read;
 use crate::limits;
 use crate::lists::keys::KeyLookup;
-use crate::lists::topics::{self, TopicWriter};
-use crate::lists::values::parse_shared_data;
-use crate::lists::{evidence, validate_row_options};
+use crate::lists::topics::{self, TopicChoiceWriter};
+use crate::lists::values::parse_shared_signal_data;
+use crate::lists::{evidence, validate_row_lists_and_topics};
 use prost::Message;
 use sojourn_engine::clock;
 use sojourn_engine::convert::value::identifier_to_proto;
@@ -42,7 +42,7 @@ impl AudiencesService {
         call: CallContext,
         request: v1::EnrolRequest,
     ) -> Result<v1::EnrolResponse, Status> {
-        let campaign = Arc::new(validate_campaign(&self.api, &request)?);
+        let campaign = Arc::new(validate_enrolment_settings(&self.api, &request)?);
         let lookup = KeyLookup {
             api: &self.api,
             call: &call,
@@ -82,18 +82,20 @@ impl AudiencesService {
         let mut parts = Vec::new();
         for (shard, candidates) in shards {
             let call = call.for_shard(shard);
-            parts.push(self.assess(call, shard, &request, &campaign, candidates));
+            parts.push(
+                self.assess_candidates_in_shard(call, shard, &request, &campaign, candidates),
+            );
         }
         let parts = futures::future::try_join_all(parts).await?;
         let mut assessed = Vec::from_iter(parts.into_iter().flatten());
         if !request.dry_run {
             // Only the invalid and repeated members have a result so far.
-            let mut topic_writer = TopicWriter::new(&self.api, &campaign.workspace);
+            let mut topic_writer = TopicChoiceWriter::new(&self.api, &campaign.workspace);
             for ((member, key), result) in request.members.iter().zip(&record_keys).zip(&results) {
                 if let Ok(key) = key
                     && matches!(result.status(), Rejected | AlreadyEnrolled)
                 {
-                    topic_writer.add_refusals(key, member);
+                    topic_writer.add_member_opt_outs(key, member);
                 }
             }
             self.apply_enrolments(call, &campaign, topic_writer, &mut assessed).await?;
@@ -110,7 +112,7 @@ impl AudiencesService {
         &self,
         mut call: CallContext,
         campaign: &EnrolmentSettings,
-        mut topic_writer: TopicWriter<'_>,
+        mut topic_writer: TopicChoiceWriter<'_>,
         assessed: &mut [AssessedCandidate],
     ) -> Result<(), Status> {
         let workspace = &campaign.workspace;
@@ -118,7 +120,7 @@ impl AudiencesService {
         let has_answers =
             |(one, _): &AssessedCandidate| one.statement.is_some() || !one.topics.is_empty();
         if !topic_writer.is_empty() || assessed.iter().any(has_answers) {
-            call = evidence::authorize_signals(
+            call = evidence::authorize_sending_as_node(
                 &self.api,
                 &call,
                 rpc::audiences::Enrol::PATH,
@@ -141,7 +143,12 @@ impl AudiencesService {
             }
             if result.status() == Enrolled {
                 let answers = topics::effective_answers(&candidate.topics, result.topics.as_ref());
-                evidence::attach_answers(&mut signal, &uploader, candidate.overall_answer, answers);
+                evidence::attach_consent_answers(
+                    &mut signal,
+                    &uploader,
+                    candidate.overall_answer,
+                    answers,
+                );
                 signals.push(signal);
                 predicted.push(result);
             }
@@ -151,7 +158,7 @@ impl AudiencesService {
         let batch = v1::SendBatchRequest { workspace: workspace.clone(), signals };
         let sent = send_batch(&self.api, call, batch).await?;
         for (result, item) in predicted.into_iter().zip(sent.results) {
-            if let Some(other) = unexpected_result(campaign, item) {
+            if let Some(other) = enrolment_result_if_mispredicted(campaign, item) {
                 *result = v1::Enrolment { topics: result.topics.take(), ..other };
             }
         }
@@ -159,7 +166,7 @@ impl AudiencesService {
     }
 
     /// Has a shard's owner work out what each candidate's signal would do.
-    async fn assess(
+    async fn assess_candidates_in_shard(
         &self,
         call: CallContext,
         shard: u16,
@@ -206,7 +213,7 @@ impl AudiencesService {
 }
 
 /// Validates the parts of a request that apply to all members.
-fn validate_campaign(
+fn validate_enrolment_settings(
     api: &ApiContext,
     request: &v1::EnrolRequest,
 ) -> Result<EnrolmentSettings, Status> {
@@ -216,9 +223,9 @@ fn validate_campaign(
         return Err(errors::invalid_field("members", text));
     }
     for member in &request.members {
-        validate_row_options(api, space, &member.lists, &member.topics)?;
+        validate_row_lists_and_topics(api, space, &member.lists, &member.topics)?;
     }
-    let data = parse_shared_data(&request.data)?;
+    let data = parse_shared_signal_data(&request.data)?;
 
     let (version, journey) = live_version(api, space, &request.journey)?;
     let kind = if request.to_enrolled {
@@ -272,7 +279,10 @@ fn follow_up_signal_type(journey: &CompiledJourney, wanted: &str) -> Result<Stri
 }
 
 /// The result of a signal that did not have its predicted effect, as when a cap was reached.
-fn unexpected_result(campaign: &EnrolmentSettings, item: v1::ItemResult) -> Option<v1::Enrolment> {
+fn enrolment_result_if_mispredicted(
+    campaign: &EnrolmentSettings,
+    item: v1::ItemResult,
+) -> Option<v1::Enrolment> {
     use v1::fate::Fate;
     use v1::item_result::Result::{Error, Receipt};
     let receipt = match item.result {

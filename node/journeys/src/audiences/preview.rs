@@ -19,7 +19,7 @@ use sojourn_journey::customers::audience::{
 use sojourn_journey::data::reading::ParsingRules;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
-use sojourn_journey::executions::decide::{Moment, is_ended_by_edit};
+use sojourn_journey::executions::decide::{Moment, is_ended_by_audience_edit};
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -239,7 +239,7 @@ impl DefinitionComparison {
                 change.exempt_runs_if_change_reverted(&record.customer);
                 let ended = record.executions.iter().filter(|run| {
                     view.version_of(&self.workspace, run).is_some_and(|version| {
-                        is_ended_by_edit(&change, version, run, &customer, moment)
+                        is_ended_by_audience_edit(&change, version, run, &customer, moment)
                     })
                 });
                 page.exits += ended.count() as u64;

@@ -6,12 +6,12 @@ use super::estimate::count_or_estimate;
 use super::validate::authorize_sending;
 use super::{BatchesService, reach, read};
 use crate::audiences::live_version;
-use crate::lists::values::parse_shared_data;
+use crate::lists::values::parse_shared_signal_data;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::batches::{enrolment, new_enrolment_batch};
 use sojourn_engine::catalog::view::journey_state_from_proto;
 use sojourn_engine::clock;
-use sojourn_journey::customers::list_signal::{ListSignal, check_shared_data};
+use sojourn_journey::customers::list_signal::{ListSignal, check_enrolment_data};
 use sojourn_journey::customers::plan::JourneyState;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::feature::Feature;
@@ -32,7 +32,7 @@ pub(super) async fn check_before_forwarding(
     if request.estimate && request.at_most.is_some() {
         return Err(invalid_field("estimate", "an estimate enrols nobody; omit it or `at_most`"));
     }
-    if !parse_shared_data(&request.data)?.is_empty() {
+    if !parse_shared_signal_data(&request.data)?.is_empty() {
         api.require_feature(Feature::ListOptions)?;
     }
     Ok(())
@@ -44,7 +44,7 @@ pub(super) async fn enrol(
     request: &v1::EnrolAudienceRequest,
 ) -> Result<v1::EnrolAudienceResponse, Status> {
     let space = validate_workspace(&request.workspace)?;
-    let data = parse_shared_data(&request.data)?;
+    let data = parse_shared_signal_data(&request.data)?;
     let enrol = Enrol {
         audience: request.audience.clone(),
         journey: request.journey.clone(),
@@ -60,7 +60,7 @@ pub(super) async fn enrol(
         let signal = ListSignal::AudienceEntry(&request.audience);
         response.journey_fields = signal.fields(&journey);
         response.time_fields = signal.time_fields(&journey);
-        data_check = check_shared_data(&journey, &data, clock::wall())
+        data_check = check_enrolment_data(&journey, &data, clock::wall())
             .map_err(|why| invalid_field("data", why));
     }
 

@@ -42,7 +42,8 @@ fn extrapolate(answers: &[BatchAnswer]) -> Option<v1::ReachEstimate> {
         excluded += answer.excluded.iter().map(|reason| reason.count).sum::<u64>();
     }
 
-    let scale_up = |count: u64| round_to_two_digits((count as f64 / sampled).round() as u64);
+    let scale_up =
+        |count: u64| round_to_two_significant_digits((count as f64 / sampled).round() as u64);
     (members >= MIN_SAMPLED_MEMBERS).then(|| v1::ReachEstimate {
         members: scale_up(members),
         reached: scale_up(members.saturating_sub(excluded)),
@@ -50,7 +51,7 @@ fn extrapolate(answers: &[BatchAnswer]) -> Option<v1::ReachEstimate> {
     })
 }
 
-fn round_to_two_digits(number: u64) -> u64 {
+fn round_to_two_significant_digits(number: u64) -> u64 {
     let unit = 10_u64.pow(number.max(10).ilog10() - 1);
     number.saturating_add(unit / 2) / unit * unit
 }

@@ -150,8 +150,8 @@ async fn validate_and_build_record(
     let mut warnings = Vec::from_iter(warnings.map(|warning| warning.message));
     warnings.extend(resend_warning);
     warnings.extend(content_warnings(&[subject.as_str()], ""));
-    warnings.extend(email::subject_warning(api, space, content));
-    warnings.extend(tracking::recipient_warnings(api, space, content));
+    warnings.extend(email::subject_override_warning(api, space, content));
+    warnings.extend(tracking::broadcast_audience_warnings(api, space, content));
 
     let record = CatalogBroadcast {
         workspace: space.to_owned(),
@@ -174,7 +174,10 @@ pub(super) async fn check_preview(
     _: &CallContext,
     request: &v1::PreviewBroadcastRequest,
 ) -> Result<(), Status> {
-    request.content.iter().try_for_each(|content| email::check_options(api, content))
+    request
+        .content
+        .iter()
+        .try_for_each(|content| email::check_feature_support_and_limits(api, content))
 }
 
 /// See [`check_preview`].
@@ -183,7 +186,10 @@ pub(super) async fn check_send(
     _: &CallContext,
     request: &v1::SendBroadcastRequest,
 ) -> Result<(), Status> {
-    request.content.iter().try_for_each(|content| email::check_options(api, content))
+    request
+        .content
+        .iter()
+        .try_for_each(|content| email::check_feature_support_and_limits(api, content))
 }
 
 pub(super) async fn preview(

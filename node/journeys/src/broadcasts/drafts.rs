@@ -10,7 +10,7 @@ use sojourn_engine::catalog::{SavedTexts, TextKind};
 use sojourn_node_runtime::errors::invalid_field;
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::revised::{TextId, delete_revised, put_revised};
+use sojourn_node_runtime::revised::{TextId, commit_text_edit, delete_text};
 use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
 use std::cmp::Reverse;
@@ -27,7 +27,7 @@ pub(super) async fn put(
     check_name(name)?;
 
     let mut content = request.content.clone().unwrap_or_default();
-    email::check_options(api, &content)?;
+    email::check_feature_support_and_limits(api, &content)?;
     let text = std::mem::take(&mut content.email);
     let limit = limits::MAX_BROADCAST_SETTINGS_BYTES;
     if content.encoded_len() > limit {
@@ -52,7 +52,7 @@ pub(super) async fn put(
         prepare_save(all, draft, request.expected_revision.unwrap_or(revision))
     };
     let id = TextId { kind: TextKind::BroadcastDraft, workspace: space, name };
-    let outcome = put_revised(api, call, by, id, save).await?;
+    let outcome = commit_text_edit(api, call, by, id, save).await?;
     Ok(v1::PutBroadcastDraftResponse {
         saved: !outcome.conflict,
         draft: outcome.current.as_deref().map(|saved| to_proto(saved, &saved.text)),
@@ -84,7 +84,7 @@ pub(super) async fn delete(
     let space = validate_workspace(&request.workspace)?;
     let by = validate_actor(&request.actor)?;
     let id = TextId { kind: TextKind::BroadcastDraft, workspace: space, name: &request.name };
-    let outcome = delete_revised(api, call, by, id, None).await?;
+    let outcome = delete_text(api, call, by, id, None).await?;
     Ok(v1::DeleteBroadcastDraftResponse { deleted: outcome.deleted })
 }
 

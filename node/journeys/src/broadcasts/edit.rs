@@ -29,12 +29,12 @@ pub(super) async fn replace_email(
         return Err(invalid_field("email", "expected the email's text"));
     }
     let content = v1::BroadcastContent { email: request.email.clone(), ..Default::default() };
-    email::check_options(api, &content)?;
+    email::check_feature_support_and_limits(api, &content)?;
     let state = committed_catalog(api, call).await?;
-    let edited = with_email(find(&state, space, name)?, &request.email);
+    let edited = broadcast_with_email(find(&state, space, name)?, &request.email);
     email::validate_inline_email(&state, &edited).await?;
 
-    let replace = |state: &CatalogState| prepare_change(state, space, request);
+    let replace = |state: &CatalogState| prepare_email_replacement(state, space, request);
     api.catalog
         .change(by, call.time_left(), replace)
         .await
@@ -43,13 +43,13 @@ pub(super) async fn replace_email(
     read::with_counts(api, call, &state, find(&state, space, name)?).await
 }
 
-fn with_email(old: &CatalogBroadcast, text: &str) -> CatalogBroadcast {
+fn broadcast_with_email(old: &CatalogBroadcast, text: &str) -> CatalogBroadcast {
     let mut new = old.clone();
     text.clone_into(&mut new.content.get_or_insert_default().email);
     new
 }
 
-fn prepare_change(
+fn prepare_email_replacement(
     state: &CatalogState,
     space: &str,
     request: &v1::EditBroadcastRequest,
@@ -71,7 +71,7 @@ fn prepare_change(
         return Err(format!("someone else has edited the email of broadcast {name} meanwhile"));
     }
 
-    let new = with_email(old, &request.email);
+    let new = broadcast_with_email(old, &request.email);
     email::check_layout(state, &new)?;
     Ok(Some(Change::Broadcast(BroadcastChange { broadcast: Some(new), batch: None })))
 }

@@ -28,7 +28,10 @@ use xxhash_rust::xxh3::Xxh3;
 
 /// Checks that the cluster supports a broadcast's own email, subject and tags, and that they are
 /// within their limits.
-pub(super) fn check_options(api: &ApiContext, content: &BroadcastContent) -> Result<(), Status> {
+pub(super) fn check_feature_support_and_limits(
+    api: &ApiContext,
+    content: &BroadcastContent,
+) -> Result<(), Status> {
     if content.utm_tags || !content.email.is_empty() || !content.subject.is_empty() {
         api.require_feature(Feature::BroadcastEmails)?;
     }
@@ -72,7 +75,7 @@ pub(super) async fn validate_inline_email(
 }
 
 /// A warning if one subject replaces those of several languages.
-pub(super) fn subject_warning(
+pub(super) fn subject_override_warning(
     api: &ApiContext,
     space: &str,
     content: &BroadcastContent,
@@ -89,10 +92,13 @@ pub(super) async fn render_sample(
     record: CatalogBroadcast,
 ) -> Result<v1::PreviewTemplateResponse, Status> {
     let library = api.actions.templates(&record.workspace).with_broadcast_email(&record);
-    run_blocking_read(move || Ok(render(&api, &library, &record, &template_name(&record)))).await
+    run_blocking_read(move || {
+        Ok(render_variant_sample(&api, &library, &record, &template_name(&record)))
+    })
+    .await
 }
 
-fn render(
+fn render_variant_sample(
     api: &ApiContext,
     library: &Library,
     record: &CatalogBroadcast,
@@ -119,7 +125,7 @@ fn render(
 }
 
 /// A hash of a template's variants and their layouts.
-fn hash_texts(library: &Library, template: &str) -> u64 {
+fn hash_template_and_layouts(library: &Library, template: &str) -> u64 {
     let mut hasher = Xxh3::new();
     for variant in library.with_variants(template) {
         hasher.update(variant.text.as_bytes());
@@ -139,7 +145,7 @@ pub(super) async fn with_copy_of_current_email(
     api.require_feature(Feature::BroadcastEmails).ok()?;
     let library = api.actions.templates(&record.workspace);
     let template = template_name(record);
-    let copied_texts_hash = hash_texts(&library, &template);
+    let copied_texts_hash = hash_template_and_layouts(&library, &template);
     if copied_texts_hash == record.copied_texts_hash {
         return None;
     }
@@ -154,7 +160,7 @@ pub(super) async fn with_copy_of_current_email(
         let since = clock::wall().0;
         let is_own = record.content.iter().any(|content| !content.email.is_empty());
         for variant in library.with_variants(&template) {
-            let sample = render(&api, &library, &record, &variant.journey);
+            let sample = render_variant_sample(&api, &library, &record, &variant.journey);
             let copy = BroadcastEmailCopy {
                 since,
                 language: split_name(&variant.journey).1.unwrap_or_default().to_owned(),

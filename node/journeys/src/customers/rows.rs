@@ -67,14 +67,14 @@ impl CustomersService {
         for part in parts {
             page.rows.extend(part.rows);
             for (heading, rank) in part.headings {
-                add_heading(&mut page, heading, rank);
+                add_heading_with_lowest_rank(&mut page, heading, rank);
             }
         }
         Ok(page)
     }
 }
 
-fn add_heading(page: &mut ListCustomerRowsResponse, heading: String, rank: u32) {
+fn add_heading_with_lowest_rank(page: &mut ListCustomerRowsResponse, heading: String, rank: u32) {
     let lowest = page.headings.entry(heading).or_insert(rank);
     *lowest = rank.min(*lowest);
 }
@@ -115,7 +115,7 @@ fn list_in_shard(
             ..Default::default()
         };
         for cell in cells::customer_cells(&catalog, space, &policy, customer) {
-            add_heading(&mut page, cell.heading.clone(), cell.group as u32);
+            add_heading_with_lowest_rank(&mut page, cell.heading.clone(), cell.group as u32);
             row.cells.insert(cell.heading, cell.text);
         }
         bytes += row.encoded_len();

@@ -29,7 +29,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// The size of one request's tags as JSON. Each customer's signal repeats them.
 const MAX_TAG_CHANGE_BYTES: usize = 2 << 10;
-const MEMBERS_PER_REQUEST: u32 = 500;
+const MEMBERS_TAGGED_PER_REQUEST: u32 = 500;
 
 impl CustomersService {
     pub(super) async fn change_tags(
@@ -88,7 +88,7 @@ impl CustomersService {
         let listing = v1::ListAudienceMembersRequest {
             workspace: request.workspace.clone(),
             name: request.audience.clone(),
-            page_size: MEMBERS_PER_REQUEST,
+            page_size: MEMBERS_TAGGED_PER_REQUEST,
             page_token: request.page_token.clone(),
             ..Default::default()
         };

@@ -249,8 +249,12 @@ fn visit_executions_up_to_hash(
         let mut executions = Vec::new();
         if filter.may_have_ended() {
             let hashes = slots.iter().map(|(hash, _)| *hash);
-            executions =
-                slot_filter.read_ended(shard, hashes, (lowest, end), MAX_ENDED_PER_READ)?;
+            executions = slot_filter.read_ended_executions(
+                shard,
+                hashes,
+                (lowest, end),
+                MAX_ENDED_PER_READ,
+            )?;
             if executions.len() == MAX_ENDED_PER_READ {
                 // The next iteration reads the rest of these customers.
                 end = executions.last().map_or(end, |e| e.key);

@@ -30,7 +30,7 @@ pub(crate) struct MissedSignalReader<'a> {
 impl MissedSignalReader<'_> {
     /// Reads the signals that arrived within a period before now; `None` if none of them matters.
     pub fn read_recent_signals(&self, period: Span) -> Result<Option<RecalledHistory>, ReadError> {
-        self.read(self.catch_up_window(period))
+        self.read_signals_in_window(self.catch_up_window(period))
     }
 
     /// The move that the execution has missed, however long ago.
@@ -66,7 +66,7 @@ impl MissedSignalReader<'_> {
         let mut window = CatchUpWindow::for_prediction(self.execution, since);
         window.occurred_after = since;
         window.decided_after = since;
-        if let Some(history) = self.read(window)? {
+        if let Some(history) = self.read_signals_in_window(window)? {
             let unused = explain_signals_before_visit(self.compiled, self.execution, why, &history);
             response.out_of_order.extend(unused);
         }
@@ -77,9 +77,12 @@ impl MissedSignalReader<'_> {
         CatchUpWindow::for_prediction(self.execution, self.now.plus(Span(-period.0)))
     }
 
-    fn read(&self, window: CatchUpWindow) -> Result<Option<RecalledHistory>, ReadError> {
+    fn read_signals_in_window(
+        &self,
+        window: CatchUpWindow,
+    ) -> Result<Option<RecalledHistory>, ReadError> {
         let history = self.empty_history(window);
-        recall::read_all_records(&self.shard.context, self.hash, self.record, history)
+        recall::fill_history_for_query(&self.shard.context, self.hash, self.record, history)
     }
 
     fn empty_history(&self, window: CatchUpWindow) -> RecalledHistory {

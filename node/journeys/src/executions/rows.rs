@@ -210,7 +210,7 @@ impl Selection<'_> {
         let mut is_complete = !self.is_partial;
         for (group, block) in self.candidate_groups() {
             let state = group.state as usize;
-            if !group.is_divided_by(&all_boundaries) {
+            if !group.straddles_boundary(&all_boundaries) {
                 add(state, &group.earliest_times(), group.member_count());
             } else if self.is_out_of_time() {
                 is_complete = false;
@@ -233,7 +233,7 @@ impl Selection<'_> {
             .groups()
             .filter(|(group, _)| is_wanted[group.state as usize])
             .filter(|(group, _)| {
-                group.is_divided_by(&boundaries)
+                group.straddles_boundary(&boundaries)
                     || self.filter.matches_times(&group.earliest_times())
             })
             .collect()

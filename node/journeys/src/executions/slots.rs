@@ -56,7 +56,7 @@ impl SlotFilter {
     }
 
     /// Reads up to `limit` ended executions in a range of keys, whose customers have these `hashes`.
-    pub fn read_ended(
+    pub fn read_ended_executions(
         &self,
         shard: &Shard,
         hashes: impl Iterator<Item = u64>,

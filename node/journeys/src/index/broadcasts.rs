@@ -60,7 +60,7 @@ impl TimeBounds {
         }
     }
 
-    fn is_divided_by(self, boundary: i64) -> bool {
+    fn straddles_boundary(self, boundary: i64) -> bool {
         self.earliest < boundary && boundary <= self.latest
     }
 }
@@ -92,8 +92,10 @@ impl RecipientGroup {
     }
 
     /// Whether the members may have times on both sides of one of these period boundaries.
-    pub fn is_divided_by(&self, boundaries: &[i64]) -> bool {
-        boundaries.iter().any(|at| self.started.is_divided_by(*at) || self.ended.is_divided_by(*at))
+    pub fn straddles_boundary(&self, boundaries: &[i64]) -> bool {
+        boundaries
+            .iter()
+            .any(|at| self.started.straddles_boundary(*at) || self.ended.straddles_boundary(*at))
     }
 
     fn can_merge_with(&self, other: &RecipientGroup) -> bool {
@@ -194,16 +196,16 @@ impl RecipientBlock {
             Err(position) => position,
         };
         self.hashes.insert(position, hash);
-        let below = bits_below(position);
-        self.map_members(|members| (members & below) | ((members & !below) << 1));
+        let below = bit_mask_below(position);
+        self.update_member_bitmaps(|members| (members & below) | ((members & !below) << 1));
         position
     }
 
     fn remove(&mut self, hash: u64) {
         if let Ok(position) = self.hashes.binary_search(&hash) {
             self.hashes.remove(position);
-            let below = bits_below(position);
-            self.map_members(|members| (members & below) | ((members >> 1) & !below));
+            let below = bit_mask_below(position);
+            self.update_member_bitmaps(|members| (members & below) | ((members >> 1) & !below));
         }
     }
 
@@ -211,13 +213,13 @@ impl RecipientBlock {
         let half = self.hashes.len() / 2;
         let mut upper =
             RecipientBlock { hashes: self.hashes.split_off(half), groups: self.groups.clone() };
-        upper.map_members(|members| members >> half);
-        self.map_members(|members| members & bits_below(half));
+        upper.update_member_bitmaps(|members| members >> half);
+        self.update_member_bitmaps(|members| members & bit_mask_below(half));
         upper
     }
 
     /// Changes each group's bits, and drops the groups that become empty.
-    fn map_members(&mut self, change: impl Fn(u128) -> u128) {
+    fn update_member_bitmaps(&mut self, change: impl Fn(u128) -> u128) {
         self.groups.retain_mut(|group| {
             group.members = change(group.members);
             group.members != 0
@@ -225,7 +227,7 @@ impl RecipientBlock {
     }
 }
 
-fn bits_below(position: usize) -> u128 {
+fn bit_mask_below(position: usize) -> u128 {
     (1 << position) - 1
 }
 
@@ -270,8 +272,8 @@ mod tests {
         assert!(summary.blocks.is_empty());
     }
 
-    #[test]
-    fn a_year_of_newsletters_takes_under_a_byte_per_email_and_a_time_cutoff_splits_one_group() {
+    /// Weekly broadcasts to 1,000 customers, whose executions start a microsecond apart.
+    fn year_of_newsletters() -> BroadcastSummary {
         let mut summary = BroadcastSummary::default();
         for hash in 0..1_000_u64 {
             for week in 0..52 {
@@ -279,8 +281,21 @@ mod tests {
                 summary.add(hash, execution(week, time));
             }
         }
+        summary
+    }
 
+    #[test]
+    fn a_summary_of_a_year_of_newsletters_takes_under_a_byte_per_email() {
+        let summary = year_of_newsletters();
         assert!(summary.bytes() < 52_000, "{} bytes", summary.bytes());
-        assert_eq!(summary.groups().filter(|(group, _)| group.is_divided_by(&[300])).count(), 1);
+    }
+
+    #[test]
+    fn a_period_that_starts_during_one_broadcast_divides_only_that_broadcasts_group() {
+        let summary = year_of_newsletters();
+        assert_eq!(
+            summary.groups().filter(|(group, _)| group.straddles_boundary(&[300])).count(),
+            1
+        );
     }
 }

@@ -14,7 +14,7 @@ const TIME_UNITS_MICROS: [i64; 3] = [1, 1_000, 1_000_000];
 
 /// Where a number is in a row.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
-struct Field {
+struct FieldEncoding {
     is_present: bool,
     offset: u8,
     /// The number of bytes. Zero takes none.
@@ -23,10 +23,10 @@ struct Field {
     unit: u8,
 }
 
-impl Field {
+impl FieldEncoding {
     /// Appends a number to a row.
-    fn write(number: Option<i64>, row: &mut Vec<u8>) -> Field {
-        let Some(number) = number else { return Field::default() };
+    fn write(number: Option<i64>, row: &mut Vec<u8>) -> FieldEncoding {
+        let Some(number) = number else { return FieldEncoding::default() };
         let unit =
             TIME_UNITS_MICROS.iter().rposition(|unit| number % unit == 0).unwrap_or_default();
         let scaled = number / TIME_UNITS_MICROS[unit];
@@ -36,7 +36,7 @@ impl Field {
 
         let offset = row.len() as u8;
         row.extend_from_slice(&zigzag.to_le_bytes()[..width]);
-        Field { is_present: true, offset, width: width as u8, unit: unit as u8 }
+        FieldEncoding { is_present: true, offset, width: width as u8, unit: unit as u8 }
     }
 
     #[inline]
@@ -66,8 +66,8 @@ struct Layout {
     state: u32,
     journey_slot: u64,
     /// Relative to the ID of the customer's first run of the journey.
-    id: [Field; 3],
-    times: [Field; 5],
+    id: [FieldEncoding; 3],
+    times: [FieldEncoding; 5],
     /// The total width of the fields.
     width: u8,
 }
@@ -102,8 +102,8 @@ impl Layouts {
         let id = [customer ^ hash, slot ^ journey_slot, u64::from(run ^ 1)];
 
         let mut fields = Vec::with_capacity(size_of::<RowValues>());
-        let id = id.map(|part| Field::write(Some(part.cast_signed()), &mut fields));
-        let times = times.to_delta_encoding().map(|time| Field::write(time, &mut fields));
+        let id = id.map(|part| FieldEncoding::write(Some(part.cast_signed()), &mut fields));
+        let times = times.to_delta_encoding().map(|time| FieldEncoding::write(time, &mut fields));
         let layout = Layout { state, journey_slot, id, times, width: fields.len() as u8 };
 
         let number = *self.numbers.entry(layout).or_insert_with(|| {
@@ -142,7 +142,8 @@ impl Row<'_> {
     }
 
     pub fn id(self) -> ListPosition {
-        let read = |field: Field| field.read(self.fields).unwrap_or_default().cast_unsigned();
+        let read =
+            |field: FieldEncoding| field.read(self.fields).unwrap_or_default().cast_unsigned();
         let [customer, slot, run] = self.layout.id.map(read);
         (customer ^ self.hash, slot ^ self.layout.journey_slot, run as u32 ^ 1)
     }
@@ -205,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn a_day_long_execution_takes_14_bytes_or_11_if_it_starts_on_a_whole_second() {
+    fn a_packed_row_for_a_one_day_execution_uses_14_bytes_or_11_if_it_starts_on_a_whole_second() {
         for (started, bytes) in [(1_800_000_000_000_000, 11), (1_800_000_000_123_456, 14)] {
             let times = ExecutionTimes::from_start_and_end(started, started + 86_400_000_001);
             let values = RowValues { hash: 5, state: 0, journey_slot: 77, id: (5, 77, 3), times };

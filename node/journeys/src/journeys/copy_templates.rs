@@ -11,7 +11,7 @@ use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::revised::{TextId, put_revised};
+use sojourn_node_runtime::revised::{TextId, commit_text_edit};
 use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
 use std::collections::BTreeSet;
@@ -71,7 +71,7 @@ pub(super) async fn copy(
             templates::prepare_save(all, new, expected, with_history)
                 .map_err(|why| format!("the draft was saved, but template `{name}` was not: {why}"))
         };
-        if put_revised(api, call, by, id, save).await?.conflict {
+        if commit_text_edit(api, call, by, id, save).await?.conflict {
             kept.push(name.clone());
         } else {
             copied.push(name.clone());
@@ -117,7 +117,7 @@ async fn copy_pictures(
             pictures::prepare_save(all, &put, space)
                 .map_err(|why| format!("the draft was saved, but {why}"))
         };
-        put_revised(api, call, by, id, save).await?;
+        commit_text_edit(api, call, by, id, save).await?;
     }
     Ok(kept)
 }

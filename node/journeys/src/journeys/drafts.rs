@@ -8,7 +8,7 @@ use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::revised::{TextEdit, TextId, delete_revised, put_revised};
+use sojourn_node_runtime::revised::{TextEdit, TextId, commit_text_edit, delete_text};
 use sojourn_proto::{stored, v1};
 use tonic::{Code, Status};
 
@@ -86,7 +86,7 @@ pub(crate) async fn put(
         }
         _ => prepare_save(all, draft, request.expected_revision),
     };
-    let outcome = put_revised(api, call, by, id, save).await?;
+    let outcome = commit_text_edit(api, call, by, id, save).await?;
     Ok(v1::PutDraftResponse {
         saved: !outcome.conflict,
         draft: outcome.current.as_deref().map(draft_to_proto),
@@ -143,7 +143,7 @@ pub(crate) async fn delete(
     let id = TextId { kind: TextKind::JourneyDraft, workspace: space, name: &request.journey };
     let expected = Some(request.expected_revision).filter(|revision| *revision > 0);
 
-    let outcome = delete_revised(api, call, by, id, expected).await?;
+    let outcome = delete_text(api, call, by, id, expected).await?;
     let remaining = outcome.current.as_deref().filter(|_| !outcome.deleted);
     Ok(v1::DeleteDraftResponse { deleted: outcome.deleted, draft: remaining.map(draft_to_proto) })
 }

@@ -146,7 +146,7 @@ impl JourneysService {
             known.without_unsubscribe = lacking.map(|t| t.journey.clone()).collect();
             let mut checked = Journey::compile(&text, &known)?;
             date_warnings::add_to_journey(&api, &space, &text, &mut checked);
-            crate::tracking::add_to_journey(&api, &space, &text, &mut checked);
+            crate::tracking::add_journey_warnings(&api, &space, &text, &mut checked);
             sender_warnings::add_to_journey(&api, &space, &text, &templates, &mut checked);
             visitor_warnings::add_to_journey(&api, &space, &text, &mut checked);
             Ok(checked)

@@ -11,7 +11,7 @@ use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::scan::RecordDetail;
 use sojourn_journey::customers::notice::is_internal;
-use sojourn_journey::customers::waiting::StaleEntry;
+use sojourn_journey::customers::waiting::StaleEntryStatus;
 use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::ReadFreshness;
@@ -87,9 +87,9 @@ fn count_in_shard(
     let next_page_token = walk.visit(shard, space, RecordDetail::Whole, |hash, record| {
         if record.customer.signals_queued_for(&journey.name).next().is_some() {
             let customer = refreshed_if_stale(shard, &audiences, hash, &record, now)?;
-            let entry = customer.stale_entry(&journey.name, journey.pause, now);
+            let entry = customer.stale_entry_status(&journey.name, journey.pause, now);
             stale += u64::from(entry.is_some());
-            admissible += u64::from(entry == Some(StaleEntry::Admissible));
+            admissible += u64::from(entry == Some(StaleEntryStatus::Admissible));
         }
         Ok(ControlFlow::Continue(()))
     })?;

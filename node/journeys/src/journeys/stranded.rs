@@ -84,7 +84,7 @@ pub(super) async fn count(
     let access = api.catalog.access();
     let may_see_ids = call.caller.require(&access, Permission::ExecutionsRead, space).is_ok();
     total.examples.truncate(if may_see_ids { MAX_EXAMPLE_EXECUTIONS } else { 0 });
-    total.advice = describe(&total);
+    total.advice = format_advice(&total);
     Ok(total)
 }
 
@@ -141,7 +141,7 @@ fn count_in_shard(
     }
 }
 
-fn describe(found: &v1::GetStrandedResponse) -> String {
+fn format_advice(found: &v1::GetStrandedResponse) -> String {
     let subject = match found.customers {
         0 => return String::new(),
         1 => "1 customer is".to_owned(),

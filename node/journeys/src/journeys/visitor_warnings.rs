@@ -7,7 +7,7 @@ use sojourn_engine::actions::email::template::{Library, layout_name};
 use sojourn_journey::language::compile::CheckedJourney;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::language::place::Place;
-use sojourn_journey::language::visitor_text::{UnconfirmedEmail, VisitorText};
+use sojourn_journey::language::visitor_text::{EmailBeforeConfirmation, VisitorControlledFields};
 use sojourn_journey::problem::{Problem, Severity};
 use sojourn_journey::reports::tally::Tally;
 use sojourn_node_runtime::context::ApiContext;
@@ -132,10 +132,10 @@ fn find_emails_with_visitor_text(
         let Some(form) = hook.form.as_ref().filter(|form| !form.fields.is_empty()) else {
             continue;
         };
-        let text = VisitorText::trace(&hook.r#type, &form.fields, &journeys);
+        let text = VisitorControlledFields::trace(&hook.r#type, &form.fields, &journeys);
         for journey in &journeys {
-            for email in text.unconfirmed_emails(journey) {
-                let printed = printed_values(&email, &library).into_iter();
+            for email in text.emails_before_confirmation(journey) {
+                let printed = printed_visitor_fields(&email, &library).into_iter();
                 found.extend(printed.map(|(templates, value)| EmailWithVisitorText {
                     form: hook.name.clone(),
                     journey: journey.name.clone(),
@@ -151,8 +151,8 @@ fn find_emails_with_visitor_text(
 
 /// The [`EmailWithVisitorText::templates`] and [`EmailWithVisitorText::value`] of each text of an
 /// email that prints a field.
-fn printed_values(
-    email: &UnconfirmedEmail<'_>,
+fn printed_visitor_fields(
+    email: &EmailBeforeConfirmation<'_>,
     library: &Library,
 ) -> Vec<(Option<[String; 2]>, String)> {
     let mut found = Vec::from_iter(email.printed.iter().map(|path| (None, path.to_string())));
@@ -163,7 +163,7 @@ fn printed_values(
         for text in layouts.chain([sent]) {
             let Ok(source) = library.parsed_source(text) else { continue };
             let mut parts = source.parts().into_iter();
-            if let Some(path) = parts.find_map(|part| email.template_paths.printed_by(part)) {
+            if let Some(path) = parts.find_map(|part| email.template_paths.path_printed_by(part)) {
                 found.push((Some([sent.journey.clone(), text.journey.clone()]), path.to_string()));
             }
         }

@@ -1,7 +1,7 @@
 //! Attaches a row's answers about consent to its signal, so that the customer's record keeps them
 //! as evidence.
 
-use sojourn_engine::convert::consent::statement;
+use sojourn_engine::convert::consent::signal_consent_field;
 use sojourn_node_runtime::access::Caller;
 use sojourn_node_runtime::access::signals::SourceCheck;
 use sojourn_node_runtime::context::ApiContext;
@@ -15,7 +15,7 @@ use tonic::Status;
 ///
 /// # Errors
 /// The caller may not use this source.
-pub fn authorize_signals(
+pub fn authorize_sending_as_node(
     api: &ApiContext,
     call: &CallContext,
     rpc: &'static str,
@@ -32,14 +32,14 @@ pub fn uploader_name(api: &ApiContext, call: &CallContext) -> String {
 }
 
 /// States a row's answers on its signal, if it has any.
-pub fn attach_answers(
+pub fn attach_consent_answers(
     signal: &mut v1::Signal,
     uploader: &str,
     overall: ConsentState,
     topics: Vec<TopicAnswer>,
 ) {
     if overall != ConsentState::Unspecified || !topics.is_empty() {
-        signal.consent = statement(Kind::Answers(Answers {
+        signal.consent = signal_consent_field(Kind::Answers(Answers {
             source: ConsentSource::Import.into(),
             actor: uploader.to_owned(),
             overall: overall.into(),

@@ -14,7 +14,7 @@ use tonic::Status;
 const MAX_CONCURRENT_LOOKUPS: usize = 250;
 
 /// The key of a row's record, or why the row has none.
-pub type RowKey = Result<Identifier, String>;
+pub type RecordKeyResult = Result<Identifier, String>;
 
 /// Looks up the record keys for one request.
 pub struct KeyLookup<'a> {
@@ -30,7 +30,10 @@ impl KeyLookup<'_> {
     ///
     /// # Errors
     /// A merge did not finish in time.
-    pub async fn find_all(&self, rows: &[&[v1::Identifier]]) -> Result<Vec<RowKey>, Status> {
+    pub async fn find_all(
+        &self,
+        rows: &[&[v1::Identifier]],
+    ) -> Result<Vec<RecordKeyResult>, Status> {
         let mut keys = Vec::new();
         for chunk in rows.chunks(MAX_CONCURRENT_LOOKUPS) {
             let mut lookups = Vec::new();
@@ -42,7 +45,7 @@ impl KeyLookup<'_> {
         Ok(keys)
     }
 
-    async fn find_one(&self, given: &[v1::Identifier]) -> Result<RowKey, Status> {
+    async fn find_one(&self, given: &[v1::Identifier]) -> Result<RecordKeyResult, Status> {
         let mut identifiers = match normalise_identifiers(given) {
             Ok(identifiers) => identifiers,
             Err(why) => return Ok(Err(why)),
@@ -52,14 +55,19 @@ impl KeyLookup<'_> {
         let settings = view.identity(self.workspace).filter(|_| !self.call.forwarded);
         let route = settings.map(|settings| settings.route(&identifiers));
         match route {
-            Some(Ok(Some(route))) => self.find_linked(route.identifiers).await.map(Ok),
+            Some(Ok(Some(route))) => {
+                self.find_key_by_linked_identifiers(route.identifiers).await.map(Ok)
+            }
             Some(Err(why)) => Ok(Err(why)),
             Some(Ok(None)) | None => Ok(Ok(identifiers.swap_remove(0))),
         }
     }
 
     /// `linked` has at least one identifier, the strongest first.
-    async fn find_linked(&self, mut linked: Vec<Identifier>) -> Result<Identifier, Status> {
+    async fn find_key_by_linked_identifiers(
+        &self,
+        mut linked: Vec<Identifier>,
+    ) -> Result<Identifier, Status> {
         let mut strongest_known = None;
         for (rank, identifier) in linked.iter().enumerate() {
             let Some(customer) = resolve(self.api, self.call, self.workspace, identifier).await?

@@ -70,7 +70,7 @@ impl<'a> RowTargetRecord<'a> {
     }
 
     /// The changes of topics for a row that is rejected or skipped.
-    pub fn topic_refusals(
+    pub fn predict_topic_opt_outs(
         &self,
         api: &ApiContext,
         given: &[ImportedTopic],

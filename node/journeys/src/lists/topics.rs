@@ -47,7 +47,7 @@ pub fn predict_changes(
         return None;
     }
     let policy = contact_policy(api, workspace);
-    let choices = api.catalog.state().customer_topics(workspace, &policy, customer);
+    let choices = api.catalog.state().topic_choices_with_evidence(workspace, &policy, customer);
 
     let mut changes = ImportedTopicChanges::default();
     for (topic, answer) in answers_by_topic(given) {
@@ -72,7 +72,7 @@ pub fn predict_changes(
 
 /// The overall answer of a row that has only topics. Without a yes among them, the row must not
 /// confirm a sign-up, even if it changes no topic.
-pub fn implied_overall_answer(given: &[ImportedTopic]) -> ConsentState {
+pub fn implied_overall_consent(given: &[ImportedTopic]) -> ConsentState {
     if given.is_empty() || given.iter().any(|one| one.answer() == ImportedAnswer::Yes) {
         ConsentState::Unspecified
     } else {
@@ -121,16 +121,21 @@ fn email_addresses(identifiers: &[v1::Identifier], attributes: &[u8]) -> Vec<Str
 }
 
 /// Collects the changes of a request's rows, and stores them in batches.
-pub struct TopicWriter<'a> {
+pub struct TopicChoiceWriter<'a> {
     api: &'a ApiContext,
     workspace: &'a str,
     policy: Arc<ContactPolicy>,
     entries: Vec<v1::Suppression>,
 }
 
-impl<'a> TopicWriter<'a> {
-    pub fn new(api: &'a ApiContext, workspace: &'a str) -> TopicWriter<'a> {
-        TopicWriter { api, workspace, policy: contact_policy(api, workspace), entries: Vec::new() }
+impl<'a> TopicChoiceWriter<'a> {
+    pub fn new(api: &'a ApiContext, workspace: &'a str) -> TopicChoiceWriter<'a> {
+        TopicChoiceWriter {
+            api,
+            workspace,
+            policy: contact_policy(api, workspace),
+            entries: Vec::new(),
+        }
     }
 
     /// Adds the changes for the record with this key. A refusal also covers the row's addresses.
@@ -143,23 +148,23 @@ impl<'a> TopicWriter<'a> {
     ) {
         let own_key = choice_key(self.workspace, RecordId::from_key(self.workspace, key));
         for topic in &changes.subscribed {
-            self.add_entry(&own_key, REASON_JOINED, topic);
+            self.add_suppression_entry(&own_key, REASON_JOINED, topic);
         }
         for topic in &changes.without_consent {
             if self.policy.topic(topic).is_none_or(|defined| !defined.is_opt_in()) {
-                self.add_entry(&own_key, REASON_LEFT, topic);
+                self.add_suppression_entry(&own_key, REASON_LEFT, topic);
             }
         }
         for topic in &changes.unsubscribed {
-            self.add_entry(&own_key, REASON_LEFT, topic);
+            self.add_suppression_entry(&own_key, REASON_LEFT, topic);
             for address in email_addresses(identifiers, attributes) {
-                self.add_entry(&address, SuppressionReason::Unsubscribed.into(), topic);
+                self.add_suppression_entry(&address, SuppressionReason::Unsubscribed.into(), topic);
             }
         }
     }
 
     /// Adds the refusals of a member who is left out before their record is read.
-    pub fn add_refusals(&mut self, key: &Identifier, member: &v1::AudienceMember) {
+    pub fn add_member_opt_outs(&mut self, key: &Identifier, member: &v1::AudienceMember) {
         let refused = member.topics.iter().filter(|one| one.answer() == ImportedAnswer::No);
         let unsubscribed = refused.map(|one| one.topic.clone()).collect();
         let changes = ImportedTopicChanges { unsubscribed, ..ImportedTopicChanges::default() };
@@ -170,7 +175,7 @@ impl<'a> TopicWriter<'a> {
         self.entries.is_empty()
     }
 
-    fn add_entry(&mut self, address: &str, reason: i32, topic: &str) {
+    fn add_suppression_entry(&mut self, address: &str, reason: i32, topic: &str) {
         self.entries.push(v1::Suppression {
             address: address.to_owned(),
             reason,

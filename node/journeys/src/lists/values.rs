@@ -25,7 +25,7 @@ pub fn parse_json_object(json: &[u8]) -> Result<BTreeMap<String, Value>, String>
 }
 
 /// Parses a request's `data`, whose fields go into everyone's signal.
-pub(crate) fn parse_shared_data(json: &[u8]) -> Result<BTreeMap<String, Value>, Status> {
+pub(crate) fn parse_shared_signal_data(json: &[u8]) -> Result<BTreeMap<String, Value>, Status> {
     if json.len() > MAX_AUDIENCE_DATA_BYTES {
         return Err(invalid_field(
             "data",

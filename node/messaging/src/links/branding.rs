@@ -7,7 +7,7 @@ const DEFAULT_COLOUR: &str = "#2563eb";
 const DEFAULT_BACKGROUND: &str = "#f3f4f6";
 const DEFAULT_FONT: &str = "system-ui, sans-serif";
 /// How deep the preference page is, to which the URL of an uploaded logo is relative.
-pub(super) const PREFERENCE_PAGE_DEPTH: usize = 2;
+pub(super) const PREFERENCE_PAGE_PATH_DEPTH: usize = 2;
 
 pub struct Branding {
     name: String,
@@ -40,10 +40,10 @@ impl Branding {
     }
 
     /// The logo or name, for a page that is `depth` directories below the public URL.
-    pub fn sender_html(&self, depth: usize) -> String {
+    pub fn logo_or_name_html(&self, depth: usize) -> String {
         let name = escape_html(&self.name);
         let Some(logo) = &self.logo else { return name };
-        let url = match logo.strip_prefix("../".repeat(PREFERENCE_PAGE_DEPTH).as_str()) {
+        let url = match logo.strip_prefix("../".repeat(PREFERENCE_PAGE_PATH_DEPTH).as_str()) {
             Some(path) => "../".repeat(depth) + path,
             None => logo.clone(),
         };

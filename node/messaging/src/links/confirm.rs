@@ -41,7 +41,7 @@ pub(super) async fn page(
     let state = if confirms {
         Box::pin(offer.accept(connection.address.map(|from| from.ip()))).await.ok()
     } else {
-        Some(offer.preview().await.unwrap_or(SubscriptionState::Unconfirmed))
+        Some(offer.predict_state().await.unwrap_or(SubscriptionState::Unconfirmed))
     };
 
     let mut page = Page::new(&visit, &headers);

@@ -1,7 +1,7 @@
 //! Renders the preference page in the sender's brand and the reader's language. It has no scripts.
 
 use super::RESPONSE_HEADERS;
-use super::branding::{Branding, PREFERENCE_PAGE_DEPTH};
+use super::branding::{Branding, PREFERENCE_PAGE_PATH_DEPTH};
 use super::visit::LinkVisit;
 use super::wording::{Wording, accepted_languages};
 use axum::http::{HeaderMap, StatusCode, header};
@@ -39,7 +39,7 @@ impl<'a> Page<'a> {
             words: Wording::choose(&tags),
             language: tags.into_iter().next().unwrap_or_default(),
             has_footnote: true,
-            depth: PREFERENCE_PAGE_DEPTH,
+            depth: PREFERENCE_PAGE_PATH_DEPTH,
             introduction: String::new(),
             forms: String::new(),
         }
@@ -101,7 +101,7 @@ impl<'a> Page<'a> {
         let language = Some(self.language.as_str()).filter(|tag| !tag.is_empty());
         let template = link.metadata_text("template");
         let branding = Branding::new(&self.visit.api, &link.workspace, &template, language);
-        let sender = branding.sender_html(self.depth);
+        let sender = branding.logo_or_name_html(self.depth);
         let variables = &branding.variables;
 
         let Wording { language, direction, required, .. } = self.words;

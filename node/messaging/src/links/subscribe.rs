@@ -8,7 +8,7 @@ use crate::suppressions::topics::{self, topic_answers};
 use crate::suppressions::{READER_ACTOR, listing};
 use sojourn_engine::catalog::consent::refused_all_messages_at;
 use sojourn_engine::catalog::topics::Subscriber;
-use sojourn_engine::convert::consent::statement;
+use sojourn_engine::convert::consent::signal_consent_field;
 use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_journey::customers::contact::consent::{CONFIRMED_SIGNAL, resubscribed_at};
 use sojourn_journey::customers::contact::request::is_current_address;
@@ -30,7 +30,7 @@ pub(super) enum SubscriptionState {
 }
 
 /// How much a reader's press of the button can change.
-enum ButtonScope {
+enum PermittedChange {
     Nothing,
     /// The email did not go to the customer's current address, so it cannot speak for them overall.
     TopicsOnly,
@@ -70,21 +70,25 @@ impl<'a> SubscriptionOffer<'a> {
     }
 
     /// Whether the button would work.
-    pub async fn preview(&self) -> Result<SubscriptionState, Status> {
-        Ok(match self.button_scope().await? {
-            ButtonScope::Nothing => SubscriptionState::Refused,
-            ButtonScope::TopicsOnly | ButtonScope::Consent { .. } => SubscriptionState::Unconfirmed,
+    pub async fn predict_state(&self) -> Result<SubscriptionState, Status> {
+        Ok(match self.permitted_change().await? {
+            PermittedChange::Nothing => SubscriptionState::Refused,
+            PermittedChange::TopicsOnly | PermittedChange::Consent { .. } => {
+                SubscriptionState::Unconfirmed
+            }
         })
     }
 
     /// Subscribes the reader, who has pressed the button from this IP address.
     pub async fn accept(&self, ip: Option<IpAddr>) -> Result<SubscriptionState, Status> {
         let visit = self.visit;
-        match self.button_scope().await? {
-            ButtonScope::Nothing => return Ok(SubscriptionState::Refused),
+        match self.permitted_change().await? {
+            PermittedChange::Nothing => return Ok(SubscriptionState::Refused),
             // Existing subscribers confirm too, so that a journey that waits for them continues.
-            ButtonScope::TopicsOnly => visit.join_topics(&self.topic_names()).await?,
-            ButtonScope::Consent { opted_out_at } => self.give_consent(opted_out_at, ip).await?,
+            PermittedChange::TopicsOnly => visit.join_topics(&self.topic_names()).await?,
+            PermittedChange::Consent { opted_out_at } => {
+                self.give_consent(opted_out_at, ip).await?
+            }
         }
 
         let customer = visit.current_customer().await?;
@@ -102,12 +106,12 @@ impl<'a> SubscriptionOffer<'a> {
         self.topics.iter().map(|topic| topic.topic.clone()).collect()
     }
 
-    async fn button_scope(&self) -> Result<ButtonScope, Status> {
+    async fn permitted_change(&self) -> Result<PermittedChange, Status> {
         let visit = self.visit;
         if !visit.is_complete {
             return Err(Status::unavailable("the customer could not be looked up"));
         }
-        let Some(customer) = visit.customer() else { return Ok(ButtonScope::Nothing) };
+        let Some(customer) = visit.customer() else { return Ok(PermittedChange::Nothing) };
 
         let speaks_for_customer = visit.api.catalog.level().has(Feature::ConsentEvidence)
             && is_current_address(&visit.link.metadata_text("to"), customer);
@@ -115,7 +119,11 @@ impl<'a> SubscriptionOffer<'a> {
             let is_refused = self.topics.is_empty()
                 || visit.link.sign_up().is_some()
                 || visit.consent(Some(customer)).await?.is_unsubscribed;
-            return Ok(if is_refused { ButtonScope::Nothing } else { ButtonScope::TopicsOnly });
+            return Ok(if is_refused {
+                PermittedChange::Nothing
+            } else {
+                PermittedChange::TopicsOnly
+            });
         }
 
         let who = Subscriber::from_customer(customer);
@@ -130,9 +138,9 @@ impl<'a> SubscriptionOffer<'a> {
         let submitted_at = self.sign_up.map(|sign_up| sign_up.submitted_at.0);
         let is_outdated = opted_out_at.is_some() && submitted_at <= opted_out_at;
         Ok(if is_blocked || is_outdated {
-            ButtonScope::Nothing
+            PermittedChange::Nothing
         } else {
-            ButtonScope::Consent { opted_out_at }
+            PermittedChange::Consent { opted_out_at }
         })
     }
 
@@ -152,14 +160,14 @@ impl<'a> SubscriptionOffer<'a> {
         let mut choices = Vec::new();
         if !self.topics.is_empty() {
             if opted_out_at.is_some() {
-                request.unsubscribe = self.other_allowed_topics().await?;
+                request.unsubscribe = self.allowed_topics_outside_offer().await?;
             }
             let who = visit.subscriber_for_opt_in();
             choices = topics::set(&visit.api, &CallContext::internal(), &who, &request).await?;
         }
 
         if !self.is_confirmed_already() {
-            self.send_confirmation(&request, ip).await?;
+            self.send_confirmed_signal(&request, ip).await?;
         }
         if opted_out_at.is_some() {
             let removal = v1::RemoveSuppressionRequest {
@@ -181,7 +189,7 @@ impl<'a> SubscriptionOffer<'a> {
 
     /// The topics that lifting a full opt-out would turn on, although the reader has not asked for
     /// them.
-    async fn other_allowed_topics(&self) -> Result<Vec<String>, Status> {
+    async fn allowed_topics_outside_offer(&self) -> Result<Vec<String>, Status> {
         let mut choices = self.visit.topics().await?;
         choices.retain(|(topic, is_allowed)| *is_allowed && !self.topics.contains(topic));
         Ok(choices.into_iter().map(|(topic, _)| topic.topic.clone()).collect())
@@ -194,7 +202,7 @@ impl<'a> SubscriptionOffer<'a> {
         self.sign_up.is_none() && linked.is_some_and(|l| consented_at >= Some(l.submitted_at))
     }
 
-    async fn send_confirmation(
+    async fn send_confirmed_signal(
         &self,
         topics: &v1::SetTopicsRequest,
         ip: Option<IpAddr>,
@@ -220,7 +228,7 @@ impl<'a> SubscriptionOffer<'a> {
             identifiers: vec![identifier_to_proto(&recipient.key)],
             data: data.into(),
             unless_erased_since: Some(recipient.known_since.0),
-            consent: statement(consent_statement::Kind::Confirmation(confirmation)),
+            consent: signal_consent_field(consent_statement::Kind::Confirmation(confirmation)),
             ..v1::Signal::default()
         };
         if send_internal(api, &link.workspace, signal).await {

@@ -20,7 +20,7 @@ use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{invalid_field, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::revised::{TextEdit, TextId, put_revised};
+use sojourn_node_runtime::revised::{TextEdit, TextId, commit_text_edit};
 use sojourn_node_runtime::service;
 use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
@@ -90,7 +90,7 @@ impl PicturesService {
         validate(name, data)?;
         let id = TextId { kind: TextKind::Picture, workspace: space, name };
         let save = |all: &SavedTexts, _| prepare_save(all, request, space);
-        let outcome = put_revised(&self.api, call, by, id, save).await?;
+        let outcome = commit_text_edit(&self.api, call, by, id, save).await?;
         Ok(outcome.current.as_ref().map(to_proto).unwrap_or_default())
     }
 
@@ -142,7 +142,7 @@ impl PicturesService {
         };
 
         let id = TextId { kind: TextKind::Picture, workspace: space, name };
-        let outcome = put_revised(&self.api, call, by, id, remove).await?;
+        let outcome = commit_text_edit(&self.api, call, by, id, remove).await?;
         Ok(v1::DeletePictureResponse { deleted: outcome.deleted })
     }
 }
@@ -153,7 +153,7 @@ fn check_unused(state: &CatalogState, space: &str, name: &str) -> Result<(), Str
     for (kind, texts) in [
         ("template", &state.templates),
         ("broadcast draft", &state.broadcast_drafts),
-        ("the email", &state.broadcasts.unsent_emails(space)),
+        ("the email", &state.broadcasts.unfinished_broadcast_emails(space)),
     ] {
         if let Some(user) = texts.in_workspace(space).find(|one| one.text.contains(&reference)) {
             let user = &user.journey;

@@ -19,7 +19,7 @@ use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::revised::{TextEdit, TextId, delete_revised, put_revised};
+use sojourn_node_runtime::revised::{TextEdit, TextId, commit_text_edit, delete_text};
 use sojourn_node_runtime::service;
 use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
@@ -97,11 +97,11 @@ impl TemplatesService {
         let id =
             TextId { kind: TextKind::ContactPolicy, workspace: space, name: CONTACT_POLICY_NAME };
         let outcome = if request.text.trim().is_empty() {
-            delete_revised(&self.api, call, by, id, None).await?
+            delete_text(&self.api, call, by, id, None).await?
         } else {
             let policy =
                 Box::new(CatalogDraft { text: request.text.clone(), ..Default::default() });
-            put_revised(&self.api, call, by, id, |_, _| Ok(TextEdit::Save(policy))).await?
+            commit_text_edit(&self.api, call, by, id, |_, _| Ok(TextEdit::Save(policy))).await?
         };
         Ok(v1::PutContactPolicyResponse {
             policy: outcome.current.as_deref().map(policy_to_proto),

@@ -19,7 +19,7 @@ use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::revised::{TextEdit, TextId, put_revised};
+use sojourn_node_runtime::revised::{TextEdit, TextId, commit_text_edit};
 use sojourn_node_runtime::signal_types;
 use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
@@ -118,7 +118,7 @@ impl TemplatesService {
         let with_history = self.api.require_feature(Feature::TemplateHistory).is_ok();
         let id = TextId { kind: TextKind::Template, workspace: space, name: &name };
         let save = |all: &SavedTexts, revision: u64| {
-            let unsent = self.api.catalog.state().broadcasts.unsent_emails(space);
+            let unsent = self.api.catalog.state().broadcasts.unfinished_broadcast_emails(space);
             template::check_layout_pairing(&unsent, &new)?;
             templates::prepare_save(
                 all,
@@ -127,7 +127,7 @@ impl TemplatesService {
                 with_history,
             )
         };
-        let outcome = put_revised(&self.api, call, by, id, save).await?;
+        let outcome = commit_text_edit(&self.api, call, by, id, save).await?;
         let saved = !outcome.conflict;
         let current = outcome.current.as_ref();
 
@@ -200,7 +200,7 @@ impl TemplatesService {
         };
 
         let id = TextId { kind: TextKind::Template, workspace: space, name: &name };
-        let outcome = put_revised(&self.api, call, by, id, remove).await?;
+        let outcome = commit_text_edit(&self.api, call, by, id, remove).await?;
         Ok(v1::DeleteTemplateResponse { deleted: outcome.deleted })
     }
 

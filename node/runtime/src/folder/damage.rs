@@ -11,7 +11,7 @@ use std::path::Path;
 pub(super) const NOTE_FILE: &str = "damage-found";
 
 /// Starts the line that holds [`DamageNote::witness`].
-const WITNESS_PREFIX: &str = "\nwitness ";
+const WITNESS_LINE_PREFIX: &str = "\nwitness ";
 
 /// Why a node has stopped.
 pub struct DamageNote {
@@ -24,14 +24,15 @@ impl DamageNote {
     /// # Errors
     /// The directory cannot be written.
     pub fn write(&self, dir: &Path) -> io::Result<()> {
-        let witness = self.witness.as_ref().map(|address| format!("{WITNESS_PREFIX}{address}"));
+        let witness =
+            self.witness.as_ref().map(|address| format!("{WITNESS_LINE_PREFIX}{address}"));
         write_durably(dir, NOTE_FILE, &format!("{}{}", self.what, witness.unwrap_or_default()))
     }
 
     /// Reads the note, unless the node has started since it was written.
     pub fn read(dir: &Path) -> Option<DamageNote> {
         let text = fs::read_to_string(dir.join(NOTE_FILE)).ok()?;
-        let (what, witness) = match text.trim().rsplit_once(WITNESS_PREFIX) {
+        let (what, witness) = match text.trim().rsplit_once(WITNESS_LINE_PREFIX) {
             Some((what, address)) => (what, Some(address.to_owned())),
             None => (text.trim(), None),
         };

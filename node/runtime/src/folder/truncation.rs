@@ -34,7 +34,7 @@ pub fn is_marked(dir: &Path) -> bool {
 }
 
 /// Deletes the marker once every replica has caught up.
-pub(crate) async fn unmark_when_rebuilt((dir, host): (PathBuf, Arc<Host>)) {
+pub(crate) async fn remove_marker_when_rebuilt((dir, host): (PathBuf, Arc<Host>)) {
     if !is_marked(&dir) {
         return;
     }

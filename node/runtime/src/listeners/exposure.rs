@@ -57,7 +57,12 @@ impl Exposure {
         let has_public_port = listen.public.is_some();
 
         let public_url = listen.public_url.iter().filter(|_| !has_public_port);
-        let url = listen.console_url.iter().chain(public_url).find(|url| is_remote(url)).cloned();
+        let url = listen
+            .console_url
+            .iter()
+            .chain(public_url)
+            .find(|url| is_non_loopback_url(url))
+            .cloned();
         let address = exposed_address(listen).map(|address| address.to_string());
         let proxy = (!listen.trusted_proxies.is_empty()).then_some(ExposureCause::TrustedProxy);
 
@@ -78,19 +83,19 @@ impl Exposure {
     }
 
     /// Returns an entrance that the operator has not confirmed with `access.open`.
-    fn unconfirmed_cause(&self, saved_url: Option<&str>) -> Option<ExposureCause> {
+    fn unintended_cause(&self, saved_url: Option<&str>) -> Option<ExposureCause> {
         if self.is_intended {
             return None;
         }
         let saved = saved_url
-            .filter(|url| self.uses_saved_url && is_remote(url))
+            .filter(|url| self.uses_saved_url && is_non_loopback_url(url))
             .map(|url| ExposureCause::Address(url.to_owned()));
         let was_forwarded = self.was_forwarded.load(Ordering::Relaxed);
         let observed = was_forwarded.then_some(ExposureCause::ObservedProxy);
         self.configured.clone().or(saved).or(observed)
     }
 
-    fn problem(&self, entrance: &str) -> HealthProblem {
+    fn no_login_notice(&self, entrance: &str) -> HealthProblem {
         let text = format!("anyone who can reach {entrance} has full access, without logging in");
         let advice = if self.is_trial {
             "pass --open if you intend this, or use `sojourn serve`"
@@ -102,8 +107,8 @@ impl Exposure {
 
     /// The warning that the configuration alone calls for, if the cluster requires no login.
     pub(super) fn startup_warning(&self) -> Option<String> {
-        let entrance = self.unconfirmed_cause(None)?.describe("this node");
-        Some(format_problem(&self.problem(&entrance)))
+        let entrance = self.unintended_cause(None)?.describe("this node");
+        Some(format_problem(&self.no_login_notice(&entrance)))
     }
 }
 
@@ -114,7 +119,7 @@ pub(crate) fn describe_own_exposure(membership: &ClusterContext) -> Option<Strin
     }
     let state = membership.catalog.state();
     let saved_url = state.email_settings.as_ref().map(|settings| settings.public_url.as_str());
-    let entrance = membership.listeners.exposure.unconfirmed_cause(saved_url)?;
+    let entrance = membership.listeners.exposure.unintended_cause(saved_url)?;
     Some(entrance.describe(&membership.node_label(membership.me)))
 }
 
@@ -125,7 +130,7 @@ pub(crate) fn notice(membership: &ClusterContext) -> Option<HealthProblem> {
     }
     let entrance =
         describe_own_exposure(membership).or_else(|| describe_peer_exposure(membership))?;
-    Some(membership.listeners.exposure.problem(&entrance))
+    Some(membership.listeners.exposure.no_login_notice(&entrance))
 }
 
 /// The same notice as one line with its advice, or an empty string.
@@ -154,7 +159,7 @@ pub(super) fn is_proxy_header(name: &HeaderName) -> bool {
 }
 
 /// Whether a URL means something on other machines, unlike one for loopback.
-fn is_remote(url: &str) -> bool {
+fn is_non_loopback_url(url: &str) -> bool {
     Url::parse(url).is_ok_and(|url| match url.host() {
         Some(Host::Domain(name)) => name != "localhost" && !name.ends_with(".localhost"),
         Some(Host::Ipv4(address)) => !address.is_loopback(),
@@ -186,15 +191,15 @@ mod tests {
         let public = exposure(|config| config.listen.public_url = Some(URL.to_owned()));
         let console = exposure(|config| config.listen.console_url = Some(URL.to_owned()));
 
-        assert_eq!(exposure(|_| ()).unconfirmed_cause(Some(URL)), expected);
-        assert_eq!(public.unconfirmed_cause(None), expected);
-        assert_eq!(console.unconfirmed_cause(None), expected);
+        assert_eq!(exposure(|_| ()).unintended_cause(Some(URL)), expected);
+        assert_eq!(public.unintended_cause(None), expected);
+        assert_eq!(console.unintended_cause(None), expected);
     }
 
     #[test]
     fn a_url_for_loopback_or_the_public_port_does_not_count_as_exposure() {
         for url in ["", "http://localhost:7411", "http://127.0.0.1", "http://[::1]:7411"] {
-            assert_eq!(exposure(|_| ()).unconfirmed_cause(Some(url)), None, "{url}");
+            assert_eq!(exposure(|_| ()).unintended_cause(Some(url)), None, "{url}");
         }
 
         let saved = exposure(|config| config.listen.public = Some(config.listen.http));
@@ -202,8 +207,8 @@ mod tests {
             config.listen.public = Some(config.listen.http);
             config.listen.public_url = Some(URL.to_owned());
         });
-        assert_eq!(saved.unconfirmed_cause(Some(URL)), None);
-        assert_eq!(configured.unconfirmed_cause(None), None);
+        assert_eq!(saved.unintended_cause(Some(URL)), None);
+        assert_eq!(configured.unintended_cause(None), None);
     }
 
     #[test]
@@ -216,7 +221,7 @@ mod tests {
         ] {
             let exposure = exposure(|_| ());
             exposure.note_proxy_headers(&request_with(header));
-            assert_eq!(exposure.unconfirmed_cause(None), expected, "{header}");
+            assert_eq!(exposure.unintended_cause(None), expected, "{header}");
         }
     }
 
@@ -227,6 +232,6 @@ mod tests {
             config.listen.console_url = Some(URL.to_owned());
         });
         exposure.note_proxy_headers(&request_with("forwarded"));
-        assert_eq!(exposure.unconfirmed_cause(Some(URL)), None);
+        assert_eq!(exposure.unintended_cause(Some(URL)), None);
     }
 }

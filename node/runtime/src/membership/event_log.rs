@@ -81,14 +81,14 @@ async fn log_cluster_changes(node: &ClusterContext) {
     let mut previous = cluster.borrow_and_update().clone();
     while cluster.changed().await.is_ok() {
         let current = cluster.borrow_and_update().clone();
-        log_node_states(&previous, &current);
+        log_node_state_changes(&previous, &current);
         log_membership_change(&previous, &current);
-        log_layout(&previous, &current);
+        log_layout_changes(&previous, &current);
         previous = current;
     }
 }
 
-fn log_node_states(previous: &ClusterState, current: &ClusterState) {
+fn log_node_state_changes(previous: &ClusterState, current: &ClusterState) {
     for node in current.nodes.values() {
         if previous.nodes.get(&node.id).is_none_or(|old| old.state != node.state) {
             let state = format!("{:?}", state_of(node)).to_lowercase();
@@ -118,7 +118,7 @@ fn log_membership_change(previous: &ClusterState, current: &ClusterState) {
     }
 }
 
-fn log_layout(previous: &ClusterState, current: &ClusterState) {
+fn log_layout_changes(previous: &ClusterState, current: &ClusterState) {
     let (Some(old), Some(new)) = (&previous.layout, &current.layout) else { return };
     for (shard, (from, to)) in old.shards.iter().zip(&new.shards).enumerate() {
         if from != to {

@@ -199,7 +199,7 @@ async fn run_phases(
     crate::register::register(&mut registry);
     (features.register)(&mut registry);
     if let Some(traces) = traces {
-        traces.register(&mut registry);
+        traces.register_metrics_and_flush(&mut registry);
     }
 
     // Other nodes send requests and forward calls before this one is ready, so serve them before

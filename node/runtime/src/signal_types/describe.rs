@@ -74,7 +74,7 @@ pub(super) fn to_seen_type(signal: &Signal, sent: &v1::Signal, now: i64) -> stor
 /// A signal's attributes as conditions will see them, where a list edit has become a list.
 fn convert_list_edits_to_lists(signal: &Signal) -> Object {
     let attributes = signal.attributes.iter();
-    attributes.map(|(name, value)| (name.clone(), signal.initial_value(value))).collect()
+    attributes.map(|(name, value)| (name.clone(), signal.initial_attribute_value(value))).collect()
 }
 
 /// The fields of an object, outer ones first, and whether these are all of them.

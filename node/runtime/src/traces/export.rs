@@ -123,7 +123,7 @@ impl BatchSender {
                         "exporting spans works again"
                     );
                 }
-                self.queue.count_exported(count);
+                self.queue.record_exported(count);
             }
             Err(error) => {
                 if !was_failing {
@@ -135,7 +135,7 @@ impl BatchSender {
                          certificate and headers"
                     );
                 }
-                self.queue.count_failed(count);
+                self.queue.record_failed(count);
             }
         }
     }

@@ -3,7 +3,7 @@
 //! The SDK's batch processor would need each span converted on the signal's own thread, and does
 //! not report how many it drops.
 
-use super::settings::Batching;
+use super::settings::BatchingSettings;
 use parking_lot::Mutex;
 use sojourn_engine::spans::SpanRecord;
 use std::collections::VecDeque;
@@ -11,7 +11,7 @@ use tokio::sync::Notify;
 
 #[derive(Debug)]
 pub(super) struct SpanQueue {
-    batching: Batching,
+    batching: BatchingSettings,
     state: Mutex<QueueState>,
     batch_filled: Notify,
 }
@@ -25,7 +25,7 @@ struct QueueState {
 }
 
 impl SpanQueue {
-    pub fn new(batching: Batching) -> SpanQueue {
+    pub fn new(batching: BatchingSettings) -> SpanQueue {
         SpanQueue { batching, state: Mutex::default(), batch_filled: Notify::new() }
     }
 
@@ -62,11 +62,11 @@ impl SpanQueue {
         state.spans.drain(..count).collect()
     }
 
-    pub fn count_exported(&self, spans: usize) {
+    pub fn record_exported(&self, spans: usize) {
         self.state.lock().exported += spans as u64;
     }
 
-    pub fn count_failed(&self, spans: usize) {
+    pub fn record_failed(&self, spans: usize) {
         self.state.lock().failed += spans as u64;
     }
 

@@ -14,13 +14,13 @@ use url::Url;
 pub(super) struct Settings {
     pub collector: Collector,
     pub sampler: Sampler,
-    pub batching: Batching,
+    pub batching: BatchingSettings,
     /// A later attribute replaces an earlier one with its key.
     pub resource: Vec<KeyValue>,
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Batching {
+pub(super) struct BatchingSettings {
     /// The most spans that wait to be exported.
     pub queue_size: usize,
     /// The most spans in one export.
@@ -52,11 +52,11 @@ struct Variable {
 }
 
 impl Variable {
-    fn is(&self, word: &str) -> bool {
+    fn equals_ignoring_case(&self, word: &str) -> bool {
         self.value.eq_ignore_ascii_case(word)
     }
 
-    fn invalid(&self, expected: &str) -> String {
+    fn invalid_value_error(&self, expected: &str) -> String {
         format!("{} is invalid: expected {expected}", self.name)
     }
 
@@ -69,7 +69,7 @@ impl Variable {
         };
         let entries = self.value.split(',').filter(|entry| !entry.trim().is_empty());
         let pairs: Option<Vec<_>> = entries.map(parse).collect();
-        pairs.ok_or_else(|| self.invalid("key=value pairs, separated by commas"))
+        pairs.ok_or_else(|| self.invalid_value_error("key=value pairs, separated by commas"))
     }
 
     fn read_file(&self) -> Result<Vec<u8>, String> {
@@ -82,19 +82,19 @@ impl Variable {
         if has_certificate(&pem) {
             Ok(pem)
         } else {
-            Err(self.invalid("a file of PEM certificates"))
+            Err(self.invalid_value_error("a file of PEM certificates"))
         }
     }
 }
 
-fn positive_number(variable: Option<Variable>, default: u32) -> Result<u32, String> {
+fn parse_positive_number(variable: Option<Variable>, default: u32) -> Result<u32, String> {
     let Some(variable) = variable else { return Ok(default) };
     let number = variable.value.parse::<u32>().ok().filter(|number| *number > 0);
-    number.ok_or_else(|| variable.invalid("a whole number above 0"))
+    number.ok_or_else(|| variable.invalid_value_error("a whole number above 0"))
 }
 
-fn milliseconds(variable: Option<Variable>, default: u32) -> Result<Duration, String> {
-    Ok(Duration::from_millis(positive_number(variable, default)?.into()))
+fn parse_milliseconds(variable: Option<Variable>, default: u32) -> Result<Duration, String> {
+    Ok(Duration::from_millis(parse_positive_number(variable, default)?.into()))
 }
 
 struct Environment<'a>(&'a dyn Fn(&str) -> Option<String>);
@@ -112,24 +112,29 @@ impl Environment<'_> {
     }
 
     fn enables_tracing(&self) -> Result<bool, String> {
-        if self.get("OTEL_SDK_DISABLED").is_some_and(|disabled| disabled.is("true")) {
+        if self
+            .get("OTEL_SDK_DISABLED")
+            .is_some_and(|disabled| disabled.equals_ignoring_case("true"))
+        {
             return Ok(false);
         }
         let is_otlp = |name: &str| name.trim().eq_ignore_ascii_case("otlp");
         match self.get("OTEL_TRACES_EXPORTER") {
             None => Ok(self.exporter_option("ENDPOINT").is_some()),
-            Some(exporters) if exporters.is("none") => Ok(false),
+            Some(exporters) if exporters.equals_ignoring_case("none") => Ok(false),
             Some(exporters) if exporters.value.split(',').any(is_otlp) => Ok(true),
-            Some(exporters) => Err(exporters.invalid("otlp or none")),
+            Some(exporters) => Err(exporters.invalid_value_error("otlp or none")),
         }
     }
 
     fn collector(&self) -> Result<Collector, String> {
         let protocol = match self.exporter_option("PROTOCOL") {
             None => Protocol::HttpProtobuf,
-            Some(protocol) if protocol.is("http/protobuf") => Protocol::HttpProtobuf,
-            Some(protocol) if protocol.is("grpc") => Protocol::Grpc,
-            Some(protocol) => return Err(protocol.invalid("grpc or http/protobuf")),
+            Some(protocol) if protocol.equals_ignoring_case("http/protobuf") => {
+                Protocol::HttpProtobuf
+            }
+            Some(protocol) if protocol.equals_ignoring_case("grpc") => Protocol::Grpc,
+            Some(protocol) => return Err(protocol.invalid_value_error("grpc or http/protobuf")),
         };
 
         // The exporter reads these two itself, but would silently skip an invalid value.
@@ -137,42 +142,45 @@ impl Environment<'_> {
             headers.parse_pairs()?;
         }
         if let Some(compression) = self.exporter_option("COMPRESSION")
-            && !compression.is("gzip")
-            && !compression.is("none")
+            && !compression.equals_ignoring_case("gzip")
+            && !compression.equals_ignoring_case("none")
         {
-            return Err(compression.invalid("gzip or none"));
+            return Err(compression.invalid_value_error("gzip or none"));
         }
 
         let ca_file = self.exporter_option("CERTIFICATE");
         Ok(Collector {
             url: self.collector_url(protocol)?,
             protocol,
-            timeout: milliseconds(self.exporter_option("TIMEOUT"), 10_000)?,
+            timeout: parse_milliseconds(self.exporter_option("TIMEOUT"), 10_000)?,
             ca_certificates: ca_file.map(|file| file.read_certificates()).transpose()?,
             identity: self.client_identity()?,
         })
     }
 
     fn collector_url(&self, protocol: Protocol) -> Result<Url, String> {
-        const BASE_URL: &str = "OTEL_EXPORTER_OTLP_ENDPOINT";
+        const BASE_ENDPOINT_VARIABLE: &str = "OTEL_EXPORTER_OTLP_ENDPOINT";
         let default = match protocol {
             Protocol::Grpc => "http://localhost:4317",
             Protocol::HttpProtobuf => "http://localhost:4318",
         };
-        let mut endpoint = self
-            .exporter_option("ENDPOINT")
-            .unwrap_or_else(|| Variable { name: BASE_URL.to_owned(), value: default.to_owned() });
+        let mut endpoint = self.exporter_option("ENDPOINT").unwrap_or_else(|| Variable {
+            name: BASE_ENDPOINT_VARIABLE.to_owned(),
+            value: default.to_owned(),
+        });
 
         if protocol == Protocol::Grpc && !endpoint.value.contains("://") {
-            let is_plain = self.exporter_option("INSECURE").is_some_and(|flag| flag.is("true"));
+            let is_plain = self
+                .exporter_option("INSECURE")
+                .is_some_and(|flag| flag.equals_ignoring_case("true"));
             endpoint.value.insert_str(0, if is_plain { "http://" } else { "https://" });
         }
         let mut url = Url::parse(&endpoint.value)
             .ok()
             .filter(|url| matches!(url.scheme(), "http" | "https"))
-            .ok_or_else(|| endpoint.invalid(&format!("a URL such as {default}")))?;
+            .ok_or_else(|| endpoint.invalid_value_error(&format!("a URL such as {default}")))?;
 
-        if protocol == Protocol::HttpProtobuf && endpoint.name == BASE_URL {
+        if protocol == Protocol::HttpProtobuf && endpoint.name == BASE_ENDPOINT_VARIABLE {
             let path = format!("{}/v1/traces", url.path().trim_end_matches('/'));
             url.set_path(&path);
         }
@@ -205,7 +213,7 @@ impl Environment<'_> {
             _ => {
                 let expected =
                     "always_on, always_off or traceidratio, with or without parentbased_";
-                return Err(variable.invalid(expected));
+                return Err(variable.invalid_value_error(expected));
             }
         };
         Ok(if root_name.is_some() { Sampler::ParentBased(Box::new(sampler)) } else { sampler })
@@ -214,16 +222,16 @@ impl Environment<'_> {
     fn sampling_ratio(&self) -> Result<f64, String> {
         let Some(variable) = self.get("OTEL_TRACES_SAMPLER_ARG") else { return Ok(1.0) };
         let ratio = variable.value.parse::<f64>().ok().filter(|ratio| (0.0..=1.0).contains(ratio));
-        ratio.ok_or_else(|| variable.invalid("a number from 0 to 1"))
+        ratio.ok_or_else(|| variable.invalid_value_error("a number from 0 to 1"))
     }
 
-    fn batching(&self) -> Result<Batching, String> {
-        let queue_size = positive_number(self.get("OTEL_BSP_MAX_QUEUE_SIZE"), 2_048)?;
-        let batch_size = positive_number(self.get("OTEL_BSP_MAX_EXPORT_BATCH_SIZE"), 512)?;
-        Ok(Batching {
+    fn batching(&self) -> Result<BatchingSettings, String> {
+        let queue_size = parse_positive_number(self.get("OTEL_BSP_MAX_QUEUE_SIZE"), 2_048)?;
+        let batch_size = parse_positive_number(self.get("OTEL_BSP_MAX_EXPORT_BATCH_SIZE"), 512)?;
+        Ok(BatchingSettings {
             queue_size: queue_size as usize,
             batch_size: batch_size.min(queue_size) as usize,
-            delay: milliseconds(self.get("OTEL_BSP_SCHEDULE_DELAY"), 5_000)?,
+            delay: parse_milliseconds(self.get("OTEL_BSP_SCHEDULE_DELAY"), 5_000)?,
         })
     }
 

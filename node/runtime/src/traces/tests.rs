@@ -18,7 +18,7 @@ fn enabled_settings(words: &str) -> Settings {
 fn tracer_and_queue(words: &str) -> (Tracer, Arc<SpanQueue>) {
     let settings = enabled_settings(words);
     let queue = Arc::new(SpanQueue::new(settings.batching));
-    let backend = Backend { sampler: settings.sampler, queue: queue.clone() };
+    let backend = OtlpSpanBackend { sampler: settings.sampler, queue: queue.clone() };
     (Tracer::new(Arc::new(backend)), queue)
 }
 
@@ -93,7 +93,7 @@ fn the_service_name_overrides_the_resource_attributes_which_override_the_default
         ("RESOURCE_ATTRIBUTES=service.name=a SERVICE_NAME=b", "b"),
     ] {
         let node = NodeIdentity { cluster: "cluster", id: 1, name: "first" };
-        let resource = describe_resource(&node, enabled_settings(words).resource);
+        let resource = build_otel_resource(&node, enabled_settings(words).resource);
         assert_eq!(resource.get(&"service.name".into()).unwrap().as_str(), expected);
     }
 }

@@ -89,11 +89,15 @@ impl KubernetesApi {
         self.patch(set, json!({ "spec": { "replicas": pods } })).await
     }
 
-    pub(super) async fn record_cluster(&self, set: &StatefulSet, id: &str) -> Result<(), String> {
+    pub(super) async fn annotate_cluster_id(
+        &self,
+        set: &StatefulSet,
+        id: &str,
+    ) -> Result<(), String> {
         self.patch(set, json!({ "metadata": { "annotations": { CLUSTER_ANNOTATION: id } } })).await
     }
 
-    pub(super) async fn record_shrinking(
+    pub(super) async fn annotate_shrinking_from(
         &self,
         set: &StatefulSet,
         from: Option<u32>,

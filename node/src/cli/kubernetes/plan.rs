@@ -47,7 +47,7 @@ impl fmt::Display for Step {
 }
 
 /// A node that belongs to the StatefulSet. A pod that has lost its volume briefly has two.
-struct Member {
+struct PodNode {
     node: u64,
     pod: u32,
     state: NodeState,
@@ -56,11 +56,11 @@ struct Member {
     is_voter: bool,
 }
 
-fn stateful_set_members(status: &ClusterStatus, addresses: &PodAddresses) -> Vec<Member> {
+fn stateful_set_nodes(status: &ClusterStatus, addresses: &PodAddresses) -> Vec<PodNode> {
     let members = status.nodes.iter().filter_map(|node| {
         let info = node.info.as_ref()?;
         let in_shards = status.shards.iter().flat_map(|s| s.layout.iter().chain(&s.voters));
-        Some(Member {
+        Some(PodNode {
             node: info.id,
             pod: addresses.pod_at(&info.peer)?,
             state: info.state(),
@@ -78,7 +78,7 @@ pub(super) fn next_step(
     status: &ClusterStatus,
     addresses: &PodAddresses,
 ) -> Step {
-    let members = stateful_set_members(status, addresses);
+    let members = stateful_set_nodes(status, addresses);
 
     // Pods that were stopped without a drain come back first.
     let last_voter = members.iter().filter(|member| member.is_voter).map(|member| member.pod).max();
@@ -90,7 +90,7 @@ pub(super) fn next_step(
         return Step::Wait("the catalog has an owner".to_owned());
     }
 
-    let (staying, leaving): (Vec<Member>, Vec<Member>) =
+    let (staying, leaving): (Vec<PodNode>, Vec<PodNode>) =
         members.into_iter().partition(|member| member.pod < target);
     if set.shrinking_from.is_some()
         && let Some(step) = undo_drain(&staying, status)
@@ -108,9 +108,9 @@ fn change_in_progress(status: &ClusterStatus) -> Option<&Change> {
 }
 
 /// Takes back the nodes that an unfinished scale-down to a smaller size has begun to drain.
-fn undo_drain(staying: &[Member], status: &ClusterStatus) -> Option<Step> {
+fn undo_drain(staying: &[PodNode], status: &ClusterStatus) -> Option<Step> {
     if let Some(change) = change_in_progress(status) {
-        let is_drained = |member: &Member| {
+        let is_drained = |member: &PodNode| {
             change.wishes.iter().any(|wish| wish.wish == Some(Wish::Drain(member.node)))
         };
         return staying.iter().any(is_drained).then(|| Step::CancelDrain(change.id.clone()));
@@ -122,7 +122,7 @@ fn undo_drain(staying: &[Member], status: &ClusterStatus) -> Option<Step> {
 }
 
 /// Names what must happen before the cluster can spare a node.
-fn unmet_precondition(target: u32, staying: &[Member], status: &ClusterStatus) -> Option<String> {
+fn unmet_precondition(target: u32, staying: &[PodNode], status: &ClusterStatus) -> Option<String> {
     if let Some(change) = change_in_progress(status) {
         let Change { id, moved, moves, .. } = change;
         return Some(format!("change {id} has ended ({moved} of {moves} shards moved)"));
@@ -130,7 +130,7 @@ fn unmet_precondition(target: u32, staying: &[Member], status: &ClusterStatus) -
 
     for pod in 0..target {
         let nodes = Vec::from_iter(staying.iter().filter(|member| member.pod == pod));
-        if !matches!(nodes[..], [Member { state: NodeState::Active, is_reachable: true, .. }]) {
+        if !matches!(nodes[..], [PodNode { state: NodeState::Active, is_reachable: true, .. }]) {
             return Some(format!("pod {pod} is an active and reachable node"));
         }
     }
@@ -139,7 +139,7 @@ fn unmet_precondition(target: u32, staying: &[Member], status: &ClusterStatus) -
     Some(format!("shard {} has an owner", ownerless.shard))
 }
 
-fn next_scale_down_step(target: u32, set: &StatefulSet, leaving: &[Member]) -> Step {
+fn next_scale_down_step(target: u32, set: &StatefulSet, leaving: &[PodNode]) -> Step {
     let former_size = set.shrinking_from.unwrap_or(target);
     if set.replicas > former_size {
         return Step::BeginShrinking;

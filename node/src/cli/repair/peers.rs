@@ -45,14 +45,15 @@ pub(super) async fn check_copies(
     let dialer = Dialer::new(&peer_config(config)).map_err(NodeError::Open)?;
 
     // One address is enough to find the nodes that the directory has forgotten, or that have moved.
-    let known = addresses.iter().map(|address| ask_known_peers(&dialer, address, findings));
+    let known =
+        addresses.iter().map(|address| fetch_known_peer_addresses(&dialer, address, findings));
     let mut addresses = addresses.clone();
     addresses.extend(join_all(known).await.into_iter().flatten().flatten());
 
     let deadline = Instant::now() + ELECTION_TIMEOUT;
     loop {
         let calls = addresses.iter().map(async |address| {
-            (address.clone(), ask_status(&dialer, address, &findings.cluster).await)
+            (address.clone(), fetch_status(&dialer, address, &findings.cluster).await)
         });
         let copies = assess_peer_copies(join_all(calls).await, findings.node);
         if copies.healthy || copies.answered.is_empty() || Instant::now() >= deadline {
@@ -63,7 +64,7 @@ pub(super) async fn check_copies(
 }
 
 /// The peer addresses of the other nodes that the node at `address` has met.
-async fn ask_known_peers(
+async fn fetch_known_peer_addresses(
     dialer: &Dialer,
     address: &str,
     findings: &Findings,
@@ -82,7 +83,7 @@ async fn ask_known_peers(
     Some(others.filter_map(|known| Some(known.start?.peer)).collect())
 }
 
-async fn ask_status(
+async fn fetch_status(
     dialer: &Dialer,
     address: &str,
     cluster: &str,

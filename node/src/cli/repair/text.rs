@@ -25,18 +25,18 @@ fn write_report(findings: &Findings, apply_command: &str, out: &mut String) -> R
             "  if you have corrected that since, start the node instead of repairing it"
         )?;
     }
-    write_log(&findings.log, findings.healthy_peers().is_none(), out)?;
-    write_checkpoints(&findings.checkpoints, is_alone, out)?;
-    write_history(&findings.history, is_alone, out)?;
+    write_log_findings(&findings.log, findings.healthy_peers().is_none(), out)?;
+    write_checkpoint_findings(&findings.checkpoints, is_alone, out)?;
+    write_history_findings(&findings.history, is_alone, out)?;
 
     match &findings.peers {
-        Some(copies) if copies.healthy => write_rebuild(findings, apply_command, out),
-        Some(copies) => write_without_healthy_peers(findings, copies, apply_command, out),
-        None => write_local_repair(findings, apply_command, out),
+        Some(copies) if copies.healthy => write_rebuild_advice(findings, apply_command, out),
+        Some(copies) => write_advice_without_healthy_peers(findings, copies, apply_command, out),
+        None => write_local_repair_advice(findings, apply_command, out),
     }
 }
 
-fn write_log(log: &LogFindings, would_truncate: bool, out: &mut String) -> Result {
+fn write_log_findings(log: &LogFindings, would_truncate: bool, out: &mut String) -> Result {
     writeln!(out, "log: {} files, {} bytes of valid records", log.files, log.good_bytes)?;
     for torn in &log.torn {
         writeln!(
@@ -77,7 +77,11 @@ fn write_log(log: &LogFindings, would_truncate: bool, out: &mut String) -> Resul
     writeln!(out, "    and anything in the damaged record itself that no checkpoint covers")
 }
 
-fn write_checkpoints(checkpoints: &CheckpointFindings, is_alone: bool, out: &mut String) -> Result {
+fn write_checkpoint_findings(
+    checkpoints: &CheckpointFindings,
+    is_alone: bool,
+    out: &mut String,
+) -> Result {
     match (&checkpoints.unchecked, &checkpoints.damage) {
         (Some(why), _) => writeln!(out, "checkpoints: not checked: {why}")?,
         (_, Some(what)) => writeln!(out, "checkpoints: damaged: {what}")?,
@@ -103,7 +107,7 @@ fn write_checkpoints(checkpoints: &CheckpointFindings, is_alone: bool, out: &mut
     Ok(())
 }
 
-fn write_history(history: &HistoryFindings, is_alone: bool, out: &mut String) -> Result {
+fn write_history_findings(history: &HistoryFindings, is_alone: bool, out: &mut String) -> Result {
     match (&history.unchecked, &history.damage) {
         (Some(why), _) => writeln!(out, "history: not checked: {why}")?,
         (_, Some(what)) => writeln!(out, "history: damaged: {what}")?,
@@ -123,7 +127,7 @@ fn write_history(history: &HistoryFindings, is_alone: bool, out: &mut String) ->
     Ok(())
 }
 
-fn write_without_healthy_peers(
+fn write_advice_without_healthy_peers(
     findings: &Findings,
     copies: &PeerCopies,
     apply_command: &str,
@@ -165,7 +169,7 @@ fn write_without_healthy_peers(
     )
 }
 
-fn write_rebuild(findings: &Findings, apply_command: &str, out: &mut String) -> Result {
+fn write_rebuild_advice(findings: &Findings, apply_command: &str, out: &mut String) -> Result {
     writeln!(out, "peers: they hold a healthy copy of the catalog and of every shard")?;
     if findings.applied.is_empty() {
         return writeln!(
@@ -184,7 +188,7 @@ fn write_rebuild(findings: &Findings, apply_command: &str, out: &mut String) -> 
     )
 }
 
-fn write_local_repair(findings: &Findings, apply_command: &str, out: &mut String) -> Result {
+fn write_local_repair_advice(findings: &Findings, apply_command: &str, out: &mut String) -> Result {
     for done in &findings.applied {
         writeln!(out, "{done}")?;
     }

@@ -1,5 +1,5 @@
 //! Chooses the rows or columns of a report. An [`AxisTally`] counts the codes in one slice,
-//! [`AxisKeys`] merges the slices by key, and an [`EntryFinder`] places a slice's codes in the
+//! [`AxisKeys`] merges the slices by key, and an [`AxisEntryFinder`] places a slice's codes in the
 //! resulting [`AxisLayout`].
 
 use super::{Axis, MAX_PERIODS};
@@ -186,11 +186,11 @@ impl AxisLayout {
     }
 
     /// Prepares to place the codes that the axis gives to the events of this log.
-    pub fn entry_finder(&self, axis: &Axis, log: &Log) -> EntryFinder {
+    pub fn entry_finder(&self, axis: &Axis, log: &Log) -> AxisEntryFinder {
         let remainder = self.entries.iter().position(|entry| entry.key.is_none());
         let keyed = self.entries.iter().filter_map(|entry| entry.key.as_deref()).zip(0_usize..);
         if axis.calendar().is_some() {
-            return EntryFinder::Periods {
+            return AxisEntryFinder::Periods {
                 first: self.first_period,
                 count: keyed.count(),
                 remainder,
@@ -198,36 +198,36 @@ impl AxisLayout {
         }
         if !axis.is_rankable() {
             let listed = keyed.filter_map(|(key, _)| key.parse().ok()).collect();
-            return EntryFinder::Versions { listed, remainder };
+            return AxisEntryFinder::Versions { listed, remainder };
         }
 
         let indexes: HashMap<&str, usize> = keyed.collect();
         let keys = axis.keys_by_code(log).into_iter();
-        EntryFinder::ByCode(keys.map(|key| indexes.get(key).copied().or(remainder)).collect())
+        AxisEntryFinder::ByCode(keys.map(|key| indexes.get(key).copied().or(remainder)).collect())
     }
 }
 
 /// Finds the entry of each code in one log.
-pub(crate) enum EntryFinder {
+pub(crate) enum AxisEntryFinder {
     Periods { first: i64, count: usize, remainder: Option<usize> },
     Versions { listed: Vec<i64>, remainder: Option<usize> },
     ByCode(Vec<Option<usize>>),
 }
 
-impl EntryFinder {
+impl AxisEntryFinder {
     /// Returns `None` if no entry covers the code, because its events arrived after the layout was
     /// chosen.
     #[inline]
     pub fn entry_index(&self, code: i64) -> Option<usize> {
         match self {
-            EntryFinder::Periods { first, remainder, .. } if code < *first => *remainder,
-            EntryFinder::Periods { first, count, .. } => {
+            AxisEntryFinder::Periods { first, remainder, .. } if code < *first => *remainder,
+            AxisEntryFinder::Periods { first, count, .. } => {
                 Some((code - first) as usize).filter(|index| index < count)
             }
-            EntryFinder::Versions { listed, remainder } => {
+            AxisEntryFinder::Versions { listed, remainder } => {
                 listed.binary_search(&code).ok().or(*remainder)
             }
-            EntryFinder::ByCode(indexes) => indexes[code as usize],
+            AxisEntryFinder::ByCode(indexes) => indexes[code as usize],
         }
     }
 }

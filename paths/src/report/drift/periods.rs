@@ -23,7 +23,7 @@ impl Periods {
         let (until, stray_events) = match scope.query.as_of {
             Some(_) => (scope.as_of(), 0),
             None => {
-                let newest = scope.fold("newest events", || NewestEvents::new(scope.log))?;
+                let newest = scope.fold("newest events", || NewestEventTimes::new(scope.log))?;
                 newest.end_time_ignoring_outliers(days(options.days) / 2)
             }
         };
@@ -39,20 +39,20 @@ impl Periods {
 }
 
 #[derive(Clone, Default)]
-struct NewestEvents {
+struct NewestEventTimes {
     /// Up to [`MIN_SAMPLE_SIZE`] times, newest first.
     times: Vec<i64>,
     all_events: u64,
 }
 
-impl NewestEvents {
-    fn new(log: &Log) -> NewestEvents {
-        let mut newest = NewestEvents { times: Vec::new(), all_events: log.event_count() };
-        log.for_each_case(|case| newest.add_descending(case.times.iter().rev().copied()));
+impl NewestEventTimes {
+    fn new(log: &Log) -> NewestEventTimes {
+        let mut newest = NewestEventTimes { times: Vec::new(), all_events: log.event_count() };
+        log.for_each_case(|case| newest.add_times_newest_first(case.times.iter().rev().copied()));
         newest
     }
 
-    fn add_descending(&mut self, times: impl Iterator<Item = i64>) {
+    fn add_times_newest_first(&mut self, times: impl Iterator<Item = i64>) {
         let limit = MIN_SAMPLE_SIZE as usize;
         for time in times {
             let rank = self.times.partition_point(|known| *known >= time);
@@ -76,9 +76,9 @@ impl NewestEvents {
     }
 }
 
-impl Merge for NewestEvents {
-    fn merge(&mut self, other: NewestEvents) {
+impl Merge for NewestEventTimes {
+    fn merge(&mut self, other: NewestEventTimes) {
         self.all_events += other.all_events;
-        self.add_descending(other.times.into_iter());
+        self.add_times_newest_first(other.times.into_iter());
     }
 }

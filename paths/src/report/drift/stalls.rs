@@ -5,8 +5,8 @@ use super::periods::Periods;
 use crate::log::Log;
 use crate::report::counts::key_by_activity_name;
 use crate::report::durations::Durations;
-use crate::report::significance::{GroupCounts, MIN_SAMPLE_SIZE};
-use crate::report::step_differences::OutgoingSteps;
+use crate::report::significance::{CountPerSide, MIN_SAMPLE_SIZE};
+use crate::report::step_differences::OutgoingEdges;
 use crate::report::{QueryScope, ReportError};
 use std::collections::BTreeMap;
 
@@ -14,8 +14,8 @@ use std::collections::BTreeMap;
 pub(super) struct Stalls {
     pub activity: String,
     pub usual_wait: i64,
-    pub due: GroupCounts,
-    pub stalled: GroupCounts,
+    pub due: CountPerSide,
+    pub stalled: CountPerSide,
 }
 
 #[derive(Clone, Copy)]
@@ -25,7 +25,7 @@ pub(super) struct UsualWait {
 }
 
 /// How often each wait occurred.
-type WaitCounts = BTreeMap<i64, u64>;
+type WaitHistogram = BTreeMap<i64, u64>;
 
 /// The rank of the usual wait among this many, counting from 1.
 fn usual_wait_rank(waits: u64) -> u64 {
@@ -34,7 +34,7 @@ fn usual_wait_rank(waits: u64) -> u64 {
 
 /// The usual wait after each activity that has enough waits in the earlier period.
 pub(super) fn find_usual_waits(
-    steps: &BTreeMap<String, OutgoingSteps>,
+    steps: &BTreeMap<String, OutgoingEdges>,
 ) -> BTreeMap<String, UsualWait> {
     let mut usual_waits = BTreeMap::new();
     for (activity, outgoing) in steps {
@@ -57,7 +57,7 @@ pub(super) fn fold_stalls(
     if usual_waits.is_empty() {
         return Ok(Vec::new());
     }
-    let usual_waits = fold_exact_waits(scope, periods, usual_waits)?;
+    let usual_waits = fold_exact_usual_waits(scope, periods, usual_waits)?;
     let counts =
         scope.fold("stalls", || count_due_and_stalled(scope.log, periods, &usual_waits))?;
     let stalls = usual_waits.into_iter().map(|(activity, usual_wait)| {
@@ -69,7 +69,7 @@ pub(super) fn fold_stalls(
 
 /// Replaces estimates with exact waits. After a timer, nearly all waits are alike, so an estimate
 /// that was slightly too low would turn them all into stalls.
-fn fold_exact_waits(
+fn fold_exact_usual_waits(
     scope: QueryScope<'_>,
     periods: Periods,
     usual_waits: &BTreeMap<String, UsualWait>,
@@ -96,10 +96,10 @@ fn count_waits_near_estimates(
     log: &Log,
     periods: Periods,
     usual_waits: &BTreeMap<String, UsualWait>,
-) -> BTreeMap<String, WaitCounts> {
+) -> BTreeMap<String, WaitHistogram> {
     let known = log.names().iter().map(|name| usual_waits.get(&**name));
     let estimates = Vec::from_iter(known.map(|usual| usual.filter(|usual| usual.is_estimate)));
-    let mut counts = vec![WaitCounts::new(); estimates.len()];
+    let mut counts = vec![WaitHistogram::new(); estimates.len()];
     log.for_each_case(|case| {
         for (activity, times) in case.activities.iter().zip(case.times.windows(2)) {
             if let Some(&UsualWait { micros, .. }) = estimates[*activity as usize]
@@ -114,7 +114,7 @@ fn count_waits_near_estimates(
     key_by_activity_name(log, counts, Some)
 }
 
-fn select_usual_wait(waits: &WaitCounts) -> Option<i64> {
+fn select_usual_wait(waits: &WaitHistogram) -> Option<i64> {
     let rank = usual_wait_rank(waits.values().sum());
     let mut seen = 0;
     waits.iter().find_map(|(wait, count)| {
@@ -127,9 +127,9 @@ fn count_due_and_stalled(
     log: &Log,
     periods: Periods,
     usual_waits: &BTreeMap<String, i64>,
-) -> BTreeMap<String, (GroupCounts, GroupCounts)> {
+) -> BTreeMap<String, (CountPerSide, CountPerSide)> {
     let usual_waits = Vec::from_iter(log.names().iter().map(|name| usual_waits.get(&**name)));
-    let mut counts = vec![(GroupCounts::default(), GroupCounts::default()); usual_waits.len()];
+    let mut counts = vec![(CountPerSide::default(), CountPerSide::default()); usual_waits.len()];
     log.for_each_case(|case| {
         for (at, activity) in case.activities.iter().enumerate() {
             let Some(usual_wait) = usual_waits[*activity as usize] else {

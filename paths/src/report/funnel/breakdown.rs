@@ -7,7 +7,7 @@ use super::matcher::{Attempt, FunnelMatcher};
 use super::step_counts::StepCounts;
 use crate::log::Case;
 use crate::query::{Counts, Funnel, GroupBy, SplitAt};
-use crate::report::axis::{Axis, AxisKeys, AxisLayout, AxisTally, EntryFinder};
+use crate::report::axis::{Axis, AxisEntryFinder, AxisKeys, AxisLayout, AxisTally};
 use crate::report::merge::merge_fields;
 use crate::report::pivot::MAX_COLUMNS;
 use crate::report::types::FunnelGroup;
@@ -48,14 +48,14 @@ pub(crate) fn resolve_split_at(scope: QueryScope<'_>, options: &Funnel, by: &Gro
 
 /// Whether each of a case's entries decides its own row on an axis. Otherwise, the case is only in
 /// the row of its best attempt. `split_at` must come from [`resolve_split_at`].
-pub(crate) fn groups_by_entry(axis: &Axis, split_at: SplitAt) -> bool {
+pub(crate) fn is_grouped_per_funnel_entry(axis: &Axis, split_at: SplitAt) -> bool {
     matches!((axis, split_at), (Axis::Time(_), _) | (Axis::Property(_), SplitAt::Step(1)))
 }
 
 /// The groups and periods of a funnel, either of which may be absent.
 pub(super) struct Breakdown {
-    groups: Option<Rows>,
-    periods: Option<Rows>,
+    groups: Option<BreakdownAxis>,
+    periods: Option<BreakdownAxis>,
     step_count: usize,
 }
 
@@ -91,7 +91,7 @@ impl Breakdown {
             );
             layout.map(|layout| {
                 let finder = layout.entry_finder(&axis, scope.log);
-                Rows { axis, split_at, layout, finder }
+                BreakdownAxis { axis, split_at, layout, finder }
             })
         };
         let groups = by.map(|axis| fold_rows("groups", axis, over.as_ref()));
@@ -121,7 +121,7 @@ impl Breakdown {
             let Some(periods) = &self.periods else {
                 return;
             };
-            periods.divide_entries(case, entries, |period, entries| {
+            periods.partition_entries_by_row(case, entries, |period, entries| {
                 counts.periods[period].add(matcher.best_attempt(case, entries));
                 self.for_each_group(matcher, case, entries, |group, attempt| {
                     counts.periods_by_group[group][period].add(attempt);
@@ -142,8 +142,8 @@ impl Breakdown {
         let Some(groups) = &self.groups else {
             return;
         };
-        if groups_by_entry(&groups.axis, groups.split_at) {
-            groups.divide_entries(case, entries, |group, entries| {
+        if is_grouped_per_funnel_entry(&groups.axis, groups.split_at) {
+            groups.partition_entries_by_row(case, entries, |group, entries| {
                 visit(group, matcher.best_attempt(case, entries));
             });
             return;
@@ -180,16 +180,16 @@ impl Breakdown {
 }
 
 /// The groups or the periods, prepared for one slice.
-struct Rows {
+struct BreakdownAxis {
     axis: Axis,
     split_at: SplitAt,
     layout: Arc<AxisLayout>,
-    finder: EntryFinder,
+    finder: AxisEntryFinder,
 }
 
-impl Rows {
+impl BreakdownAxis {
     /// Visits each row in which some of a case's entries fall, with those entries.
-    fn divide_entries(
+    fn partition_entries_by_row(
         &self,
         case: &Case<'_>,
         entries: &[usize],
@@ -222,7 +222,7 @@ fn tally_keys(
     matcher.for_each_entered_case(scope, |matcher, case, entries| {
         let mut add_keys = |entries: &[usize]| {
             number += 1;
-            if groups_by_entry(axis, split_at) {
+            if is_grouped_per_funnel_entry(axis, split_at) {
                 tally.add_events(case, entries.iter().copied(), number);
             } else {
                 let steps = matcher.best_attempt(case, entries).steps;

@@ -98,7 +98,7 @@ impl FunnelMatcher {
         self.events.extend(first..case.times.len());
 
         match self.same {
-            Some(reader) => self.find_attempts_for_each_value(case, entries, reader),
+            Some(reader) => self.find_attempts_per_property_value(case, entries, reader),
             None => {
                 let candidates = CandidateEvents { entries, events: &self.events };
                 self.walker.find_attempts(case, candidates, &mut self.best);
@@ -109,7 +109,7 @@ impl FunnelMatcher {
 
     /// Walks the events of each value separately. A missing value equals nothing, so an entry
     /// without one is walked alone.
-    fn find_attempts_for_each_value(
+    fn find_attempts_per_property_value(
         &mut self,
         case: &Case<'_>,
         entries: &[usize],

@@ -17,7 +17,7 @@ type Position = (usize, usize);
 
 /// Which of the costlier metrics to count.
 #[derive(Clone, Copy)]
-pub(super) struct Metrics {
+pub(super) struct OptionalMetrics {
     pub timings: bool,
     pub drop_offs: bool,
 }
@@ -81,7 +81,7 @@ impl CellCounts {
     }
 
     /// Computes the cell's metrics, unless it has no events.
-    pub fn finish(&mut self, query: &Query, metrics: Metrics) -> Option<PivotCell> {
+    pub fn finish(&mut self, query: &Query, metrics: OptionalMetrics) -> Option<PivotCell> {
         let has_goals = !query.goals.is_empty();
         let has_ends = query.ends.is_some();
         let cases = self.cases.count();
@@ -129,7 +129,10 @@ impl GridShape<'_> {
     /// The indexes of a cell and of the totals that cover it. In a table without columns, `column`
     /// is that of the totals.
     #[inline]
-    fn cell_and_totals(self, (row, column): Position) -> impl Iterator<Item = usize> + use<> {
+    fn cell_and_total_indexes(
+        self,
+        (row, column): Position,
+    ) -> impl Iterator<Item = usize> + use<> {
         let indexes = [
             self.index(row, column),
             self.index(self.rows, column),
@@ -156,7 +159,7 @@ impl GridShape<'_> {
         self,
         scope: QueryScope<'_>,
         counter: &EventCounter,
-        metrics: Metrics,
+        metrics: OptionalMetrics,
         locate: impl Fn(&Case<'_>, usize) -> Option<Position>,
     ) -> Grid {
         let goals = scope.goals();
@@ -168,7 +171,8 @@ impl GridShape<'_> {
             || self.column_axis.is_some_and(Axis::is_per_event);
 
         let mut cells = vec![CellCounts::default(); (self.rows + 1) * (self.columns + 1)];
-        let mut waits = vec![LatestWait::default(); if metrics.timings { cells.len() } else { 0 }];
+        let mut waits =
+            vec![WaitDeduplicator::default(); if metrics.timings { cells.len() } else { 0 }];
         let mut audit = AmountAudit::default();
         let mut number = 0;
         let mut customers = CustomerNumbering::default();
@@ -196,12 +200,13 @@ impl GridShape<'_> {
                 for counted in events {
                     let Some(position) = locate(case, counted.located_by) else { continue };
                     let is_last = counted.event + 1 == case.times.len();
-                    for index in self.cell_and_totals(position) {
+                    for index in self.cell_and_total_indexes(position) {
                         cells[index].add(&facts, 1, is_last);
                     }
                     if metrics.timings {
-                        let groups = self.cell_and_totals(self.wait_deduplication_cell(position));
-                        for (index, group) in self.cell_and_totals(position).zip(groups) {
+                        let groups =
+                            self.cell_and_total_indexes(self.wait_deduplication_cell(position));
+                        for (index, group) in self.cell_and_total_indexes(position).zip(groups) {
                             let wait =
                                 waits[group].wait_after(counter, case, number, counted.event);
                             cells[index].waits.extend(wait);
@@ -209,7 +214,7 @@ impl GridShape<'_> {
                     }
                 }
             } else if let Some(position) = locate(case, 0) {
-                for index in self.cell_and_totals(position) {
+                for index in self.cell_and_total_indexes(position) {
                     cells[index].add(&facts, case.times.len(), true);
                 }
             }
@@ -218,7 +223,7 @@ impl GridShape<'_> {
                 if let Some(amount) = amount.number()
                     && let Some(position) = locate(case, counted.located_by)
                 {
-                    for index in self.cell_and_totals(position) {
+                    for index in self.cell_and_total_indexes(position) {
                         cells[index].value.add(amount, number);
                     }
                 }
@@ -233,7 +238,7 @@ impl GridShape<'_> {
 
 /// The last event that a [`GridShape::wait_deduplication_cell`] has seen, and its wait.
 #[derive(Clone, Copy, Default)]
-struct LatestWait {
+struct WaitDeduplicator {
     case: u32,
     event: Option<usize>,
     wait: Option<i64>,
@@ -241,7 +246,7 @@ struct LatestWait {
     end: usize,
 }
 
-impl LatestWait {
+impl WaitDeduplicator {
     /// The wait after an event, unless an earlier repeat in the group has counted it. `number` is
     /// that of the case.
     #[inline]
@@ -253,7 +258,7 @@ impl LatestWait {
         event: usize,
     ) -> Option<i64> {
         if self.case != number {
-            *self = LatestWait { case: number, ..LatestWait::default() };
+            *self = WaitDeduplicator { case: number, ..WaitDeduplicator::default() };
         }
         if self.event.replace(event) != Some(event) {
             self.wait = counter.time_to_next_activity(case, event, &mut self.end);

@@ -138,8 +138,8 @@ async fn first_time_counts_survive_a_stage_rename_and_a_restore_with_a_hold() ->
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn first_time_counts_keep_their_warning_after_a_merged_customers_history_expires()
--> Result<()> {
+async fn first_time_counts_warn_of_expired_history_even_after_retention_is_turned_off() -> Result<()>
+{
     let (server, client) = open_shop(Setup::default().with_faults()).await?;
     send(&client, order("visitor=v1042", "01-15", 5)?).await?;
     server.faults()?.skip(Duration::from_hours(40 * 24))?;

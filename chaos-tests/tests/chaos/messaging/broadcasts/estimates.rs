@@ -27,7 +27,8 @@ async fn the_expected_duration_is_a_lower_bound_until_the_relay_has_been_used() 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_large_review_starts_with_an_estimate_that_cannot_authorise_sending() -> Result<()> {
+async fn the_review_of_a_large_audience_shows_an_estimate_that_cannot_authorise_sending()
+-> Result<()> {
     let (shop, cli) = open_shop_with_members(Setup { shards: 2, ..setup() }, 3_001).await?;
     publish(&shop.client, OFFER_JOURNEY).await?;
     for command in [SEND_COMMAND, "audience enrol pro offer"] {
@@ -56,7 +57,7 @@ async fn a_large_review_starts_with_an_estimate_that_cannot_authorise_sending() 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_preview_on_several_threads_counts_each_customer_once() -> Result<()> {
+async fn an_audience_preview_on_several_threads_counts_each_customer_once() -> Result<()> {
     let (shop, cli) = open_shop_with_members(Setup { shards: 1, ..setup() }, 2_000).await?;
     let file = shop.server.scratch().join("pro.yaml");
     std::fs::write(&file, PRO_AUDIENCE)?;

@@ -24,7 +24,8 @@ stages:
 "#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn waiting_for_a_tracked_email_to_be_opened_warns_only_if_it_is_plain_text() -> Result<()> {
+async fn a_journey_that_waits_for_an_email_open_gets_a_warning_only_if_the_email_is_plain_text()
+-> Result<()> {
     let tracked = setup()
         .env("SOJOURN_EMAIL__TRACKING", "true")
         .env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost");
@@ -128,8 +129,7 @@ async fn a_review_warns_about_sample_text_in_a_replaced_subject() -> Result<()> 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_untracked_broadcast_stores_its_email_and_conditions_on_its_opens_get_a_warning()
--> Result<()> {
+async fn conditions_on_the_opens_of_an_untracked_broadcast_get_a_warning() -> Result<()> {
     let (shop, cli) = open_shop_with_members(setup(), 2).await?;
     let client = &shop.client;
     let results = run(&cli, 0, &format!("{SEND_COMMAND} --at-most 2 --wait")).await?;

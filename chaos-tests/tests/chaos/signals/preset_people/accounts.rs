@@ -56,7 +56,7 @@ fn contact_merge(kept: u32, duplicate: u32) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn accounts_whose_contacts_are_merged_stay_apart_and_share_opt_outs() -> Result<()> {
+async fn accounts_whose_crm_contacts_are_merged_remain_separate_but_share_opt_outs() -> Result<()> {
     let shop = &open_with_users("user_id email hubspot_id", "hubspot_id", 7).await?;
     publish(&shop.client, OFFER_JOURNEY).await?;
     let url = &install(shop, "hubspot").await?;
@@ -182,7 +182,8 @@ async fn a_hook_without_protect_addresses_changes_an_accounts_address_and_warns(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_hooks_conflicts_survive_a_restore_unless_their_account_is_erased() -> Result<()> {
+async fn a_hooks_identity_conflicts_survive_a_restore_unless_their_account_is_erased() -> Result<()>
+{
     let shop = &open_with_users("user_id email hubspot_id", "hubspot_id", 4).await?;
     let url = &install(shop, "hubspot").await?;
     for event in [

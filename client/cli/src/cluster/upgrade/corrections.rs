@@ -17,11 +17,11 @@ use sojourn_proto::v1;
 use std::collections::BTreeSet;
 
 /// The release that makes these corrections.
-pub(super) const CORRECTING_RELEASE: &str = "0.5.0";
+pub(super) const RELEASE_WITH_CORRECTIONS: &str = "0.5.0";
 /// The command that prints that release's upgrade notes.
 pub(super) const UPGRADE_NOTES_COMMAND: &str = "`sojourn docs production/upgrading/0.5.0`";
 /// A cluster at this feature level already has all of them.
-pub(super) const LEVEL_WITH_ALL_CORRECTIONS: u32 = 11;
+pub(super) const FEATURE_LEVEL_WITH_CORRECTIONS: u32 = 11;
 
 /// A change in behaviour. The most urgent come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -132,8 +132,8 @@ pub(super) fn affecting_journey(
     let mut entry_types = journey.entry.iter().flat_map(|rule| &rule.on);
     applicable_corrections(&[
         (Correction::ExitRules, has_exit_on_any_signal(journey)),
-        (Correction::QuietChanges, !newly_followed_audiences(journey).is_empty()),
-        (Correction::MessagesBetweenStages, has_stage_bound_action_between_stages(journey)),
+        (Correction::QuietChanges, !audiences_affected_by_quiet_changes(journey).is_empty()),
+        (Correction::MessagesBetweenStages, has_only_in_stage_on_transition_or_leave(journey)),
         (Correction::ConfirmationEmails, has_subscribe_link(text)),
         (Correction::EnrolledOptOuts, entry_types.any(|kind| kind == "email.subscribed")),
         neutral_ends,
@@ -151,7 +151,7 @@ fn has_exit_on_any_signal(journey: &CompiledJourney) -> bool {
     untyped.filter_map(|exit| exit.when.as_ref()).any(|when| when.reads_builtin("signal"))
 }
 
-fn has_stage_bound_action_between_stages(journey: &CompiledJourney) -> bool {
+fn has_only_in_stage_on_transition_or_leave(journey: &CompiledJourney) -> bool {
     journey.actions().any(|action| {
         let is_between_stages =
             matches!(Place::parse(&action.place).part, Part::Leave | Part::Transition(_));
@@ -161,7 +161,7 @@ fn has_stage_bound_action_between_stages(journey: &CompiledJourney) -> bool {
 }
 
 /// The audiences whose quiet changes have a new effect on the journey's running executions.
-pub(super) fn newly_followed_audiences(journey: &CompiledJourney) -> BTreeSet<&str> {
+pub(super) fn audiences_affected_by_quiet_changes(journey: &CompiledJourney) -> BTreeSet<&str> {
     // 0.4.0 already followed `exit: leaves`, but without running the stage's `leave` actions.
     let has_leave_actions = journey.stages.iter().any(|stage| !stage.leave.is_empty());
     let in_exits = journey
@@ -205,7 +205,7 @@ pub(super) fn affecting_view(
 ) -> Vec<Correction> {
     let Some(view) = SavedPathView::parse(address) else { return Vec::new() };
     let mut corrections = affecting_card(&view.to_card(), neutral_journeys);
-    corrections.extend(view.can_override_repeats().then_some(Correction::MergedRepeats));
+    corrections.extend(view.can_override_source_repeat_rule().then_some(Correction::MergedRepeats));
     corrections
 }
 
@@ -223,22 +223,23 @@ fn is_funnel_split_at_first_step(card: &Value) -> bool {
 fn counts_drop_offs(card: &Value) -> bool {
     let terms = card["terms"].as_object().into_iter().flat_map(|terms| terms.values());
     let has_metric = terms.chain([card]).any(|term| term["metric"] == "drop_offs");
-    has_metric || card["type"] == "funnel" || contains_any_name(&card["filter"], &["lost"])
+    has_metric || card["type"] == "funnel" || contains_any_key_or_string(&card["filter"], &["lost"])
 }
 
 fn reads_email_tracking(card: &Value) -> bool {
     card["type"] == "emails"
-        || (card["messages"] == true && contains_any_name(card, &["event.opened", "event.clicked"]))
+        || (card["messages"] == true
+            && contains_any_key_or_string(card, &["event.opened", "event.clicked"]))
 }
 
 /// Whether one of the names is a key or a string anywhere in the value.
-fn contains_any_name(value: &Value, names: &[&str]) -> bool {
+fn contains_any_key_or_string(value: &Value, names: &[&str]) -> bool {
     match value {
         Value::String(text) => names.contains(&text.as_str()),
-        Value::Array(items) => items.iter().any(|item| contains_any_name(item, names)),
-        Value::Object(entries) => entries
-            .iter()
-            .any(|(key, item)| names.contains(&key.as_str()) || contains_any_name(item, names)),
+        Value::Array(items) => items.iter().any(|item| contains_any_key_or_string(item, names)),
+        Value::Object(entries) => entries.iter().any(|(key, item)| {
+            names.contains(&key.as_str()) || contains_any_key_or_string(item, names)
+        }),
         _ => false,
     }
 }

@@ -4,7 +4,8 @@
 //! restarted.
 
 use super::corrections::{
-    self, CORRECTING_RELEASE, Correction, LEVEL_WITH_ALL_CORRECTIONS, UPGRADE_NOTES_COMMAND,
+    self, Correction, FEATURE_LEVEL_WITH_CORRECTIONS, RELEASE_WITH_CORRECTIONS,
+    UPGRADE_NOTES_COMMAND,
 };
 use crate::Output;
 use crate::table::{Align, Table};
@@ -17,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A journey, audience, card, saved view, template or integration.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Serialize)]
-struct Definition {
+struct AffectedDefinition {
     workspace: String,
     kind: &'static str,
     /// Set for a card.
@@ -30,15 +31,18 @@ struct Definition {
     version: Option<u32>,
 }
 
-impl Definition {
-    fn new(client: &Client, kind: &'static str, name: &str) -> Definition {
+impl AffectedDefinition {
+    fn new(client: &Client, kind: &'static str, name: &str) -> AffectedDefinition {
         let workspace = client.workspace().to_owned();
         let name = name.to_owned();
-        Definition { workspace, kind, dashboard: None, position: None, name, version: None }
+        AffectedDefinition { workspace, kind, dashboard: None, position: None, name, version: None }
     }
 
-    fn journey(client: &Client, name: &str, version: u32) -> Definition {
-        Definition { version: Some(version), ..Definition::new(client, "journey", name) }
+    fn journey(client: &Client, name: &str, version: u32) -> AffectedDefinition {
+        AffectedDefinition {
+            version: Some(version),
+            ..AffectedDefinition::new(client, "journey", name)
+        }
     }
 
     fn label(&self) -> String {
@@ -56,7 +60,7 @@ impl Definition {
 #[derive(Default)]
 pub(super) struct UpgradeImpact {
     workspaces: Vec<String>,
-    affected: BTreeMap<Correction, BTreeSet<Definition>>,
+    affected: BTreeMap<Correction, BTreeSet<AffectedDefinition>>,
     /// What could not be checked, each with the reason.
     unchecked: Vec<String>,
 }
@@ -64,13 +68,13 @@ pub(super) struct UpgradeImpact {
 impl UpgradeImpact {
     /// Returns `None` if the cluster already has the corrections. A failed request is part of the
     /// result, because an operator may have no access to the workspaces.
-    pub async fn find(client: &Client, report: &UpgradeReport) -> Option<UpgradeImpact> {
-        if report.level >= LEVEL_WITH_ALL_CORRECTIONS {
+    pub async fn assess(client: &Client, report: &UpgradeReport) -> Option<UpgradeImpact> {
+        if report.level >= FEATURE_LEVEL_WITH_CORRECTIONS {
             return None;
         }
 
         let mut impact = UpgradeImpact::default();
-        if report.level < LEVEL_WITH_ALL_CORRECTIONS - 1 {
+        if report.level < FEATURE_LEVEL_WITH_CORRECTIONS - 1 {
             impact.unchecked.push("earlier releases' corrections: read their upgrade pages".into());
         }
         // In an unhealthy cluster, each request could wait for its whole deadline.
@@ -132,7 +136,7 @@ impl UpgradeImpact {
         version: &v1::VersionInfo,
         text: &str,
     ) {
-        let definition = || Definition::journey(client, &journey.name, version.version);
+        let definition = || AffectedDefinition::journey(client, &journey.name, version.version);
         let Ok(checked) = Journey::compile_published(text) else {
             let label = definition().label();
             let workspace = client.workspace();
@@ -145,8 +149,11 @@ impl UpgradeImpact {
             self.add(correction, definition());
         }
         if in_use {
-            for audience in corrections::newly_followed_audiences(&checked.compiled) {
-                self.add(Correction::QuietChanges, Definition::new(client, "audience", audience));
+            for audience in corrections::audiences_affected_by_quiet_changes(&checked.compiled) {
+                self.add(
+                    Correction::QuietChanges,
+                    AffectedDefinition::new(client, "audience", audience),
+                );
             }
         }
     }
@@ -166,7 +173,7 @@ impl UpgradeImpact {
             for (index, card) in cards.iter().enumerate() {
                 let title = card["title"].as_str().unwrap_or_default();
                 for correction in corrections::affecting_card(card, &neutral_journeys) {
-                    let mut definition = Definition::new(client, "card", title);
+                    let mut definition = AffectedDefinition::new(client, "card", title);
                     definition.dashboard = Some(name.clone());
                     definition.position = Some(index + 1);
                     self.add(correction, definition);
@@ -180,7 +187,7 @@ impl UpgradeImpact {
         let neutral_journeys = self.journeys_with_neutral_ends(client.workspace());
         for view in client.views().await? {
             for correction in corrections::affecting_view(&view.address, &neutral_journeys) {
-                self.add(correction, Definition::new(client, "view", &view.name));
+                self.add(correction, AffectedDefinition::new(client, "view", &view.name));
             }
         }
         Ok(())
@@ -199,10 +206,13 @@ impl UpgradeImpact {
         for listed in client.templates().await? {
             let Some(template) = client.template(&listed.name).await? else { continue };
             for correction in corrections::affecting_template(&template) {
-                self.add(correction, Definition::new(client, "template", &template.name));
+                self.add(correction, AffectedDefinition::new(client, "template", &template.name));
                 for usage in &template.used_by {
                     for version in &usage.versions {
-                        self.add(correction, Definition::journey(client, &usage.journey, *version));
+                        self.add(
+                            correction,
+                            AffectedDefinition::journey(client, &usage.journey, *version),
+                        );
                     }
                 }
             }
@@ -213,13 +223,16 @@ impl UpgradeImpact {
     async fn check_integrations(&mut self, client: &Client) -> Result<(), Error> {
         for integration in client.integrations().await? {
             if let Some(correction) = corrections::affecting_integration(&integration) {
-                self.add(correction, Definition::new(client, "integration", &integration.name));
+                self.add(
+                    correction,
+                    AffectedDefinition::new(client, "integration", &integration.name),
+                );
             }
         }
         Ok(())
     }
 
-    fn add(&mut self, correction: Correction, definition: Definition) {
+    fn add(&mut self, correction: Correction, definition: AffectedDefinition) {
         self.affected.entry(correction).or_default().insert(definition);
     }
 
@@ -232,7 +245,7 @@ impl UpgradeImpact {
             })
         });
         json!({
-            "release": CORRECTING_RELEASE,
+            "release": RELEASE_WITH_CORRECTIONS,
             "workspaces": self.workspaces,
             "corrections": corrections.collect::<Value>(),
             "unchecked": self.unchecked,
@@ -240,7 +253,8 @@ impl UpgradeImpact {
     }
 
     pub fn print(&self, output: &mut Output) {
-        output.data(format_args!("\nWhat {CORRECTING_RELEASE} can change in this cluster:\n"));
+        output
+            .data(format_args!("\nWhat {RELEASE_WITH_CORRECTIONS} can change in this cluster:\n"));
         for (correction, definitions) in &self.affected {
             let columns = ["", "workspace", "kind", "name"].map(|name| (name, Align::Left));
             let mut table = Table::new(&columns);

@@ -43,7 +43,7 @@ impl EnrolmentSummary {
             return;
         }
         let Some(result) = result else {
-            return self.reject(row, row.error.clone());
+            return self.add_rejected_row(row, row.error.clone());
         };
 
         // The opt-outs of a row with `customer` are recorded and counted separately.
@@ -66,12 +66,12 @@ impl EnrolmentSummary {
                 self.already_enrolled += 1;
                 *self.skipped.entry(result.reason).or_default() += 1;
             }
-            EnrolmentStatus::Rejected => self.reject(row, result.reason),
+            EnrolmentStatus::Rejected => self.add_rejected_row(row, result.reason),
             EnrolmentStatus::Retry | EnrolmentStatus::Unspecified => self.unfinished += 1,
         }
     }
 
-    fn reject(&mut self, row: &v1::AudienceRow, reason: String) {
+    fn add_rejected_row(&mut self, row: &v1::AudienceRow, reason: String) {
         self.rejected.push((row.line, row.key.clone(), reason));
     }
 

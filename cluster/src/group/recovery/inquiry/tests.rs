@@ -35,7 +35,7 @@ fn run_round(inquiry: &mut RecoveryInquiry, second: Option<Presence>, third: Opt
     let reply =
         |answer: Option<Presence>| answer.map_or(RollCallReply::Absent, RollCallReply::Present);
     let replies = [(2, reply(second)), (3, reply(third))];
-    inquiry.record_round(&replies, SECOND, &[BTreeSet::from([1, 2, 3])]);
+    inquiry.record_roll_call_round(&replies, SECOND, &[BTreeSet::from([1, 2, 3])]);
 }
 
 #[test]
@@ -123,7 +123,7 @@ fn a_peer_that_is_still_opening_is_waited_for_however_long_it_takes() {
     let mut inquiry = inquiry();
     let replies = [(2, RollCallReply::Opening), (3, RollCallReply::Present(follower(entry(9))))];
     for _ in 0..100 {
-        inquiry.record_round(&replies, SECOND, &[BTreeSet::from([1, 2, 3])]);
+        inquiry.record_roll_call_round(&replies, SECOND, &[BTreeSet::from([1, 2, 3])]);
     }
 
     assert!(!inquiry.vote_condition(3).is_met_by(entry(9)));
@@ -131,7 +131,7 @@ fn a_peer_that_is_still_opening_is_waited_for_however_long_it_takes() {
 }
 
 #[test]
-fn a_leader_is_not_followed_at_once_while_the_third_voter_may_have_replaced_it() {
+fn a_recovering_replica_delays_following_a_leader_while_another_voter_is_unreachable() {
     let mut inquiry = inquiry();
     let vote = Vote::new_committed(5, 3);
     for _ in 0..5 {
@@ -148,14 +148,14 @@ fn recovery_skips_a_silent_node_if_the_leader_has_a_majority_without_this_replic
     let vote = Vote::new_committed(5, 3);
     let supporter = || RollCallReply::Present(Presence { vote, ..follower(entry(10)) });
     let replies = [(2, supporter()), (3, supporter()), (4, RollCallReply::Late)];
-    inquiry.record_round(&replies, SECOND, &[BTreeSet::from([1, 2, 3])]);
+    inquiry.record_roll_call_round(&replies, SECOND, &[BTreeSet::from([1, 2, 3])]);
 
     assert!(!inquiry.is_complete(vote, entry(9)));
     assert!(inquiry.is_complete(vote, entry(10)));
 }
 
 #[test]
-fn a_leader_older_than_a_peers_vote_is_ignored() {
+fn a_leader_whose_term_is_older_than_a_peers_vote_is_not_followed() {
     let mut inquiry = inquiry();
     let deposed = Vote::new_committed(5, 2);
     assert!(!inquiry.may_follow(deposed.leader_id), "nobody has been asked yet");

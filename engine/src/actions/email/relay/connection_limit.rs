@@ -8,7 +8,7 @@ const INITIAL_CONNECTIONS: u32 = 8;
 /// The most connections that a backlog leads to, unless `connections` is set.
 const MAX_CONNECTIONS: u32 = 64;
 /// How long after a refusal the relay is asked for more connections again.
-const REFUSAL_PAUSE: Duration = Duration::from_secs(60);
+const RETRY_DELAY_AFTER_REFUSAL: Duration = Duration::from_secs(60);
 
 pub(super) struct ConnectionLimit {
     initial: u32,
@@ -56,18 +56,19 @@ impl ConnectionLimit {
 
     /// Whether another connection may be added. A known limit is approached one connection at a
     /// time.
-    pub fn allows_another(&self, open: u32, opening: u32, now: Instant) -> bool {
+    pub fn allows_another_connection(&self, open: u32, opening: u32, now: Instant) -> bool {
         open + opening < self.sustainable_connections()
             || (opening == 0 && open < self.max_connections_at(now))
     }
 
     /// Whether a refusal has left fewer connections than the initial ones.
-    pub fn is_below_initial(&self) -> bool {
+    pub fn is_reduced_below_initial(&self) -> bool {
         self.sustainable_connections() < self.initial
     }
 
     pub fn record_refusal(&mut self, accepted: u32, now: Instant) {
-        let retry_at = self.recent_refusal(now).map_or(now + REFUSAL_PAUSE, |last| last.retry_at);
+        let retry_at =
+            self.recent_refusal(now).map_or(now + RETRY_DELAY_AFTER_REFUSAL, |last| last.retry_at);
         self.refusal = Some(Refusal { accepted, retry_at });
     }
 
@@ -101,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn a_relays_connection_limit_is_used_in_full_if_small_and_in_part_if_large() {
+    fn a_learned_connection_limit_leaves_spare_connections_only_if_it_is_large() {
         let now = Instant::now();
         for (accepted, expected) in [(1, (1, 1)), (3, (3, 3)), (10, (8, 8)), (40, (8, 30))] {
             let mut limit = ConnectionLimit::new(0);
@@ -115,11 +116,11 @@ mod tests {
         let start = Instant::now();
         let mut limit = ConnectionLimit::new(0);
         limit.record_refusal(3, start);
-        assert!(!limit.allows_another(3, 0, start));
+        assert!(!limit.allows_another_connection(3, 0, start));
 
-        let later = start + REFUSAL_PAUSE;
-        assert!(limit.allows_another(3, 0, later));
-        assert!(!limit.allows_another(3, 1, later));
+        let later = start + RETRY_DELAY_AFTER_REFUSAL;
+        assert!(limit.allows_another_connection(3, 0, later));
+        assert!(!limit.allows_another_connection(3, 1, later));
         limit.record_acceptance(3, later);
         assert_eq!(limit.baseline_connections(), 3);
 

@@ -17,7 +17,7 @@ const BORROW_TIMEOUT: Duration = Duration::from_secs(60);
 /// for a connection. A shorter burst is over before they would help.
 const EMAILS_BEFORE_ADDING_CONNECTION: u32 = 24;
 /// A connection beyond the baseline is closed when it has been idle for this long.
-const MAX_EXTRA_IDLE_TIME: Span = Span::from_seconds(2);
+const EXTRA_CONNECTION_IDLE_TIMEOUT: Span = Span::from_seconds(2);
 
 pub(super) struct ConnectionPool {
     /// The number of [`ConnectionSlot`]s.
@@ -98,7 +98,7 @@ impl ConnectionPool {
     }
 
     /// Closes the idle connections that have not been used after this time.
-    pub fn close_idle_since(&self, since: Time) {
+    pub fn close_connections_idle_since(&self, since: Time) {
         self.state.lock().idle.retain(|(_, used)| *used > since);
     }
 
@@ -172,10 +172,14 @@ impl ConnectionPool {
             if waiting == 0 { 0 } else { state.backlog_streak.saturating_add(1) };
 
         let has_lasted = state.backlog_streak >= EMAILS_BEFORE_ADDING_CONNECTION;
-        let should_open = (has_lasted || state.limit.is_below_initial())
+        let should_open = (has_lasted || state.limit.is_reduced_below_initial())
             && waiting > state.opening as usize + state.idle.len()
             && !state.is_extra_refused
-            && state.limit.allows_another(self.open_count(), state.opening, Instant::now());
+            && state.limit.allows_another_connection(
+                self.open_count(),
+                state.opening,
+                Instant::now(),
+            );
         state.opening += u32::from(should_open);
         should_open
     }
@@ -208,8 +212,9 @@ impl ConnectionPool {
         let now = clock::wall();
         let mut state = self.state.lock();
         let extras = self.open_count().saturating_sub(state.limit.baseline_connections());
-        let unused =
-            state.idle.partition_point(|(_, used)| now.since(*used) >= MAX_EXTRA_IDLE_TIME);
+        let unused = state
+            .idle
+            .partition_point(|(_, used)| now.since(*used) >= EXTRA_CONNECTION_IDLE_TIMEOUT);
         state.idle.drain(..unused.min(extras as usize));
     }
 }

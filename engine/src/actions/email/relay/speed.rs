@@ -15,10 +15,10 @@ pub(super) struct SpeedMeter {
     transfer_seconds: Option<f64>,
     /// The emails per second during the latest backlog, which reflects throttling too.
     backlog_rate: Option<f64>,
-    window: Option<Window>,
+    window: Option<RateWindow>,
 }
 
-struct Window {
+struct RateWindow {
     start: Instant,
     accepted: u32,
     /// Whether email has been waiting throughout.
@@ -47,7 +47,7 @@ impl SpeedMeter {
                 self.backlog_rate = self.backlog_rate.map(|known| known.max(rate));
             }
         }
-        self.window = Some(Window { start: now, accepted: 0, has_backlog });
+        self.window = Some(RateWindow { start: now, accepted: 0, has_backlog });
     }
 
     /// The emails per second to expect for a backlog; `None` before the first email.

@@ -99,7 +99,7 @@ impl BrandSettings {
 
 /// One workspace's built-in texts and pictures.
 #[derive(Default)]
-pub(super) struct BrandTexts {
+pub(super) struct BuiltInBrandTemplates {
     pub settings: BrandSettings,
     pub illustrations: Vec<Arc<CatalogDraft>>,
     /// `None` if emails cannot show a logo. They then show the name, so that they are still sent.
@@ -109,8 +109,12 @@ pub(super) struct BrandTexts {
     by_name: BTreeMap<String, Arc<CatalogDraft>>,
 }
 
-impl BrandTexts {
-    fn new(workspace: &str, settings: BrandSettings, logo_width: Option<usize>) -> BrandTexts {
+impl BuiltInBrandTemplates {
+    fn new(
+        workspace: &str,
+        settings: BrandSettings,
+        logo_width: Option<usize>,
+    ) -> BuiltInBrandTemplates {
         let layouts = UNSUBSCRIBE_LABELS.map(|(suffix, label)| {
             (format!("{BRAND_LAYOUT}{suffix}"), markup::layout(&settings, logo_width, label))
         });
@@ -128,10 +132,10 @@ impl BrandTexts {
             };
             (name, Arc::new(built_in))
         });
-        let illustrations = illustrations::as_pictures(workspace, settings.colour());
+        let illustrations = illustrations::as_uploaded_pictures(workspace, settings.colour());
         let lacks_sender_name = settings.brand.sender_name.is_empty()
-            && !validate::is_sender_name(&settings.company.name);
-        BrandTexts {
+            && !validate::is_valid_sender_name(&settings.company.name);
+        BuiltInBrandTemplates {
             settings,
             lacks_sender_name,
             illustrations,
@@ -170,7 +174,7 @@ impl BrandTexts {
 
 /// The latest built-in texts of each workspace, so that they are parsed once after each change.
 #[derive(Clone, Default)]
-pub(super) struct BrandCache(Arc<Mutex<BTreeMap<String, Arc<BrandTexts>>>>);
+pub(super) struct BrandCache(Arc<Mutex<BTreeMap<String, Arc<BuiltInBrandTemplates>>>>);
 
 impl BrandCache {
     pub fn texts(
@@ -178,7 +182,7 @@ impl BrandCache {
         workspace: &str,
         settings: BrandSettings,
         pictures: &SavedTexts,
-    ) -> Arc<BrandTexts> {
+    ) -> Arc<BuiltInBrandTemplates> {
         let logo =
             pictures.get(workspace, &settings.brand.logo).filter(|_| settings.can_load_pictures);
         let logo_width = logo.map(|picture| settings.logo_width(&picture.data));
@@ -193,7 +197,7 @@ impl BrandCache {
         if latest.len() >= MAX_CACHED_WORKSPACES {
             latest.clear();
         }
-        let texts = Arc::new(BrandTexts::new(workspace, settings, logo_width));
+        let texts = Arc::new(BuiltInBrandTemplates::new(workspace, settings, logo_width));
         latest.insert(workspace.to_owned(), texts.clone());
         texts
     }

@@ -100,7 +100,7 @@ impl Layout {
 
     /// The elements that an MJML template is compiled with.
     pub(super) fn for_mjml_template(&self) -> Result<&MjmlLayout, String> {
-        self.mjml.as_ref().filter(|mjml| mjml.holds_sections()).ok_or_else(|| {
+        self.mjml.as_ref().filter(|mjml| mjml.can_hold_template_sections()).ok_or_else(|| {
             format!("an MJML template needs an MJML layout with `{CONTENT_PLACEHOLDER}` directly inside <mj-body> or <mj-wrapper>; give the template such a layout, or none")
         })
     }

@@ -1,6 +1,8 @@
 //! A workspace's saved templates and layouts. Each revision is parsed once on each node.
 
-use super::brand::{BRAND_LAYOUT, BrandCache, BrandSettings, BrandTexts, CONFIRMATION_TEMPLATE};
+use super::brand::{
+    BRAND_LAYOUT, BrandCache, BrandSettings, BuiltInBrandTemplates, CONFIRMATION_TEMPLATE,
+};
 use super::language::{
     are_variants_of_same_language, fallback_tags, normalise_template_name, primary_subtag,
     split_name,
@@ -42,7 +44,7 @@ pub struct Library {
     workspace: String,
     texts: SavedTexts,
     pictures: SavedTexts,
-    built_in: Arc<BrandTexts>,
+    built_in: Arc<BuiltInBrandTemplates>,
     broadcast_emails: SavedTexts,
     /// The templates of a draft journey that have not been saved yet.
     unsaved: Vec<Arc<CatalogDraft>>,

@@ -21,7 +21,7 @@ use sojourn_journey::language::template::html::{self, Token};
 use std::collections::BTreeMap;
 
 /// The name of the element that stands for a layout's `{{ content }}` among its sections.
-const SECTIONS_SLOT: &str = "slot";
+const CONTENT_SLOT_ELEMENT_NAME: &str = "slot";
 
 /// Whether the text of a template or layout is meant as MJML: apart from comments, its body starts
 /// with `<mjml>` or ends with `</mjml>`. Either is enough, so that a mistake at the other end is

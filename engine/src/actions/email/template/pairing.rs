@@ -14,15 +14,15 @@ pub fn check_layout_pairing(all: &SavedTexts, new: &CatalogDraft) -> Result<(), 
     if is_layout(new) {
         // Compiling every template would hold up the catalog, and any one shows whether the layout
         // can hold MJML.
-        let template = saved.find(|template| is_mjml_in_layout(template, new));
+        let template = saved.find(|template| is_mjml_template_using_layout(template, new));
         return template.map_or(Ok(()), |template| check_template_with_layout(template, new));
     }
     saved
-        .filter(|layout| is_mjml_in_layout(new, layout))
+        .filter(|layout| is_mjml_template_using_layout(new, layout))
         .try_for_each(|layout| check_template_with_layout(new, layout))
 }
 
-fn is_mjml_in_layout(template: &CatalogDraft, layout: &CatalogDraft) -> bool {
+fn is_mjml_template_using_layout(template: &CatalogDraft, layout: &CatalogDraft) -> bool {
     let is_this_layout = |name: &str| {
         name == split_name(&layout.journey).0 || normalise_template_name(name) == layout.journey
     };

@@ -50,7 +50,7 @@ impl QuietChange {
         };
         let notice = self.missed_notice(&version, customer, run, now);
         let scope = Scope { signal: notice.as_ref(), customer, execution: Some(run), now };
-        version.exit_on_notice(&scope).is_some()
+        version.exit_rule_for_notice(&scope).is_some()
     }
 }
 
@@ -117,7 +117,7 @@ impl Audiences {
     /// Makes the leaves that settled below feature level 11 count like an edit, because transitions
     /// would otherwise act on them long afterwards. A leave that a held run has yet to exit on
     /// still gives that run its outcome.
-    pub(crate) fn adopt_pre_upgrade_leaves(
+    pub(crate) fn reclassify_pre_upgrade_leaves(
         &self,
         catalog: &dyn Catalog,
         record: RecordBeforeTurn<'_>,

@@ -4,7 +4,7 @@ use super::{ConsentEvidence, ConsentRecord, ConsentState};
 use crate::customers::contact::consent::{
     UNSUBSCRIBED, is_consent_attribute, resubscribed_at, unsubscribed_at,
 };
-use crate::customers::contact::sign_up::subscription_change;
+use crate::customers::contact::sign_up::explicit_consent_change;
 use crate::customers::contact::{EMAIL_CHANNEL, unconfirmed};
 use crate::customers::customer::{Attribute, Customer, CustomerChange};
 use crate::data::value::Value;
@@ -99,7 +99,7 @@ impl Customer {
 
     /// The change that adds the consent log's evidence to a restored record, and completes the
     /// sign-ups that were confirmed after the backup. Opt-outs and consent are restored separately.
-    pub fn change_from_logged_evidence(
+    pub fn change_to_restore_logged_evidence(
         &self,
         logged: &ConsentRecord,
         is_confirmed: bool,
@@ -114,7 +114,7 @@ impl Customer {
                 continue;
             };
             evidence.submitted_ip.clone_from(&sign_up.ip);
-            let stored = subscription_change(self, Some(sign_up), evidence.at).attributes;
+            let stored = explicit_consent_change(self, Some(sign_up), evidence.at).attributes;
             change.attributes.extend(stored.into_iter().filter(|(n, _)| !is_consent_attribute(n)));
             record.close_sign_ups(&sign_up.form);
         }

@@ -27,7 +27,7 @@ pub(super) struct SurvivingShard {
 }
 
 /// Which survivors hold each group.
-pub(super) struct Coverage {
+pub(super) struct SurvivingReplicas {
     pub survivors: BTreeSet<NodeId>,
     pub catalog: Vec<ReplicaHolder>,
     pub shards: Vec<Option<SurvivingShard>>,
@@ -46,7 +46,7 @@ pub(super) struct Gaps {
 }
 
 /// Compares the survivors with the cluster's nodes and layout, as the newest catalog has them.
-pub(super) fn find(cluster: &ClusterState, coverage: &Coverage) -> Gaps {
+pub(super) fn find(cluster: &ClusterState, coverage: &SurvivingReplicas) -> Gaps {
     let times = coverage.shards.iter().flatten().map(|shard| shard.last_at);
     let mut gaps = Gaps { complete_until: times.max().unwrap_or(0), ..Gaps::default() };
 
@@ -59,7 +59,7 @@ pub(super) fn find(cluster: &ClusterState, coverage: &Coverage) -> Gaps {
             missing.push(number);
             continue;
         };
-        if voters.are_covered_by(&shard.holders) {
+        if voters.every_majority_has_intact_holder(&shard.holders) {
             continue;
         }
 
@@ -88,7 +88,7 @@ pub(super) fn find(cluster: &ClusterState, coverage: &Coverage) -> Gaps {
         gaps.consent.push(format!(
             "the customers of {shards} are missing, even with their earlier opt-outs"
         ));
-        gaps.advice = describe_non_survivors(cluster, coverage, &missing);
+        gaps.advice = describe_missing_shard_nodes(cluster, coverage, &missing);
     }
     if !outdated.is_empty() {
         gaps.lacks.push(format!(
@@ -112,7 +112,7 @@ pub(super) fn find(cluster: &ClusterState, coverage: &Coverage) -> Gaps {
             format_numbered_list("shard", &doubtful)
         ));
     }
-    if !Voters::of_catalog(cluster).are_covered_by(&coverage.catalog) {
+    if !Voters::of_catalog(cluster).every_majority_has_intact_holder(&coverage.catalog) {
         gaps.lacks.push(
             "any definitions, revocations, suppressions and erasures that the surviving nodes had \
              not received, because a majority may have been lost"
@@ -160,7 +160,7 @@ impl Voters {
     }
 
     /// Whether every majority includes a holder that still has all it acknowledged.
-    fn are_covered_by(&self, holders: &[ReplicaHolder]) -> bool {
+    fn every_majority_has_intact_holder(&self, holders: &[ReplicaHolder]) -> bool {
         let intact = || holders.iter().filter(|holder| !holder.was_truncated);
         let is_lost = |voter: &&NodeId| intact().all(|holder| holder.node != **voter);
         self.all.iter().filter(is_lost).count() < self.majority
@@ -168,9 +168,9 @@ impl Voters {
 }
 
 /// Names the nodes, other than the survivors, to which the layout gives one of these shards.
-fn describe_non_survivors(
+fn describe_missing_shard_nodes(
     cluster: &ClusterState,
-    coverage: &Coverage,
+    coverage: &SurvivingReplicas,
     shards: &[usize],
 ) -> Option<String> {
     let voters = |shard: &usize| Voters::of_shard(cluster, *shard).all;

@@ -75,9 +75,10 @@ impl<'a> ReplicaSelector<'a> {
         };
 
         let mut damage = Vec::new();
-        let candidates = self.replay(GROUP, Survivor::replay_catalog, &mut damage);
-        let chosen = self.choose(GROUP, &candidates, copy_audit_trail, &mut damage)?;
-        self.tolerate_damage(GROUP, chosen, damage)?.ok_or_else(|| {
+        let candidates = self.replay_candidates(GROUP, Survivor::replay_catalog, &mut damage);
+        let chosen =
+            self.transfer_newest_usable(GROUP, &candidates, copy_audit_trail, &mut damage)?;
+        self.fail_if_only_damaged_replicas(GROUP, chosen, damage)?.ok_or_else(|| {
             let nodes = sojourn_node_runtime::health::format_numbered_list(
                 "node",
                 &Vec::from_iter(self.nodes()),
@@ -107,16 +108,16 @@ impl<'a> ReplicaSelector<'a> {
         };
 
         let mut damage = Vec::new();
-        let replay = |survivor: &Survivor| survivor.replay_shard(shard, &survivor.history);
-        let candidates = self.replay(&group, replay, &mut damage);
+        let replay_shard = |survivor: &Survivor| survivor.replay_shard(shard, &survivor.history);
+        let candidates = self.replay_candidates(&group, replay_shard, &mut damage);
         for candidate in &candidates {
             let last_at = candidate.machine.state.lock().last_at.0;
             let heard_at = &mut self.heard_at[candidate.survivor];
             *heard_at = Some(last_at).max(*heard_at);
         }
 
-        let chosen = self.choose(&group, &candidates, transfer, &mut damage)?;
-        let chosen = self.tolerate_damage(&group, chosen, damage)?;
+        let chosen = self.transfer_newest_usable(&group, &candidates, transfer, &mut damage)?;
+        let chosen = self.fail_if_only_damaged_replicas(&group, chosen, damage)?;
         if chosen.is_none() {
             history.forget_shard(shard).map_err(BackupError::store)?;
         }
@@ -124,7 +125,7 @@ impl<'a> ReplicaSelector<'a> {
     }
 
     /// Replays every survivor's replica of a group, and returns the usable ones, newest first.
-    fn replay<M>(
+    fn replay_candidates<M>(
         &self,
         group: &str,
         replay: impl Fn(&Survivor) -> Result<Option<ReplayedState<M>>, String>,
@@ -145,7 +146,7 @@ impl<'a> ReplicaSelector<'a> {
     }
 
     /// Returns the first candidate whose history `transfer` can move to the new cluster.
-    fn choose<M>(
+    fn transfer_newest_usable<M>(
         &self,
         group: &str,
         candidates: &[Candidate<M>],
@@ -183,7 +184,7 @@ impl<'a> ReplicaSelector<'a> {
 
     /// Accepts damage if the group has a usable replica anyway. Otherwise the damaged data may be
     /// its only copy, and only the operator may decide to do without it.
-    fn tolerate_damage<M>(
+    fn fail_if_only_damaged_replicas<M>(
         &mut self,
         group: &str,
         chosen: Option<ChosenReplica<M>>,
@@ -212,7 +213,7 @@ impl<'a> ReplicaSelector<'a> {
     }
 
     /// The time of the survivor that is furthest behind, once all shards have been selected.
-    pub(super) fn oldest_survivor_time(&self) -> Option<i64> {
+    pub(super) fn stalest_survivor_change_time(&self) -> Option<i64> {
         self.heard_at.iter().flatten().copied().min()
     }
 

@@ -17,7 +17,7 @@ pub(super) fn consent_to_json(
 ) -> Json {
     let consent = catalog.consent_with_evidence(workspace, customer);
     let topics: Map<String, Json> = catalog
-        .customer_topics(workspace, policy, customer)
+        .topic_choices_with_evidence(workspace, policy, customer)
         .into_iter()
         .filter_map(|choice| Some((choice.topic, evidence_to_json(choice.evidence.as_deref()?))))
         .collect();

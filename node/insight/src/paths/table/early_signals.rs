@@ -11,7 +11,7 @@ pub(super) fn is_repeated_signal(mut values: Values<'_>) -> bool {
 
 /// Rewrites an execution's rows so that each signal appears once, where it was used. Each row keeps
 /// its tag.
-pub(super) fn move_early_signals<'a, T>(
+pub(super) fn move_early_signals_to_point_of_use<'a, T>(
     rows: impl Iterator<Item = (T, Row<'a>)>,
 ) -> Vec<(T, Row<'a>)> {
     let mut ordered = Vec::new();
@@ -27,7 +27,7 @@ pub(super) fn move_early_signals<'a, T>(
             Row::Input { time, mut values } if is_repeated_signal(values) => {
                 // Drop the marker.
                 values.next();
-                let variables = take_rows_of_earlier_input(&mut ordered, time, values);
+                let variables = take_variable_rows_of_earlier_input(&mut ordered, time, values);
                 ordered.push((tag, Row::Input { time, values }));
                 ordered.extend(variables);
             }
@@ -39,7 +39,7 @@ pub(super) fn move_early_signals<'a, T>(
 
 /// Clears the values of a signal's earlier input, and takes the rows of the variables that it set.
 /// A variable that has changed since stays in place, so that its last value remains the last.
-fn take_rows_of_earlier_input<'a, T>(
+fn take_variable_rows_of_earlier_input<'a, T>(
     rows: &mut Vec<(T, Row<'a>)>,
     time: i64,
     values: Values<'a>,

@@ -1,7 +1,7 @@
 //! Builds the log that has a case for each execution of a journey.
 
 use super::customers::{CustomerRecord, Customers};
-use super::early_signals::{is_repeated_signal, move_early_signals};
+use super::early_signals::{is_repeated_signal, move_early_signals_to_point_of_use};
 use super::records::Records;
 use super::source::StageSource;
 use super::writer::LogWriter;
@@ -171,7 +171,7 @@ fn write_visits(writer: &mut LogWriter<'_>, pieces: &[ExecutionFragment<'_>], wi
     });
     write_rows(writer, in_order, with_details);
     if has_caught_up {
-        write_rows(writer, move_early_signals(rows()).into_iter(), with_details);
+        write_rows(writer, move_early_signals_to_point_of_use(rows()).into_iter(), with_details);
     }
 }
 

@@ -13,7 +13,7 @@ const DEFAULT_TEXT: &str = "Someone signed up with this email address. If that w
 const DEFAULT_BUTTON: &str = "Confirm subscription";
 
 /// The journey's text, with a placeholder name; `None` if the hook sends no confirmation email.
-pub fn journey_text(hook: &Hook) -> Option<String> {
+pub fn confirmation_journey_text(hook: &Hook) -> Option<String> {
     let form = hook.form.as_ref()?;
     let confirmation = form.confirmation.as_ref()?;
     let mut email = match confirmation.template.as_str() {

@@ -40,12 +40,12 @@ impl<'a> FormPage<'a> {
 
     pub fn render_blank_form(&self) -> Response {
         let description = format!(r#"<p dir="auto">{}</p>"#, escape_lines(&self.form.description));
-        self.with_form(StatusCode::OK, &description)
+        self.respond_with_form(StatusCode::OK, &description)
     }
 
     pub fn render_refusal(&self, refusal: &Refusal) -> Response {
         let why = escape_html(refusal.message());
-        self.with_form(
+        self.respond_with_form(
             refusal.status,
             &format!(r#"<p role="alert">The form was not sent: {why}.</p>"#),
         )
@@ -64,7 +64,7 @@ impl<'a> FormPage<'a> {
         self.respond(StatusCode::OK, THANKS_PAGE_DEPTH, heading, content)
     }
 
-    fn with_form(&self, status: StatusCode, introduction: &str) -> Response {
+    fn respond_with_form(&self, status: StatusCode, introduction: &str) -> Response {
         let content = format!("{introduction}\n{}", form_element(self.form, None));
         self.respond(
             status,
@@ -75,7 +75,7 @@ impl<'a> FormPage<'a> {
     }
 
     fn respond(&self, status: StatusCode, depth: usize, heading: &str, content: &str) -> Response {
-        let sender = self.branding.sender_html(depth);
+        let sender = self.branding.logo_or_name_html(depth);
         let variables = &self.branding.variables;
         let heading = escape_html(heading);
         let html = format!(

@@ -42,7 +42,7 @@ pub fn setup_warnings(api: &ApiContext, workspace: &str, hook: &Hook) -> Vec<Str
     let Some(form) = &hook.form else { return Vec::new() };
     let mut warnings = visitor_warnings::for_form(api, workspace, hook);
     if form.confirmation.is_some() {
-        warnings.extend(sending_problem(api, workspace).map(str::to_owned));
+        warnings.extend(confirmation_email_problem(api, workspace).map(str::to_owned));
     }
     warnings.extend(check_references(api, workspace, form).err().map(|(_, why)| why));
 
@@ -57,7 +57,7 @@ pub fn setup_warnings(api: &ApiContext, workspace: &str, hook: &Hook) -> Vec<Str
     warnings
 }
 
-fn sending_problem(api: &ApiContext, workspace: &str) -> Option<&'static str> {
+fn confirmation_email_problem(api: &ApiContext, workspace: &str) -> Option<&'static str> {
     let Some(relay) = api.actions.relay_for(workspace) else {
         return Some(
             "nobody can confirm, because email sending is not set up; add a relay and a public URL under Settings → \

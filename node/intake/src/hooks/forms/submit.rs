@@ -32,7 +32,7 @@ impl Submission<'_> {
     pub async fn process(&self, body: Result<Bytes, BytesRejection>) -> Result<(), Refusal> {
         let flood = SubmissionLimit::flood_threshold(&self.intake.hook, self.form);
         if self.intake.api.allowances.take(&[flood]).is_err() {
-            self.report(FormProblem::Flood);
+            self.report_problem(FormProblem::Flood);
         }
 
         let Err(refusal) = self.accept(body).await else { return Ok(()) };
@@ -65,7 +65,7 @@ impl Submission<'_> {
 
         let mut limits = vec![SubmissionLimit::for_source(&intake.hook, self.form, self.source)];
         if let Some(event) = items.items.first_mut().and_then(|item| item.event.as_mut().ok()) {
-            event.signal.consent = consent::statement(self.evidence());
+            event.signal.consent = consent::signal_consent_field(self.consent_evidence());
             let address = &event.signal.identifiers[0].value;
             limits.push(SubmissionLimit::for_address(&intake.hook, self.form, address));
         }
@@ -73,7 +73,7 @@ impl Submission<'_> {
         self.deliver_within_limits(&limits, items).await
     }
 
-    fn evidence(&self) -> consent_statement::Kind {
+    fn consent_evidence(&self) -> consent_statement::Kind {
         let ip = self.source.filter(|_| self.form.record_ip);
         consent_statement::Kind::Submission(consent_statement::Submission {
             form: self.intake.hook.name.clone(),
@@ -92,7 +92,7 @@ impl Submission<'_> {
     ) -> Result<(), Refusal> {
         let intake = self.intake;
         let allowances = &intake.api.allowances;
-        allowances.take(limits).map_err(|reached| self.refuse(reached))?;
+        allowances.take(limits).map_err(|reached| self.refuse_over_limit(reached))?;
 
         let delivered = Box::pin(intake.deliver(items, false))
             .await
@@ -110,7 +110,7 @@ impl Submission<'_> {
     }
 
     /// Explains a limit to the form's owner, and reports it if it may turn real visitors away.
-    fn refuse(&self, reached: LimitKind) -> Refusal {
+    fn refuse_over_limit(&self, reached: LimitKind) -> Refusal {
         let proxy = self.source.filter(|source| is_from_untrusted_proxy(*source, self.headers));
         match (reached, proxy) {
             (LimitKind::Address, _) => {
@@ -120,20 +120,20 @@ impl Submission<'_> {
                 "one IP address has reached `per_source`; a proxy must send X-Forwarded-For",
             ),
             (LimitKind::Source, Some(proxy)) => {
-                self.report(FormProblem::UntrustedProxy);
+                self.report_problem(FormProblem::UntrustedProxy);
                 rate_limit_refusal(&format!(
                     "the proxy {proxy} has reached `per_source`; it must send X-Forwarded-For and be in \
                      `listen.trusted_proxies`"
                 ))
             }
             (LimitKind::Total, _) => {
-                self.report(FormProblem::DailyLimit);
+                self.report_problem(FormProblem::DailyLimit);
                 rate_limit_refusal("the form has reached its daily limit, `per_day`")
             }
         }
     }
 
-    fn report(&self, problem: FormProblem) {
+    fn report_problem(&self, problem: FormProblem) {
         let hook = &self.intake.hook;
         self.intake.api.form_problems.record(&hook.workspace, &hook.name, problem);
     }

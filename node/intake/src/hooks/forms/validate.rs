@@ -1,6 +1,6 @@
 //! Checks a form's settings before it is saved.
 
-use super::journey::journey_text;
+use super::journey::confirmation_journey_text;
 use crate::hooks::validate::ensure;
 use sojourn_engine::actions::email::template::is_layout;
 use sojourn_formats::hook::public_form::{EMAIL_FIELD, HONEYPOT_FIELD};
@@ -47,7 +47,7 @@ pub fn sets_unconfirmed_removal_period(before: Option<&Hook>, after: &Hook) -> b
 }
 
 /// A warning if an update makes a form remove people whom it may never have asked to confirm.
-pub fn removal_warning(before: Option<&Hook>, after: &Hook) -> Option<String> {
+pub fn unconfirmed_removal_warning(before: Option<&Hook>, after: &Hook) -> Option<String> {
     let asks = |hook: &Hook| hook.form.as_ref().is_some_and(|form| form.confirmation.is_some());
     let days = after.form.as_ref()?.remove_after_days;
     let has_always_asked = asks(after) && before.is_none_or(asks);
@@ -155,7 +155,7 @@ fn check_confirmation(hook: &Hook, confirmation: &FormConfirmation) -> Result<()
     }
 
     let context = CompileContext { syntax: Syntax::Liquid, ..CompileContext::default() };
-    let compiled = Journey::compile(&journey_text(hook).unwrap_or_default(), &context);
+    let compiled = Journey::compile(&confirmation_journey_text(hook).unwrap_or_default(), &context);
     compiled.map(drop).map_err(|problems| {
         let messages = Vec::from_iter(problems.into_iter().map(|problem| problem.message));
         invalid_field("hook.form.confirmation", messages.join("; "))

@@ -69,7 +69,7 @@ impl PersonLinker<'_> {
 
         let mut email_owner = None;
         for address in &addresses {
-            self.abandon_earlier_addresses(&ours, address).await?;
+            self.abandon_replaced_addresses(&ours, address).await?;
             if ours.owns(address) {
                 continue;
             }
@@ -90,7 +90,7 @@ impl PersonLinker<'_> {
     fn warn_if_id_is_unlinked(&mut self, ours: &Customer) {
         let id = &self.person.id;
         if ours.owned_identifiers().all(|one| one == id)
-            && let Some(account) = self.settings.account_names(&id.name).next()
+            && let Some(account) = self.settings.account_identifier_names(&id.name).next()
         {
             self.event.notes.push(format!(
                 "{id} has no `{account}` yet, so its address decides whose it is; if that can be \
@@ -101,7 +101,7 @@ impl PersonLinker<'_> {
 
     /// Stops the application's opt-outs and bounces from reaching the ignored addresses that it has
     /// replaced with `current`. Conflicts have no event time, so the last address to arrive wins.
-    async fn abandon_earlier_addresses(
+    async fn abandon_replaced_addresses(
         &mut self,
         ours: &Customer,
         current: &Identifier,
@@ -257,7 +257,7 @@ impl PersonLinker<'_> {
     /// From when a copied address counts, or `None` if it only fills a gap. A change wins over a
     /// copy with the same time.
     fn copied_address_time(&self, customer: &Customer, is_known: bool) -> Option<i64> {
-        let origin = self.address_origin(customer);
+        let origin = self.address_source_record_type(customer);
         match self.person.as_of {
             // The date orders this application's addresses, but it may not have heard of a change
             // made elsewhere.
@@ -273,7 +273,7 @@ impl PersonLinker<'_> {
 
     /// The type of record that supplied the customer's current address, if it came through this
     /// hook.
-    fn address_origin<'c>(&self, customer: &'c Customer) -> Option<&'c str> {
+    fn address_source_record_type<'c>(&self, customer: &'c Customer) -> Option<&'c str> {
         let current = Identifier::new(EMAIL_CHANNEL, &customer.address(EMAIL_CHANNEL)?).ok()?;
         let linked = if current == customer.key { &self.person.id } else { &current };
         let mut links = customer.links.linked.iter();

@@ -49,7 +49,7 @@ pub(super) fn customer_cells(
         }
     }
 
-    let topics = catalog.customer_topics(workspace, policy, customer);
+    let topics = catalog.topic_choices_with_evidence(workspace, policy, customer);
     for choice in topics.iter().filter(|choice| policy.topic(&choice.topic).is_some()) {
         let answer = consent_label(choice.state(), "yes", "no");
         cells.push(cell(ColumnGroup::Topic, format!("{} (topic)", choice.topic), answer));

@@ -80,7 +80,7 @@ impl EndpointsService {
         let name = &endpoint.name;
         if endpoint.disabled.is_some() {
             let state = self.api.catalog.state();
-            return Some(state.cluster.explain_disabled(space, name));
+            return Some(state.cluster.explain_disabled_endpoint(space, name));
         }
         let plain = Definition::default();
         let definition = view.workspace(space)?.definitions.get(name);

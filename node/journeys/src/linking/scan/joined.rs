@@ -37,10 +37,19 @@ impl MergeFinder {
     }
 
     fn find_merges(&self, customer: &Customer) -> Vec<v1::JoinedAccounts> {
-        customer.links.linked.iter().filter_map(|link| self.examine_link(customer, link)).collect()
+        customer
+            .links
+            .linked
+            .iter()
+            .filter_map(|link| self.accounts_joined_by_link(customer, link))
+            .collect()
     }
 
-    fn examine_link(&self, customer: &Customer, link: &Link) -> Option<v1::JoinedAccounts> {
+    fn accounts_joined_by_link(
+        &self,
+        customer: &Customer,
+        link: &Link,
+    ) -> Option<v1::JoinedAccounts> {
         let hook = link.source()?.strip_prefix(SOURCE_PREFIX)?;
         let id_name = self.id_names.get(hook).map(String::as_str);
         let accounts = self.settings.find_joined_accounts(customer, link, id_name)?;

@@ -107,7 +107,7 @@ fn a_pod_that_was_stopped_without_a_drain_is_started_again() {
 }
 
 #[test]
-fn returning_to_the_former_size_cancels_the_drain_and_activates_the_node() {
+fn scaling_back_up_during_a_scale_down_cancels_the_drain_and_reactivates_the_node() {
     let mut pods = FourPods::with_last_drained();
     let wishes = vec![v1::Wish { wish: Some(Wish::Drain(13)) }];
     pods.status.change =

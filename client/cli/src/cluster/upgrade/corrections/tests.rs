@@ -16,7 +16,7 @@ fn journey_corrections(exits: &str, stage: &str, in_use: bool) -> Vec<Correction
 const WAIT_FOR_PAYMENT: &str = "transitions: [{ to: done, on: shop.paid }]";
 
 #[test]
-fn only_exit_rules_that_behave_differently_are_reported() {
+fn only_exit_rules_that_behave_differently_after_the_upgrade_are_reported() {
     for (exit, expected) in [
         ("{ when: signal.data.lost == true }", vec![ExitRules]),
         ("{ on: crm.updated, when: signal.data.lost == true }", vec![]),
@@ -38,7 +38,7 @@ fn audience_leave_triggers_are_reported_on_transitions_and_on_exits_that_run_lea
 }
 
 #[test]
-fn emails_with_a_subscribe_link_or_a_stage_restriction_between_stages_are_reported() {
+fn the_upgrade_check_reports_subscribe_links_and_only_in_stage_on_leave_emails() {
     for (place, keys, expected) in [
         ("leave", "text: Hi, only_in_stage: true", vec![MessagesBetweenStages]),
         ("leave", "text: Hi, only_in_stage: false", vec![MessagesBetweenStages]),
@@ -53,7 +53,7 @@ fn emails_with_a_subscribe_link_or_a_stage_restriction_between_stages_are_report
 }
 
 #[test]
-fn only_report_corrections_apply_to_an_unused_journey_version() {
+fn an_unused_journey_version_is_flagged_only_for_corrections_that_affect_analytics() {
     let exit = "{ joins: buyers, outcome: neutral }";
     assert_eq!(journey_corrections(exit, WAIT_FOR_PAYMENT, false), [NeutralEnds]);
 }

@@ -15,15 +15,15 @@ const GREY_PICTURES: [(&str, &[u8]); 5] = [
     ("sample_plant.gif", include_bytes!("illustrations/sample_plant.gif")),
 ];
 /// Each file has a global palette of 64 colours, which follows its header.
-const PALETTE_BYTES: Range<usize> = 13..13 + 64 * 3;
+const GIF_PALETTE_RANGE: Range<usize> = 13..13 + 64 * 3;
 /// The grey that becomes the brand's colour. Darker ones blend into black, lighter ones into white.
-const BRAND_GREY: u16 = 96;
+const GREY_LEVEL_OF_BRAND_COLOUR: u16 = 96;
 /// Precedes the colour, so that the URL has the same form as an uploaded picture's.
-const TOKEN_PADDING: &str = "00000000000000000000000000";
+const URL_TOKEN_PADDING: &str = "00000000000000000000000000";
 
 /// The illustrations, as if a workspace with this colour had uploaded them.
-pub(super) fn as_pictures(workspace: &str, colour: Colour) -> Vec<Arc<CatalogDraft>> {
-    let token = colour.to_string().replace('#', TOKEN_PADDING);
+pub(super) fn as_uploaded_pictures(workspace: &str, colour: Colour) -> Vec<Arc<CatalogDraft>> {
+    let token = colour.to_string().replace('#', URL_TOKEN_PADDING);
     Vec::from(GREY_PICTURES.map(|(name, data)| {
         Arc::new(CatalogDraft {
             workspace: workspace.to_owned(),
@@ -39,19 +39,21 @@ pub(super) fn as_pictures(workspace: &str, colour: Colour) -> Vec<Arc<CatalogDra
 pub fn tinted_illustration(token: &str, name: &str) -> Option<Bytes> {
     let (_, grey) = GREY_PICTURES.iter().find(|(own, _)| *own == name)?;
     let mut channels = [0_u8; 3];
-    hex::decode_to_slice(token.strip_prefix(TOKEN_PADDING)?, &mut channels).ok()?;
+    hex::decode_to_slice(token.strip_prefix(URL_TOKEN_PADDING)?, &mut channels).ok()?;
 
     let mut gif = grey.to_vec();
-    for (value, channel) in gif[PALETTE_BYTES].iter_mut().zip(channels.into_iter().cycle()) {
+    for (value, channel) in gif[GIF_PALETTE_RANGE].iter_mut().zip(channels.into_iter().cycle()) {
         *value = tint(u16::from(*value), u16::from(channel));
     }
     Some(gif.into())
 }
 
 fn tint(grey: u16, channel: u16) -> u8 {
-    let tinted = match grey.checked_sub(BRAND_GREY) {
-        Some(lightness) => channel + (255 - channel) * lightness / (255 - BRAND_GREY),
-        None => channel * grey / BRAND_GREY,
+    let tinted = match grey.checked_sub(GREY_LEVEL_OF_BRAND_COLOUR) {
+        Some(lightness) => {
+            channel + (255 - channel) * lightness / (255 - GREY_LEVEL_OF_BRAND_COLOUR)
+        }
+        None => channel * grey / GREY_LEVEL_OF_BRAND_COLOUR,
     };
     u8::try_from(tinted).unwrap_or(u8::MAX)
 }
@@ -62,9 +64,9 @@ mod tests {
 
     #[test]
     fn illustrations_are_tinted_from_black_through_the_brand_colour_to_white() {
-        for picture in as_pictures("shop", Colour::parse("#f00").expect("red")) {
+        for picture in as_uploaded_pictures("shop", Colour::parse("#f00").expect("red")) {
             let gif = tinted_illustration(&picture.text, &picture.journey).expect("a picture");
-            let palette = &gif[PALETTE_BYTES];
+            let palette = &gif[GIF_PALETTE_RANGE];
             assert!(palette.starts_with(&[0; 3]) && palette.ends_with(&[255; 3]));
             assert!(palette.chunks(3).any(|colour| matches!(colour, [255, 0..=4, 0..=4])));
         }

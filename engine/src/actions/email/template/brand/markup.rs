@@ -1,6 +1,6 @@
 //! Writes a brand's layout and confirmation email as MJML.
 
-use super::validate::is_sender_name;
+use super::validate::is_valid_sender_name;
 use super::{BrandSettings, DEFAULT_FONT};
 use crate::actions::email::pictures::SCHEME;
 
@@ -31,7 +31,7 @@ pub(super) fn confirmation(settings: &BrandSettings, logo_width: Option<usize>) 
 fn header_lines(settings: &BrandSettings) -> String {
     let brand = &settings.brand;
     let names = [brand.sender_name.as_str(), settings.company.name.as_str()];
-    let name = names.into_iter().find(|name| !name.is_empty() && is_sender_name(name));
+    let name = names.into_iter().find(|name| !name.is_empty() && is_valid_sender_name(name));
 
     let mut from = Vec::new();
     from.extend(

@@ -58,7 +58,7 @@ fn an_unavailable_logo_is_replaced_by_the_company_name_with_a_warning() {
 }
 
 #[test]
-fn the_page_of_a_template_with_its_own_sender_shows_the_brand_only_if_the_email_does() {
+fn hosted_pages_for_a_template_with_its_own_sender_are_branded_only_if_the_email_is() {
     let brand = v1::Brand { font: "Georgia".to_owned(), ..Default::default() };
     for (layout, is_branded) in [("", false), ("Layout: @brand\n", true)] {
         let text = format!("{layout}From: Other Shop\nSubject: Hi\n\nHello");
@@ -70,7 +70,7 @@ fn the_page_of_a_template_with_its_own_sender_shows_the_brand_only_if_the_email_
 }
 
 #[test]
-fn a_logo_without_a_chosen_width_is_fitted_and_never_enlarged() {
+fn a_logo_without_a_chosen_width_is_scaled_down_to_fit_but_never_enlarged() {
     for (width, height, expected) in [(800_u16, 200_u16, 180), (800, 800, 64), (90, 30, 90)] {
         let gif = [&b"GIF89a"[..], &width.to_le_bytes(), &height.to_le_bytes(), &[0, 0, 0, b';']]
             .concat();

@@ -72,7 +72,7 @@ fn parse_font(text: &str) -> ParsedField {
 }
 
 fn parse_sender_name(text: &str) -> ParsedField {
-    is_sender_name(text)
+    is_valid_sender_name(text)
         .then(|| text.to_owned())
         .ok_or("a name on one line, without @, <, > or template tags")
 }
@@ -85,7 +85,7 @@ fn parse_address(text: &str) -> ParsedField {
 }
 
 /// Whether a `From:` line would show this text as the sender's name.
-pub(super) fn is_sender_name(text: &str) -> bool {
+pub(super) fn is_valid_sender_name(text: &str) -> bool {
     !text.contains(['@', '<', '>']) && is_literal_line(text)
 }
 

@@ -7,7 +7,7 @@ use crate::actions::email::pictures;
 /// A carousel's style sheet grows with the square of its images.
 const MAX_CAROUSEL_IMAGES: usize = 20;
 
-const BLOCKS: [&str; 11] = [
+const COLUMN_CHILD_ELEMENTS: [&str; 11] = [
     "mj-text",
     "mj-image",
     "mj-button",
@@ -22,7 +22,7 @@ const BLOCKS: [&str; 11] = [
 ];
 
 /// The elements that contain other elements, and the children that each allows.
-const CONTAINERS: [(&str, &[&str]); 14] = [
+const ALLOWED_CHILDREN: [(&str, &[&str]); 14] = [
     ("mjml", &["mj-head", "mj-body"]),
     (
         "mj-head",
@@ -41,8 +41,8 @@ const CONTAINERS: [(&str, &[&str]); 14] = [
     ("mj-wrapper", &["mj-section", "mj-hero", "mj-raw"]),
     ("mj-section", &["mj-column", "mj-group", "mj-raw"]),
     ("mj-group", &["mj-column", "mj-raw"]),
-    ("mj-column", &BLOCKS),
-    ("mj-hero", &BLOCKS),
+    ("mj-column", &COLUMN_CHILD_ELEMENTS),
+    ("mj-hero", &COLUMN_CHILD_ELEMENTS),
     ("mj-social", &["mj-social-element", "mj-raw"]),
     ("mj-navbar", &["mj-navbar-link", "mj-raw"]),
     ("mj-accordion", &["mj-accordion-element", "mj-raw"]),
@@ -53,7 +53,7 @@ const CONTAINERS: [(&str, &[&str]); 14] = [
 const ACCORDION_PARTS: [&str; 2] = ["mj-accordion-title", "mj-accordion-text"];
 
 /// The elements that contain HTML, CSS or text.
-pub(super) const CONTENT_ELEMENTS: [&str; 11] = [
+pub(super) const TEXT_CONTENT_ELEMENTS: [&str; 11] = [
     "mj-text",
     "mj-button",
     "mj-table",
@@ -97,7 +97,7 @@ pub(super) const SIZE_ATTRIBUTES: [&str; 8] = [
 ];
 
 /// The attributes that choose which HTML is generated.
-const SWITCH_ATTRIBUTES: [&str; 11] = [
+const HTML_STRUCTURE_ATTRIBUTES: [&str; 11] = [
     "mj-class",
     "name",
     "mode",
@@ -112,19 +112,19 @@ const SWITCH_ATTRIBUTES: [&str; 11] = [
 ];
 
 pub(super) fn can_contain(parent: &str, child: &str) -> bool {
-    CONTAINERS.iter().any(|(name, children)| *name == parent && children.contains(&child))
+    ALLOWED_CHILDREN.iter().any(|(name, children)| *name == parent && children.contains(&child))
 }
 
 /// Whether the compiler needs an attribute's value, instead of only copying it.
-pub(super) fn is_read_by_compiler(attribute: &str) -> bool {
+pub(super) fn compiler_needs_attribute_value(attribute: &str) -> bool {
     attribute.contains("padding")
         || SIZE_ATTRIBUTES.contains(&attribute)
-        || SWITCH_ATTRIBUTES.contains(&attribute)
+        || HTML_STRUCTURE_ATTRIBUTES.contains(&attribute)
 }
 
 pub(super) fn check_placement(element: &Element, parent: &str) -> Result<(), SyntaxError> {
     let name = element.name.as_str();
-    let usual_parent = CONTAINERS.iter().find(|(_, children)| children.contains(&name));
+    let usual_parent = ALLOWED_CHILDREN.iter().find(|(_, children)| children.contains(&name));
     let sets_defaults = parent == "mj-attributes" && usual_parent.is_some();
     if sets_defaults || can_contain(parent, name) {
         return Ok(());

@@ -4,7 +4,7 @@
 
 use super::cascade::Cascade;
 use super::parse::{self, DocumentRole};
-use super::{Document, Element, SECTIONS_SLOT, SyntaxError, render};
+use super::{CONTENT_SLOT_ELEMENT_NAME, Document, Element, SyntaxError, render};
 use crate::actions::email::entities::decode;
 use crate::actions::email::template::layout::{
     CONTENT_MARKER, CONTENT_PLACEHOLDER, Layout, split_at_slot,
@@ -31,7 +31,7 @@ pub(in crate::actions::email::template) struct MjmlTemplate {
 
 /// A template and a layout that were compiled for each other.
 #[derive(Debug)]
-pub(in crate::actions::email::template) struct CompiledPair {
+pub(in crate::actions::email::template) struct CompiledTemplateAndLayout {
     pub content: Template,
     /// The HTML document around `{{ content }}`.
     pub frame: Template,
@@ -41,7 +41,7 @@ pub(in crate::actions::email::template) struct CompiledPair {
 struct CachedTemplateInLayout {
     layout: Weak<Document>,
     right_to_left: bool,
-    compiled: Result<Arc<CompiledPair>, String>,
+    compiled: Result<Arc<CompiledTemplateAndLayout>, String>,
 }
 
 impl MjmlLayout {
@@ -51,7 +51,7 @@ impl MjmlLayout {
         first_line: usize,
     ) -> Result<(MjmlLayout, Template), SyntaxError> {
         let document = parse::read(body, first_line, DocumentRole::Layout)?;
-        if document.body.descendants(SECTIONS_SLOT).len() > 1 {
+        if document.body.descendants(CONTENT_SLOT_ELEMENT_NAME).len() > 1 {
             return Err(format!("an MJML layout can have `{CONTENT_PLACEHOLDER}` only once").into());
         }
 
@@ -70,8 +70,8 @@ impl MjmlLayout {
     }
 
     /// Whether `{{ content }}` is in a place where sections can go.
-    pub fn holds_sections(&self) -> bool {
-        !self.0.body.descendants(SECTIONS_SLOT).is_empty()
+    pub fn can_hold_template_sections(&self) -> bool {
+        !self.0.body.descendants(CONTENT_SLOT_ELEMENT_NAME).is_empty()
     }
 
     pub fn warnings(&self) -> Vec<String> {
@@ -95,7 +95,7 @@ impl MjmlTemplate {
         &self,
         layout: &Layout,
         right_to_left: bool,
-    ) -> Result<Arc<CompiledPair>, String> {
+    ) -> Result<Arc<CompiledTemplateAndLayout>, String> {
         let MjmlLayout(layout) = layout.for_mjml_template()?;
         let mut pairs = self.pairs.lock();
         let cached = pairs.iter().find(|pair| {
@@ -126,7 +126,7 @@ fn compile_with_layout(
     template: &Document,
     layout: &Document,
     right_to_left: bool,
-) -> Result<CompiledPair, SyntaxError> {
+) -> Result<CompiledTemplateAndLayout, SyntaxError> {
     let boundary = [Element::with_content("mj-raw", CONTENT_MARKER)];
     let mut whole = layout.clone();
     fill_slot(
@@ -148,7 +148,7 @@ fn compile_with_layout(
 
     // Either head can put Liquid into the other's HTML, so both parts get both preambles.
     let frame = [template.preamble.as_str(), &layout.preamble, before, CONTENT_PLACEHOLDER, after];
-    Ok(CompiledPair {
+    Ok(CompiledTemplateAndLayout {
         content: parse_liquid(&[&layout.preamble, &template.preamble, content], &[])?,
         frame: parse_liquid(&frame, &["content"])?,
     })
@@ -156,7 +156,7 @@ fn compile_with_layout(
 
 fn fill_slot(parent: &mut Element, sections: &[Element]) {
     for mut child in std::mem::take(&mut parent.children) {
-        if child.name == SECTIONS_SLOT {
+        if child.name == CONTENT_SLOT_ELEMENT_NAME {
             parent.children.extend_from_slice(sections);
         } else {
             fill_slot(&mut child, sections);

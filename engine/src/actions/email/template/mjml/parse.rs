@@ -1,7 +1,7 @@
 //! Reads the elements of an MJML document. Liquid is blanked out byte for byte, so that its quotes
 //! and angle brackets are not taken for markup, and every position is also one in the source.
 
-use super::{Attributes, Document, Element, SECTIONS_SLOT, SyntaxError, grammar};
+use super::{Attributes, CONTENT_SLOT_ELEMENT_NAME, Document, Element, SyntaxError, grammar};
 use crate::actions::email::template::layout::split_at_slot;
 use sojourn_journey::language::template::Template;
 use sojourn_journey::language::template::html::{self, Tag, Token};
@@ -166,19 +166,23 @@ impl<'a> Reader<'a> {
             if name.contains(['"', '\'', '<']) {
                 return Err("is not a valid tag: check its quotes and its closing `>`".to_owned());
             }
-            if attribute.value.contains(LIQUID_MASK_CHAR) && grammar::is_read_by_compiler(name) {
+            if attribute.value.contains(LIQUID_MASK_CHAR)
+                && grammar::compiler_needs_attribute_value(name)
+            {
                 return Err(format!(
                     "cannot have Liquid in `{}`, which is needed to lay out the email: use `{{% if %}}` to choose between two elements",
                     shorten(name)
                 ));
             }
-            attributes.entry(name.clone()).or_insert_with(|| self.unmask_quoted(attribute.value));
+            attributes
+                .entry(name.clone())
+                .or_insert_with(|| self.unmask_and_escape_quotes(attribute.value));
         }
         Ok(attributes)
     }
 
     /// The source of a slice of the masked text, escaped for use between double quotes.
-    fn unmask_quoted(&self, slice: &'a str) -> String {
+    fn unmask_and_escape_quotes(&self, slice: &'a str) -> String {
         if slice.is_empty() {
             return String::new();
         }
@@ -196,7 +200,7 @@ impl<'a> Reader<'a> {
         tag: &Tag<'a>,
     ) -> Result<Element, SyntaxError> {
         if !is_self_closing(tag) {
-            if grammar::CONTENT_ELEMENTS.contains(&element.name.as_str()) {
+            if grammar::TEXT_CONTENT_ELEMENTS.contains(&element.name.as_str()) {
                 element.content = self.read_content(&element)?;
             } else {
                 element.children = self.read_children(&element)?;
@@ -207,7 +211,11 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads the end of a child of `mj-attributes`, which only carries attributes.
-    fn finish_defaults(&mut self, element: Element, tag: &Tag<'a>) -> Result<Element, SyntaxError> {
+    fn finish_attribute_defaults_element(
+        &mut self,
+        element: Element,
+        tag: &Tag<'a>,
+    ) -> Result<Element, SyntaxError> {
         let is_empty = is_self_closing(tag)
             || matches!(self.next_item(), Some((_, MarkupItem::End(name))) if name == element.name);
         if is_empty {
@@ -227,7 +235,7 @@ impl<'a> Reader<'a> {
                     self.advance(tag.source.len());
                     // The title is repeated in an attribute.
                     return Ok(match element.name.as_str() {
-                        "mj-title" => self.unmask_quoted(rest[..length].trim()),
+                        "mj-title" => self.unmask_and_escape_quotes(rest[..length].trim()),
                         _ => content.to_owned(),
                     });
                 }
@@ -282,7 +290,7 @@ impl<'a> Reader<'a> {
         let child = self.start_element(tag, line)?;
         grammar::check_placement(&child, parent)?;
         if parent == "mj-attributes" {
-            return self.finish_defaults(child, tag);
+            return self.finish_attribute_defaults_element(child, tag);
         }
 
         let child = self.finish_element(child, tag)?;
@@ -297,7 +305,7 @@ impl<'a> Reader<'a> {
             return None;
         }
         if grammar::can_contain(parent, "mj-section") {
-            return Some(Element::with_content(SECTIONS_SLOT, text));
+            return Some(Element::with_content(CONTENT_SLOT_ELEMENT_NAME, text));
         }
         grammar::can_contain(parent, "mj-text").then(|| Element::with_content("mj-text", text))
     }

@@ -1,5 +1,6 @@
-//! Generates a document's HTML. `mrml` gets only a skeleton, with numbered stand-ins for the author's
-//! text, because it would alter HTML, Liquid and some characters, and recurse into nested tags.
+//! Generates a document's HTML. `mrml` gets only a skeleton, with numbered placeholders for the
+//! author's text, because it would alter HTML, Liquid and some characters, and recurse into nested
+//! tags.
 
 use super::cascade::Cascade;
 use super::{Document, Element, SyntaxError};
@@ -7,9 +8,9 @@ use mrml::prelude::render::RenderOptions;
 use sojourn_journey::language::template::MAX_MARKUP_BYTES;
 use std::collections::HashMap;
 
-/// Encloses the number of a stand-in. `mrml` never writes this character itself.
-const STAND_IN_QUOTE: char = '`';
-/// A longer value gets a stand-in, so that repeating it cannot inflate the output of `mrml`.
+/// Encloses the number of a placeholder. `mrml` never writes this character itself.
+const PLACEHOLDER_DELIMITER: char = '`';
+/// A longer value gets a placeholder, so that repeating it cannot inflate the output of `mrml`.
 const MAX_PLAIN_VALUE_BYTES: usize = 64;
 const OUTLOOK_ONLY_START: &str = "<!--[if mso | IE]>";
 const OUTLOOK_ONLY_END: &str = "<![endif]-->";
@@ -17,7 +18,7 @@ const OUTLOOK_ONLY_END: &str = "<![endif]-->";
 /// The HTML of a document without its preamble, with Liquid left as it is written.
 pub(super) fn to_html(document: Document) -> Result<String, SyntaxError> {
     let root = prepare_root(document)?;
-    let mut skeleton = Skeleton::default();
+    let mut skeleton = MjmlWithPlaceholders::default();
     skeleton.write_element(&root);
 
     let failure = |why: String| format!("the MJML cannot be compiled: {why}");
@@ -29,7 +30,7 @@ pub(super) fn to_html(document: Document) -> Result<String, SyntaxError> {
     // An unknown language would hide the one that is set when the email is sent.
     let html = html.replace(" lang=\"und\"", "").replace(" dir=\"auto\"", "");
     let html = html.replace(&[OUTLOOK_ONLY_END, OUTLOOK_ONLY_START].concat(), "");
-    Ok(skeleton.restore(&html)?)
+    Ok(skeleton.fill_placeholders(&html)?)
 }
 
 /// The `<mjml>` element, with its defaults applied.
@@ -57,21 +58,23 @@ fn font_link(url: &str) -> Element {
 }
 
 #[derive(Default)]
-struct Skeleton {
+struct MjmlWithPlaceholders {
     mjml: String,
-    /// The text that each stand-in replaces.
+    /// The text that each placeholder replaces.
     originals: Vec<String>,
 }
 
-impl Skeleton {
+impl MjmlWithPlaceholders {
     fn write_element(&mut self, element: &Element) {
         self.mjml.extend(["<", element.name.as_str()]);
-        for (name, value) in element.attributes.iter().filter(|(name, _)| is_mjml_name(name)) {
+        for (name, value) in
+            element.attributes.iter().filter(|(name, _)| is_valid_attribute_name(name))
+        {
             self.mjml.extend([" ", name.as_str(), "=\""]);
             if is_plain_attribute_value(value) {
                 self.mjml.push_str(value);
             } else {
-                self.write_stand_in(value);
+                self.write_placeholder(value);
             }
             self.mjml.push('"');
         }
@@ -82,7 +85,7 @@ impl Skeleton {
 
         self.mjml.push('>');
         if !element.content.is_empty() {
-            self.write_stand_in(&element.content);
+            self.write_placeholder(&element.content);
         }
         for child in &element.children {
             self.write_child(&element.name, child);
@@ -98,26 +101,27 @@ impl Skeleton {
                     [OUTLOOK_ONLY_END, child.content.as_str(), OUTLOOK_ONLY_START].concat();
                 self.write_element(&Element::with_content("mj-raw", &visible));
             }
-            // `mrml` allows no raw content here, but keeps a comment, which `restore` unwraps.
+            // `mrml` allows no raw content here, but keeps a comment, which `fill_placeholders`
+            // unwraps.
             ("mj-social" | "mj-navbar" | "mj-accordion", "mj-raw") => {
                 self.mjml.push_str("<!--");
-                self.write_stand_in(&child.content);
+                self.write_placeholder(&child.content);
                 self.mjml.push_str("-->");
             }
             _ => self.write_element(child),
         }
     }
 
-    fn write_stand_in(&mut self, original: &str) {
+    fn write_placeholder(&mut self, original: &str) {
         let number = self.originals.len();
-        self.mjml.push_str(&format!("{STAND_IN_QUOTE}{number}{STAND_IN_QUOTE}"));
+        self.mjml.push_str(&format!("{PLACEHOLDER_DELIMITER}{number}{PLACEHOLDER_DELIMITER}"));
         self.originals.push(original.to_owned());
     }
 
-    /// Replaces the stand-ins in generated HTML with the author's text.
-    fn restore(&self, html: &str) -> Result<String, String> {
+    /// Replaces the placeholders in generated HTML with the author's text.
+    fn fill_placeholders(&self, html: &str) -> Result<String, String> {
         let mut restored = String::new();
-        let mut pieces = html.split(STAND_IN_QUOTE);
+        let mut pieces = html.split(PLACEHOLDER_DELIMITER);
         while let Some(generated) = pieces.next() {
             let number = pieces.next().and_then(|number| number.parse::<usize>().ok());
             let original = number.and_then(|number| self.originals.get(number));
@@ -136,7 +140,7 @@ impl Skeleton {
 }
 
 /// Whether MJML could have an attribute of this name. It ignores all others.
-fn is_mjml_name(name: &str) -> bool {
+fn is_valid_attribute_name(name: &str) -> bool {
     !name.starts_with('-') && name.chars().all(|c| c.is_ascii_lowercase() || c == '-')
 }
 

@@ -21,7 +21,7 @@ fn five_nodes(shards: &[&[NodeId]]) -> ClusterState {
 }
 
 /// Each shard is given as its holders and the time of its last change.
-fn survivor_coverage(survivors: &[NodeId], shards: &[(&[NodeId], i64)]) -> Coverage {
+fn survivor_coverage(survivors: &[NodeId], shards: &[(&[NodeId], i64)]) -> SurvivingReplicas {
     let holder = |node: &NodeId| ReplicaHolder { node: *node, was_truncated: false };
     let shard = |(holders, last_at): &(&[NodeId], i64)| {
         (!holders.is_empty()).then(|| SurvivingShard {
@@ -29,7 +29,7 @@ fn survivor_coverage(survivors: &[NodeId], shards: &[(&[NodeId], i64)]) -> Cover
             last_at: *last_at,
         })
     };
-    Coverage {
+    SurvivingReplicas {
         survivors: survivors.iter().copied().collect(),
         catalog: survivors.iter().map(holder).collect(),
         shards: shards.iter().map(shard).collect(),
