@@ -119,19 +119,29 @@ impl Customer {
         Some(ListUpdate { attribute: value.map(|value| Attribute { value, occurred }), times })
     }
 
-    /// A list as it was at `time`, given the later edits in event order; `None` if there is no
-    /// list, or it has been replaced since. The last edit of each item is taken to have changed it.
-    pub(crate) fn list_as_of(
+    /// A list without these edits, which are in event order; `None` if there is no list. The last
+    /// edit of each item is taken to have changed it.
+    pub(crate) fn list_without_edits(
         &self,
         name: &str,
-        time: Time,
-        later_edits: impl Iterator<Item = ListEdit>,
+        edits: impl Iterator<Item = ListEdit>,
     ) -> Option<Value> {
-        if self.list_replaced_at(name) > time {
-            return None;
-        }
         let current = self.attributes.get(name)?.value.clone();
-        Some(later_edits.fold(current, |list, edit| edit.inverse().apply_to(&list)))
+        Some(edits.fold(current, |list, edit| edit.inverse().apply_to(&list)))
+    }
+
+    /// The part of `list` that was added to an attribute after its whole value was last set; `None`
+    /// if nothing was.
+    pub(crate) fn items_added_since_replacement(&self, name: &str, list: &Value) -> Option<Value> {
+        let current = &self.attributes.get(name)?.value;
+        let replaced_at = self.list_replaced_at(name);
+
+        let mut added = elements_of(list);
+        added.retain(|element| {
+            let item = element.to_text();
+            self.list_times.is_edited_after(name, &item, replaced_at) && has_item(current, &item)
+        });
+        (!added.is_empty()).then_some(Value::List(added))
     }
 
     /// The items of both customers in a merge; `None` if neither has edited this attribute.
@@ -220,8 +230,9 @@ impl Customer {
         concat_distinct(given, self.list_elements(name).into_iter().filter(is_edited_later))
     }
 
-    /// When the whole list was last set. If that is forgotten, the oldest known edit stands in.
-    fn list_replaced_at(&self, name: &str) -> Time {
+    /// When an attribute's whole value was last set. If that is forgotten, the oldest known edit
+    /// stands in.
+    pub(crate) fn list_replaced_at(&self, name: &str) -> Time {
         let recorded = self.list_times.0.get(&list_hash(name)).copied();
         recorded
             .or_else(|| self.list_times.item_times(name).min())

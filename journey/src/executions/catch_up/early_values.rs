@@ -159,9 +159,12 @@ impl DecidedInput<'_> {
 
     /// What is known of an attribute as of `time`, before early signals changed it.
     fn value_as_of(&self, name: &str, time: Time) -> Option<Value> {
-        let since = self.history.signals.values().filter(|early| early.occurred_at() > time);
-        let edits = since.filter_map(|early| early.list_edit_for(name));
-        let list = self.customer.list_as_of(name, time, edits);
+        let since = || self.history.signals.values().filter(|early| early.occurred_at() > time);
+        let edits = since().filter_map(|early| early.list_edit_for(name));
+        let mut list = self.customer.list_without_edits(name, edits);
+        if since().any(|early| early.is_last_to_replace(name, self.customer)) {
+            list = list.and_then(|list| self.customer.items_added_since_replacement(name, &list));
+        }
 
         // The late signal is direct evidence of the value at its own time.
         let Some(late) = self.signal else { return list };

@@ -93,10 +93,15 @@ impl EarlySignal {
 
     /// Whether the signal has set an attribute's current value, or some of a list's items.
     pub(super) fn is_source_of(&self, attribute: &str, customer: &Customer) -> bool {
-        let current = customer.attributes.get(attribute);
-        let is_newest = self.signal.attributes.contains_key(attribute)
-            && current.is_some_and(|current| current.occurred == self.occurred_at());
-        is_newest || self.list_edit_for(attribute).is_some()
+        self.is_last_to_replace(attribute, customer) || self.list_edit_for(attribute).is_some()
+    }
+
+    /// Whether the signal is the newest that has set an attribute's whole value. Single items may
+    /// have changed since.
+    pub(super) fn is_last_to_replace(&self, attribute: &str, customer: &Customer) -> bool {
+        self.signal.attributes.contains_key(attribute)
+            && self.list_edit_for(attribute).is_none()
+            && customer.list_replaced_at(attribute) == self.occurred_at()
     }
 
     pub(super) fn list_edit_for(&self, attribute: &str) -> Option<ListEdit> {

@@ -16,6 +16,14 @@ stages:
   - stage: shipped
     enter: [{ webhook: { to: erp } }, { email: { MAIL shipped } }]";
 
+/// A journey that sends `demand` after a failed payment, and `thanks` once the condition holds.
+fn dunning_until(condition: &str) -> String {
+    let variable = "variables: { paid: { on: $paid, from: signal.data.n > 0 } }";
+    let transition = format!("when: {condition}, do: [{{ email: {{ MAIL thanks }} }}]");
+    let rules = SUBSCRIPTION_JOURNEY.replace("on: $paid", &transition);
+    journey(&format!("{variable}{rules}"))
+}
+
 #[test]
 fn a_stage_passed_while_catching_up_creates_the_same_actions_as_in_event_order() {
     let places = |script| {
@@ -67,7 +75,6 @@ fn a_stage_passed_while_catching_up_and_then_reentered_sends_its_message_once() 
 
 #[test]
 fn a_stage_left_at_once_because_of_an_early_signals_value_counts_as_passed_through() {
-    let variable = "variables: { paid: { on: $paid, from: signal.data.n > 0 } }";
     for (condition, script, expected) in [
         ("$status == 'paid'", "opened0 paid3 failed2", "thanks"),
         ("$status == 'paid'", "opened0 paid1 paid3 failed2", "thanks"),
@@ -102,11 +109,43 @@ fn a_stage_left_at_once_because_of_an_early_signals_value_counts_as_passed_throu
         ("customer.plan == 'pro'", "opened0 paid3,plan=pro failed2,plan=pro", "demand thanks"),
         ("happened($paid)", "opened0 paid1 paid3 failed2", "demand thanks"),
     ] {
-        let transition = format!("when: {condition}, do: [{{ email: {{ MAIL thanks }} }}]");
-        let rules = SUBSCRIPTION_JOURNEY.replace("on: $paid", &transition);
-        let paid = run(&journey(&format!("{variable}{rules}")), script);
+        let paid = run(&dunning_until(condition), script);
         assert_eq!(paid.sent_subjects(), expected, "{condition}: {script}");
     }
+}
+
+#[test]
+fn an_early_signals_tags_count_whatever_users_and_imports_do_to_the_list() {
+    for (script, expected) in [
+        ("opened0 paid3,tags=vip tagged4,tag=buyer failed2", "thanks"),
+        ("opened0 tagged4,tag=buyer paid3,tags=vip failed2", "thanks"),
+        ("opened0 paid3,tags=vip paid4,untag=vip paid5,tag=vip failed2", "thanks"),
+        ("opened0 paid3,tag=vip uploaded5,tags=vip failed2", "thanks"),
+        ("opened0 uploaded5,tags=vip paid3,tag=vip failed2", "thanks"),
+        // No signal that can be offered has added `vip`.
+        ("opened0 paid3,tags=buyer tagged4,tag=vip failed2", "demand thanks"),
+        ("opened0,tag=vip uploaded5,tags=vip paid3,tag=buyer failed2", "demand thanks"),
+        ("opened0,tag=vip uploaded5,tags=vip paid6,tag=buyer failed2", "demand thanks"),
+    ] {
+        let paid = run(&dunning_until("has_tag('vip')"), script);
+        assert_eq!(paid.sent_subjects(), expected, "{script}");
+    }
+}
+
+#[test]
+fn an_early_signals_tag_counts_after_a_merge_a_hold_or_a_migration_but_not_as_history() {
+    let dunning = dunning_until("has_tag('vip')");
+    for (script, expected) in [
+        ("opened0 paid3,tag=vip,device merge failed2", "thanks"),
+        ("opened0,tag=vip paid3,tag=buyer,device merge failed2", "demand thanks"),
+        ("opened0 hold paid3,tag=vip failed2 resume", "thanks"),
+        ("opened0 paid3,tag=vip,imported failed2", "demand thanks"),
+    ] {
+        assert_eq!(run(&dunning, script).sent_subjects(), expected, "{script}");
+    }
+
+    let before = run(&dunning_until("has_tag('vip') == true"), "opened0 paid3,tag=vip");
+    assert_eq!(before.migrate_to(&dunning).then("failed2").sent_subjects(), "thanks");
 }
 
 #[test]

@@ -14,13 +14,18 @@
 //! | `device`, `both` | Has a second identifier instead of the customer's, or as well |
 //! | `imported` | Is imported history |
 //!
+//! Two signals are Sojourn's own: `tagged` is a user's change of tags, and `uploaded` is a row of a
+//! customer import.
+//!
 //! The other inputs are `+2h` (wait), `>stage` (a manual move), `hold`, `resume`, `pause`,
 //! `activate`, `merge` and `answer` (the result of the action `check`).
 
 use crate::helper::{World, at, compile, format_outcome, key, parse_span, signal};
 use sojourn_journey::customers::contact::ContactPolicy;
 use sojourn_journey::data::list::ListEdit;
-use sojourn_journey::data::signal::{Identifier, Signal};
+use sojourn_journey::data::signal::{
+    IMPORT_SOURCE, IMPORTED, Identifier, Signal, TAGGED, TAGGED_SOURCE,
+};
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::decide::{AttemptResult, CommandKind};
@@ -180,6 +185,16 @@ fn parse_signal(input: &str, now: Time) -> Signal {
     signal.time = number.map(time);
     signal.data.insert("status".to_owned(), text(name));
     signal.data.extend(number.map(|number| ("n".to_owned(), Value::Int(number))));
+
+    let built_in = match name {
+        "tagged" => Some((TAGGED, TAGGED_SOURCE)),
+        "uploaded" => Some((IMPORTED, IMPORT_SOURCE)),
+        _ => None,
+    };
+    if let Some((kind, source)) = built_in {
+        signal.kind = kind.to_owned();
+        signal.source = source.to_owned();
+    }
 
     for option in options {
         match option.split_once('=').unwrap_or((option, "")) {
