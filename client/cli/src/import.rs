@@ -179,6 +179,7 @@ async fn import_files(
         old: OldRows::new(args.history || args.yes),
         linked: IdentifierGroups::scan(client.with_deadline(args.patience), &args.files, &mapping)
             .await?,
+        server_edits_lists: false,
     };
 
     let people = seen.linked.as_ref().map(|linked| &linked.people);
@@ -312,6 +313,8 @@ struct ImportState {
     edited: EditedRowDetector,
     old: OldRows,
     linked: Option<IdentifierGroups>,
+    /// Whether the server is known to support `edit_lists`.
+    server_edits_lists: bool,
 }
 
 /// Sends the rows of one or more files as one sequence, and returns a summary for each file.

@@ -272,7 +272,22 @@ async fn a_cluster_at_level_10_keeps_its_features_and_its_level_until_the_upgrad
     let Outcome::Refused(refusal) = outcome else { bail!("expected a refusal, got {outcome:?}") };
     ensure_contains(&refusal.to_string(), "feature level 11 is required")?;
 
+    // A node of 0.4.0 would ignore the option, so an import stops instead of sending such rows.
+    let events = cluster.node(0).scratch().join("edits.jsonl");
+    let event = serde_json::json!({
+        "specversion": "1.0", "id": "1", "source": "crm", "type": "crm.synced",
+        "customer": "id=waits", "customerattributes": { "tags": { "$add": ["vip"] } },
+        "editlists": true,
+    });
+    std::fs::write(&events, event.to_string())?;
+    let import = ["signal", "import", &events.display().to_string(), "--no-resume"];
+    ensure_contains(&cli.expect_exit(1, &import).await?, "error: cannot use tags")?;
+
     ensure_contains(&cli.expect_exit(0, FINISH_UPGRADE_ARGS).await?, "rose from 10 to")?;
+    cli.expect_exit(0, &import).await?;
+    ensure!(
+        cli.json(&["customer", "show", "id=waits"]).await?["tags"] == serde_json::json!(["vip"])
+    );
     assert_at_level(cluster.node(0), NEWEST_LEVEL).await
 }
 

@@ -10,6 +10,7 @@ use super::{ImportArgs, ImportOutcome, ImportState};
 use crate::Output;
 use crate::exit::{CliError, Exit};
 use sojourn_formats::{IdentifierGraph, RowError};
+use sojourn_journey::feature::Feature;
 use sojourn_proto::v1;
 use sojourn_sdk::{Client, Code, Identifier, Outcome, Pending, Signal};
 use std::collections::{BTreeSet, VecDeque};
@@ -179,6 +180,9 @@ impl RowSender<'_> {
         mut signal: Signal,
         also_ends: BTreeSet<Identifier>,
     ) -> Result<(Pending, Vec<Pending>), CliError> {
+        if signal.wire.edit_lists {
+            self.require_list_edits().await?;
+        }
         signal.wire.unless_erased = true;
 
         let lanes = match &mut self.seen.linked {
@@ -194,6 +198,20 @@ impl RowSender<'_> {
             ends.push(client.enqueue_in(end, lanes.clone(), distant_deadline()).await?);
         }
         Ok((pending, ends))
+    }
+
+    /// Fails unless the cluster supports `edit_lists`. An older server would ignore it, and replace
+    /// each customer's list with the edit.
+    async fn require_list_edits(&mut self) -> Result<(), CliError> {
+        if !self.seen.server_edits_lists {
+            let client = self.client.with_deadline(self.args.patience);
+            client
+                .require_feature(Feature::Tags, "edit lists")
+                .await
+                .map_err(CliError::from_query)?;
+            self.seen.server_edits_lists = true;
+        }
+        Ok(())
     }
 
     async fn drain_pending_rows(
