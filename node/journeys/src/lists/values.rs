@@ -38,13 +38,23 @@ pub(crate) fn parse_shared_signal_data(json: &[u8]) -> Result<BTreeMap<String, V
 /// Makes a row's signal add the row's list items.
 ///
 /// # Errors
-/// An item is invalid, or the row gives an attribute twice.
+/// An item is invalid, the row gives an attribute twice, or one of its other attributes would be
+/// mistaken for a list edit.
 pub fn add_list_items(signal: &mut v1::Signal, lists: &[ImportedListItems]) -> Result<(), String> {
     if lists.iter().all(|list| list.items.is_empty()) {
         return Ok(());
     }
 
     let mut attributes = parse_json_object(&signal.attributes)?;
+    let looks_like_edit =
+        attributes.iter().find(|(_, value)| ListEdit::from_value(value).is_some());
+    if let Some((name, _)) = looks_like_edit {
+        return Err(format!(
+            "the attribute {name:?} has `$add` or `$remove`, which a row with list items cannot store; import it as a \
+             list, or on its own"
+        ));
+    }
+
     for list in lists.iter().filter(|list| !list.items.is_empty()) {
         list.items.iter().try_for_each(|item| check_item(item))?;
         let edit = ListEdit::adding(list.items.clone()).to_value();
@@ -81,4 +91,36 @@ pub fn overwritten_list_items(
         (!items.is_empty()).then(|| ImportedListItems { attribute: name.clone(), items })
     };
     row.attributes.keys().filter_map(lost_from).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MAP_LIKE_AN_EDIT: &str = r#"{"pets":{"$add":["cat"]}}"#;
+
+    fn row_with_tags(attributes: &'static str, tags: &[&str]) -> Result<v1::Signal, String> {
+        let mut signal = v1::Signal { attributes: attributes.into(), ..v1::Signal::default() };
+        let items = tags.iter().map(ToString::to_string).collect();
+        add_list_items(&mut signal, &[ImportedListItems { attribute: "tags".to_owned(), items }])?;
+        Ok(signal)
+    }
+
+    #[test]
+    fn a_row_edits_lists_only_if_it_has_list_items() -> Result<(), String> {
+        let tagged = row_with_tags(r#"{"plan":"pro"}"#, &["vip"])?;
+        assert!(tagged.edit_lists);
+        assert_eq!(tagged.attributes, r#"{"plan":"pro","tags":{"$add":["vip"]}}"#);
+
+        let untagged = row_with_tags(MAP_LIKE_AN_EDIT, &[])?;
+        assert!(!untagged.edit_lists);
+        assert_eq!(untagged.attributes, MAP_LIKE_AN_EDIT);
+        Ok(())
+    }
+
+    #[test]
+    fn a_row_with_list_items_is_rejected_if_another_attribute_looks_like_an_edit() {
+        let why = row_with_tags(MAP_LIKE_AN_EDIT, &["vip"]).expect_err("a rejection");
+        assert!(why.contains(r#"the attribute "pets" has `$add`"#), "{why}");
+    }
 }
